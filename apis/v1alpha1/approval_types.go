@@ -5,10 +5,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Approval is one decision of one person: about a gate, or to promote, abort or
-// retry a release. It cannot be changed, and it counts for the release that it
-// names and no other. Admission checks that the approver is who asks, and that
-// RBAC allows it.
+// Approval records one decision: to approve or reject a gate, or to promote, abort or
+// retry a release. It is immutable and applies only to the release that it names.
+// Admission checks that the approver is the requesting user and that RBAC allows the
+// action.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -29,7 +29,7 @@ type Approval struct {
 	// +required
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="an Approval cannot be changed: create another"
 	Spec ApprovalSpec `json:"spec"`
-	// status says whether it counted.
+	// status reports whether the decision was accepted.
 	// +optional
 	Status ApprovalStatus `json:"status,omitzero"`
 }
@@ -58,19 +58,19 @@ const (
 	ActionPromote ApprovalAction = "Promote"
 	// ActionAbort rolls the release back.
 	ActionAbort ApprovalAction = "Abort"
-	// ActionRetry starts a release that was rolled back anew.
+	// ActionRetry restarts a release that was rolled back.
 	ActionRetry ApprovalAction = "Retry"
 )
 
 // ApprovalSpec is one decision of one person.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.gate) == (self.action in ['Approve', 'Reject'])",message="Approve and Reject name a gate, and only they do: to end the whole release, use action Abort"
-// +kubebuilder:validation:XValidation:rule="self.action != 'Reject' || (has(self.reason) && size(self.reason) > 0)",message="a Reject needs a reason, for those who read it later"
+// +kubebuilder:validation:XValidation:rule="has(self.gate) == (self.action in ['Approve', 'Reject'])",message="Approve and Reject name a gate; other actions must not. To end the whole release, use action Abort"
+// +kubebuilder:validation:XValidation:rule="self.action != 'Reject' || (has(self.reason) && size(self.reason) > 0)",message="a Reject needs a reason: set spec.reason"
 type ApprovalSpec struct {
-	// targetRef names the Rollout.
+	// targetRef names the Rollout or CassandraRollout.
 	// +required
 	TargetRef ApprovalTarget `json:"targetRef"`
-	// release is status.release.number of the Rollout.
+	// release is the target's status.release.number.
 	// +required
 	// +kubebuilder:validation:Minimum=1
 	Release int64 `json:"release"`
@@ -82,18 +82,18 @@ type ApprovalSpec struct {
 	// action is the decision.
 	// +required
 	Action ApprovalAction `json:"action"`
-	// gate that is approved or rejected.
+	// gate is the name of the gate to approve or reject.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Gate string `json:"gate,omitempty"`
-	// reason of the decision.
+	// reason explains the decision. It is required for Reject.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Reason string `json:"reason,omitempty"`
-	// approver is who decided. Admission fills it in where the cluster has
-	// MutatingAdmissionPolicy, and refuses any other.
+	// approver is the user who made the decision. It must be the user who creates the
+	// Approval. Clusters with MutatingAdmissionPolicy fill it in.
 	// +optional
 	Approver *Approver `json:"approver,omitempty"`
 }
@@ -109,8 +109,8 @@ type ApprovalTarget struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name"`
-	// uid of the target, metadata.uid: of two Rollouts with one name after each
-	// other the decision is about one.
+	// uid is the target's metadata.uid. It keeps the decision from applying to a later object
+	// with the same name.
 	// +required
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MinLength=1
@@ -123,7 +123,8 @@ const ChannelApprover = "channel:"
 
 // Approver is who decided.
 type Approver struct {
-	// username in Kubernetes, or "channel:" and the name of a Channel whose system answered.
+	// username is the Kubernetes user name. For an answer from another system, it is
+	// "channel:" followed by the name of the Channel.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
@@ -132,8 +133,8 @@ type Approver struct {
 
 // ApprovalStatus says whether a decision counted.
 type ApprovalStatus struct {
-	// conditions: Accepted is True with reason Counted, or False with
-	// WrongRelease, NotAsked, Expired, SameUser or ChangeAuthor.
+	// conditions holds the Accepted condition. It is True with the reason Counted, or False
+	// with the reason WrongRelease, NotAsked, Expired, SameUser or ChangeAuthor.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -6,12 +6,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// DefaultChannelAnnotation with value "true" makes a Channel one to which Rollouts
-// are reported that name none.
+// DefaultChannelAnnotation, set to "true", makes a Channel the default for Rollouts that
+// do not name one.
 const DefaultChannelAnnotation = "channel.weir.dev/is-default"
 
-// Channel is a chat in which releases are reported, or a system that is asked about
-// them. It belongs to the administrators of the cluster.
+// Channel is a chat or another system that receives reports about releases and can approve
+// them. Cluster administrators manage Channels.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -25,7 +25,7 @@ type Channel struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says where the chat or system is, and what is reported there.
+	// spec defines how to reach the chat or system, and which events it receives.
 	// +required
 	Spec ChannelSpec `json:"spec"`
 	// status says whether messages arrive.
@@ -57,21 +57,22 @@ type ChannelSpec struct {
 	// +required
 	// +kubebuilder:validation:Enum=Slack;Webhook
 	Type string `json:"type"`
-	// slack is Slack, or a chat that takes the same messages, such as Mattermost and
-	// Google Chat.
+	// slack configures Slack, or a chat that accepts Slack's message format, such as
+	// Mattermost or Google Chat.
 	// +optional
 	Slack *SlackChannel `json:"slack,omitempty"`
-	// webhook is a system that gets signed requests, and that approvals can name.
+	// webhook configures a system that receives signed requests. An approval gate can ask this
+	// system for a decision.
 	// +optional
 	Webhook *WebhookChannel `json:"webhook,omitempty"`
-	// events that are reported. Absent: all but Advanced.
+	// events lists the events to report. Defaults to all events except Advanced.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=6
 	Events []ReleaseEvent `json:"events,omitempty"`
-	// namespaceSelector selects the namespaces whose Rollouts may be reported here,
-	// by their labels. Absent: all.
+	// namespaceSelector selects the namespaces that may use this Channel. Defaults to all
+	// namespaces.
 	// +optional
 	NamespaceSelector *metav1.LabelSelector `json:"namespaceSelector,omitempty"`
 }
@@ -86,19 +87,19 @@ func (s *ChannelSpec) SecretName() string {
 
 // WebhookChannel is where signed requests go.
 type WebhookChannel struct {
-	// secretRef names a Secret in Weir's own namespace. Its key url holds the URL, and
-	// secret the key that signs requests, as whsec_ and 24 bytes or more in base64. While
-	// the key is being replaced, previousSecret holds the old one. ca.crt holds the
-	// certificates that the server is trusted by, if they are not public ones.
+	// secretRef names a Secret in Weir's namespace. The key "url" holds the URL. The key
+	// "secret" holds the signing key: whsec_ followed by at least 24 bytes in base64. During a
+	// key rotation, "previousSecret" holds the old key. If the server uses a private
+	// certificate authority, "ca.crt" holds its certificates.
 	// +required
 	SecretRef SecretReference `json:"secretRef"`
 }
 
 // SlackChannel is where messages to Slack go, and who may answer there.
 type SlackChannel struct {
-	// secretRef names a Secret in Weir's own namespace. Its key url holds the URL of
-	// an incoming webhook; or its keys token and appToken hold the tokens of a Slack
-	// app, by which messages have buttons.
+	// secretRef names a Secret in Weir's namespace. For plain messages, put the URL of an
+	// incoming webhook in the key "url". For messages with buttons, put the tokens of a Slack
+	// app in the keys "token" and "appToken".
 	// +required
 	SecretRef SecretReference `json:"secretRef"`
 	// channel is the ID of the channel in which the Slack app posts.
@@ -106,14 +107,13 @@ type SlackChannel struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[CG][A-Z0-9]{6,31}$')",message="channel is an ID such as C0123ABCDEF, since names change: Slack shows it at the end of the channel's details"
 	// +kubebuilder:validation:MaxLength=64
 	Channel string `json:"channel,omitempty"`
-	// mention is the ID of a user group of Slack that is mentioned when a release waits
-	// for a person or is held.
+	// mention is the ID of a Slack user group to mention when a release needs approval or is
+	// held.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="self.matches('^S[A-Z0-9]{6,31}$')",message="mention is the ID of a user group, such as S0123ABCDEF"
 	// +kubebuilder:validation:MaxLength=64
 	Mention string `json:"mention,omitempty"`
-	// users say who the members of Slack are in the cluster. Who is not listed cannot
-	// answer by a button.
+	// users maps Slack members to Kubernetes users. Only listed members can use the buttons.
 	// +optional
 	// +listType=map
 	// +listMapKey=id
@@ -121,9 +121,9 @@ type SlackChannel struct {
 	Users []SlackUser `json:"users,omitempty"`
 }
 
-// SlackUser is a member of Slack, and who that is in the cluster.
+// SlackUser maps a Slack member to a Kubernetes user.
 type SlackUser struct {
-	// id of the member in Slack.
+	// id is the Slack member ID.
 	// +required
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:Pattern=`^[UW][A-Z0-9]{6,31}$`
@@ -132,19 +132,20 @@ type SlackUser struct {
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
-	// +kubebuilder:validation:XValidation:rule="!self.startsWith('system:') && !self.startsWith('channel:')",message="username is that of a person, exactly as 'kubectl auth whoami' prints it"
+	// +kubebuilder:validation:XValidation:rule="!self.startsWith('system:') && !self.startsWith('channel:')",message="username must name a person, exactly as 'kubectl auth whoami' prints it"
 	Username string `json:"username"`
-	// groups in Kubernetes, by which RBAC may allow what the person decides.
+	// groups lists the user's Kubernetes groups. RBAC uses them to authorize the user's
+	// decisions.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:MinLength=1
 	// +kubebuilder:validation:items:MaxLength=253
-	// +kubebuilder:validation:XValidation:rule="self.all(g, !g.startsWith('system:'))",message="groups may not begin with system: as these are Kubernetes' own"
+	// +kubebuilder:validation:XValidation:rule="self.all(g, !g.startsWith('system:'))",message="groups may not begin with system:, which Kubernetes reserves"
 	Groups []string `json:"groups,omitempty"`
 }
 
-// ReleaseEvent is something that happens in a release, and that people are told.
+// ReleaseEvent is an event in a release that Weir can report.
 //
 // +kubebuilder:validation:Enum=Started;Advanced;Waiting;Held;RolledBack;Promoted
 type ReleaseEvent string
@@ -179,7 +180,7 @@ type Notification struct {
 	// channelRef names the Channel.
 	// +required
 	ChannelRef ChannelReference `json:"channelRef"`
-	// events that are reported. Absent: those of the Channel.
+	// events lists the events to report. Defaults to the events of the Channel.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MinItems=1
@@ -198,10 +199,11 @@ type ChannelReference struct {
 
 // ChannelStatus says whether messages arrive.
 type ChannelStatus struct {
-	// observedGeneration is the generation that this status answers.
+	// observedGeneration is the generation of the spec that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions: Ready is True when the chat or system took the newest message.
+	// conditions holds the Ready condition. It is True if the chat or system accepted the
+	// latest message.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

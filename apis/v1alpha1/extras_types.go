@@ -6,46 +6,46 @@ import (
 	"strconv"
 )
 
-// Extras are what a step does to requests beside their weight.
+// Extras are the routing features of a step other than its weight.
 type Extras struct {
-	// matches send requests that meet one of them to the new version, whatever the
-	// weight: for tests by people, or by cohorts of users. They are added to those
-	// of the user's rules.
+	// matches sends selected requests to the new version, regardless of the weight. Use it for
+	// testers or for a group of users. A request must satisfy one of the matches, in addition
+	// to the route's own rule.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=8
 	Matches []Match `json:"matches,omitempty"`
-	// mirror sends copies of requests to the new version, whose answers nobody gets.
-	// What it answers is analysed.
+	// mirror sends copies of requests to the new version and discards its responses. The
+	// analysis still counts them.
 	// +optional
 	Mirror *Mirror `json:"mirror,omitempty"`
-	// fault makes requests of the matches slower, or has them fail, to see whether
-	// the new version's callers bear it.
+	// fault delays or fails the requests that matches selects. Use it to test how callers of
+	// the new version cope.
 	// +optional
 	Fault *Fault `json:"fault,omitempty"`
 }
 
-// Match is met when all that it names is met.
+// Match selects requests that satisfy all of its conditions.
 //
 // +kubebuilder:validation:MinProperties=1
 type Match struct {
-	// headers of the request; names are the same in upper and lower case.
+	// headers matches request headers. Names are case-insensitive.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=8
 	Headers []ValueMatch `json:"headers,omitempty"`
-	// cookies of the request, one at most: all of them are one header, of which only
-	// one pattern can be asked for.
+	// cookies matches a request cookie. Only one is allowed, because all cookies share one
+	// header and a route can match only one pattern per header.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=1
 	Cookies []ValueMatch `json:"cookies,omitempty"`
-	// queryParams of the request's URL.
+	// queryParams matches query parameters in the URL.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -68,7 +68,7 @@ const (
 	MatchRegularExpression MatchType = "RegularExpression"
 )
 
-// ValueMatch is met by a value of a name.
+// ValueMatch matches the value of a header, cookie or query parameter.
 type ValueMatch struct {
 	// type says how the value is compared.
 	// +optional
@@ -80,7 +80,7 @@ type ValueMatch struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +kubebuilder:validation:Pattern=`^[-A-Za-z0-9!#$%&'*+.^_\x60|~]+$`
 	Name string `json:"name"`
-	// value of it.
+	// value is the value or regular expression to match.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
@@ -89,7 +89,7 @@ type ValueMatch struct {
 
 // Mirror sends copies of requests.
 type Mirror struct {
-	// weight is the share of the requests of which a copy is sent, in whole percent.
+	// weight is the percentage of requests to copy, as a whole number.
 	// +optional
 	// +default=100
 	// +kubebuilder:validation:Minimum=1
@@ -108,20 +108,20 @@ const (
 	FaultAbort FaultType = "Abort"
 )
 
-// Fault makes requests slower, or has them fail.
+// Fault delays or fails requests.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.delay) == (self.type == 'Delay') && has(self.abort) == (self.type == 'Abort')",message="a fault of type Delay has delay, and one of type Abort has abort"
 type Fault struct {
 	// type of the fault.
 	// +required
 	Type FaultType `json:"type"`
-	// delay of type Delay.
+	// delay configures a fault of type Delay.
 	// +optional
 	Delay *FaultDelayed `json:"delay,omitempty"`
-	// abort of type Abort.
+	// abort configures a fault of type Abort.
 	// +optional
 	Abort *FaultAborted `json:"abort,omitempty"`
-	// weight is the share of the requests that meet the fault, in whole percent.
+	// weight is the percentage of matching requests that get the fault, as a whole number.
 	// +required
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=100
@@ -130,7 +130,7 @@ type Fault struct {
 
 // FaultDelayed lets requests wait.
 type FaultDelayed struct {
-	// duration of the wait.
+	// duration is how long to delay each request.
 	// +required
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$')",message="duration must be longer than zero"
 	Duration Duration `json:"duration"`
@@ -138,7 +138,7 @@ type FaultDelayed struct {
 
 // FaultAborted answers requests instead of the version.
 type FaultAborted struct {
-	// httpStatus of the answer.
+	// httpStatus is the status code to respond with.
 	// +required
 	// +kubebuilder:validation:Minimum=200
 	// +kubebuilder:validation:Maximum=599

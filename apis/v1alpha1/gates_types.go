@@ -6,24 +6,25 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 //
 // +kubebuilder:validation:MinProperties=1
 type Gates struct {
-	// hold is the least time at this exposure, counted from the moment at which
-	// it was verified, without interruption.
+	// hold is the minimum time to stay at this step. It starts when Weir has verified the
+	// step's traffic, and it must pass without interruption.
 	// +optional
 	Hold Duration `json:"hold,omitempty"`
-	// analysis says what verdict the step needs. Implied when the Rollout has an
-	// analysis.
+	// analysis sets the verdict that the step needs. If the Rollout has an analysis, every
+	// step has this gate by default.
 	// +optional
 	Analysis *AnalysisGate `json:"analysis,omitempty"`
-	// approvals are answered by people or by other systems, when the other gates have
-	// passed. The name of each is unique over all steps.
+	// approvals lists the decisions needed from people or other systems. By default, Weir asks
+	// for them after the other gates have passed. Names must be unique across all steps.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=4
 	Approvals []ApprovalGate `json:"approvals,omitempty"`
-	// jobs are smoke tests: each runs a Job from the template of a CronJob, beside hold and
-	// analysis, and passes when the Job is complete. The name of each is unique over all steps.
+	// jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes
+	// when the Job completes. Jobs run in parallel with hold and analysis. Names must be
+	// unique across all steps.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -69,10 +70,10 @@ const (
 //
 // +kubebuilder:validation:MinProperties=1
 type AnalysisGate struct {
-	// require is the verdict that the step needs. NoFailure is also met while there
-	// are too few data for a verdict. Pass takes requests: where there are too few of
-	// them, onLowTraffic says what happens. Absent: Pass where the new version has some
-	// but not all of the traffic, else NoFailure.
+	// require is the verdict that the step needs. NoFailure is met even when there is too
+	// little data for a verdict. Pass needs enough requests; if there are too few,
+	// onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
+	// traffic, and to NoFailure otherwise.
 	// +optional
 	Require RequiredVerdict `json:"require,omitempty"`
 	// timeout overrides spec.analysis.timeout for this step.
@@ -105,20 +106,20 @@ const (
 	AskImmediately     AskPolicy = "Immediately"
 )
 
-// ApprovalGate is answered by people, or by the system that a Channel names. Which people
-// may answer it is RBAC: the verb approve on rollouts/<name of the gate>.
+// ApprovalGate waits for a decision from people or from another system. To answer it, a
+// user needs the RBAC verb approve on rollouts/<gate name>.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.channelRef) || !has(self.minApprovals) || self.minApprovals == 1",message="a gate with channelRef needs one approval, since a system approves once: leave minApprovals away, and ask people in a gate of their own",fieldPath=".minApprovals"
+// +kubebuilder:validation:XValidation:rule="!has(self.channelRef) || !has(self.minApprovals) || self.minApprovals == 1",message="a gate with channelRef needs one approval, since a system approves once: omit minApprovals, and use a separate gate for people",fieldPath=".minApprovals"
 type ApprovalGate struct {
-	// name of the gate, unique over all steps of the Rollout.
+	// name identifies the gate. It must be unique across all steps.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
-	// +kubebuilder:validation:XValidation:rule="!(self in ['status', 'scale', 'finalizers'])",message="status, scale and finalizers are subresources of their own: give the gate another name"
+	// +kubebuilder:validation:XValidation:rule="!(self in ['status', 'scale', 'finalizers'])",message="status, scale and finalizers are reserved for subresources: give the gate another name"
 	Name string `json:"name"`
-	// channelRef names a Channel of type Webhook, whose system is asked. People who may
-	// answer the gate still can.
+	// channelRef names a Channel of type Webhook. Weir asks that system for the decision.
+	// Authorized users can still answer the gate themselves.
 	// +optional
 	ChannelRef *ChannelReference `json:"channelRef,omitempty"`
 	// minApprovals is the number of different people that must approve.
@@ -127,43 +128,42 @@ type ApprovalGate struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=10
 	MinApprovals int32 `json:"minApprovals,omitempty"`
-	// changeAuthor says whether the approval of the author of the change counts:
-	// of the user in the workload's annotation weir.dev/change-author, which CI
-	// writes where a tool such as Argo CD or Flux brings the change, and of the user
-	// who wrote the template (weir.dev/changed-by).
+	// changeAuthor controls whether the author of a change may approve it. Two users count as
+	// authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the
+	// workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such
+	// as Argo CD or Flux applies your changes.
 	// +optional
 	// +default="Allowed"
 	ChangeAuthor ChangeAuthorPolicy `json:"changeAuthor,omitempty"`
-	// ask says when people are asked. An approval that comes early counts.
+	// ask controls when Weir asks for approval. An approval given earlier still counts.
 	// +optional
 	// +default="AfterOtherGates"
 	Ask AskPolicy `json:"ask,omitempty"`
-	// timeout is how long to wait from the moment people are asked. Absent: for
-	// ever.
+	// timeout is how long to wait after asking. By default there is no limit.
 	// +optional
 	Timeout Duration `json:"timeout,omitempty"`
-	// onTimeout says what happens then. An approval is never given by time.
+	// onTimeout is the action to take when nobody answers within timeout. A timeout never
+	// approves a release.
 	// +optional
 	// +default="Hold"
 	OnTimeout HoldAction `json:"onTimeout,omitempty"`
 }
 
-// JobGate runs a Job once a release, when the exposure of its step is verified.
+// JobGate runs a Job once per release, after Weir has verified the step's traffic.
 type JobGate struct {
-	// name of the gate, unique over all steps of the Rollout.
+	// name identifies the gate. It must be unique across all steps.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Name string `json:"name"`
-	// cronJobRef names a CronJob in the namespace of the Rollout. Its owner allows gates to
-	// run it by spec.suspend true and the label weir.dev/gate: "true".
+	// cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
+	// spec.suspend: true and the label weir.dev/gate: "true".
 	// +required
 	CronJobRef CronJobReference `json:"cronJobRef"`
-	// timeout is how long the Job may take. One that is not complete by then has failed.
-	// Absent: 30m.
+	// timeout is how long the Job may run before the gate fails. Defaults to 30m.
 	// +optional
-	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$')",message="timeout must be longer than zero: leave it away for 30m"
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$')",message="timeout must be longer than zero: omit it for the default of 30m"
 	Timeout Duration `json:"timeout,omitempty"`
 }
 
@@ -229,18 +229,18 @@ type GateStatus struct {
 	// type of the gate.
 	// +required
 	Type GateType `json:"type"`
-	// name of the gate, where it has one.
+	// name of the gate, if it has one.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Name string `json:"name,omitempty"`
 	// state of the gate.
 	// +required
 	State GateState `json:"state"`
-	// reason says why the analysis has not said what the gate needs, while its metrics are
-	// missing and once its time is over; or that the Job of the gate cannot be made.
+	// reason explains why the gate is stuck: metrics are missing, the analysis ran out of
+	// time, or the Job cannot be created.
 	// +optional
 	Reason GateReason `json:"reason,omitempty"`
-	// message says what it waits for or why it failed.
+	// message says what the gate is waiting for or why it failed.
 	// +optional
 	// +kubebuilder:validation:MaxLength=256
 	Message string `json:"message,omitempty"`
@@ -248,11 +248,11 @@ type GateStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Job string `json:"job,omitempty"`
-	// askedAt is when people were asked. Of an analysis whose metrics have been missing it is
-	// when its timeout is counted from: as much later as that lasted.
+	// askedAt is when Weir asked for approval. For an analysis gate, it is the start of the
+	// timeout, postponed by the time during which metrics were missing.
 	// +optional
 	AskedAt *metav1.Time `json:"askedAt,omitempty"`
-	// deadline is when it times out.
+	// deadline is when the gate times out.
 	// +optional
 	Deadline *metav1.Time `json:"deadline,omitempty"`
 	// approvers are the people whose approval counts.

@@ -4,12 +4,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// DefaultMetricSourceAnnotation with value "true" makes a MetricSource the one
-// for templates that name none.
+// DefaultMetricSourceAnnotation, set to "true", makes a MetricSource the default for
+// templates that do not name one.
 const DefaultMetricSourceAnnotation = "metricsource.weir.dev/is-default"
 
-// MetricSource says where metrics are read. It belongs to the administrators of
-// the cluster: templates name it and give no addresses.
+// MetricSource defines where Weir reads metrics. Cluster administrators manage
+// MetricSources. Templates refer to a source by name and never contain an address.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -48,38 +48,37 @@ type MetricSourceSpec struct {
 	// +required
 	// +kubebuilder:validation:Enum=Prometheus
 	Type string `json:"type"`
-	// prometheus is a server with the query API of Prometheus.
+	// prometheus configures a server that implements the Prometheus query API.
 	// +optional
 	Prometheus *PrometheusSource `json:"prometheus,omitempty"`
 }
 
 // PrometheusSource is a server with the query API of Prometheus.
 type PrometheusSource struct {
-	// url of the server, without the path of the API.
+	// url is the base URL of the server, without /api/v1.
 	// +required
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:XValidation:rule="isURL(self) && url(self).getScheme() in ['http', 'https']",message="url must be an http or https URL such as http://prometheus.monitoring:9090"
 	URL string `json:"url"`
-	// podLabel is the label of the series that names the pod.
+	// podLabel is the series label that holds the pod name.
 	// +optional
 	// +default="pod"
 	// +kubebuilder:validation:MaxLength=128
 	// +kubebuilder:validation:Pattern=`^[a-zA-Z_][a-zA-Z0-9_]*$`
 	PodLabel string `json:"podLabel,omitempty"`
-	// namespaceLabel is the label of the series that names the namespace.
+	// namespaceLabel is the series label that holds the namespace.
 	// +optional
 	// +default="namespace"
 	// +kubebuilder:validation:MaxLength=128
 	// +kubebuilder:validation:Pattern=`^[a-zA-Z_][a-zA-Z0-9_]*$`
 	NamespaceLabel string `json:"namespaceLabel,omitempty"`
-	// httpConfigSecretRef names a Secret in Weir's own namespace. Its key
-	// config.yaml holds the HTTP client configuration of Prometheus (tls_config,
-	// basic_auth, authorization, oauth2) with its secrets inline.
+	// httpConfigSecretRef names a Secret in Weir's namespace. Its key config.yaml holds a
+	// Prometheus HTTP client configuration (tls_config, basic_auth, authorization, oauth2).
+	// Credentials must be inline.
 	// +optional
 	HTTPConfigSecretRef *SecretReference `json:"httpConfigSecretRef,omitempty"`
-	// requestsByService says how the gateways or proxies of the cluster count
-	// requests by the Service that served them. With it the share of the traffic
-	// that reached the new version is measured.
+	// requestsByService describes a gateway or proxy metric that counts requests per Service.
+	// Weir uses it to measure the share of traffic that reaches the new version.
 	// +optional
 	RequestsByService *ServiceRequests `json:"requestsByService,omitempty"`
 }
@@ -112,10 +111,10 @@ type SecretReference struct {
 
 // MetricSourceStatus says whether a source answers.
 type MetricSourceStatus struct {
-	// observedGeneration is the generation that this status answers.
+	// observedGeneration is the generation of the spec that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions: Ready is True when the source answers.
+	// conditions holds the Ready condition. It is True if the source answers queries.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

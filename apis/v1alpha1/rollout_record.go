@@ -2,60 +2,59 @@ package v1alpha1
 
 // Record is the controller's own bookkeeping.
 type Record struct {
-	// seq counts the records: writes of this status that carry a decision. Every
-	// object that Weir writes is stamped with the seq it rests on; an object
-	// with a greater stamp is not written.
+	// seq counts the status writes that record a decision. Weir stamps every object it writes
+	// with the current seq, and never overwrites an object that has a higher stamp.
 	// +optional
 	Seq int64 `json:"seq,omitempty"`
-	// exposureSeq is the record of the last change of the allowed exposure.
+	// exposureSeq is the seq at which the allowed exposure last changed.
 	// +optional
 	ExposureSeq int64 `json:"exposureSeq,omitempty"`
-	// releaseSeq is the record that started the release.
+	// releaseSeq is the seq at which the release started.
 	// +optional
 	ReleaseSeq int64 `json:"releaseSeq,omitempty"`
-	// termSeq is the record by which the controller process took over.
+	// termSeq is the seq at which the current controller process took over.
 	// +optional
 	TermSeq int64 `json:"termSeq,omitempty"`
-	// term names that controller process.
+	// term identifies the current controller process.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	Term string `json:"term,omitempty"`
 	// desiredWeight is the allowed weight of the canary, in parts per 10,000.
 	// +optional
 	DesiredWeight int32 `json:"desiredWeight,omitempty"`
-	// desiredExtras name the matches, mirror and fault of the step that the canary
-	// may have, beside the weight. Those of a step that says something else by now
-	// are not them.
+	// desiredExtras is a hash of the matches, mirror and fault that the canary is allowed to
+	// have. Editing them in the step changes their hash.
 	// +optional
 	// +kubebuilder:validation:MaxLength=32
 	DesiredExtras string `json:"desiredExtras,omitempty"`
-	// core is the canary's template without what only restarts pods.
+	// core is the hash of the canary's template, ignoring changes that only restart pods.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Core string `json:"core,omitempty"`
-	// standIn is the version that serves in place of a stable one without pods: the
-	// canary, or one that was rolled back or superseded meanwhile.
+	// standIn is the version that serves traffic while the stable version has no pods. It is
+	// the canary, or a former canary that was rolled back or superseded.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	StandIn string `json:"standIn,omitempty"`
-	// lowered says that exposure was taken to 0 within the step, since the canary
-	// had no pods left or the workload was scaled to zero.
+	// lowered is true if the canary's traffic was set to 0 during the step, because it lost
+	// all its pods or the workload was scaled to zero.
 	// +optional
 	Lowered bool `json:"lowered,omitempty"`
-	// asleep says that it was lowered since the workload was scaled to zero. When that
-	// wakes, the pods of the stable version start first.
+	// asleep is true if traffic was lowered because the workload was scaled to zero. When the
+	// workload scales up again, stable pods start first.
 	// +optional
 	Asleep bool `json:"asleep,omitempty"`
-	// unmet says that no user could meet the version before its release was rolled back.
+	// unmet is true if the release was rolled back before any user could reach it.
 	// +optional
 	Unmet bool `json:"unmet,omitempty"`
-	// lowerings counts that in this release. The third one fails it.
+	// lowerings counts how often traffic was lowered in this release. The third time fails the
+	// release.
 	// +optional
 	Lowerings int32 `json:"lowerings,omitempty"`
-	// jobs says that Jobs of the Rollout's gates may be there.
+	// jobs is true if Jobs created by gates may still exist.
 	// +optional
 	Jobs bool `json:"jobs,omitempty"`
-	// stepsGeneration is the generation of the Rollout whose steps are followed.
+	// stepsGeneration is the generation of the Rollout that the current steps come from.
 	// +optional
 	StepsGeneration int64 `json:"stepsGeneration,omitempty"`
 }

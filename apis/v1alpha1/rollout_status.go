@@ -5,52 +5,50 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// RolloutStatus holds decisions, latches, absolute times and numbers: what a
-// restarted controller cannot observe. The rest of it is for people, and is
-// written only together with a decision.
+// RolloutStatus holds the decisions, times and counts that a restarted controller cannot
+// observe. The other fields are informational and are written together with a decision.
 type RolloutStatus struct {
-	// observedGeneration is the generation of the spec that this status answers.
+	// observedGeneration is the generation of the spec that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions are Ready, Reconciling and Stalled, as kstatus reads them. Ready is False
-	// when somebody must act. Its reason is the state of the release, which is Stable when
-	// the workload runs what it should.
+	// conditions holds Ready, Reconciling and Stalled, following the kstatus conventions.
+	// Ready is False when someone needs to act. Its reason is the state of the release, and is
+	// Stable when the workload runs the desired version.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-	// waitingFor says in a few words what the release waits for. Empty when it
-	// waits for nothing.
+	// waitingFor summarizes what the release is waiting for, if anything.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	WaitingFor string `json:"waitingFor,omitempty"`
-	// workload is what was seen of the workload.
+	// workload is the observed state of the workload.
 	// +optional
 	Workload WorkloadStatus `json:"workload,omitzero"`
-	// stable is the version that serves, or none before the first one was up.
+	// stable is the current production version. It is empty until the first version is up.
 	// +optional
 	Stable RevisionStatus `json:"stable,omitzero"`
-	// canary is the version on its way, or none.
+	// canary is the version being released, if any.
 	// +optional
 	Canary RevisionStatus `json:"canary,omitzero"`
-	// release is the newest attempt to bring a version to all pods.
+	// release describes the current or most recent release.
 	// +optional
 	Release ReleaseStatus `json:"release,omitzero"`
 	// exposure is the share of the traffic that goes to the canary.
 	// +optional
 	Exposure ExposureStatus `json:"exposure,omitzero"`
-	// analysis is the evidence on which the newest decision rests.
+	// analysis is the evidence behind the latest decision.
 	// +optional
 	Analysis AnalysisStatus `json:"analysis,omitzero"`
-	// traffic says who carries the split and on which objects.
+	// traffic names the provider and the objects that split the traffic.
 	// +optional
 	Traffic TrafficStatus `json:"traffic,omitzero"`
-	// record is the controller's own bookkeeping, by which it resumes after a
-	// restart and by which an older controller is kept from writing.
+	// record is internal state. It lets the controller resume after a restart and keeps a
+	// former leader from writing.
 	// +optional
 	Record Record `json:"record,omitzero"`
-	// history are the ends of the last releases, newest first.
+	// history lists the results of recent releases, newest first.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=10
@@ -79,11 +77,10 @@ type WorkloadStatus struct {
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	UID types.UID `json:"uid,omitempty"`
-	// observedGeneration is the newest generation of the workload that this
-	// status rests on.
+	// observedGeneration is the generation of the workload that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// hold says how new templates are held.
+	// hold is the method that keeps the workload from rolling out new templates by itself.
 	// +optional
 	Hold HoldMode `json:"hold,omitempty"`
 }
@@ -94,25 +91,24 @@ type RevisionStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Revision string `json:"revision,omitempty"`
-	// replicas is the number of its pods that were asked for.
+	// replicas is the desired number of pods.
 	// +optional
 	Replicas int32 `json:"replicas,omitempty"`
-	// availableReplicas is the number of its pods that were available.
+	// availableReplicas is the number of available pods.
 	// +optional
 	AvailableReplicas int32 `json:"availableReplicas,omitempty"`
-	// failedBefore says that a release of this version was rolled back, and that it runs
-	// since the workload was made anew with it, or rolled to it without a release.
+	// failedBefore is true if this version is running although it was once rolled back. This
+	// happens when the workload is recreated with it, or rolls it out without Weir.
 	// +optional
 	FailedBefore bool `json:"failedBefore,omitempty"`
-	// trouble says what keeps the stable version from starting pods while another one is
-	// held, such as a Secret that is gone.
+	// trouble explains why the stable version cannot start pods while a new version is held.
+	// An example is a deleted Secret.
 	// +optional
 	// +kubebuilder:validation:MaxLength=256
 	Trouble string `json:"trouble,omitempty"`
 }
 
-// Stage is where a release stands. Conditions are made from it; people read
-// those.
+// Stage is the internal phase of a release. The conditions are derived from it.
 //
 // +kubebuilder:validation:Enum=Idle;Progressing;Promoting;Adopting;RollingBack;Aborted
 type Stage string
@@ -167,29 +163,28 @@ const (
 
 // ReleaseStatus is one attempt to bring one version to all pods.
 type ReleaseStatus struct {
-	// number counts the releases of this Rollout, retries included. An Approval
-	// names it.
+	// number counts the releases of this Rollout, including retries. Approvals refer to it.
 	// +optional
 	Number int64 `json:"number,omitempty"`
-	// stage is where the release stands.
+	// stage is the current phase of the release.
 	// +optional
 	Stage Stage `json:"stage,omitempty"`
-	// cause says why it was rolled back.
+	// cause says why the release was rolled back.
 	// +optional
 	Cause Cause `json:"cause,omitempty"`
 	// message explains the cause.
 	// +optional
 	// +kubebuilder:validation:MaxLength=2048
 	Message string `json:"message,omitempty"`
-	// failedRevision is the version that was rolled back and is not tried again
-	// by itself.
+	// failedRevision is the version that was rolled back. Weir does not retry it
+	// automatically.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	FailedRevision string `json:"failedRevision,omitempty"`
 	// startTime of the release.
 	// +optional
 	StartTime *metav1.Time `json:"startTime,omitempty"`
-	// stepIndex is the current step, from 0.
+	// stepIndex is the zero-based index of the current step.
 	// +optional
 	StepIndex int32 `json:"stepIndex,omitempty"`
 	// stepName is the name of the current step, if it has one.
@@ -200,53 +195,51 @@ type ReleaseStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	Position string `json:"position,omitempty"`
-	// verifiedAt is since when the step's exposure is verified and its gates
-	// are counted. Absent while it is not.
+	// verifiedAt is when Weir verified the step's traffic and started its gates. It is unset
+	// while the traffic is not verified.
 	// +optional
 	VerifiedAt *metav1.MicroTime `json:"verifiedAt,omitempty"`
-	// restartAt is since when the pods of the stable version are being restarted, as
-	// somebody has asked for while another version is held.
+	// restartAt is when Weir began to restart the stable pods. It is set if someone requests a
+	// restart while another version is held.
 	// +optional
 	RestartAt *metav1.Time `json:"restartAt,omitempty"`
-	// stableDownSince is since when the stable version has had no available pod.
+	// stableDownSince is when the stable version lost its last available pod.
 	// +optional
 	StableDownSince *metav1.MicroTime `json:"stableDownSince,omitempty"`
-	// exposedSeconds is for how long the step was exposed before the workload was
-	// scaled to zero. It counts for the hold of the step when the workload is back.
+	// exposedSeconds is how long the step had traffic before the workload was scaled to zero.
+	// This time counts toward the step's hold when the workload scales up again.
 	// +optional
 	ExposedSeconds int64 `json:"exposedSeconds,omitempty"`
-	// deadline is when the step's pods and exposure must be there. Absent while
-	// it does not run.
+	// deadline is when the step's pods and traffic must be in place. It is unset while the
+	// progress deadline is not running.
 	// +optional
 	Deadline *metav1.MicroTime `json:"deadline,omitempty"`
-	// drainUntil is how long the canary's pods stay after they have lost their
-	// traffic.
+	// drainUntil is when the canary's pods may be removed after losing their traffic.
 	// +optional
 	DrainUntil *metav1.MicroTime `json:"drainUntil,omitempty"`
-	// changeAuthor made the change that is being released, if known.
+	// changeAuthor is the author of the change being released, if known.
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	ChangeAuthor string `json:"changeAuthor,omitempty"`
-	// changedBy is the user who wrote the template that is being released, as
-	// admission saw it, whoever is named as the author.
+	// changedBy is the user who wrote the pod template, as recorded at admission. It can
+	// differ from changeAuthor.
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	ChangedBy     string `json:"changedBy,omitempty"`
 	ReleaseChange `json:",inline"`
-	// command is the newest decision of a person by which the release began, was promoted
-	// or ended.
+	// command is the latest user decision that started, promoted or ended the release.
 	// +optional
 	Command CommandStatus `json:"command,omitzero"`
-	// unprovenSteps is how many steps went on without a verdict, since the canary got too
-	// few requests for one.
+	// unprovenSteps counts the steps that continued without a verdict because the canary
+	// received too few requests.
 	// +optional
 	UnprovenSteps int32 `json:"unprovenSteps,omitempty"`
-	// secondPodAt is when the release asked for a second pod of the canary, since the first
-	// alone looked a little worse.
+	// secondPodAt is when Weir requested a second canary pod because the first one looked
+	// slightly worse than stable.
 	// +optional
 	SecondPodAt *metav1.MicroTime `json:"secondPodAt,omitempty"`
-	// reportedFailure is why the analysis would have rolled the release back, while its
-	// enforcement was Report.
+	// reportedFailure is why the analysis would have rolled the release back. It is set when
+	// enforcement is Report.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	ReportedFailure string `json:"reportedFailure,omitempty"`
@@ -259,14 +252,14 @@ type ReleaseStatus struct {
 
 // CommandStatus is a decision of a person that was followed.
 type CommandStatus struct {
-	// action that was asked for.
+	// action is the requested action.
 	// +optional
 	Action ApprovalAction `json:"action,omitempty"`
-	// username of who asked for it.
+	// username is the user who requested the action.
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	Username string `json:"username,omitempty"`
-	// approval is the name of the Approval, which is followed and answered once.
+	// approval is the name of the Approval. Weir acts on each Approval only once.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	Approval string `json:"approval,omitempty"`
@@ -275,23 +268,23 @@ type CommandStatus struct {
 // ExposureStatus is the share of the traffic that goes to the canary: four
 // different facts, as percentages.
 type ExposureStatus struct {
-	// desired is what the release allows now.
+	// desired is the share that the release currently allows.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	Desired string `json:"desired,omitempty"`
-	// configured is what the routes say, or without routes the share of the pods.
+	// configured is the share written in the routes. Without routes, it is the share of pods.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	Configured string `json:"configured,omitempty"`
-	// accepted is what the data plane says that it has taken.
+	// accepted is the share that the data plane has confirmed.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	Accepted string `json:"accepted,omitempty"`
-	// measured is the share of the requests that were counted.
+	// measured is the canary's share of the counted requests.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	Measured string `json:"measured,omitempty"`
-	// measuredRequests is the number of requests on which measured rests.
+	// measuredRequests is the number of requests behind the measured share.
 	// +optional
 	MeasuredRequests int64 `json:"measuredRequests,omitempty"`
 }
@@ -320,26 +313,26 @@ const (
 
 // AnalysisStatus is the evidence on which a decision rests.
 type AnalysisStatus struct {
-	// verdict over all required metrics: the worst of theirs.
+	// verdict is the worst verdict among the required metrics.
 	// +optional
 	Verdict VerdictValue `json:"verdict,omitempty"`
-	// reason is a word for machines.
+	// reason is a machine-readable cause of the verdict.
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	Reason string `json:"reason,omitempty"`
-	// message explains the verdict to people.
+	// message is a human-readable explanation of the verdict.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Message string `json:"message,omitempty"`
-	// estimatedTime is when the analysis can be expected to let the step go on, at the
-	// traffic that there was when this was written: by its verdict, or without one where
-	// that would take too long. Absent when that cannot be said.
+	// estimatedTime is when the analysis is expected to let the step continue, at the current
+	// request rate. If a verdict would take too long, it is when the step continues without
+	// one. It is unset if Weir cannot make an estimate.
 	// +optional
 	EstimatedTime *metav1.Time `json:"estimatedTime,omitempty"`
-	// windowEnd is the end of the window of data on which the verdict rests.
+	// windowEnd is the time of the newest data behind the verdict.
 	// +optional
 	WindowEnd *metav1.Time `json:"windowEnd,omitempty"`
-	// metrics are the verdicts of the metrics.
+	// metrics lists the verdict of each metric.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
@@ -355,11 +348,11 @@ type MetricStatus struct {
 	// verdict of the metric.
 	// +required
 	Verdict VerdictValue `json:"verdict"`
-	// canary is what was seen of the canary, such as "8/742".
+	// canary is the value observed for the canary, such as "8/742".
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	Canary string `json:"canary,omitempty"`
-	// stable is what was seen of the stable version at the same time.
+	// stable is the value observed for the stable version at the same time.
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	Stable string `json:"stable,omitempty"`

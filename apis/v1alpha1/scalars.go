@@ -13,9 +13,8 @@ import (
 // (hundredths of a percent) wherever they are not written by people.
 const FullWeight int32 = 10000
 
-// Duration is a span of time in the grammar of Gateway API (GEP-2257): up to
-// four numbers of at most five digits, each followed by h, m, s or ms, such as
-// 90s, 10m or 1h30m.
+// Duration is a length of time in the Gateway API format (GEP-2257), such as 90s, 10m or
+// 1h30m. It has up to four numbers of at most five digits, each followed by h, m, s or ms.
 //
 // +kubebuilder:validation:MaxLength=24
 // +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')",message="a duration is written as 90s, 10m or 1h30m: up to four numbers, each followed by h, m, s or ms"

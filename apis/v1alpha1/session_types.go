@@ -1,37 +1,35 @@
 package v1alpha1
 
-// SessionAffinity keeps each user with one version while a release has some but not
-// all of the traffic. Routes of kind HTTPRoute and VirtualService keep sessions;
-// beside them a GRPCRoute is split by its weights alone, since gRPC clients keep no
-// cookies.
+// SessionAffinity keeps each user on one version while traffic is split. HTTPRoutes and
+// VirtualServices support it. A GRPCRoute in the same Rollout is split by weight alone,
+// because gRPC clients do not keep cookies.
 //
-// Who comes without the cookie is drawn by the step's weight, and the answer sets
-// the cookie (Path=/, HttpOnly, SameSite=Lax; without Secure, so that hosts without
-// TLS have sessions, too: it names a release and holds no secret). Who was drawn for
-// the new version stays with it until the release ends. When the weight goes up,
-// those of the stable version are drawn once more, so that the new version has the
-// weight as its share of the users, returning and new. A rollback takes every
-// session of the new version back at once, and what is left in browsers means
-// nothing to the next release, not even to a retry of the same template.
+// A request without the cookie is assigned a version by the step's weight, and the
+// response sets the cookie (Path=/, HttpOnly, SameSite=Lax). The cookie holds no secret
+// and omits Secure, so it also works without TLS. Users of the new version stay on it
+// until the release ends. When the weight rises, users of the stable version are assigned
+// again, so that the share of all users matches the weight. A rollback ends all sessions
+// on the new version at once. Old cookies have no effect on later releases or retries.
 //
-// In an HTTPRoute the rules for sessions match the cookie beside what the user's rule
-// matches. Another rule of the route that would so lose requests is refused. Other
-// HTTPRoutes of the same host are not looked at: one that tells its requests apart by one
-// header for the same path loses those with the cookie to an older route.
+// In an HTTPRoute, session rules match the cookie in addition to the user's matches. Weir
+// refuses the route if they would take requests from another of its rules. It does not
+// check other HTTPRoutes for the same host. A newer route that matches the same path and
+// one header loses the requests that carry the cookie.
 //
-// Clients that keep no cookies are drawn at each request. The measured share of the
-// requests is shown, but no step waits for it: some users send more of them.
+// Clients that ignore cookies are assigned on every request. The status shows the measured
+// share of requests, but steps do not wait for it, because some users send more requests
+// than others.
 type SessionAffinity struct {
-	// cookieName is the name of the cookie. Rollouts behind one host need names of
-	// their own. Absent: weir-<name of the Rollout>.
+	// cookieName is the name of the cookie. Rollouts that share a host need different names.
+	// Defaults to weir-<Rollout name>.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9][-A-Za-z0-9._]*$`
 	CookieName string `json:"cookieName,omitempty"`
-	// maxAge is how long a session lasts, in whole seconds; after it the user is drawn
-	// anew. Absent: 24h.
+	// maxAge is how long a session lasts, in whole seconds. After that, the user is assigned a
+	// version again. Defaults to 24h.
 	// +optional
-	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$') && !self.contains('ms')",message="maxAge must be at least one second, and in whole seconds: leave it away for 24h"
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$') && !self.contains('ms')",message="maxAge must be at least one second, and in whole seconds: omit it for the default of 24h"
 	MaxAge Duration `json:"maxAge,omitempty"`
 }
