@@ -70,4 +70,7 @@ type RequestCounters struct {
 	// ServiceLabel and NamespaceLabel are the labels that name the Service to which a
 	// request was sent, and its namespace.
 	ServiceLabel, NamespaceLabel string
+	// Stable and Canary are the values of ServiceLabel for each version, if the label holds
+	// something other than the name of a Service. NamespaceLabel may then be empty.
+	Stable, Canary []string
 }
