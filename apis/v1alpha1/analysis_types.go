@@ -4,7 +4,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// AnalysisTemplate names metrics that a release must keep.
+// AnalysisTemplate lists the metrics that Weir checks during a release.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -34,7 +34,7 @@ type AnalysisTemplateList struct {
 	Items           []AnalysisTemplate `json:"items"`
 }
 
-// ClusterAnalysisTemplate is an AnalysisTemplate for every namespace.
+// ClusterAnalysisTemplate is an AnalysisTemplate that Rollouts in any namespace can use.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -64,22 +64,23 @@ type ClusterAnalysisTemplateList struct {
 	Items           []ClusterAnalysisTemplate `json:"items"`
 }
 
-// AnalysisTemplateSpec names metrics that a release must keep.
+// AnalysisTemplateSpec lists the metrics that Weir checks during a release.
 type AnalysisTemplateSpec struct {
-	// metricSourceName names the MetricSource. Absent: the default one.
+	// metricSourceName is the name of the MetricSource to query. If it is not set, Weir uses
+	// the default MetricSource.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	MetricSourceName string `json:"metricSourceName,omitempty"`
-	// parameters are replaced in queries, written as {{args.<name>}} inside a
-	// string literal of PromQL, where the value is quoted. Built in, written
-	// without args: {{namespace}}, {{workload}}, {{canaryPods}} and
-	// {{stablePods}}, the last two as regular expressions.
+	// parameters are values that a Rollout passes to the queries. Write {{args.<name>}} inside
+	// a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}},
+	// {{canaryPods}} and {{stablePods}} are always available. The last two are regular
+	// expressions.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=16
 	Parameters []Parameter `json:"parameters,omitempty"`
-	// metrics of the template.
+	// metrics are the checks that the new version must pass.
 	// +required
 	// +listType=map
 	// +listMapKey=name
@@ -96,7 +97,8 @@ type Parameter struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-zA-Z_][a-zA-Z0-9_]*$`
 	Name string `json:"name"`
-	// default value. Absent: the Rollout must give one.
+	// default is used if the Rollout passes no value. Without a default, the parameter is
+	// required.
 	// +optional
 	// +kubebuilder:validation:MaxLength=256
 	Default *string `json:"default,omitempty"`
@@ -109,15 +111,15 @@ type MetricType string
 
 // The kinds of metrics.
 const (
-	// MetricRatio counts bad events against all events.
+	// MetricRatio measures the share of bad events.
 	MetricRatio MetricType = "Ratio"
-	// MetricLatency counts slow events against all events, by a histogram.
+	// MetricLatency measures the share of slow events in a histogram.
 	MetricLatency MetricType = "Latency"
-	// MetricCount counts events by the time that pods run.
+	// MetricCount measures events per second of pod run time.
 	MetricCount MetricType = "Count"
 	// MetricGauge compares a value that goes up and down, pod by pod.
 	MetricGauge MetricType = "Gauge"
-	// MetricCondition compares the one value of a query with a limit.
+	// MetricCondition compares the result of a query with a limit.
 	MetricCondition MetricType = "Condition"
 )
 
@@ -132,7 +134,7 @@ const (
 	RoleAdvisory MetricRole = "Advisory"
 )
 
-// Metric is one thing that a release must keep.
+// Metric is one check that the new version must pass.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.ratio) == (self.type == 'Ratio')",message="ratio goes with type Ratio, and type Ratio needs it"
 // +kubebuilder:validation:XValidation:rule="has(self.latency) == (self.type == 'Latency')",message="latency goes with type Latency, and type Latency needs it"
@@ -146,73 +148,72 @@ type Metric struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Name string `json:"name"`
-	// type of the metric.
+	// type is the kind of metric. Set the field of the same name, too.
 	// +required
 	Type MetricType `json:"type"`
-	// role says whether the metric may stop a release. Advisory metrics are shown
-	// only.
+	// role says whether the metric can stop a release. An Advisory metric is only reported.
 	// +optional
 	// +default="Required"
 	Role MetricRole `json:"role,omitempty"`
-	// ratio counts bad events against all events, such as failed requests.
+	// ratio measures the share of bad events, such as failed requests.
 	// +optional
 	Ratio *RatioMetric `json:"ratio,omitempty"`
-	// latency counts slow events against all events.
+	// latency measures the share of slow events.
 	// +optional
 	Latency *LatencyMetric `json:"latency,omitempty"`
-	// count counts events by the time that pods run, such as failed jobs or restarts.
+	// count measures how often something happens per pod, such as failed jobs or restarts.
 	// +optional
 	Count *CountMetric `json:"count,omitempty"`
 	// gauge compares a value that goes up and down, such as memory in use.
 	// +optional
 	Gauge *GaugeMetric `json:"gauge,omitempty"`
-	// condition compares the one value of a query with a limit.
+	// condition compares the result of a PromQL query with a limit.
 	// +optional
 	Condition *ConditionMetric `json:"condition,omitempty"`
 }
 
-// Selector is a PromQL vector selector of a counter, without functions, such
-// as http_requests_total{code=~"5.."}. The pods of each version are added to
-// it.
+// Selector is a PromQL vector selector without functions, such as
+// http_requests_total{code=~"5.."}. Weir adds the labels that select the pods of each
+// version.
 //
 // +kubebuilder:validation:MaxLength=512
 // +kubebuilder:validation:Pattern=`^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$`
 type Selector string
 
-// Signal names series that the data plane keeps by itself.
+// Signal names a metric that the service mesh provides.
 //
 // +kubebuilder:validation:Enum=RequestErrors;RequestDuration
 type Signal string
 
 // The signals.
 const (
-	// SignalRequestErrors are requests that a version failed, among all that it got.
+	// SignalRequestErrors is the share of a version's requests that failed.
 	SignalRequestErrors Signal = "RequestErrors"
 	// SignalRequestDuration is how long the requests to a version took.
 	SignalRequestDuration Signal = "RequestDuration"
 )
 
-// Tolerance is how much worse than the stable version the new one may be.
+// Tolerance says how much worse the new version may be than the stable version.
 //
 // +kubebuilder:validation:MinProperties=1
 type Tolerance struct {
-	// relative to the stable version, such as "25%". Absent: what the sensitivity of
-	// the Rollout's analysis says.
+	// relative is the tolerated increase over the stable version, such as "25%". The default
+	// depends on spec.analysis.sensitivity of the Rollout.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	// +kubebuilder:validation:Pattern=`^[0-9]{1,4}([.][0-9]{1,4})?%$`
 	Relative string `json:"relative,omitempty"`
-	// absolute is tolerated on top: for type Ratio a share of all events, such as "0.05%",
-	// and for type Latency how much longer any of them may take, such as "5ms". Absent:
-	// "0.02%", and "10us".
+	// absolute is tolerated in addition to relative. For a Ratio it is a share of all events
+	// and defaults to "0.02%". For a Latency it is the extra time that each event may take,
+	// such as "5ms", and defaults to "10us".
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	// +kubebuilder:validation:Pattern=`^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$`
 	Absolute string `json:"absolute,omitempty"`
 }
 
-// RatioMetric counts bad events against all events. The new version is compared with
-// the stable one at the same moments, or, with maxRatio, with a limit.
+// RatioMetric measures the share of bad events. Weir compares it with the stable version's
+// share at the same time, or with maxRatio if that is set.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.signal) || has(self.bad) || has(self.total)",message="name a signal such as RequestErrors, or the counters of bad and total"
 // +kubebuilder:validation:XValidation:rule="!has(self.signal) || !has(self.bad) && !has(self.total)",message="signal stands for bad and total: give either signal, or bad and total"
@@ -220,64 +221,61 @@ type Tolerance struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.signal) || self.signal == 'RequestErrors'",message="the signal of a ratio is RequestErrors: RequestDuration goes with type Latency"
 // +kubebuilder:validation:XValidation:rule="!has(self.tolerance) || !has(self.tolerance.absolute) || self.tolerance.absolute.endsWith('%')",message="the absolute tolerance of a ratio is a share of all events, such as 0.05%"
 type RatioMetric struct {
-	// signal counts by what carries the traffic instead of bad and total: the proxies
-	// of the mesh, on the side of the callers. RequestErrors are answers with 5xx, gRPC
-	// calls that ended for a reason of the server's, and requests that got no answer
-	// from the version at all. It needs routes that Istio or Linkerd carries.
+	// signal uses the counters of the callers' mesh proxies instead of bad and total.
+	// RequestErrors counts 5xx responses, gRPC server errors, and requests that got no
+	// response. It requires Istio or Linkerd.
 	// +optional
 	Signal Signal `json:"signal,omitempty"`
-	// bad selects the counter of bad events of a version's pods.
+	// bad selects the counter of bad events.
 	// +optional
 	Bad Selector `json:"bad,omitempty"`
-	// total selects the counter of all events, the bad ones among them.
+	// total selects the counter of all events, including the bad ones.
 	// +optional
 	Total Selector `json:"total,omitempty"`
-	// maxRatio is the largest share of bad events that is acceptable, such as
-	// "0.5%", whatever the stable version does. While that one breaks the limit, too,
-	// the new version fails only if it is worse. Absent: the new version is compared
-	// with the stable one.
+	// maxRatio is the highest acceptable share of bad events, such as "0.5%". While the stable
+	// version also exceeds it, the new version fails only if it is worse. If maxRatio is not
+	// set, Weir compares the two versions.
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	// +kubebuilder:validation:Pattern=`^(100|[0-9]{1,2}([.][0-9]{1,4})?)%$`
 	MaxRatio string `json:"maxRatio,omitempty"`
-	// tolerance is how much worse than the stable version the new one may be. Beside
-	// maxRatio it counts only while the stable version breaks the limit, too: to compare
-	// the versions as well, write a second metric.
+	// tolerance says how much worse the new version may be than the stable version. If
+	// maxRatio is set, it applies only while the stable version also exceeds that limit. To
+	// have both a limit and a comparison, add a second metric.
 	// +optional
 	Tolerance *Tolerance `json:"tolerance,omitempty"`
 }
 
-// LatencyMetric compares how long events take with the stable version: how many of them
-// are slower than each of a few durations.
+// LatencyMetric compares how long events take in the two versions. Weir picks a few
+// thresholds and compares the share of events that are slower than each.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.signal) != has(self.histogram)",message="name either the signal RequestDuration or a histogram"
 // +kubebuilder:validation:XValidation:rule="!has(self.signal) || self.signal == 'RequestDuration'",message="the signal of a latency is RequestDuration: RequestErrors goes with type Ratio"
 // +kubebuilder:validation:XValidation:rule="!has(self.tolerance) || !has(self.tolerance.absolute) || self.tolerance.absolute.endsWith('s')",message="a latency has a relative tolerance only, or an absolute one in time, such as 5ms"
 type LatencyMetric struct {
-	// signal takes the durations that the proxies of the mesh keep, on the side of the
-	// callers. It needs routes that Istio or Linkerd carries.
+	// signal uses the durations that the callers' mesh proxies measure. It requires Istio or
+	// Linkerd.
 	// +optional
 	Signal Signal `json:"signal,omitempty"`
-	// histogram selects a histogram of the pods, native or classic, without the suffix
-	// _bucket, such as http_request_duration_seconds.
+	// histogram selects a native or classic histogram that the pods expose, such as
+	// http_request_duration_seconds. Omit the suffix _bucket.
 	// +optional
 	Histogram Selector `json:"histogram,omitempty"`
-	// tolerance is how many more slow events than the stable version the new one may
-	// have, and how much longer they may take whatever their number.
+	// tolerance says how many more slow events the new version may have (relative), and how
+	// much longer each event may take (absolute).
 	// +optional
 	Tolerance *Tolerance `json:"tolerance,omitempty"`
 }
 
-// CountMetric compares how often something happens by the time that pods run with the
-// stable version.
+// CountMetric compares how often something happens in the two versions, per second of pod
+// run time.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.tolerance) || !has(self.tolerance.absolute)",message="a count has a relative tolerance only"
 type CountMetric struct {
-	// events selects the counter of events of a version's pods, such as
-	// jobs_total{result="failed"}.
+	// events selects the counter, such as jobs_total{result="failed"}.
 	// +required
 	Events Selector `json:"events"`
-	// tolerance is how many more events than the stable version the new one may have.
+	// tolerance says how many more events the new version may have than the stable version.
 	// +optional
 	Tolerance *Tolerance `json:"tolerance,omitempty"`
 }
@@ -293,19 +291,19 @@ const (
 	WorseLower  Direction = "Lower"
 )
 
-// GaugeMetric compares a value that goes up and down with the stable version, pod by
-// pod. It needs at least two pods of the new version and five of the stable one.
+// GaugeMetric compares a gauge between the pods of the two versions. It needs at least two
+// canary pods and five stable pods.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.tolerance) || !has(self.tolerance.absolute)",message="a gauge has a relative tolerance only"
 type GaugeMetric struct {
-	// value selects the gauge, one series a pod, such as
-	// container_memory_working_set_bytes{container="web"}.
+	// value selects the gauge, such as container_memory_working_set_bytes{container="web"}. It
+	// must match one series per pod.
 	// +required
 	Value Selector `json:"value"`
-	// worse says which values are worse.
+	// worse says whether higher or lower values are worse.
 	// +required
 	Worse Direction `json:"worse"`
-	// tolerance is how much worse than the stable version's the values may be.
+	// tolerance says how much worse the new version's values may be than the stable version's.
 	// +optional
 	Tolerance *Tolerance `json:"tolerance,omitempty"`
 }
@@ -323,11 +321,11 @@ const (
 	GreaterThanOrEqual Operator = "GreaterThanOrEqual"
 )
 
-// ConditionMetric compares the one value of a query with a limit.
+// ConditionMetric compares the result of a query with a limit.
 //
 // +kubebuilder:validation:XValidation:rule="self.failAfter <= self.outOf",message="failAfter may not be greater than outOf (3 and 5 when absent): such a metric could never fail"
 type ConditionMetric struct {
-	// query in PromQL, with exactly one value.
+	// query is a PromQL query that returns exactly one value.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=4096
@@ -335,17 +333,18 @@ type ConditionMetric struct {
 	// failWhen says which values are bad.
 	// +required
 	FailWhen Limit `json:"failWhen"`
-	// interval between two looks. Absent: 30s.
+	// interval is the time between two measurements. Defaults to 30s.
 	// +optional
 	Interval Duration `json:"interval,omitempty"`
-	// failAfter is how many of the last outOf looks must be bad for a failure.
+	// failAfter is the number of bad measurements that fails the metric. Only the last outOf
+	// measurements count.
 	// +optional
 	// +default=3
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=100
 	FailAfter int32 `json:"failAfter,omitempty"`
-	// outOf is how many looks count. The metric passes when that many looks of
-	// this step are there and fewer than failAfter of them are bad.
+	// outOf is the number of recent measurements that count. The metric passes when the
+	// current step has that many, and fewer than failAfter of them are bad.
 	// +optional
 	// +default=5
 	// +kubebuilder:validation:Minimum=1
@@ -355,7 +354,7 @@ type ConditionMetric struct {
 
 // Limit says which values are bad.
 type Limit struct {
-	// operator between the value of the query, on the left, and value.
+	// operator compares the result of the query (left) with value (right).
 	// +required
 	Operator Operator `json:"operator"`
 	// value is a decimal number, as a string.
@@ -367,10 +366,11 @@ type Limit struct {
 
 // AnalysisTemplateStatus says whether a template can be used.
 type AnalysisTemplateStatus struct {
-	// observedGeneration is the generation that this status answers.
+	// observedGeneration is the generation of the template that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions: Ready is True when every query parses and its source is there.
+	// conditions has one entry, Ready. It is False if a query is invalid, the MetricSource
+	// does not exist, or a metric can never find data.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

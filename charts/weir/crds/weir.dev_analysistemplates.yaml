@@ -31,7 +31,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: AnalysisTemplate names metrics that a release must keep.
+        description: AnalysisTemplate lists the metrics that Weir checks during a
+          release.
         properties:
           apiVersion:
             description: |-
@@ -54,23 +55,25 @@ spec:
             description: spec names the metrics.
             properties:
               metricSourceName:
-                description: 'metricSourceName names the MetricSource. Absent: the
-                  default one.'
+                description: |-
+                  metricSourceName is the name of the MetricSource to query. If it is not set, Weir uses
+                  the default MetricSource.
                 maxLength: 253
                 type: string
               metrics:
-                description: metrics of the template.
+                description: metrics are the checks that the new version must pass.
                 items:
-                  description: Metric is one thing that a release must keep.
+                  description: Metric is one check that the new version must pass.
                   properties:
                     condition:
-                      description: condition compares the one value of a query with
-                        a limit.
+                      description: condition compares the result of a PromQL query
+                        with a limit.
                       properties:
                         failAfter:
                           default: 3
-                          description: failAfter is how many of the last outOf looks
-                            must be bad for a failure.
+                          description: |-
+                            failAfter is the number of bad measurements that fails the metric. Only the last outOf
+                            measurements count.
                           format: int32
                           maximum: 100
                           minimum: 1
@@ -79,8 +82,8 @@ spec:
                           description: failWhen says which values are bad.
                           properties:
                             operator:
-                              description: operator between the value of the query,
-                                on the left, and value.
+                              description: operator compares the result of the query
+                                (left) with value (right).
                               enum:
                               - LessThan
                               - LessThanOrEqual
@@ -97,7 +100,8 @@ spec:
                           - value
                           type: object
                         interval:
-                          description: 'interval between two looks. Absent: 30s.'
+                          description: interval is the time between two measurements.
+                            Defaults to 30s.
                           maxLength: 24
                           type: string
                           x-kubernetes-validations:
@@ -107,14 +111,15 @@ spec:
                         outOf:
                           default: 5
                           description: |-
-                            outOf is how many looks count. The metric passes when that many looks of
-                            this step are there and fewer than failAfter of them are bad.
+                            outOf is the number of recent measurements that count. The metric passes when the
+                            current step has that many, and fewer than failAfter of them are bad.
                           format: int32
                           maximum: 100
                           minimum: 1
                           type: integer
                         query:
-                          description: query in PromQL, with exactly one value.
+                          description: query is a PromQL query that returns exactly
+                            one value.
                           maxLength: 4096
                           minLength: 1
                           type: string
@@ -127,33 +132,31 @@ spec:
                           when absent): such a metric could never fail'
                         rule: self.failAfter <= self.outOf
                     count:
-                      description: count counts events by the time that pods run,
-                        such as failed jobs or restarts.
+                      description: count measures how often something happens per
+                        pod, such as failed jobs or restarts.
                       properties:
                         events:
-                          description: |-
-                            events selects the counter of events of a version's pods, such as
-                            jobs_total{result="failed"}.
+                          description: events selects the counter, such as jobs_total{result="failed"}.
                           maxLength: 512
                           pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
                           type: string
                         tolerance:
-                          description: tolerance is how many more events than the
-                            stable version the new one may have.
+                          description: tolerance says how many more events the new
+                            version may have than the stable version.
                           minProperties: 1
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated on top: for type Ratio a share of all events, such as "0.05%",
-                                and for type Latency how much longer any of them may take, such as "5ms". Absent:
-                                "0.02%", and "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events
+                                and defaults to "0.02%". For a Latency it is the extra time that each event may take,
+                                such as "5ms", and defaults to "10us".
                               maxLength: 16
                               pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
                             relative:
                               description: |-
-                                relative to the stable version, such as "25%". Absent: what the sensitivity of
-                                the Rollout's analysis says.
+                                relative is the tolerated increase over the stable version, such as "25%". The default
+                                depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
                               pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
@@ -169,35 +172,36 @@ spec:
                         as memory in use.
                       properties:
                         tolerance:
-                          description: tolerance is how much worse than the stable
-                            version's the values may be.
+                          description: tolerance says how much worse the new version's
+                            values may be than the stable version's.
                           minProperties: 1
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated on top: for type Ratio a share of all events, such as "0.05%",
-                                and for type Latency how much longer any of them may take, such as "5ms". Absent:
-                                "0.02%", and "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events
+                                and defaults to "0.02%". For a Latency it is the extra time that each event may take,
+                                such as "5ms", and defaults to "10us".
                               maxLength: 16
                               pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
                             relative:
                               description: |-
-                                relative to the stable version, such as "25%". Absent: what the sensitivity of
-                                the Rollout's analysis says.
+                                relative is the tolerated increase over the stable version, such as "25%". The default
+                                depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
                               pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
                           type: object
                         value:
                           description: |-
-                            value selects the gauge, one series a pod, such as
-                            container_memory_working_set_bytes{container="web"}.
+                            value selects the gauge, such as container_memory_working_set_bytes{container="web"}. It
+                            must match one series per pod.
                           maxLength: 512
                           pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
                           type: string
                         worse:
-                          description: worse says which values are worse.
+                          description: worse says whether higher or lower values are
+                            worse.
                           enum:
                           - Higher
                           - Lower
@@ -210,41 +214,41 @@ spec:
                       - message: a gauge has a relative tolerance only
                         rule: '!has(self.tolerance) || !has(self.tolerance.absolute)'
                     latency:
-                      description: latency counts slow events against all events.
+                      description: latency measures the share of slow events.
                       properties:
                         histogram:
                           description: |-
-                            histogram selects a histogram of the pods, native or classic, without the suffix
-                            _bucket, such as http_request_duration_seconds.
+                            histogram selects a native or classic histogram that the pods expose, such as
+                            http_request_duration_seconds. Omit the suffix _bucket.
                           maxLength: 512
                           pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
                           type: string
                         signal:
                           description: |-
-                            signal takes the durations that the proxies of the mesh keep, on the side of the
-                            callers. It needs routes that Istio or Linkerd carries.
+                            signal uses the durations that the callers' mesh proxies measure. It requires Istio or
+                            Linkerd.
                           enum:
                           - RequestErrors
                           - RequestDuration
                           type: string
                         tolerance:
                           description: |-
-                            tolerance is how many more slow events than the stable version the new one may
-                            have, and how much longer they may take whatever their number.
+                            tolerance says how many more slow events the new version may have (relative), and how
+                            much longer each event may take (absolute).
                           minProperties: 1
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated on top: for type Ratio a share of all events, such as "0.05%",
-                                and for type Latency how much longer any of them may take, such as "5ms". Absent:
-                                "0.02%", and "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events
+                                and defaults to "0.02%". For a Latency it is the extra time that each event may take,
+                                such as "5ms", and defaults to "10us".
                               maxLength: 16
                               pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
                             relative:
                               description: |-
-                                relative to the stable version, such as "25%". Absent: what the sensitivity of
-                                the Rollout's analysis says.
+                                relative is the tolerated increase over the stable version, such as "25%". The default
+                                depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
                               pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
@@ -267,60 +271,57 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     ratio:
-                      description: ratio counts bad events against all events, such
-                        as failed requests.
+                      description: ratio measures the share of bad events, such as
+                        failed requests.
                       properties:
                         bad:
-                          description: bad selects the counter of bad events of a
-                            version's pods.
+                          description: bad selects the counter of bad events.
                           maxLength: 512
                           pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
                           type: string
                         maxRatio:
                           description: |-
-                            maxRatio is the largest share of bad events that is acceptable, such as
-                            "0.5%", whatever the stable version does. While that one breaks the limit, too,
-                            the new version fails only if it is worse. Absent: the new version is compared
-                            with the stable one.
+                            maxRatio is the highest acceptable share of bad events, such as "0.5%". While the stable
+                            version also exceeds it, the new version fails only if it is worse. If maxRatio is not
+                            set, Weir compares the two versions.
                           maxLength: 16
                           pattern: ^(100|[0-9]{1,2}([.][0-9]{1,4})?)%$
                           type: string
                         signal:
                           description: |-
-                            signal counts by what carries the traffic instead of bad and total: the proxies
-                            of the mesh, on the side of the callers. RequestErrors are answers with 5xx, gRPC
-                            calls that ended for a reason of the server's, and requests that got no answer
-                            from the version at all. It needs routes that Istio or Linkerd carries.
+                            signal uses the counters of the callers' mesh proxies instead of bad and total.
+                            RequestErrors counts 5xx responses, gRPC server errors, and requests that got no
+                            response. It requires Istio or Linkerd.
                           enum:
                           - RequestErrors
                           - RequestDuration
                           type: string
                         tolerance:
                           description: |-
-                            tolerance is how much worse than the stable version the new one may be. Beside
-                            maxRatio it counts only while the stable version breaks the limit, too: to compare
-                            the versions as well, write a second metric.
+                            tolerance says how much worse the new version may be than the stable version. If
+                            maxRatio is set, it applies only while the stable version also exceeds that limit. To
+                            have both a limit and a comparison, add a second metric.
                           minProperties: 1
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated on top: for type Ratio a share of all events, such as "0.05%",
-                                and for type Latency how much longer any of them may take, such as "5ms". Absent:
-                                "0.02%", and "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events
+                                and defaults to "0.02%". For a Latency it is the extra time that each event may take,
+                                such as "5ms", and defaults to "10us".
                               maxLength: 16
                               pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
                             relative:
                               description: |-
-                                relative to the stable version, such as "25%". Absent: what the sensitivity of
-                                the Rollout's analysis says.
+                                relative is the tolerated increase over the stable version, such as "25%". The default
+                                depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
                               pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
                           type: object
                         total:
-                          description: total selects the counter of all events, the
-                            bad ones among them.
+                          description: total selects the counter of all events, including
+                            the bad ones.
                           maxLength: 512
                           pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
                           type: string
@@ -344,15 +345,15 @@ spec:
                           || self.tolerance.absolute.endsWith(''%'')'
                     role:
                       default: Required
-                      description: |-
-                        role says whether the metric may stop a release. Advisory metrics are shown
-                        only.
+                      description: role says whether the metric can stop a release.
+                        An Advisory metric is only reported.
                       enum:
                       - Required
                       - Advisory
                       type: string
                     type:
-                      description: type of the metric.
+                      description: type is the kind of metric. Set the field of the
+                        same name, too.
                       enum:
                       - Ratio
                       - Latency
@@ -385,15 +386,17 @@ spec:
                 x-kubernetes-list-type: map
               parameters:
                 description: |-
-                  parameters are replaced in queries, written as {{args.<name>}} inside a
-                  string literal of PromQL, where the value is quoted. Built in, written
-                  without args: {{namespace}}, {{workload}}, {{canaryPods}} and
-                  {{stablePods}}, the last two as regular expressions.
+                  parameters are values that a Rollout passes to the queries. Write {{args.<name>}} inside
+                  a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}},
+                  {{canaryPods}} and {{stablePods}} are always available. The last two are regular
+                  expressions.
                 items:
                   description: Parameter is a value that a Rollout gives to a template.
                   properties:
                     default:
-                      description: 'default value. Absent: the Rollout must give one.'
+                      description: |-
+                        default is used if the Rollout passes no value. Without a default, the parameter is
+                        required.
                       maxLength: 256
                       type: string
                     name:
@@ -417,8 +420,9 @@ spec:
             description: status says whether the template can be used.
             properties:
               conditions:
-                description: 'conditions: Ready is True when every query parses and
-                  its source is there.'
+                description: |-
+                  conditions has one entry, Ready. It is False if a query is invalid, the MetricSource
+                  does not exist, or a metric can never find data.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -479,8 +483,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: observedGeneration is the generation that this status
-                  answers.
+                description: observedGeneration is the generation of the template
+                  that this status describes.
                 format: int64
                 type: integer
             type: object

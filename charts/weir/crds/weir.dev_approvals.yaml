@@ -44,10 +44,10 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Approval is one decision of one person: about a gate, or to promote, abort or
-          retry a release. It cannot be changed, and it counts for the release that it
-          names and no other. Admission checks that the approver is who asks, and that
-          RBAC allows it.
+          Approval records one decision: to approve or reject a gate, or to promote, abort or
+          retry a release. It is immutable and applies only to the release that it names.
+          Admission checks that the approver is the requesting user and that RBAC allows the
+          action.
         properties:
           apiVersion:
             description: |-
@@ -80,12 +80,13 @@ spec:
                 type: string
               approver:
                 description: |-
-                  approver is who decided. Admission fills it in where the cluster has
-                  MutatingAdmissionPolicy, and refuses any other.
+                  approver is the user who made the decision. It must be the user who creates the
+                  Approval. Clusters with MutatingAdmissionPolicy fill it in.
                 properties:
                   username:
-                    description: username in Kubernetes, or "channel:" and the name
-                      of a Channel whose system answered.
+                    description: |-
+                      username is the Kubernetes user name. For an answer from another system, it is
+                      "channel:" followed by the name of the Channel.
                     maxLength: 512
                     minLength: 1
                     type: string
@@ -93,17 +94,17 @@ spec:
                 - username
                 type: object
               gate:
-                description: gate that is approved or rejected.
+                description: gate is the name of the gate to approve or reject.
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
               reason:
-                description: reason of the decision.
+                description: reason explains the decision. It is required for Reject.
                 maxLength: 1024
                 type: string
               release:
-                description: release is status.release.number of the Rollout.
+                description: release is the target's status.release.number.
                 format: int64
                 minimum: 1
                 type: integer
@@ -113,7 +114,7 @@ spec:
                 minLength: 1
                 type: string
               targetRef:
-                description: targetRef names the Rollout.
+                description: targetRef names the Rollout or CassandraRollout.
                 properties:
                   kind:
                     description: kind of the target.
@@ -128,8 +129,8 @@ spec:
                     type: string
                   uid:
                     description: |-
-                      uid of the target, metadata.uid: of two Rollouts with one name after each
-                      other the decision is about one.
+                      uid is the target's metadata.uid. It keeps the decision from applying to a later object
+                      with the same name.
                     maxLength: 64
                     minLength: 1
                     type: string
@@ -147,19 +148,19 @@ spec:
             x-kubernetes-validations:
             - message: 'an Approval cannot be changed: create another'
               rule: self == oldSelf
-            - message: 'Approve and Reject name a gate, and only they do: to end the
-                whole release, use action Abort'
+            - message: Approve and Reject name a gate; other actions must not. To
+                end the whole release, use action Abort
               rule: has(self.gate) == (self.action in ['Approve', 'Reject'])
-            - message: a Reject needs a reason, for those who read it later
+            - message: 'a Reject needs a reason: set spec.reason'
               rule: self.action != 'Reject' || (has(self.reason) && size(self.reason)
                 > 0)
           status:
-            description: status says whether it counted.
+            description: status reports whether the decision was accepted.
             properties:
               conditions:
                 description: |-
-                  conditions: Accepted is True with reason Counted, or False with
-                  WrongRelease, NotAsked, Expired, SameUser or ChangeAuthor.
+                  conditions holds the Accepted condition. It is True with the reason Counted, or False
+                  with the reason WrongRelease, NotAsked, Expired, SameUser or ChangeAuthor.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

@@ -87,8 +87,8 @@ spec:
                 properties:
                   analysis:
                     description: |-
-                      analysis says what verdict the step needs. Implied when the Rollout has an
-                      analysis.
+                      analysis sets the verdict that the step needs. If the Rollout has an analysis, every
+                      step has this gate by default.
                     minProperties: 1
                     properties:
                       onLowTraffic:
@@ -109,10 +109,10 @@ spec:
                         type: string
                       require:
                         description: |-
-                          require is the verdict that the step needs. NoFailure is also met while there
-                          are too few data for a verdict. Pass takes requests: where there are too few of
-                          them, onLowTraffic says what happens. Absent: Pass where the new version has some
-                          but not all of the traffic, else NoFailure.
+                          require is the verdict that the step needs. NoFailure is met even when there is too
+                          little data for a verdict. Pass needs enough requests; if there are too few,
+                          onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
+                          traffic, and to NoFailure otherwise.
                         enum:
                         - Pass
                         - NoFailure
@@ -129,17 +129,17 @@ spec:
                     type: object
                   approvals:
                     description: |-
-                      approvals are answered by people or by other systems, when the other gates have
-                      passed. The name of each is unique over all steps.
+                      approvals lists the decisions needed from people or other systems. By default, Weir asks
+                      for them after the other gates have passed. Names must be unique across all steps.
                     items:
                       description: |-
-                        ApprovalGate is answered by people, or by the system that a Channel names. Which people
-                        may answer it is RBAC: the verb approve on rollouts/<name of the gate>.
+                        ApprovalGate waits for a decision from people or from another system. To answer it, a
+                        user needs the RBAC verb approve on rollouts/<gate name>.
                       properties:
                         ask:
                           default: AfterOtherGates
-                          description: ask says when people are asked. An approval
-                            that comes early counts.
+                          description: ask controls when Weir asks for approval. An
+                            approval given earlier still counts.
                           enum:
                           - AfterOtherGates
                           - Immediately
@@ -147,18 +147,18 @@ spec:
                         changeAuthor:
                           default: Allowed
                           description: |-
-                            changeAuthor says whether the approval of the author of the change counts:
-                            of the user in the workload's annotation weir.dev/change-author, which CI
-                            writes where a tool such as Argo CD or Flux brings the change, and of the user
-                            who wrote the template (weir.dev/changed-by).
+                            changeAuthor controls whether the author of a change may approve it. Two users count as
+                            authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the
+                            workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such
+                            as Argo CD or Flux applies your changes.
                           enum:
                           - Allowed
                           - Excluded
                           type: string
                         channelRef:
                           description: |-
-                            channelRef names a Channel of type Webhook, whose system is asked. People who may
-                            answer the gate still can.
+                            channelRef names a Channel of type Webhook. Weir asks that system for the decision.
+                            Authorized users can still answer the gate themselves.
                           properties:
                             name:
                               description: name of the Channel.
@@ -177,28 +177,28 @@ spec:
                           minimum: 1
                           type: integer
                         name:
-                          description: name of the gate, unique over all steps of
-                            the Rollout.
+                          description: name identifies the gate. It must be unique
+                            across all steps.
                           maxLength: 63
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           type: string
                           x-kubernetes-validations:
-                          - message: 'status, scale and finalizers are subresources
-                              of their own: give the gate another name'
+                          - message: 'status, scale and finalizers are reserved for
+                              subresources: give the gate another name'
                             rule: '!(self in [''status'', ''scale'', ''finalizers''])'
                         onTimeout:
                           default: Hold
-                          description: onTimeout says what happens then. An approval
-                            is never given by time.
+                          description: |-
+                            onTimeout is the action to take when nobody answers within timeout. A timeout never
+                            approves a release.
                           enum:
                           - Hold
                           - Rollback
                           type: string
                         timeout:
-                          description: |-
-                            timeout is how long to wait from the moment people are asked. Absent: for
-                            ever.
+                          description: timeout is how long to wait after asking. By
+                            default there is no limit.
                           maxLength: 24
                           type: string
                           x-kubernetes-validations:
@@ -211,8 +211,8 @@ spec:
                       x-kubernetes-validations:
                       - fieldPath: .minApprovals
                         message: 'a gate with channelRef needs one approval, since
-                          a system approves once: leave minApprovals away, and ask
-                          people in a gate of their own'
+                          a system approves once: omit minApprovals, and use a separate
+                          gate for people'
                         rule: '!has(self.channelRef) || !has(self.minApprovals) ||
                           self.minApprovals == 1'
                     maxItems: 4
@@ -223,8 +223,8 @@ spec:
                     x-kubernetes-list-type: map
                   hold:
                     description: |-
-                      hold is the least time at this exposure, counted from the moment at which
-                      it was verified, without interruption.
+                      hold is the minimum time to stay at this step. It starts when Weir has verified the
+                      step's traffic, and it must pass without interruption.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -233,16 +233,17 @@ spec:
                       rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                   jobs:
                     description: |-
-                      jobs are smoke tests: each runs a Job from the template of a CronJob, beside hold and
-                      analysis, and passes when the Job is complete. The name of each is unique over all steps.
+                      jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes
+                      when the Job completes. Jobs run in parallel with hold and analysis. Names must be
+                      unique across all steps.
                     items:
-                      description: JobGate runs a Job once a release, when the exposure
-                        of its step is verified.
+                      description: JobGate runs a Job once per release, after Weir
+                        has verified the step's traffic.
                       properties:
                         cronJobRef:
                           description: |-
-                            cronJobRef names a CronJob in the namespace of the Rollout. Its owner allows gates to
-                            run it by spec.suspend true and the label weir.dev/gate: "true".
+                            cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
+                            spec.suspend: true and the label weir.dev/gate: "true".
                           properties:
                             name:
                               description: name of the CronJob.
@@ -253,21 +254,20 @@ spec:
                           - name
                           type: object
                         name:
-                          description: name of the gate, unique over all steps of
-                            the Rollout.
+                          description: name identifies the gate. It must be unique
+                            across all steps.
                           maxLength: 63
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         timeout:
-                          description: |-
-                            timeout is how long the Job may take. One that is not complete by then has failed.
-                            Absent: 30m.
+                          description: timeout is how long the Job may run before
+                            the gate fails. Defaults to 30m.
                           maxLength: 24
                           type: string
                           x-kubernetes-validations:
-                          - message: 'timeout must be longer than zero: leave it away
-                              for 30m'
+                          - message: 'timeout must be longer than zero: omit it for
+                              the default of 30m'
                             rule: '!self.matches(''^[0hms]*$'')'
                           - message: 'a duration is written as 90s, 10m or 1h30m:
                               up to four numbers, each followed by h, m, s or ms'
@@ -455,8 +455,8 @@ spec:
                       properties:
                         analysis:
                           description: |-
-                            analysis says what verdict the step needs. Implied when the Rollout has an
-                            analysis.
+                            analysis sets the verdict that the step needs. If the Rollout has an analysis, every
+                            step has this gate by default.
                           minProperties: 1
                           properties:
                             onLowTraffic:
@@ -477,10 +477,10 @@ spec:
                               type: string
                             require:
                               description: |-
-                                require is the verdict that the step needs. NoFailure is also met while there
-                                are too few data for a verdict. Pass takes requests: where there are too few of
-                                them, onLowTraffic says what happens. Absent: Pass where the new version has some
-                                but not all of the traffic, else NoFailure.
+                                require is the verdict that the step needs. NoFailure is met even when there is too
+                                little data for a verdict. Pass needs enough requests; if there are too few,
+                                onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
+                                traffic, and to NoFailure otherwise.
                               enum:
                               - Pass
                               - NoFailure
@@ -498,17 +498,17 @@ spec:
                           type: object
                         approvals:
                           description: |-
-                            approvals are answered by people or by other systems, when the other gates have
-                            passed. The name of each is unique over all steps.
+                            approvals lists the decisions needed from people or other systems. By default, Weir asks
+                            for them after the other gates have passed. Names must be unique across all steps.
                           items:
                             description: |-
-                              ApprovalGate is answered by people, or by the system that a Channel names. Which people
-                              may answer it is RBAC: the verb approve on rollouts/<name of the gate>.
+                              ApprovalGate waits for a decision from people or from another system. To answer it, a
+                              user needs the RBAC verb approve on rollouts/<gate name>.
                             properties:
                               ask:
                                 default: AfterOtherGates
-                                description: ask says when people are asked. An approval
-                                  that comes early counts.
+                                description: ask controls when Weir asks for approval.
+                                  An approval given earlier still counts.
                                 enum:
                                 - AfterOtherGates
                                 - Immediately
@@ -516,18 +516,18 @@ spec:
                               changeAuthor:
                                 default: Allowed
                                 description: |-
-                                  changeAuthor says whether the approval of the author of the change counts:
-                                  of the user in the workload's annotation weir.dev/change-author, which CI
-                                  writes where a tool such as Argo CD or Flux brings the change, and of the user
-                                  who wrote the template (weir.dev/changed-by).
+                                  changeAuthor controls whether the author of a change may approve it. Two users count as
+                                  authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the
+                                  workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such
+                                  as Argo CD or Flux applies your changes.
                                 enum:
                                 - Allowed
                                 - Excluded
                                 type: string
                               channelRef:
                                 description: |-
-                                  channelRef names a Channel of type Webhook, whose system is asked. People who may
-                                  answer the gate still can.
+                                  channelRef names a Channel of type Webhook. Weir asks that system for the decision.
+                                  Authorized users can still answer the gate themselves.
                                 properties:
                                   name:
                                     description: name of the Channel.
@@ -546,28 +546,28 @@ spec:
                                 minimum: 1
                                 type: integer
                               name:
-                                description: name of the gate, unique over all steps
-                                  of the Rollout.
+                                description: name identifies the gate. It must be
+                                  unique across all steps.
                                 maxLength: 63
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                 type: string
                                 x-kubernetes-validations:
-                                - message: 'status, scale and finalizers are subresources
-                                    of their own: give the gate another name'
+                                - message: 'status, scale and finalizers are reserved
+                                    for subresources: give the gate another name'
                                   rule: '!(self in [''status'', ''scale'', ''finalizers''])'
                               onTimeout:
                                 default: Hold
-                                description: onTimeout says what happens then. An
-                                  approval is never given by time.
+                                description: |-
+                                  onTimeout is the action to take when nobody answers within timeout. A timeout never
+                                  approves a release.
                                 enum:
                                 - Hold
                                 - Rollback
                                 type: string
                               timeout:
-                                description: |-
-                                  timeout is how long to wait from the moment people are asked. Absent: for
-                                  ever.
+                                description: timeout is how long to wait after asking.
+                                  By default there is no limit.
                                 maxLength: 24
                                 type: string
                                 x-kubernetes-validations:
@@ -581,8 +581,8 @@ spec:
                             x-kubernetes-validations:
                             - fieldPath: .minApprovals
                               message: 'a gate with channelRef needs one approval,
-                                since a system approves once: leave minApprovals away,
-                                and ask people in a gate of their own'
+                                since a system approves once: omit minApprovals, and
+                                use a separate gate for people'
                               rule: '!has(self.channelRef) || !has(self.minApprovals)
                                 || self.minApprovals == 1'
                           maxItems: 4
@@ -593,8 +593,8 @@ spec:
                           x-kubernetes-list-type: map
                         hold:
                           description: |-
-                            hold is the least time at this exposure, counted from the moment at which
-                            it was verified, without interruption.
+                            hold is the minimum time to stay at this step. It starts when Weir has verified the
+                            step's traffic, and it must pass without interruption.
                           maxLength: 24
                           type: string
                           x-kubernetes-validations:
@@ -603,16 +603,17 @@ spec:
                             rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                         jobs:
                           description: |-
-                            jobs are smoke tests: each runs a Job from the template of a CronJob, beside hold and
-                            analysis, and passes when the Job is complete. The name of each is unique over all steps.
+                            jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes
+                            when the Job completes. Jobs run in parallel with hold and analysis. Names must be
+                            unique across all steps.
                           items:
-                            description: JobGate runs a Job once a release, when the
-                              exposure of its step is verified.
+                            description: JobGate runs a Job once per release, after
+                              Weir has verified the step's traffic.
                             properties:
                               cronJobRef:
                                 description: |-
-                                  cronJobRef names a CronJob in the namespace of the Rollout. Its owner allows gates to
-                                  run it by spec.suspend true and the label weir.dev/gate: "true".
+                                  cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
+                                  spec.suspend: true and the label weir.dev/gate: "true".
                                 properties:
                                   name:
                                     description: name of the CronJob.
@@ -623,21 +624,20 @@ spec:
                                 - name
                                 type: object
                               name:
-                                description: name of the gate, unique over all steps
-                                  of the Rollout.
+                                description: name identifies the gate. It must be
+                                  unique across all steps.
                                 maxLength: 63
                                 minLength: 1
                                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                 type: string
                               timeout:
-                                description: |-
-                                  timeout is how long the Job may take. One that is not complete by then has failed.
-                                  Absent: 30m.
+                                description: timeout is how long the Job may run before
+                                  the gate fails. Defaults to 30m.
                                 maxLength: 24
                                 type: string
                                 x-kubernetes-validations:
-                                - message: 'timeout must be longer than zero: leave
-                                    it away for 30m'
+                                - message: 'timeout must be longer than zero: omit
+                                    it for the default of 30m'
                                   rule: '!self.matches(''^[0hms]*$'')'
                                 - message: 'a duration is written as 90s, 10m or 1h30m:
                                     up to four numbers, each followed by h, m, s or
@@ -1037,19 +1037,18 @@ spec:
                 properties:
                   asleep:
                     description: |-
-                      asleep says that it was lowered since the workload was scaled to zero. When that
-                      wakes, the pods of the stable version start first.
+                      asleep is true if traffic was lowered because the workload was scaled to zero. When the
+                      workload scales up again, stable pods start first.
                     type: boolean
                   core:
-                    description: core is the canary's template without what only restarts
-                      pods.
+                    description: core is the hash of the canary's template, ignoring
+                      changes that only restart pods.
                     maxLength: 63
                     type: string
                   desiredExtras:
                     description: |-
-                      desiredExtras name the matches, mirror and fault of the step that the canary
-                      may have, beside the weight. Those of a step that says something else by now
-                      are not them.
+                      desiredExtras is a hash of the matches, mirror and fault that the canary is allowed to
+                      have. Editing them in the step changes their hash.
                     maxLength: 32
                     type: string
                   desiredWeight:
@@ -1058,58 +1057,57 @@ spec:
                     format: int32
                     type: integer
                   exposureSeq:
-                    description: exposureSeq is the record of the last change of the
-                      allowed exposure.
+                    description: exposureSeq is the seq at which the allowed exposure
+                      last changed.
                     format: int64
                     type: integer
                   jobs:
-                    description: jobs says that Jobs of the Rollout's gates may be
-                      there.
+                    description: jobs is true if Jobs created by gates may still exist.
                     type: boolean
                   lowered:
                     description: |-
-                      lowered says that exposure was taken to 0 within the step, since the canary
-                      had no pods left or the workload was scaled to zero.
+                      lowered is true if the canary's traffic was set to 0 during the step, because it lost
+                      all its pods or the workload was scaled to zero.
                     type: boolean
                   lowerings:
-                    description: lowerings counts that in this release. The third
-                      one fails it.
+                    description: |-
+                      lowerings counts how often traffic was lowered in this release. The third time fails the
+                      release.
                     format: int32
                     type: integer
                   releaseSeq:
-                    description: releaseSeq is the record that started the release.
+                    description: releaseSeq is the seq at which the release started.
                     format: int64
                     type: integer
                   seq:
                     description: |-
-                      seq counts the records: writes of this status that carry a decision. Every
-                      object that Weir writes is stamped with the seq it rests on; an object
-                      with a greater stamp is not written.
+                      seq counts the status writes that record a decision. Weir stamps every object it writes
+                      with the current seq, and never overwrites an object that has a higher stamp.
                     format: int64
                     type: integer
                   standIn:
                     description: |-
-                      standIn is the version that serves in place of a stable one without pods: the
-                      canary, or one that was rolled back or superseded meanwhile.
+                      standIn is the version that serves traffic while the stable version has no pods. It is
+                      the canary, or a former canary that was rolled back or superseded.
                     maxLength: 63
                     type: string
                   stepsGeneration:
                     description: stepsGeneration is the generation of the Rollout
-                      whose steps are followed.
+                      that the current steps come from.
                     format: int64
                     type: integer
                   term:
-                    description: term names that controller process.
+                    description: term identifies the current controller process.
                     maxLength: 128
                     type: string
                   termSeq:
-                    description: termSeq is the record by which the controller process
-                      took over.
+                    description: termSeq is the seq at which the current controller
+                      process took over.
                     format: int64
                     type: integer
                   unmet:
-                    description: unmet says that no user could meet the version before
-                      its release was rolled back.
+                    description: unmet is true if the release was rolled back before
+                      any user could reach it.
                     type: boolean
                 type: object
               release:
@@ -1117,7 +1115,7 @@ spec:
                   nodes.
                 properties:
                   cause:
-                    description: cause says why it was rolled back.
+                    description: cause says why the release was rolled back.
                     enum:
                     - Failed
                     - UserAbort
@@ -1129,34 +1127,33 @@ spec:
                     type: string
                   change:
                     description: |-
-                      change names the images that differ from those of the stable version, such as
-                      "web 1.4.2 to 1.5.0". Absent when the new version has the same images.
+                      change lists the images that differ from the stable version, such as "web 1.4.2 to
+                      1.5.0". It is empty if the images are the same.
                     maxLength: 512
                     type: string
                   changeAuthor:
-                    description: changeAuthor made the change that is being released,
+                    description: changeAuthor is the author of the change being released,
                       if known.
                     maxLength: 512
                     type: string
                   changeRef:
                     description: |-
-                      changeRef is the annotation weir.dev/change-ref of the workload, such as a
-                      commit.
+                      changeRef is the value of the workload's weir.dev/change-ref annotation, such as a
+                      commit hash.
                     maxLength: 256
                     type: string
                   changedBy:
                     description: |-
-                      changedBy is the user who wrote the template that is being released, as
-                      admission saw it, whoever is named as the author.
+                      changedBy is the user who wrote the pod template, as recorded at admission. It can
+                      differ from changeAuthor.
                     maxLength: 512
                     type: string
                   command:
-                    description: |-
-                      command is the newest decision of a person by which the release began, was promoted
-                      or ended.
+                    description: command is the latest user decision that started,
+                      promoted or ended the release.
                     properties:
                       action:
-                        description: action that was asked for.
+                        description: action is the requested action.
                         enum:
                         - Approve
                         - Reject
@@ -1165,37 +1162,36 @@ spec:
                         - Retry
                         type: string
                       approval:
-                        description: approval is the name of the Approval, which is
-                          followed and answered once.
+                        description: approval is the name of the Approval. Weir acts
+                          on each Approval only once.
                         maxLength: 253
                         type: string
                       username:
-                        description: username of who asked for it.
+                        description: username is the user who requested the action.
                         maxLength: 512
                         type: string
                     type: object
                   deadline:
                     description: |-
-                      deadline is when the step's pods and exposure must be there. Absent while
-                      it does not run.
+                      deadline is when the step's pods and traffic must be in place. It is unset while the
+                      progress deadline is not running.
                     format: date-time
                     type: string
                   drainUntil:
-                    description: |-
-                      drainUntil is how long the canary's pods stay after they have lost their
-                      traffic.
+                    description: drainUntil is when the canary's pods may be removed
+                      after losing their traffic.
                     format: date-time
                     type: string
                   exposedSeconds:
                     description: |-
-                      exposedSeconds is for how long the step was exposed before the workload was
-                      scaled to zero. It counts for the hold of the step when the workload is back.
+                      exposedSeconds is how long the step had traffic before the workload was scaled to zero.
+                      This time counts toward the step's hold when the workload scales up again.
                     format: int64
                     type: integer
                   failedRevision:
                     description: |-
-                      failedRevision is the version that was rolled back and is not tried again
-                      by itself.
+                      failedRevision is the version that was rolled back. Weir does not retry it
+                      automatically.
                     maxLength: 63
                     type: string
                   formats:
@@ -1223,12 +1219,12 @@ spec:
                           x-kubernetes-list-type: set
                         askedAt:
                           description: |-
-                            askedAt is when people were asked. Of an analysis whose metrics have been missing it is
-                            when its timeout is counted from: as much later as that lasted.
+                            askedAt is when Weir asked for approval. For an analysis gate, it is the start of the
+                            timeout, postponed by the time during which metrics were missing.
                           format: date-time
                           type: string
                         deadline:
-                          description: deadline is when it times out.
+                          description: deadline is when the gate times out.
                           format: date-time
                           type: string
                         job:
@@ -1237,17 +1233,18 @@ spec:
                           maxLength: 63
                           type: string
                         message:
-                          description: message says what it waits for or why it failed.
+                          description: message says what the gate is waiting for or
+                            why it failed.
                           maxLength: 256
                           type: string
                         name:
-                          description: name of the gate, where it has one.
+                          description: name of the gate, if it has one.
                           maxLength: 63
                           type: string
                         reason:
                           description: |-
-                            reason says why the analysis has not said what the gate needs, while its metrics are
-                            missing and once its time is over; or that the Job of the gate cannot be made.
+                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of
+                            time, or the Job cannot be created.
                           enum:
                           - NoData
                           - NoVerdict
@@ -1282,9 +1279,8 @@ spec:
                     maxLength: 2048
                     type: string
                   number:
-                    description: |-
-                      number counts the releases of this Rollout, retries included. An Approval
-                      names it.
+                    description: number counts the releases of this Rollout, including
+                      retries. Approvals refer to it.
                     format: int64
                     type: integer
                   position:
@@ -1294,14 +1290,14 @@ spec:
                     type: string
                   reportedFailure:
                     description: |-
-                      reportedFailure is why the analysis would have rolled the release back, while its
-                      enforcement was Report.
+                      reportedFailure is why the analysis would have rolled the release back. It is set when
+                      enforcement is Report.
                     maxLength: 1024
                     type: string
                   restartAt:
                     description: |-
-                      restartAt is since when the pods of the stable version are being restarted, as
-                      somebody has asked for while another version is held.
+                      restartAt is when Weir began to restart the stable pods. It is set if someone requests a
+                      restart while another version is held.
                     format: date-time
                     type: string
                   revision:
@@ -1328,12 +1324,12 @@ spec:
                           x-kubernetes-list-type: set
                         askedAt:
                           description: |-
-                            askedAt is when people were asked. Of an analysis whose metrics have been missing it is
-                            when its timeout is counted from: as much later as that lasted.
+                            askedAt is when Weir asked for approval. For an analysis gate, it is the start of the
+                            timeout, postponed by the time during which metrics were missing.
                           format: date-time
                           type: string
                         deadline:
-                          description: deadline is when it times out.
+                          description: deadline is when the gate times out.
                           format: date-time
                           type: string
                         job:
@@ -1342,17 +1338,18 @@ spec:
                           maxLength: 63
                           type: string
                         message:
-                          description: message says what it waits for or why it failed.
+                          description: message says what the gate is waiting for or
+                            why it failed.
                           maxLength: 256
                           type: string
                         name:
-                          description: name of the gate, where it has one.
+                          description: name of the gate, if it has one.
                           maxLength: 63
                           type: string
                         reason:
                           description: |-
-                            reason says why the analysis has not said what the gate needs, while its metrics are
-                            missing and once its time is over; or that the Job of the gate cannot be made.
+                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of
+                            time, or the Job cannot be created.
                           enum:
                           - NoData
                           - NoVerdict
@@ -1384,17 +1381,17 @@ spec:
                     x-kubernetes-list-type: atomic
                   secondPodAt:
                     description: |-
-                      secondPodAt is when the release asked for a second pod of the canary, since the first
-                      alone looked a little worse.
+                      secondPodAt is when Weir requested a second canary pod because the first one looked
+                      slightly worse than stable.
                     format: date-time
                     type: string
                   stableDownSince:
-                    description: stableDownSince is since when the stable version
-                      has had no available pod.
+                    description: stableDownSince is when the stable version lost its
+                      last available pod.
                     format: date-time
                     type: string
                   stage:
-                    description: stage is where the release stands.
+                    description: stage is the current phase of the release.
                     enum:
                     - Idle
                     - Progressing
@@ -1408,7 +1405,8 @@ spec:
                     format: date-time
                     type: string
                   stepIndex:
-                    description: stepIndex is the current step, from 0.
+                    description: stepIndex is the zero-based index of the current
+                      step.
                     format: int32
                     type: integer
                   stepName:
@@ -1418,14 +1416,14 @@ spec:
                     type: string
                   unprovenSteps:
                     description: |-
-                      unprovenSteps is how many steps went on without a verdict, since the canary got too
-                      few requests for one.
+                      unprovenSteps counts the steps that continued without a verdict because the canary
+                      received too few requests.
                     format: int32
                     type: integer
                   verifiedAt:
                     description: |-
-                      verifiedAt is since when the step's exposure is verified and its gates
-                      are counted. Absent while it is not.
+                      verifiedAt is when Weir verified the step's traffic and started its gates. It is unset
+                      while the traffic is not verified.
                     format: date-time
                     type: string
                 type: object

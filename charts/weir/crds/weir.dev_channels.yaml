@@ -35,8 +35,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Channel is a chat in which releases are reported, or a system that is asked about
-          them. It belongs to the administrators of the cluster.
+          Channel is a chat or another system that receives reports about releases and can approve
+          them. Cluster administrators manage Channels.
         properties:
           apiVersion:
             description: |-
@@ -56,14 +56,15 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec says where the chat or system is, and what is reported
-              there.
+            description: spec defines how to reach the chat or system, and which events
+              it receives.
             properties:
               events:
-                description: 'events that are reported. Absent: all but Advanced.'
+                description: events lists the events to report. Defaults to all events
+                  except Advanced.
                 items:
-                  description: ReleaseEvent is something that happens in a release,
-                    and that people are told.
+                  description: ReleaseEvent is an event in a release that Weir can
+                    report.
                   enum:
                   - Started
                   - Advanced
@@ -78,8 +79,8 @@ spec:
                 x-kubernetes-list-type: set
               namespaceSelector:
                 description: |-
-                  namespaceSelector selects the namespaces whose Rollouts may be reported here,
-                  by their labels. Absent: all.
+                  namespaceSelector selects the namespaces that may use this Channel. Defaults to all
+                  namespaces.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.
@@ -126,8 +127,8 @@ spec:
                 x-kubernetes-map-type: atomic
               slack:
                 description: |-
-                  slack is Slack, or a chat that takes the same messages, such as Mattermost and
-                  Google Chat.
+                  slack configures Slack, or a chat that accepts Slack's message format, such as
+                  Mattermost or Google Chat.
                 properties:
                   channel:
                     description: channel is the ID of the channel in which the Slack
@@ -140,8 +141,8 @@ spec:
                       rule: self.matches('^[CG][A-Z0-9]{6,31}$')
                   mention:
                     description: |-
-                      mention is the ID of a user group of Slack that is mentioned when a release waits
-                      for a person or is held.
+                      mention is the ID of a Slack user group to mention when a release needs approval or is
+                      held.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -149,9 +150,9 @@ spec:
                       rule: self.matches('^S[A-Z0-9]{6,31}$')
                   secretRef:
                     description: |-
-                      secretRef names a Secret in Weir's own namespace. Its key url holds the URL of
-                      an incoming webhook; or its keys token and appToken hold the tokens of a Slack
-                      app, by which messages have buttons.
+                      secretRef names a Secret in Weir's namespace. For plain messages, put the URL of an
+                      incoming webhook in the key "url". For messages with buttons, put the tokens of a Slack
+                      app in the keys "token" and "appToken".
                     properties:
                       name:
                         description: name of the Secret.
@@ -162,16 +163,15 @@ spec:
                     - name
                     type: object
                   users:
-                    description: |-
-                      users say who the members of Slack are in the cluster. Who is not listed cannot
-                      answer by a button.
+                    description: users maps Slack members to Kubernetes users. Only
+                      listed members can use the buttons.
                     items:
-                      description: SlackUser is a member of Slack, and who that is
-                        in the cluster.
+                      description: SlackUser maps a Slack member to a Kubernetes user.
                       properties:
                         groups:
-                          description: groups in Kubernetes, by which RBAC may allow
-                            what the person decides.
+                          description: |-
+                            groups lists the user's Kubernetes groups. RBAC uses them to authorize the user's
+                            decisions.
                           items:
                             maxLength: 253
                             minLength: 1
@@ -180,11 +180,11 @@ spec:
                           type: array
                           x-kubernetes-list-type: set
                           x-kubernetes-validations:
-                          - message: 'groups may not begin with system: as these are
-                              Kubernetes'' own'
+                          - message: groups may not begin with system:, which Kubernetes
+                              reserves
                             rule: self.all(g, !g.startsWith('system:'))
                         id:
-                          description: id of the member in Slack.
+                          description: id is the Slack member ID.
                           maxLength: 32
                           pattern: ^[UW][A-Z0-9]{6,31}$
                           type: string
@@ -195,7 +195,7 @@ spec:
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: username is that of a person, exactly as 'kubectl
+                          - message: username must name a person, exactly as 'kubectl
                               auth whoami' prints it
                             rule: '!self.startsWith(''system:'') && !self.startsWith(''channel:'')'
                       required:
@@ -217,15 +217,16 @@ spec:
                 - Webhook
                 type: string
               webhook:
-                description: webhook is a system that gets signed requests, and that
-                  approvals can name.
+                description: |-
+                  webhook configures a system that receives signed requests. An approval gate can ask this
+                  system for a decision.
                 properties:
                   secretRef:
                     description: |-
-                      secretRef names a Secret in Weir's own namespace. Its key url holds the URL, and
-                      secret the key that signs requests, as whsec_ and 24 bytes or more in base64. While
-                      the key is being replaced, previousSecret holds the old one. ca.crt holds the
-                      certificates that the server is trusted by, if they are not public ones.
+                      secretRef names a Secret in Weir's namespace. The key "url" holds the URL. The key
+                      "secret" holds the signing key: whsec_ followed by at least 24 bytes in base64. During a
+                      key rotation, "previousSecret" holds the old key. If the server uses a private
+                      certificate authority, "ca.crt" holds its certificates.
                     properties:
                       name:
                         description: name of the Secret.
@@ -250,8 +251,9 @@ spec:
             description: status says whether messages arrive.
             properties:
               conditions:
-                description: 'conditions: Ready is True when the chat or system took
-                  the newest message.'
+                description: |-
+                  conditions holds the Ready condition. It is True if the chat or system accepted the
+                  latest message.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -312,8 +314,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: observedGeneration is the generation that this status
-                  answers.
+                description: observedGeneration is the generation of the spec that
+                  this status describes.
                 format: int64
                 type: integer
             type: object

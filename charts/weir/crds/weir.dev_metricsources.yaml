@@ -35,8 +35,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          MetricSource says where metrics are read. It belongs to the administrators of
-          the cluster: templates name it and give no addresses.
+          MetricSource defines where Weir reads metrics. Cluster administrators manage
+          MetricSources. Templates refer to a source by name and never contain an address.
         properties:
           apiVersion:
             description: |-
@@ -59,13 +59,14 @@ spec:
             description: spec says where the metrics are.
             properties:
               prometheus:
-                description: prometheus is a server with the query API of Prometheus.
+                description: prometheus configures a server that implements the Prometheus
+                  query API.
                 properties:
                   httpConfigSecretRef:
                     description: |-
-                      httpConfigSecretRef names a Secret in Weir's own namespace. Its key
-                      config.yaml holds the HTTP client configuration of Prometheus (tls_config,
-                      basic_auth, authorization, oauth2) with its secrets inline.
+                      httpConfigSecretRef names a Secret in Weir's namespace. Its key config.yaml holds a
+                      Prometheus HTTP client configuration (tls_config, basic_auth, authorization, oauth2).
+                      Credentials must be inline.
                     properties:
                       name:
                         description: name of the Secret.
@@ -77,23 +78,21 @@ spec:
                     type: object
                   namespaceLabel:
                     default: namespace
-                    description: namespaceLabel is the label of the series that names
-                      the namespace.
+                    description: namespaceLabel is the series label that holds the
+                      namespace.
                     maxLength: 128
                     pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
                     type: string
                   podLabel:
                     default: pod
-                    description: podLabel is the label of the series that names the
-                      pod.
+                    description: podLabel is the series label that holds the pod name.
                     maxLength: 128
                     pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
                     type: string
                   requestsByService:
                     description: |-
-                      requestsByService says how the gateways or proxies of the cluster count
-                      requests by the Service that served them. With it the share of the traffic
-                      that reached the new version is measured.
+                      requestsByService describes a gateway or proxy metric that counts requests per Service.
+                      Weir uses it to measure the share of traffic that reaches the new version.
                     properties:
                       namespaceLabel:
                         description: namespaceLabel is the label that names the Service's
@@ -117,7 +116,7 @@ spec:
                     - total
                     type: object
                   url:
-                    description: url of the server, without the path of the API.
+                    description: url is the base URL of the server, without /api/v1.
                     maxLength: 1024
                     type: string
                     x-kubernetes-validations:
@@ -142,7 +141,8 @@ spec:
             description: status says whether the source answers.
             properties:
               conditions:
-                description: 'conditions: Ready is True when the source answers.'
+                description: conditions holds the Ready condition. It is True if the
+                  source answers queries.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -203,8 +203,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: observedGeneration is the generation that this status
-                  answers.
+                description: observedGeneration is the generation of the spec that
+                  this status describes.
                 format: int64
                 type: integer
             type: object
