@@ -48,7 +48,7 @@ type observation struct {
 func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, live bool) (*observation, error) {
 	o := &observation{rollout: rollout}
 	o.input = decide.Input{
-		Term: r.Term, Fresh: live, Rollout: rollout, Provider: specProvider(rollout),
+		Term: r.Term, Fresh: live, Rollout: rollout, Provider: rollout.Spec.Provider(),
 	}
 	reads, readCtx := errgroup.WithContext(ctx)
 	reads.Go(func() error { return r.observeTraffic(readCtx, o, live) })
@@ -209,21 +209,6 @@ func planned(rollout *v1alpha1.Rollout) []*v1alpha1.Extras {
 		}
 	}
 	return out
-}
-
-// specProvider is the provider that the spec asks for.
-func specProvider(rollout *v1alpha1.Rollout) v1alpha1.TrafficProvider {
-	t := rollout.Spec.Traffic
-	switch {
-	case t == nil || len(t.RouteRefs) == 0:
-		return v1alpha1.ProviderKubernetes
-	case t.RouteRefs[0].Kind == "VirtualService":
-		return v1alpha1.ProviderIstio
-	case t.RouteRefs[0].Kind == "ServiceProfile":
-		return v1alpha1.ProviderLinkerd
-	default:
-		return v1alpha1.ProviderGatewayAPI
-	}
 }
 
 // routes are those of the spec and, while a release or its remains are there,

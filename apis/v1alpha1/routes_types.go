@@ -1,18 +1,108 @@
 package v1alpha1
 
+// TrafficProvider names the mechanism that splits the traffic.
+//
+// +kubebuilder:validation:Enum=GatewayAPI;Istio;Linkerd;Ingress;Service;Kubernetes
+type TrafficProvider string
+
+// The providers.
+const (
+	// ProviderGatewayAPI splits by the weights of HTTPRoute and GRPCRoute.
+	ProviderGatewayAPI TrafficProvider = "GatewayAPI"
+	// ProviderIstio splits by the weights of VirtualService.
+	ProviderIstio TrafficProvider = "Istio"
+	// ProviderLinkerd splits by the weights of ServiceProfile.
+	ProviderLinkerd TrafficProvider = "Linkerd"
+	// ProviderIngress splits by the canary annotations of a second Ingress.
+	ProviderIngress TrafficProvider = "Ingress"
+	// ProviderService switches the selector of a Service between the stable version, both
+	// versions and the new version.
+	ProviderService TrafficProvider = "Service"
+	// ProviderKubernetes splits by the number of pods behind the Service.
+	ProviderKubernetes TrafficProvider = "Kubernetes"
+)
+
+// OtherCallers selects the version for clients that bypass the routes.
+//
+// +kubebuilder:validation:Enum=Stable;Shared
+type OtherCallers string
+
+// The values of OtherCallers.
+const (
+	// OtherCallersStable narrows the user's Service to the stable version for
+	// the length of a release.
+	OtherCallersStable OtherCallers = "Stable"
+	// OtherCallersShared leaves the Service as it is: such callers meet the
+	// new version by its share of the pods.
+	OtherCallersShared OtherCallers = "Shared"
+)
+
+// Traffic names the routes or Services that carry the workload's traffic.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.routeRefs) || has(self.serviceRefs) && size(self.serviceRefs) > 0",message="traffic needs routeRefs or serviceRefs: use serviceRefs alone for a Service that has no route"
+// +kubebuilder:validation:XValidation:rule="!has(self.otherCallers) || has(self.routeRefs)",message="otherCallers applies to clients that bypass the routes: remove it, or add routeRefs",fieldPath=".otherCallers"
+// +kubebuilder:validation:XValidation:rule="!has(self.routeRefs) || self.routeRefs.all(r, r.kind == self.routeRefs[0].kind) || self.routeRefs.all(r, r.kind in ['HTTPRoute', 'GRPCRoute'])",message="routeRefs must all have the same kind: only HTTPRoute and GRPCRoute can be combined",fieldPath=".routeRefs"
+// +kubebuilder:validation:XValidation:rule="!has(self.previewServiceName) || !has(self.serviceRefs) || self.serviceRefs.all(s, s.name != self.previewServiceName && s.name + '-canary' != self.previewServiceName)",message="previewServiceName may not be the name of one of serviceRefs or of its canary's Service: the preview is a Service of its own",fieldPath=".previewServiceName"
+// +kubebuilder:validation:XValidation:rule="!has(self.sessionAffinity) || has(self.routeRefs) && self.routeRefs.exists(r, r.kind in ['HTTPRoute', 'VirtualService'])",message="sessionAffinity needs a route of kind HTTPRoute or VirtualService: remove it, or use one of these kinds; with an Ingress, use the controller's own cookie affinity",fieldPath=".sessionAffinity"
+// +kubebuilder:validation:XValidation:rule="!has(self.sessionAffinity) || !has(self.otherCallers) || self.otherCallers != 'Shared'",message="sessionAffinity needs otherCallers to be Stable: with Shared, users of the stable version would also reach the new one",fieldPath=".sessionAffinity"
+type Traffic struct {
+	// routeRefs name the routes to split. Weir splits every rule that leads to a Service of the
+	// workload. The kind selects the provider: Gateway API (HTTPRoute, GRPCRoute), Istio
+	// (VirtualService), Linkerd (ServiceProfile) or an Ingress controller (Ingress). If omitted,
+	// serviceRefs is required.
+	// +optional
+	// +listType=map
+	// +listMapKey=kind
+	// +listMapKey=name
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=8
+	RouteRefs []RouteReference `json:"routeRefs,omitempty"`
+
+	// sessionAffinity uses a cookie to keep each user on one version. It is off by default.
+	// +optional
+	SessionAffinity *SessionAffinity `json:"sessionAffinity,omitempty"`
+
+	// otherCallers selects the version for clients that call the Service directly and bypass the
+	// routes: Stable, or Shared for both versions. It requires routeRefs. Defaults to Stable.
+	// +optional
+	OtherCallers OtherCallers `json:"otherCallers,omitempty"`
+
+	// serviceRefs name Services of the workload. With routeRefs, they limit the split to these
+	// backends; the default is every backend that selects the workload's pods. Without
+	// routeRefs, Weir switches the selectors of these Services: to the stable version at weight
+	// 0, to both versions at 1 to 99, and to the new version at 100.
+	// +optional
+	// +listType=map
+	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=8
+	ServiceRefs []ServiceReference `json:"serviceRefs,omitempty"`
+
+	// previewServiceName names a Service that Weir creates so that you can test the new version
+	// before it gets traffic. It selects the new version during a release, the stable version
+	// during a rollback, and all pods of the workload otherwise. It has the ports of the
+	// workload's Services and is deleted with the Rollout. Weir never adds it to a route. The
+	// name must not be in use. By default there is no preview.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z]([-a-z0-9]*[a-z0-9])?$`
+	PreviewServiceName string `json:"previewServiceName,omitempty"`
+}
+
 // RouteReference names a route in the Rollout's namespace.
+//
+// +kubebuilder:validation:XValidation:rule="self.kind != 'Ingress' || !has(self.ruleNames)",message="the rules of an Ingress have no names: remove ruleNames; Weir splits every path that leads to a Service of the workload",fieldPath=".ruleNames"
 type RouteReference struct {
 	// kind of the route.
 	// +required
-	// +kubebuilder:validation:Enum=HTTPRoute;GRPCRoute;VirtualService;ServiceProfile
+	// +kubebuilder:validation:Enum=HTTPRoute;GRPCRoute;VirtualService;ServiceProfile;Ingress
 	Kind string `json:"kind"`
 	// name of the route.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name"`
-	// ruleNames narrow the split to the rules of these names. Absent: every
-	// rule with a backend of the workload.
+	// ruleNames limit the split to the named rules. Defaults to every rule that leads to the
+	// workload.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=16
@@ -30,19 +120,19 @@ type ServiceReference struct {
 	Name string `json:"name"`
 }
 
-// TrafficStatus says who carries the split and on which objects.
+// TrafficStatus shows how the traffic is split, and on which objects.
 type TrafficStatus struct {
-	// provider of the release under way, or of the last one.
+	// provider of the current or most recent release.
 	// +optional
 	Provider TrafficProvider `json:"provider,omitempty"`
-	// services are the user's Services whose callers are split.
+	// services are the Services whose traffic is split.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MaxLength=63
 	Services []string `json:"services,omitempty"`
-	// ports says where the ports of the Services in front of the workload lead, as
-	// they were when the stable version became that, such as web:80/TCP=8080.
+	// ports records the target ports of the workload's Services as the stable version needs
+	// them, such as web:80/TCP=8080.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=64
@@ -54,7 +144,7 @@ type TrafficStatus struct {
 	// +kubebuilder:validation:MaxItems=8
 	// +kubebuilder:validation:items:MaxLength=320
 	Routes []string `json:"routes,omitempty"`
-	// previewService is the preview Service that was made, or is about to be.
+	// previewService is the preview Service that Weir has created or is about to create.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	PreviewService string `json:"previewService,omitempty"`
@@ -66,4 +156,24 @@ func (s *RolloutSpec) PreviewServiceName() string {
 		return ""
 	}
 	return s.Traffic.PreviewServiceName
+}
+
+// Provider is the traffic provider that the spec asks for.
+func (s *RolloutSpec) Provider() TrafficProvider {
+	switch {
+	case s.Traffic == nil:
+		return ProviderKubernetes
+	case len(s.Traffic.RouteRefs) == 0:
+		return ProviderService
+	}
+	switch s.Traffic.RouteRefs[0].Kind {
+	case "VirtualService":
+		return ProviderIstio
+	case "ServiceProfile":
+		return ProviderLinkerd
+	case "Ingress":
+		return ProviderIngress
+	default:
+		return ProviderGatewayAPI
+	}
 }

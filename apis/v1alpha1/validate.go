@@ -30,7 +30,11 @@ func ValidateSpec(spec *RolloutSpec) field.ErrorList {
 				"weights may not go down: the step before has "+FormatWeight(above)))
 		}
 		above = weight
-		if i > 0 && (spec.Traffic == nil || len(spec.Traffic.RouteRefs) == 0) {
+		if spec.Provider() == ProviderService && step.Replicas != nil && weight > 0 && weight < FullWeight {
+			errs = append(errs, field.Invalid(path.Index(i).Child("replicas"), step.Replicas.String(),
+				"without a route, a weight of "+FormatWeight(weight)+" already sets the number of pods: remove replicas from this step"))
+		}
+		if i > 0 && spec.Traffic == nil {
 			errs = append(errs, validateReplicas(spec.Steps[i-1].Replicas, step.Replicas, path.Index(i).Child("replicas"))...)
 		}
 		errs = append(errs, validateGates(step.Gates, path.Index(i).Child("gates"))...)

@@ -16,6 +16,8 @@ const (
 	// Taking the label off cannot mean that, since that is what a plain replace
 	// does.
 	PinOff = "off"
+	// PinBoth is the value of PinLabel while a Service without a route selects both versions.
+	PinBoth = "both"
 	// HeldAnnotation, on a Service, says what Weir has put in the place of what its user
 	// wrote, since that fits only a version that is not released yet. Each entry is
 	// "selector" or a port, what was written, and what is in its place.

@@ -60,9 +60,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Rollout makes every new version of one workload a progressive release:
-          traffic and pods move to it in steps, each step is gated, and a version that
-          fails is taken back.
+          Rollout releases each new version of a workload in steps. Every step gives the version
+          more traffic or pods and waits for its gates. A version that fails is rolled back.
         properties:
           apiVersion:
             description: |-
@@ -82,17 +81,16 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec says how releases of the workload are to go.
+            description: spec describes how the workload is released.
             properties:
               analysis:
-                description: |-
-                  analysis names the metrics that a release must keep, from its first
-                  exposure to its promotion.
+                description: analysis names the metrics that Weir checks from the
+                  first exposure until the promotion.
                 properties:
                   enforcement:
                     description: |-
-                      enforcement says whether the analysis decides. Report: it only says what it would
-                      have done, and steps wait as if there were no analysis. Absent: Enforce.
+                      enforcement controls whether the analysis decides. With Report, it only reports what it
+                      would have done, and steps wait as if there were no analysis. Defaults to Enforce.
                     enum:
                     - Enforce
                     - Report
@@ -102,10 +100,10 @@ spec:
                     - type: integer
                     - type: string
                     description: |-
-                      falseRollbackRate is the share of good releases that may be rolled back by
-                      chance, over all metrics, steps and looks of a release: a whole percent from 1 to
-                      20, or a string such as "0.1%". Less takes more evidence, and so more time and
-                      more failed requests when a release is bad. Absent: 1.
+                      falseRollbackRate is the share of good releases that may be rolled back by chance, across
+                      all metrics and steps: a whole percentage from 1 to 20, or a string such as "0.1%". A
+                      lower rate needs more evidence, so a bad release runs longer and fails more requests.
+                      Defaults to 1.
                     pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -116,10 +114,10 @@ spec:
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
-                      onLowTraffic says what happens when the data are sound, but the canary gets too
-                      few requests for a Pass within the timeout, however good it is. Advance: the step goes on after 5m,
-                      or its hold if that is longer, and is recorded as Unproven. Hold and Rollback act at
-                      the timeout. Absent: Advance.
+                      onLowTraffic is the action when the metrics work but the canary gets too few requests to
+                      pass within the timeout. With Advance, the step ends after 5m, or after its hold if that
+                      is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout.
+                      Defaults to Advance.
                     enum:
                     - Hold
                     - Advance
@@ -127,16 +125,16 @@ spec:
                     type: string
                   onMissingData:
                     description: |-
-                      onMissingData says what happens when metrics have been missing for as long
-                      as the timeout. Until then the release holds. Absent: Hold.
+                      onMissingData is the action when metrics have been missing for the length of the timeout.
+                      Until then the release waits. Defaults to Hold.
                     enum:
                     - Hold
                     - Rollback
                     type: string
                   onTimeout:
                     description: |-
-                      onTimeout says what happens then, where there was enough traffic for a verdict.
-                      Absent: Hold.
+                      onTimeout is the action at the timeout if there was enough traffic for a verdict. Defaults
+                      to Hold.
                     enum:
                     - Hold
                     - Advance
@@ -144,9 +142,9 @@ spec:
                     type: string
                   sensitivity:
                     description: |-
-                      sensitivity is how much worse than the stable version the new one may be where a
-                      metric states no tolerance. High: not at all. Normal: by a quarter. Low: twice as
-                      bad. Absent: Normal.
+                      sensitivity is how much worse the new version may be than the stable one, for metrics
+                      without a tolerance: not at all (High), by a quarter (Normal), or twice as bad (Low).
+                      Defaults to Normal.
                     enum:
                     - Low
                     - Normal
@@ -201,8 +199,8 @@ spec:
                     x-kubernetes-list-type: atomic
                   timeout:
                     description: |-
-                      timeout is how long a step waits for its verdict, from verified exposure.
-                      Absent: 30m.
+                      timeout is how long a step waits for a verdict once its exposure is in effect. Defaults to
+                      30m.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -211,10 +209,10 @@ spec:
                       rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                   warmUp:
                     description: |-
-                      warmUp is how long after its first scrape a pod is cold, in either version: at most
-                      4m. Where versions are compared, slow requests, counted events and gauges of a cold
-                      pod do not count, and its errors count only if it fails over 5 % of its requests more
-                      than the stable version. With maxRatio all count. Absent: 60s.
+                      warmUp is how long a pod of either version counts as cold after its first scrape, at most
+                      4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its
+                      errors only if its error rate is over 5 percentage points above the stable version's.
+                      maxRatio counts all errors. Defaults to 60s.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -235,9 +233,9 @@ spec:
                 properties:
                   scaleDownDelay:
                     description: |-
-                      scaleDownDelay is how long the pods of a version that is rolled back stay
-                      after a route has taken their traffic, so that requests in flight end. Without
-                      routes they go at once, as do pods that do not stay up. Absent: 30s.
+                      scaleDownDelay is how long a version keeps its pods after a rollback has removed its
+                      traffic, so that requests in flight can finish. There is no delay without spec.traffic, or
+                      for pods that keep crashing. Defaults to 30s.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -245,23 +243,19 @@ spec:
                         four numbers, each followed by h, m, s or ms'
                       rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                   type:
-                    description: 'type of capacity. Absent: Surge.'
+                    description: type of capacity. Defaults to Surge.
                     enum:
                     - Surge
                     type: string
                 type: object
               deletionPolicy:
                 description: |-
-                  deletionPolicy says what becomes of the workload when the Rollout is
-                  deleted while its template is not that of the stable version. KeepStable: a
-                  version that was rolled back, or that users had begun to meet, is given up,
-                  and the stable version runs on under the template that made it. A version
-                  that was never tried, since it came with the deletion or was still waiting,
-                  is rolled out natively: nobody else would release it. KeepPaused: the stable
-                  version runs on, and the workload stays paused at the template that was not
-                  promoted, tried or not. Release: the workload rolls to its template natively.
-                  If somebody else has paused the workload, it stays paused.
-                  Absent: KeepStable.
+                  deletionPolicy controls what happens if the Rollout is deleted while the workload's
+                  template is not the stable one. KeepStable restores the stable template if the new version
+                  was rolled back or has already had traffic; a version that was never tried gets an
+                  ordinary rolling update. KeepPaused keeps the stable version running and leaves the
+                  workload paused with the new template. Release starts an ordinary rolling update. A
+                  workload that someone else paused stays paused. Defaults to KeepStable.
                 enum:
                 - KeepStable
                 - KeepPaused
@@ -269,8 +263,8 @@ spec:
                 type: string
               notifications:
                 description: |-
-                  notifications name the Channels to which releases are reported. Absent: the
-                  default Channels of the cluster.
+                  notifications name the Channels that releases are reported to. Defaults to the cluster's
+                  default Channels.
                 items:
                   description: Notification names a Channel to which a Rollout is
                     reported.
@@ -313,71 +307,65 @@ spec:
                 x-kubernetes-list-type: atomic
               onFailure:
                 description: |-
-                  onFailure says what becomes of a version that failed. Rollback takes its
-                  traffic and then its pods. Hold takes its traffic and leaves its pods for
-                  study; it needs a route and narrowed Services, which keep traffic from them,
-                  and is about versions that failed, not those that somebody aborted.
-                  Absent: Rollback.
+                  onFailure controls what happens to a version that fails. Rollback removes its traffic and
+                  then its pods. Hold removes its traffic and keeps its pods for debugging. Hold only works
+                  with routeRefs and with otherCallers set to Stable, and does not apply to aborted
+                  releases. Defaults to Rollback.
                 enum:
                 - Rollback
                 - Hold
                 type: string
               onScaledToZero:
                 description: |-
-                  onScaledToZero says what becomes of a version that is pushed while the workload
-                  is scaled to zero. Hold: it waits. When pods are wanted, those of the stable
-                  version start, and the release begins at its first step. Promote: it takes the
-                  place of the stable version at once, past all steps and gates, and nobody has
-                  seen it when it first serves. That is for workloads that are awake too seldom
-                  for a release. Absent: Hold.
+                  onScaledToZero controls what happens to a version that is pushed while the workload has
+                  zero replicas. With Hold, the version waits: on scale-up the stable version starts, and
+                  the release begins at its first step. With Promote, it becomes stable immediately,
+                  untested, skipping all steps and gates. Use Promote for workloads that run too rarely to
+                  finish a release. Defaults to Hold.
                 enum:
                 - Hold
                 - Promote
                 type: string
               onStableDown:
                 description: |-
-                  onStableDown says how a release goes on while the stable version has no available
-                  pod. Advance: the new version gets the traffic that nobody else can serve, and
-                  steps pass for which only time or an analysis without a fault is missing, until
-                  it has all pods. Gates that people have to open stay shut. Hold: each step is as
-                  it is written, and users are left with the share of the new version. Absent:
+                  onStableDown controls a release while the stable version has no available pod. With
+                  Advance, the new version takes over the traffic, and steps pass if they only wait for time
+                  or for an analysis that has found no fault. Approvals are still required. With Hold, the
+                  steps run as written, so only the new version's share of requests is served. Defaults to
                   Advance.
                 enum:
                 - Advance
                 - Hold
                 type: string
               paused:
-                description: paused holds the release where it is. It never holds
-                  a rollback.
+                description: paused stops the release at its current step. It never
+                  stops a rollback.
                 type: boolean
               progressDeadline:
                 description: |-
-                  progressDeadline is how long the pods and the exposure of a step may take
-                  to be there before the release has failed. It does not run while the
-                  release waits for a gate, is paused, or lacks room in the cluster.
-                  minReadySeconds of the workload come on top. Absent: as long as
-                  progressDeadlineSeconds and the startup probes of the workload allow, and
-                  10m at least.
+                  progressDeadline is how long a step may take to get its pods and traffic before the
+                  release fails. The clock stops while the release waits for a gate, is paused, or the
+                  cluster has no room. The workload's minReadySeconds is added. Defaults to the longest of
+                  10m, the workload's progressDeadlineSeconds, and the time its startup probes allow.
                 maxLength: 24
                 type: string
                 x-kubernetes-validations:
-                - message: 'progressDeadline must be longer than zero: leave it away
-                    for 10m'
+                - message: 'progressDeadline must be longer than zero: omit it to
+                    use the default'
                   rule: '!self.matches(''^[0hms]*$'')'
                 - message: 'a duration is written as 90s, 10m or 1h30m: up to four
                     numbers, each followed by h, m, s or ms'
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
               steps:
                 description: |-
-                  steps are walked in order. Each states its whole exposure and then waits
-                  for its gates. A step of weight 100 (without routes: of 100 % of the
-                  replicas) is appended when the last one is not that. Absent: 1, 5, 25,
-                  50 and 100 percent.
+                  steps run in order. Each sets the exposure of the new version and then waits for its
+                  gates. If the last step has less than weight 100 (without traffic: 100% of the replicas),
+                  Weir appends one that does. Defaults to 1, 5, 25, 50 and 100 percent.
                 items:
                   description: |-
-                    Step states the whole exposure of the new version (what is absent is off)
-                    and then waits for its gates, all of which must pass. Approvals are asked
-                    last. Weights never go down from step to step.
+                    Step sets the exposure of the new version and then waits until all its gates pass. It
+                    inherits nothing from earlier steps. Approvals are requested last. Weights cannot decrease
+                    from one step to the next.
                   minProperties: 1
                   properties:
                     fault:
@@ -439,8 +427,8 @@ spec:
                           == (self.type == 'Abort')
                     gates:
                       description: |-
-                        gates are what the step waits for after its exposure was verified.
-                        Absent: the analysis, and without any analysis a hold of 5m.
+                        gates are what the step waits for once its exposure is in effect. Defaults to the
+                        analysis, or to a hold of 5m if there is none.
                       minProperties: 1
                       properties:
                         analysis:
@@ -783,8 +771,8 @@ spec:
                           type: integer
                       type: object
                     name:
-                      description: name is shown to people and stays with the step
-                        when steps are edited.
+                      description: name appears in messages, and identifies the step
+                        if you edit the list during a release.
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
@@ -793,9 +781,8 @@ spec:
                       - type: integer
                       - type: string
                       description: |-
-                        replicas is the least size of the new version: a number of pods, or a
-                        share of the workload's replicas such as "50%". It is a floor: the new
-                        version always has the pods that its weight needs.
+                        replicas is the minimum size of the new version: a number of pods, or a percentage of the
+                        workload's replicas such as "50%". Weir adds pods if the weight needs more.
                       pattern: ^([0-9]|[1-9][0-9]|100)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
@@ -808,10 +795,9 @@ spec:
                       - type: integer
                       - type: string
                       description: |-
-                        weight is the share of the traffic that the new version serves: a whole
-                        percent from 0 to 100, or below one percent a string such as "0.1%".
-                        Without routes the share is reached by the number of pods, at least one,
-                        and the share that was reached is shown. Absent: 0.
+                        weight is the share of traffic for the new version: a whole percentage from 0 to 100, or a
+                        string such as "0.1%" for less than one percent. Without routes, Weir approximates it with
+                        the number of pods (at least one) and reports the actual share. Defaults to 0.
                       pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
@@ -821,13 +807,12 @@ spec:
                           : self >= 0 && self <= 100'
                   type: object
                   x-kubernetes-validations:
-                  - message: 'mirror is for a step of its own, before the canary''s
-                      answers reach anybody: with weight or matches in the same step
-                      nobody could tell its evidence from theirs'
+                  - message: 'mirror needs a separate step without weight or matches:
+                      the analysis cannot tell mirrored requests from real ones'
                     rule: '!has(self.mirror) || !has(self.matches) && (!has(self.weight)
                       || type(self.weight) == int && self.weight == 0)'
-                  - message: 'fault needs matches: it is for the canary''s requests
-                      alone, which only then have a rule of their own'
+                  - message: 'fault needs matches: Weir injects faults only into requests
+                      that match'
                     rule: '!has(self.fault) || has(self.matches)'
                 maxItems: 30
                 minItems: 1
@@ -839,53 +824,49 @@ spec:
                     has weight 0)'
                   rule: 'self.map(s, !has(s.weight) ? 0.0 : type(s.weight) == int
                     ? double(s.weight) : 0.5).isSorted()'
-                - message: 'the name of a step may be there only once: rename one
-                    of the steps, or leave its name away'
+                - message: 'step names must be unique: rename one of the steps, or
+                    omit its name'
                   rule: self.all(s, !has(s.name) || self.exists_one(t, has(t.name)
                     && t.name == s.name))
-                - message: 'the name of an approval may be there only once in all
-                    steps, since an Approval names its gate: rename one of them'
+                - message: 'approval names must be unique across all steps: rename
+                    one of them'
                   rule: self.all(s, !has(s.gates) || !has(s.gates.approvals) || s.gates.approvals.all(a,
                     self.exists_one(t, has(t.gates) && has(t.gates.approvals) && t.gates.approvals.exists(b,
                     b.name == a.name))))
-                - message: 'the name of a job may be there only once in all steps,
-                    since a release remembers by it what has passed: rename one of
-                    them'
+                - message: 'job names must be unique across all steps: rename one
+                    of them'
                   rule: self.all(s, !has(s.gates) || !has(s.gates.jobs) || s.gates.jobs.all(j,
                     self.exists_one(t, has(t.gates) && has(t.gates.jobs) && t.gates.jobs.exists(k,
                     k.name == j.name))))
               traffic:
                 description: |-
-                  traffic says which routes carry the workload's traffic. Absent: the share
-                  of the new version is its share of the pods. It may not change while a
-                  release is under way.
+                  traffic names the routes or Services that carry the workload's traffic. If omitted, the
+                  new version gets traffic in proportion to its pods. It cannot change during a release.
                 properties:
                   otherCallers:
                     description: |-
-                      otherCallers says who serves callers of the Service that do not pass the
-                      routes. Absent: Stable.
+                      otherCallers selects the version for clients that call the Service directly and bypass the
+                      routes: Stable, or Shared for both versions. It requires routeRefs. Defaults to Stable.
                     enum:
                     - Stable
                     - Shared
                     type: string
                   previewServiceName:
                     description: |-
-                      previewServiceName is the name of a Service that Weir makes, by which the new
-                      version can be looked at before any user meets it. During a release it selects
-                      the canary's pods, from before there is one; from a rollback on those of the
-                      stable version; and between releases all pods of the workload. It has the ports
-                      of the Services behind the routes, is never a backend of Weir's in a route, and
-                      goes with the Rollout. A Service of that name must not exist. (Without routes
-                      there is no preview: users meet a canary as soon as it has a pod.) Absent: none.
+                      previewServiceName names a Service that Weir creates so that you can test the new version
+                      before it gets traffic. It selects the new version during a release, the stable version
+                      during a rollback, and all pods of the workload otherwise. It has the ports of the
+                      workload's Services and is deleted with the Rollout. Weir never adds it to a route. The
+                      name must not be in use. By default there is no preview.
                     maxLength: 63
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                     type: string
                   routeRefs:
                     description: |-
-                      routeRefs name the routes. Every rule with a backend that is a Service
-                      which selects the workload's pods is split. Their kind says who carries the
-                      split: Gateway API (HTTPRoute, GRPCRoute), Istio (VirtualService) or Linkerd
-                      (ServiceProfile).
+                      routeRefs name the routes to split. Weir splits every rule that leads to a Service of the
+                      workload. The kind selects the provider: Gateway API (HTTPRoute, GRPCRoute), Istio
+                      (VirtualService), Linkerd (ServiceProfile) or an Ingress controller (Ingress). If omitted,
+                      serviceRefs is required.
                     items:
                       description: RouteReference names a route in the Rollout's namespace.
                       properties:
@@ -896,6 +877,7 @@ spec:
                           - GRPCRoute
                           - VirtualService
                           - ServiceProfile
+                          - Ingress
                           type: string
                         name:
                           description: name of the route.
@@ -904,8 +886,8 @@ spec:
                           type: string
                         ruleNames:
                           description: |-
-                            ruleNames narrow the split to the rules of these names. Absent: every
-                            rule with a backend of the workload.
+                            ruleNames limit the split to the named rules. Defaults to every rule that leads to the
+                            workload.
                           items:
                             maxLength: 253
                             minLength: 1
@@ -917,6 +899,11 @@ spec:
                       - kind
                       - name
                       type: object
+                      x-kubernetes-validations:
+                      - fieldPath: .ruleNames
+                        message: 'the rules of an Ingress have no names: remove ruleNames;
+                          Weir splits every path that leads to a Service of the workload'
+                        rule: self.kind != 'Ingress' || !has(self.ruleNames)
                     maxItems: 8
                     minItems: 1
                     type: array
@@ -926,8 +913,10 @@ spec:
                     x-kubernetes-list-type: map
                   serviceRefs:
                     description: |-
-                      serviceRefs narrow the split to backends of these names. Absent: every
-                      Service behind the routes that selects the workload's pods.
+                      serviceRefs name Services of the workload. With routeRefs, they limit the split to these
+                      backends; the default is every backend that selects the workload's pods. Without
+                      routeRefs, Weir switches the selectors of these Services: to the stable version at weight
+                      0, to both versions at 1 to 99, and to the new version at 100.
                     items:
                       description: ServiceReference names a Service in the Rollout's
                         namespace.
@@ -946,8 +935,8 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                   sessionAffinity:
-                    description: 'sessionAffinity keeps each user with one version,
-                      by a cookie. Absent: off.'
+                    description: sessionAffinity uses a cookie to keep each user on
+                      one version. It is off by default.
                     properties:
                       cookieName:
                         description: |-
@@ -971,17 +960,21 @@ spec:
                             to four numbers, each followed by h, m, s or ms'
                           rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                     type: object
-                required:
-                - routeRefs
                 type: object
                 x-kubernetes-validations:
+                - message: 'traffic needs routeRefs or serviceRefs: use serviceRefs
+                    alone for a Service that has no route'
+                  rule: has(self.routeRefs) || has(self.serviceRefs) && size(self.serviceRefs)
+                    > 0
+                - fieldPath: .otherCallers
+                  message: 'otherCallers applies to clients that bypass the routes:
+                    remove it, or add routeRefs'
+                  rule: '!has(self.otherCallers) || has(self.routeRefs)'
                 - fieldPath: .routeRefs
-                  message: 'routeRefs are of one API: of VirtualServices, of ServiceProfiles,
-                    or of HTTPRoutes and GRPCRoutes, since a mesh follows only one
-                    of the two for a Service'
-                  rule: self.routeRefs.all(r, r.kind == 'VirtualService') || self.routeRefs.all(r,
-                    r.kind == 'ServiceProfile') || self.routeRefs.all(r, r.kind in
-                    ['HTTPRoute', 'GRPCRoute'])
+                  message: 'routeRefs must all have the same kind: only HTTPRoute
+                    and GRPCRoute can be combined'
+                  rule: '!has(self.routeRefs) || self.routeRefs.all(r, r.kind == self.routeRefs[0].kind)
+                    || self.routeRefs.all(r, r.kind in [''HTTPRoute'', ''GRPCRoute''])'
                 - fieldPath: .previewServiceName
                   message: 'previewServiceName may not be the name of one of serviceRefs
                     or of its canary''s Service: the preview is a Service of its own'
@@ -990,20 +983,19 @@ spec:
                     + ''-canary'' != self.previewServiceName)'
                 - fieldPath: .sessionAffinity
                   message: 'sessionAffinity needs a route of kind HTTPRoute or VirtualService:
-                    gRPC clients keep no cookies, and a ServiceProfile has weights
-                    and nothing else; leave it away, or use one of these kinds'
-                  rule: '!has(self.sessionAffinity) || self.routeRefs.exists(r, r.kind
-                    in [''HTTPRoute'', ''VirtualService''])'
+                    remove it, or use one of these kinds; with an Ingress, use the
+                    controller''s own cookie affinity'
+                  rule: '!has(self.sessionAffinity) || has(self.routeRefs) && self.routeRefs.exists(r,
+                    r.kind in [''HTTPRoute'', ''VirtualService''])'
                 - fieldPath: .sessionAffinity
                   message: 'sessionAffinity needs otherCallers to be Stable: with
-                    Shared the user''s Service serves both versions, to users of the
-                    stable one, too'
+                    Shared, users of the stable version would also reach the new one'
                   rule: '!has(self.sessionAffinity) || !has(self.otherCallers) ||
                     self.otherCallers != ''Shared'''
               workloadRef:
                 description: |-
-                  workloadRef names the workload in the Rollout's namespace. It is
-                  immutable. One workload has one Rollout; of two, the older one counts.
+                  workloadRef names a workload in the Rollout's namespace. It is immutable. If two Rollouts
+                  name the same workload, the older one manages it.
                 properties:
                   apiVersion:
                     default: apps/v1
@@ -1034,25 +1026,39 @@ spec:
             type: object
             x-kubernetes-validations:
             - fieldPath: .steps
-              message: 'matches and mirror need spec.traffic.routeRefs: without routes
-                there is nothing to tell requests apart by'
-              rule: has(self.traffic) || !has(self.steps) || self.steps.all(s, !has(s.matches)
-                && !has(s.mirror))
+              message: 'matches and mirror need spec.traffic.routeRefs: only a route
+                can tell requests apart'
+              rule: has(self.traffic) && has(self.traffic.routeRefs) || !has(self.steps)
+                || self.steps.all(s, !has(s.matches) && !has(s.mirror))
             - fieldPath: .steps
-              message: 'a ServiceProfile has weights and nothing else: take matches
-                and mirror out of the steps, or use an HTTPRoute with the Service
-                as its parent'
-              rule: '!has(self.steps) || !has(self.traffic) || !self.traffic.routeRefs.exists(r,
-                r.kind == ''ServiceProfile'') || self.steps.all(s, !has(s.matches)
-                && !has(s.mirror))'
+              message: 'a ServiceProfile supports only weights: remove matches and
+                mirror from the steps, or use an HTTPRoute with the Service as its
+                parent'
+              rule: '!has(self.steps) || !has(self.traffic) || !has(self.traffic.routeRefs)
+                || !self.traffic.routeRefs.exists(r, r.kind == ''ServiceProfile'')
+                || self.steps.all(s, !has(s.matches) && !has(s.mirror))'
             - fieldPath: .steps
-              message: 'fault needs routes of kind VirtualService: no other kind has
-                faults'
+              message: 'fault needs routes of kind VirtualService: no other kind can
+                inject faults'
               rule: '!has(self.steps) || !self.steps.exists(s, has(s.fault)) || has(self.traffic)
-                && self.traffic.routeRefs.all(r, r.kind == ''VirtualService'')'
+                && has(self.traffic.routeRefs) && self.traffic.routeRefs.all(r, r.kind
+                == ''VirtualService'')'
+            - fieldPath: .steps
+              message: 'an Ingress supports only whole percentages: use a weight of
+                1 or more, or an HTTPRoute'
+              rule: '!has(self.steps) || !has(self.traffic) || !has(self.traffic.routeRefs)
+                || !self.traffic.routeRefs.exists(r, r.kind == ''Ingress'') || self.steps.all(s,
+                !has(s.weight) || type(s.weight) == int)'
+            - fieldPath: .steps
+              message: 'with an Ingress, a step can match only one header and cannot
+                mirror: use an HTTPRoute if you need more'
+              rule: '!has(self.steps) || !has(self.traffic) || !has(self.traffic.routeRefs)
+                || !self.traffic.routeRefs.exists(r, r.kind == ''Ingress'') || self.steps.all(s,
+                !has(s.mirror) && (!has(s.matches) || size(s.matches) == 1 && s.matches.all(m,
+                has(m.headers) && size(m.headers) == 1 && !has(m.cookies) && !has(m.queryParams))))'
           status:
-            description: status is written by the controller alone. Nothing in it
-              is a command.
+            description: status is the observed state. Only the controller writes
+              it.
             properties:
               analysis:
                 description: analysis is the evidence behind the latest decision.
@@ -1642,8 +1648,8 @@ spec:
                 properties:
                   ports:
                     description: |-
-                      ports says where the ports of the Services in front of the workload lead, as
-                      they were when the stable version became that, such as web:80/TCP=8080.
+                      ports records the target ports of the workload's Services as the stable version needs
+                      them, such as web:80/TCP=8080.
                     items:
                       maxLength: 128
                       type: string
@@ -1651,17 +1657,18 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   previewService:
-                    description: previewService is the preview Service that was made,
-                      or is about to be.
+                    description: previewService is the preview Service that Weir has
+                      created or is about to create.
                     maxLength: 63
                     type: string
                   provider:
-                    description: provider of the release under way, or of the last
-                      one.
+                    description: provider of the current or most recent release.
                     enum:
                     - GatewayAPI
                     - Istio
                     - Linkerd
+                    - Ingress
+                    - Service
                     - Kubernetes
                     type: string
                   routes:
@@ -1673,8 +1680,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   services:
-                    description: services are the user's Services whose callers are
-                      split.
+                    description: services are the Services whose traffic is split.
                     items:
                       maxLength: 63
                       type: string
@@ -1712,11 +1718,11 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: 'metadata.name may not be off: the label weir.dev/rollout=off takes
-            a workload out of Weir''s hands'
+        - message: 'metadata.name may not be off: the label weir.dev/rollout=off tells
+            Weir to ignore a workload'
           rule: self.metadata.name != 'off'
-        - message: 'metadata.name may have at most 52 characters: the names of other
-            objects are made from it'
+        - message: 'metadata.name may have at most 52 characters: Weir derives the
+            names of other objects from it'
           rule: size(self.metadata.name) <= 52
         - fieldPath: .spec.traffic
           message: 'spec.traffic may not change while a release is under way: wait
