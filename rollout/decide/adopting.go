@@ -60,16 +60,16 @@ func (d *decider) handOver() {
 		d.awaitPods()
 		return
 	}
-	if !d.giveBackTraffic() || d.removeStrays() && !d.await(WaitRemoval, "the pods of an earlier release to go") || !d.awaitEvenSizes() {
+	if !d.giveBackTraffic() || d.removeStrays() && !d.await(WaitRemoval, "the pods of an earlier release to terminate") || !d.awaitEvenSizes() {
 		return
 	}
 	switch {
 	case !t.Vetoed || t.Paused:
 		d.do(Effect{Kind: EffectBeginHandOver, Revision: c.Hash, Size: n, Raise: true, Why: "the canary is at full size and available"})
-		d.await(WaitHandOver, "the workload's controller to see that it may adopt")
+		d.await(WaitHandOver, "the Deployment controller to notice the handover")
 	case t.ActsPaused:
 		d.wake(d.in.Now.Add(resumeInterval))
-		d.await(WaitHandOver, "the workload's controller to see that it may adopt")
+		d.await(WaitHandOver, "the Deployment controller to notice the handover")
 	default:
 		d.do(Effect{Kind: EffectAdopt, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the workload adopts the canary's pods"})
 		d.await(WaitHandOver, awaitsAdoption)
@@ -101,7 +101,7 @@ func (d *decider) awaitEvenSizes() bool {
 	} else if uneven {
 		// The workload's controller does not get on with a generation before it has
 		// adopted: it wants to make a set, which the veto refuses.
-		d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the workload was scaled, and its controller may not get to that under the veto"})
+		d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the workload was scaled, and the veto may block its controller"})
 	}
 	switch {
 	case !uneven && d.active <= 1:
@@ -109,7 +109,7 @@ func (d *decider) awaitEvenSizes() bool {
 	case !d.observed:
 		return d.await(WaitWorkload, awaitsObservation)
 	default:
-		return d.await(WaitWorkload, "the workload's controller to size its ReplicaSets as it was scaled")
+		return d.await(WaitWorkload, "the Deployment controller to scale its ReplicaSets")
 	}
 }
 
@@ -143,10 +143,10 @@ func (d *decider) giveBackTraffic() bool {
 		}
 	}
 	if !turned {
-		return d.await(WaitPin, "the Services to turn to the canary's pods")
+		return d.await(WaitPin, "the Services to switch to the canary's pods")
 	}
 	if r := d.in.Route; r != nil && r.Split {
-		d.do(Effect{Kind: EffectRestoreRoute, Why: "the Services lead to the canary's pods now"})
+		d.do(Effect{Kind: EffectRestoreRoute, Why: "the Services now select the canary's pods"})
 		return d.await(WaitExposure, awaitsRouteAsItWas)
 	}
 	return d.awaitProcessed(awaitsRouteAsItWas)
@@ -182,12 +182,12 @@ func (d *decider) completeHandover() {
 		d.await(WaitWorkload, awaitsObservation)
 	case d.active > 1 && t.Paused:
 		d.shrinkSmallest()
-		d.await(WaitHandOver, "the older pods to go, before the newest template is released")
+		d.await(WaitHandOver, "the older pods to terminate before the newest template is released")
 	case d.active != 1 && (d.active != 0 || t.Replicas > 0):
 		d.await(WaitHandOver, "the workload to scale the older pods down")
 	case d.routed && !d.sharedCallers && d.successor() != "":
 		d.removeStrays() // The workload may have gone on without a handover.
-		d.await(WaitHandOver, "the older pods to end")
+		d.await(WaitHandOver, "the older pods to terminate")
 	case t.Vetoed:
 		if t.Hold == v1alpha1.HoldPaused && !t.Paused {
 			// Where only the pause holds templates it comes before the end of the veto, so that
@@ -196,9 +196,9 @@ func (d *decider) completeHandover() {
 		}
 		d.do(Effect{Kind: EffectEndHandOver, Why: "the workload has adopted the canary's pods"})
 		d.unveto()
-		d.await(WaitHandOver, "the veto on new ReplicaSets to be taken away")
+		d.await(WaitHandOver, "the veto on new ReplicaSets to be lifted")
 	case d.lone != nil && d.lone.Available == 0 && (d.available > 0 || d.serving() != nil) && t.Replicas > 0:
-		d.await(WaitHandOver, "pods that the workload has made itself to serve: until then those of an earlier version do")
+		d.await(WaitHandOver, "the workload's own pods to be ready; an earlier version serves until then")
 	// Only when nothing of Weir's is left is the version called stable.
 	case d.ensureClear():
 		d.finishAdopting(d.survivor())
@@ -235,7 +235,7 @@ func (d *decider) ensureTemplate() bool {
 		return d.await(WaitPaused, d.resumeText())
 	default:
 		d.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "the handover is to be completed"})
-		return d.await(WaitHandOver, "the workload to go on with the handover")
+		return d.await(WaitHandOver, "the workload to continue the handover")
 	}
 }
 
@@ -279,7 +279,7 @@ func (d *decider) shrinkSmallest() {
 	take := min(smallest.Size, spare+smallest.Size-min(smallest.Available, smallest.Size))
 	if take > 0 {
 		d.do(Effect{Kind: EffectShrinkSet, Name: smallest.Name, Revision: largest.Hash, Size: smallest.Size - take,
-			Why: "a roll that was interrupted is finished first"})
+			Why: "an interrupted rolling update must finish first"})
 	}
 }
 
@@ -305,10 +305,10 @@ func (d *decider) finishAdopting(s *Set) {
 	case s == nil:
 		result, message = v1alpha1.ResultSuperseded, "the workload was deleted during the handover"
 	case s.Revision != canary:
-		result, message = v1alpha1.ResultSuperseded, "the workload went to another template during the handover"
+		result, message = v1alpha1.ResultSuperseded, "the workload switched to another template during the handover"
 	case s.Hash != canary:
 		// The workload's own hash of the template is another than Weir's.
-		message = fmt.Sprintf("the workload rolled to it by itself, and calls it %s", s.Hash)
+		message = fmt.Sprintf("rolled out without Weir, as revision %s", s.Hash)
 	}
 	st.Release.Deadline = nil
 	d.remember(result, d.howPromoted(message))
@@ -318,7 +318,7 @@ func (d *decider) finishAdopting(s *Set) {
 	case message != "":
 		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: %s", canary, message))
 	default:
-		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: its pods have become the workload's own", canary))
+		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: the workload has adopted its pods", canary))
 	}
 	st.Stable = v1alpha1.RevisionStatus{}
 	if s != nil {
@@ -343,10 +343,10 @@ func (d *decider) howPromoted(message string) string {
 		notes = append(notes, message)
 	}
 	if r.UnprovenSteps > 0 {
-		notes = append(notes, words.Count(r.UnprovenSteps, "step")+" went on without a verdict, since the canary got too few requests or pods for one")
+		notes = append(notes, words.Count(r.UnprovenSteps, "step")+" continued without a verdict because the canary had too few requests or pods")
 	}
 	if r.ReportedFailure != "" {
-		notes = append(notes, "the analysis only reported, and would have rolled it back: "+r.ReportedFailure)
+		notes = append(notes, "the analysis was in Report mode, and would have rolled it back: "+r.ReportedFailure)
 	}
 	return strings.Join(notes, "; ")
 }

@@ -222,7 +222,7 @@ func TestUnprovenIsRemembered(t *testing.T) {
 	p.edit().Release = left.Status.Release
 	p.st.Release.Command = v1alpha1.CommandStatus{Action: v1alpha1.ActionPromote, Username: "alice", Approval: "a1"}
 	p.finishAdopting(p.canary)
-	want := "promoted by alice (a1) before its last step had ended; 1 step went on without a verdict, since the canary got too few requests or pods for one"
+	want := "promoted by alice (a1) before its last step had ended; 1 step continued without a verdict because the canary had too few requests or pods"
 	if diff := cmp.Diff(want, p.st.History[0].Message); diff != "" {
 		t.Errorf("the history says what was not proven: -want, +got:\n%s", diff)
 	}
@@ -279,7 +279,7 @@ func TestReport(t *testing.T) {
 	if len(d.Events) != 1 || d.Events[0].Type != EventWarning || d.Events[0].Reason != "WouldRollBack" || !strings.Contains(d.Events[0].Message, bad.Message) {
 		t.Errorf("events are %+v", d.Events)
 	}
-	if ready := d.Status.Conditions[0]; ready.Reason != v1alpha1.ReasonReleasing || !strings.HasSuffix(ready.Message, "would have rolled it back, and only reports: "+bad.Message) {
+	if ready := d.Status.Conditions[0]; ready.Reason != v1alpha1.ReasonReleasing || !strings.HasSuffix(ready.Message, "would have rolled it back, but is in Report mode: "+bad.Message) {
 		t.Errorf("Ready says %s: %s", ready.Reason, ready.Message)
 	}
 	if gates := d.Status.Release.Gates; len(gates) != 1 || gates[0].Type != v1alpha1.GateHold || !strings.Contains(gates[0].Message, "the analysis only reports") {

@@ -31,8 +31,8 @@ func (d *decider) ensureClear() bool {
 
 // What the data plane is waited for.
 const (
-	awaitsNoTraffic    = "the data plane to take the canary's traffic away"
-	awaitsRouteAsItWas = "the data plane to accept the routes as they were"
+	awaitsNoTraffic    = "the data plane to stop sending traffic to the canary"
+	awaitsRouteAsItWas = "the data plane to accept the restored routes"
 )
 
 // hasRemains reports whether anything of Weir's is there.
@@ -109,7 +109,7 @@ func (d *decider) clearRoutes() bool {
 			d.do(Effect{Kind: EffectDeleteBackend, Name: b.Name, Revision: b.Revision, Why: "its release is over"})
 		}
 	}
-	return d.await(WaitRemoval, "the Services of the release to be given back")
+	return d.await(WaitRemoval, "the Services to be restored")
 }
 
 // clearHandover takes the veto off the workload, and then off its sets: its
@@ -121,7 +121,7 @@ func (d *decider) clearHandover() bool {
 			d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the template was not promoted"})
 		}
 		d.do(Effect{Kind: EffectEndHandOver, Why: "no handover is under way"})
-		return d.await(WaitHandOver, "the veto on new ReplicaSets to be taken away")
+		return d.await(WaitHandOver, "the veto on new ReplicaSets to be lifted")
 	}
 	d.unveto()
 	return true
@@ -160,7 +160,7 @@ func (d *decider) ensurePreview() bool {
 		return true
 	}
 	d.do(Effect{Kind: EffectShowPreview, Name: want, Why: "the spec asks for a preview"})
-	return d.await(WaitPin, "the preview Service to be made")
+	return d.await(WaitPin, "the preview Service to be created")
 }
 
 // widenPreview makes the preview Service select whatever the workload runs.

@@ -56,7 +56,7 @@ func (d *decider) assess() conditions {
 			}
 		}
 	case WaitHoldBypassed:
-		c.message = "The hold was bypassed: the workload rolls to its template by itself"
+		c.message = "The hold was bypassed: the workload is rolling out its template without Weir"
 	case WaitPaused:
 		c.reason, c.message = v1alpha1.ReasonPaused, "A new template waits for "+d.waiting.Message
 	case WaitFirst:
@@ -168,7 +168,7 @@ func (d *decider) waitingFor() string {
 	case r == WaitPods:
 		return "canary pods to be available"
 	case r == WaitShare:
-		return "the measured share of the traffic to be the one that is allowed"
+		return "the measured share of traffic to match the weight"
 	case r == WaitNothing, r == WaitRevert, r == WaitDeletion, r == WaitProblem, r == WaitHoldBypassed, r == WaitLiveRead, r == WaitNewerRead:
 		return ""
 	default:
@@ -185,7 +185,7 @@ func (d *decider) releaseText() string {
 	text := ""
 	switch d.stage {
 	case v1alpha1.StageProgressing:
-		text = fmt.Sprintf("Release %d of revision %s is at %s, which is for %s", number, canary, d.stepText(), d.exposureText())
+		text = fmt.Sprintf("Release %d of revision %s is at %s with %s", number, canary, d.stepText(), d.exposureText())
 		if len(d.gates) > 0 && d.gates[0].Type == v1alpha1.GateHold && d.gates[0].State != v1alpha1.GatePassed {
 			if why := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas).Ungated; why != "" {
 				text += "; " + why + ", so it is held for " + words.Span(gate.ImpliedHold)
@@ -196,9 +196,9 @@ func (d *decider) releaseText() string {
 			text += " until about " + words.Clock(at.Round(time.Minute))
 		}
 	case v1alpha1.StagePromoting:
-		text = fmt.Sprintf("Release %d of revision %s goes to all pods%s", number, canary, waiting)
+		text = fmt.Sprintf("Release %d of revision %s is being promoted%s", number, canary, waiting)
 	case v1alpha1.StageAdopting:
-		text = fmt.Sprintf("The pods of revision %s become the workload's own%s", canary, waiting)
+		text = fmt.Sprintf("The workload is adopting the pods of revision %s%s", canary, waiting)
 	default:
 		text = fmt.Sprintf("Release %d of revision %s is rolled back: %s", number, canary, d.st.Release.Message)
 		if d.waiting.Reason == WaitStable {
@@ -211,7 +211,7 @@ func (d *decider) releaseText() string {
 		text += "; " + d.outageText()
 	}
 	if failed := d.st.Release.ReportedFailure; failed != "" {
-		text += "; the analysis would have rolled it back, and only reports: " + failed
+		text += "; the analysis would have rolled it back, but is in Report mode: " + failed
 	}
 	return text
 }
@@ -223,7 +223,7 @@ func (d *decider) reference() string {
 
 // promoteText says what a promotion does.
 func (d *decider) promoteText() string {
-	return words.Command("promote", d.reference()) + " brings the canary to all pods without the remaining steps"
+	return words.Command("promote", d.reference()) + " skips the remaining steps"
 }
 
 // stepText names the current step.
@@ -281,7 +281,7 @@ func (d *decider) troubleText() string {
 func (d *decider) rolledBackText() string {
 	pods, serves := "Its pods are gone", "serves"
 	if d.keepsPods() {
-		pods = "Its pods stay for study, without traffic"
+		pods = "Its pods are kept for debugging, without traffic"
 	}
 	if d.stable == nil || d.stable.Available == 0 {
 		serves = "has no available pod"

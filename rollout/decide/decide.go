@@ -19,7 +19,7 @@ func Decide(in Input) Decision {
 		// An observation that is older than what the record rests on may miss anything.
 		return Decision{
 			ReadLive: !in.Fresh,
-			Waiting:  Waiting{Reason: WaitNewerRead, Message: "a newer read of the workload: this one is older than what was recorded"},
+			Waiting:  Waiting{Reason: WaitNewerRead, Message: "an up-to-date copy of the workload"},
 		}
 	}
 	seen := in

@@ -100,7 +100,7 @@ func rollingBack(age time.Duration, change func(*Input)) func(*Input) {
 		r.Stage, r.Cause, r.FailedRevision, r.VerifiedAt = v1alpha1.StageRollingBack, v1alpha1.CauseFailed, "wc", nil
 		r.Deadline = micro(now.Add(defaultProgressDeadline - age))
 		in.Rollout.Status.Record.DesiredWeight = 0
-		in.Rollout.Status.WaitingFor = "the data plane to take the canary's traffic away"
+		in.Rollout.Status.WaitingFor = "the data plane to stop sending traffic to the canary"
 		in.Route.Weight, in.Route.LowestWeight, in.Route.Accepted = 0, 0, false
 		change(in)
 	}

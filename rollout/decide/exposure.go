@@ -133,8 +133,8 @@ func (d *decider) ensureSize() bool {
 // sealCanary keeps older writes from the canary's set.
 func (d *decider) sealCanary() {
 	c := d.canary
-	d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "writes of older records must not reach it"})
-	d.await(WaitExposure, "the canary's set to be stamped")
+	d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "outdated writes must not reach it"})
+	d.await(WaitExposure, "the canary's ReplicaSet to be updated")
 }
 
 // shrink takes pods of the canary away: without routes always, else when the data plane sends
@@ -146,7 +146,7 @@ func (d *decider) shrink(size int32) {
 			return // While stable has no pod these may be all that serves.
 		}
 		if d.isOutdated() {
-			d.stampRoutes("writes of older records must not reach the routes")
+			d.stampRoutes("outdated writes must not reach the routes")
 			return
 		}
 	}
@@ -215,7 +215,7 @@ func (d *decider) restore() bool {
 	st.Record.Lowered, st.Record.Asleep = false, false
 	st.Record.ExposureSeq = st.Record.Seq
 	d.ensureDeadline()
-	d.event(EventNormal, "ExposureRestored", "RaiseExposure", "The canary has its pods again: the step starts anew")
+	d.event(EventNormal, "ExposureRestored", "RaiseExposure", "The canary has pods again, so the step restarts")
 	return true
 }
 
@@ -254,7 +254,7 @@ func (d *decider) weigh() {
 	case r.exceeds(weight, extras):
 		d.await(WaitExposure, "the data plane to accept the routes")
 	case exact && d.isOutdated():
-		d.stampRoutes("writes of older records must not reach the routes")
+		d.stampRoutes("outdated writes must not reach the routes")
 		d.await(WaitExposure, "the data plane to accept the routes")
 	case exact:
 	case d.available < d.needed(weight, extras):
@@ -278,7 +278,7 @@ func (d *decider) ensureSessions() bool {
 	if d.ensureSealed() {
 		d.weigh()
 	}
-	return d.await(WaitExposure, "the rules that keep sessions to be back in the routes")
+	return d.await(WaitExposure, "the session rules to be restored in the routes")
 }
 
 // ensureSealed stamps the objects of the release that no write of this process has
@@ -294,7 +294,7 @@ func (d *decider) ensureSealed() bool {
 		d.stampRoutes("a new process has taken over")
 		sealed = false
 	}
-	return sealed || d.await(WaitExposure, "the objects of the release to be stamped by the new process")
+	return sealed || d.await(WaitExposure, "the new controller process to take over the release")
 }
 
 // shareOff says in words that the measured share of this step is not the

@@ -86,9 +86,9 @@ func (d *decider) ending() ending {
 	case d.takenOut:
 		return ending{cause: v1alpha1.CauseUserAbort, message: d.takenOutText()}
 	case t.Revision == st.Stable.Revision:
-		return ending{cause: v1alpha1.CauseReverted, message: "the template is that of the stable version again", live: known}
+		return ending{cause: v1alpha1.CauseReverted, message: "the template was reverted to the stable version", live: known}
 	case t.Revision != st.Canary.Revision:
-		return ending{cause: v1alpha1.CauseSuperseded, message: "a newer template has taken its place", live: known}
+		return ending{cause: v1alpha1.CauseSuperseded, message: "a newer version was pushed", live: known}
 	case d.in.Provider != st.Traffic.Provider && len(d.in.Problems) == 0:
 		return ending{cause: v1alpha1.CauseSuperseded, live: true,
 			message: fmt.Sprintf("the traffic provider changed from %s to %s", st.Traffic.Provider, d.in.Provider)}
@@ -117,7 +117,7 @@ func (d *decider) ending() ending {
 	}
 	if lost := d.exposureLost(); lost != "" && st.Record.Lowerings >= maxLowerings-1 && d.isOwnLoss() {
 		return ending{cause: v1alpha1.CauseFailed, live: true,
-			message: fmt.Sprintf("the canary lost its exposure %d times, now since %s", maxLowerings, lost)}
+			message: fmt.Sprintf("the canary lost its traffic %d times, most recently because %s", maxLowerings, lost)}
 	}
 	if d.isLate() && d.overdue() {
 		return ending{cause: v1alpha1.CauseDeadlineExceeded, live: true, message: d.overdueText()}
@@ -147,7 +147,7 @@ func (d *decider) askSecondPod() {
 	}
 	if d.st.Release.SecondPodAt == nil {
 		d.edit().Release.SecondPodAt = micro(d.in.Now)
-		d.event(EventNormal, "SecondPod", "AskSecondPod", "The only pod of the canary looks worse than stable, and may be on a bad node: a second one is to tell. "+v.Message)
+		d.event(EventNormal, "SecondPod", "AskSecondPod", "The only canary pod looks worse than stable. Weir starts a second pod to rule out a bad node. "+v.Message)
 	}
 	d.wake(d.st.Release.SecondPodAt.Add(secondPodTime))
 }
@@ -269,7 +269,7 @@ func (d *decider) obstacle() string {
 	case c == nil || c.Available >= d.size():
 		return ""
 	case c.Obstacle == "" && c.Faltering && d.isStableWorse():
-		return "pods that served before to be ready again: most of stable's are down, too, so it is no fault of the new version"
+		return "pods to be ready again; most stable pods are down too, so the new version is not at fault"
 	default:
 		return c.Obstacle
 	}
@@ -338,7 +338,7 @@ func (d *decider) lower() {
 		if d.isOwnLoss() {
 			d.st.Record.Lowerings++
 		}
-		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable, since "+lost)
+		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because "+lost)
 	} else if d.in.Target.Replicas == 0 && !d.st.Record.Asleep {
 		if !d.in.Fresh {
 			d.needLive = true // What counts for a hold may be gone, which the caches do not know.
@@ -379,13 +379,13 @@ func (d *decider) followSteps() {
 	if weight := s.exposure(n, d.routed); weight < had.DesiredWeight && (n > 0 || d.routed) {
 		d.stopClock()
 		d.st.Record.DesiredWeight = weight
-		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to less exposure, which holds at once")
+		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to give the canary less traffic; this applies immediately")
 	}
 	// What the step says instead of its extras has to be reached by the gates, as more weight has.
 	if had.DesiredExtras != "" && had.DesiredExtras != s.extras.ID() {
 		d.stopClock()
 		d.st.Record.DesiredExtras = ""
-		d.event(EventNormal, "StepsEdited", "LowerExposure", "The matches, mirror or fault of the current step were edited: the old ones are off at once, the new ones come when the step's gates have passed")
+		d.event(EventNormal, "StepsEdited", "LowerExposure", "The matches, mirror or fault of the current step were edited. The old ones are removed now; the new ones apply after the step's gates have passed")
 	}
 	if index != d.st.Release.StepIndex || s.name != d.st.Release.StepName {
 		st := d.edit()

@@ -38,7 +38,7 @@ func (d *decider) planIdle() {
 	case !d.ensureClear() || !d.ensurePreview():
 		return
 	case t.UID != d.st.Workload.UID && t.Label == "" && d.isPausedByOthers():
-		d.await(WaitWorkload, "the workload to have its label, which comes with a note of who has paused it")
+		d.await(WaitWorkload, "Weir to label the workload and record who paused it")
 		return
 	}
 	if t.UID != d.st.Workload.UID {
@@ -59,7 +59,7 @@ func (d *decider) planIdle() {
 	case t.Revision == stable:
 		d.restAtStable()
 	case !t.Paused && t.Replicas > 0:
-		d.await(WaitHoldBypassed, "the workload, which rolls to its template by itself since it was not held")
+		d.await(WaitHoldBypassed, "the workload to finish a rolling update that was not held")
 	case !t.Paused:
 		// Caches have no empty sets, so only live reads show that it is done.
 		d.needLive = !d.in.Fresh
@@ -116,10 +116,10 @@ func (d *decider) begin() {
 	case d.st.Stable.Revision != d.old.Stable.Revision:
 		// What a template is called depends on what is stable, so its name has to
 		// be read again.
-		d.await(WaitWorkload, "a new read, now that another version is stable")
+		d.await(WaitWorkload, "a fresh read, because the stable version has changed")
 	case d.in.Rollout.Spec.Paused:
 		d.holdServices()
-		d.await(WaitPaused, "spec.paused to be false, as a new template is there")
+		d.await(WaitPaused, "spec.paused to be false")
 	case d.isPausedByOthers():
 		d.holdServices()
 		d.await(WaitPaused, d.resumeText())
@@ -295,7 +295,7 @@ func (d *decider) knownBadText() string {
 			break
 		}
 	}
-	return fmt.Sprintf("Revision %s serves, and was rolled back before%s. There is no other version to run: push a fix, or the last version that was good, which is released in steps",
+	return fmt.Sprintf("Revision %s is serving although it was rolled back before%s. There is no other version to run. Push a fix or the last good version; Weir releases it in steps",
 		d.st.Stable.Revision, why)
 }
 
@@ -321,7 +321,7 @@ func (d *decider) restAtStable() {
 		d.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "its template is the stable one"})
 		d.await(WaitWorkload, "the workload to be resumed at its stable template")
 	case !rests:
-		d.await(WaitWorkload, "the workload to run its stable template alone")
+		d.await(WaitWorkload, "the workload to run only its stable template")
 	case pauses && !d.observed:
 		d.await(WaitWorkload, awaitsObservation)
 	case pauses:
@@ -382,8 +382,8 @@ func (d *decider) giveBackWorkload() bool {
 	default:
 		d.do(Effect{Kind: EffectRevertTemplate, Revision: stable, Why: "a template that was not promoted is not left behind"})
 		d.edit()
-		d.tellWorkload(EventWarning, "Reverted", "LetGo", fmt.Sprintf("Rollout %s is deleted, and revision %s, which it had not promoted, is given up: the template is that of revision %s again (spec.deletionPolicy)",
+		d.tellWorkload(EventWarning, "Reverted", "LetGo", fmt.Sprintf("Rollout %s was deleted before it promoted revision %s, so the template was reverted to revision %s (spec.deletionPolicy)",
 			d.in.Rollout.Name, t.Revision, stable))
 	}
-	return d.await(WaitDeletion, "the workload to be given back")
+	return d.await(WaitDeletion, "the workload to be restored")
 }

@@ -63,7 +63,7 @@ func (d *decider) tidyJobs() {
 		case !walks && j.State == gate.JobRunning:
 			d.do(Effect{Kind: EffectSuspendJob, Name: j.Name, Why: "its release does not wait for it any more"})
 		case walks && d.st.Record.Asleep && j.State != gate.JobComplete:
-			d.do(Effect{Kind: EffectDeleteJob, Name: j.Name, Why: "the workload is scaled to zero, so it has to begin anew"})
+			d.do(Effect{Kind: EffectDeleteJob, Name: j.Name, Why: "the workload is scaled to zero, so it has to start again"})
 		}
 	}
 	for i := range d.effects {

@@ -19,12 +19,12 @@ func (d *decider) ensurePrepared() bool {
 		return d.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
 	}
 	if d.routed && d.in.Route == nil {
-		return d.await(WaitExposure, "the routes to be there")
+		return d.await(WaitExposure, "the routes to exist")
 	}
 	// Before the endpoint controller has acted on the pins no canary pod may exist: the
 	// user's Services select it too.
 	made := !d.routed || d.ensureBackends()
-	return d.awaitPinned() && (made || d.standsIn() || d.await(WaitPin, "the canary's Services to be made"))
+	return d.awaitPinned() && (made || d.standsIn() || d.await(WaitPin, "the canary's Services to be created"))
 }
 
 // ensureFinalizer keeps the Rollout from vanishing while something of the release
@@ -120,6 +120,6 @@ func (d *decider) ensureBackends() bool {
 
 // takenOutText says that the workload is not in the hands of the Rollout.
 func (d *decider) takenOutText() string {
-	return fmt.Sprintf("the workload has the label %s=%s, so it is not in the hands of this Rollout: take the label off to put it there again",
+	return fmt.Sprintf("the workload has the label %s=%s, so this Rollout does not manage it: remove the label to hand it back to Weir",
 		v1alpha1.RolloutLabel, d.in.Target.Label)
 }

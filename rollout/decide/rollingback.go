@@ -29,7 +29,7 @@ func (d *decider) planRollingBack() {
 		// A handover in flight has landed after all. The pods are the workload's
 		// now, and only it can take them away.
 		d.goToAll(v1alpha1.StageAdopting)
-		d.event(EventWarning, "AlreadyAdopted", "Follow", "The workload has the canary's template and pods already: the release is followed to its end")
+		d.event(EventWarning, "AlreadyAdopted", "Follow", "The workload already has the canary's template and pods, so Weir completes the release")
 		return
 	}
 	if d.st.Record.StandIn == "" && d.keepsPods() || d.awaitDrain() && d.awaitStandIn() && d.clearPods() && d.clearRoutes() && d.clearHandover() && d.awaitFinalizer() {
@@ -52,7 +52,7 @@ func (d *decider) closeTraffic() bool {
 	}
 	// Without routes the pods go at once, and nothing can reach a set that is gone.
 	if d.routed && c != nil && c.Owner == OwnerWeir && c.Stamp < seq {
-		d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "writes of older records must not reach it"})
+		d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "outdated writes must not reach it"})
 	}
 	if !d.takenOut && (c != nil && c.Owner == OwnerWeir || slices.ContainsFunc(d.users, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
 		// From the adoption the canary serves by the user's Services.
@@ -200,7 +200,7 @@ func (d *decider) stayAborted() {
 	case !d.ensureClear() || !d.ensurePreview() || !d.holdServices():
 	case d.active > 1:
 		d.shrinkSmallest()
-		d.await(WaitWorkload, "the workload to run one version alone, after a roll to another was interrupted")
+		d.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
 	case d.isReplaced():
 		d.leaveAborted()
 	case !d.awaitRestart():
@@ -236,7 +236,7 @@ func (d *decider) restartStable() {
 	st.Release.FailedRevision, st.Release.RestartAt = d.in.Target.Revision, gate.Second(d.in.Now)
 	d.sawTarget()
 	d.event(EventNormal, "Restarting", "Restart", fmt.Sprintf(
-		"The template is that of the version which was rolled back, but for what restarts pods: it stays held. Those of stable revision %s are made anew if none of them serves; else %s restarts them. If the version itself is mended by a new start, %s releases it again",
+		"This change only restarts the version that was rolled back, so it stays held. Weir recreates the pods of stable revision %s if none of them is available; otherwise %s restarts them. If a restart fixes the failed version, %s releases it again",
 		st.Stable.Revision, words.Command("restart", d.reference()), words.Command("retry", d.reference())))
 }
 
@@ -298,7 +298,7 @@ func (d *decider) expelIntruder() bool {
 			d.do(Effect{Kind: EffectExpelSet, Name: d.rolled.Name, Revision: d.stable.Hash, Why: "its version was rolled back"})
 		}
 	}
-	return len(d.effects) > 0 && !d.await(WaitRemoval, "the pods of the version that was rolled back to go")
+	return len(d.effects) > 0 && !d.await(WaitRemoval, "the pods of the rolled-back version to terminate")
 }
 
 // isReplaced reports whether other pods than stable's serve for the workload.

@@ -96,17 +96,17 @@ func (d *decider) awaitPinned() bool {
 	if !d.ensurePinned() {
 		for i := range d.users {
 			if b := &d.users[i]; !b.Exists && !b.Beside && d.in.Fresh {
-				return d.await(WaitPin, fmt.Sprintf("Service %s, which was deleted, to be there again", b.Name))
+				return d.await(WaitPin, fmt.Sprintf("the deleted Service %s to be recreated", b.Name))
 			}
 		}
 		if d.in.Target.Replicas == 0 {
 			return d.await(WaitScaledToZero, "the workload to be scaled up from zero")
 		}
-		return d.await(WaitPin, "the Services to be narrowed to "+d.baseText())
+		return d.await(WaitPin, "the Services to select only "+d.baseText())
 	}
 	for i := range d.users {
 		if b := &d.users[i]; (b.Exists || !b.Beside) && d.isNarrowed(b) && b.Seen != d.base() {
-			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to show that it is narrowed to %s", b.Name, d.baseText()))
+			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to list only %s", b.Name, d.baseText()))
 		}
 	}
 	return true
@@ -116,7 +116,7 @@ func (d *decider) awaitPinned() bool {
 func (d *decider) awaitSeen() bool {
 	for i := range d.users {
 		if b := &d.users[i]; b.Exists && b.Seen != b.Revision {
-			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to show to which version it leads", b.Name))
+			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to show which version it selects", b.Name))
 		}
 	}
 	return true
@@ -230,7 +230,7 @@ func (d *decider) holdServices() bool {
 		d.needLive = true // The caches do not have a Service that was turned or made just now.
 		return false
 	}
-	return d.ensureHome() || d.await(WaitPin, "the Services to be narrowed to the stable version")
+	return d.ensureHome() || d.await(WaitPin, "the Services to select only the stable version")
 }
 
 // rememberPorts records where the ports of the user's Services lead while they are known to

@@ -296,13 +296,13 @@ func (d *decider) standInText() string {
 		remedy = "the newest template, which may be the fix, waits for " + why
 	}
 	if d.stable == nil { // The workload's controller has deleted it from the history.
-		return fmt.Sprintf("a fix: nothing is left of stable revision %s, so revision %s serves on; %s", d.st.Stable.Revision, serves, remedy)
+		return fmt.Sprintf("a fix: nothing is left of stable revision %s, so revision %s keeps serving; %s", d.st.Stable.Revision, serves, remedy)
 	}
-	cause := "see why those pods do not start"
+	cause := "find out why those pods do not start"
 	if trouble := d.st.Stable.Trouble; trouble != "" {
-		cause = "mend what keeps those pods from starting (" + trouble + ")"
+		cause = "fix what keeps those pods from starting (" + trouble + ")"
 	}
-	return fmt.Sprintf("pods of stable revision %s, which has %d of %d: until then revision %s serves on; %s, or %s",
+	return fmt.Sprintf("pods of stable revision %s, which has %d of %d: until then revision %s keeps serving; %s, or %s",
 		d.st.Stable.Revision, d.stableAvailable(), d.in.Target.Replicas, serves, cause, remedy)
 }
 

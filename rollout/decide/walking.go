@@ -73,7 +73,7 @@ func (d *decider) followBypass() {
 	}
 	d.goToAll(v1alpha1.StageAdopting)
 	d.event(EventWarning, "HoldBypassed", "Follow",
-		"The workload rolls to the new template by itself, since its hold was taken away: the release is over")
+		"The hold was removed, so the release is over: the workload is rolling out the new template without Weir")
 }
 
 // regain brings the exposure into force, after it was changed or lost. The clock of the step
@@ -129,11 +129,11 @@ func (d *decider) countRewrite() {
 	st.Record.Lowerings++
 	if st.Record.Lowerings < maxLowerings {
 		d.event(EventWarning, "RouteRewritten", "RestoreExposure", fmt.Sprintf(
-			"%s has rewritten the split of %s: the step starts anew", writer, routes))
+			"%s has rewritten the split of %s, so the step restarts", writer, routes))
 		return
 	}
 	d.rollBack(ending{cause: v1alpha1.CauseFailed, message: fmt.Sprintf(
-		"the split of %s was rewritten %d times, the last time by %s: let it leave weights, and rules named weir-*, alone",
+		"the split of %s was rewritten %d times, the last time by %s: configure that tool to ignore weights and rules named weir-*",
 		routes, maxLowerings, writer)})
 }
 
@@ -234,7 +234,7 @@ func (d *decider) advance() {
 	st.Release.VerifiedAt, st.Release.ExposedSeconds, st.Release.Gates, st.Release.Deadline = nil, 0, nil, d.deadline()
 	d.sawTarget()
 	d.event(EventNormal, "StepStarted", "RaiseExposure",
-		fmt.Sprintf("Release %d goes on to %s with %s", d.st.Release.Number, d.stepText(), d.exposureText()))
+		fmt.Sprintf("Release %d advances to %s with %s", d.st.Release.Number, d.stepText(), d.exposureText()))
 }
 
 // grows reports whether a step at a weight changes what is exposed: without routes
@@ -264,7 +264,7 @@ func (d *decider) promote(why string, command v1alpha1.CommandStatus) {
 	d.goToAll(v1alpha1.StagePromoting)
 	d.st.Release.Command = cmp.Or(command, d.st.Release.Command)
 	d.event(EventNormal, "Promoting", "RaiseExposure",
-		fmt.Sprintf("Release %d of revision %s goes to all pods: %s", d.st.Release.Number, d.st.Canary.Revision, why))
+		fmt.Sprintf("Release %d of revision %s is being promoted: %s", d.st.Release.Number, d.st.Canary.Revision, why))
 }
 
 // goToAll records a stage in which the canary may have all of the traffic.
@@ -316,6 +316,6 @@ func (d *decider) reportFailure() {
 	}
 	st := d.edit()
 	st.Release.ReportedFailure = words.Clip(cmp.Or(v.Message, v.Reason, string(v.Value)), 1024)
-	d.event(EventWarning, "WouldRollBack", "Report", fmt.Sprintf("The analysis would have rolled back release %d of revision %s, and only reports: %s",
+	d.event(EventWarning, "WouldRollBack", "Report", fmt.Sprintf("The analysis would have rolled back release %d of revision %s, but is in Report mode: %s",
 		st.Release.Number, st.Canary.Revision, st.Release.ReportedFailure))
 }

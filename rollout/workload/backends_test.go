@@ -203,7 +203,7 @@ func TestProblems(t *testing.T) {
 			objs:   []client.Object{deployment(func(d *appsv1.Deployment) { d.Spec.Strategy.Type = appsv1.RecreateDeploymentStrategyType })},
 			want: []decide.Problem{{
 				Reason: v1alpha1.ReasonUnsupported, Field: "spec.workloadRef",
-				Message: `Deployment "web" has spec.strategy.type Recreate, which allows no two versions at a time: set it to RollingUpdate`,
+				Message: `Deployment "web" has spec.strategy.type Recreate, which cannot run two versions at once: set it to RollingUpdate`,
 			}},
 		},
 		"NoHistory": {
@@ -211,7 +211,7 @@ func TestProblems(t *testing.T) {
 			objs:   []client.Object{deployment(func(d *appsv1.Deployment) { d.Spec.RevisionHistoryLimit = new(int32) })},
 			want: []decide.Problem{{
 				Reason: v1alpha1.ReasonUnsupported, Field: "spec.workloadRef",
-				Message: `Deployment "web" has spec.revisionHistoryLimit 0, by which the stable version is lost when it is scaled to zero during a release: set it to 1 or more`,
+				Message: `Deployment "web" has spec.revisionHistoryLimit 0, so scaling to zero during a release would delete the stable version: set it to 1 or more`,
 			}},
 		},
 		"OneNodeVolume": {
@@ -219,7 +219,7 @@ func TestProblems(t *testing.T) {
 			objs:   []client.Object{deployment(claimed), claim(corev1.ReadWriteOnce)},
 			want: []decide.Problem{{
 				Reason: v1alpha1.ReasonUnsupported, Field: "spec.workloadRef",
-				Message: `Deployment "web" mounts PersistentVolumeClaim "data", whose access mode [ReadWriteOnce] lets one node mount it: a canary needs ReadWriteMany or ReadOnlyMany`,
+				Message: `Deployment "web" mounts PersistentVolumeClaim "data", whose access mode [ReadWriteOnce] allows only one node: a canary needs ReadWriteMany or ReadOnlyMany`,
 			}},
 		},
 		"SharedVolume": {
@@ -240,7 +240,7 @@ func TestProblems(t *testing.T) {
 			})},
 			want: []decide.Problem{{
 				Reason: v1alpha1.ReasonUnsupported, Field: "spec.workloadRef",
-				Message: `the selector of Deployment "odd" asks for no label and would take in the canary's ReplicaSet: give it a label to ask for`,
+				Message: `the selector of Deployment "odd" requires no label and would match the canary's ReplicaSet: add a required label to it`,
 			}},
 		},
 	}

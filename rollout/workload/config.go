@@ -188,7 +188,7 @@ func isMounting(pod *corev1.Pod) bool {
 // not read.
 func (s *snapshot) mountText() string {
 	if needed := s.stableNeeds(); len(needed) > 0 {
-		return "its volumes are not there: see whether these exist: " + strings.Join(needed, ", ")
+		return "its volumes are not mounted: check that these exist: " + strings.Join(needed, ", ")
 	}
 	return ""
 }

@@ -72,7 +72,7 @@ func TestStableLacksVolume(t *testing.T) {
 	})
 	for age, want := range map[time.Duration]string{
 		startTime / 2: "",
-		startTime:     "its volumes are not there: see whether these exist: ConfigMap env-v1, ConfigMap files-v1, Secret key-v1",
+		startTime:     "its volumes are not mounted: check that these exist: ConfigMap env-v1, ConfigMap files-v1, Secret key-v1",
 	} {
 		waiting := podsOf(old, 1, func(p *corev1.Pod) {
 			p.CreationTimestamp.Time, p.Spec.NodeName = epoch.Add(-age), "n1"

@@ -31,9 +31,9 @@ func keepsApart(t *corev1.PodTemplateSpec) string {
 
 // nodesText says what helps a canary whose pods refuse the nodes of stable's.
 func nodesText(by string) string {
-	text := "its pods share no node with stable's, by " + by + ": give the cluster a node more"
+	text := "its pods cannot share a node with stable pods because of " + by + ": add a node to the cluster"
 	if by == "podAntiAffinity" {
-		text += fmt.Sprintf(", or add matchLabelKeys: [%s] to the term, which then keeps only pods of one version apart", HashLabel)
+		text += fmt.Sprintf(", or add matchLabelKeys: [%s] to the term, so that it only separates pods of the same version", HashLabel)
 	}
 	return text
 }
@@ -41,7 +41,7 @@ func nodesText(by string) string {
 // nodeWarnings tell before the first step what a canary may wait for in vain.
 func (s *snapshot) nodeWarnings() []string {
 	if by := keepsApart(&s.target.Spec.Template); by != "" {
-		return []string{"the canary needs nodes of its own, since " + nodesText(by)}
+		return []string{"the canary needs nodes of its own: " + nodesText(by)}
 	}
 	return nil
 }

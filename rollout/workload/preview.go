@@ -75,7 +75,7 @@ func (s *snapshot) previewProblems(found frontage) []decide.Problem {
 	switch {
 	case name == "":
 	case slices.ContainsFunc(found.backends, func(b decide.Backend) bool { return b.Name == name }):
-		message = "previewServiceName %q is the name of a Service behind these routes, or of the canary's beside it: give the preview a name of its own"
+		message = "previewServiceName %q is already used by a backend of these routes or by its canary Service: give the preview a name of its own"
 	case found.preview.taken:
 		message = "previewServiceName: Service %q exists and was not made by Weir for this Rollout: give the preview another name, or delete the Service"
 	}

@@ -46,11 +46,11 @@ func DeploymentProblems(d *appsv1.Deployment) []decide.Problem {
 	var problems []decide.Problem
 	if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		problems = append(problems, unsupported("spec.workloadRef",
-			"Deployment %q has spec.strategy.type Recreate, which allows no two versions at a time: set it to RollingUpdate", d.Name))
+			"Deployment %q has spec.strategy.type Recreate, which cannot run two versions at once: set it to RollingUpdate", d.Name))
 	}
 	if limit := d.Spec.RevisionHistoryLimit; limit != nil && *limit == 0 {
 		problems = append(problems, unsupported("spec.workloadRef",
-			"Deployment %q has spec.revisionHistoryLimit 0, by which the stable version is lost when it is scaled to zero during a release: set it to 1 or more", d.Name))
+			"Deployment %q has spec.revisionHistoryLimit 0, so scaling to zero during a release would delete the stable version: set it to 1 or more", d.Name))
 	}
 	return problems
 }
@@ -76,7 +76,7 @@ func (c *Client) volumeProblems(ctx context.Context, s *snapshot) ([]decide.Prob
 		})
 		if !many {
 			problems = append(problems, unsupported("spec.workloadRef",
-				"Deployment %q mounts PersistentVolumeClaim %q, whose access mode %v lets one node mount it: a canary needs ReadWriteMany or ReadOnlyMany",
+				"Deployment %q mounts PersistentVolumeClaim %q, whose access mode %v allows only one node: a canary needs ReadWriteMany or ReadOnlyMany",
 				s.target.Name, claim.Name, claim.Spec.AccessModes))
 		}
 	}
@@ -90,7 +90,7 @@ func (c *Client) adopterProblems(ctx context.Context, s *snapshot) ([]decide.Pro
 		return nil, err
 	}
 	return []decide.Problem{unsupported("spec.workloadRef",
-		"the selector of Deployment %s asks for no label and would take in the canary's ReplicaSet: give it a label to ask for",
+		"the selector of Deployment %s requires no label and would match the canary's ReplicaSet: add a required label to it",
 		quoted(names))}, nil
 }
 
@@ -125,11 +125,11 @@ func (s *snapshot) serviceProblems(found frontage) []decide.Problem {
 	}
 	for _, name := range slices.Sorted(maps.Keys(found.left)) {
 		problems = append(problems, unsupported("spec.traffic.routeRefs",
-			"the selector of Service %q, %s, takes no pods of the new template of Deployment %q: change one of the two", name, found.left[name], s.target.Name))
+			"the selector of Service %q, %s, does not match the new template of Deployment %q: change the selector or the template's labels", name, found.left[name], s.target.Name))
 	}
 	for _, name := range slices.Sorted(maps.Keys(found.strangers)) {
 		problems = append(problems, unsupported("spec.traffic.otherCallers",
-			"Service %q also selects pod %q, which is not of Deployment %q, and would lose it when it is narrowed to the stable version: narrow its selector, or set otherCallers to Shared",
+			"Service %q also selects pod %q, which does not belong to Deployment %q and would lose its traffic during a release: narrow the Service's selector, or set otherCallers to Shared",
 			name, found.strangers[name], s.target.Name))
 	}
 	return problems

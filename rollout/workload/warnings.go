@@ -37,7 +37,7 @@ func turnWarnings(rollout *v1alpha1.Rollout, facts Facts) []string {
 	for _, b := range facts.Backends {
 		if rollout.Spec.Traffic == nil && b.Apart {
 			warnings = append(warnings, fmt.Sprintf(
-				"Service %q was turned to what only the new version has, so its callers meet that at the promotion, all at once: name the port in the Service, or split a route by spec.traffic", b.Name))
+				"Service %q was changed to match only the new version, so all its callers switch at once at the promotion: name the port in the Service, or split a route with spec.traffic", b.Name))
 		}
 	}
 	return warnings
@@ -64,7 +64,7 @@ func (c *Client) budgetWarnings(ctx context.Context, target *appsv1.Deployment) 
 		// whole number allows all of stable to be evicted at once.
 		if least := budget.Spec.MinAvailable; least != nil && least.Type == intstr.Int {
 			warnings = append(warnings, fmt.Sprintf(
-				"PodDisruptionBudget %q has spec.minAvailable %d: while canary pods run, it allows as many more evictions: use a percentage, or maxUnavailable",
+				"PodDisruptionBudget %q has spec.minAvailable %d, so each canary pod allows one more eviction: use a percentage, or maxUnavailable",
 				budget.Name, least.IntVal))
 		}
 	}

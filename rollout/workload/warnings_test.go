@@ -28,7 +28,7 @@ func TestWarnings(t *testing.T) {
 			reason: "A whole number counts the canary's pods too.",
 			objs:   []client.Object{deployment(), budget("web", intstr.FromInt32(3))},
 			want: []string{
-				`PodDisruptionBudget "budget" has spec.minAvailable 3: while canary pods run, it allows as many more evictions: use a percentage, or maxUnavailable`,
+				`PodDisruptionBudget "budget" has spec.minAvailable 3, so each canary pod allows one more eviction: use a percentage, or maxUnavailable`,
 			},
 		},
 		"Percentage": {

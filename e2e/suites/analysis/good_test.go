@@ -26,7 +26,7 @@ func TestLittleTraffic(t *testing.T) {
 	n := s.release(nil)
 	r, err := s.Await(t.Context(), "the promotion", 4*timeout, stage.Promoted(n))
 	must(t, err)
-	if text := r.Status.History[0].Message; !strings.Contains(text, "1 step went on without a verdict") {
+	if text := r.Status.History[0].Message; !strings.Contains(text, "1 step continued without a verdict") {
 		t.Errorf("the history does not say that a step was not proven: %q", text)
 	}
 	if r.Status.Analysis.Verdict != v1alpha1.VerdictUnproven {

@@ -180,7 +180,7 @@ func TestPreviewName(t *testing.T) {
 	s.refused(`: Service "theirs" exists and was not made by Weir for this Rollout: give the preview another name, or delete the Service`)
 	for _, name := range []string{"shop", "shop-canary"} {
 		s.named(name)
-		s.refused(` "` + name + `" is the name of a Service behind these routes, or of the canary's beside it: give the preview a name of its own`)
+		s.refused(` "` + name + `" is already used by a backend of these routes or by its canary Service: give the preview a name of its own`)
 	}
 	now := &corev1.Service{}
 	must(t, s.Admin.Get(t.Context(), s.key(theirs.Name), now))

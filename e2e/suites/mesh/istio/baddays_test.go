@@ -79,7 +79,7 @@ func TestUndone(t *testing.T) {
 	manifest.SetResourceVersion(m.Live(manifest).GetResourceVersion())
 	m.Must(m.Admin.Update(t.Context(), manifest, client.FieldOwner("argocd-controller")))
 	m.AwaitState("the loss to be seen", func(r *v1alpha1.Rollout) bool { return r.Status.Record.Lowerings == 1 })
-	const want = "argocd-controller has rewritten the split of VirtualService/shop: the step starts anew"
+	const want = "argocd-controller has rewritten the split of VirtualService/shop, so the step restarts"
 	if err := wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, 10*time.Second, true, func(ctx context.Context) (bool, error) {
 		events := &eventsv1.EventList{}
 		err := m.Admin.List(ctx, events, client.InNamespace(m.Namespace))
