@@ -24,6 +24,9 @@
 //   - A route that cannot carry the split is refused with an *UnsupportedError
 //     that names the object, the field and the remedy; no step is skipped in
 //     silence.
+//
+// A provider may instead keep the split and the stamp in an object of its own beside the
+// user's route. It creates that object without weight, and only Raise does.
 package providers
 
 import (
@@ -51,6 +54,11 @@ type Target struct {
 	// Owner is the name of the Rollout, by which its rules are told from those
 	// of others on the same route.
 	Owner string
+	// OwnerUID is the UID of the Rollout, which owns the objects that a provider creates.
+	OwnerUID string
+	// Releasing is true if a release is about to start or may still raise the weight.
+	// A provider that has to test its data plane first does so only then.
+	Releasing bool
 	// Routes that carry the traffic.
 	Routes []v1alpha1.RouteReference
 	// Pairs of Services, sorted by name. Empty before they are discovered.
@@ -130,6 +138,9 @@ type Observation struct {
 	// Loose is true when a rule that sends the canary what it should does not keep
 	// the target's sessions as it should. Sessions that send it more are Stray.
 	Loose bool
+	// Sticky is true if the user's own configuration keeps clients with one version. The
+	// share of the requests then lags behind the weight.
+	Sticky bool
 	// Accepted is true when the data plane has accepted every route as it is
 	// now. Where it has not, Message says which and why.
 	Accepted bool
@@ -142,7 +153,8 @@ type Observation struct {
 	// nothing to any more gets nothing. Another rule's mistake leaves a route not accepted for as long
 	// as nobody corrects it, and must not keep a canary from being taken away.
 	Processed bool
-	// Stamp is the lowest stamp of the routes, HighestStamp the highest.
+	// Stamp is the lowest stamp of the routes, HighestStamp the highest. Stamp is
+	// math.MaxInt64 if no object exists that an outdated write could raise.
 	Stamp, HighestStamp int64
 	// ForeignWriter is the field manager that wrote rules last which do not carry the
 	// split that was asked for, if there are any. Where none is asked for, or a writer
@@ -158,6 +170,8 @@ type Observation struct {
 	// where these count nothing that is known: then Uncounted says so.
 	Requests  *evidence.RequestCounters
 	Uncounted string
+	// Warnings describe side effects of the split. They are reported when a release starts.
+	Warnings []string
 }
 
 // Exposes says whether any rule sends the canary anything.

@@ -52,7 +52,7 @@ func (o *observation) subject() metrics.Request {
 	}
 	// Without a route connections that last keep to the old pods, and users of sessions differ in
 	// how much they ask for.
-	if t := rollout.Spec.Traffic; o.provider != nil && t != nil && t.SessionAffinity == nil {
+	if t := rollout.Spec.Traffic; o.provider != nil && t != nil && t.SessionAffinity == nil && !o.sticky {
 		subject.Weight = decide.AllowedWeight(status)
 	}
 	if o.provider != nil {

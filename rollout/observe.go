@@ -35,6 +35,9 @@ type observation struct {
 	requests  *metrics.RequestCounters
 	uncounted string
 	input     decide.Input
+	// sticky and warnings are what the provider reports about the routes.
+	sticky   bool
+	warnings []string
 	// recorded is when the pass began to write the Rollout as it is here, zero if
 	// it has not.
 	recorded time.Time
@@ -83,7 +86,7 @@ func (r *Reconciler) read(ctx context.Context, key types.NamespacedName, live bo
 // observeTraffic reads the routes, the workload and the Services between them.
 func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bool) error {
 	o.target = providers.Target{
-		Namespace: o.rollout.Namespace, Owner: o.rollout.Name,
+		Namespace: o.rollout.Namespace, Owner: o.rollout.Name, OwnerUID: string(o.rollout.UID), Releasing: measured(o.rollout),
 		Routes: routes(o.rollout), Pairs: pairs(o.rollout.Status.Traffic.Services),
 		Extras:  o.rollout.Spec.Extras(o.rollout.Status.Record.DesiredExtras),
 		Planned: planned(o.rollout),
@@ -102,7 +105,8 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	}
 	// Only now it is known which Services select the workload. Where those are
 	// others than thought, the routes mean something else.
-	if found := pairs(o.facts.Services()); o.provider != nil && !slices.Equal(found, o.target.Pairs) {
+	if found := pairs(o.facts.Services()); o.provider != nil && (!slices.Equal(found, o.target.Pairs) || o.isDue()) {
+		o.target.Releasing = o.target.Releasing || o.isDue()
 		o.target.Routes, o.target.Pairs = routes(o.rollout), found
 		o.input.Problems = nil
 		if seen, err = r.observeRoutes(ctx, o, live); err != nil {
@@ -123,7 +127,15 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 		o.input.Route = route(seen, len(o.target.Routes), o.target.Extras)
 	}
 	o.counted(seen)
+	o.sticky, o.warnings = seen.Sticky, seen.Warnings
 	return nil
+}
+
+// isDue reports whether a new template waits for its release to start.
+func (o *observation) isDue() bool {
+	status, revision := &o.rollout.Status, o.facts.Target.Revision
+	return !status.Release.Stage.UnderWay() && status.Stable.Revision != "" &&
+		!slices.Contains([]string{"", status.Stable.Revision, status.Release.FailedRevision}, revision)
 }
 
 // observeRoutes reads the routes. What is wrong with them becomes a Problem;
@@ -192,7 +204,7 @@ func route(seen providers.Observation, routes int, extras *v1alpha1.Extras) *dec
 		Split: seen.Split, Weight: seen.Weight, LowestWeight: seen.LowestWeight,
 		Accepted: seen.Accepted, Processed: seen.Processed, Message: seen.Message, Stamp: seen.Stamp, HighestStamp: seen.HighestStamp,
 		ForeignWriter: seen.ForeignWriter, Routes: seen.Routes, Unannounced: seen.Unannounced,
-		Whole: seen.Whole, Stray: seen.Stray, Loose: seen.Loose,
+		Whole: seen.Whole, Stray: seen.Stray, Loose: seen.Loose, Sticky: seen.Sticky,
 	}
 	if seen.Extras {
 		out.Extras = extras.ID()

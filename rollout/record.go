@@ -90,7 +90,7 @@ func (r *Reconciler) warn(ctx context.Context, o *observation) {
 	if err != nil {
 		log.FromContext(ctx).Error(err, "Cannot look for what makes the release less safe")
 	}
-	for _, warning := range warnings {
+	for _, warning := range append(warnings, o.warnings...) {
 		r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "LessSafe", "Release", "%s", warning)
 	}
 }

@@ -107,6 +107,9 @@ func (l *look) party(m measure, of tally.Version) tally.Party {
 	if m.By != nil {
 		p.Owners.Label, p.Owners.NamespaceLabel = m.By.ServiceLabel, m.By.NamespaceLabel
 		p.Names, p.Others = r.StableServices, r.CanaryServices
+		if len(m.By.Canary) > 0 {
+			p.Names, p.Others = m.By.Stable, m.By.Canary
+		}
 	}
 	switch {
 	case of == tally.Canary && m.By != nil:

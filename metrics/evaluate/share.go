@@ -43,6 +43,30 @@ func MeasureShare(ctx context.Context, source metrics.Source, namespace string, 
 	if err != nil || !ok {
 		return Share{}, ok, err //nolint:wrapcheck // The source says what was asked and what came.
 	}
+	return countShare(series, canary, start), true, nil
+}
+
+// MeasureRelease measures the share of a release since start. It uses the counters of the data
+// plane if these have their own names for the versions, which a source cannot know.
+func MeasureRelease(ctx context.Context, source metrics.Source, release metrics.Request, start time.Time) (share Share, ok bool, err error) {
+	by := release.Requests
+	if by == nil || len(by.Canary) == 0 {
+		return MeasureShare(ctx, source, release.Namespace, release.StableServices, release.CanaryServices, start, release.Now)
+	}
+	owners := metrics.Owners{Namespace: release.Namespace, Names: slices.Concat(by.Stable, by.Canary), Label: by.ServiceLabel, NamespaceLabel: by.NamespaceLabel}
+	var all []metrics.Series
+	for _, total := range by.Total {
+		series, err := source.Counters(ctx, total, owners, start, release.Now)
+		if err != nil {
+			return Share{}, true, err //nolint:wrapcheck // The source says what was asked and what came.
+		}
+		all = append(all, series...)
+	}
+	return countShare(all, by.Canary, start), true, nil
+}
+
+// countShare adds up the requests in the series of both versions.
+func countShare(series []metrics.Series, canary []string, start time.Time) (share Share) {
 	first := tally.FirstScrapes(series, start)
 	for _, s := range series {
 		from := first[tally.ScrapedFrom(s)]
@@ -54,5 +78,5 @@ func MeasureShare(ctx context.Context, source metrics.Source, namespace string, 
 			}
 		}
 	}
-	return share, true, nil
+	return share
 }

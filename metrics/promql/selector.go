@@ -94,8 +94,11 @@ func (s Selector) OfWorkload(label, workload string) Selector {
 }
 
 // With is the selector narrowed to series whose label has one of the values.
-// Without any value it selects nothing.
+// Without any value it selects nothing. Without a label it is unchanged.
 func (s Selector) With(label string, values ...string) Selector {
+	if label == "" {
+		return s
+	}
 	m := labels.MustNewMatcher(labels.MatchRegexp, label, AnyOf(values))
 	if len(values) == 1 {
 		m = labels.MustNewMatcher(labels.MatchEqual, label, values[0])

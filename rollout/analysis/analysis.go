@@ -48,8 +48,8 @@ type Pods interface {
 }
 
 // Measurer counts the requests that the Services of each version served between
-// two times, as the named MetricSource says. ok is false where it counts none.
-type Measurer func(ctx context.Context, source, namespace string, stable, canary []string, start, end time.Time) (share evaluate.Share, ok bool, err error)
+// start and the time of the look, as the named MetricSource says. ok is false where it counts none.
+type Measurer func(ctx context.Context, source string, subject metrics.Request, start time.Time) (share evaluate.Share, ok bool, err error)
 
 // Observer counts looks.
 type Observer interface {
@@ -286,7 +286,7 @@ func (r *Runner) share(ctx context.Context, subject metrics.Request) *Share {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	share, err := safely(func() (*Share, error) {
-		share, ok, err := r.measure(ctx, source, subject.Namespace, subject.StableServices, subject.CanaryServices, start, subject.Now)
+		share, ok, err := r.measure(ctx, source, subject, start)
 		if !ok {
 			return nil, err
 		}

@@ -27,7 +27,7 @@ func subject(request metrics.Request) metrics.Request {
 	return request
 }
 
-func measureNothing(context.Context, string, string, []string, []string, time.Time, time.Time) (evaluate.Share, bool, error) {
+func measureNothing(context.Context, string, metrics.Request, time.Time) (evaluate.Share, bool, error) {
 	return evaluate.Share{}, false, nil
 }
 
@@ -350,7 +350,8 @@ func TestShare(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				measure := func(_ context.Context, _, namespace string, stable, canary []string, start, end time.Time) (evaluate.Share, bool, error) {
+				measure := func(_ context.Context, _ string, asked metrics.Request, start time.Time) (evaluate.Share, bool, error) {
+					namespace, stable, canary, end := asked.Namespace, asked.StableServices, asked.CanaryServices, asked.Now
 					if !start.Equal(began) || !end.Equal(time.Now()) || namespace != "shop" || len(stable) != 1 || len(canary) != 1 {
 						t.Errorf("asked for %s from %s to %s, Services %v and %v", namespace, start, end, stable, canary)
 					}

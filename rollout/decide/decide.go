@@ -108,7 +108,7 @@ func newDecider(in *Input) *decider {
 	d.users, d.twins = in.Backends[:canary], in.Backends[canary:]
 	if traffic := r.Spec.Traffic; traffic != nil {
 		d.sharedCallers = traffic.OtherCallers == v1alpha1.OtherCallersShared
-		d.sessions = traffic.SessionAffinity != nil
+		d.sessions = traffic.SessionAffinity != nil || d.in.Route != nil && d.in.Route.Sticky
 	}
 	d.findSets()
 	return d

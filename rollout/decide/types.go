@@ -179,6 +179,8 @@ type Route struct {
 	// Loose says that a rule does not keep the sessions of the users as it should at
 	// the weight that is allowed.
 	Loose bool
+	// Sticky is true if the user's own configuration keeps clients with one version.
+	Sticky bool
 	// Accepted says that the data plane has accepted every route as it is now;
 	// where not, Message says which and why.
 	Accepted bool

@@ -74,12 +74,12 @@ func (s *sources) Probe(ctx context.Context, source *v1alpha1.MetricSource) erro
 }
 
 // measure counts the requests that the Services of each version served.
-func (s *sources) measure(ctx context.Context, source, namespace string, stable, canary []string, start, end time.Time) (evaluate.Share, bool, error) {
+func (s *sources) measure(ctx context.Context, source string, subject metrics.Request, start time.Time) (evaluate.Share, bool, error) {
 	found, err := s.Source(ctx, source)
 	if err != nil {
 		return evaluate.Share{}, false, err
 	}
-	share, ok, err := evaluate.MeasureShare(ctx, found, namespace, stable, canary, start, end)
+	share, ok, err := evaluate.MeasureRelease(ctx, found, subject, start)
 	if err != nil {
 		return evaluate.Share{}, ok, fmt.Errorf("cannot measure the share of the traffic: %w", err)
 	}
