@@ -5,10 +5,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// CassandraRolloutStatus holds what a restarted controller cannot observe, and what
-// people read.
+// CassandraRolloutStatus is the state of the ring and of its latest release.
 type CassandraRolloutStatus struct {
-	// observedGeneration is the generation of the spec that this status answers.
+	// observedGeneration is the generation of the spec that this status reflects.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// conditions are Ready, Reconciling and Stalled, as kstatus reads them. Ready is False
@@ -18,24 +17,22 @@ type CassandraRolloutStatus struct {
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-	// waitingFor says in a few words what the release waits for. Empty when it
-	// waits for nothing.
+	// waitingFor briefly describes what the release is waiting for, if anything.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	WaitingFor string `json:"waitingFor,omitempty"`
-	// datacenter that the release is in.
+	// datacenter is the datacenter that is being updated.
 	// +optional
 	// +kubebuilder:validation:MaxLength=48
 	Datacenter string `json:"datacenter,omitempty"`
-	// updated is how many nodes of that datacenter are new, and how many it has, as
-	// in "2/6".
+	// updated counts the updated nodes and all nodes of that datacenter, as in "2/6".
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	Updated string `json:"updated,omitempty"`
-	// release is the newest attempt to bring a change to all nodes.
+	// release is the latest attempt to roll out a change.
 	// +optional
 	Release CassandraReleaseStatus `json:"release,omitzero"`
-	// datacenters are what was recorded of their StatefulSets.
+	// datacenters records the revisions of each datacenter's StatefulSets.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -44,32 +41,39 @@ type CassandraRolloutStatus struct {
 	// restarting is the one node that is down, or about to go down, because of Weir.
 	// +optional
 	Restarting *RestartingNode `json:"restarting,omitempty"`
-	// ill are nodes that have been down for 5 minutes or longer, and those that are
-	// back and have missed writes.
+	// upgrade is set while the schema is frozen for an upgrade to another major version.
+	// An upgrade can span several releases.
+	// +optional
+	Upgrade *CassandraUpgrade `json:"upgrade,omitempty"`
+	// analysis is the latest result of the analysis in the current datacenter.
+	// +optional
+	Analysis AnalysisStatus `json:"analysis,omitzero"`
+	// ill lists nodes that have been down for at least 5 minutes, and nodes that have returned
+	// but missed writes.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=1000
 	Ill []IllNode `json:"ill,omitempty"`
-	// nodes are for people, in the words of nodetool. They are as they were when a
-	// decision was recorded last.
+	// nodes lists the nodes in the terms of nodetool status, as of the last status update. It
+	// is informational.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=1000
 	Nodes []CassandraNodeStatus `json:"nodes,omitempty"`
-	// checkedAt is when Weir last looked for what would keep a release from starting.
+	// checkedAt is when Weir last checked whether a release could start.
 	// +optional
 	CheckedAt *metav1.Time `json:"checkedAt,omitempty"`
-	// checks are what it found.
+	// checks lists the results of that check.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=64
 	Checks []CassandraCheck `json:"checks,omitempty"`
-	// record is the controller's own bookkeeping, by which it resumes after a
-	// restart and by which an older controller is kept from writing.
+	// record is internal. It lets the controller resume after a restart, and blocks writes
+	// from a former leader.
 	// +optional
 	Record Record `json:"record,omitzero"`
-	// history are the ends of the last releases, newest first.
+	// history lists the results of recent releases, newest first.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=10
@@ -80,28 +84,44 @@ type CassandraRolloutStatus struct {
 // Idle, Progressing, RollingBack or Aborted.
 type CassandraReleaseStatus struct {
 	ReleaseStatus `json:",inline"`
-	// revision stands for the name of the datacenter that the release is in and the
-	// newest templates of its StatefulSets. An Approval names it, so that each
-	// datacenter needs its own.
+	// revision is a hash of the current datacenter's name and its latest templates. An
+	// Approval names the revision, so each datacenter needs its own approvals.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Revision string `json:"revision,omitempty"`
-	// formats of the data files that the ring had when the release began. A node that
-	// writes others cannot go back.
+	// formats lists the SSTable formats in the ring when the release began. A node that writes
+	// another format cannot be rolled back.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:MaxLength=32
 	Formats []string `json:"formats,omitempty"`
-	// safetyGates are the approvals that Weir asks for by itself, in this datacenter:
-	// unhealthy, irreversible and repaired.
+	// majorVersion is the lowest major version of Cassandra in the ring when the release
+	// began.
+	// +optional
+	MajorVersion int32 `json:"majorVersion,omitempty"`
+	// safetyGates lists the approvals that Weir itself has requested in this datacenter:
+	// unhealthy, irreversible, repaired and schema-frozen.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
 	SafetyGates []GateStatus `json:"safetyGates,omitempty"`
 }
 
-// CassandraDatacenterStatus is what was recorded of one datacenter.
+// CassandraUpgrade is an upgrade to another major version.
+type CassandraUpgrade struct {
+	// frozenAt is when the gate schema-frozen last passed.
+	// +required
+	FrozenAt metav1.Time `json:"frozenAt"`
+	// schemas lists hashes of the tables and columns that the nodes had at that time.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=1000
+	// +kubebuilder:validation:items:MaxLength=32
+	Schemas []string `json:"schemas,omitempty"`
+}
+
+// CassandraDatacenterStatus is the recorded state of a datacenter.
 type CassandraDatacenterStatus struct {
 	// name of the datacenter.
 	// +required
@@ -115,31 +135,31 @@ type CassandraDatacenterStatus struct {
 	StatefulSets []StatefulSetStatus `json:"statefulSets,omitempty"`
 }
 
-// StatefulSetStatus is what was recorded of one StatefulSet. Revisions are names of
+// StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of
 // ControllerRevisions.
 type StatefulSetStatus struct {
 	// name of the StatefulSet.
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name"`
-	// revision of the newest template that was seen.
+	// revision identifies the latest template that Weir has seen.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	Revision string `json:"revision,omitempty"`
-	// changedAt is when it was first seen.
+	// changedAt is when Weir first saw that revision.
 	// +optional
 	ChangedAt *metav1.Time `json:"changedAt,omitempty"`
 	// from is the revision that the nodes had before the release.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	From string `json:"from,omitempty"`
-	// failedRevision is the one that failed or was aborted. Weir does not start it by
-	// itself.
+	// failedRevision is a revision that failed or was aborted. Weir does not retry it
+	// automatically.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	FailedRevision string `json:"failedRevision,omitempty"`
-	// partition is the lowest that is allowed. Absent: 1000000, by which every pod is
-	// held.
+	// partition is the lowest partition that Weir allows. If unset, it is 1000000, which holds
+	// every pod.
 	// +optional
 	Partition *int32 `json:"partition,omitempty"`
 }
@@ -171,29 +191,29 @@ type RestartingNode struct {
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Pod string `json:"pod"`
-	// podUID of the pod that goes down. The one that follows has another.
+	// podUID identifies the pod that is being replaced.
 	// +required
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	PodUID types.UID `json:"podUID"`
-	// hostID of the node, by which it has to come back.
+	// hostID is the host ID that the node must have when it returns.
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	HostID string `json:"hostID,omitempty"`
 	// purpose says why it restarts.
 	// +required
 	Purpose RestartPurpose `json:"purpose"`
-	// revision that its next pod is to have.
+	// revision is the revision of the replacement pod.
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Revision string `json:"revision"`
-	// downSince is since when the node has been down, or allowed to go down.
+	// downSince is when the node went down or was allowed to.
 	// +required
 	DownSince metav1.Time `json:"downSince"`
-	// attempt counts the pods that were made for it.
+	// attempt counts the replacement pods.
 	// +optional
 	Attempt int32 `json:"attempt,omitempty"`
-	// cancelled says that the pod is not to go down any more.
+	// cancelled is true if Weir has withdrawn the restart.
 	// +optional
 	Cancelled bool `json:"cancelled,omitempty"`
 }
@@ -208,20 +228,19 @@ type IllNode struct {
 	// +required
 	// +kubebuilder:validation:MaxLength=253
 	Pod string `json:"pod"`
-	// since when it has been down.
+	// since is when the node went down.
 	// +required
 	Since metav1.Time `json:"since"`
-	// triedRevision is the newest template with which it did not start either.
+	// triedRevision is the latest revision that also failed to start on this node.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	TriedRevision string `json:"triedRevision,omitempty"`
-	// missedWrites says that it is back, and was down for longer than the others keep
-	// hints for it.
+	// missedWrites is true if the node has returned after more than max_hint_window.
 	// +optional
 	MissedWrites bool `json:"missedWrites,omitempty"`
 }
 
-// CassandraNodeStatus is one node, as people know it.
+// CassandraNodeStatus describes one node.
 type CassandraNodeStatus struct {
 	// name of the node's pod.
 	// +required
@@ -243,8 +262,8 @@ type CassandraNodeStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	Address string `json:"address,omitempty"`
-	// state in the letters of nodetool, such as UN for up and normal. "?N" is a node
-	// of which Weir does not know whether it is up.
+	// state uses the letters of nodetool status, such as UN for up and normal. "?N" means that
+	// Weir cannot tell whether the node is up.
 	// +optional
 	// +kubebuilder:validation:MaxLength=8
 	State string `json:"state,omitempty"`
@@ -252,7 +271,7 @@ type CassandraNodeStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=32
 	Version string `json:"version,omitempty"`
-	// updated says that the node has the newest template.
+	// updated is true if the node runs the latest template.
 	// +optional
 	Updated bool `json:"updated,omitempty"`
 }
@@ -269,7 +288,7 @@ const (
 	CheckFail CheckResult = "Fail"
 )
 
-// CassandraCheck is one thing that Weir has looked at.
+// CassandraCheck is the result of one check.
 type CassandraCheck struct {
 	// name of the check.
 	// +required
@@ -278,7 +297,7 @@ type CassandraCheck struct {
 	// result of the check. Fail keeps releases from starting.
 	// +required
 	Result CheckResult `json:"result"`
-	// message says what was found, and the remedy.
+	// message describes the problem and how to fix it.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Message string `json:"message,omitempty"`

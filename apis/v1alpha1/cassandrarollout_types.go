@@ -5,10 +5,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// CassandraRollout makes every change of the StatefulSets of one Cassandra ring a
-// release: one datacenter after the other, and in it one node after the other. A node
-// restarts only while all others are up and connected. The StatefulSets stay the
-// user's own.
+// CassandraRollout rolls out changes to the StatefulSets of a Cassandra ring, one
+// datacenter at a time and one node at a time. A node restarts only while all other nodes
+// are up and connected. You keep managing the StatefulSets yourself.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -27,10 +26,10 @@ type CassandraRollout struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec names the datacenters of the ring and says how releases are to go.
+	// spec lists the datacenters of the ring and configures releases.
 	// +required
 	Spec CassandraRolloutSpec `json:"spec"`
-	// status is written by the controller alone. Nothing in it is a command.
+	// status is the observed state. Only the controller writes it.
 	// +optional
 	Status CassandraRolloutStatus `json:"status,omitzero"`
 }
@@ -44,12 +43,13 @@ type CassandraRolloutList struct {
 	Items           []CassandraRollout `json:"items"`
 }
 
-// CassandraRolloutSpec names the datacenters of a ring and says how releases are to go.
+// CassandraRolloutSpec lists the datacenters of a ring and configures releases.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.steps) || !has(self.between) || !has(self.between.approvals) || self.between.approvals.all(b, self.steps.all(s, !has(s.gates) || !has(s.gates.approvals) || s.gates.approvals.all(a, a.name != b.name)))",message="the name of an approval may be there only once in steps and between, since an Approval names its gate: rename one of them",fieldPath=".between"
+// +kubebuilder:validation:XValidation:rule="has(self.analysis) || !has(self.steps) || self.steps.all(s, !has(s.gates) || !has(s.gates.analysis))",message="gates.analysis needs spec.analysis: add it, or use hold and approvals",fieldPath=".steps"
 type CassandraRolloutSpec struct {
-	// datacenters of the ring, all of them, in the order in which every release
-	// goes through them. They may not change while a release is under way.
+	// datacenters lists every datacenter of the ring, in the order in which releases update
+	// them. You cannot change the list during a release.
 	// +required
 	// +listType=map
 	// +listMapKey=name
@@ -57,29 +57,40 @@ type CassandraRolloutSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Datacenters []CassandraDatacenter `json:"datacenters"`
 
-	// steps are walked in each datacenter. Each restarts nodes until it has enough
-	// new ones, and then waits for its gates. A step with all nodes is appended when
-	// the last one has fewer. Absent: one node, then all, each held for 5m.
+	// steps run in each datacenter. A step restarts nodes until enough are updated, and then
+	// waits for its gates. If the last step is not 100%, Weir adds one that is. Defaults to
+	// one node and then all nodes, with a 5m hold after each step.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=10
 	// +kubebuilder:validation:XValidation:rule="self.map(s, type(s.nodes) == int ? int(s.nodes) : 0).filter(n, n > 0).isSorted()",message="nodes may not go down: each step says how many nodes are new by then, those of the steps before among them"
-	// +kubebuilder:validation:XValidation:rule="self.all(s, !has(s.name) || self.exists_one(t, has(t.name) && t.name == s.name))",message="the name of a step may be there only once: rename one of the steps, or leave its name away"
+	// +kubebuilder:validation:XValidation:rule="self.all(s, !has(s.name) || self.exists_one(t, has(t.name) && t.name == s.name))",message="the name of a step may be there only once: rename one of the steps, or omit its name"
 	// +kubebuilder:validation:XValidation:rule="self.all(s, !has(s.gates) || !has(s.gates.approvals) || s.gates.approvals.all(a, self.exists_one(t, has(t.gates) && has(t.gates.approvals) && t.gates.approvals.exists(b, b.name == a.name))))",message="the name of an approval may be there only once in all steps, since an Approval names its gate: rename one of them"
 	Steps []CassandraStep `json:"steps,omitempty"`
 
-	// between is what a release waits for before the next datacenter. Absent: nothing.
+	// between lists the gates that must pass before the next datacenter starts. By default
+	// there are none.
 	// +optional
-	// +kubebuilder:validation:XValidation:rule="!has(self.analysis)",message="a CassandraRollout has no analysis: use hold and approvals",fieldPath=".analysis"
+	// +kubebuilder:validation:XValidation:rule="!has(self.analysis)",message="there is no analysis between datacenters: put it in a step, or use hold and approvals",fieldPath=".analysis"
 	// +kubebuilder:validation:XValidation:rule="!has(self.jobs)",message="a CassandraRollout runs no jobs: use hold and approvals",fieldPath=".jobs"
 	// +kubebuilder:validation:XValidation:rule="!has(self.approvals) || self.approvals.all(a, !(a.name in ['unhealthy', 'irreversible', 'repaired', 'schema-frozen']))",message="unhealthy, irreversible, repaired and schema-frozen are approvals that Weir itself asks for: give yours another name",fieldPath=".approvals"
-	// +kubebuilder:validation:XValidation:rule="!has(self.approvals) || self.approvals.all(a, !has(a.channelRef))",message="approvals of a CassandraRollout are answered by people: leave channelRef away",fieldPath=".approvals"
 	Between *Gates `json:"between,omitempty"`
 
-	// allowUnavailable names keyspaces that may lose their quorum while a node
-	// restarts, as one with replication factor 1 or 2 does. "*" stands for all, as
-	// for a ring of one node. Absent: none may.
+	// analysis compares the metrics of the updated nodes of a datacenter with those of its
+	// other nodes, while a step waits for its gates.
+	// +optional
+	Analysis *Analysis `json:"analysis,omitempty"`
+
+	// onFailure is what happens when the analysis fails. Hold stops the release and leaves
+	// the updated nodes running. Rollback also restarts the updated nodes of the current
+	// datacenter with their old template. Defaults to Hold.
+	// +optional
+	OnFailure FailurePolicy `json:"onFailure,omitempty"`
+
+	// allowUnavailable lists keyspaces that may lose their quorum while a node restarts. This
+	// happens with replication factor 1 or 2. "*" allows all keyspaces, which a single-node
+	// ring needs.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=32
@@ -87,84 +98,131 @@ type CassandraRolloutSpec struct {
 	// +kubebuilder:validation:items:MaxLength=48
 	AllowUnavailable []string `json:"allowUnavailable,omitempty"`
 
-	// cql says how Weir asks the nodes. Absent: port 9042, without a password and
-	// without TLS.
+	// cql configures how Weir connects to the nodes. Defaults to port 9042 with no password
+	// and no TLS.
 	// +optional
 	CQL *CassandraCQL `json:"cql,omitempty"`
 
-	// progressDeadline is how long the restart of a node may take before Weir reports
-	// it. It ends no process: the node may be replaying its commit log. Absent: 30m.
+	// progressDeadline is how long a node may take to restart before the release reports Held.
+	// Weir does not stop the node, because it may be replaying its commit log. Defaults to
+	// 30m.
 	// +optional
-	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$')",message="progressDeadline must be longer than zero: leave it away for 30m"
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$')",message="progressDeadline must be longer than zero: omit it for 30m"
 	ProgressDeadline Duration `json:"progressDeadline,omitempty"`
 
-	// paused lets no further node restart. The one that is restarting comes back.
+	// paused prevents further restarts. A restart that has begun is completed.
 	// +optional
 	Paused bool `json:"paused,omitempty"`
 }
 
 // CassandraDatacenter is one datacenter of the ring.
 type CassandraDatacenter struct {
-	// name of the datacenter, as Cassandra calls it.
+	// name is the name of the datacenter in Cassandra, as nodetool status shows it.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=48
 	Name string `json:"name"`
-	// selector finds its StatefulSets by their labels, in the namespace of the
-	// CassandraRollout: one for all racks, or one for each.
+	// selector selects the StatefulSets of the datacenter, in the namespace of the
+	// CassandraRollout. There can be one StatefulSet for all racks or one per rack.
 	// +required
 	// +kubebuilder:validation:XValidation:rule="has(self.matchLabels) && size(self.matchLabels) > 0 || has(self.matchExpressions) && size(self.matchExpressions) > 0",message="selector may not be empty, since it would find every StatefulSet of the namespace: name a label in matchLabels"
 	Selector metav1.LabelSelector `json:"selector"`
+	// clusterRef names the RemoteCluster that runs this datacenter, in a namespace with the
+	// same name as that of the CassandraRollout. Defaults to the cluster that Weir runs in.
+	// +optional
+	ClusterRef *ClusterReference `json:"clusterRef,omitempty"`
+	// cqlPort overrides spec.cql.port for this datacenter.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=65535
+	CQLPort int32 `json:"cqlPort,omitempty"`
+	// steps overrides spec.steps for this datacenter.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=10
+	Steps []CassandraStep `json:"steps,omitempty"`
+	// metricSourceName names the MetricSource that has the metrics of this datacenter. It
+	// overrides the source of every analysis template.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	MetricSourceName string `json:"metricSourceName,omitempty"`
+}
+
+// Datacenter returns the datacenter with a name, or nil.
+func (s *CassandraRolloutSpec) Datacenter(name string) *CassandraDatacenter {
+	for i := range s.Datacenters {
+		if s.Datacenters[i].Name == name {
+			return &s.Datacenters[i]
+		}
+	}
+	return nil
+}
+
+// ClusterOf returns the name of the RemoteCluster that runs a datacenter. It is empty for
+// the cluster that Weir runs in.
+func (s *CassandraRolloutSpec) ClusterOf(datacenter string) string {
+	if d := s.Datacenter(datacenter); d != nil && d.ClusterRef != nil {
+		return d.ClusterRef.Name
+	}
+	return ""
+}
+
+// StepsOf returns the steps that the spec lists for a datacenter, without defaults.
+func (s *CassandraRolloutSpec) StepsOf(datacenter string) []CassandraStep {
+	if d := s.Datacenter(datacenter); d != nil && len(d.Steps) > 0 {
+		return d.Steps
+	}
+	return s.Steps
 }
 
 // CassandraStep restarts nodes of a datacenter until enough of them are new, and then
 // waits for its gates.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.analysis)",message="a CassandraRollout has no analysis: use hold and approvals",fieldPath=".gates"
 // +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.jobs)",message="a CassandraRollout runs no jobs: use hold and approvals",fieldPath=".gates"
 // +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.approvals) || self.gates.approvals.all(a, !(a.name in ['unhealthy', 'irreversible', 'repaired', 'schema-frozen']))",message="unhealthy, irreversible, repaired and schema-frozen are approvals that Weir itself asks for: give yours another name",fieldPath=".gates"
-// +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.approvals) || self.gates.approvals.all(a, !has(a.channelRef))",message="approvals of a CassandraRollout are answered by people: leave channelRef away",fieldPath=".gates"
 type CassandraStep struct {
-	// name is shown to people.
+	// name identifies the step in the status and in messages.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Name string `json:"name,omitempty"`
-	// nodes is how many nodes of the datacenter are new when the gates are asked: a
-	// number from 1, or a share such as "50%", which is rounded up.
+	// nodes is how many nodes of the datacenter are updated by the end of this step, including
+	// those of earlier steps. Use a number, or a percentage such as "50%", which is rounded
+	// up.
 	// +required
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4
 	// +kubebuilder:validation:Pattern=`^([1-9]|[1-9][0-9]|100)%$`
 	// +kubebuilder:validation:XValidation:rule="type(self) == string ? self.endsWith('%') : self >= 1",message="nodes is a number from 1, or a share of the datacenter's nodes from '1%' to '100%'"
 	Nodes intstr.IntOrString `json:"nodes"`
-	// gates are what the step waits for when its nodes are back. Absent: a hold of 5m.
+	// gates must pass after the nodes have rejoined. Defaults to a 5m hold.
 	// +optional
 	Gates *Gates `json:"gates,omitempty"`
 }
 
-// CassandraCQL says how Weir asks the nodes.
+// CassandraCQL configures how Weir connects to the nodes.
 type CassandraCQL struct {
-	// port on which the nodes listen for clients.
+	// port is the CQL port of the nodes.
 	// +optional
 	// +default=9042
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535
 	Port int32 `json:"port,omitempty"`
-	// credentialsSecretRef names the Secret with the keys username and password of a
-	// role that may log in and read the keyspace system_views. Absent: no password.
+	// credentialsSecretRef names a Secret with the keys username and password. The role needs
+	// LOGIN, and SELECT on the keyspace system_views.
 	// +optional
 	CredentialsSecretRef *LocalSecretReference `json:"credentialsSecretRef,omitempty"`
-	// tls is there if the nodes want clients to use TLS.
+	// tls enables TLS for connections to the nodes.
 	// +optional
 	TLS *CassandraTLS `json:"tls,omitempty"`
 }
 
-// CassandraTLS is what it takes to speak TLS with the nodes.
+// CassandraTLS configures TLS for connections to the nodes.
 type CassandraTLS struct {
-	// secretRef names the Secret with the key ca.crt, and with tls.crt and tls.key if
-	// the nodes ask for a certificate. Every certificate of that authority is
-	// accepted, since they seldom name the addresses of pods.
+	// secretRef names a Secret with the key ca.crt. For mutual TLS, add tls.crt and tls.key.
+	// Weir accepts any certificate from this CA, because node certificates rarely include pod
+	// addresses.
 	// +required
 	SecretRef LocalSecretReference `json:"secretRef"`
 }
@@ -187,6 +245,9 @@ const (
 	GateIrreversible = "irreversible"
 	// GateRepaired is asked when a node was down for so long that it has missed writes.
 	GateRepaired = "repaired"
+	// GateSchemaFrozen is asked before an upgrade to another major version, and again if the
+	// schema changes during the upgrade.
+	GateSchemaFrozen = "schema-frozen"
 )
 
 // ReasonBlocked of the Ready condition: no release is under way, and none could begin.

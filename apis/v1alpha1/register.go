@@ -19,6 +19,7 @@ func AddToScheme(s *runtime.Scheme) error {
 		&Approval{}, &ApprovalList{},
 		&Channel{}, &ChannelList{},
 		&CassandraRollout{}, &CassandraRolloutList{},
+		&RemoteCluster{}, &RemoteClusterList{},
 	)
 	metav1.AddToGroupVersion(s, GroupVersion)
 	return nil

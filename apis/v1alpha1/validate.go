@@ -42,33 +42,6 @@ func ValidateSpec(spec *RolloutSpec) field.ErrorList {
 	return errs
 }
 
-// ValidateCassandraSpec finds what is wrong with the spec of a CassandraRollout and cannot be
-// said in its schema.
-func ValidateCassandraSpec(spec *CassandraRolloutSpec) field.ErrorList {
-	var (
-		errs  field.ErrorList
-		above int
-	)
-	for i := range spec.Steps {
-		step, path := &spec.Steps[i], field.NewPath("spec", "steps").Index(i)
-		errs = append(errs, validateGates(step.Gates, path.Child("gates"))...)
-		if step.Nodes.Type == intstr.Int {
-			continue // The schema orders numbers; numbers and shares cannot be compared.
-		}
-		share, err := intstr.GetScaledValueFromIntOrPercent(&step.Nodes, 100, true)
-		switch {
-		case err != nil:
-			errs = append(errs, field.Invalid(path.Child("nodes"), step.Nodes.String(), "write a number such as 3, or a share such as 50%"))
-		case share < above:
-			errs = append(errs, field.Invalid(path.Child("nodes"), step.Nodes.String(), fmt.Sprintf(
-				"nodes may not go down, and a step before has %d%%: each step says how many nodes are new by then", above)))
-		default:
-			above = share
-		}
-	}
-	return append(errs, validateGates(spec.Between, field.NewPath("spec", "between"))...)
-}
-
 // validateReplicas finds a step with fewer pods than the one before it, which without routes is
 // less exposure. Numbers and percentages cannot be compared.
 func validateReplicas(before, now *intstr.IntOrString, path *field.Path) field.ErrorList {

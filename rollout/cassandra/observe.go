@@ -34,7 +34,7 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 	}
 	k.incomplete = slices.ContainsFunc(facts.Members, func(m sets.Member) bool { return m.Pod == nil || !sets.IsReady(m.Pod) })
 	o := &observation{owner: owner, facts: facts}
-	o.input = decide.Input{Fresh: poll, Rollout: owner, Sets: facts.Sets, Ring: k.ring, Problems: facts.Problems}
+	o.input = decide.Input{Fresh: poll, Rollout: owner, Sets: facts.Sets, Ring: k.ring, Problems: facts.Problems, Waits: r.Waits}
 	if o.input.Approvals, err = round.Approvals(ctx, r.Live, v1alpha1.KindCassandraRollout, owner); err != nil {
 		return nil, err
 	}

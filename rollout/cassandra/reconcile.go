@@ -51,6 +51,8 @@ type Pace struct {
 	ring.Timing
 	// Poll is the time between two polls while something is under way.
 	Poll time.Duration
+	// Waits of the decisions. Zero stands for the usual ones.
+	Waits decide.Waits
 }
 
 // Normal is the pace outside of tests.

@@ -42,10 +42,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          CassandraRollout makes every change of the StatefulSets of one Cassandra ring a
-          release: one datacenter after the other, and in it one node after the other. A node
-          restarts only while all others are up and connected. The StatefulSets stay the
-          user's own.
+          CassandraRollout rolls out changes to the StatefulSets of a Cassandra ring, one
+          datacenter at a time and one node at a time. A node restarts only while all other nodes
+          are up and connected. You keep managing the StatefulSets yourself.
         properties:
           apiVersion:
             description: |-
@@ -65,14 +64,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec names the datacenters of the ring and says how releases
-              are to go.
+            description: spec lists the datacenters of the ring and configures releases.
             properties:
               allowUnavailable:
                 description: |-
-                  allowUnavailable names keyspaces that may lose their quorum while a node
-                  restarts, as one with replication factor 1 or 2 does. "*" stands for all, as
-                  for a ring of one node. Absent: none may.
+                  allowUnavailable lists keyspaces that may lose their quorum while a node restarts. This
+                  happens with replication factor 1 or 2. "*" allows all keyspaces, which a single-node
+                  ring needs.
                 items:
                   maxLength: 48
                   minLength: 1
@@ -80,9 +78,154 @@ spec:
                 maxItems: 32
                 type: array
                 x-kubernetes-list-type: set
+              analysis:
+                description: |-
+                  analysis compares the metrics of the updated nodes of a datacenter with those of its
+                  other nodes, while a step waits for its gates.
+                properties:
+                  enforcement:
+                    description: |-
+                      enforcement controls whether the analysis decides. With Report, it only reports what it
+                      would have done, and steps wait as if there were no analysis. Defaults to Enforce.
+                    enum:
+                    - Enforce
+                    - Report
+                    type: string
+                  falseRollbackRate:
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: |-
+                      falseRollbackRate is the share of good releases that may be rolled back by chance, across
+                      all metrics and steps: a whole percentage from 1 to 20, or a string such as "0.1%". A
+                      lower rate needs more evidence, so a bad release runs longer and fails more requests.
+                      Defaults to 1.
+                    pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: falseRollbackRate is in percent, from 1 to 20, as a
+                        number such as 5; below one percent write a string such as
+                        '0.1%'
+                      rule: 'type(self) == string ? self.startsWith(''0.'') && self.endsWith(''%'')
+                        : self >= 1 && self <= 20'
+                  onLowTraffic:
+                    description: |-
+                      onLowTraffic is the action when the metrics work but the canary gets too few requests to
+                      pass within the timeout. With Advance, the step ends after 5m, or after its hold if that
+                      is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout.
+                      Defaults to Advance.
+                    enum:
+                    - Hold
+                    - Advance
+                    - Rollback
+                    type: string
+                  onMissingData:
+                    description: |-
+                      onMissingData is the action when metrics have been missing for the length of the timeout.
+                      Until then the release waits. Defaults to Hold.
+                    enum:
+                    - Hold
+                    - Rollback
+                    type: string
+                  onTimeout:
+                    description: |-
+                      onTimeout is the action at the timeout if there was enough traffic for a verdict. Defaults
+                      to Hold.
+                    enum:
+                    - Hold
+                    - Advance
+                    - Rollback
+                    type: string
+                  sensitivity:
+                    description: |-
+                      sensitivity is how much worse the new version may be than the stable one, for metrics
+                      without a tolerance: not at all (High), by a quarter (Normal), or twice as bad (Low).
+                      Defaults to Normal.
+                    enum:
+                    - Low
+                    - Normal
+                    - High
+                    type: string
+                  templateRefs:
+                    description: templateRefs name the templates with the metrics.
+                    items:
+                      description: TemplateReference names an analysis template.
+                      properties:
+                        args:
+                          description: args are values for the template's parameters.
+                          items:
+                            description: Argument is a value for a template's parameter.
+                            properties:
+                              name:
+                                description: name of the parameter.
+                                maxLength: 63
+                                minLength: 1
+                                type: string
+                              value:
+                                description: value of the parameter.
+                                maxLength: 256
+                                type: string
+                            required:
+                            - name
+                            - value
+                            type: object
+                          maxItems: 16
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - name
+                          x-kubernetes-list-type: map
+                        kind:
+                          default: AnalysisTemplate
+                          description: kind of the template.
+                          enum:
+                          - AnalysisTemplate
+                          - ClusterAnalysisTemplate
+                          type: string
+                        name:
+                          description: name of the template.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 16
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  timeout:
+                    description: |-
+                      timeout is how long a step waits for a verdict once its exposure is in effect. Defaults to
+                      30m.
+                    maxLength: 24
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'a duration is written as 90s, 10m or 1h30m: up to
+                        four numbers, each followed by h, m, s or ms'
+                      rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                  warmUp:
+                    description: |-
+                      warmUp is how long a pod of either version counts as cold after its first scrape, at most
+                      4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its
+                      errors only if its error rate is over 5 percentage points above the stable version's.
+                      maxRatio counts all errors. Defaults to 60s.
+                    maxLength: 24
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'warmUp may be at most 4m: let pods that need longer
+                        warm up before they are ready'
+                      rule: '!self.matches(''^([0-9]{1,5}(h|m|s|ms)){1,4}$'') || duration(self)
+                        <= duration(''4m'')'
+                    - message: 'a duration is written as 90s, 10m or 1h30m: up to
+                        four numbers, each followed by h, m, s or ms'
+                      rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                required:
+                - templateRefs
+                type: object
               between:
-                description: 'between is what a release waits for before the next
-                  datacenter. Absent: nothing.'
+                description: |-
+                  between lists the gates that must pass before the next datacenter starts. By default
+                  there are none.
                 minProperties: 1
                 properties:
                   analysis:
@@ -285,7 +428,8 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - fieldPath: .analysis
-                  message: 'a CassandraRollout has no analysis: use hold and approvals'
+                  message: 'there is no analysis between datacenters: put it in a
+                    step, or use hold and approvals'
                   rule: '!has(self.analysis)'
                 - fieldPath: .jobs
                   message: 'a CassandraRollout runs no jobs: use hold and approvals'
@@ -295,19 +439,15 @@ spec:
                     approvals that Weir itself asks for: give yours another name'
                   rule: '!has(self.approvals) || self.approvals.all(a, !(a.name in
                     [''unhealthy'', ''irreversible'', ''repaired'', ''schema-frozen'']))'
-                - fieldPath: .approvals
-                  message: 'approvals of a CassandraRollout are answered by people:
-                    leave channelRef away'
-                  rule: '!has(self.approvals) || self.approvals.all(a, !has(a.channelRef))'
               cql:
                 description: |-
-                  cql says how Weir asks the nodes. Absent: port 9042, without a password and
-                  without TLS.
+                  cql configures how Weir connects to the nodes. Defaults to port 9042 with no password
+                  and no TLS.
                 properties:
                   credentialsSecretRef:
                     description: |-
-                      credentialsSecretRef names the Secret with the keys username and password of a
-                      role that may log in and read the keyspace system_views. Absent: no password.
+                      credentialsSecretRef names a Secret with the keys username and password. The role needs
+                      LOGIN, and SELECT on the keyspace system_views.
                     properties:
                       name:
                         description: name of the Secret.
@@ -319,19 +459,19 @@ spec:
                     type: object
                   port:
                     default: 9042
-                    description: port on which the nodes listen for clients.
+                    description: port is the CQL port of the nodes.
                     format: int32
                     maximum: 65535
                     minimum: 1
                     type: integer
                   tls:
-                    description: tls is there if the nodes want clients to use TLS.
+                    description: tls enables TLS for connections to the nodes.
                     properties:
                       secretRef:
                         description: |-
-                          secretRef names the Secret with the key ca.crt, and with tls.crt and tls.key if
-                          the nodes ask for a certificate. Every certificate of that authority is
-                          accepted, since they seldom name the addresses of pods.
+                          secretRef names a Secret with the key ca.crt. For mutual TLS, add tls.crt and tls.key.
+                          Weir accepts any certificate from this CA, because node certificates rarely include pod
+                          addresses.
                         properties:
                           name:
                             description: name of the Secret.
@@ -347,20 +487,46 @@ spec:
                 type: object
               datacenters:
                 description: |-
-                  datacenters of the ring, all of them, in the order in which every release
-                  goes through them. They may not change while a release is under way.
+                  datacenters lists every datacenter of the ring, in the order in which releases update
+                  them. You cannot change the list during a release.
                 items:
                   description: CassandraDatacenter is one datacenter of the ring.
                   properties:
+                    clusterRef:
+                      description: |-
+                        clusterRef names the RemoteCluster that runs this datacenter, in a namespace with the
+                        same name as that of the CassandraRollout. Defaults to the cluster that Weir runs in.
+                      properties:
+                        name:
+                          description: name of the RemoteCluster.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    cqlPort:
+                      description: cqlPort overrides spec.cql.port for this datacenter.
+                      format: int32
+                      maximum: 65535
+                      minimum: 1
+                      type: integer
+                    metricSourceName:
+                      description: |-
+                        metricSourceName names the MetricSource that has the metrics of this datacenter. It
+                        overrides the source of every analysis template.
+                      maxLength: 253
+                      type: string
                     name:
-                      description: name of the datacenter, as Cassandra calls it.
+                      description: name is the name of the datacenter in Cassandra,
+                        as nodetool status shows it.
                       maxLength: 48
                       minLength: 1
                       type: string
                     selector:
                       description: |-
-                        selector finds its StatefulSets by their labels, in the namespace of the
-                        CassandraRollout: one for all racks, or one for each.
+                        selector selects the StatefulSets of the datacenter, in the namespace of the
+                        CassandraRollout. There can be one StatefulSet for all racks or one per rack.
                       properties:
                         matchExpressions:
                           description: matchExpressions is a list of label selector
@@ -411,6 +577,263 @@ spec:
                         rule: has(self.matchLabels) && size(self.matchLabels) > 0
                           || has(self.matchExpressions) && size(self.matchExpressions)
                           > 0
+                    steps:
+                      description: steps overrides spec.steps for this datacenter.
+                      items:
+                        description: |-
+                          CassandraStep restarts nodes of a datacenter until enough of them are new, and then
+                          waits for its gates.
+                        properties:
+                          gates:
+                            description: gates must pass after the nodes have rejoined.
+                              Defaults to a 5m hold.
+                            minProperties: 1
+                            properties:
+                              analysis:
+                                description: |-
+                                  analysis sets the verdict that the step needs. If the Rollout has an analysis, every
+                                  step has this gate by default.
+                                minProperties: 1
+                                properties:
+                                  onLowTraffic:
+                                    description: onLowTraffic overrides spec.analysis.onLowTraffic
+                                      for this step.
+                                    enum:
+                                    - Hold
+                                    - Advance
+                                    - Rollback
+                                    type: string
+                                  onTimeout:
+                                    description: onTimeout overrides spec.analysis.onTimeout
+                                      for this step.
+                                    enum:
+                                    - Hold
+                                    - Advance
+                                    - Rollback
+                                    type: string
+                                  require:
+                                    description: |-
+                                      require is the verdict that the step needs. NoFailure is met even when there is too
+                                      little data for a verdict. Pass needs enough requests; if there are too few,
+                                      onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
+                                      traffic, and to NoFailure otherwise.
+                                    enum:
+                                    - Pass
+                                    - NoFailure
+                                    type: string
+                                  timeout:
+                                    description: timeout overrides spec.analysis.timeout
+                                      for this step.
+                                    maxLength: 24
+                                    type: string
+                                    x-kubernetes-validations:
+                                    - message: 'a duration is written as 90s, 10m
+                                        or 1h30m: up to four numbers, each followed
+                                        by h, m, s or ms'
+                                      rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                                type: object
+                              approvals:
+                                description: |-
+                                  approvals lists the decisions needed from people or other systems. By default, Weir asks
+                                  for them after the other gates have passed. Names must be unique across all steps.
+                                items:
+                                  description: |-
+                                    ApprovalGate waits for a decision from people or from another system. To answer it, a
+                                    user needs the RBAC verb approve on rollouts/<gate name>.
+                                  properties:
+                                    ask:
+                                      default: AfterOtherGates
+                                      description: ask controls when Weir asks for
+                                        approval. An approval given earlier still
+                                        counts.
+                                      enum:
+                                      - AfterOtherGates
+                                      - Immediately
+                                      type: string
+                                    changeAuthor:
+                                      default: Allowed
+                                      description: |-
+                                        changeAuthor controls whether the author of a change may approve it. Two users count as
+                                        authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the
+                                        workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such
+                                        as Argo CD or Flux applies your changes.
+                                      enum:
+                                      - Allowed
+                                      - Excluded
+                                      type: string
+                                    channelRef:
+                                      description: |-
+                                        channelRef names a Channel of type Webhook. Weir asks that system for the decision.
+                                        Authorized users can still answer the gate themselves.
+                                      properties:
+                                        name:
+                                          description: name of the Channel.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                      required:
+                                      - name
+                                      type: object
+                                    minApprovals:
+                                      default: 1
+                                      description: minApprovals is the number of different
+                                        people that must approve.
+                                      format: int32
+                                      maximum: 10
+                                      minimum: 1
+                                      type: integer
+                                    name:
+                                      description: name identifies the gate. It must
+                                        be unique across all steps.
+                                      maxLength: 63
+                                      minLength: 1
+                                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                      type: string
+                                      x-kubernetes-validations:
+                                      - message: 'status, scale and finalizers are
+                                          reserved for subresources: give the gate
+                                          another name'
+                                        rule: '!(self in [''status'', ''scale'', ''finalizers''])'
+                                    onTimeout:
+                                      default: Hold
+                                      description: |-
+                                        onTimeout is the action to take when nobody answers within timeout. A timeout never
+                                        approves a release.
+                                      enum:
+                                      - Hold
+                                      - Rollback
+                                      type: string
+                                    timeout:
+                                      description: timeout is how long to wait after
+                                        asking. By default there is no limit.
+                                      maxLength: 24
+                                      type: string
+                                      x-kubernetes-validations:
+                                      - message: 'a duration is written as 90s, 10m
+                                          or 1h30m: up to four numbers, each followed
+                                          by h, m, s or ms'
+                                        rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                                  required:
+                                  - name
+                                  type: object
+                                  x-kubernetes-validations:
+                                  - fieldPath: .minApprovals
+                                    message: 'a gate with channelRef needs one approval,
+                                      since a system approves once: omit minApprovals,
+                                      and use a separate gate for people'
+                                    rule: '!has(self.channelRef) || !has(self.minApprovals)
+                                      || self.minApprovals == 1'
+                                maxItems: 4
+                                minItems: 1
+                                type: array
+                                x-kubernetes-list-map-keys:
+                                - name
+                                x-kubernetes-list-type: map
+                              hold:
+                                description: |-
+                                  hold is the minimum time to stay at this step. It starts when Weir has verified the
+                                  step's traffic, and it must pass without interruption.
+                                maxLength: 24
+                                type: string
+                                x-kubernetes-validations:
+                                - message: 'a duration is written as 90s, 10m or 1h30m:
+                                    up to four numbers, each followed by h, m, s or
+                                    ms'
+                                  rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                              jobs:
+                                description: |-
+                                  jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes
+                                  when the Job completes. Jobs run in parallel with hold and analysis. Names must be
+                                  unique across all steps.
+                                items:
+                                  description: JobGate runs a Job once per release,
+                                    after Weir has verified the step's traffic.
+                                  properties:
+                                    cronJobRef:
+                                      description: |-
+                                        cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
+                                        spec.suspend: true and the label weir.dev/gate: "true".
+                                      properties:
+                                        name:
+                                          description: name of the CronJob.
+                                          maxLength: 253
+                                          minLength: 1
+                                          type: string
+                                      required:
+                                      - name
+                                      type: object
+                                    name:
+                                      description: name identifies the gate. It must
+                                        be unique across all steps.
+                                      maxLength: 63
+                                      minLength: 1
+                                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                      type: string
+                                    timeout:
+                                      description: timeout is how long the Job may
+                                        run before the gate fails. Defaults to 30m.
+                                      maxLength: 24
+                                      type: string
+                                      x-kubernetes-validations:
+                                      - message: 'timeout must be longer than zero:
+                                          omit it for the default of 30m'
+                                        rule: '!self.matches(''^[0hms]*$'')'
+                                      - message: 'a duration is written as 90s, 10m
+                                          or 1h30m: up to four numbers, each followed
+                                          by h, m, s or ms'
+                                        rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                                  required:
+                                  - cronJobRef
+                                  - name
+                                  type: object
+                                maxItems: 4
+                                minItems: 1
+                                type: array
+                                x-kubernetes-list-map-keys:
+                                - name
+                                x-kubernetes-list-type: map
+                            type: object
+                          name:
+                            description: name identifies the step in the status and
+                              in messages.
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                            type: string
+                          nodes:
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            description: |-
+                              nodes is how many nodes of the datacenter are updated by the end of this step, including
+                              those of earlier steps. Use a number, or a percentage such as "50%", which is rounded
+                              up.
+                            maxLength: 4
+                            pattern: ^([1-9]|[1-9][0-9]|100)%$
+                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                            - message: nodes is a number from 1, or a share of the
+                                datacenter's nodes from '1%' to '100%'
+                              rule: 'type(self) == string ? self.endsWith(''%'') :
+                                self >= 1'
+                        required:
+                        - nodes
+                        type: object
+                        x-kubernetes-validations:
+                        - fieldPath: .gates
+                          message: 'a CassandraRollout runs no jobs: use hold and
+                            approvals'
+                          rule: '!has(self.gates) || !has(self.gates.jobs)'
+                        - fieldPath: .gates
+                          message: 'unhealthy, irreversible, repaired and schema-frozen
+                            are approvals that Weir itself asks for: give yours another
+                            name'
+                          rule: '!has(self.gates) || !has(self.gates.approvals) ||
+                            self.gates.approvals.all(a, !(a.name in [''unhealthy'',
+                            ''irreversible'', ''repaired'', ''schema-frozen'']))'
+                      maxItems: 10
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: atomic
                   required:
                   - name
                   - selector
@@ -421,36 +844,46 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              onFailure:
+                description: |-
+                  onFailure is what happens when the analysis fails. Hold stops the release and leaves
+                  the updated nodes running. Rollback also restarts the updated nodes of the current
+                  datacenter with their old template. Defaults to Hold.
+                enum:
+                - Rollback
+                - Hold
+                type: string
               paused:
-                description: paused lets no further node restart. The one that is
-                  restarting comes back.
+                description: paused prevents further restarts. A restart that has
+                  begun is completed.
                 type: boolean
               progressDeadline:
                 description: |-
-                  progressDeadline is how long the restart of a node may take before Weir reports
-                  it. It ends no process: the node may be replaying its commit log. Absent: 30m.
+                  progressDeadline is how long a node may take to restart before the release reports Held.
+                  Weir does not stop the node, because it may be replaying its commit log. Defaults to
+                  30m.
                 maxLength: 24
                 type: string
                 x-kubernetes-validations:
-                - message: 'progressDeadline must be longer than zero: leave it away
-                    for 30m'
+                - message: 'progressDeadline must be longer than zero: omit it for
+                    30m'
                   rule: '!self.matches(''^[0hms]*$'')'
                 - message: 'a duration is written as 90s, 10m or 1h30m: up to four
                     numbers, each followed by h, m, s or ms'
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
               steps:
                 description: |-
-                  steps are walked in each datacenter. Each restarts nodes until it has enough
-                  new ones, and then waits for its gates. A step with all nodes is appended when
-                  the last one has fewer. Absent: one node, then all, each held for 5m.
+                  steps run in each datacenter. A step restarts nodes until enough are updated, and then
+                  waits for its gates. If the last step is not 100%, Weir adds one that is. Defaults to
+                  one node and then all nodes, with a 5m hold after each step.
                 items:
                   description: |-
                     CassandraStep restarts nodes of a datacenter until enough of them are new, and then
                     waits for its gates.
                   properties:
                     gates:
-                      description: 'gates are what the step waits for when its nodes
-                        are back. Absent: a hold of 5m.'
+                      description: gates must pass after the nodes have rejoined.
+                        Defaults to a 5m hold.
                       minProperties: 1
                       properties:
                         analysis:
@@ -655,7 +1088,7 @@ spec:
                           x-kubernetes-list-type: map
                       type: object
                     name:
-                      description: name is shown to people.
+                      description: name identifies the step in the status and in messages.
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
@@ -664,8 +1097,9 @@ spec:
                       - type: integer
                       - type: string
                       description: |-
-                        nodes is how many nodes of the datacenter are new when the gates are asked: a
-                        number from 1, or a share such as "50%", which is rounded up.
+                        nodes is how many nodes of the datacenter are updated by the end of this step, including
+                        those of earlier steps. Use a number, or a percentage such as "50%", which is rounded
+                        up.
                       maxLength: 4
                       pattern: ^([1-9]|[1-9][0-9]|100)%$
                       x-kubernetes-int-or-string: true
@@ -679,9 +1113,6 @@ spec:
                   type: object
                   x-kubernetes-validations:
                   - fieldPath: .gates
-                    message: 'a CassandraRollout has no analysis: use hold and approvals'
-                    rule: '!has(self.gates) || !has(self.gates.analysis)'
-                  - fieldPath: .gates
                     message: 'a CassandraRollout runs no jobs: use hold and approvals'
                     rule: '!has(self.gates) || !has(self.gates.jobs)'
                   - fieldPath: .gates
@@ -691,11 +1122,6 @@ spec:
                     rule: '!has(self.gates) || !has(self.gates.approvals) || self.gates.approvals.all(a,
                       !(a.name in [''unhealthy'', ''irreversible'', ''repaired'',
                       ''schema-frozen'']))'
-                  - fieldPath: .gates
-                    message: 'approvals of a CassandraRollout are answered by people:
-                      leave channelRef away'
-                    rule: '!has(self.gates) || !has(self.gates.approvals) || self.gates.approvals.all(a,
-                      !has(a.channelRef))'
                 maxItems: 10
                 minItems: 1
                 type: array
@@ -706,7 +1132,7 @@ spec:
                   rule: 'self.map(s, type(s.nodes) == int ? int(s.nodes) : 0).filter(n,
                     n > 0).isSorted()'
                 - message: 'the name of a step may be there only once: rename one
-                    of the steps, or leave its name away'
+                    of the steps, or omit its name'
                   rule: self.all(s, !has(s.name) || self.exists_one(t, has(t.name)
                     && t.name == s.name))
                 - message: 'the name of an approval may be there only once in all
@@ -724,22 +1150,102 @@ spec:
               rule: '!has(self.steps) || !has(self.between) || !has(self.between.approvals)
                 || self.between.approvals.all(b, self.steps.all(s, !has(s.gates) ||
                 !has(s.gates.approvals) || s.gates.approvals.all(a, a.name != b.name)))'
+            - fieldPath: .steps
+              message: 'gates.analysis needs spec.analysis: add it, or use hold and
+                approvals'
+              rule: has(self.analysis) || !has(self.steps) || self.steps.all(s, !has(s.gates)
+                || !has(s.gates.analysis))
           status:
-            description: status is written by the controller alone. Nothing in it
-              is a command.
+            description: status is the observed state. Only the controller writes
+              it.
             properties:
+              analysis:
+                description: analysis is the latest result of the analysis in the
+                  current datacenter.
+                properties:
+                  estimatedTime:
+                    description: |-
+                      estimatedTime is when the analysis is expected to let the step continue, at the current
+                      request rate. If a verdict would take too long, it is when the step continues without
+                      one. It is unset if Weir cannot make an estimate.
+                    format: date-time
+                    type: string
+                  message:
+                    description: message is a human-readable explanation of the verdict.
+                    maxLength: 1024
+                    type: string
+                  metrics:
+                    description: metrics lists the verdict of each metric.
+                    items:
+                      description: MetricStatus is the verdict of one metric.
+                      properties:
+                        canary:
+                          description: canary is the value observed for the canary,
+                            such as "8/742".
+                          maxLength: 64
+                          type: string
+                        message:
+                          description: message explains the verdict.
+                          maxLength: 256
+                          type: string
+                        name:
+                          description: name of the metric.
+                          maxLength: 320
+                          type: string
+                        stable:
+                          description: stable is the value observed for the stable
+                            version at the same time.
+                          maxLength: 64
+                          type: string
+                        verdict:
+                          description: verdict of the metric.
+                          enum:
+                          - Pass
+                          - NoFailure
+                          - Fail
+                          - Inconclusive
+                          - Unproven
+                          - NoData
+                          type: string
+                      required:
+                      - name
+                      - verdict
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  reason:
+                    description: reason is a machine-readable cause of the verdict.
+                    maxLength: 64
+                    type: string
+                  verdict:
+                    description: verdict is the worst verdict among the required metrics.
+                    enum:
+                    - Pass
+                    - NoFailure
+                    - Fail
+                    - Inconclusive
+                    - Unproven
+                    - NoData
+                    type: string
+                  windowEnd:
+                    description: windowEnd is the time of the newest data behind the
+                      verdict.
+                    format: date-time
+                    type: string
+                type: object
               checkedAt:
-                description: checkedAt is when Weir last looked for what would keep
-                  a release from starting.
+                description: checkedAt is when Weir last checked whether a release
+                  could start.
                 format: date-time
                 type: string
               checks:
-                description: checks are what it found.
+                description: checks lists the results of that check.
                 items:
-                  description: CassandraCheck is one thing that Weir has looked at.
+                  description: CassandraCheck is the result of one check.
                   properties:
                     message:
-                      description: message says what was found, and the remedy.
+                      description: message describes the problem and how to fix it.
                       maxLength: 1024
                       type: string
                     name:
@@ -826,14 +1332,15 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               datacenter:
-                description: datacenter that the release is in.
+                description: datacenter is the datacenter that is being updated.
                 maxLength: 48
                 type: string
               datacenters:
-                description: datacenters are what was recorded of their StatefulSets.
+                description: datacenters records the revisions of each datacenter's
+                  StatefulSets.
                 items:
-                  description: CassandraDatacenterStatus is what was recorded of one
-                    datacenter.
+                  description: CassandraDatacenterStatus is the recorded state of
+                    a datacenter.
                   properties:
                     name:
                       description: name of the datacenter.
@@ -843,17 +1350,17 @@ spec:
                       description: statefulSets of the datacenter.
                       items:
                         description: |-
-                          StatefulSetStatus is what was recorded of one StatefulSet. Revisions are names of
+                          StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of
                           ControllerRevisions.
                         properties:
                           changedAt:
-                            description: changedAt is when it was first seen.
+                            description: changedAt is when Weir first saw that revision.
                             format: date-time
                             type: string
                           failedRevision:
                             description: |-
-                              failedRevision is the one that failed or was aborted. Weir does not start it by
-                              itself.
+                              failedRevision is a revision that failed or was aborted. Weir does not retry it
+                              automatically.
                             maxLength: 253
                             type: string
                           from:
@@ -867,13 +1374,13 @@ spec:
                             type: string
                           partition:
                             description: |-
-                              partition is the lowest that is allowed. Absent: 1000000, by which every pod is
-                              held.
+                              partition is the lowest partition that Weir allows. If unset, it is 1000000, which holds
+                              every pod.
                             format: int32
                             type: integer
                           revision:
-                            description: revision of the newest template that was
-                              seen.
+                            description: revision identifies the latest template that
+                              Weir has seen.
                             maxLength: 253
                             type: string
                         required:
@@ -893,7 +1400,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               history:
-                description: history are the ends of the last releases, newest first.
+                description: history lists the results of recent releases, newest
+                  first.
                 items:
                   description: HistoryEntry is how one release ended.
                   properties:
@@ -943,8 +1451,8 @@ spec:
                 x-kubernetes-list-type: atomic
               ill:
                 description: |-
-                  ill are nodes that have been down for 5 minutes or longer, and those that are
-                  back and have missed writes.
+                  ill lists nodes that have been down for at least 5 minutes, and nodes that have returned
+                  but missed writes.
                 items:
                   description: IllNode is a node that has been down for 5 minutes
                     or longer.
@@ -954,21 +1462,20 @@ spec:
                       maxLength: 48
                       type: string
                     missedWrites:
-                      description: |-
-                        missedWrites says that it is back, and was down for longer than the others keep
-                        hints for it.
+                      description: missedWrites is true if the node has returned after
+                        more than max_hint_window.
                       type: boolean
                     pod:
                       description: pod of the node.
                       maxLength: 253
                       type: string
                     since:
-                      description: since when it has been down.
+                      description: since is when the node went down.
                       format: date-time
                       type: string
                     triedRevision:
-                      description: triedRevision is the newest template with which
-                        it did not start either.
+                      description: triedRevision is the latest revision that also
+                        failed to start on this node.
                       maxLength: 253
                       type: string
                   required:
@@ -981,10 +1488,10 @@ spec:
                 x-kubernetes-list-type: atomic
               nodes:
                 description: |-
-                  nodes are for people, in the words of nodetool. They are as they were when a
-                  decision was recorded last.
+                  nodes lists the nodes in the terms of nodetool status, as of the last status update. It
+                  is informational.
                 items:
-                  description: CassandraNodeStatus is one node, as people know it.
+                  description: CassandraNodeStatus describes one node.
                   properties:
                     address:
                       description: address of the node.
@@ -1008,12 +1515,12 @@ spec:
                       type: string
                     state:
                       description: |-
-                        state in the letters of nodetool, such as UN for up and normal. "?N" is a node
-                        of which Weir does not know whether it is up.
+                        state uses the letters of nodetool status, such as UN for up and normal. "?N" means that
+                        Weir cannot tell whether the node is up.
                       maxLength: 8
                       type: string
                     updated:
-                      description: updated says that the node has the newest template.
+                      description: updated is true if the node runs the latest template.
                       type: boolean
                     version:
                       description: version of Cassandra.
@@ -1027,13 +1534,13 @@ spec:
                 x-kubernetes-list-type: atomic
               observedGeneration:
                 description: observedGeneration is the generation of the spec that
-                  this status answers.
+                  this status reflects.
                 format: int64
                 type: integer
               record:
                 description: |-
-                  record is the controller's own bookkeeping, by which it resumes after a
-                  restart and by which an older controller is kept from writing.
+                  record is internal. It lets the controller resume after a restart, and blocks writes
+                  from a former leader.
                 properties:
                   asleep:
                     description: |-
@@ -1111,8 +1618,7 @@ spec:
                     type: boolean
                 type: object
               release:
-                description: release is the newest attempt to bring a change to all
-                  nodes.
+                description: release is the latest attempt to roll out a change.
                 properties:
                   cause:
                     description: cause says why the release was rolled back.
@@ -1196,8 +1702,8 @@ spec:
                     type: string
                   formats:
                     description: |-
-                      formats of the data files that the ring had when the release began. A node that
-                      writes others cannot go back.
+                      formats lists the SSTable formats in the ring when the release began. A node that writes
+                      another format cannot be rolled back.
                     items:
                       maxLength: 32
                       type: string
@@ -1274,6 +1780,12 @@ spec:
                     maxItems: 16
                     type: array
                     x-kubernetes-list-type: atomic
+                  majorVersion:
+                    description: |-
+                      majorVersion is the lowest major version of Cassandra in the ring when the release
+                      began.
+                    format: int32
+                    type: integer
                   message:
                     description: message explains the cause.
                     maxLength: 2048
@@ -1302,15 +1814,14 @@ spec:
                     type: string
                   revision:
                     description: |-
-                      revision stands for the name of the datacenter that the release is in and the
-                      newest templates of its StatefulSets. An Approval names it, so that each
-                      datacenter needs its own.
+                      revision is a hash of the current datacenter's name and its latest templates. An
+                      Approval names the revision, so each datacenter needs its own approvals.
                     maxLength: 63
                     type: string
                   safetyGates:
                     description: |-
-                      safetyGates are the approvals that Weir asks for by itself, in this datacenter:
-                      unhealthy, irreversible and repaired.
+                      safetyGates lists the approvals that Weir itself has requested in this datacenter:
+                      unhealthy, irreversible, repaired and schema-frozen.
                     items:
                       description: GateStatus is one gate of the current step.
                       properties:
@@ -1432,24 +1943,24 @@ spec:
                   go down, because of Weir.
                 properties:
                   attempt:
-                    description: attempt counts the pods that were made for it.
+                    description: attempt counts the replacement pods.
                     format: int32
                     type: integer
                   cancelled:
-                    description: cancelled says that the pod is not to go down any
-                      more.
+                    description: cancelled is true if Weir has withdrawn the restart.
                     type: boolean
                   datacenter:
                     description: datacenter of the node.
                     maxLength: 48
                     type: string
                   downSince:
-                    description: downSince is since when the node has been down, or
-                      allowed to go down.
+                    description: downSince is when the node went down or was allowed
+                      to.
                     format: date-time
                     type: string
                   hostID:
-                    description: hostID of the node, by which it has to come back.
+                    description: hostID is the host ID that the node must have when
+                      it returns.
                     maxLength: 64
                     type: string
                   pod:
@@ -1457,8 +1968,7 @@ spec:
                     maxLength: 253
                     type: string
                   podUID:
-                    description: podUID of the pod that goes down. The one that follows
-                      has another.
+                    description: podUID identifies the pod that is being replaced.
                     maxLength: 64
                     type: string
                   purpose:
@@ -1470,7 +1980,7 @@ spec:
                     - Request
                     type: string
                   revision:
-                    description: revision that its next pod is to have.
+                    description: revision is the revision of the replacement pod.
                     maxLength: 253
                     type: string
                 required:
@@ -1482,15 +1992,34 @@ spec:
                 - revision
                 type: object
               updated:
-                description: |-
-                  updated is how many nodes of that datacenter are new, and how many it has, as
-                  in "2/6".
+                description: updated counts the updated nodes and all nodes of that
+                  datacenter, as in "2/6".
                 maxLength: 16
                 type: string
-              waitingFor:
+              upgrade:
                 description: |-
-                  waitingFor says in a few words what the release waits for. Empty when it
-                  waits for nothing.
+                  upgrade is set while the schema is frozen for an upgrade to another major version.
+                  An upgrade can span several releases.
+                properties:
+                  frozenAt:
+                    description: frozenAt is when the gate schema-frozen last passed.
+                    format: date-time
+                    type: string
+                  schemas:
+                    description: schemas lists hashes of the tables and columns that
+                      the nodes had at that time.
+                    items:
+                      maxLength: 32
+                      type: string
+                    maxItems: 1000
+                    type: array
+                    x-kubernetes-list-type: set
+                required:
+                - frozenAt
+                type: object
+              waitingFor:
+                description: waitingFor briefly describes what the release is waiting
+                  for, if anything.
                 maxLength: 128
                 type: string
             type: object
