@@ -5,3 +5,4 @@ package weir
 
 //go:generate go tool controller-gen object paths=./apis/...
 //go:generate go tool controller-gen crd paths=./apis/... output:crd:dir=charts/weir/crds
+//go:generate go run .tools/unwrap/main.go charts/weir/crds

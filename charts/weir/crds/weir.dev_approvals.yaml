@@ -44,25 +44,15 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Approval records one decision: to approve or reject a gate, or to promote, abort or
-          retry a release. It is immutable and applies only to the release that it names.
-          Admission checks that the approver is the requesting user and that RBAC allows the
-          action.
+          Approval records one decision: to approve or reject a gate, or to promote, abort or retry a release. It is immutable and applies only to the release that it names. Admission checks that the approver is the requesting user and that RBAC allows the action.
         properties:
           apiVersion:
             description: |-
-              APIVersion defines the versioned schema of this representation of an object.
-              Servers should convert recognized schemas to the latest internal value, and
-              may reject unrecognized values.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+              APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           kind:
             description: |-
-              Kind is a string value representing the REST resource this object represents.
-              Servers may infer this from the endpoint the client submits requests to.
-              Cannot be updated.
-              In CamelCase.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+              Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
             type: string
           metadata:
             type: object
@@ -80,13 +70,11 @@ spec:
                 type: string
               approver:
                 description: |-
-                  approver is the user who made the decision. It must be the user who creates the
-                  Approval. Clusters with MutatingAdmissionPolicy fill it in.
+                  approver is the user who made the decision. It must be the user who creates the Approval. Clusters with MutatingAdmissionPolicy fill it in.
                 properties:
                   username:
                     description: |-
-                      username is the Kubernetes user name. For an answer from another system, it is
-                      "channel:" followed by the name of the Channel.
+                      username is the Kubernetes user name. For an answer from another system, it is "channel:" followed by the name of the Channel.
                     maxLength: 512
                     minLength: 1
                     type: string
@@ -129,8 +117,7 @@ spec:
                     type: string
                   uid:
                     description: |-
-                      uid is the target's metadata.uid. It keeps the decision from applying to a later object
-                      with the same name.
+                      uid is the target's metadata.uid. It keeps the decision from applying to a later object with the same name.
                     maxLength: 64
                     minLength: 1
                     type: string
@@ -159,39 +146,30 @@ spec:
             properties:
               conditions:
                 description: |-
-                  conditions holds the Accepted condition. It is True with the reason Counted, or False
-                  with the reason WrongRelease, NotAsked, Expired, SameUser or ChangeAuthor.
+                  conditions holds the Accepted condition. It is True with the reason Counted, or False with the reason WrongRelease, NotAsked, Expired, SameUser or ChangeAuthor.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
                   properties:
                     lastTransitionTime:
                       description: |-
-                        lastTransitionTime is the last time the condition transitioned from one status to another.
-                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                        lastTransitionTime is the last time the condition transitioned from one status to another. This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
                       type: string
                     message:
                       description: |-
-                        message is a human readable message indicating details about the transition.
-                        This may be an empty string.
+                        message is a human readable message indicating details about the transition. This may be an empty string.
                       maxLength: 32768
                       type: string
                     observedGeneration:
                       description: |-
-                        observedGeneration represents the .metadata.generation that the condition was set based upon.
-                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
-                        with respect to the current state of the instance.
+                        observedGeneration represents the .metadata.generation that the condition was set based upon. For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date with respect to the current state of the instance.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
                       description: |-
-                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
-                        Producers of specific condition types may define expected values and meanings for this field,
-                        and whether the values are considered a guaranteed API.
-                        The value should be a CamelCase string.
-                        This field may not be empty.
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition. Producers of specific condition types may define expected values and meanings for this field, and whether the values are considered a guaranteed API. The value should be a CamelCase string. This field may not be empty.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

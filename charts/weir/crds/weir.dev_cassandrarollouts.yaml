@@ -42,24 +42,15 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          CassandraRollout rolls out changes to the StatefulSets of a Cassandra ring, one
-          datacenter at a time and one node at a time. A node restarts only while all other nodes
-          are up and connected. You keep managing the StatefulSets yourself.
+          CassandraRollout rolls out changes to the StatefulSets of a Cassandra ring, one datacenter at a time and one node at a time. A node restarts only while all other nodes are up and connected. You keep managing the StatefulSets yourself.
         properties:
           apiVersion:
             description: |-
-              APIVersion defines the versioned schema of this representation of an object.
-              Servers should convert recognized schemas to the latest internal value, and
-              may reject unrecognized values.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+              APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           kind:
             description: |-
-              Kind is a string value representing the REST resource this object represents.
-              Servers may infer this from the endpoint the client submits requests to.
-              Cannot be updated.
-              In CamelCase.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+              Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
             type: string
           metadata:
             type: object
@@ -68,9 +59,7 @@ spec:
             properties:
               allowUnavailable:
                 description: |-
-                  allowUnavailable lists keyspaces that may lose their quorum while a node restarts. This
-                  happens with replication factor 1 or 2. "*" allows all keyspaces, which a single-node
-                  ring needs.
+                  allowUnavailable lists keyspaces that may lose their quorum while a node restarts. This happens with replication factor 1 or 2. "*" allows all keyspaces, which a single-node ring needs.
                 items:
                   maxLength: 48
                   minLength: 1
@@ -80,13 +69,11 @@ spec:
                 x-kubernetes-list-type: set
               analysis:
                 description: |-
-                  analysis compares the metrics of the updated nodes of a datacenter with those of its
-                  other nodes, while a step waits for its gates.
+                  analysis compares the metrics of the updated nodes of a datacenter with those of its other nodes, while a step waits for its gates.
                 properties:
                   enforcement:
                     description: |-
-                      enforcement controls whether the analysis decides. With Report, it only reports what it
-                      would have done, and steps wait as if there were no analysis. Defaults to Enforce.
+                      enforcement controls whether the analysis decides. With Report, it only reports what it would have done, and steps wait as if there were no analysis. Defaults to Enforce.
                     enum:
                     - Enforce
                     - Report
@@ -96,10 +83,7 @@ spec:
                     - type: integer
                     - type: string
                     description: |-
-                      falseRollbackRate is the share of good releases that may be rolled back by chance, across
-                      all metrics and steps: a whole percentage from 1 to 20, or a string such as "0.1%". A
-                      lower rate needs more evidence, so a bad release runs longer and fails more requests.
-                      Defaults to 1.
+                      falseRollbackRate is the share of good releases that may be rolled back by chance, across all metrics and steps: a whole percentage from 1 to 20, or a string such as "0.1%". A lower rate needs more evidence, so a bad release runs longer and fails more requests. Defaults to 1.
                     pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -110,10 +94,7 @@ spec:
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
-                      onLowTraffic is the action when the metrics work but the canary gets too few requests to
-                      pass within the timeout. With Advance, the step ends after 5m, or after its hold if that
-                      is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout.
-                      Defaults to Advance.
+                      onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the timeout. With Advance, the step ends after 5m, or after its hold if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. Defaults to Advance.
                     enum:
                     - Hold
                     - Advance
@@ -121,16 +102,14 @@ spec:
                     type: string
                   onMissingData:
                     description: |-
-                      onMissingData is the action when metrics have been missing for the length of the timeout.
-                      Until then the release waits. Defaults to Hold.
+                      onMissingData is the action when metrics have been missing for the length of the timeout. Until then the release waits. Defaults to Hold.
                     enum:
                     - Hold
                     - Rollback
                     type: string
                   onTimeout:
                     description: |-
-                      onTimeout is the action at the timeout if there was enough traffic for a verdict. Defaults
-                      to Hold.
+                      onTimeout is the action at the timeout if there was enough traffic for a verdict. Defaults to Hold.
                     enum:
                     - Hold
                     - Advance
@@ -138,9 +117,7 @@ spec:
                     type: string
                   sensitivity:
                     description: |-
-                      sensitivity is how much worse the new version may be than the stable one, for metrics
-                      without a tolerance: not at all (High), by a quarter (Normal), or twice as bad (Low).
-                      Defaults to Normal.
+                      sensitivity is how much worse the new version may be than the stable one, for metrics without a tolerance: not at all (High), by a quarter (Normal), or twice as bad (Low). Defaults to Normal.
                     enum:
                     - Low
                     - Normal
@@ -195,8 +172,7 @@ spec:
                     x-kubernetes-list-type: atomic
                   timeout:
                     description: |-
-                      timeout is how long a step waits for a verdict once its exposure is in effect. Defaults to
-                      30m.
+                      timeout is how long a step waits for a verdict once its exposure is in effect. Defaults to 30m.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -205,10 +181,7 @@ spec:
                       rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                   warmUp:
                     description: |-
-                      warmUp is how long a pod of either version counts as cold after its first scrape, at most
-                      4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its
-                      errors only if its error rate is over 5 percentage points above the stable version's.
-                      maxRatio counts all errors. Defaults to 60s.
+                      warmUp is how long a pod of either version counts as cold after its first scrape, at most 4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its errors only if its error rate is over 5 percentage points above the stable version's. maxRatio counts all errors. Defaults to 60s.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -224,14 +197,12 @@ spec:
                 type: object
               between:
                 description: |-
-                  between lists the gates that must pass before the next datacenter starts. By default
-                  there are none.
+                  between lists the gates that must pass before the next datacenter starts. By default there are none.
                 minProperties: 1
                 properties:
                   analysis:
                     description: |-
-                      analysis sets the verdict that the step needs. If the Rollout has an analysis, every
-                      step has this gate by default.
+                      analysis sets the verdict that the step needs. If the Rollout has an analysis, every step has this gate by default.
                     minProperties: 1
                     properties:
                       onLowTraffic:
@@ -252,10 +223,7 @@ spec:
                         type: string
                       require:
                         description: |-
-                          require is the verdict that the step needs. NoFailure is met even when there is too
-                          little data for a verdict. Pass needs enough requests; if there are too few,
-                          onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
-                          traffic, and to NoFailure otherwise.
+                          require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise.
                         enum:
                         - Pass
                         - NoFailure
@@ -272,12 +240,10 @@ spec:
                     type: object
                   approvals:
                     description: |-
-                      approvals lists the decisions needed from people or other systems. By default, Weir asks
-                      for them after the other gates have passed. Names must be unique across all steps.
+                      approvals lists the decisions needed from people or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
                     items:
                       description: |-
-                        ApprovalGate waits for a decision from people or from another system. To answer it, a
-                        user needs the RBAC verb approve on rollouts/<gate name>.
+                        ApprovalGate waits for a decision from people or from another system. To answer it, a user needs the RBAC verb approve on rollouts/<gate name>.
                       properties:
                         ask:
                           default: AfterOtherGates
@@ -290,18 +256,14 @@ spec:
                         changeAuthor:
                           default: Allowed
                           description: |-
-                            changeAuthor controls whether the author of a change may approve it. Two users count as
-                            authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the
-                            workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such
-                            as Argo CD or Flux applies your changes.
+                            changeAuthor controls whether the author of a change may approve it. Two users count as authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such as Argo CD or Flux applies your changes.
                           enum:
                           - Allowed
                           - Excluded
                           type: string
                         channelRef:
                           description: |-
-                            channelRef names a Channel of type Webhook. Weir asks that system for the decision.
-                            Authorized users can still answer the gate themselves.
+                            channelRef names a Channel of type Webhook. Weir asks that system for the decision. Authorized users can still answer the gate themselves.
                           properties:
                             name:
                               description: name of the Channel.
@@ -333,8 +295,7 @@ spec:
                         onTimeout:
                           default: Hold
                           description: |-
-                            onTimeout is the action to take when nobody answers within timeout. A timeout never
-                            approves a release.
+                            onTimeout is the action to take when nobody answers within timeout. A timeout never approves a release.
                           enum:
                           - Hold
                           - Rollback
@@ -366,8 +327,7 @@ spec:
                     x-kubernetes-list-type: map
                   hold:
                     description: |-
-                      hold is the minimum time to stay at this step. It starts when Weir has verified the
-                      step's traffic, and it must pass without interruption.
+                      hold is the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -376,17 +336,14 @@ spec:
                       rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                   jobs:
                     description: |-
-                      jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes
-                      when the Job completes. Jobs run in parallel with hold and analysis. Names must be
-                      unique across all steps.
+                      jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes when the Job completes. Jobs run in parallel with hold and analysis. Names must be unique across all steps.
                     items:
                       description: JobGate runs a Job once per release, after Weir
                         has verified the step's traffic.
                       properties:
                         cronJobRef:
                           description: |-
-                            cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
-                            spec.suspend: true and the label weir.dev/gate: "true".
+                            cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with spec.suspend: true and the label weir.dev/gate: "true".
                           properties:
                             name:
                               description: name of the CronJob.
@@ -441,13 +398,11 @@ spec:
                     [''unhealthy'', ''irreversible'', ''repaired'', ''schema-frozen'']))'
               cql:
                 description: |-
-                  cql configures how Weir connects to the nodes. Defaults to port 9042 with no password
-                  and no TLS.
+                  cql configures how Weir connects to the nodes. Defaults to port 9042 with no password and no TLS.
                 properties:
                   credentialsSecretRef:
                     description: |-
-                      credentialsSecretRef names a Secret with the keys username and password. The role needs
-                      LOGIN, and SELECT on the keyspace system_views.
+                      credentialsSecretRef names a Secret with the keys username and password. The role needs LOGIN, and SELECT on the keyspace system_views.
                     properties:
                       name:
                         description: name of the Secret.
@@ -469,9 +424,7 @@ spec:
                     properties:
                       secretRef:
                         description: |-
-                          secretRef names a Secret with the key ca.crt. For mutual TLS, add tls.crt and tls.key.
-                          Weir accepts any certificate from this CA, because node certificates rarely include pod
-                          addresses.
+                          secretRef names a Secret with the key ca.crt. For mutual TLS, add tls.crt and tls.key. Weir accepts any certificate from this CA, because node certificates rarely include pod addresses.
                         properties:
                           name:
                             description: name of the Secret.
@@ -487,15 +440,13 @@ spec:
                 type: object
               datacenters:
                 description: |-
-                  datacenters lists every datacenter of the ring, in the order in which releases update
-                  them. You cannot change the list during a release.
+                  datacenters lists every datacenter of the ring, in the order in which releases update them. You cannot change the list during a release.
                 items:
                   description: CassandraDatacenter is one datacenter of the ring.
                   properties:
                     clusterRef:
                       description: |-
-                        clusterRef names the RemoteCluster that runs this datacenter, in a namespace with the
-                        same name as that of the CassandraRollout. Defaults to the cluster that Weir runs in.
+                        clusterRef names the RemoteCluster that runs this datacenter, in a namespace with the same name as that of the CassandraRollout. Defaults to the cluster that Weir runs in.
                       properties:
                         name:
                           description: name of the RemoteCluster.
@@ -513,8 +464,7 @@ spec:
                       type: integer
                     metricSourceName:
                       description: |-
-                        metricSourceName names the MetricSource that has the metrics of this datacenter. It
-                        overrides the source of every analysis template.
+                        metricSourceName names the MetricSource that has the metrics of this datacenter. It overrides the source of every analysis template.
                       maxLength: 253
                       type: string
                     name:
@@ -525,16 +475,14 @@ spec:
                       type: string
                     selector:
                       description: |-
-                        selector selects the StatefulSets of the datacenter, in the namespace of the
-                        CassandraRollout. There can be one StatefulSet for all racks or one per rack.
+                        selector selects the StatefulSets of the datacenter, in the namespace of the CassandraRollout. There can be one StatefulSet for all racks or one per rack.
                       properties:
                         matchExpressions:
                           description: matchExpressions is a list of label selector
                             requirements. The requirements are ANDed.
                           items:
                             description: |-
-                              A label selector requirement is a selector that contains values, a key, and an operator that
-                              relates the key and values.
+                              A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                             properties:
                               key:
                                 description: key is the label key that the selector
@@ -542,15 +490,11 @@ spec:
                                 type: string
                               operator:
                                 description: |-
-                                  operator represents a key's relationship to a set of values.
-                                  Valid operators are In, NotIn, Exists and DoesNotExist.
+                                  operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
                                 type: string
                               values:
                                 description: |-
-                                  values is an array of string values. If the operator is In or NotIn,
-                                  the values array must be non-empty. If the operator is Exists or DoesNotExist,
-                                  the values array must be empty. This array is replaced during a strategic
-                                  merge patch.
+                                  values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
                                 items:
                                   type: string
                                 type: array
@@ -565,9 +509,7 @@ spec:
                           additionalProperties:
                             type: string
                           description: |-
-                            matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
-                            map is equivalent to an element of matchExpressions, whose key field is "key", the
-                            operator is "In", and the values array contains only "value". The requirements are ANDed.
+                            matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
                           type: object
                       type: object
                       x-kubernetes-map-type: atomic
@@ -581,8 +523,7 @@ spec:
                       description: steps overrides spec.steps for this datacenter.
                       items:
                         description: |-
-                          CassandraStep restarts nodes of a datacenter until enough of them are new, and then
-                          waits for its gates.
+                          CassandraStep restarts nodes of a datacenter until enough of them are new, and then waits for its gates.
                         properties:
                           gates:
                             description: gates must pass after the nodes have rejoined.
@@ -591,8 +532,7 @@ spec:
                             properties:
                               analysis:
                                 description: |-
-                                  analysis sets the verdict that the step needs. If the Rollout has an analysis, every
-                                  step has this gate by default.
+                                  analysis sets the verdict that the step needs. If the Rollout has an analysis, every step has this gate by default.
                                 minProperties: 1
                                 properties:
                                   onLowTraffic:
@@ -613,10 +553,7 @@ spec:
                                     type: string
                                   require:
                                     description: |-
-                                      require is the verdict that the step needs. NoFailure is met even when there is too
-                                      little data for a verdict. Pass needs enough requests; if there are too few,
-                                      onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
-                                      traffic, and to NoFailure otherwise.
+                                      require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise.
                                     enum:
                                     - Pass
                                     - NoFailure
@@ -634,12 +571,10 @@ spec:
                                 type: object
                               approvals:
                                 description: |-
-                                  approvals lists the decisions needed from people or other systems. By default, Weir asks
-                                  for them after the other gates have passed. Names must be unique across all steps.
+                                  approvals lists the decisions needed from people or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
                                 items:
                                   description: |-
-                                    ApprovalGate waits for a decision from people or from another system. To answer it, a
-                                    user needs the RBAC verb approve on rollouts/<gate name>.
+                                    ApprovalGate waits for a decision from people or from another system. To answer it, a user needs the RBAC verb approve on rollouts/<gate name>.
                                   properties:
                                     ask:
                                       default: AfterOtherGates
@@ -653,18 +588,14 @@ spec:
                                     changeAuthor:
                                       default: Allowed
                                       description: |-
-                                        changeAuthor controls whether the author of a change may approve it. Two users count as
-                                        authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the
-                                        workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such
-                                        as Argo CD or Flux applies your changes.
+                                        changeAuthor controls whether the author of a change may approve it. Two users count as authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such as Argo CD or Flux applies your changes.
                                       enum:
                                       - Allowed
                                       - Excluded
                                       type: string
                                     channelRef:
                                       description: |-
-                                        channelRef names a Channel of type Webhook. Weir asks that system for the decision.
-                                        Authorized users can still answer the gate themselves.
+                                        channelRef names a Channel of type Webhook. Weir asks that system for the decision. Authorized users can still answer the gate themselves.
                                       properties:
                                         name:
                                           description: name of the Channel.
@@ -697,8 +628,7 @@ spec:
                                     onTimeout:
                                       default: Hold
                                       description: |-
-                                        onTimeout is the action to take when nobody answers within timeout. A timeout never
-                                        approves a release.
+                                        onTimeout is the action to take when nobody answers within timeout. A timeout never approves a release.
                                       enum:
                                       - Hold
                                       - Rollback
@@ -731,8 +661,7 @@ spec:
                                 x-kubernetes-list-type: map
                               hold:
                                 description: |-
-                                  hold is the minimum time to stay at this step. It starts when Weir has verified the
-                                  step's traffic, and it must pass without interruption.
+                                  hold is the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
                                 maxLength: 24
                                 type: string
                                 x-kubernetes-validations:
@@ -742,17 +671,14 @@ spec:
                                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                               jobs:
                                 description: |-
-                                  jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes
-                                  when the Job completes. Jobs run in parallel with hold and analysis. Names must be
-                                  unique across all steps.
+                                  jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes when the Job completes. Jobs run in parallel with hold and analysis. Names must be unique across all steps.
                                 items:
                                   description: JobGate runs a Job once per release,
                                     after Weir has verified the step's traffic.
                                   properties:
                                     cronJobRef:
                                       description: |-
-                                        cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
-                                        spec.suspend: true and the label weir.dev/gate: "true".
+                                        cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with spec.suspend: true and the label weir.dev/gate: "true".
                                       properties:
                                         name:
                                           description: name of the CronJob.
@@ -804,9 +730,7 @@ spec:
                             - type: integer
                             - type: string
                             description: |-
-                              nodes is how many nodes of the datacenter are updated by the end of this step, including
-                              those of earlier steps. Use a number, or a percentage such as "50%", which is rounded
-                              up.
+                              nodes is how many nodes of the datacenter are updated by the end of this step, including those of earlier steps. Use a number, or a percentage such as "50%", which is rounded up.
                             maxLength: 4
                             pattern: ^([1-9]|[1-9][0-9]|100)%$
                             x-kubernetes-int-or-string: true
@@ -846,9 +770,7 @@ spec:
                 x-kubernetes-list-type: map
               onFailure:
                 description: |-
-                  onFailure is what happens when the analysis fails. Hold stops the release and leaves
-                  the updated nodes running. Rollback also restarts the updated nodes of the current
-                  datacenter with their old template. Defaults to Hold.
+                  onFailure is what happens when the analysis fails. Hold stops the release and leaves the updated nodes running. Rollback also restarts the updated nodes of the current datacenter with their old template. Defaults to Hold.
                 enum:
                 - Rollback
                 - Hold
@@ -859,9 +781,7 @@ spec:
                 type: boolean
               progressDeadline:
                 description: |-
-                  progressDeadline is how long a node may take to restart before the release reports Held.
-                  Weir does not stop the node, because it may be replaying its commit log. Defaults to
-                  30m.
+                  progressDeadline is how long a node may take to restart before the release reports Held. Weir does not stop the node, because it may be replaying its commit log. Defaults to 30m.
                 maxLength: 24
                 type: string
                 x-kubernetes-validations:
@@ -873,13 +793,10 @@ spec:
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
               steps:
                 description: |-
-                  steps run in each datacenter. A step restarts nodes until enough are updated, and then
-                  waits for its gates. If the last step is not 100%, Weir adds one that is. Defaults to
-                  one node and then all nodes, with a 5m hold after each step.
+                  steps run in each datacenter. A step restarts nodes until enough are updated, and then waits for its gates. If the last step is not 100%, Weir adds one that is. Defaults to one node and then all nodes, with a 5m hold after each step.
                 items:
                   description: |-
-                    CassandraStep restarts nodes of a datacenter until enough of them are new, and then
-                    waits for its gates.
+                    CassandraStep restarts nodes of a datacenter until enough of them are new, and then waits for its gates.
                   properties:
                     gates:
                       description: gates must pass after the nodes have rejoined.
@@ -888,8 +805,7 @@ spec:
                       properties:
                         analysis:
                           description: |-
-                            analysis sets the verdict that the step needs. If the Rollout has an analysis, every
-                            step has this gate by default.
+                            analysis sets the verdict that the step needs. If the Rollout has an analysis, every step has this gate by default.
                           minProperties: 1
                           properties:
                             onLowTraffic:
@@ -910,10 +826,7 @@ spec:
                               type: string
                             require:
                               description: |-
-                                require is the verdict that the step needs. NoFailure is met even when there is too
-                                little data for a verdict. Pass needs enough requests; if there are too few,
-                                onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
-                                traffic, and to NoFailure otherwise.
+                                require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise.
                               enum:
                               - Pass
                               - NoFailure
@@ -931,12 +844,10 @@ spec:
                           type: object
                         approvals:
                           description: |-
-                            approvals lists the decisions needed from people or other systems. By default, Weir asks
-                            for them after the other gates have passed. Names must be unique across all steps.
+                            approvals lists the decisions needed from people or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
                           items:
                             description: |-
-                              ApprovalGate waits for a decision from people or from another system. To answer it, a
-                              user needs the RBAC verb approve on rollouts/<gate name>.
+                              ApprovalGate waits for a decision from people or from another system. To answer it, a user needs the RBAC verb approve on rollouts/<gate name>.
                             properties:
                               ask:
                                 default: AfterOtherGates
@@ -949,18 +860,14 @@ spec:
                               changeAuthor:
                                 default: Allowed
                                 description: |-
-                                  changeAuthor controls whether the author of a change may approve it. Two users count as
-                                  authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the
-                                  workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such
-                                  as Argo CD or Flux applies your changes.
+                                  changeAuthor controls whether the author of a change may approve it. Two users count as authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such as Argo CD or Flux applies your changes.
                                 enum:
                                 - Allowed
                                 - Excluded
                                 type: string
                               channelRef:
                                 description: |-
-                                  channelRef names a Channel of type Webhook. Weir asks that system for the decision.
-                                  Authorized users can still answer the gate themselves.
+                                  channelRef names a Channel of type Webhook. Weir asks that system for the decision. Authorized users can still answer the gate themselves.
                                 properties:
                                   name:
                                     description: name of the Channel.
@@ -992,8 +899,7 @@ spec:
                               onTimeout:
                                 default: Hold
                                 description: |-
-                                  onTimeout is the action to take when nobody answers within timeout. A timeout never
-                                  approves a release.
+                                  onTimeout is the action to take when nobody answers within timeout. A timeout never approves a release.
                                 enum:
                                 - Hold
                                 - Rollback
@@ -1026,8 +932,7 @@ spec:
                           x-kubernetes-list-type: map
                         hold:
                           description: |-
-                            hold is the minimum time to stay at this step. It starts when Weir has verified the
-                            step's traffic, and it must pass without interruption.
+                            hold is the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
                           maxLength: 24
                           type: string
                           x-kubernetes-validations:
@@ -1036,17 +941,14 @@ spec:
                             rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                         jobs:
                           description: |-
-                            jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes
-                            when the Job completes. Jobs run in parallel with hold and analysis. Names must be
-                            unique across all steps.
+                            jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes when the Job completes. Jobs run in parallel with hold and analysis. Names must be unique across all steps.
                           items:
                             description: JobGate runs a Job once per release, after
                               Weir has verified the step's traffic.
                             properties:
                               cronJobRef:
                                 description: |-
-                                  cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
-                                  spec.suspend: true and the label weir.dev/gate: "true".
+                                  cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with spec.suspend: true and the label weir.dev/gate: "true".
                                 properties:
                                   name:
                                     description: name of the CronJob.
@@ -1097,9 +999,7 @@ spec:
                       - type: integer
                       - type: string
                       description: |-
-                        nodes is how many nodes of the datacenter are updated by the end of this step, including
-                        those of earlier steps. Use a number, or a percentage such as "50%", which is rounded
-                        up.
+                        nodes is how many nodes of the datacenter are updated by the end of this step, including those of earlier steps. Use a number, or a percentage such as "50%", which is rounded up.
                       maxLength: 4
                       pattern: ^([1-9]|[1-9][0-9]|100)%$
                       x-kubernetes-int-or-string: true
@@ -1165,9 +1065,7 @@ spec:
                 properties:
                   estimatedTime:
                     description: |-
-                      estimatedTime is when the analysis is expected to let the step continue, at the current
-                      request rate. If a verdict would take too long, it is when the step continues without
-                      one. It is unset if Weir cannot make an estimate.
+                      estimatedTime is when the analysis is expected to let the step continue, at the current request rate. If a verdict would take too long, it is when the step continues without one. It is unset if Weir cannot make an estimate.
                     format: date-time
                     type: string
                   message:
@@ -1270,39 +1168,30 @@ spec:
                 x-kubernetes-list-type: map
               conditions:
                 description: |-
-                  conditions are Ready, Reconciling and Stalled, as kstatus reads them. Ready is False
-                  when somebody must act. Its reason is the state of the release.
+                  conditions are Ready, Reconciling and Stalled, as kstatus reads them. Ready is False when somebody must act. Its reason is the state of the release.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
                   properties:
                     lastTransitionTime:
                       description: |-
-                        lastTransitionTime is the last time the condition transitioned from one status to another.
-                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                        lastTransitionTime is the last time the condition transitioned from one status to another. This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
                       type: string
                     message:
                       description: |-
-                        message is a human readable message indicating details about the transition.
-                        This may be an empty string.
+                        message is a human readable message indicating details about the transition. This may be an empty string.
                       maxLength: 32768
                       type: string
                     observedGeneration:
                       description: |-
-                        observedGeneration represents the .metadata.generation that the condition was set based upon.
-                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
-                        with respect to the current state of the instance.
+                        observedGeneration represents the .metadata.generation that the condition was set based upon. For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date with respect to the current state of the instance.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
                       description: |-
-                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
-                        Producers of specific condition types may define expected values and meanings for this field,
-                        and whether the values are considered a guaranteed API.
-                        The value should be a CamelCase string.
-                        This field may not be empty.
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition. Producers of specific condition types may define expected values and meanings for this field, and whether the values are considered a guaranteed API. The value should be a CamelCase string. This field may not be empty.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
@@ -1350,8 +1239,7 @@ spec:
                       description: statefulSets of the datacenter.
                       items:
                         description: |-
-                          StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of
-                          ControllerRevisions.
+                          StatefulSetStatus is the recorded state of a StatefulSet. Revisions are names of ControllerRevisions.
                         properties:
                           changedAt:
                             description: changedAt is when Weir first saw that revision.
@@ -1359,8 +1247,7 @@ spec:
                             type: string
                           failedRevision:
                             description: |-
-                              failedRevision is a revision that failed or was aborted. Weir does not retry it
-                              automatically.
+                              failedRevision is a revision that failed or was aborted. Weir does not retry it automatically.
                             maxLength: 253
                             type: string
                           from:
@@ -1374,8 +1261,7 @@ spec:
                             type: string
                           partition:
                             description: |-
-                              partition is the lowest partition that Weir allows. If unset, it is 1000000, which holds
-                              every pod.
+                              partition is the lowest partition that Weir allows. If unset, it is 1000000, which holds every pod.
                             format: int32
                             type: integer
                           revision:
@@ -1451,8 +1337,7 @@ spec:
                 x-kubernetes-list-type: atomic
               ill:
                 description: |-
-                  ill lists nodes that have been down for at least 5 minutes, and nodes that have returned
-                  but missed writes.
+                  ill lists nodes that have been down for at least 5 minutes, and nodes that have returned but missed writes.
                 items:
                   description: IllNode is a node that has been down for 5 minutes
                     or longer.
@@ -1488,8 +1373,7 @@ spec:
                 x-kubernetes-list-type: atomic
               nodes:
                 description: |-
-                  nodes lists the nodes in the terms of nodetool status, as of the last status update. It
-                  is informational.
+                  nodes lists the nodes in the terms of nodetool status, as of the last status update. It is informational.
                 items:
                   description: CassandraNodeStatus describes one node.
                   properties:
@@ -1515,8 +1399,7 @@ spec:
                       type: string
                     state:
                       description: |-
-                        state uses the letters of nodetool status, such as UN for up and normal. "?N" means that
-                        Weir cannot tell whether the node is up.
+                        state uses the letters of nodetool status, such as UN for up and normal. "?N" means that Weir cannot tell whether the node is up.
                       maxLength: 8
                       type: string
                     updated:
@@ -1539,13 +1422,11 @@ spec:
                 type: integer
               record:
                 description: |-
-                  record is internal. It lets the controller resume after a restart, and blocks writes
-                  from a former leader.
+                  record is internal. It lets the controller resume after a restart, and blocks writes from a former leader.
                 properties:
                   asleep:
                     description: |-
-                      asleep is true if traffic was lowered because the workload was scaled to zero. When the
-                      workload scales up again, stable pods start first.
+                      asleep is true if traffic was lowered because the workload was scaled to zero. When the workload scales up again, stable pods start first.
                     type: boolean
                   core:
                     description: core is the hash of the canary's template, ignoring
@@ -1554,8 +1435,7 @@ spec:
                     type: string
                   desiredExtras:
                     description: |-
-                      desiredExtras is a hash of the matches, mirror and fault that the canary is allowed to
-                      have. Editing them in the step changes their hash.
+                      desiredExtras is a hash of the matches, mirror and fault that the canary is allowed to have. Editing them in the step changes their hash.
                     maxLength: 32
                     type: string
                   desiredWeight:
@@ -1573,13 +1453,11 @@ spec:
                     type: boolean
                   lowered:
                     description: |-
-                      lowered is true if the canary's traffic was set to 0 during the step, because it lost
-                      all its pods or the workload was scaled to zero.
+                      lowered is true if the canary's traffic was set to 0 during the step, because it lost all its pods or the workload was scaled to zero.
                     type: boolean
                   lowerings:
                     description: |-
-                      lowerings counts how often traffic was lowered in this release. The third time fails the
-                      release.
+                      lowerings counts how often traffic was lowered in this release. The third time fails the release.
                     format: int32
                     type: integer
                   releaseSeq:
@@ -1588,14 +1466,12 @@ spec:
                     type: integer
                   seq:
                     description: |-
-                      seq counts the status writes that record a decision. Weir stamps every object it writes
-                      with the current seq, and never overwrites an object that has a higher stamp.
+                      seq counts the status writes that record a decision. Weir stamps every object it writes with the current seq, and never overwrites an object that has a higher stamp.
                     format: int64
                     type: integer
                   standIn:
                     description: |-
-                      standIn is the version that serves traffic while the stable version has no pods. It is
-                      the canary, or a former canary that was rolled back or superseded.
+                      standIn is the version that serves traffic while the stable version has no pods. It is the canary, or a former canary that was rolled back or superseded.
                     maxLength: 63
                     type: string
                   stepsGeneration:
@@ -1633,8 +1509,7 @@ spec:
                     type: string
                   change:
                     description: |-
-                      change lists the images that differ from the stable version, such as "web 1.4.2 to
-                      1.5.0". It is empty if the images are the same.
+                      change lists the images that differ from the stable version, such as "web 1.4.2 to 1.5.0". It is empty if the images are the same.
                     maxLength: 512
                     type: string
                   changeAuthor:
@@ -1644,14 +1519,12 @@ spec:
                     type: string
                   changeRef:
                     description: |-
-                      changeRef is the value of the workload's weir.dev/change-ref annotation, such as a
-                      commit hash.
+                      changeRef is the value of the workload's weir.dev/change-ref annotation, such as a commit hash.
                     maxLength: 256
                     type: string
                   changedBy:
                     description: |-
-                      changedBy is the user who wrote the pod template, as recorded at admission. It can
-                      differ from changeAuthor.
+                      changedBy is the user who wrote the pod template, as recorded at admission. It can differ from changeAuthor.
                     maxLength: 512
                     type: string
                   command:
@@ -1679,8 +1552,7 @@ spec:
                     type: object
                   deadline:
                     description: |-
-                      deadline is when the step's pods and traffic must be in place. It is unset while the
-                      progress deadline is not running.
+                      deadline is when the step's pods and traffic must be in place. It is unset while the progress deadline is not running.
                     format: date-time
                     type: string
                   drainUntil:
@@ -1690,20 +1562,17 @@ spec:
                     type: string
                   exposedSeconds:
                     description: |-
-                      exposedSeconds is how long the step had traffic before the workload was scaled to zero.
-                      This time counts toward the step's hold when the workload scales up again.
+                      exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time counts toward the step's hold when the workload scales up again.
                     format: int64
                     type: integer
                   failedRevision:
                     description: |-
-                      failedRevision is the version that was rolled back. Weir does not retry it
-                      automatically.
+                      failedRevision is the version that was rolled back. Weir does not retry it automatically.
                     maxLength: 63
                     type: string
                   formats:
                     description: |-
-                      formats lists the SSTable formats in the ring when the release began. A node that writes
-                      another format cannot be rolled back.
+                      formats lists the SSTable formats in the ring when the release began. A node that writes another format cannot be rolled back.
                     items:
                       maxLength: 32
                       type: string
@@ -1725,8 +1594,7 @@ spec:
                           x-kubernetes-list-type: set
                         askedAt:
                           description: |-
-                            askedAt is when Weir asked for approval. For an analysis gate, it is the start of the
-                            timeout, postponed by the time during which metrics were missing.
+                            askedAt is when Weir asked for approval. For an analysis gate, it is the start of the timeout, postponed by the time during which metrics were missing.
                           format: date-time
                           type: string
                         deadline:
@@ -1749,8 +1617,7 @@ spec:
                           type: string
                         reason:
                           description: |-
-                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of
-                            time, or the Job cannot be created.
+                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of time, or the Job cannot be created.
                           enum:
                           - NoData
                           - NoVerdict
@@ -1782,8 +1649,7 @@ spec:
                     x-kubernetes-list-type: atomic
                   majorVersion:
                     description: |-
-                      majorVersion is the lowest major version of Cassandra in the ring when the release
-                      began.
+                      majorVersion is the lowest major version of Cassandra in the ring when the release began.
                     format: int32
                     type: integer
                   message:
@@ -1802,26 +1668,22 @@ spec:
                     type: string
                   reportedFailure:
                     description: |-
-                      reportedFailure is why the analysis would have rolled the release back. It is set when
-                      enforcement is Report.
+                      reportedFailure is why the analysis would have rolled the release back. It is set when enforcement is Report.
                     maxLength: 1024
                     type: string
                   restartAt:
                     description: |-
-                      restartAt is when Weir began to restart the stable pods. It is set if someone requests a
-                      restart while another version is held.
+                      restartAt is when Weir began to restart the stable pods. It is set if someone requests a restart while another version is held.
                     format: date-time
                     type: string
                   revision:
                     description: |-
-                      revision is a hash of the current datacenter's name and its latest templates. An
-                      Approval names the revision, so each datacenter needs its own approvals.
+                      revision is a hash of the current datacenter's name and its latest templates. An Approval names the revision, so each datacenter needs its own approvals.
                     maxLength: 63
                     type: string
                   safetyGates:
                     description: |-
-                      safetyGates lists the approvals that Weir itself has requested in this datacenter:
-                      unhealthy, irreversible, repaired and schema-frozen.
+                      safetyGates lists the approvals that Weir itself has requested in this datacenter: unhealthy, irreversible, repaired and schema-frozen.
                     items:
                       description: GateStatus is one gate of the current step.
                       properties:
@@ -1835,8 +1697,7 @@ spec:
                           x-kubernetes-list-type: set
                         askedAt:
                           description: |-
-                            askedAt is when Weir asked for approval. For an analysis gate, it is the start of the
-                            timeout, postponed by the time during which metrics were missing.
+                            askedAt is when Weir asked for approval. For an analysis gate, it is the start of the timeout, postponed by the time during which metrics were missing.
                           format: date-time
                           type: string
                         deadline:
@@ -1859,8 +1720,7 @@ spec:
                           type: string
                         reason:
                           description: |-
-                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of
-                            time, or the Job cannot be created.
+                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of time, or the Job cannot be created.
                           enum:
                           - NoData
                           - NoVerdict
@@ -1892,8 +1752,7 @@ spec:
                     x-kubernetes-list-type: atomic
                   secondPodAt:
                     description: |-
-                      secondPodAt is when Weir requested a second canary pod because the first one looked
-                      slightly worse than stable.
+                      secondPodAt is when Weir requested a second canary pod because the first one looked slightly worse than stable.
                     format: date-time
                     type: string
                   stableDownSince:
@@ -1927,14 +1786,12 @@ spec:
                     type: string
                   unprovenSteps:
                     description: |-
-                      unprovenSteps counts the steps that continued without a verdict because the canary
-                      received too few requests.
+                      unprovenSteps counts the steps that continued without a verdict because the canary received too few requests.
                     format: int32
                     type: integer
                   verifiedAt:
                     description: |-
-                      verifiedAt is when Weir verified the step's traffic and started its gates. It is unset
-                      while the traffic is not verified.
+                      verifiedAt is when Weir verified the step's traffic and started its gates. It is unset while the traffic is not verified.
                     format: date-time
                     type: string
                 type: object
@@ -1998,8 +1855,7 @@ spec:
                 type: string
               upgrade:
                 description: |-
-                  upgrade is set while the schema is frozen for an upgrade to another major version.
-                  An upgrade can span several releases.
+                  upgrade is set while the schema is frozen for an upgrade to another major version. An upgrade can span several releases.
                 properties:
                   frozenAt:
                     description: frozenAt is when the gate schema-frozen last passed.

@@ -35,23 +35,15 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Channel is a chat or another system that receives reports about releases and can approve
-          them. Cluster administrators manage Channels.
+          Channel is a chat or another system that receives reports about releases and can approve them. Cluster administrators manage Channels.
         properties:
           apiVersion:
             description: |-
-              APIVersion defines the versioned schema of this representation of an object.
-              Servers should convert recognized schemas to the latest internal value, and
-              may reject unrecognized values.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+              APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           kind:
             description: |-
-              Kind is a string value representing the REST resource this object represents.
-              Servers may infer this from the endpoint the client submits requests to.
-              Cannot be updated.
-              In CamelCase.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+              Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
             type: string
           metadata:
             type: object
@@ -79,16 +71,14 @@ spec:
                 x-kubernetes-list-type: set
               namespaceSelector:
                 description: |-
-                  namespaceSelector selects the namespaces that may use this Channel. Defaults to all
-                  namespaces.
+                  namespaceSelector selects the namespaces that may use this Channel. Defaults to all namespaces.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.
                       The requirements are ANDed.
                     items:
                       description: |-
-                        A label selector requirement is a selector that contains values, a key, and an operator that
-                        relates the key and values.
+                        A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                       properties:
                         key:
                           description: key is the label key that the selector applies
@@ -96,15 +86,11 @@ spec:
                           type: string
                         operator:
                           description: |-
-                            operator represents a key's relationship to a set of values.
-                            Valid operators are In, NotIn, Exists and DoesNotExist.
+                            operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
                           type: string
                         values:
                           description: |-
-                            values is an array of string values. If the operator is In or NotIn,
-                            the values array must be non-empty. If the operator is Exists or DoesNotExist,
-                            the values array must be empty. This array is replaced during a strategic
-                            merge patch.
+                            values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
                           items:
                             type: string
                           type: array
@@ -119,16 +105,13 @@ spec:
                     additionalProperties:
                       type: string
                     description: |-
-                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
-                      map is equivalent to an element of matchExpressions, whose key field is "key", the
-                      operator is "In", and the values array contains only "value". The requirements are ANDed.
+                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
               slack:
                 description: |-
-                  slack configures Slack, or a chat that accepts Slack's message format, such as
-                  Mattermost or Google Chat.
+                  slack configures Slack, or a chat that accepts Slack's message format, such as Mattermost or Google Chat.
                 properties:
                   channel:
                     description: channel is the ID of the channel in which the Slack
@@ -141,8 +124,7 @@ spec:
                       rule: self.matches('^[CG][A-Z0-9]{6,31}$')
                   mention:
                     description: |-
-                      mention is the ID of a Slack user group to mention when a release needs approval or is
-                      held.
+                      mention is the ID of a Slack user group to mention when a release needs approval or is held.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -150,9 +132,7 @@ spec:
                       rule: self.matches('^S[A-Z0-9]{6,31}$')
                   secretRef:
                     description: |-
-                      secretRef names a Secret in Weir's namespace. For plain messages, put the URL of an
-                      incoming webhook in the key "url". For messages with buttons, put the tokens of a Slack
-                      app in the keys "token" and "appToken".
+                      secretRef names a Secret in Weir's namespace. For plain messages, put the URL of an incoming webhook in the key "url". For messages with buttons, put the tokens of a Slack app in the keys "token" and "appToken".
                     properties:
                       name:
                         description: name of the Secret.
@@ -170,8 +150,7 @@ spec:
                       properties:
                         groups:
                           description: |-
-                            groups lists the user's Kubernetes groups. RBAC uses them to authorize the user's
-                            decisions.
+                            groups lists the user's Kubernetes groups. RBAC uses them to authorize the user's decisions.
                           items:
                             maxLength: 253
                             minLength: 1
@@ -218,15 +197,11 @@ spec:
                 type: string
               webhook:
                 description: |-
-                  webhook configures a system that receives signed requests. An approval gate can ask this
-                  system for a decision.
+                  webhook configures a system that receives signed requests. An approval gate can ask this system for a decision.
                 properties:
                   secretRef:
                     description: |-
-                      secretRef names a Secret in Weir's namespace. The key "url" holds the URL. The key
-                      "secret" holds the signing key: whsec_ followed by at least 24 bytes in base64. During a
-                      key rotation, "previousSecret" holds the old key. If the server uses a private
-                      certificate authority, "ca.crt" holds its certificates.
+                      secretRef names a Secret in Weir's namespace. The key "url" holds the URL. The key "secret" holds the signing key: whsec_ followed by at least 24 bytes in base64. During a key rotation, "previousSecret" holds the old key. If the server uses a private certificate authority, "ca.crt" holds its certificates.
                     properties:
                       name:
                         description: name of the Secret.
@@ -252,39 +227,30 @@ spec:
             properties:
               conditions:
                 description: |-
-                  conditions holds the Ready condition. It is True if the chat or system accepted the
-                  latest message.
+                  conditions holds the Ready condition. It is True if the chat or system accepted the latest message.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
                   properties:
                     lastTransitionTime:
                       description: |-
-                        lastTransitionTime is the last time the condition transitioned from one status to another.
-                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                        lastTransitionTime is the last time the condition transitioned from one status to another. This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
                       type: string
                     message:
                       description: |-
-                        message is a human readable message indicating details about the transition.
-                        This may be an empty string.
+                        message is a human readable message indicating details about the transition. This may be an empty string.
                       maxLength: 32768
                       type: string
                     observedGeneration:
                       description: |-
-                        observedGeneration represents the .metadata.generation that the condition was set based upon.
-                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
-                        with respect to the current state of the instance.
+                        observedGeneration represents the .metadata.generation that the condition was set based upon. For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date with respect to the current state of the instance.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
                       description: |-
-                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
-                        Producers of specific condition types may define expected values and meanings for this field,
-                        and whether the values are considered a guaranteed API.
-                        The value should be a CamelCase string.
-                        This field may not be empty.
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition. Producers of specific condition types may define expected values and meanings for this field, and whether the values are considered a guaranteed API. The value should be a CamelCase string. This field may not be empty.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

@@ -36,18 +36,11 @@ spec:
         properties:
           apiVersion:
             description: |-
-              APIVersion defines the versioned schema of this representation of an object.
-              Servers should convert recognized schemas to the latest internal value, and
-              may reject unrecognized values.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+              APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           kind:
             description: |-
-              Kind is a string value representing the REST resource this object represents.
-              Servers may infer this from the endpoint the client submits requests to.
-              Cannot be updated.
-              In CamelCase.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+              Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
             type: string
           metadata:
             type: object
@@ -56,8 +49,7 @@ spec:
             properties:
               metricSourceName:
                 description: |-
-                  metricSourceName is the name of the MetricSource to query. If it is not set, Weir uses
-                  the default MetricSource.
+                  metricSourceName is the name of the MetricSource to query. If it is not set, Weir uses the default MetricSource.
                 maxLength: 253
                 type: string
               metrics:
@@ -72,8 +64,7 @@ spec:
                         failAfter:
                           default: 3
                           description: |-
-                            failAfter is the number of bad measurements that fails the metric. Only the last outOf
-                            measurements count.
+                            failAfter is the number of bad measurements that fails the metric. Only the last outOf measurements count.
                           format: int32
                           maximum: 100
                           minimum: 1
@@ -111,8 +102,7 @@ spec:
                         outOf:
                           default: 5
                           description: |-
-                            outOf is the number of recent measurements that count. The metric passes when the
-                            current step has that many, and fewer than failAfter of them are bad.
+                            outOf is the number of recent measurements that count. The metric passes when the current step has that many, and fewer than failAfter of them are bad.
                           format: int32
                           maximum: 100
                           minimum: 1
@@ -147,16 +137,13 @@ spec:
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events
-                                and defaults to "0.02%". For a Latency it is the extra time that each event may take,
-                                such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
                               pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
                             relative:
                               description: |-
-                                relative is the tolerated increase over the stable version, such as "25%". The default
-                                depends on spec.analysis.sensitivity of the Rollout.
+                                relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
                               pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
@@ -178,24 +165,20 @@ spec:
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events
-                                and defaults to "0.02%". For a Latency it is the extra time that each event may take,
-                                such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
                               pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
                             relative:
                               description: |-
-                                relative is the tolerated increase over the stable version, such as "25%". The default
-                                depends on spec.analysis.sensitivity of the Rollout.
+                                relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
                               pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
                           type: object
                         value:
                           description: |-
-                            value selects the gauge, such as container_memory_working_set_bytes{container="web"}. It
-                            must match one series per pod.
+                            value selects the gauge, such as container_memory_working_set_bytes{container="web"}. It must match one series per pod.
                           maxLength: 512
                           pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
                           type: string
@@ -218,37 +201,31 @@ spec:
                       properties:
                         histogram:
                           description: |-
-                            histogram selects a native or classic histogram that the pods expose, such as
-                            http_request_duration_seconds. Omit the suffix _bucket.
+                            histogram selects a native or classic histogram that the pods expose, such as http_request_duration_seconds. Omit the suffix _bucket.
                           maxLength: 512
                           pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
                           type: string
                         signal:
                           description: |-
-                            signal uses the durations that the callers' mesh proxies measure. It requires Istio or
-                            Linkerd.
+                            signal uses the durations that the callers' mesh proxies measure. It requires Istio or Linkerd.
                           enum:
                           - RequestErrors
                           - RequestDuration
                           type: string
                         tolerance:
                           description: |-
-                            tolerance says how many more slow events the new version may have (relative), and how
-                            much longer each event may take (absolute).
+                            tolerance says how many more slow events the new version may have (relative), and how much longer each event may take (absolute).
                           minProperties: 1
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events
-                                and defaults to "0.02%". For a Latency it is the extra time that each event may take,
-                                such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
                               pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
                             relative:
                               description: |-
-                                relative is the tolerated increase over the stable version, such as "25%". The default
-                                depends on spec.analysis.sensitivity of the Rollout.
+                                relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
                               pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
@@ -281,40 +258,31 @@ spec:
                           type: string
                         maxRatio:
                           description: |-
-                            maxRatio is the highest acceptable share of bad events, such as "0.5%". While the stable
-                            version also exceeds it, the new version fails only if it is worse. If maxRatio is not
-                            set, Weir compares the two versions.
+                            maxRatio is the highest acceptable share of bad events, such as "0.5%". While the stable version also exceeds it, the new version fails only if it is worse. If maxRatio is not set, Weir compares the two versions.
                           maxLength: 16
                           pattern: ^(100|[0-9]{1,2}([.][0-9]{1,4})?)%$
                           type: string
                         signal:
                           description: |-
-                            signal uses the counters of the callers' mesh proxies instead of bad and total.
-                            RequestErrors counts 5xx responses, gRPC server errors, and requests that got no
-                            response. It requires Istio or Linkerd.
+                            signal uses the counters of the callers' mesh proxies instead of bad and total. RequestErrors counts 5xx responses, gRPC server errors, and requests that got no response. It requires Istio or Linkerd.
                           enum:
                           - RequestErrors
                           - RequestDuration
                           type: string
                         tolerance:
                           description: |-
-                            tolerance says how much worse the new version may be than the stable version. If
-                            maxRatio is set, it applies only while the stable version also exceeds that limit. To
-                            have both a limit and a comparison, add a second metric.
+                            tolerance says how much worse the new version may be than the stable version. If maxRatio is set, it applies only while the stable version also exceeds that limit. To have both a limit and a comparison, add a second metric.
                           minProperties: 1
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events
-                                and defaults to "0.02%". For a Latency it is the extra time that each event may take,
-                                such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
                               maxLength: 16
                               pattern: ^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$
                               type: string
                             relative:
                               description: |-
-                                relative is the tolerated increase over the stable version, such as "25%". The default
-                                depends on spec.analysis.sensitivity of the Rollout.
+                                relative is the tolerated increase over the stable version, such as "25%". The default depends on spec.analysis.sensitivity of the Rollout.
                               maxLength: 16
                               pattern: ^[0-9]{1,4}([.][0-9]{1,4})?%$
                               type: string
@@ -386,17 +354,13 @@ spec:
                 x-kubernetes-list-type: map
               parameters:
                 description: |-
-                  parameters are values that a Rollout passes to the queries. Write {{args.<name>}} inside
-                  a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}},
-                  {{canaryPods}} and {{stablePods}} are always available. The last two are regular
-                  expressions.
+                  parameters are values that a Rollout passes to the queries. Write {{args.<name>}} inside a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}}, {{canaryPods}} and {{stablePods}} are always available. The last two are regular expressions.
                 items:
                   description: Parameter is a value that a Rollout gives to a template.
                   properties:
                     default:
                       description: |-
-                        default is used if the Rollout passes no value. Without a default, the parameter is
-                        required.
+                        default is used if the Rollout passes no value. Without a default, the parameter is required.
                       maxLength: 256
                       type: string
                     name:
@@ -421,39 +385,30 @@ spec:
             properties:
               conditions:
                 description: |-
-                  conditions has one entry, Ready. It is False if a query is invalid, the MetricSource
-                  does not exist, or a metric can never find data.
+                  conditions has one entry, Ready. It is False if a query is invalid, the MetricSource does not exist, or a metric can never find data.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
                   properties:
                     lastTransitionTime:
                       description: |-
-                        lastTransitionTime is the last time the condition transitioned from one status to another.
-                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                        lastTransitionTime is the last time the condition transitioned from one status to another. This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
                       type: string
                     message:
                       description: |-
-                        message is a human readable message indicating details about the transition.
-                        This may be an empty string.
+                        message is a human readable message indicating details about the transition. This may be an empty string.
                       maxLength: 32768
                       type: string
                     observedGeneration:
                       description: |-
-                        observedGeneration represents the .metadata.generation that the condition was set based upon.
-                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
-                        with respect to the current state of the instance.
+                        observedGeneration represents the .metadata.generation that the condition was set based upon. For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date with respect to the current state of the instance.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
                       description: |-
-                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
-                        Producers of specific condition types may define expected values and meanings for this field,
-                        and whether the values are considered a guaranteed API.
-                        The value should be a CamelCase string.
-                        This field may not be empty.
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition. Producers of specific condition types may define expected values and meanings for this field, and whether the values are considered a guaranteed API. The value should be a CamelCase string. This field may not be empty.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

@@ -35,23 +35,15 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          MetricSource defines where Weir reads metrics. Cluster administrators manage
-          MetricSources. Templates refer to a source by name and never contain an address.
+          MetricSource defines where Weir reads metrics. Cluster administrators manage MetricSources. Templates refer to a source by name and never contain an address.
         properties:
           apiVersion:
             description: |-
-              APIVersion defines the versioned schema of this representation of an object.
-              Servers should convert recognized schemas to the latest internal value, and
-              may reject unrecognized values.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+              APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           kind:
             description: |-
-              Kind is a string value representing the REST resource this object represents.
-              Servers may infer this from the endpoint the client submits requests to.
-              Cannot be updated.
-              In CamelCase.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+              Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
             type: string
           metadata:
             type: object
@@ -64,9 +56,7 @@ spec:
                 properties:
                   httpConfigSecretRef:
                     description: |-
-                      httpConfigSecretRef names a Secret in Weir's namespace. Its key config.yaml holds a
-                      Prometheus HTTP client configuration (tls_config, basic_auth, authorization, oauth2).
-                      Credentials must be inline.
+                      httpConfigSecretRef names a Secret in Weir's namespace. Its key config.yaml holds a Prometheus HTTP client configuration (tls_config, basic_auth, authorization, oauth2). Credentials must be inline.
                     properties:
                       name:
                         description: name of the Secret.
@@ -91,8 +81,7 @@ spec:
                     type: string
                   requestsByService:
                     description: |-
-                      requestsByService describes a gateway or proxy metric that counts requests per Service.
-                      Weir uses it to measure the share of traffic that reaches the new version.
+                      requestsByService describes a gateway or proxy metric that counts requests per Service. Weir uses it to measure the share of traffic that reaches the new version.
                     properties:
                       namespaceLabel:
                         description: namespaceLabel is the label that names the Service's
@@ -149,31 +138,23 @@ spec:
                   properties:
                     lastTransitionTime:
                       description: |-
-                        lastTransitionTime is the last time the condition transitioned from one status to another.
-                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                        lastTransitionTime is the last time the condition transitioned from one status to another. This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
                       type: string
                     message:
                       description: |-
-                        message is a human readable message indicating details about the transition.
-                        This may be an empty string.
+                        message is a human readable message indicating details about the transition. This may be an empty string.
                       maxLength: 32768
                       type: string
                     observedGeneration:
                       description: |-
-                        observedGeneration represents the .metadata.generation that the condition was set based upon.
-                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
-                        with respect to the current state of the instance.
+                        observedGeneration represents the .metadata.generation that the condition was set based upon. For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date with respect to the current state of the instance.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
                       description: |-
-                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
-                        Producers of specific condition types may define expected values and meanings for this field,
-                        and whether the values are considered a guaranteed API.
-                        The value should be a CamelCase string.
-                        This field may not be empty.
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition. Producers of specific condition types may define expected values and meanings for this field, and whether the values are considered a guaranteed API. The value should be a CamelCase string. This field may not be empty.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

@@ -32,23 +32,15 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          RemoteCluster gives Weir access to another Kubernetes cluster, so that a
-          CassandraRollout can include datacenters that run there.
+          RemoteCluster gives Weir access to another Kubernetes cluster, so that a CassandraRollout can include datacenters that run there.
         properties:
           apiVersion:
             description: |-
-              APIVersion defines the versioned schema of this representation of an object.
-              Servers should convert recognized schemas to the latest internal value, and
-              may reject unrecognized values.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+              APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           kind:
             description: |-
-              Kind is a string value representing the REST resource this object represents.
-              Servers may infer this from the endpoint the client submits requests to.
-              Cannot be updated.
-              In CamelCase.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+              Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
             type: string
           metadata:
             type: object
@@ -58,16 +50,14 @@ spec:
             properties:
               allowedNamespaces:
                 description: |-
-                  allowedNamespaces selects the namespaces whose CassandraRollouts may use this cluster.
-                  An empty selector allows all namespaces. If unset, none is allowed.
+                  allowedNamespaces selects the namespaces whose CassandraRollouts may use this cluster. An empty selector allows all namespaces. If unset, none is allowed.
                 properties:
                   matchExpressions:
                     description: matchExpressions is a list of label selector requirements.
                       The requirements are ANDed.
                     items:
                       description: |-
-                        A label selector requirement is a selector that contains values, a key, and an operator that
-                        relates the key and values.
+                        A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                       properties:
                         key:
                           description: key is the label key that the selector applies
@@ -75,15 +65,11 @@ spec:
                           type: string
                         operator:
                           description: |-
-                            operator represents a key's relationship to a set of values.
-                            Valid operators are In, NotIn, Exists and DoesNotExist.
+                            operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
                           type: string
                         values:
                           description: |-
-                            values is an array of string values. If the operator is In or NotIn,
-                            the values array must be non-empty. If the operator is Exists or DoesNotExist,
-                            the values array must be empty. This array is replaced during a strategic
-                            merge patch.
+                            values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
                           items:
                             type: string
                           type: array
@@ -98,17 +84,13 @@ spec:
                     additionalProperties:
                       type: string
                     description: |-
-                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
-                      map is equivalent to an element of matchExpressions, whose key field is "key", the
-                      operator is "In", and the values array contains only "value". The requirements are ANDed.
+                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
                     type: object
                 type: object
                 x-kubernetes-map-type: atomic
               kubeconfigSecretRef:
                 description: |-
-                  kubeconfigSecretRef names a Secret in Weir's namespace with the key kubeconfig. Weir
-                  uses the current context, which must embed a token or a client certificate. Exec
-                  plugins, file paths and proxies are refused.
+                  kubeconfigSecretRef names a Secret in Weir's namespace with the key kubeconfig. Weir uses the current context, which must embed a token or a client certificate. Exec plugins, file paths and proxies are refused.
                 properties:
                   name:
                     description: name of the Secret.
@@ -120,8 +102,7 @@ spec:
                 type: object
               podAccess:
                 description: |-
-                  podAccess is how Weir connects to pods in this cluster. Direct uses the pod's IP
-                  address. PortForward goes through the cluster's API server. Defaults to Direct.
+                  podAccess is how Weir connects to pods in this cluster. Direct uses the pod's IP address. PortForward goes through the cluster's API server. Defaults to Direct.
                 enum:
                 - Direct
                 - PortForward
@@ -141,31 +122,23 @@ spec:
                   properties:
                     lastTransitionTime:
                       description: |-
-                        lastTransitionTime is the last time the condition transitioned from one status to another.
-                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                        lastTransitionTime is the last time the condition transitioned from one status to another. This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
                       type: string
                     message:
                       description: |-
-                        message is a human readable message indicating details about the transition.
-                        This may be an empty string.
+                        message is a human readable message indicating details about the transition. This may be an empty string.
                       maxLength: 32768
                       type: string
                     observedGeneration:
                       description: |-
-                        observedGeneration represents the .metadata.generation that the condition was set based upon.
-                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
-                        with respect to the current state of the instance.
+                        observedGeneration represents the .metadata.generation that the condition was set based upon. For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date with respect to the current state of the instance.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
                       description: |-
-                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
-                        Producers of specific condition types may define expected values and meanings for this field,
-                        and whether the values are considered a guaranteed API.
-                        The value should be a CamelCase string.
-                        This field may not be empty.
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition. Producers of specific condition types may define expected values and meanings for this field, and whether the values are considered a guaranteed API. The value should be a CamelCase string. This field may not be empty.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

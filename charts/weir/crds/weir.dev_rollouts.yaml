@@ -60,23 +60,15 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Rollout releases each new version of a workload in steps. Every step gives the version
-          more traffic or pods and waits for its gates. A version that fails is rolled back.
+          Rollout releases each new version of a workload in steps. Every step gives the version more traffic or pods and waits for its gates. A version that fails is rolled back.
         properties:
           apiVersion:
             description: |-
-              APIVersion defines the versioned schema of this representation of an object.
-              Servers should convert recognized schemas to the latest internal value, and
-              may reject unrecognized values.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
+              APIVersion defines the versioned schema of this representation of an object. Servers should convert recognized schemas to the latest internal value, and may reject unrecognized values. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#resources
             type: string
           kind:
             description: |-
-              Kind is a string value representing the REST resource this object represents.
-              Servers may infer this from the endpoint the client submits requests to.
-              Cannot be updated.
-              In CamelCase.
-              More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
+              Kind is a string value representing the REST resource this object represents. Servers may infer this from the endpoint the client submits requests to. Cannot be updated. In CamelCase. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#types-kinds
             type: string
           metadata:
             type: object
@@ -89,8 +81,7 @@ spec:
                 properties:
                   enforcement:
                     description: |-
-                      enforcement controls whether the analysis decides. With Report, it only reports what it
-                      would have done, and steps wait as if there were no analysis. Defaults to Enforce.
+                      enforcement controls whether the analysis decides. With Report, it only reports what it would have done, and steps wait as if there were no analysis. Defaults to Enforce.
                     enum:
                     - Enforce
                     - Report
@@ -100,10 +91,7 @@ spec:
                     - type: integer
                     - type: string
                     description: |-
-                      falseRollbackRate is the share of good releases that may be rolled back by chance, across
-                      all metrics and steps: a whole percentage from 1 to 20, or a string such as "0.1%". A
-                      lower rate needs more evidence, so a bad release runs longer and fails more requests.
-                      Defaults to 1.
+                      falseRollbackRate is the share of good releases that may be rolled back by chance, across all metrics and steps: a whole percentage from 1 to 20, or a string such as "0.1%". A lower rate needs more evidence, so a bad release runs longer and fails more requests. Defaults to 1.
                     pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -114,10 +102,7 @@ spec:
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
-                      onLowTraffic is the action when the metrics work but the canary gets too few requests to
-                      pass within the timeout. With Advance, the step ends after 5m, or after its hold if that
-                      is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout.
-                      Defaults to Advance.
+                      onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the timeout. With Advance, the step ends after 5m, or after its hold if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. Defaults to Advance.
                     enum:
                     - Hold
                     - Advance
@@ -125,16 +110,14 @@ spec:
                     type: string
                   onMissingData:
                     description: |-
-                      onMissingData is the action when metrics have been missing for the length of the timeout.
-                      Until then the release waits. Defaults to Hold.
+                      onMissingData is the action when metrics have been missing for the length of the timeout. Until then the release waits. Defaults to Hold.
                     enum:
                     - Hold
                     - Rollback
                     type: string
                   onTimeout:
                     description: |-
-                      onTimeout is the action at the timeout if there was enough traffic for a verdict. Defaults
-                      to Hold.
+                      onTimeout is the action at the timeout if there was enough traffic for a verdict. Defaults to Hold.
                     enum:
                     - Hold
                     - Advance
@@ -142,9 +125,7 @@ spec:
                     type: string
                   sensitivity:
                     description: |-
-                      sensitivity is how much worse the new version may be than the stable one, for metrics
-                      without a tolerance: not at all (High), by a quarter (Normal), or twice as bad (Low).
-                      Defaults to Normal.
+                      sensitivity is how much worse the new version may be than the stable one, for metrics without a tolerance: not at all (High), by a quarter (Normal), or twice as bad (Low). Defaults to Normal.
                     enum:
                     - Low
                     - Normal
@@ -199,8 +180,7 @@ spec:
                     x-kubernetes-list-type: atomic
                   timeout:
                     description: |-
-                      timeout is how long a step waits for a verdict once its exposure is in effect. Defaults to
-                      30m.
+                      timeout is how long a step waits for a verdict once its exposure is in effect. Defaults to 30m.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -209,10 +189,7 @@ spec:
                       rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                   warmUp:
                     description: |-
-                      warmUp is how long a pod of either version counts as cold after its first scrape, at most
-                      4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its
-                      errors only if its error rate is over 5 percentage points above the stable version's.
-                      maxRatio counts all errors. Defaults to 60s.
+                      warmUp is how long a pod of either version counts as cold after its first scrape, at most 4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its errors only if its error rate is over 5 percentage points above the stable version's. maxRatio counts all errors. Defaults to 60s.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -233,9 +210,7 @@ spec:
                 properties:
                   scaleDownDelay:
                     description: |-
-                      scaleDownDelay is how long a version keeps its pods after a rollback has removed its
-                      traffic, so that requests in flight can finish. There is no delay without spec.traffic, or
-                      for pods that keep crashing. Defaults to 30s.
+                      scaleDownDelay is how long a version keeps its pods after a rollback has removed its traffic, so that requests in flight can finish. There is no delay without spec.traffic, or for pods that keep crashing. Defaults to 30s.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -250,12 +225,7 @@ spec:
                 type: object
               deletionPolicy:
                 description: |-
-                  deletionPolicy controls what happens if the Rollout is deleted while the workload's
-                  template is not the stable one. KeepStable restores the stable template if the new version
-                  was rolled back or has already had traffic; a version that was never tried gets an
-                  ordinary rolling update. KeepPaused keeps the stable version running and leaves the
-                  workload paused with the new template. Release starts an ordinary rolling update. A
-                  workload that someone else paused stays paused. Defaults to KeepStable.
+                  deletionPolicy controls what happens if the Rollout is deleted while the workload's template is not the stable one. KeepStable restores the stable template if the new version was rolled back or has already had traffic; a version that was never tried gets an ordinary rolling update. KeepPaused keeps the stable version running and leaves the workload paused with the new template. Release starts an ordinary rolling update. A workload that someone else paused stays paused. Defaults to KeepStable.
                 enum:
                 - KeepStable
                 - KeepPaused
@@ -263,8 +233,7 @@ spec:
                 type: string
               notifications:
                 description: |-
-                  notifications name the Channels that releases are reported to. Defaults to the cluster's
-                  default Channels.
+                  notifications name the Channels that releases are reported to. Defaults to the cluster's default Channels.
                 items:
                   description: Notification names a Channel to which a Rollout is
                     reported.
@@ -307,32 +276,21 @@ spec:
                 x-kubernetes-list-type: atomic
               onFailure:
                 description: |-
-                  onFailure controls what happens to a version that fails. Rollback removes its traffic and
-                  then its pods. Hold removes its traffic and keeps its pods for debugging. Hold only works
-                  with routeRefs and with otherCallers set to Stable, and does not apply to aborted
-                  releases. Defaults to Rollback.
+                  onFailure controls what happens to a version that fails. Rollback removes its traffic and then its pods. Hold removes its traffic and keeps its pods for debugging. Hold only works with routeRefs and with otherCallers set to Stable, and does not apply to aborted releases. Defaults to Rollback.
                 enum:
                 - Rollback
                 - Hold
                 type: string
               onScaledToZero:
                 description: |-
-                  onScaledToZero controls what happens to a version that is pushed while the workload has
-                  zero replicas. With Hold, the version waits: on scale-up the stable version starts, and
-                  the release begins at its first step. With Promote, it becomes stable immediately,
-                  untested, skipping all steps and gates. Use Promote for workloads that run too rarely to
-                  finish a release. Defaults to Hold.
+                  onScaledToZero controls what happens to a version that is pushed while the workload has zero replicas. With Hold, the version waits: on scale-up the stable version starts, and the release begins at its first step. With Promote, it becomes stable immediately, untested, skipping all steps and gates. Use Promote for workloads that run too rarely to finish a release. Defaults to Hold.
                 enum:
                 - Hold
                 - Promote
                 type: string
               onStableDown:
                 description: |-
-                  onStableDown controls a release while the stable version has no available pod. With
-                  Advance, the new version takes over the traffic, and steps pass if they only wait for time
-                  or for an analysis that has found no fault. Approvals are still required. With Hold, the
-                  steps run as written, so only the new version's share of requests is served. Defaults to
-                  Advance.
+                  onStableDown controls a release while the stable version has no available pod. With Advance, the new version takes over the traffic, and steps pass if they only wait for time or for an analysis that has found no fault. Approvals are still required. With Hold, the steps run as written, so only the new version's share of requests is served. Defaults to Advance.
                 enum:
                 - Advance
                 - Hold
@@ -343,10 +301,7 @@ spec:
                 type: boolean
               progressDeadline:
                 description: |-
-                  progressDeadline is how long a step may take to get its pods and traffic before the
-                  release fails. The clock stops while the release waits for a gate, is paused, or the
-                  cluster has no room. The workload's minReadySeconds is added. Defaults to the longest of
-                  10m, the workload's progressDeadlineSeconds, and the time its startup probes allow.
+                  progressDeadline is how long a step may take to get its pods and traffic before the release fails. The clock stops while the release waits for a gate, is paused, or the cluster has no room. The workload's minReadySeconds is added. Defaults to the longest of 10m, the workload's progressDeadlineSeconds, and the time its startup probes allow.
                 maxLength: 24
                 type: string
                 x-kubernetes-validations:
@@ -358,20 +313,15 @@ spec:
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
               steps:
                 description: |-
-                  steps run in order. Each sets the exposure of the new version and then waits for its
-                  gates. If the last step has less than weight 100 (without traffic: 100% of the replicas),
-                  Weir appends one that does. Defaults to 1, 5, 25, 50 and 100 percent.
+                  steps run in order. Each sets the exposure of the new version and then waits for its gates. If the last step has less than weight 100 (without traffic: 100% of the replicas), Weir appends one that does. Defaults to 1, 5, 25, 50 and 100 percent.
                 items:
                   description: |-
-                    Step sets the exposure of the new version and then waits until all its gates pass. It
-                    inherits nothing from earlier steps. Approvals are requested last. Weights cannot decrease
-                    from one step to the next.
+                    Step sets the exposure of the new version and then waits until all its gates pass. It inherits nothing from earlier steps. Approvals are requested last. Weights cannot decrease from one step to the next.
                   minProperties: 1
                   properties:
                     fault:
                       description: |-
-                        fault delays or fails the requests that matches selects. Use it to test how callers of
-                        the new version cope.
+                        fault delays or fails the requests that matches selects. Use it to test how callers of the new version cope.
                       properties:
                         abort:
                           description: abort configures a fault of type Abort.
@@ -427,14 +377,12 @@ spec:
                           == (self.type == 'Abort')
                     gates:
                       description: |-
-                        gates are what the step waits for once its exposure is in effect. Defaults to the
-                        analysis, or to a hold of 5m if there is none.
+                        gates are what the step waits for once its exposure is in effect. Defaults to the analysis, or to a hold of 5m if there is none.
                       minProperties: 1
                       properties:
                         analysis:
                           description: |-
-                            analysis sets the verdict that the step needs. If the Rollout has an analysis, every
-                            step has this gate by default.
+                            analysis sets the verdict that the step needs. If the Rollout has an analysis, every step has this gate by default.
                           minProperties: 1
                           properties:
                             onLowTraffic:
@@ -455,10 +403,7 @@ spec:
                               type: string
                             require:
                               description: |-
-                                require is the verdict that the step needs. NoFailure is met even when there is too
-                                little data for a verdict. Pass needs enough requests; if there are too few,
-                                onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
-                                traffic, and to NoFailure otherwise.
+                                require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise.
                               enum:
                               - Pass
                               - NoFailure
@@ -476,12 +421,10 @@ spec:
                           type: object
                         approvals:
                           description: |-
-                            approvals lists the decisions needed from people or other systems. By default, Weir asks
-                            for them after the other gates have passed. Names must be unique across all steps.
+                            approvals lists the decisions needed from people or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
                           items:
                             description: |-
-                              ApprovalGate waits for a decision from people or from another system. To answer it, a
-                              user needs the RBAC verb approve on rollouts/<gate name>.
+                              ApprovalGate waits for a decision from people or from another system. To answer it, a user needs the RBAC verb approve on rollouts/<gate name>.
                             properties:
                               ask:
                                 default: AfterOtherGates
@@ -494,18 +437,14 @@ spec:
                               changeAuthor:
                                 default: Allowed
                                 description: |-
-                                  changeAuthor controls whether the author of a change may approve it. Two users count as
-                                  authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the
-                                  workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such
-                                  as Argo CD or Flux applies your changes.
+                                  changeAuthor controls whether the author of a change may approve it. Two users count as authors: the one who wrote the pod template (weir.dev/changed-by), and the one in the workload's weir.dev/change-author annotation. Set that annotation in CI if a tool such as Argo CD or Flux applies your changes.
                                 enum:
                                 - Allowed
                                 - Excluded
                                 type: string
                               channelRef:
                                 description: |-
-                                  channelRef names a Channel of type Webhook. Weir asks that system for the decision.
-                                  Authorized users can still answer the gate themselves.
+                                  channelRef names a Channel of type Webhook. Weir asks that system for the decision. Authorized users can still answer the gate themselves.
                                 properties:
                                   name:
                                     description: name of the Channel.
@@ -537,8 +476,7 @@ spec:
                               onTimeout:
                                 default: Hold
                                 description: |-
-                                  onTimeout is the action to take when nobody answers within timeout. A timeout never
-                                  approves a release.
+                                  onTimeout is the action to take when nobody answers within timeout. A timeout never approves a release.
                                 enum:
                                 - Hold
                                 - Rollback
@@ -571,8 +509,7 @@ spec:
                           x-kubernetes-list-type: map
                         hold:
                           description: |-
-                            hold is the minimum time to stay at this step. It starts when Weir has verified the
-                            step's traffic, and it must pass without interruption.
+                            hold is the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
                           maxLength: 24
                           type: string
                           x-kubernetes-validations:
@@ -581,17 +518,14 @@ spec:
                             rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
                         jobs:
                           description: |-
-                            jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes
-                            when the Job completes. Jobs run in parallel with hold and analysis. Names must be
-                            unique across all steps.
+                            jobs lists smoke tests. Each one runs a Job from the template of a CronJob and passes when the Job completes. Jobs run in parallel with hold and analysis. Names must be unique across all steps.
                           items:
                             description: JobGate runs a Job once per release, after
                               Weir has verified the step's traffic.
                             properties:
                               cronJobRef:
                                 description: |-
-                                  cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with
-                                  spec.suspend: true and the label weir.dev/gate: "true".
+                                  cronJobRef names a CronJob in the Rollout's namespace. The CronJob must opt in with spec.suspend: true and the label weir.dev/gate: "true".
                                 properties:
                                   name:
                                     description: name of the CronJob.
@@ -634,9 +568,7 @@ spec:
                       type: object
                     matches:
                       description: |-
-                        matches sends selected requests to the new version, regardless of the weight. Use it for
-                        testers or for a group of users. A request must satisfy one of the matches, in addition
-                        to the route's own rule.
+                        matches sends selected requests to the new version, regardless of the weight. Use it for testers or for a group of users. A request must satisfy one of the matches, in addition to the route's own rule.
                       items:
                         description: Match selects requests that satisfy all of its
                           conditions.
@@ -644,8 +576,7 @@ spec:
                         properties:
                           cookies:
                             description: |-
-                              cookies matches a request cookie. Only one is allowed, because all cookies share one
-                              header and a route can match only one pattern per header.
+                              cookies matches a request cookie. Only one is allowed, because all cookies share one header and a route can match only one pattern per header.
                             items:
                               description: ValueMatch matches the value of a header,
                                 cookie or query parameter.
@@ -758,8 +689,7 @@ spec:
                       x-kubernetes-list-type: atomic
                     mirror:
                       description: |-
-                        mirror sends copies of requests to the new version and discards its responses. The
-                        analysis still counts them.
+                        mirror sends copies of requests to the new version and discards its responses. The analysis still counts them.
                       properties:
                         weight:
                           default: 100
@@ -781,8 +711,7 @@ spec:
                       - type: integer
                       - type: string
                       description: |-
-                        replicas is the minimum size of the new version: a number of pods, or a percentage of the
-                        workload's replicas such as "50%". Weir adds pods if the weight needs more.
+                        replicas is the minimum size of the new version: a number of pods, or a percentage of the workload's replicas such as "50%". Weir adds pods if the weight needs more.
                       pattern: ^([0-9]|[1-9][0-9]|100)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
@@ -795,9 +724,7 @@ spec:
                       - type: integer
                       - type: string
                       description: |-
-                        weight is the share of traffic for the new version: a whole percentage from 0 to 100, or a
-                        string such as "0.1%" for less than one percent. Without routes, Weir approximates it with
-                        the number of pods (at least one) and reports the actual share. Defaults to 0.
+                        weight is the share of traffic for the new version: a whole percentage from 0 to 100, or a string such as "0.1%" for less than one percent. Without routes, Weir approximates it with the number of pods (at least one) and reports the actual share. Defaults to 0.
                       pattern: ^0[.](0[1-9]|[1-9][0-9]?)%$
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
@@ -840,33 +767,24 @@ spec:
                     k.name == j.name))))
               traffic:
                 description: |-
-                  traffic names the routes or Services that carry the workload's traffic. If omitted, the
-                  new version gets traffic in proportion to its pods. It cannot change during a release.
+                  traffic names the routes or Services that carry the workload's traffic. If omitted, the new version gets traffic in proportion to its pods. It cannot change during a release.
                 properties:
                   otherCallers:
                     description: |-
-                      otherCallers selects the version for clients that call the Service directly and bypass the
-                      routes: Stable, or Shared for both versions. It requires routeRefs. Defaults to Stable.
+                      otherCallers selects the version for clients that call the Service directly and bypass the routes: Stable, or Shared for both versions. It requires routeRefs. Defaults to Stable.
                     enum:
                     - Stable
                     - Shared
                     type: string
                   previewServiceName:
                     description: |-
-                      previewServiceName names a Service that Weir creates so that you can test the new version
-                      before it gets traffic. It selects the new version during a release, the stable version
-                      during a rollback, and all pods of the workload otherwise. It has the ports of the
-                      workload's Services and is deleted with the Rollout. Weir never adds it to a route. The
-                      name must not be in use. By default there is no preview.
+                      previewServiceName names a Service that Weir creates so that you can test the new version before it gets traffic. It selects the new version during a release, the stable version during a rollback, and all pods of the workload otherwise. It has the ports of the workload's Services and is deleted with the Rollout. Weir never adds it to a route. The name must not be in use. By default there is no preview.
                     maxLength: 63
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                     type: string
                   routeRefs:
                     description: |-
-                      routeRefs name the routes to split. Weir splits every rule that leads to a Service of the
-                      workload. The kind selects the provider: Gateway API (HTTPRoute, GRPCRoute), Istio
-                      (VirtualService), Linkerd (ServiceProfile) or an Ingress controller (Ingress). If omitted,
-                      serviceRefs is required.
+                      routeRefs name the routes to split. Weir splits every rule that leads to a Service of the workload. The kind selects the provider: Gateway API (HTTPRoute, GRPCRoute), Istio (VirtualService), Linkerd (ServiceProfile) or an Ingress controller (Ingress). If omitted, serviceRefs is required.
                     items:
                       description: RouteReference names a route in the Rollout's namespace.
                       properties:
@@ -886,8 +804,7 @@ spec:
                           type: string
                         ruleNames:
                           description: |-
-                            ruleNames limit the split to the named rules. Defaults to every rule that leads to the
-                            workload.
+                            ruleNames limit the split to the named rules. Defaults to every rule that leads to the workload.
                           items:
                             maxLength: 253
                             minLength: 1
@@ -913,10 +830,7 @@ spec:
                     x-kubernetes-list-type: map
                   serviceRefs:
                     description: |-
-                      serviceRefs name Services of the workload. With routeRefs, they limit the split to these
-                      backends; the default is every backend that selects the workload's pods. Without
-                      routeRefs, Weir switches the selectors of these Services: to the stable version at weight
-                      0, to both versions at 1 to 99, and to the new version at 100.
+                      serviceRefs name Services of the workload. With routeRefs, they limit the split to these backends; the default is every backend that selects the workload's pods. Without routeRefs, Weir switches the selectors of these Services: to the stable version at weight 0, to both versions at 1 to 99, and to the new version at 100.
                     items:
                       description: ServiceReference names a Service in the Rollout's
                         namespace.
@@ -940,16 +854,14 @@ spec:
                     properties:
                       cookieName:
                         description: |-
-                          cookieName is the name of the cookie. Rollouts that share a host need different names.
-                          Defaults to weir-<Rollout name>.
+                          cookieName is the name of the cookie. Rollouts that share a host need different names. Defaults to weir-<Rollout name>.
                         maxLength: 128
                         minLength: 1
                         pattern: ^[A-Za-z0-9][-A-Za-z0-9._]*$
                         type: string
                       maxAge:
                         description: |-
-                          maxAge is how long a session lasts, in whole seconds. After that, the user is assigned a
-                          version again. Defaults to 24h.
+                          maxAge is how long a session lasts, in whole seconds. After that, the user is assigned a version again. Defaults to 24h.
                         maxLength: 24
                         type: string
                         x-kubernetes-validations:
@@ -994,8 +906,7 @@ spec:
                     self.otherCallers != ''Shared'''
               workloadRef:
                 description: |-
-                  workloadRef names a workload in the Rollout's namespace. It is immutable. If two Rollouts
-                  name the same workload, the older one manages it.
+                  workloadRef names a workload in the Rollout's namespace. It is immutable. If two Rollouts name the same workload, the older one manages it.
                 properties:
                   apiVersion:
                     default: apps/v1
@@ -1065,9 +976,7 @@ spec:
                 properties:
                   estimatedTime:
                     description: |-
-                      estimatedTime is when the analysis is expected to let the step continue, at the current
-                      request rate. If a verdict would take too long, it is when the step continues without
-                      one. It is unset if Weir cannot make an estimate.
+                      estimatedTime is when the analysis is expected to let the step continue, at the current request rate. If a verdict would take too long, it is when the step continues without one. It is unset if Weir cannot make an estimate.
                     format: date-time
                     type: string
                   message:
@@ -1143,8 +1052,7 @@ spec:
                     type: integer
                   failedBefore:
                     description: |-
-                      failedBefore is true if this version is running although it was once rolled back. This
-                      happens when the workload is recreated with it, or rolls it out without Weir.
+                      failedBefore is true if this version is running although it was once rolled back. This happens when the workload is recreated with it, or rolls it out without Weir.
                     type: boolean
                   replicas:
                     description: replicas is the desired number of pods.
@@ -1156,47 +1064,36 @@ spec:
                     type: string
                   trouble:
                     description: |-
-                      trouble explains why the stable version cannot start pods while a new version is held.
-                      An example is a deleted Secret.
+                      trouble explains why the stable version cannot start pods while a new version is held. An example is a deleted Secret.
                     maxLength: 256
                     type: string
                 type: object
               conditions:
                 description: |-
-                  conditions holds Ready, Reconciling and Stalled, following the kstatus conventions.
-                  Ready is False when someone needs to act. Its reason is the state of the release, and is
-                  Stable when the workload runs the desired version.
+                  conditions holds Ready, Reconciling and Stalled, following the kstatus conventions. Ready is False when someone needs to act. Its reason is the state of the release, and is Stable when the workload runs the desired version.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
                   properties:
                     lastTransitionTime:
                       description: |-
-                        lastTransitionTime is the last time the condition transitioned from one status to another.
-                        This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                        lastTransitionTime is the last time the condition transitioned from one status to another. This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
                       format: date-time
                       type: string
                     message:
                       description: |-
-                        message is a human readable message indicating details about the transition.
-                        This may be an empty string.
+                        message is a human readable message indicating details about the transition. This may be an empty string.
                       maxLength: 32768
                       type: string
                     observedGeneration:
                       description: |-
-                        observedGeneration represents the .metadata.generation that the condition was set based upon.
-                        For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
-                        with respect to the current state of the instance.
+                        observedGeneration represents the .metadata.generation that the condition was set based upon. For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date with respect to the current state of the instance.
                       format: int64
                       minimum: 0
                       type: integer
                     reason:
                       description: |-
-                        reason contains a programmatic identifier indicating the reason for the condition's last transition.
-                        Producers of specific condition types may define expected values and meanings for this field,
-                        and whether the values are considered a guaranteed API.
-                        The value should be a CamelCase string.
-                        This field may not be empty.
+                        reason contains a programmatic identifier indicating the reason for the condition's last transition. Producers of specific condition types may define expected values and meanings for this field, and whether the values are considered a guaranteed API. The value should be a CamelCase string. This field may not be empty.
                       maxLength: 1024
                       minLength: 1
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
@@ -1309,13 +1206,11 @@ spec:
                 type: integer
               record:
                 description: |-
-                  record is internal state. It lets the controller resume after a restart and keeps a
-                  former leader from writing.
+                  record is internal state. It lets the controller resume after a restart and keeps a former leader from writing.
                 properties:
                   asleep:
                     description: |-
-                      asleep is true if traffic was lowered because the workload was scaled to zero. When the
-                      workload scales up again, stable pods start first.
+                      asleep is true if traffic was lowered because the workload was scaled to zero. When the workload scales up again, stable pods start first.
                     type: boolean
                   core:
                     description: core is the hash of the canary's template, ignoring
@@ -1324,8 +1219,7 @@ spec:
                     type: string
                   desiredExtras:
                     description: |-
-                      desiredExtras is a hash of the matches, mirror and fault that the canary is allowed to
-                      have. Editing them in the step changes their hash.
+                      desiredExtras is a hash of the matches, mirror and fault that the canary is allowed to have. Editing them in the step changes their hash.
                     maxLength: 32
                     type: string
                   desiredWeight:
@@ -1343,13 +1237,11 @@ spec:
                     type: boolean
                   lowered:
                     description: |-
-                      lowered is true if the canary's traffic was set to 0 during the step, because it lost
-                      all its pods or the workload was scaled to zero.
+                      lowered is true if the canary's traffic was set to 0 during the step, because it lost all its pods or the workload was scaled to zero.
                     type: boolean
                   lowerings:
                     description: |-
-                      lowerings counts how often traffic was lowered in this release. The third time fails the
-                      release.
+                      lowerings counts how often traffic was lowered in this release. The third time fails the release.
                     format: int32
                     type: integer
                   releaseSeq:
@@ -1358,14 +1250,12 @@ spec:
                     type: integer
                   seq:
                     description: |-
-                      seq counts the status writes that record a decision. Weir stamps every object it writes
-                      with the current seq, and never overwrites an object that has a higher stamp.
+                      seq counts the status writes that record a decision. Weir stamps every object it writes with the current seq, and never overwrites an object that has a higher stamp.
                     format: int64
                     type: integer
                   standIn:
                     description: |-
-                      standIn is the version that serves traffic while the stable version has no pods. It is
-                      the canary, or a former canary that was rolled back or superseded.
+                      standIn is the version that serves traffic while the stable version has no pods. It is the canary, or a former canary that was rolled back or superseded.
                     maxLength: 63
                     type: string
                   stepsGeneration:
@@ -1403,8 +1293,7 @@ spec:
                     type: string
                   change:
                     description: |-
-                      change lists the images that differ from the stable version, such as "web 1.4.2 to
-                      1.5.0". It is empty if the images are the same.
+                      change lists the images that differ from the stable version, such as "web 1.4.2 to 1.5.0". It is empty if the images are the same.
                     maxLength: 512
                     type: string
                   changeAuthor:
@@ -1414,14 +1303,12 @@ spec:
                     type: string
                   changeRef:
                     description: |-
-                      changeRef is the value of the workload's weir.dev/change-ref annotation, such as a
-                      commit hash.
+                      changeRef is the value of the workload's weir.dev/change-ref annotation, such as a commit hash.
                     maxLength: 256
                     type: string
                   changedBy:
                     description: |-
-                      changedBy is the user who wrote the pod template, as recorded at admission. It can
-                      differ from changeAuthor.
+                      changedBy is the user who wrote the pod template, as recorded at admission. It can differ from changeAuthor.
                     maxLength: 512
                     type: string
                   command:
@@ -1449,8 +1336,7 @@ spec:
                     type: object
                   deadline:
                     description: |-
-                      deadline is when the step's pods and traffic must be in place. It is unset while the
-                      progress deadline is not running.
+                      deadline is when the step's pods and traffic must be in place. It is unset while the progress deadline is not running.
                     format: date-time
                     type: string
                   drainUntil:
@@ -1460,14 +1346,12 @@ spec:
                     type: string
                   exposedSeconds:
                     description: |-
-                      exposedSeconds is how long the step had traffic before the workload was scaled to zero.
-                      This time counts toward the step's hold when the workload scales up again.
+                      exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time counts toward the step's hold when the workload scales up again.
                     format: int64
                     type: integer
                   failedRevision:
                     description: |-
-                      failedRevision is the version that was rolled back. Weir does not retry it
-                      automatically.
+                      failedRevision is the version that was rolled back. Weir does not retry it automatically.
                     maxLength: 63
                     type: string
                   gates:
@@ -1485,8 +1369,7 @@ spec:
                           x-kubernetes-list-type: set
                         askedAt:
                           description: |-
-                            askedAt is when Weir asked for approval. For an analysis gate, it is the start of the
-                            timeout, postponed by the time during which metrics were missing.
+                            askedAt is when Weir asked for approval. For an analysis gate, it is the start of the timeout, postponed by the time during which metrics were missing.
                           format: date-time
                           type: string
                         deadline:
@@ -1509,8 +1392,7 @@ spec:
                           type: string
                         reason:
                           description: |-
-                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of
-                            time, or the Job cannot be created.
+                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of time, or the Job cannot be created.
                           enum:
                           - NoData
                           - NoVerdict
@@ -1556,20 +1438,17 @@ spec:
                     type: string
                   reportedFailure:
                     description: |-
-                      reportedFailure is why the analysis would have rolled the release back. It is set when
-                      enforcement is Report.
+                      reportedFailure is why the analysis would have rolled the release back. It is set when enforcement is Report.
                     maxLength: 1024
                     type: string
                   restartAt:
                     description: |-
-                      restartAt is when Weir began to restart the stable pods. It is set if someone requests a
-                      restart while another version is held.
+                      restartAt is when Weir began to restart the stable pods. It is set if someone requests a restart while another version is held.
                     format: date-time
                     type: string
                   secondPodAt:
                     description: |-
-                      secondPodAt is when Weir requested a second canary pod because the first one looked
-                      slightly worse than stable.
+                      secondPodAt is when Weir requested a second canary pod because the first one looked slightly worse than stable.
                     format: date-time
                     type: string
                   stableDownSince:
@@ -1603,14 +1482,12 @@ spec:
                     type: string
                   unprovenSteps:
                     description: |-
-                      unprovenSteps counts the steps that continued without a verdict because the canary
-                      received too few requests.
+                      unprovenSteps counts the steps that continued without a verdict because the canary received too few requests.
                     format: int32
                     type: integer
                   verifiedAt:
                     description: |-
-                      verifiedAt is when Weir verified the step's traffic and started its gates. It is unset
-                      while the traffic is not verified.
+                      verifiedAt is when Weir verified the step's traffic and started its gates. It is unset while the traffic is not verified.
                     format: date-time
                     type: string
                 type: object
@@ -1624,8 +1501,7 @@ spec:
                     type: integer
                   failedBefore:
                     description: |-
-                      failedBefore is true if this version is running although it was once rolled back. This
-                      happens when the workload is recreated with it, or rolls it out without Weir.
+                      failedBefore is true if this version is running although it was once rolled back. This happens when the workload is recreated with it, or rolls it out without Weir.
                     type: boolean
                   replicas:
                     description: replicas is the desired number of pods.
@@ -1637,8 +1513,7 @@ spec:
                     type: string
                   trouble:
                     description: |-
-                      trouble explains why the stable version cannot start pods while a new version is held.
-                      An example is a deleted Secret.
+                      trouble explains why the stable version cannot start pods while a new version is held. An example is a deleted Secret.
                     maxLength: 256
                     type: string
                 type: object
@@ -1648,8 +1523,7 @@ spec:
                 properties:
                   ports:
                     description: |-
-                      ports records the target ports of the workload's Services as the stable version needs
-                      them, such as web:80/TCP=8080.
+                      ports records the target ports of the workload's Services as the stable version needs them, such as web:80/TCP=8080.
                     items:
                       maxLength: 128
                       type: string
