@@ -113,6 +113,14 @@ type CassandraRolloutSpec struct {
 	// paused prevents further restarts. A restart that has begun is completed.
 	// +optional
 	Paused bool `json:"paused,omitempty"`
+
+	// notifications lists the Channels that report releases. Defaults to the cluster's
+	// default Channels.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=8
+	Notifications []Notification `json:"notifications,omitempty"`
 }
 
 // CassandraDatacenter is one datacenter of the ring.

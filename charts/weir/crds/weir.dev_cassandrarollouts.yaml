@@ -768,6 +768,49 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              notifications:
+                description: |-
+                  notifications lists the Channels that report releases. Defaults to the cluster's default Channels.
+                items:
+                  description: Notification names a Channel to which a Rollout is
+                    reported.
+                  properties:
+                    channelRef:
+                      description: channelRef names the Channel.
+                      properties:
+                        name:
+                          description: name of the Channel.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    events:
+                      description: events lists the events to report. Defaults to
+                        the events of the Channel.
+                      items:
+                        description: ReleaseEvent is an event in a release that Weir
+                          can report.
+                        enum:
+                        - Started
+                        - Advanced
+                        - Waiting
+                        - Held
+                        - RolledBack
+                        - Promoted
+                        type: string
+                      maxItems: 6
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
+                  required:
+                  - channelRef
+                  type: object
+                maxItems: 8
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: atomic
               onFailure:
                 description: |-
                   onFailure is what happens when the analysis fails. Hold stops the release and leaves the updated nodes running. Rollback also restarts the updated nodes of the current datacenter with their old template. Defaults to Hold.
