@@ -44,11 +44,7 @@ func open(t *testing.T, namespace string, m mode) *story {
 	shop, err := world.NewNamespace(t.Context(), namespace)
 	must(t, err)
 	s := &story{helm: newHelm(t, shop), Shop: shop, mode: m}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.Background()))
-		}
-	})
+	s.EndWith(t)
 	_, err = s.ErrorsTemplate(t.Context())
 	must(t, err)
 	s.set(sandboxValuesOf(shop))

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -228,8 +227,8 @@ func (s *Shop) Deployment(ctx context.Context) (*appsv1.Deployment, error) {
 
 // AwaitDeployment waits until the Deployment is as asked.
 func (s *Shop) AwaitDeployment(ctx context.Context, what string, ok func(*appsv1.Deployment) bool) error {
-	var last *appsv1.Deployment
-	err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, time.Minute, true, func(ctx context.Context) (bool, error) {
+	last := &appsv1.Deployment{}
+	err := s.awaitChanges(ctx, &appsv1.DeploymentList{}, time.Minute, func(ctx context.Context) (bool, error) {
 		d, err := s.Deployment(ctx)
 		if err != nil {
 			return false, err
@@ -307,7 +306,7 @@ func endedAs(n int64, result v1alpha1.ReleaseResult, state string) Condition {
 // then.
 func (s *Shop) Await(ctx context.Context, what string, timeout time.Duration, ok Condition) (*v1alpha1.Rollout, error) {
 	var last *v1alpha1.Rollout
-	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
+	err := s.awaitChanges(ctx, &v1alpha1.RolloutList{}, timeout, func(ctx context.Context) (bool, error) {
 		r, err := s.Rollout(ctx)
 		if err != nil {
 			return false, err

@@ -162,7 +162,7 @@ func (f *flags) serve(ctx context.Context, core kubernetes.Interface, gw gateway
 // adminHandler serves what tells of the gateway itself.
 func adminHandler(registry *prometheus.Registry, p *proxy.Proxy, ready *readiness) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true})) // It is scraped every second.
 	mux.HandleFunc("/healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) })
 	mux.Handle("/readyz", ready)
 	mux.HandleFunc("/debug/config", func(w http.ResponseWriter, _ *http.Request) {

@@ -71,7 +71,7 @@ func New(cfg Config) *App {
 	a.requests.WithLabelValues("500")
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(a.requests, a.duration)
-	a.mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	a.mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true})) // It is scraped every second.
 	a.mux.HandleFunc("/healthz", a.health)
 	a.mux.HandleFunc("/", a.answer)
 	return a

@@ -75,14 +75,10 @@ func newNamespaceOf(t *testing.T, s *harness.Sandbox) cluster {
 	t.Helper()
 	c := cluster{Sandbox: s}
 	admin := c.client(t, harness.Admin)
+	// It stays until the sandbox ends: deleting a namespace takes more requests than most tests.
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
 	must(t, admin.Create(t.Context(), ns))
 	c.namespace = ns.Name
-	t.Cleanup(func() {
-		if err := admin.Delete(context.Background(), ns); err != nil {
-			t.Errorf("cannot delete namespace %s: %v", ns.Name, err)
-		}
-	})
 	must(t, admin.Create(t.Context(), &rbacv1.RoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "devs"},
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "edit"},

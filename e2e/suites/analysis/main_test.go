@@ -91,11 +91,7 @@ func open(t *testing.T, namespace string, service service, spec v1alpha1.Rollout
 	}})
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.WithoutCancel(t.Context())))
-		}
-	})
+	s.EndWith(t)
 	s.load, err = shop.LoadThroughGateway(t.Context(), service.rate)
 	must(t, err)
 	began := time.Now()

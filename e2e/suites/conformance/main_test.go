@@ -170,15 +170,11 @@ func newNamespace(t *testing.T, s *harness.Sandbox) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// It stays until the sandbox ends: deleting a namespace takes more requests than most tests.
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "conformance-"}}
 	if err := admin.Create(t.Context(), ns); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := admin.Delete(context.Background(), ns); err != nil {
-			t.Errorf("cannot delete namespace %s: %v", ns.Name, err)
-		}
-	})
 	role := rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: "routes"}
 	for _, o := range []client.Object{
 		&rbacv1.Role{

@@ -84,11 +84,7 @@ func open(t *testing.T, namespace string, labels, annotations map[string]string,
 	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{})
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.WithoutCancel(t.Context())))
-		}
-	})
+	s.EndWith(t)
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: stage.Name}}
 	must(t, harness.Edit(t.Context(), s.Admin, service, func(service *corev1.Service) {
 		service.Labels, service.Annotations = labels, annotations

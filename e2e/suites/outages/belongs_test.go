@@ -47,11 +47,7 @@ func openToCallers(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, te
 	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{Replicas: 3, Template: template, Native: native})
 	must(t, err)
 	s := &callers{Shop: shop, t: t, loads: map[string]*stage.Load{}}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.Background()))
-		}
-	})
+	s.EndWith(t)
 	service := s.service(stage.Name)
 	must(t, s.Admin.Create(t.Context(), &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: internal},
@@ -292,11 +288,7 @@ func TestConfigOfStable(t *testing.T) {
 	shop, err := world.NewNamespace(t.Context(), "config")
 	must(t, err)
 	s := &callers{Shop: shop, t: t}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.Background()))
-		}
-	})
+	s.EndWith(t)
 	object := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: s.Namespace, Name: name} }
 	for _, version := range []string{"v1", "v2"} {
 		must(t, s.Admin.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: object("config-" + version), Data: map[string]string{"LATENCY": "1ms"}}))
@@ -354,11 +346,7 @@ func TestOverlappingSelectors(t *testing.T) {
 	shop, err := world.NewNamespace(t.Context(), "overlapping")
 	must(t, err)
 	s := &callers{Shop: shop, t: t}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.Background()))
-		}
-	})
+	s.EndWith(t)
 	tier := func(d *appsv1.Deployment) {
 		d.Spec.Selector.MatchLabels["tier"], d.Spec.Template.Labels["tier"] = "worker", "worker"
 	}

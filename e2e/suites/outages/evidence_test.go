@@ -23,11 +23,7 @@ func open(t *testing.T, namespace string, shop stage.ShopOptions, spec v1alpha1.
 	t.Helper()
 	s, err := world.NewShop(t.Context(), namespace, shop)
 	must(t, err)
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.Background()))
-		}
-	})
+	s.EndWith(t)
 	spec.Traffic = stage.RouteRefs()
 	must(t, s.CreateRollout(t.Context(), spec))
 	return s

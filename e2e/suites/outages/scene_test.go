@@ -36,11 +36,7 @@ func openShop(t *testing.T, namespace string, options stage.ShopOptions) *scene 
 	shop, err := world.NewShop(t.Context(), namespace, options)
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.Background()))
-		}
-	})
+	s.EndWith(t)
 	if options.Native {
 		s.users, err = shop.LoadBesideRoute(t.Context(), rate)
 	} else {

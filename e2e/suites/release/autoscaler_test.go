@@ -171,7 +171,7 @@ func openIdle(t *testing.T, namespace string) *scene {
 	}})
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
-	t.Cleanup(s.report)
+	s.EndWith(t)
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: waiting(50), Traffic: stage.RouteRefs()}))
 	return s
 }

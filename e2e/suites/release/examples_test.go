@@ -167,6 +167,7 @@ func (e example) run(t *testing.T, file string) {
 	}
 	shop, err := world.NewNamespace(t.Context(), "example-"+e.workload)
 	must(t, err)
+	shop.EndWith(t)
 	run := &exampleRun{Shop: shop, example: e, t: t}
 	run.apply(run.manifests("v1"))
 	run.kubectl("", "rollout", "status", "deployment/"+e.workload, "--timeout=60s")

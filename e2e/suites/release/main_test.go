@@ -76,7 +76,7 @@ func openWithoutRollout(t *testing.T, namespace string, options stage.ShopOption
 	shop, err := world.NewShop(t.Context(), namespace, options)
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
-	t.Cleanup(s.report)
+	s.EndWith(t)
 	if !options.Native {
 		s.gateway, err = shop.LoadThroughGateway(t.Context(), gatewayRate)
 		must(t, err)
@@ -101,13 +101,6 @@ func (s *scene) end(l *stage.Load) {
 	defer cancel()
 	if _, err := l.Stop(ctx); err != nil {
 		s.t.Log(err)
-	}
-}
-
-// report says what a failed test needs to be understood.
-func (s *scene) report() {
-	if s.t.Failed() {
-		s.t.Log(s.Situation(context.Background()))
 	}
 }
 

@@ -238,7 +238,7 @@ func TestFirstDeployment(t *testing.T) {
 	shop, err := world.NewNamespace(t.Context(), "first")
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
-	t.Cleanup(s.report)
+	s.EndWith(t)
 	must(t, shop.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: timed()}))
 	r := s.await("the missing workload", stage.InState(v1alpha1.ReasonWorkloadNotFound))
 	s.stateIs(r, kstatus.InProgressStatus)

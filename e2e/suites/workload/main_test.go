@@ -85,14 +85,10 @@ func newWorld(t *testing.T, s *harness.Sandbox, size int32) *world {
 	w := &world{Sandbox: s, routes: &providers.Observation{Accepted: true, Processed: true}}
 	w.admin, w.weir = w.watchClient(t, harness.Admin), w.watchClient(t, harness.Weir)
 	w.workload = w.newWorkload()
+	// It stays until the sandbox ends: deleting a namespace takes more requests than most tests.
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
 	must(t, w.admin.Create(t.Context(), ns))
 	w.namespace = ns.Name
-	t.Cleanup(func() {
-		if err := w.admin.Delete(context.Background(), ns); err != nil {
-			t.Errorf("cannot delete namespace %s: %v", ns.Name, err)
-		}
-	})
 	must(t, w.admin.Create(t.Context(), &rbacv1.RoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "gitops"},
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "edit"},

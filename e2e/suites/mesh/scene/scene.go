@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -34,8 +36,6 @@ type Scene struct {
 	T testing.TB
 	// Loads by name.
 	Loads map[string]*stage.Load
-
-	proxies []string
 }
 
 // Open opens a shop without a route of Gateway API in a world.
@@ -45,7 +45,7 @@ func Open(t testing.TB, world *stage.World, namespace string, options stage.Shop
 	shop, err := world.NewShop(t.Context(), namespace, options)
 	s := &Scene{Shop: shop, T: t, Loads: map[string]*stage.Load{}}
 	s.Must(err)
-	t.Cleanup(s.report)
+	s.EndWith(t)
 	return s
 }
 
@@ -57,10 +57,18 @@ func (s *Scene) Must(err error) {
 	}
 }
 
-// Proxy starts a proxy and gives its address.
+// Proxy starts a proxy, which ends with the test, and gives its address.
 func (s *Scene) Proxy(p stage.Proxy) string {
 	s.T.Helper()
-	s.proxies = append(s.proxies, p.Name)
+	s.T.Cleanup(func() {
+		ctx := context.WithoutCancel(s.T.Context())
+		if s.T.Failed() {
+			out, _, err := s.Kubectl(ctx, harness.Admin, "", "logs", p.Name, "-n", s.Namespace, "--tail=40")
+			s.T.Logf("log of proxy %s (%v):\n%s", p.Name, err, out)
+		}
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: p.Name}}
+		s.Must(client.IgnoreNotFound(s.Admin.Delete(ctx, pod)))
+	})
 	address, err := s.StartProxy(s.T.Context(), p)
 	s.Must(err)
 	return address
@@ -78,30 +86,6 @@ func (s *Scene) Load(name string, l *stage.Load, err error) {
 			s.T.Log(err)
 		}
 	})
-}
-
-// report says what a failed test needs to be understood.
-func (s *Scene) report() {
-	if !s.T.Failed() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	for _, what := range []string{"rollouts,deployments,replicasets,pods,services", "events"} {
-		out, _, err := s.Kubectl(ctx, harness.Admin, "", "get", what, "-n", s.Namespace, "-o", "wide")
-		s.T.Logf("%s (%v):\n%s", what, err, out)
-	}
-	for _, proxy := range s.proxies {
-		out, _, err := s.Kubectl(ctx, harness.Admin, "", "logs", proxy, "-n", s.Namespace, "--tail=40")
-		s.T.Logf("log of proxy %s (%v):\n%s", proxy, err, out)
-	}
-	var lines []string
-	for line := range strings.Lines(s.ControllerLog(ctx)) {
-		if strings.Contains(line, s.Namespace) {
-			lines = append(lines, line)
-		}
-	}
-	s.T.Logf("the controller's log of this namespace:\n%s", strings.Join(lines[max(0, len(lines)-60):], ""))
 }
 
 // AwaitState waits for a state of the Rollout.
