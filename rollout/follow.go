@@ -48,7 +48,7 @@ func (o *observation) subject() metrics.Request {
 	subject := analysis.Subject(rollout, o.templates)
 	subject.Requests = o.requests
 	if rollout.Spec.Analysis != nil {
-		subject.NextWeight = decide.WeightAfter(rollout, o.facts.Target.Replicas, o.provider != nil)
+		subject.NextWeight = decide.WeightAfter(rollout, o.facts.Target.Replicas, o.input.Provider)
 	}
 	// Without a route connections that last keep to the old pods, and users of sessions differ in
 	// how much they ask for.

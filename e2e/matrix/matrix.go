@@ -26,11 +26,12 @@ const (
 	LinkerdGRPCRoute = "GRPCRoute in Linkerd"
 	VirtualService   = "VirtualService"
 	ServiceProfile   = "ServiceProfile"
+	Service          = "Service"
 )
 
 // Columns in their order.
 func Columns() []string {
-	return []string{HTTPRoute, GRPCRoute, LinkerdHTTPRoute, LinkerdGRPCRoute, VirtualService, ServiceProfile}
+	return []string{HTTPRoute, GRPCRoute, LinkerdHTTPRoute, LinkerdGRPCRoute, VirtualService, ServiceProfile, Service}
 }
 
 // Suite that cells belong to.
@@ -43,6 +44,7 @@ const (
 	Istio       Suite = "mesh/istio"
 	Linkerd     Suite = "mesh/linkerd"
 	Served      Suite = "mesh/served"
+	Release     Suite = "release"
 )
 
 // Cell of the table.
@@ -53,6 +55,9 @@ type Cell struct {
 
 // suiteOf a cell.
 func suiteOf(c Cell) Suite {
+	if c.Column == Service {
+		return Release
+	}
 	for suite, cells := range map[Suite][]Cell{
 		Istio: {
 			{VirtualService, conformance.Faults}, {VirtualService, conformance.GRPC}, {VirtualService, conformance.Measured},

@@ -185,7 +185,7 @@ func (d *decider) completeHandover() {
 		d.await(WaitHandOver, "the older pods to terminate before the newest template is released")
 	case d.active != 1 && (d.active != 0 || t.Replicas > 0):
 		d.await(WaitHandOver, "the workload to scale the older pods down")
-	case d.routed && !d.sharedCallers && d.successor() != "":
+	case d.shielded && !d.sharedCallers && d.successor() != "":
 		d.removeStrays() // The workload may have gone on without a handover.
 		d.await(WaitHandOver, "the older pods to terminate")
 	case t.Vetoed:

@@ -81,9 +81,9 @@ func (d *decider) clearPods() bool {
 	gone := true
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
-		if s.Owner == OwnerWeir {
+		gone = gone && s.Owner != OwnerWeir
+		if s.Owner == OwnerWeir && (!d.switched || d.ensureDeselected(s)) {
 			d.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "its release is over"})
-			gone = false
 		}
 	}
 	return gone || d.await(WaitRemoval, "the canary's ReplicaSet to be deleted")

@@ -249,6 +249,9 @@ func (d *decider) position() string {
 
 // exposureText says what the current step exposes.
 func (d *decider) exposureText() string {
+	if d.switched {
+		return d.switchedText()
+	}
 	if !d.routed {
 		return fmt.Sprintf("%s beside %d", words.Count(d.size(), "pod"), d.in.Target.Replicas)
 	}

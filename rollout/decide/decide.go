@@ -62,8 +62,8 @@ type decider struct {
 	users, twins []Backend
 
 	// What follows is found by findSets.
-	routed bool
-	plan   plan
+	sharing
+	plan plan
 	// stable is the workload's set of the stable revision, and canary the set of the canary's
 	// hash, nil when there is none. rolled is a set with the canary's template that the workload
 	// has made itself.
@@ -122,8 +122,8 @@ func (d *decider) findSets() {
 		// A release ends with the provider that it began with.
 		provider = cmp.Or(d.st.Traffic.Provider, provider)
 	}
-	d.routed = provider != v1alpha1.ProviderKubernetes
-	d.plan = plan{d.in.Rollout.Spec.Steps, d.routed}
+	d.plan = planOf(&d.in.Rollout.Spec, provider)
+	d.sharing = d.plan.sharing
 	d.stable, d.canary, d.rolled, d.lone, d.active = nil, nil, nil, nil, 0
 	canary, adopting := d.st.Canary.Revision, d.stage == v1alpha1.StageAdopting
 	var idle *Set

@@ -83,7 +83,11 @@ func (d *decider) show() {
 		for i := range d.in.Sets {
 			all += int64(d.in.Sets[i].Available)
 		}
-		x.Configured = v1alpha1.FormatWeight(int32(int64(d.available) * int64(v1alpha1.FullWeight) / max(all, 1)))
+		share := int32(int64(d.available) * int64(v1alpha1.FullWeight) / max(all, 1))
+		if d.switched {
+			share = d.switchedWeight(share)
+		}
+		x.Configured = v1alpha1.FormatWeight(share)
 		x.Accepted = x.Configured
 	}
 	if d.standsIn() && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {

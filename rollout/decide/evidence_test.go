@@ -139,25 +139,25 @@ func TestWeightBefore(t *testing.T) {
 func TestWeightAfter(t *testing.T) {
 	for name, tc := range map[string]struct {
 		reason string
-		routed bool
+		by     v1alpha1.TrafficProvider
 		change func(*v1alpha1.Rollout)
 		want   int32
 	}{
-		"Next":     {"the next step", true, func(*v1alpha1.Rollout) {}, 2500},
-		"Last":     {"after the last step all of it", true, func(r *v1alpha1.Rollout) { r.Status.Release.StepIndex, r.Status.Record.DesiredWeight = 1, 2500 }, 10000},
-		"Edited":   {"a step that was edited to more comes to that first", true, func(r *v1alpha1.Rollout) { r.Status.Record.DesiredWeight = 100 }, 500},
-		"Promoted": {"without steps there is no next one", true, func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StagePromoting }, 10000},
-		"Pods": {"without routes the number of pods is the share", false, func(r *v1alpha1.Rollout) {
+		"Next":     {"the next step", v1alpha1.ProviderGatewayAPI, func(*v1alpha1.Rollout) {}, 2500},
+		"Last":     {"after the last step all of it", v1alpha1.ProviderGatewayAPI, func(r *v1alpha1.Rollout) { r.Status.Release.StepIndex, r.Status.Record.DesiredWeight = 1, 2500 }, 10000},
+		"Edited":   {"a step that was edited to more comes to that first", v1alpha1.ProviderGatewayAPI, func(r *v1alpha1.Rollout) { r.Status.Record.DesiredWeight = 100 }, 500},
+		"Promoted": {"without steps there is no next one", v1alpha1.ProviderGatewayAPI, func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StagePromoting }, 10000},
+		"Pods": {"without routes the number of pods is the share", v1alpha1.ProviderKubernetes, func(r *v1alpha1.Rollout) {
 			half := intstr.FromString("50%")
 			r.Spec.Steps[1] = v1alpha1.Step{Replicas: &half}
 		}, 3334},
-		"NoSteps": {"a Rollout without steps has some all the same", true, func(r *v1alpha1.Rollout) { r.Spec.Steps, r.Status.Release.StepIndex = nil, 1 }, 2500},
+		"NoSteps": {"a Rollout without steps has some all the same", v1alpha1.ProviderGatewayAPI, func(r *v1alpha1.Rollout) { r.Spec.Steps, r.Status.Release.StepIndex = nil, 1 }, 2500},
 	} {
 		rollout := &v1alpha1.Rollout{}
 		rollout.Spec.Steps = []v1alpha1.Step{{Weight: percent(5)}, {Weight: percent(25)}}
 		rollout.Status.Release.Stage, rollout.Status.Record.DesiredWeight = v1alpha1.StageProgressing, 500
 		tc.change(rollout)
-		if got := WeightAfter(rollout, 10, tc.routed); got != tc.want {
+		if got := WeightAfter(rollout, 10, tc.by); got != tc.want {
 			t.Errorf("%s: %s: got %d, want %d", name, tc.reason, got, tc.want)
 		}
 	}

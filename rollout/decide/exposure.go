@@ -35,7 +35,7 @@ func (d *decider) size() int32 {
 	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.standsIn() {
 		return n
 	}
-	size := d.step().size(d.st.Record.DesiredWeight, n, d.routed)
+	size := d.step().size(d.st.Record.DesiredWeight, n, d.sharing)
 	if d.st.Release.SecondPodAt != nil && size == 1 {
 		return min(2, n)
 	}
@@ -56,6 +56,8 @@ func (d *decider) isInForce() bool {
 	weight, extras := d.allowed()
 	switch {
 	case d.st.Record.Lowered:
+		return false
+	case d.switched && !verified && !d.isSwitched():
 		return false
 	case !d.routed:
 		size := d.size()
@@ -100,6 +102,8 @@ func (d *decider) expose() {
 		d.weigh()
 	case d.available < d.size():
 		d.awaitPods()
+	case d.switched:
+		d.ensureSwitched()
 	}
 }
 

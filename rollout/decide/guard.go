@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -236,6 +237,9 @@ func (d *decider) exposureLost() string {
 	if !d.routed {
 		serves = d.st.Release.VerifiedAt != nil && d.st.Record.DesiredWeight > 0
 	}
+	if d.switched && d.st.Record.DesiredWeight > 0 {
+		serves = serves || slices.ContainsFunc(d.users, func(b Backend) bool { return b.Revision == both || b.Revision == d.st.Canary.Revision })
+	}
 	if serves && d.available == 0 && d.in.Target.Replicas > 0 {
 		return "it has no available pod"
 	}
@@ -376,7 +380,7 @@ func (d *decider) followSteps() {
 	index := d.plan.locate(d.st.Release.StepName, d.st.Release.StepIndex, had.DesiredWeight, n)
 	s := d.plan.at(index)
 	// Without routes a number of pods is a weight only beside others.
-	if weight := s.exposure(n, d.routed); weight < had.DesiredWeight && (n > 0 || d.routed) {
+	if weight := s.exposure(n, d.shielded); weight < had.DesiredWeight && (n > 0 || d.shielded) {
 		d.stopClock()
 		d.st.Record.DesiredWeight = weight
 		d.event(EventNormal, "StepsEdited", "LowerExposure", "The current step was edited to give the canary less traffic; this applies immediately")

@@ -152,8 +152,10 @@ func (d *decider) mayPromoteAtZero() string {
 func (d *decider) start(command v1alpha1.CommandStatus) {
 	t, st := &d.in.Target, d.edit()
 	st.Traffic.Provider, st.Traffic.Routes, st.Traffic.Services = d.in.Provider, nil, nil
-	if r := d.in.Route; r != nil {
-		st.Traffic.Routes = r.Routes
+	if r, switched := d.in.Route, d.in.Provider == v1alpha1.ProviderService; r != nil || switched {
+		if !switched {
+			st.Traffic.Routes = r.Routes
+		}
 		for i := range d.users {
 			if !d.users[i].Beside {
 				st.Traffic.Services = append(st.Traffic.Services, d.users[i].Name)
@@ -184,7 +186,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	d.findSets()
 	first := d.step()
 	st.Release.StepName = first.name
-	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.routed), first.extras.ID()
+	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.shielded), first.extras.ID()
 	d.event(EventNormal, "ReleaseStarted", "StartRelease", fmt.Sprintf("Release %d of revision %s begins, with %s; stable is revision %s",
 		st.Release.Number, st.Canary.Revision, words.Count(d.plan.count(), "step"), st.Stable.Revision))
 }

@@ -23,7 +23,7 @@ func (d *decider) ensurePrepared() bool {
 	}
 	// Before the endpoint controller has acted on the pins no canary pod may exist: the
 	// user's Services select it too.
-	made := !d.routed || d.ensureBackends()
+	made := !d.shielded || d.ensureBackends()
 	return d.awaitPinned() && (made || d.standsIn() || d.await(WaitPin, "the canary's Services to be created"))
 }
 
@@ -103,7 +103,7 @@ func (d *decider) ensureBackends() bool {
 	made, canary := true, d.st.Canary.Revision
 	for i := range d.twins {
 		b := &d.twins[i]
-		if b.Orphan {
+		if b.Orphan || !d.routed {
 			continue // It goes when the release ends.
 		}
 		if !b.Exists || b.Revision != canary || b.Stamp < d.st.Record.ReleaseSeq || b.Outdated {

@@ -50,13 +50,16 @@ func (d *decider) closeTraffic() bool {
 			d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "the release is rolled back"})
 		}
 	}
-	// Without routes the pods go at once, and nothing can reach a set that is gone.
-	if d.routed && c != nil && c.Owner == OwnerWeir && c.Stamp < seq {
+	// Without spec.traffic the pods go at once, and nothing can reach a set that is gone.
+	if d.shielded && c != nil && c.Owner == OwnerWeir && c.Stamp < seq {
 		d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "outdated writes must not reach it"})
 	}
 	if !d.takenOut && (c != nil && c.Owner == OwnerWeir || slices.ContainsFunc(d.users, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
 		// From the adoption the canary serves by the user's Services.
 		d.ensurePinned()
+	}
+	if d.switched && c != nil && c.Owner == OwnerWeir && d.takenOut {
+		d.ensureDeselected(c)
 	}
 	d.turnPreview()
 	if t.Revision == d.st.Canary.Revision && t.UID == d.st.Workload.UID && !d.takenOut {
@@ -98,10 +101,10 @@ const defaultScaleDownDelay = 30 * time.Second
 
 // awaitDrain waits until requests in flight have ended. It records until when, also
 // where there is nothing to wait for: from then on the traffic is known to be
-// closed. Without routes the pods end their requests themselves when they are
+// closed. Without spec.traffic the pods end their requests themselves when they are
 // deleted.
 func (d *decider) awaitDrain() bool {
-	if !d.routed {
+	if !d.shielded {
 		return true
 	}
 	until := d.st.Release.DrainUntil

@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// The user's Services belong to the workload. During a release with routes all of them are
+// The user's Services belong to the workload. During a release with spec.traffic all of them are
 // narrowed to the stable version, so that callers beside the routes get that. A Service that
 // the push has turned to what only the new version has, another port or other labels, is
 // narrowed whatever carries the traffic: it can serve one version at a time, and as long as
@@ -25,7 +25,7 @@ const (
 
 // isForOne reports whether a Service is for one version alone until the adoption.
 func (d *decider) isForOne(b *Backend) bool {
-	return b.Apart || d.routed && !d.sharedCallers
+	return b.Apart || d.shielded && !d.sharedCallers
 }
 
 // isNarrowed reports whether a Service has to be narrowed to what serves in the place of the canary.
@@ -43,8 +43,11 @@ func (d *decider) isNarrowed(b *Backend) bool {
 func (d *decider) ensurePinned() bool {
 	pinned, stable := true, d.base()
 	for i := range d.users {
-		b := &d.users[i]
-		if !d.isNarrowed(b) || b.Revision == stable && !b.Outdated {
+		b, want, unfenced := &d.users[i], stable, false
+		if d.switched {
+			want, unfenced = d.loweredPin(b), d.isUnfenced(b)
+		}
+		if !d.isNarrowed(b) || b.Revision == want && !b.Outdated && !unfenced {
 			continue
 		}
 		if !b.Exists && b.Beside {
@@ -52,10 +55,13 @@ func (d *decider) ensurePinned() bool {
 			continue
 		}
 		pinned = false
-		if b.Exists {
-			d.pinToStable(b)
-		} else {
+		switch {
+		case !b.Exists:
 			d.lookAgain(b)
+		case want != stable || want == b.Revision && unfenced:
+			d.pin(b, Effect{Revision: want, Why: "it must not select more than the record allows"})
+		default:
+			d.pinToStable(b)
 		}
 	}
 	return pinned
@@ -74,17 +80,28 @@ func (d *decider) lookAgain(b *Backend) {
 // stands in for it.
 func (d *decider) pinToStable(b *Backend) {
 	// What a rollback is to take away is worse than any other, also while the workload rolls to a third version.
-	goes := d.stage == v1alpha1.StageRollingBack && b.Revision == d.st.Canary.Revision && (d.stableAvailable() > 0 || d.isReplaced())
+	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both) && (d.stableAvailable() > 0 || d.isReplaced())
 	if stable := d.base(); !b.Mixed && (d.st.Record.StandIn != "" || d.active == 0 || d.lone != nil && d.lone.Hash == stable || goes) {
-		d.do(Effect{Kind: EffectPin, Name: b.Name, Revision: stable, Why: "its callers get " + d.baseText()})
+		d.pin(b, Effect{Revision: stable, Why: "its callers get " + d.baseText()})
 	}
+}
+
+// pin moves the selector of a Service toward the revision of an effect.
+func (d *decider) pin(b *Backend, e Effect) {
+	e.Kind, e.Name = EffectPin, b.Name
+	if d.switched {
+		if e.Revision = d.nextPin(b, e.Revision); e.Revision == "" {
+			return
+		}
+	}
+	d.do(e)
 }
 
 // turnBack is the first thing to do in a release: Services that a push has turned to its new
 // version reach nobody until they are back.
 func (d *decider) turnBack() {
 	for i := range d.users {
-		if b := &d.users[i]; b.Apart && d.isNarrowed(b) && (b.Revision == "" || b.Outdated) {
+		if b := &d.users[i]; b.Apart && d.isNarrowed(b) && (b.Revision == "" || b.Outdated) && (!d.switched || d.loweredPin(b) == d.base()) {
 			d.pinToStable(b)
 		}
 	}
@@ -103,6 +120,9 @@ func (d *decider) awaitPinned() bool {
 			return d.await(WaitScaledToZero, "the workload to be scaled up from zero")
 		}
 		return d.await(WaitPin, "the Services to select only "+d.baseText())
+	}
+	if d.switched {
+		return d.awaitSeen()
 	}
 	for i := range d.users {
 		if b := &d.users[i]; (b.Exists || !b.Beside) && d.isNarrowed(b) && b.Seen != d.base() {
@@ -193,7 +213,7 @@ func (d *decider) ensureHome() bool {
 		}
 		done = false
 		if home := d.home(b); home != "" {
-			d.do(Effect{Kind: EffectPin, Name: b.Name, Revision: home, Why: "it can serve only one version at a time"})
+			d.pin(b, Effect{Revision: home, Why: "it can serve only one version at a time"})
 			continue
 		}
 		widen := Effect{Kind: EffectWiden, Name: b.Name, Why: "all pods of the workload may serve"}

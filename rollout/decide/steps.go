@@ -25,8 +25,24 @@ type step struct {
 // plan is the list of steps in effect: as they are written, or the default ramp, and one to
 // everybody at the end where none is written.
 type plan struct {
-	steps  []v1alpha1.Step
+	steps []v1alpha1.Step
+	sharing
+}
+
+// sharing is how the two versions share the traffic.
+type sharing struct {
+	// shielded: traffic can be kept away from the canary's pods. Otherwise every pod serves.
+	shielded bool
+	// routed: routes set the canary's share. Otherwise it follows the number of pods.
 	routed bool
+	// switched: shielded but not routed. The selectors of Services carry the weight.
+	switched bool
+}
+
+// planOf is the plan of a spec with a provider.
+func planOf(spec *v1alpha1.RolloutSpec, provider v1alpha1.TrafficProvider) plan {
+	shielded, switched := provider != v1alpha1.ProviderKubernetes, provider == v1alpha1.ProviderService
+	return plan{spec.Steps, sharing{shielded: shielded, routed: shielded && !switched, switched: switched}}
 }
 
 // rampLength is the number of steps of a Rollout that names none.
@@ -55,7 +71,7 @@ func (p plan) count() int32 {
 	switch {
 	case n == 0:
 		return rampLength
-	case written(&p.steps[n-1]).isFull(p.routed):
+	case written(&p.steps[n-1]).isFull(p.shielded):
 		return n
 	default:
 		return n + 1
@@ -69,19 +85,19 @@ func written(s *v1alpha1.Step) step {
 }
 
 // isFull reports whether a step is written to bring the canary to all of the traffic, or
-// without routes to the full number of pods.
-func (s step) isFull(routed bool) bool {
+// where every pod serves to the full number of pods.
+func (s step) isFull(shielded bool) bool {
 	return s.weight == v1alpha1.FullWeight ||
-		!routed && s.replicas != nil && s.replicas.Type == intstr.String && s.replicas.StrVal == "100%"
+		!shielded && s.replicas != nil && s.replicas.Type == intstr.String && s.replicas.StrVal == "100%"
 }
 
 // terms are what the step waits for that a release is at.
 func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n int32) gate.Terms {
 	s, exposure := p.at(st.Release.StepIndex), gate.Nobody
-	if s.exposure(n, p.routed) > 0 || s.extras.ID() != "" {
+	if s.exposure(n, p.shielded) > 0 || s.extras.ID() != "" {
 		exposure = gate.Partial
 		// A step that was edited to all of the traffic is not there yet.
-		if below := p.routed && st.Record.DesiredWeight < v1alpha1.FullWeight; !below && s.isFull(p.routed) {
+		if below := p.shielded && st.Record.DesiredWeight < v1alpha1.FullWeight; !below && s.isFull(p.shielded) {
 			exposure = gate.Everybody
 		}
 	}
@@ -93,8 +109,8 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 }
 
 // Terms are what the step waits for that a Rollout's release is at, beside so many replicas.
-func Terms(rollout *v1alpha1.Rollout, replicas int32, routed bool) gate.Terms {
-	return plan{rollout.Spec.Steps, routed}.terms(&rollout.Status, rollout.Spec.Analysis, replicas)
+func Terms(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) gate.Terms {
+	return planOf(&rollout.Spec, provider).terms(&rollout.Status, rollout.Spec.Analysis, replicas)
 }
 
 // Exposure is what a step in effect gives the canary.
@@ -108,13 +124,16 @@ type Exposure struct {
 }
 
 // Exposures are those of all steps in effect, for a workload of so many replicas.
-func Exposures(spec *v1alpha1.RolloutSpec, replicas int32, routed bool) []Exposure {
-	p, weight := plan{spec.Steps, routed}, int32(0)
+func Exposures(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alpha1.TrafficProvider) []Exposure {
+	p, weight := planOf(spec, provider), int32(0)
 	list := make([]Exposure, p.count())
 	for i := range list {
 		s := p.at(int32(i))
-		weight = max(weight, s.exposure(replicas, routed))
-		list[i] = Exposure{Name: s.name, Weight: weight, Pods: s.size(weight, replicas, routed), Extras: s.extras}
+		weight = max(weight, s.exposure(replicas, p.shielded))
+		list[i] = Exposure{Name: s.name, Weight: weight, Pods: s.size(weight, replicas, p.sharing), Extras: s.extras}
+		if e := &list[i]; p.switched && weight > 0 && weight < v1alpha1.FullWeight && replicas > 0 {
+			e.Weight = e.Pods * v1alpha1.FullWeight / (e.Pods + replicas)
+		}
 	}
 	return list
 }
@@ -122,7 +141,7 @@ func Exposures(spec *v1alpha1.RolloutSpec, replicas int32, routed bool) []Exposu
 // WeightBefore is the highest weight below another one in the steps in effect, 0 where
 // there is none.
 func WeightBefore(spec *v1alpha1.RolloutSpec, weight int32) int32 {
-	p, before := plan{spec.Steps, true}, int32(0)
+	p, before := planOf(spec, spec.Provider()), int32(0)
 	for i := range p.count() {
 		if w := p.at(i).weight; w < weight {
 			before = max(before, w)
@@ -134,16 +153,16 @@ func WeightBefore(spec *v1alpha1.RolloutSpec, weight int32) int32 {
 // WeightAfter is the exposure that a release goes to from its current step, in parts per
 // 10,000: that of the next step, or of the same one if it was edited to more. After the
 // last step it is all.
-func WeightAfter(rollout *v1alpha1.Rollout, replicas int32, routed bool) int32 {
-	p, st := plan{rollout.Spec.Steps, routed}, &rollout.Status
+func WeightAfter(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) int32 {
+	p, st := planOf(&rollout.Spec, provider), &rollout.Status
 	next := st.Release.StepIndex
-	if p.at(next).exposure(replicas, routed) <= st.Record.DesiredWeight {
+	if p.at(next).exposure(replicas, p.shielded) <= st.Record.DesiredWeight {
 		next++
 	}
 	if next >= p.count() || st.Release.Stage != v1alpha1.StageProgressing {
 		return v1alpha1.FullWeight
 	}
-	return max(p.at(next).exposure(replicas, routed), st.Record.DesiredWeight)
+	return max(p.at(next).exposure(replicas, p.shielded), st.Record.DesiredWeight)
 }
 
 // floor is the least size that a step asks for, out of n.
@@ -161,11 +180,11 @@ func (s step) floor(n int32) int32 {
 	return min(ceilDiv(int64(percent)*int64(n), 100), n)
 }
 
-// exposure is the weight that a step allows. Without routes the share of the
+// exposure is the weight that a step allows. Where every pod serves, the share of the
 // traffic is the share of the pods, so a number of pods is a weight as well; a
 // full number of pods is the full weight.
-func (s step) exposure(n int32, routed bool) int32 {
-	if routed {
+func (s step) exposure(n int32, shielded bool) int32 {
+	if shielded {
 		return s.weight
 	}
 	floor := s.floor(n)
@@ -207,12 +226,17 @@ func (s step) extrasSize(n int32) int32 {
 }
 
 // size is the size of the canary in a step, of which weight is allowed.
-func (s step) size(weight, n int32, routed bool) int32 {
-	if routed {
-		return max(sizeFor(weight, n, true), s.floor(n), s.extrasSize(n))
+func (s step) size(weight, n int32, by sharing) int32 {
+	switch needed := sizeFor(weight, n, by.routed); {
+	case by.routed:
+		return max(needed, s.floor(n), s.extrasSize(n))
+	case !by.shielded:
+		return min(needed, max(sizeFor(s.weight, n, false), s.floor(n)))
+	case weight == 0:
+		return s.floor(n)
+	default:
+		return needed
 	}
-	wanted := max(sizeFor(s.weight, n, false), s.floor(n))
-	return min(wanted, sizeFor(weight, n, false))
 }
 
 // ceilDiv divides a, which is not negative, by b and rounds up. By nothing it
@@ -232,17 +256,17 @@ func ceilDiv(a, b int64) int32 {
 func (p plan) locate(name string, index, weight, n int32) int32 {
 	index = min(max(index, 0), p.count()-1)
 	place := p.same(name, index, weight)
-	if p.at(place).exposure(n, p.routed) <= weight {
+	if p.at(place).exposure(n, p.shielded) <= weight {
 		return place
 	}
 	first := int32(0)
-	if !p.routed {
+	if !p.shielded {
 		// Without routes a number of pods exposes more when the workload shrinks:
 		// that is no reason to go back.
 		first = min(index, place)
 	}
 	for i := first; i < place; i++ {
-		if p.at(i).exposure(n, p.routed) > weight {
+		if p.at(i).exposure(n, p.shielded) > weight {
 			return i
 		}
 	}
@@ -256,7 +280,7 @@ func (p plan) same(name string, index, weight int32) int32 {
 			return i
 		}
 	}
-	if !p.routed || p.at(index).weight == weight {
+	if !p.shielded || p.at(index).weight == weight {
 		return index
 	}
 	for i := range p.count() {

@@ -17,27 +17,32 @@ func TestExposures(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		steps  []v1alpha1.Step
-		routed bool
+		by     v1alpha1.TrafficProvider
 		want   []Exposure
 	}{
 		"Default": {
-			reason: "a Rollout without steps has five", routed: true,
+			reason: "a Rollout without steps has five", by: v1alpha1.ProviderGatewayAPI,
 			want: []Exposure{{Weight: 100, Pods: 1}, {Weight: 500, Pods: 1}, {Weight: 2500, Pods: 3}, {Weight: 5000, Pods: 5}, {Weight: 10000, Pods: 10}},
 		},
 		"Appended": {
-			reason: "the step to all of the traffic is added", routed: true,
+			reason: "the step to all of the traffic is added", by: v1alpha1.ProviderGatewayAPI,
 			steps: []v1alpha1.Step{{Name: "first", Weight: percent(20), Replicas: &half}},
 			want:  []Exposure{{Name: "first", Weight: 2000, Pods: 5}, {Weight: 10000, Pods: 10}},
 		},
+		"Service": {
+			reason: "a preview gets no traffic, and a weight becomes whole pods", by: v1alpha1.ProviderService,
+			steps: []v1alpha1.Step{{Replicas: &half}, {Weight: percent(1)}, {Weight: percent(80)}},
+			want:  []Exposure{{Pods: 5}, {Weight: 909, Pods: 1}, {Weight: 5000, Pods: 10}, {Weight: 10000, Pods: 10}},
+		},
 		"ByPods": {
-			reason: "without routes the share is that of the pods",
-			steps:  []v1alpha1.Step{{Replicas: &half}},
-			want:   []Exposure{{Weight: 3334, Pods: 5}, {Weight: 10000, Pods: 10}},
+			reason: "without routes the share is that of the pods", by: v1alpha1.ProviderKubernetes,
+			steps: []v1alpha1.Step{{Replicas: &half}},
+			want:  []Exposure{{Weight: 3334, Pods: 5}, {Weight: 10000, Pods: 10}},
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			got := Exposures(&v1alpha1.RolloutSpec{Steps: tc.steps}, 10, tc.routed)
+			got := Exposures(&v1alpha1.RolloutSpec{Steps: tc.steps}, 10, tc.by)
 			for i := range got {
 				got[i].Extras = nil
 			}
@@ -71,7 +76,7 @@ func TestBeforehand(t *testing.T) {
 				in.Verdict = &gate.Verdict{Release: 3, Revision: "wc", StepStart: verified.Time, Value: tc.step, Step: tc.step, SoonestPass: tc.passAt}
 			})
 			step := gate.Step{
-				Terms: Terms(in.Rollout, in.Target.Replicas, true), Now: now, Since: verified.Time, Verdict: in.Verdict,
+				Terms: Terms(in.Rollout, in.Target.Replicas, in.Provider), Now: now, Since: verified.Time, Verdict: in.Verdict,
 			}
 			got := step.Weigh().Gates
 			if len(got) != 1 || got[0].State != tc.state || got[0].IsUnproven() != tc.unproven || step.Terms.Timeout != gate.DefaultTimeout {

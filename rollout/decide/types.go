@@ -209,7 +209,7 @@ type Backend struct {
 	// Exists is false for one of the user's that was there when the release began, and
 	// for one that a cache does not have. A preview that is not Weir's does not exist.
 	Exists bool
-	// Beside says that it is not behind the routes, so that no split rests on it.
+	// Beside says that it is not behind the routes, or without routes not in serviceRefs, so that no split rests on it.
 	Beside bool
 	// Orphan says of a twin that its Service was beside the routes, and is gone or has become
 	// that of others, too.
@@ -223,7 +223,7 @@ type Backend struct {
 	// Ports of a Service of the user's, each with where it leads, such as 80/TCP=8080.
 	Ports []string
 	// Revision that its selector is narrowed to: for the user's Service the pin,
-	// empty when it is wide.
+	// empty when it is wide, v1alpha1.PinBoth when Weir has it select both versions.
 	Revision string
 	// Seen is the Revision that the EndpointSlices of the Service show, that is
 	// the last one that the endpoint controller has acted on. (It copies the
@@ -315,6 +315,9 @@ const (
 	// version's labels and ports. If: no other active set than that of Revision belongs
 	// to the workload; or, in the stage Adopting, Revision has available pods; or it stands
 	// in for stable.
+	// With the provider Service it always stamps, and Revision may be v1alpha1.PinBoth. Moving
+	// there, or staying in place, has no condition. With Raise, if: the canary has exactly Size
+	// pods, and all are available.
 	EffectPin EffectKind = "Pin"
 	// EffectWiden takes the pin off the user's Service Name, so that endpoints only
 	// grow. With a Revision, which is for a Service that fits one version at a time,

@@ -50,7 +50,7 @@ func (d *decider) planWalking() {
 			return
 		// Before the exposure is verified all pods must be there. Afterwards too few
 		// of them, for instance after a scale-up, only keep the step from ending.
-		case !d.ensureSessions(), d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview()):
+		case d.switched && !d.ensureSwitched(), !d.ensureSessions(), d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview()):
 			return
 		case !d.passesForOutage() && !d.awaitGates():
 			d.keepUp()
@@ -215,7 +215,7 @@ func (d *decider) advance() {
 		d.event(EventNormal, "Unproven", "RaiseExposure", fmt.Sprintf("Release %d: %s %s", d.st.Release.Number, d.stepText(), g.Message))
 	}
 	d.gates = nil
-	index, weight := d.st.Release.StepIndex, now.exposure(n, d.routed)
+	index, weight := d.st.Release.StepIndex, now.exposure(n, d.shielded)
 	edited := weight > allowed.DesiredWeight && d.grows(now, weight) || now.extras.ID() != "" && now.extras.ID() != allowed.DesiredExtras
 	if !edited { // Else it is the same step that goes on, at what it says by now.
 		if index++; index >= d.plan.count() {
@@ -223,7 +223,7 @@ func (d *decider) advance() {
 			return
 		}
 		now = d.plan.at(index)
-		weight = max(now.exposure(n, d.routed), allowed.DesiredWeight)
+		weight = max(now.exposure(n, d.shielded), allowed.DesiredWeight)
 	}
 	st, extras := d.edit(), now.extras.ID()
 	if d.grows(now, weight) || extras != allowed.DesiredExtras {
@@ -240,18 +240,18 @@ func (d *decider) advance() {
 // grows reports whether a step at a weight changes what is exposed: without routes
 // steps may come to the same number of pods.
 func (d *decider) grows(s step, weight int32) bool {
-	if d.routed {
+	if d.shielded {
 		return weight != d.st.Record.DesiredWeight
 	}
 	n := d.in.Target.Replicas
-	return s.size(weight, n, false) != d.step().size(d.st.Record.DesiredWeight, n, false)
+	return s.size(weight, n, d.sharing) != d.step().size(d.st.Record.DesiredWeight, n, d.sharing)
 }
 
 // finishSteps promotes after the last step; at once to the adoption when
 // nothing is left to raise.
 func (d *decider) finishSteps() {
 	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas
-	if full && (!d.routed || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed {
+	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed {
 		d.event(EventNormal, "Promoting", "HandOver", fmt.Sprintf("Release %d of revision %s has passed its last step", d.st.Release.Number, d.st.Canary.Revision))
 		d.goToAll(v1alpha1.StageAdopting)
 		return

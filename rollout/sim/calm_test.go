@@ -238,7 +238,7 @@ func (w *World) checkTraffic() {
 			w.violate("L4", "route %d is not the user's", i)
 		}
 	}
-	if w.routed() && (sv.canary.exists || sv.user.pin != hash{} && !w.isHeldBack(w.status())) {
+	if w.shielded() && (sv.canary.exists || sv.user.pin != hash{} && !w.isHeldBack(w.status())) {
 		w.violate("L4", "Services of the release are left")
 	}
 	if w.target.live().vetoed && !w.isLost() {

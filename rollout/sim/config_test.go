@@ -22,6 +22,8 @@ type Config struct {
 	Quota int32
 	// Routes is their number; 0 is the native provider.
 	Routes int
+	// Switched says that the spec names the Service and no route.
+	Switched bool
 	// Hold mode of the cluster. Policies says which of the other policies are
 	// there: pin, split.
 	Hold            v1alpha1.HoldMode
@@ -93,12 +95,15 @@ func (c *Config) spec() v1alpha1.RolloutSpec {
 	}
 	if c.Routes > 0 {
 		spec.Traffic = &v1alpha1.Traffic{OtherCallers: c.OtherCallers, RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
-		if c.Preview {
-			spec.Traffic.PreviewServiceName = previewName
-		}
 		if c.Sessions {
 			spec.Traffic.SessionAffinity = &v1alpha1.SessionAffinity{}
 		}
+	}
+	if c.Switched {
+		spec.Traffic = &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: "web"}}}
+	}
+	if c.Preview {
+		spec.Traffic.PreviewServiceName = previewName
 	}
 	return spec
 }
@@ -116,10 +121,13 @@ func approved(names ...string) []v1alpha1.ApprovalGate {
 }
 
 // stepLists are the plans that schedules choose from, and edit to.
-func stepLists(routed bool) [][]v1alpha1.Step {
+func (c *Config) stepLists() [][]v1alpha1.Step {
+	if c.Switched {
+		return switchedSteps()
+	}
 	two := []v1alpha1.ApprovalGate{{Name: "sre", MinApprovals: 2, ChangeAuthor: v1alpha1.ChangeAuthorExcluded}}
 	timed := []v1alpha1.ApprovalGate{{Name: "qa", MinApprovals: 1, Ask: v1alpha1.AskImmediately, Timeout: "5m", OnTimeout: v1alpha1.HoldActionRollback}}
-	if !routed {
+	if c.Routes == 0 {
 		return [][]v1alpha1.Step{
 			{{Weight: pct(10), Gates: held("0s")}, {Weight: pct(30), Gates: held("0s")}, {Weight: pct(30), Replicas: pods("100%"), Gates: held("0s")}},
 			{{Replicas: pods("1"), Gates: held("1m")}, {Replicas: pods("50%"), Gates: held("30s")}},
@@ -170,7 +178,7 @@ func randomConfig(rng *rand.Rand) Config {
 	if one(8) {
 		c.Quota = c.Replicas + c.Surge + int32(rng.IntN(int(c.Replicas)+1))
 	}
-	lists := stepLists(c.Routes > 0)
+	lists := c.stepLists()
 	c.Steps = lists[rng.IntN(len(lists))]
 	if one(2) {
 		c.Analysis = &v1alpha1.Analysis{
@@ -213,7 +221,13 @@ func randomConfig(rng *rand.Rand) Config {
 			a.Enforcement = v1alpha1.EnforcementReport
 		}
 	}
-	if c.Tests = one(4); c.Tests {
+	c.Tests = one(4)
+	if c.Switched = one(5); c.Switched {
+		c.Routes, c.OtherCallers, c.Sessions = 0, "", false
+		lists = c.stepLists()
+		c.Steps = lists[rng.IntN(len(lists))]
+	}
+	if c.Tests {
 		c.Steps = tested(c.Steps)
 	}
 	return c

@@ -11,9 +11,9 @@ import (
 )
 
 // crashWorld is one release in calm weather, from a new template to its end.
-func crashWorld(routes int, hold v1alpha1.HoldMode, q quality) *World {
+func crashWorld(routes int, switched bool, hold v1alpha1.HoldMode, q quality) *World {
 	cfg := Config{Replicas: 3, Surge: 1, HistoryLimit: 10, Labelled: true, Hold: hold, PinPolicy: true, SplitPolicy: true,
-		ExemptRevert: true, Deadline: "10m", Drain: "30s", Routes: routes,
+		ExemptRevert: true, Deadline: "10m", Drain: "30s", Routes: routes, Switched: switched,
 		Steps: parseSteps("34:hold=1m,100"), Analysis: &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "golden"}}}}
 	w := newWorld(1, cfg)
 	w.Calm = true
@@ -35,21 +35,23 @@ func (w *World) end() string {
 func TestCrashes(t *testing.T) {
 	runs, most := 0, 0
 	for _, c := range []struct {
-		name   string
-		routes int
-		hold   v1alpha1.HoldMode
+		name     string
+		routes   int
+		switched bool
+		hold     v1alpha1.HoldMode
 	}{
-		{"Native", 0, v1alpha1.HoldAdmissionPolicy},
-		{"Route", 1, v1alpha1.HoldAdmissionPolicy},
-		{"HoldPaused", 1, v1alpha1.HoldPaused},
+		{"Native", 0, false, v1alpha1.HoldAdmissionPolicy},
+		{"Service", 0, true, v1alpha1.HoldAdmissionPolicy},
+		{"Route", 1, false, v1alpha1.HoldAdmissionPolicy},
+		{"HoldPaused", 1, false, v1alpha1.HoldPaused},
 	} {
 		for q := good; q < qualities; q++ {
-			plain := crashWorld(c.routes, c.hold, q)
+			plain := crashWorld(c.routes, c.switched, c.hold, q)
 			n := plain.SettleWithCrashes(plain, 0, 0)
 			want, writes := plain.end(), plain.ledger.writes
 			for first := 1; first <= n; first++ {
 				for second := first; second <= n+8; second++ {
-					w := crashWorld(c.routes, c.hold, q)
+					w := crashWorld(c.routes, c.switched, c.hold, q)
 					w.SettleWithCrashes(w, first, second)
 					if len(w.Violations) > 0 {
 						t.Fatalf("%s, pods %d, crashes after %d and %d: %v", c.name, q, first, second, w.Violations)

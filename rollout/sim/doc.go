@@ -43,6 +43,9 @@
 //	O3  S  at rest nobody is left without an answer while a version that may serve has a pod
 //	H25 W  a step with a smoke test is left only when a Job of this release and revision was
 //	       complete; at rest no release goes on whose test has failed
+//	H26 W  without a route, a selector moves to or from the canary only by way of both
+//	       versions, and only after the EndpointSlices have shown both
+//	H27 S  without a route, a step that waits has the selector that its weight means
 //	E1  S  from the adoption on nobody meets the older version
 //	I13 S  no verified pod is lost to the promotion
 //	I14 S  no template that was not promoted is rolled out by the workload

@@ -138,7 +138,7 @@ func (w *World) confirmed(p *process, e *decide.Effect) bool {
 // safe says whether canary pods may exist: no user's Service selects them,
 // unless that is wanted.
 func (w *World) safe(e *decide.Effect) bool {
-	if !w.routed() || w.cfg.OtherCallers == v1alpha1.OtherCallersShared || w.cfg.Mutant == PodsBeforePin ||
+	if !w.shielded() || w.cfg.Switched && decide.AllowedWeight(w.status()) > 0 || w.cfg.OtherCallers == v1alpha1.OtherCallersShared || w.cfg.Mutant == PodsBeforePin ||
 		e.Kind == decide.EffectScaleCanary && w.stage() == v1alpha1.StageAdopting {
 		return true
 	}
@@ -158,7 +158,7 @@ func (w *World) fitsRollout(e *decide.Effect) bool {
 		return ro.DeletionTimestamp != nil && w.sets.live().find(hashNamed(e.Revision)) != nil
 	default:
 	}
-	if w.routed() && (w.services.live().canary.exists || w.services.live().user.pin != hash{}) || w.anySplit() || w.target.live().vetoed {
+	if w.shielded() && (w.services.live().canary.exists || w.services.live().user.pin != hash{}) || w.anySplit() || w.target.live().vetoed {
 		return false
 	}
 	for i := range w.sets.live().n {
@@ -226,7 +226,7 @@ func (w *World) fitsTarget(e *decide.Effect, on *basis) bool {
 		return true
 	}
 	pin := w.services.live().user.pin
-	return !w.routed() || !w.anySplit() && w.allProcessed() && (pin == hash{} || pin == c.hash)
+	return !w.shielded() || !w.anySplit() && w.allProcessed() && (pin == hash{} || pin == c.hash)
 }
 
 // evenSets says whether every active set of the workload has its size.
@@ -348,14 +348,17 @@ func (w *World) performService(p *process, e *decide.Effect) {
 	switch e.Kind {
 	case decide.EffectPin:
 		s.user.pin = hashNamed(e.Revision)
-		s.user.lead = w.fit(&s.user, s.user.pin.template, w.status())
+		s.user.lead = w.fit(&s.user, cmp.Or(s.user.pin.template, hashNamed(w.status().Stable.Revision).template, w.running()), w.status())
+		if w.cfg.Switched {
+			s.user.stamp = p.seq
+		}
 		s.user.rv++
 	case decide.EffectWiden:
 		left := w.target.live().template
 		if e.Revision != "" {
 			left = hashNamed(e.Revision).template
 		}
-		s.user.pin, s.user.lead = hash{}, w.fit(&s.user, left, w.status())
+		s.user.pin, s.user.stamp, s.user.lead = hash{}, 0, w.fit(&s.user, left, w.status())
 		s.user.rv++
 	case decide.EffectEnsureBackend:
 		s.canary.ownerUID = w.target.live().uid

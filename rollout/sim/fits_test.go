@@ -16,6 +16,9 @@ func (w *World) fits(p *process, e *decide.Effect, on *basis) bool {
 	case decide.EffectPause, decide.EffectUnpause, decide.EffectBeginHandOver, decide.EffectEndHandOver:
 		return w.fitsTarget(e, on)
 	case decide.EffectPin, decide.EffectEnsureBackend, decide.EffectDeleteBackend:
+		if w.cfg.Switched {
+			return w.fitsSwitch(p, e)
+		}
 		return w.fitsService(p, e)
 	case decide.EffectSetWeight, decide.EffectRestoreRoute:
 		return w.fitsRoute(p, e)

@@ -69,7 +69,7 @@ func (w *World) turnService(t template) {
 // renewService deletes the user's Service and makes it again, as tools do that replace by
 // force. Nothing of Weir's is on the new one.
 func (w *World) renewService() {
-	if !w.routed() {
+	if !w.shielded() {
 		return
 	}
 	s := &w.services.next().user
@@ -83,12 +83,12 @@ func (w *World) renewService() {
 func (p *process) observeUser(in *decide.Input, sv *service, sl *slice) decide.Backend {
 	canary, stable := hashNamed(in.Rollout.Status.Canary.Revision), hashNamed(in.Rollout.Status.Stable.Revision)
 	b := decide.Backend{Name: "web", Exists: in.Fresh || sv.pin != (hash{}), Revision: pinName(sv.pin), Seen: pinName(sl.seen),
-		ReadyCanary: sl.count(canary)}
+		ReadyCanary: sl.count(canary), Stamp: sv.stamp}
 	b.Ports = portNames[sv.lead : sv.lead+1]
 	if p.w.cfg.Turns && stable.template != 0 {
 		t := p.w.target.at(p.View[kindTarget])
 		b.Apart = !sv.asked.reaches(stable.template) && sv.asked.reaches(t.template)
-		b.Outdated = sv.pin != (hash{}) && !sv.lead.reaches(sv.pin.template) && p.w.fit(sv, sv.pin.template, &in.Rollout.Status) != sv.lead
+		b.Outdated = !sv.pin.isWide() && !sv.lead.reaches(sv.pin.template) && p.w.fit(sv, sv.pin.template, &in.Rollout.Status) != sv.lead
 	}
 	return b
 }
@@ -107,7 +107,7 @@ func (w *World) checkReached() {
 	if w.leader.decision.Waiting.Reason == decide.WaitHoldBypassed {
 		return
 	}
-	if !w.resting || !known || !w.routed() || !s.exists || t.uid == 0 || t.replicas == 0 || w.ledger.recreated || w.ledger.leftPaused || !s.asked.reaches(t.template) {
+	if !w.resting || !known || !w.shielded() || !s.exists || t.uid == 0 || t.replicas == 0 || w.ledger.recreated || w.ledger.leftPaused || !s.asked.reaches(t.template) {
 		return
 	}
 	serves := false
@@ -117,7 +117,7 @@ func (w *World) checkReached() {
 			continue
 		}
 		serves = true
-		if (s.pin == hash{} || s.pin == o.hash) && s.lead.reaches(o.hash.template) {
+		if (s.pin.isWide() || s.pin == o.hash) && s.lead.reaches(o.hash.template) {
 			return
 		}
 	}

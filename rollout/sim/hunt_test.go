@@ -53,6 +53,9 @@ var hunts = []struct {
 	{RollBackToNothing, 20000, "", "a rollback leaves users with nothing"},
 	{OldAtTheEnd, 5000, "", "users meet the old version again when everybody trusts that it is gone"},
 	{EndedIsPassed, 20000, "", "a version goes on that its smoke test has refused"},
+	{NarrowBeforeSlices, 20000, "", "all endpoints of a Service are replaced at once"},
+	{WidenBeforeShrink, 20000, "", "a step at 20 percent begins with half of the traffic"},
+	{NoServiceSeal, 0, "switch-fenced", "a switch in flight lands after the rollback"},
 	{NoPruning, 0, "history", "the workload prefers its own old set, and restarts every pod"},
 }
 

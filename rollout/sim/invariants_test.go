@@ -206,6 +206,10 @@ func (w *World) beforeWrite(p *process, e *decide.Effect) {
 		} else {
 			w.checkShrink(p, e)
 		}
+	case decide.EffectPin:
+		if w.cfg.Switched {
+			w.checkSwitch(p, e, st)
+		}
 	case decide.EffectUnpause:
 		w.checkUnpause(p, st)
 	case decide.EffectBeginHandOver, decide.EffectAdopt:
@@ -284,7 +288,7 @@ func (w *World) checkWeight(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 func (w *World) checkSize(p *process, e *decide.Effect, st *v1alpha1.RolloutStatus) {
 	n := w.target.live().replicas
 	limit := n
-	if s := stageOf(st); !w.routed() && st.Record.StandIn != st.Canary.Revision && (s == v1alpha1.StageProgressing || s == v1alpha1.StageRollingBack || s == v1alpha1.StageAborted) {
+	if s := stageOf(st); !w.routed() && (!w.cfg.Switched || st.Record.DesiredWeight > 0) && st.Record.StandIn != st.Canary.Revision && (s == v1alpha1.StageProgressing || s == v1alpha1.StageRollingBack || s == v1alpha1.StageAborted) {
 		limit = podsFor(st.Record.DesiredWeight, n)
 	}
 	if stageOf(st) == v1alpha1.StageRollingBack && st.Release.DrainUntil != nil && e.Kind == decide.EffectScaleCanary {
@@ -387,7 +391,7 @@ func (w *World) checkHandover(p *process, st *v1alpha1.RolloutStatus) {
 		} else {
 			w.race(RacePods)
 		}
-	case w.routed() && (w.anySplit() || w.services.live().user.pin != hash{} && w.services.live().user.pin != c.hash):
+	case w.shielded() && (w.anySplit() || w.services.live().user.pin != hash{} && w.services.live().user.pin != c.hash):
 		w.violate("H5", "the handover begins before traffic follows the pods")
 	case t.template != c.hash.template:
 		w.race(RaceTemplate)
@@ -396,8 +400,11 @@ func (w *World) checkHandover(p *process, st *v1alpha1.RolloutStatus) {
 
 // checkDelete: H4, the end of it.
 func (w *World) checkDelete(p *process, e *decide.Effect, st *v1alpha1.RolloutStatus) {
-	if !w.routed() {
+	if !w.shielded() {
 		return
+	}
+	if w.cfg.Switched && p.seq == st.Record.Seq && pinName(w.services.live().user.pin) == e.Revision {
+		w.violate("H4", "pods of %s go while the Service selects no others", e.Name)
 	}
 	rs := w.routes.live()
 	for i := range rs.n {

@@ -119,6 +119,8 @@ type ledger struct {
 	// tests are the smoke tests that were complete; testFailed says that one of the release has failed.
 	tests      []job
 	testFailed bool
+	// opened says that a record of this release has allowed a Service without a route to select the canary.
+	opened bool
 	// two says that the canary has had two available pods, in the release under way.
 	two bool
 }
@@ -292,7 +294,7 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	l.changesAtStart = w.target.at(p.View[kindTarget]).changes
 	l.verdicts = l.verdicts[:0]
 	l.served, l.firstWrite, l.inFlight, l.rewritten, l.vandalised, l.sawCrash, l.faltered, l.two = false, false, false, false, false, false, false, false
-	l.podsUp, l.turnedBack, l.testFailed = false, false, false
+	l.opened, l.podsUp, l.turnedBack, l.testFailed = false, false, false, false
 	l.exposedSince = time.Time{}
 	l.wasZero = w.target.live().replicas == 0
 }

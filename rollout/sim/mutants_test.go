@@ -96,6 +96,12 @@ const (
 	OldAtTheEnd
 	// EndedIsPassed takes a smoke test that has failed for one that has succeeded.
 	EndedIsPassed
+	// NarrowBeforeSlices narrows a Service before its EndpointSlices have shown both versions.
+	NarrowBeforeSlices
+	// WidenBeforeShrink widens a Service while the surplus pods of a preview are still there.
+	WidenBeforeShrink
+	// NoServiceSeal does not stamp a Service whose selector stays as it is.
+	NoServiceSeal
 	mutants
 )
 
@@ -108,7 +114,8 @@ func (m Mutant) String() string {
 		"ShipsAtZero",
 		"WaitForTheLast",
 		"PauseIsOurs", "NothingLetGo", "TurnedIsMeant", "AnewUnseen",
-		"RollBackToNothing", "OldAtTheEnd", "EndedIsPassed"}[m]
+		"RollBackToNothing", "OldAtTheEnd", "EndedIsPassed",
+		"NarrowBeforeSlices", "WidenBeforeShrink", "NoServiceSeal"}[m]
 }
 
 // mutateInput shows the core something other than what is there.
@@ -198,6 +205,8 @@ func (w *World) mutateInput(in *decide.Input) {
 				s.Size, s.Pods = 0, 0
 			}
 		}
+	case NarrowBeforeSlices, WidenBeforeShrink, NoServiceSeal:
+		w.mutateSwitch(in)
 	case EndedIsPassed:
 		endedIsPassed(in)
 	case PauseIsOurs:

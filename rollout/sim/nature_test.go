@@ -146,7 +146,7 @@ func (w *World) fillNodes() {
 // syncSlices lets the endpoint controller act on Services and pods. It is false
 // when it has nothing to do.
 func (w *World) syncSlices() bool {
-	if !w.routed() {
+	if !w.shielded() {
 		return false
 	}
 	var now slicesOf
@@ -157,7 +157,7 @@ func (w *World) syncSlices() bool {
 		if s.available == 0 {
 			continue
 		}
-		if sv.user.pin == (hash{}) || sv.user.pin == s.hash {
+		if sv.user.pin.isWide() || sv.user.pin == s.hash {
 			now.user.add(s.hash, s.available)
 		}
 		if sv.canary.exists && sv.canary.pin == s.hash {

@@ -58,7 +58,7 @@ func (w *World) collectPreview() bool {
 // togglePreview asks for a preview in the spec, or does not any more, where the API
 // server lets users do that.
 func (w *World) togglePreview() {
-	if s := w.stage(); !w.routed() || s != v1alpha1.StageIdle && s != v1alpha1.StageAborted {
+	if s := w.stage(); !w.shielded() || s != v1alpha1.StageIdle && s != v1alpha1.StageAborted {
 		return
 	}
 	w.userRollout(func(r *v1alpha1.Rollout) {

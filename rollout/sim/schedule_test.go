@@ -155,7 +155,7 @@ func (w *World) actRarely(i int) {
 			w.togglePreview()
 			return
 		}
-		lists := stepLists(w.routed())
+		lists := w.cfg.stepLists()
 		steps := lists[w.Rand.IntN(len(lists))]
 		if w.cfg.Tests && w.chance(3, 4) {
 			steps = tested(steps)

@@ -257,6 +257,7 @@ var settings = map[string]func(*Config, string){
 	"unavailable": func(c *Config, v string) { c.Unavailable = atoi(v) },
 	"history":     func(c *Config, v string) { c.HistoryLimit = int(atoi(v)) },
 	"routes":      func(c *Config, v string) { c.Routes = int(atoi(v)) },
+	"service":     func(c *Config, v string) { c.Switched = v == "yes" },
 	"quota":       func(c *Config, v string) { c.Quota = atoi(v) },
 	"steps":       func(c *Config, v string) { c.Steps = parseSteps(v) },
 	"hold":        func(c *Config, v string) { c.Hold = v1alpha1.HoldMode(v) },
@@ -371,7 +372,7 @@ func (w *World) objects() string {
 			fmt.Fprintf(&b, "; route %d as written", i)
 		}
 	}
-	if rs.n > 0 {
+	if w.shielded() {
 		if sv.user.pin == (hash{}) {
 			b.WriteString("; Service wide")
 		} else {

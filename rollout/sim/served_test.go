@@ -29,7 +29,7 @@ func (w *World) served() int32 {
 func (w *World) condemned() int32 {
 	sv, rs, c := w.services.live(), w.routes.live(), hashNamed(w.status().Canary.Revision)
 	user := share(sv.user.pin == c, v1alpha1.FullWeight)
-	if sv.user.pin == (hash{}) {
+	if sv.user.pin.isWide() {
 		user = w.podShare(c)
 	}
 	most := user
@@ -84,7 +84,7 @@ func share(serves bool, of int32) int32 {
 func (w *World) hasPods(pin hash) bool {
 	all, underWay := w.sets.live(), w.stage().UnderWay()
 	for i := range all.n {
-		if s := &all.list[i]; s.size > 0 && s.available > 0 && s.ownerUID == w.target.live().uid && (pin == hash{} || pin == s.hash) && (underWay || s.owner == decide.OwnerTarget || s.hash == hashNamed(w.status().Record.StandIn)) {
+		if s := &all.list[i]; s.size > 0 && s.available > 0 && s.ownerUID == w.target.live().uid && (pin.isWide() || pin == s.hash) && (underWay || s.owner == decide.OwnerTarget || s.hash == hashNamed(w.status().Record.StandIn)) {
 			return true
 		}
 	}

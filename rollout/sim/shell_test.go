@@ -159,7 +159,7 @@ func (p *process) letGo(fresh bool) faults.Step {
 		if n.user.lead = w.fit(&n.user, w.running(), w.status()); !t.paused {
 			n.user.lead = n.user.asked
 		}
-		n.user.pin = hash{}
+		n.user.pin, n.user.stamp = hash{}, 0
 		n.user.rv++
 		n.canary = service{rv: n.canary.rv + 1}
 		w.log("%s lets go of the Services: their Rollout is gone", p.Term)
@@ -246,6 +246,11 @@ func (p *process) observe(fresh bool) decide.Input {
 	in.Sets = p.sets[:all.n]
 	if w.routed() {
 		p.observeRoutes(&in)
+	}
+	if w.cfg.Switched {
+		p.backends[0] = p.observeUser(&in, &w.services.at(p.View[kindServices]).user, &w.slices.at(p.View[kindSlices]).user)
+		in.Backends = p.backends[:1]
+		p.observePreview(&in)
 	}
 	p.observeStable(&in)
 	p.observeJobs(&in)

@@ -53,6 +53,9 @@ func (w *World) CheckState() {
 	}
 	w.checkStable(st, stage)
 	w.checkReached()
+	if w.cfg.Switched {
+		w.checkSwitched(st, canary, c)
+	}
 	if w.routed() {
 		w.checkBackends()
 		w.checkCallers(stage, canary, c)

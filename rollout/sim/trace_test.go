@@ -19,8 +19,8 @@ func (w *World) logSubject() {
 		return
 	}
 	c := &w.cfg
-	w.log("%d replicas, surge %d, %d routes, hold %s, %d steps, analysis %+v, few requests %t, idle %t, blind %t, onFailure %q, deletionPolicy %q, callers %q, quota %d, pin policy %t, split policy %t",
-		c.Replicas, c.Surge, c.Routes, c.Hold, len(c.Steps), c.Analysis, c.Few, c.Idle, c.Blind, c.OnFailure, c.DeletionPolicy, c.OtherCallers, c.Quota, c.PinPolicy, c.SplitPolicy)
+	w.log("%d replicas, surge %d, provider %s, %d routes, hold %s, %d steps, analysis %+v, few requests %t, idle %t, blind %t, onFailure %q, deletionPolicy %q, callers %q, quota %d, pin policy %t, split policy %t",
+		c.Replicas, c.Surge, w.provider(), c.Routes, c.Hold, len(c.Steps), c.Analysis, c.Few, c.Idle, c.Blind, c.OnFailure, c.DeletionPolicy, c.OtherCallers, c.Quota, c.PinPolicy, c.SplitPolicy)
 	w.log("qualities %v", w.quality)
 }
 

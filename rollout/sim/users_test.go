@@ -264,7 +264,7 @@ func (w *World) applyRoutes(replace bool) {
 // applyService is a GitOps tool that writes the Service as it is in Git.
 func (w *World) applyService() {
 	w.turnService(w.target.live().template)
-	if !w.routed() || w.cfg.PinPolicy || w.services.live().user.pin == (hash{}) {
+	if !w.shielded() || w.cfg.PinPolicy || w.services.live().user.pin == (hash{}) {
 		return
 	}
 	s := w.services.next()

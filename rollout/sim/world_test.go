@@ -50,6 +50,7 @@ var hashNames = func() (names [2][maxTemplates + 1]string) {
 		names[0][t] = "d" + string('A'+rune(t)-1)
 		names[1][t] = "w" + string('A'+rune(t)-1)
 	}
+	names[1][0] = v1alpha1.PinBoth
 	return names
 }()
 
@@ -77,6 +78,9 @@ func (h hash) name() string { return setNames[h.index()][h.template] }
 
 // hashNamed is the hash of a revision.
 func hashNamed(revision string) hash {
+	if revision == v1alpha1.PinBoth {
+		return both
+	}
 	for i := range hashNames {
 		for t := 1; t <= maxTemplates; t++ {
 			if hashNames[i][t] == revision {
@@ -356,6 +360,9 @@ func (w *World) routed() bool { return w.cfg.Routes > 0 }
 func (w *World) provider() v1alpha1.TrafficProvider {
 	if w.routed() {
 		return v1alpha1.ProviderGatewayAPI
+	}
+	if w.cfg.Switched {
+		return v1alpha1.ProviderService
 	}
 	return v1alpha1.ProviderKubernetes
 }

@@ -162,7 +162,7 @@ func (c *Client) mayReturn(p pair) bool {
 
 // routed is true if routes carry the split, or carry what is left of one.
 func routed(rollout *v1alpha1.Rollout) bool {
-	return rollout.Spec.Traffic != nil || len(rollout.Status.Traffic.Routes) > 0
+	return rollout.Spec.Traffic != nil && !switched(rollout) || len(rollout.Status.Traffic.Routes) > 0
 }
 
 // pairs are the user's Services behind the routes, by name: those of the
@@ -260,7 +260,7 @@ func (s *snapshot) backend(service *corev1.Service, endpointSlices []discoveryv1
 	fact := decide.Backend{
 		Name:     service.Name,
 		Exists:   true,
-		Revision: service.Spec.Selector[HashLabel],
+		Revision: pinOf(service),
 		Seen:     seen(endpointSlices),
 		Stamp:    fence.StampOf(service),
 	}
@@ -295,8 +295,8 @@ func (s *snapshot) userFact(service *corev1.Service, endpointSlices []discoveryv
 // would miss the Service when it gets some. One behind the routes has to be narrowed, and a
 // Deployment that stays at zero is no reason to refuse a release.
 func (c *Client) stranger(ctx context.Context, s *snapshot, p pair, apart bool, endpointSlices []discoveryv1.EndpointSlice) (string, error) {
-	narrowed := apart || routed(s.rollout) && !shared(s.rollout)
-	if !s.live || s.target == nil || !narrowed || p.user.Spec.Selector[HashLabel] != "" {
+	narrowed := apart || switched(s.rollout) || routed(s.rollout) && !shared(s.rollout)
+	if !s.live || s.target == nil || !narrowed || pinOf(p.user) != "" {
 		return "", nil
 	}
 	if p.beside {

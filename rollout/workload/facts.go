@@ -58,7 +58,7 @@ func (f Facts) Beside() []string {
 
 // Observe reads the workload of a Rollout. behind are the Services that were
 // found behind its routes; those that do not select the workload's pods are
-// left out of the Facts. Without routes it is empty, and so are the Backends.
+// left out of the Facts. Without routes it is empty, and spec.traffic.serviceRefs takes its place.
 //
 // With live everything is read from the API server; of the pods, those of the
 // canary. Without, the Facts come
@@ -97,7 +97,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		// Caches have what it takes to tell only for workloads in a handover.
 		facts.Target.ActsPaused = c.actsPaused(s.target)
 	}
-	found, err := c.observeServices(ctx, s, behind)
+	found, err := c.observeServices(ctx, s, slices.Concat(behind, switchedNames(rollout)))
 	if err != nil {
 		return Facts{}, err
 	}

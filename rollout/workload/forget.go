@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -21,13 +22,13 @@ import (
 // Somebody has taken the Rollout's finalizer off, or a process that was stopped has
 // written too late.
 func (c *Client) Forget(ctx context.Context, namespace, rollout string) (bool, error) {
-	gone, err := c.forgetSets(ctx, namespace, rollout)
-	if err != nil || !gone {
-		return false, err
-	}
 	var services corev1.ServiceList
 	if err := c.live.List(ctx, &services, client.InNamespace(namespace), client.MatchingLabels{v1alpha1.RolloutLabel: rollout}); err != nil {
 		return false, fmt.Errorf("cannot list the Services of Rollout %q: %w", rollout, err)
+	}
+	gone, err := c.forgetSets(ctx, namespace, rollout, services.Items)
+	if err != nil || !gone {
+		return false, err
 	}
 	for i := range services.Items {
 		if err := c.forgetService(ctx, &services.Items[i], rollout); err != nil {
@@ -39,7 +40,7 @@ func (c *Client) Forget(ctx context.Context, namespace, rollout string) (bool, e
 
 // forgetSets deletes the sets that Weir made for a Rollout, as deleteCanary does. It is
 // true when there is none.
-func (c *Client) forgetSets(ctx context.Context, namespace, rollout string) (bool, error) {
+func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, services []corev1.Service) (bool, error) {
 	var sets appsv1.ReplicaSetList
 	if err := c.live.List(ctx, &sets, client.InNamespace(namespace), client.MatchingLabels{v1alpha1.ManagedLabel: rollout}); err != nil {
 		return false, fmt.Errorf("cannot list the ReplicaSets of Rollout %q: %w", rollout, err)
@@ -53,7 +54,12 @@ func (c *Client) forgetSets(ctx context.Context, namespace, rollout string) (boo
 		}
 		gone = false
 		var err error
+		dependent := slices.IndexFunc(services, func(s corev1.Service) bool {
+			return s.Labels[v1alpha1.ManagedLabel] == "" && pinOf(&s) == set.Labels[HashLabel]
+		})
 		switch {
+		case dependent >= 0: // Its callers need the other pods before these go.
+			err = c.forgetService(ctx, &services[dependent], rollout)
 		case leaving:
 		case replicas(set.Spec.Replicas) > 0:
 			before := set.DeepCopy()

@@ -33,6 +33,12 @@ func TestForget(t *testing.T) {
 			want:   []string{`patch web-` + v2 + ` {"metadata":{"resourceVersion":"999"},"spec":{"replicas":0}}`},
 			going:  true,
 		},
+		"Switched": {
+			reason: "A Service that selects only the canary is widened before its pods go.",
+			objs:   []client.Object{canarySet(2), service(pinned(v2))},
+			want:   []string{`patch web {"metadata":{"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`},
+			going:  true,
+		},
 		"SetIsGoing": {
 			reason: "Not all of its pods are on their way out.",
 			objs:   []client.Object{canarySet(2, going), service(pinned(stableHash))},

@@ -172,6 +172,9 @@ func listens(t *corev1.PodTemplateSpec, port intstr.IntOrString) bool {
 // stable one has not, and has what the Service had when it became stable. So a Service that is
 // only odd stays as it is.
 func (s *snapshot) fit(service *corev1.Service, revision string) front {
+	if revision == v1alpha1.PinBoth {
+		revision = s.rollout.Status.Stable.Revision // If it cannot fit both, stable has to serve.
+	}
 	written := writtenOf(service)
 	newest, of := s.templateOf(""), s.templateOf(revision)
 	if newest == nil || of == nil {

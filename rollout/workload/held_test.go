@@ -45,7 +45,7 @@ func TestTurnWarning(t *testing.T) {
 	if len(turnWarnings(r, facts)) != 1 {
 		t.Errorf("warnings %q", turnWarnings(r, facts))
 	}
-	r.Spec.Traffic = &v1alpha1.Traffic{}
+	r.Spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
 	if len(turnWarnings(r, facts)) != 0 {
 		t.Errorf("with routes the canary has a Service of its own: %q", turnWarnings(r, facts))
 	}

@@ -168,6 +168,9 @@ func narrow(service *corev1.Service, revision string) {
 		service.Spec.Selector = map[string]string{}
 	}
 	service.Spec.Selector[HashLabel] = revision
+	if revision == v1alpha1.PinBoth {
+		delete(service.Spec.Selector, HashLabel)
+	}
 	setLabel(service, v1alpha1.PinLabel, revision)
 }
 

@@ -37,6 +37,10 @@ func (c *Client) problems(ctx context.Context, s *snapshot, found frontage) ([]d
 		return nil, err
 	}
 	problems = append(problems, adopting...)
+	if switched(s.rollout) {
+		switching, err := c.switchProblems(ctx, s, found)
+		return slices.Concat(problems, switching, s.previewProblems(found)), err
+	}
 	problems = append(problems, s.serviceProblems(found)...)
 	return append(problems, s.previewProblems(found)...), nil
 }

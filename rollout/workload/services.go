@@ -27,7 +27,15 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 	if err != nil {
 		return err
 	}
+	service, err := c.fenced(ctx, basis, effect.Name)
+	if err != nil {
+		return err
+	}
 	switch status := &basis.Rollout.Status; {
+	case effect.Raise:
+		err = s.checkCanarySize(effect.Size)
+	case switched(basis.Rollout) && (effect.Revision == v1alpha1.PinBoth || effect.Revision == pinOf(service)):
+		// No endpoint goes away.
 	case status.Record.StandIn == effect.Revision:
 		if s.hasAvailable(status.Stable.Revision) == nil {
 			return unmet("stable revision %q has pods again, so revision %q does not stand in for it", status.Stable.Revision, effect.Revision)
@@ -44,18 +52,16 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 	if err != nil {
 		return err
 	}
-	service, err := c.fenced(ctx, basis, effect.Name)
-	if err != nil {
-		return err
-	}
-	if !s.selectedBy(service) {
+	if s.target != nil && !s.selectedBy(service) && (!switched(basis.Rollout) || pinOf(service) == "") {
 		return unmet("Service %q does not select the pods of Deployment %q", service.Name, s.target.Name)
 	}
 	before := service.DeepCopy()
 	s.fit(service, effect.Revision).put(service, s.fit(service, ""))
-	setLabel(service, v1alpha1.PinLabel, effect.Revision)
 	setLabel(service, v1alpha1.RolloutLabel, basis.Rollout.Name)
-	service.Spec.Selector[HashLabel] = effect.Revision
+	narrow(service, effect.Revision)
+	if switched(basis.Rollout) {
+		basis.stamp(service) // Even if nothing else changes, so that a switch in flight fails.
+	}
 	if equality.Semantic.DeepEqual(before, service) {
 		return nil
 	}
@@ -143,7 +149,7 @@ func (c *Client) leaveFor(ctx context.Context, service *corev1.Service) error {
 // left the label that stands for its pin.
 func hasLostPin(service *corev1.Service) bool {
 	label := service.Labels[v1alpha1.PinLabel]
-	return label != "" && label != v1alpha1.PinOff && service.Spec.Selector[HashLabel] == ""
+	return label != "" && label != v1alpha1.PinOff && pinOf(service) == ""
 }
 
 // unpin takes the pin and every mark of Weir's off a Service of the user's. What it has of
@@ -282,10 +288,15 @@ func (c *Client) deleteBackend(ctx context.Context, basis Basis, effect decide.E
 // every Service of the user's is narrowed to stable, and the endpoint
 // controller has acted on it.
 func (c *Client) checkPinned(ctx context.Context, basis Basis) error {
-	if basis.Routes == nil || shared(basis.Rollout) {
+	status := &basis.Rollout.Status
+	switch {
+	case switched(basis.Rollout):
+		if decide.AllowedWeight(status) > 0 {
+			basis.Services = nil // These may select the canary.
+		}
+	case basis.Routes == nil || shared(basis.Rollout):
 		return nil
 	}
-	status := &basis.Rollout.Status
 	if status.Record.StandIn == status.Canary.Revision && status.Record.StandIn != "" {
 		return nil // They are to meet it, since nobody else serves them.
 	}
@@ -311,7 +322,7 @@ func (c *Client) checkNarrowed(ctx context.Context, basis Basis, revisions ...st
 		if err := c.live.Get(ctx, key(basis.Rollout, name), service); err != nil {
 			return fmt.Errorf("cannot read Service %q: %w", name, err)
 		}
-		if have, shown := service.Spec.Selector[HashLabel], seen(slicesOf[name]); have != shown || !slices.Contains(revisions, have) {
+		if have, shown := pinOf(service), seen(slicesOf[name]); have != shown || !slices.Contains(revisions, have) {
 			return unmet("Service %q is narrowed to %q and its endpoints to %q, not to %q", name, have, shown, revisions)
 		}
 	}

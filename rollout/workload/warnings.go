@@ -35,6 +35,10 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 func turnWarnings(rollout *v1alpha1.Rollout, facts Facts) []string {
 	var warnings []string
 	for _, b := range facts.Backends {
+		if switched(rollout) && b.Apart {
+			warnings = append(warnings, fmt.Sprintf(
+				"Service %q was changed to a port or label that only the new version has, so it cannot select both versions and switches all at once: use a named port and labels that both have", b.Name))
+		}
 		if rollout.Spec.Traffic == nil && b.Apart {
 			warnings = append(warnings, fmt.Sprintf(
 				"Service %q was changed to match only the new version, so all its callers switch at once at the promotion: name the port in the Service, or split a route with spec.traffic", b.Name))

@@ -78,6 +78,9 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
 - apiGroups: [autoscaling]
   resources: [horizontalpodautoscalers]
   verbs: [list]
+- apiGroups: [elbv2.k8s.aws]
+  resources: [targetgroupbindings]
+  verbs: [list]
 # Its traffic: Services narrowed to stable, the canary's Service, the routes.
 - apiGroups: [""]
   resources: [services]

@@ -63,7 +63,7 @@ func withoutRequests(r *v1alpha1.Rollout) {
 	r.Status.Release = v1alpha1.ReleaseStatus{Number: 4, Stage: v1alpha1.StageProgressing, VerifiedAt: &began}
 	r.Status.Canary.Revision = "w2"
 	step := gate.Step{
-		Terms: decide.Terms(r, 10, true), Now: noon, Since: began.Time,
+		Terms: decide.Terms(r, 10, v1alpha1.ProviderGatewayAPI), Now: noon, Since: began.Time,
 		Verdict: &gate.Verdict{Step: v1alpha1.VerdictNoFailure, PassAt: noon.Add(9 * time.Hour), SoonestPass: noon.Add(9 * time.Hour)},
 	}
 	r.Status.Release.Gates = gate.Statuses(step.Weigh().Gates)

@@ -73,12 +73,16 @@ func (e *explanation) observe(ctx context.Context, c client.Client, r *v1alpha1.
 // follows the EndpointSlices.
 func splitByPods(ctx context.Context, c client.Client, r *v1alpha1.Rollout) (string, error) {
 	status := &r.Status
-	if status.Traffic.Provider != v1alpha1.ProviderKubernetes || !status.Release.Stage.UnderWay() {
+	byPods := status.Traffic.Provider == v1alpha1.ProviderKubernetes || status.Traffic.Provider == v1alpha1.ProviderService
+	if !byPods || !status.Release.Stage.UnderWay() {
 		return "", nil
 	}
 	share, err := readPodShare(ctx, c, r.Namespace, status.Stable.Revision, status.Canary.Revision)
 	if err != nil {
 		return "", fmt.Errorf("cannot tell the canary's share of the pods: %w", err)
+	}
+	if status.Traffic.Provider == v1alpha1.ProviderService {
+		share.services = status.Traffic.Services // The others select only the stable version.
 	}
 	behind := "no Service"
 	if len(share.services) > 0 {

@@ -140,7 +140,7 @@ func stepsOf(r *v1alpha1.Rollout) []step {
 	if !stage.GoesUp() && stage != v1alpha1.StageAdopting {
 		return nil
 	}
-	exposures := decide.Exposures(&r.Spec, r.Status.Stable.Replicas, r.Spec.Traffic != nil)
+	exposures := decide.Exposures(&r.Spec, r.Status.Stable.Replicas, r.Spec.Provider())
 	steps := make([]step, len(exposures))
 	for i, e := range exposures {
 		current := int(r.Status.Release.StepIndex)

@@ -237,6 +237,12 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - elbv2.k8s.aws
+  resources:
+  - targetgroupbindings
+  verbs:
+  - list
+- apiGroups:
   - ""
   resources:
   - services
@@ -413,6 +419,12 @@ rules:
   - autoscaling
   resources:
   - horizontalpodautoscalers
+  verbs:
+  - list
+- apiGroups:
+  - elbv2.k8s.aws
+  resources:
+  - targetgroupbindings
   verbs:
   - list
 - apiGroups:

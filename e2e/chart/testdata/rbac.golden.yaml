@@ -140,6 +140,12 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - elbv2.k8s.aws
+  resources:
+  - targetgroupbindings
+  verbs:
+  - list
+- apiGroups:
   - ""
   resources:
   - services

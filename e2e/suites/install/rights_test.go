@@ -31,10 +31,10 @@ import (
 const patience = 90 * time.Second
 
 // namespaces of the stories.
-const routed, grpc, native, volume, stranger = "routed", "grpc", "native", "volume", "stranger"
+const routed, grpc, native, volume, stranger, switched = "routed", "grpc", "native", "volume", "stranger", "switched"
 
 // namespaces are all of them.
-func namespaces() []string { return []string{routed, grpc, native, volume, stranger} }
+func namespaces() []string { return []string{routed, grpc, native, volume, stranger, switched} }
 
 // unused rights, with the reason why they are granted all the same.
 func unused() map[audit.Right]string {
@@ -53,6 +53,7 @@ func unused() map[audit.Right]string {
 		"patch events.k8s.io/events":                        series,
 		"update weir.dev/rollouts/finalizers":               "asked for by the plugin OwnerReferencesPermissionEnforcement, which is off here",
 		"list gateway.networking.k8s.io/backendtlspolicies": "asked for where the cluster serves that kind, which it does not here",
+		"list elbv2.k8s.aws/targetgroupbindings":            "asked for where the cluster serves that kind: suites/release does so with these roles",
 		"get linkerd.io/serviceprofiles":                    linkerd,
 		"list linkerd.io/serviceprofiles":                   linkerd,
 		"watch linkerd.io/serviceprofiles":                  linkerd,
@@ -125,7 +126,7 @@ func stories(t *testing.T, w *stage.World) {
 	securedSource(t, w)
 	t.Run("stories", func(t *testing.T) {
 		for name, story := range map[string]func(*testing.T, *stage.Shop){
-			routed: routedStory, grpc: grpcStory, native: nativeStory, volume: volumeStory, stranger: strangerStory,
+			routed: routedStory, grpc: grpcStory, native: nativeStory, volume: volumeStory, stranger: strangerStory, switched: switchedStory,
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -216,6 +217,16 @@ func nativeStory(t *testing.T, s *stage.Shop) {
 	must(t, s.Release(t.Context(), "v2", nil))
 	await(t, s, "the first step", stage.AtStep(0))
 	deleteRollout(t, s)
+}
+
+// switchedStory has a Service without a route.
+func switchedStory(t *testing.T, s *stage.Shop) {
+	must(t, s.CreateShop(t.Context(), stage.ShopOptions{Native: true, Replicas: 1}))
+	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+		Traffic: &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: stage.Name}}}, Steps: []v1alpha1.Step{stage.Hold(100, "1s")},
+	}))
+	must(t, s.Release(t.Context(), "v2", nil))
+	await(t, s, "the promotion", stage.Promoted(1))
 }
 
 // volumeStory has a volume that one node alone can mount, which Weir has to look up.

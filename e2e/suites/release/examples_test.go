@@ -89,10 +89,7 @@ func TestExamples(t *testing.T) {
 		},
 		"04-blue-green.yaml": {
 			workload: "api", rate: gatewayRate, edit: []string{"hold: 15m", "hold: 2s"},
-			during: func(r *exampleRun) {
-				r.await("the question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval switch 0/1" })
-				r.cli(0, harness.Admin, "approve", r.workload, "switch")
-			},
+			during:   approveSwitch,
 			promises: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},
 		},
 		"05-experiment.yaml": {
@@ -133,6 +130,11 @@ func TestExamples(t *testing.T) {
 			before:   resolvePreview,
 			promises: []string{"1/3 at 0%", "2/3 at 25%", "3/3 at 100%"},
 		},
+		"20-service-without-route.yaml": {
+			workload: "stock", native: true, edit: []string{"hold: 15m", "hold: 2s"},
+			during:   approveSwitch,
+			promises: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},
+		},
 	}
 	files, err := filepath.Glob(filepath.Join(examples, "*"))
 	must(t, err)
@@ -156,6 +158,12 @@ func TestExamples(t *testing.T) {
 	for name := range cases {
 		t.Errorf("docs/examples/%s does not exist", name)
 	}
+}
+
+// approveSwitch answers the question of a blue/green release.
+func approveSwitch(r *exampleRun) {
+	r.await("the question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval switch 0/1" })
+	r.cli(0, harness.Admin, "approve", r.workload, "switch")
 }
 
 // run releases a second version of the workload by the example.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/stage"
 )
@@ -25,15 +26,18 @@ var world *stage.World
 // MutatingAdmissionPolicy, where Deployments stay paused between releases.
 var withoutMutatingPolicies = os.Getenv("WEIR_E2E_HOLD") == string(v1alpha1.HoldPaused)
 
+// shown is what the suite has shown for the table of providers.
+var shown = matrix.New(matrix.Release)
+
 func TestMain(m *testing.M) {
 	flags := []string{"--scrape-interval=1s"}
 	if withoutMutatingPolicies {
 		flags = append(flags, "--disable-mutating-policies")
 	}
-	os.Exit(harness.Main(m, "release", flags, func(ctx context.Context, s *harness.Sandbox) (err error) {
+	os.Exit(shown.Check(harness.Main(m, "release", flags, func(ctx context.Context, s *harness.Sandbox) (err error) {
 		world, err = stage.NewWorld(ctx, s, stage.Options{WithoutMutatingPolicies: withoutMutatingPolicies, JobGates: true})
 		return err
-	}))
+	})))
 }
 
 // Rates of the loads, in requests a second: enough for a verdict in seconds,

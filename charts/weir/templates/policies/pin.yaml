@@ -7,6 +7,9 @@
 # Whatever others write during a release, the labels and the revision in the
 # selector stay: nothing undoes the pin, and nobody sees a drift.
 #
+# A Service without a route also moves to the new revision, and in between has the
+# pin "both": it keeps its labels, and its selector names no revision.
+#
 # What came with a version that is still held may not fit the one that has the Service: other
 # labels, or another port. In its place Weir writes what that version needs, and says so in the
 # annotation weir.dev/held. Whoever writes the same again changes nothing. What is new comes
@@ -80,9 +83,10 @@ spec:
           && oldObject.spec.ports.exists(o, o.port == p.port && o.?protocol.orValue('TCP') == p.?protocol.orValue('TCP')),
           JSONPatch{op: 'add', path: '/spec/ports/' + string(i) + '/targetPort', value: oldObject.spec.ports.filter(o,
           o.port == p.port && o.?protocol.orValue('TCP') == p.?protocol.orValue('TCP'))[0].targetPort})
-          + (variables.pin != '' && has(object.spec.selector)
+          + (!(variables.pin in ['', 'both']) && has(object.spec.selector)
           ? [JSONPatch{op: 'add', path: '/spec/selector/pod-template-hash', value: variables.pin}] : [])
-          + (variables.pin == '' && variables.selected != '' && variables.selected in [variables.old, variables.said]
+          + (variables.selected != '' && (variables.pin == 'both' && !variables.selector
+          || variables.pin == '' && variables.selected in [variables.old, variables.said])
           ? [JSONPatch{op: 'remove', path: '/spec/selector/pod-template-hash'}] : [])
           + (variables.pin == '' && !(variables.said in ['', 'off'])
           ? [JSONPatch{op: 'remove', path: '/metadata/labels/weir.dev~1pin'}] : [])

@@ -2,8 +2,10 @@ package lint
 
 import (
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -44,6 +46,9 @@ func between(objects []Object) []Finding {
 		for _, problem := range deploymentProblems(&r, objects) {
 			warn("spec.workloadRef", "%s", problem)
 		}
+		for _, problem := range switchProblems(&r, objects) {
+			warn("spec.traffic.serviceRefs", "%s", problem)
+		}
 	}
 	return findings
 }
@@ -61,6 +66,9 @@ func foreign(o *Object) string {
 func references(r *v1alpha1.Rollout) []reference {
 	refs := []reference{{"spec.workloadRef.name", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name}}
 	if traffic := r.Spec.Traffic; traffic != nil {
+		for i, ref := range traffic.ServiceRefs {
+			refs = append(refs, reference{fmt.Sprintf("spec.traffic.serviceRefs[%d].name", i), "Service", ref.Name})
+		}
 		for i, ref := range traffic.RouteRefs {
 			refs = append(refs, reference{fmt.Sprintf("spec.traffic.routeRefs[%d].name", i), ref.Kind, ref.Name})
 		}
@@ -106,6 +114,25 @@ func deploymentProblems(r *v1alpha1.Rollout, objects []Object) []string {
 			continue
 		}
 		for _, problem := range workload.DeploymentProblems(&d) {
+			texts = append(texts, problem.Message)
+		}
+	}
+	return texts
+}
+
+// switchProblems says why the Services of a Rollout without routes cannot be switched.
+func switchProblems(r *v1alpha1.Rollout, objects []Object) []string {
+	if r.Spec.Provider() != v1alpha1.ProviderService {
+		return nil
+	}
+	var texts []string
+	for _, o := range objects {
+		var service corev1.Service
+		if o.GetKind() != "Service" || !slices.Contains(r.Spec.Traffic.ServiceRefs, v1alpha1.ServiceReference{Name: o.GetName()}) ||
+			!isBeside(r.Namespace, o.GetNamespace()) || runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &service) != nil {
+			continue
+		}
+		for _, problem := range workload.SwitchProblems(&service) {
 			texts = append(texts, problem.Message)
 		}
 	}

@@ -48,3 +48,19 @@ func TestTraffic(t *testing.T) {
 		})
 	}
 }
+
+// TestSwitchedService checks a Service that is in the same files as its Rollout.
+func TestSwitchedService(t *testing.T) {
+	const rollout = "apiVersion: weir.dev/v1alpha1\nkind: Rollout\nmetadata: {name: web}\n" +
+		"spec: {workloadRef: {kind: Deployment, name: web}, traffic: {serviceRefs: [{name: storefront}]}}\n"
+	l := newLinter(t)
+	for service, want := range map[string]string{
+		"metadata: {name: storefont}":                                        "storefont?",
+		"metadata: {name: storefront}\nspec: {externalTrafficPolicy: Local}": "has externalTrafficPolicy Local",
+	} {
+		findings, _ := check(t, l, strings.NewReader(rollout+"---\napiVersion: v1\nkind: Service\n"+service))
+		if len(findings) != 1 || !strings.Contains(findings[0].Message, want) {
+			t.Errorf("want one finding with %q, got %+v", want, findings)
+		}
+	}
+}

@@ -112,15 +112,15 @@ type planner struct {
 	rollout   *v1alpha1.Rollout
 	templates []metrics.Template
 	required  []place
-	routed    bool
+	provider  v1alpha1.TrafficProvider
 	exposures []decide.Exposure
 }
 
 // Make plans the release of a Rollout with its templates.
 func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Template, service Service) (*Plan, error) {
-	p := &planner{service: service, rollout: rollout.DeepCopy(), templates: imagined(templates), routed: rollout.Spec.Traffic != nil}
+	p := &planner{service: service, rollout: rollout.DeepCopy(), templates: imagined(templates), provider: rollout.Spec.Provider()}
 	p.required = required(p.templates)
-	p.exposures = decide.Exposures(&rollout.Spec, service.Replicas, p.routed)
+	p.exposures = decide.Exposures(&rollout.Spec, service.Replicas, p.provider)
 	p.rollout.Spec.Paused = false
 	p.rollout.Status = v1alpha1.RolloutStatus{
 		Stable: v1alpha1.RevisionStatus{Revision: stableName}, Canary: v1alpha1.RevisionStatus{Revision: canaryName},
@@ -141,9 +141,9 @@ func (p *planner) request(w *world, step, now time.Time) metrics.Request {
 		StablePods: w.pods(false, now), CanaryPods: w.pods(true, now),
 		Requests: counted(), StableServices: []string{stableName}, CanaryServices: []string{canaryName},
 		Start: w.begin, StepStart: step, Now: now, Templates: p.templates,
-		NextWeight: decide.WeightAfter(p.rollout, p.service.Replicas, p.routed),
+		NextWeight: decide.WeightAfter(p.rollout, p.service.Replicas, p.provider),
 	}
-	if p.routed {
+	if t := p.rollout.Spec.Traffic; t != nil && len(t.RouteRefs) > 0 {
 		r.Weight = decide.AllowedWeight(&p.rollout.Status)
 	}
 	if a := p.rollout.Spec.Analysis; a != nil {

@@ -31,7 +31,7 @@ func memory() v1alpha1.Metric {
 func rollout(change func(*v1alpha1.RolloutSpec)) *v1alpha1.Rollout {
 	ten := intstr.FromInt32(10)
 	r := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{
-		Traffic: &v1alpha1.Traffic{}, Steps: []v1alpha1.Step{{Weight: &ten}}, Analysis: &v1alpha1.Analysis{},
+		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}, Steps: []v1alpha1.Step{{Weight: &ten}}, Analysis: &v1alpha1.Analysis{},
 	}}
 	if change != nil {
 		change(&r.Spec)

@@ -50,7 +50,7 @@ func (p *planner) stay(ctx context.Context, e *evaluate.Evaluator, w *world, sta
 		}
 		v.StepStart = start
 		step := gate.Step{
-			Terms: decide.Terms(p.rollout, p.service.Replicas, p.routed), Now: now, Since: start,
+			Terms: decide.Terms(p.rollout, p.service.Replicas, p.provider), Now: now, Since: start,
 			Recorded: p.rollout.Status.Release.Gates, Verdict: &v,
 		}
 		s.Jobs = nil

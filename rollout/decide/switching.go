@@ -1,0 +1,140 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// Without a route, the selector of a Service carries the weight. It has three positions: the
+// stable version at weight 0, both versions up to 99 percent, and the canary at 100. It moves one
+// position at a time, and moves on only when the EndpointSlices have followed. So some endpoints
+// survive every change, and no proxy is ever left without any.
+//
+// ensurePinned moves selectors down and waits for no pod. ensureSwitched moves them up.
+
+// both is the position between the two versions.
+const both = v1alpha1.PinBoth
+
+// allowedPin is the highest position that the record allows for a Service.
+func (d *decider) allowedPin(b *Backend) string {
+	switch weight := AllowedWeight(d.st); {
+	case weight == 0 || !d.stage.GoesUp() || b.Beside || d.standsIn():
+		return d.base()
+	case weight == v1alpha1.FullWeight:
+		return d.st.Canary.Revision
+	case b.Apart:
+		return d.base() // It fits only one version at a time.
+	default:
+		return both
+	}
+}
+
+// loweredPin is the position of a Service after taking away what the record does not allow.
+func (d *decider) loweredPin(b *Backend) string {
+	allowed := d.allowedPin(b)
+	// A Service that has lost its pin selects both versions already.
+	stripped := b.Revision == "" && d.available > 0 && d.canary.Size <= d.size()
+	switch {
+	case allowed == b.Revision || allowed == d.base():
+		return allowed
+	case !b.Apart && (stripped || b.Revision == both || b.Revision == d.st.Canary.Revision):
+		return both
+	default:
+		return d.base()
+	}
+}
+
+// isUnfenced reports whether a write of an older record or process could still move a Service.
+func (d *decider) isUnfenced(b *Backend) bool {
+	return !b.Beside && b.Stamp < max(d.st.Record.ExposureSeq, d.st.Record.TermSeq)
+}
+
+// nextPin is the next position of a Service on its way to a revision. It is empty while the
+// EndpointSlices have to catch up.
+func (d *decider) nextPin(b *Backend, revision string) string {
+	switch canary := d.st.Canary.Revision; {
+	case b.Apart || revision == both || revision == b.Revision:
+		return revision
+	case b.Revision == both && b.Seen != both && b.Seen != revision:
+		return ""
+	case b.Revision != both && canary != "" && (revision == canary || b.Revision == canary):
+		return both
+	default:
+		return revision
+	}
+}
+
+// isSwitched reports whether the EndpointSlices of all Services show the allowed position.
+func (d *decider) isSwitched() bool {
+	return !slices.ContainsFunc(d.users, func(b Backend) bool {
+		allowed := d.allowedPin(&b)
+		return allowed != d.base() && (b.Revision != allowed || b.Seen != allowed)
+	})
+}
+
+// ensureSwitched moves the Services up to the allowed position. It is true when they are there.
+func (d *decider) ensureSwitched() bool {
+	if d.isSwitched() {
+		return true
+	}
+	// Surplus pods would get more than the allowed share, and too few would be overloaded.
+	size := d.size()
+	if !d.ensureSize() || size == 0 || d.available < size || d.canary.Pods > size {
+		return d.awaitPods()
+	}
+	for i := range d.users {
+		b := &d.users[i]
+		if allowed := d.allowedPin(b); allowed != d.base() && allowed != b.Revision && (b.Revision != both || b.ReadyCanary > 0 || !d.in.Fresh) {
+			d.pin(b, Effect{Revision: allowed, Size: size, Raise: true, Why: d.stepText()})
+		}
+	}
+	return d.await(WaitEndpoints, "the EndpointSlices of the Services to show the new version")
+}
+
+// ensureDeselected widens the Services that select only a set whose pods are about to go. It is
+// true when no Service depends on that set.
+func (d *decider) ensureDeselected(s *Set) bool {
+	done := true
+	for i := range d.users {
+		b := &d.users[i]
+		if b.Revision == s.Hash {
+			d.pin(b, Effect{Revision: both, Why: "the pods that it selects are about to go"})
+		}
+		done = done && b.Revision != s.Hash && b.Seen != s.Hash
+	}
+	return done
+}
+
+// switchedWeight is the canary's share behind the Service that sends it most, given its share
+// of all pods.
+func (d *decider) switchedWeight(ofPods int32) int32 {
+	weight := int32(0)
+	for i := range d.users {
+		switch b := &d.users[i]; {
+		case !b.Exists || b.Beside:
+		case b.Revision == "" || b.Revision == both:
+			weight = ofPods
+		case b.Revision == d.st.Canary.Revision:
+			return v1alpha1.FullWeight
+		}
+	}
+	return weight
+}
+
+// switchedText says what the current step exposes, and what the idle pods are for.
+func (d *decider) switchedText() string {
+	n, size := d.in.Target.Replicas, d.size()
+	switch weight, preview := AllowedWeight(d.st), d.st.Traffic.PreviewService; {
+	case weight == v1alpha1.FullWeight:
+		return "100% of the traffic (keeping " + words.Count(n, "old pod") + " for a rollback)"
+	case weight > 0:
+		return fmt.Sprintf("%d of %d pods", size, size+n)
+	case preview != "" && size > 0:
+		return "0% of the traffic (the new version answers at " + preview + ")"
+	default:
+		return "0% of the traffic"
+	}
+}
