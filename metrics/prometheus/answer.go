@@ -52,6 +52,18 @@ func byTime(matrix model.Matrix) map[int64][]float64 {
 	return values
 }
 
+// answeredStart is where the range of an answer begins. Servers that cache ranges, such as the
+// Thanos Query Frontend, round the start down to a multiple of the step.
+func answeredStart(looks metrics.Looks, answer map[int64][]float64) time.Time {
+	step := max(looks.Step.Milliseconds(), 1)
+	for at := range answer {
+		if at%step == 0 {
+			return looks.Start.Add(-time.Duration(looks.Start.UnixMilli()%step) * time.Millisecond)
+		}
+	}
+	return looks.Start
+}
+
 // collection puts series together that come in several answers.
 type collection struct {
 	list  []metrics.Series
@@ -148,6 +160,9 @@ func unavailable(message string, err error) error {
 
 // refusal is what the server itself says is wrong.
 func refusal(answer *promv1.Error) error {
+	if answer.Type == "cost_limit" || answer.Type == promv1.ErrExec && strings.Contains(answer.Msg, "too many samples") {
+		return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the query exceeds a limit of the source: " + shorten(answer.Msg)}
+	}
 	switch answer.Type {
 	case promv1.ErrBadData, promv1.ErrExec:
 		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: " + shorten(answer.Msg)}
@@ -181,6 +196,8 @@ func cause(err error) error {
 		return authority
 	case errors.As(err, &token) && token.Response != nil:
 		return fmt.Errorf("the token server answers %d", token.Response.StatusCode)
+	case errors.Is(err, errRateLimited):
+		return errRateLimited
 	case errors.Is(err, errRedirect):
 		return errRedirect
 	case errors.Is(err, http.ErrSchemeMismatch):

@@ -103,6 +103,8 @@ func redact(err error) error {
 	text := err.Error()
 	line, field := yamlLine.FindString(text), yamlField.FindStringSubmatch(text)
 	switch {
+	case field != nil && field[1] == "sigv4":
+		return errors.New("sigv4 is not supported: remove it, and set the URL to a signing proxy such as aws-sigv4-proxy")
 	case line != "" && field != nil:
 		return fmt.Errorf("%s: there is no field %s", line, field[1])
 	case line != "":

@@ -92,7 +92,7 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 			return nil, fmt.Errorf("spec.prometheus.httpConfigSecretRef: %w", err)
 		}
 	}
-	client, err := api.NewClient(api.Config{Address: spec.URL, RoundTripper: transport})
+	client, err := api.NewClient(api.Config{Address: spec.URL, RoundTripper: &backoff{next: &victoria{next: transport}}})
 	if err != nil {
 		return nil, fmt.Errorf("spec.prometheus.url: %w", err)
 	}
@@ -156,14 +156,16 @@ func (s *Source) Check(ctx context.Context) error {
 // Values implements metrics.Source.
 func (s *Source) Values(ctx context.Context, namespace, query string, looks metrics.Looks) ([]metrics.Value, error) {
 	looks.Start = looks.Start.Truncate(time.Millisecond)
-	answer, err := s.at(ctx, namespace, query, looks)
-	if err != nil {
-		return nil, err
-	}
+	// This comes first, so that the kind of server is known when the query is sent: see victoria.
 	newest, err := s.newest(ctx, namespace, looks)
 	if err != nil {
 		return nil, err
 	}
+	answer, err := s.at(ctx, namespace, query, looks)
+	if err != nil {
+		return nil, err
+	}
+	looks.Start = answeredStart(looks, answer)
 	values := make([]metrics.Value, looks.Count)
 	for i := range values {
 		at := looks.Start.Add(time.Duration(i) * looks.Step)
