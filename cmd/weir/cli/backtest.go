@@ -193,9 +193,24 @@ func (s *session) backtest(ctx context.Context, source metrics.Source, p *past, 
 		return stopped(ctx, err)
 	}
 	if done, err := printObject(s.out, p.out, report); done {
+		return cmp.Or(err, nothingJudged(report))
+	}
+	if err := nothingJudged(report); err != nil {
 		return err
 	}
 	return printBacktest(s.out, report)
+}
+
+// nothingJudged is an error for a report that has no failures only because it had nothing to judge.
+func nothingJudged(r *backtest.Report) error {
+	switch r.Failed.Plays {
+	case 0:
+		return fmt.Errorf("too little history: between %s and %s there is no period of %s in which enough pods of %s ran the whole time. "+
+			"Try a shorter --length, and check --pods, --pod-label and --namespace-label", clock(r.From), clock(r.To), plan.Span(r.Length.Duration), r.Workload)
+	case r.WithoutData:
+		return fmt.Errorf("data was missing in every run: %s", r.Undecided[0].Message)
+	}
+	return nil
 }
 
 // replay judges one release again.
@@ -204,8 +219,12 @@ func (s *session) replay(ctx context.Context, source metrics.Source, p *past) er
 	if err != nil {
 		return fmt.Errorf("--start %q is not a time such as 2026-03-04T12:00:00Z", p.start)
 	}
+	length := min(p.length, time.Since(start).Truncate(time.Second)) // The release may still be in progress.
+	if length <= 0 {
+		return fmt.Errorf("--start %q is not in the past: check its time zone", p.start)
+	}
 	looks, err := backtest.Replay(ctx, source, p.subject, backtest.Release{
-		Canary: regexp.MustCompile("^(?:" + p.canary + ")$"), Start: start, Length: p.length,
+		Canary: regexp.MustCompile("^(?:" + p.canary + ")$"), Start: start, Length: length,
 	})
 	if err != nil {
 		return stopped(ctx, err)

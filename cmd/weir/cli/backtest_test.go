@@ -67,6 +67,8 @@ func servePods(t *testing.T, pods []scraped) (url string, questions *int) {
 		kind, result := "scalar", any([2]any{0, "1"})
 		if i := strings.LastIndexByte(query, '['); i >= 0 { // An expression may have others.
 			kind, result = "matrix", matrix(t, pods, query[:i], query[i+1:], r.FormValue("time"))
+		} else if strings.HasPrefix(query, "group by (__name__)") {
+			kind, result = "vector", []any{map[string]any{"metric": map[string]string{"__name__": "http_requests_total"}, "value": [2]any{0, "1"}}}
 		} else if query != "1" {
 			t.Errorf("the query %s is not one for raw samples", query)
 		}
@@ -110,9 +112,15 @@ func matrix(t *testing.T, pods []scraped, selection, span, at string) any {
 // templateFile compares the failed requests of both versions.
 func templateFile(t *testing.T) string {
 	t.Helper()
+	return templateCounting(t, "http_requests_total")
+}
+
+// templateCounting is templateFile for a counter of any name.
+func templateCounting(t *testing.T, counter string) string {
+	t.Helper()
 	name := filepath.Join(t.TempDir(), "template.yaml")
 	text := "apiVersion: weir.dev/v1alpha1\nkind: AnalysisTemplate\nmetadata: {name: http-errors}\nspec:\n  metrics:\n" +
-		"    - {name: errors, type: Ratio, ratio: {bad: 'http_requests_total{code=~\"5..\"}', total: http_requests_total}}\n"
+		"    - {name: errors, type: Ratio, ratio: {bad: '" + counter + "{code=~\"5..\"}', total: " + counter + "}}\n"
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -227,8 +235,35 @@ func TestBacktestErrors(t *testing.T) {
 			}
 		})
 	}
-	out, err := run(t, "backtest", "-f", template, "--prometheus", url, "-n", "shop", "--workload", "other", "--since", "1h")
-	if err != nil || !strings.Contains(out, "No release could be judged") {
-		t.Errorf("a workload without pods is no error, and is said: %v\n%s", err, out)
+}
+
+// TestBacktestClaimsNoMore: a backtest says nothing about the future, about a metric that does not
+// exist, or by a handful of runs.
+func TestBacktestClaimsNoMore(t *testing.T) {
+	now := time.Now()
+	start := now.Add(-10 * time.Minute)
+	pods := append(stablePods(now), scraped{name: "web-7f1a-wxyz0", born: start})
+	for i := range pods {
+		pods[i].gone = now
+	}
+	url, _ := servePods(t, pods)
+	for name, tc := range map[string]struct {
+		metric string
+		args   []string
+		code   int
+		want   string
+	}{
+		"UnderWay": {"http_requests_total", []string{"--canary-pods", "web-7f1a-.*", "--start", clock(start)}, 0, "It would not have been rolled back"},
+		"Future":   {"http_requests_total", []string{"--canary-pods", "web-7f1a-.*", "--start", clock(now.Add(time.Hour))}, ExitError, "is not in the past"},
+		"NoPods":   {"http_requests_total", []string{"--workload", "other"}, ExitError, "too little history"},
+		"Mistyped": {"http_request_total", nil, ExitError, "http_request_total"},
+		"FewRuns":  {"http_requests_total", nil, 0, "--since"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, err := run(t, append([]string{"backtest", "-f", templateCounting(t, tc.metric), "--prometheus", url, "-n", "shop", "--workload", "web", "--since", "30m"}, tc.args...)...)
+			if said := fmt.Sprint(out, err); ExitCode(err) != tc.code || !strings.Contains(said, tc.want) {
+				t.Errorf("want exit code %d and %q, got %d:\n%s", tc.code, tc.want, ExitCode(err), said)
+			}
+		})
 	}
 }

@@ -11,14 +11,11 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 )
 
+// enoughPlays is how many plays without a failure say something about a template.
+const enoughPlays = 30
+
 // printBacktest prints a report for people.
 func printBacktest(w io.Writer, r *backtest.Report) error {
-	if r.Failed.Plays == 0 {
-		_, err := fmt.Fprintf(w, "No release could be judged: no stretch of %s from %s to %s had pods enough of %s that ran through it.\n"+
-			"Does this Prometheus scrape them, and do --pods, --pod-label and --namespace-label name them?\n",
-			plan.Span(r.Length.Duration), clock(r.From), clock(r.To), r.Workload)
-		return err
-	}
 	text := fmt.Sprintf("%d times a pod of %s played the canary against others of its version, for %s each, from %s to %s. %s",
 		r.Failed.Plays, r.Workload, plan.Span(r.Length.Duration), clock(r.From), clock(r.To), failures(r))
 	if r.PassedAfter != nil {
@@ -43,6 +40,9 @@ func printBacktest(w io.Writer, r *backtest.Report) error {
 // failures says how often the version failed.
 func failures(r *backtest.Report) string {
 	f := r.Failed
+	if f.Number == 0 && f.Plays < enoughPlays {
+		return fmt.Sprintf("It never failed, but fewer than %d runs prove little: use a longer --since.", enoughPlays)
+	}
 	if f.Number == 0 {
 		return fmt.Sprintf("It never failed, so fewer than %s of such releases do, with 95%% certainty.", percent(f.High))
 	}

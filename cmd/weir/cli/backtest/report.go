@@ -36,6 +36,8 @@ type Report struct {
 	Cases []Case `json:"cases"`
 	// Skipped stretches had too few pods.
 	Skipped int `json:"skipped"`
+	// WithoutData are the undecided plays whose metrics were missing.
+	WithoutData int `json:"withoutData"`
 
 	after []time.Duration
 }
@@ -156,6 +158,9 @@ func (r *Report) undecided(v metrics.Verdict) {
 		r.Undecided = append(r.Undecided, Undecided{Reason: v.Reason, Message: v.Message})
 	}
 	r.Undecided[i].Plays++
+	if v.Value == v1alpha1.VerdictNoData {
+		r.WithoutData++
+	}
 }
 
 // finish computes what rests on all plays.
