@@ -105,6 +105,9 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 	if s.appended && t.Ungated != "" {
 		t.Hold, t.Ungated = 0, "" // Nobody wrote this step, so there is nothing to make good.
 	}
+	if len(p.steps) == 0 && exposure == gate.Everybody {
+		t.Hold = gate.ImpliedHold // An analysis alone would end the last default step at once.
+	}
 	return t
 }
 
