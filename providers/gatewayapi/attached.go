@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -18,58 +17,87 @@ import (
 // tlsPolicy is the kind that tells gateways to speak TLS to a Service.
 const tlsPolicy = "BackendTLSPolicy"
 
-// tlsPolicyVersions are those in which the kind may be served, the newest first:
-// Gateway API has it as v1 since 1.4, before that as v1alpha3 alone. What is read
-// here is the same in both.
-func tlsPolicyVersions() []string {
-	return []string{gatewayv1.GroupVersion.Version, "v1alpha3"}
+// policyKind is a kind of object that tells gateways how to treat a Service.
+type policyKind struct {
+	group, kind string
+	// versions in which it may be served, the newest first. What is read here is the same in all.
+	versions []string
+	// field of the spec with one target, or a list of them.
+	field string
+	// controller that follows it, empty for any. To ask for a kind that the cluster lacks
+	// costs a request each time, so only routes of this controller do.
+	controller string
+	// remedy is a format for the name of the canary's Service.
+	remedy string
+}
+
+func policyKinds() []policyKind {
+	const extend, duplicate = "name Service %q there, too", "create a copy of it for Service %q"
+	return []policyKind{
+		{gatewayv1.GroupName, tlsPolicy, []string{"v1", "v1alpha3"}, "targetRefs", "", extend},
+		{"networking.gke.io", "HealthCheckPolicy", []string{"v1"}, "targetRef", gkeController, duplicate},
+		{"networking.gke.io", "GCPBackendPolicy", []string{"v1"}, "targetRef", gkeController, duplicate},
+		{"gateway.k8s.aws", "TargetGroupConfiguration", []string{"v1", "v1beta1"}, "targetReference", awsController, duplicate},
+	}
 }
 
 // policies looks for policies on Services, live.
 type policies struct{ live client.Reader }
 
-// attached finds a policy that applies to a user's Service and not to its twin:
-// the gateway would speak plain text to a canary that expects TLS.
-func (p policies) attached(ctx context.Context, target providers.Target, _ []*unstructured.Unstructured) error {
+// attached finds a policy that applies to a user's Service and not to its twin. The canary
+// would lose its TLS, health checks or access rules, and be blamed for the errors.
+func (p policies) attached(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error {
 	if len(target.Pairs) == 0 {
 		return nil
 	}
-	kind := schema.GroupKind{Group: gatewayv1.GroupName, Kind: tlsPolicy}
-	list, err := split.Policies(ctx, p.live, target.Namespace, kind, tlsPolicyVersions()...)
-	if err != nil {
-		return fmt.Errorf("cannot look for a %s that is in the way: %w", tlsPolicy, err)
-	}
-	for _, item := range list {
-		if err := covers(item, target.Pairs); err != nil {
-			return err
+	for _, k := range policyKinds() {
+		if k.controller != "" && !slices.ContainsFunc(routes, func(r *unstructured.Unstructured) bool { return isServedBy(r, k.controller) }) {
+			continue
+		}
+		list, err := split.Policies(ctx, p.live, target.Namespace, schema.GroupKind{Group: k.group, Kind: k.kind}, k.versions...)
+		if err != nil {
+			return fmt.Errorf("cannot look for a %s that is in the way: %w", k.kind, err)
+		}
+		for _, pair := range target.Pairs {
+			if err := k.check(list, pair); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// covers is an error when the policy is for a stable Service alone.
-func covers(item unstructured.Unstructured, pairs []providers.Pair) error {
-	var policy struct {
-		Spec struct {
-			TargetRefs []gatewayv1.LocalPolicyTargetReference `json:"targetRefs"`
-		} `json:"spec"`
-	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(item.Object, &policy); err != nil {
-		return fmt.Errorf("cannot read %s %q: %w", tlsPolicy, item.GetName(), err)
-	}
-	targets := func(service string) bool {
-		return slices.ContainsFunc(policy.Spec.TargetRefs, func(ref gatewayv1.LocalPolicyTargetReference) bool {
-			return ref.Group == "" && ref.Kind == "Service" && string(ref.Name) == service
-		})
-	}
-	for _, pair := range pairs {
-		if targets(pair.Stable) && !targets(pair.Canary) {
-			return &providers.UnsupportedError{
-				Object: tlsPolicy + "/" + item.GetName(), Field: "spec.targetRefs",
-				Problem: fmt.Sprintf("is for Service %q and not for the canary's", pair.Stable),
-				Remedy:  fmt.Sprintf("name Service %q there, too", pair.Canary),
-			}
+// check is an error when fewer of the policies apply to the canary's Service than to the stable one.
+func (k policyKind) check(list []unstructured.Unstructured, pair providers.Pair) error {
+	var stableOnly []string
+	canaryOnly := 0
+	for _, policy := range list {
+		switch stable, canary := k.hasTarget(policy, pair.Stable), k.hasTarget(policy, pair.Canary); {
+		case stable && !canary:
+			stableOnly = append(stableOnly, policy.GetName())
+		case canary && !stable:
+			canaryOnly++
 		}
 	}
-	return nil
+	if len(stableOnly) <= canaryOnly {
+		return nil
+	}
+	return &providers.UnsupportedError{
+		Object: k.kind + "/" + stableOnly[0], Field: "spec." + k.field,
+		Problem: fmt.Sprintf("is for Service %q and not for the canary's", pair.Stable),
+		Remedy:  fmt.Sprintf(k.remedy, pair.Canary),
+	}
+}
+
+// hasTarget reports whether a policy applies to a Service, which is the default kind of a target.
+func (k policyKind) hasTarget(policy unstructured.Unstructured, service string) bool {
+	spec, _ := policy.Object["spec"].(map[string]any)
+	targets, isList := spec[k.field].([]any)
+	if !isList {
+		targets = []any{spec[k.field]}
+	}
+	return slices.ContainsFunc(targets, func(item any) bool {
+		target, _ := item.(map[string]any)
+		return readBackend(target, policy.GetNamespace()).Service == service
+	})
 }

@@ -47,6 +47,7 @@ func (d dialect) Kind() split.Kind {
 		MaxRules:         maxRules,
 		MaxMatches:       maxAllMatches,
 		MaxBackends:      maxBackends,
+		MaxWeight:        gatewayMaxWeight,
 		Install:          "install the CRDs of Gateway API",
 	}
 }

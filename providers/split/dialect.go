@@ -67,6 +67,9 @@ type Kind struct {
 	// MaxBackends is the most entries that the API admits in a rule, 0 for any
 	// number.
 	MaxBackends int
+	// MaxWeight gives the largest weight that the data plane of an object takes, and whether
+	// it has such a limit beside that of the API. It may be nil.
+	MaxWeight func(object *unstructured.Unstructured) (int64, bool)
 	// Install says how a cluster gets the kind.
 	Install string
 	// NotFound says what else there is to know when an object is not there; it may

@@ -163,7 +163,32 @@ func (r *route) unsupportedWeights(v view, weight int32) error {
 				"write smaller weights in the same ratio")
 		}
 	}
-	return nil
+	return r.tooHeavy(v, base, weight)
+}
+
+// tooHeavy says that a split needs a larger weight than the data plane takes.
+func (r *route) tooHeavy(v view, base []int64, weight int32) error {
+	limitOf := r.dialect.Kind().MaxWeight
+	if limitOf == nil {
+		return nil
+	}
+	most, limited := limitOf(r.object)
+	if !limited {
+		return nil
+	}
+	change, largest := v.at(base, weight), int64(0)
+	for _, e := range change.Edits {
+		largest = max(largest, e.Weight)
+	}
+	for _, c := range change.Copies {
+		largest = max(largest, c.Weight)
+	}
+	if largest <= most {
+		return nil
+	}
+	return r.refuse(RulePath(v.Rule, v.Entries+"[].weight"),
+		fmt.Sprintf("would be %d at %s, but this gateway allows at most %d", largest, v1alpha1.FormatWeight(weight), most),
+		"write smaller weights in the same ratio, or give the step a rounder weight")
 }
 
 // tooFine is the share that an entry of weight w cannot give, 0 if it can give

@@ -220,7 +220,7 @@ func (c *Client) userOf(ctx context.Context, basis Basis, name string) (*corev1.
 }
 
 // newBackend is the canary's twin of a user's Service: the same ports and ways
-// of delivery, inside the cluster only, and of the pods those of one revision.
+// of delivery, never a load balancer, and of the pods those of one revision.
 func newBackend(user *corev1.Service, rollout *v1alpha1.Rollout, name, revision string) *corev1.Service {
 	selector := withoutHash(user.Spec.Selector)
 	selector[HashLabel] = revision
@@ -256,6 +256,9 @@ func newBackend(user *corev1.Service, rollout *v1alpha1.Rollout, name, revision 
 	twin.Labels[v1alpha1.ManagedLabel] = rollout.Name
 	twin.Labels[v1alpha1.RolloutLabel] = rollout.Name
 	twin.Labels[v1alpha1.PinLabel] = revision
+	if user.Spec.Type == corev1.ServiceTypeNodePort { // Gateways outside the cluster reach it that way.
+		twin.Spec.Type, twin.Spec.ExternalTrafficPolicy = user.Spec.Type, user.Spec.ExternalTrafficPolicy
+	}
 	if user.Spec.ClusterIP == corev1.ClusterIPNone {
 		twin.Spec.ClusterIP = corev1.ClusterIPNone
 	}

@@ -295,6 +295,19 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - networking.gke.io
+  resources:
+  - healthcheckpolicies
+  - gcpbackendpolicies
+  verbs:
+  - list
+- apiGroups:
+  - gateway.k8s.aws
+  resources:
+  - targetgroupconfigurations
+  verbs:
+  - list
+- apiGroups:
   - networking.istio.io
   resources:
   - destinationrules
@@ -477,6 +490,19 @@ rules:
   - gateway.networking.k8s.io
   resources:
   - backendtlspolicies
+  verbs:
+  - list
+- apiGroups:
+  - networking.gke.io
+  resources:
+  - healthcheckpolicies
+  - gcpbackendpolicies
+  verbs:
+  - list
+- apiGroups:
+  - gateway.k8s.aws
+  resources:
+  - targetgroupconfigurations
   verbs:
   - list
 - apiGroups:

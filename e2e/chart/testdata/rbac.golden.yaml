@@ -198,6 +198,19 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - networking.gke.io
+  resources:
+  - healthcheckpolicies
+  - gcpbackendpolicies
+  verbs:
+  - list
+- apiGroups:
+  - gateway.k8s.aws
+  resources:
+  - targetgroupconfigurations
+  verbs:
+  - list
+- apiGroups:
   - networking.istio.io
   resources:
   - destinationrules

@@ -1,0 +1,59 @@
+package gatewayapi
+
+import (
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// servedBy is a route with one backend of a weight, on which a controller reports.
+func servedBy(controller string, weight int64) *unstructured.Unstructured {
+	route := simpleRoute("HTTPRoute", "ledger-http", "ledger")
+	dialect{}.Rules(route)[0].Backends[0].Raw["weight"] = weight
+	route.Object["status"].(map[string]any)["parents"].([]any)[0].(map[string]any)["controllerName"] = controller
+	return route
+}
+
+// checkRaise raises the share of a route, and expects a refusal with a text, or none.
+func checkRaise(t *testing.T, share int32, refusal string, objects ...*unstructured.Unstructured) {
+	t.Helper()
+	target := ledger()
+	target.Routes = target.Routes[:1]
+	err := alone(newCluster(t, objects...)).Raise(t.Context(), target, share, 1, nil)
+	if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
+		t.Errorf("got %v, want %q", err, refusal)
+	}
+}
+
+// TestAWSWeights: the AWS Load Balancer Controller gives up on a whole Gateway at a weight above 999.
+func TestAWSWeights(t *testing.T) {
+	const aws = "gateway.k8s.aws/alb"
+	checkRaise(t, 10, "", servedBy(aws, 1))
+	checkRaise(t, 500, "", servedBy(aws, 100))
+	checkRaise(t, 50, "would be 9950 at 0.5%", servedBy(aws, 100))
+	checkRaise(t, 25, "would be 9975 at 0.25%", servedBy(aws, 1))
+	checkRaise(t, 50, "", servedBy("example.com/gateway", 100))
+}
+
+// TestCloudPolicies: these policies apply to one Service each, so the canary needs its own.
+func TestCloudPolicies(t *testing.T) {
+	for kind, tc := range map[string]struct{ controller, version, field string }{
+		"HealthCheckPolicy":        {"networking.gke.io/gateway", "networking.gke.io/v1", "targetRef"},
+		"GCPBackendPolicy":         {"networking.gke.io/gateway", "networking.gke.io/v1", "targetRef"},
+		"TargetGroupConfiguration": {"gateway.k8s.aws/alb", "gateway.k8s.aws/v1", "targetReference"},
+	} {
+		t.Run(kind, func(t *testing.T) {
+			policy := func(targetKind, name string) *unstructured.Unstructured {
+				return &unstructured.Unstructured{Object: map[string]any{
+					"apiVersion": tc.version, "kind": kind, "metadata": map[string]any{"namespace": "shop", "name": name},
+					"spec": map[string]any{tc.field: map[string]any{"group": "", "kind": targetKind, "name": name}},
+				}}
+			}
+			checkRaise(t, 500, kind+"/ledger: spec."+tc.field, servedBy(tc.controller, 1), policy("Service", "ledger"))
+			checkRaise(t, 500, "", servedBy(tc.controller, 1), policy("Service", "ledger"), policy("Service", "ledger-canary"))
+			checkRaise(t, 500, "", servedBy(tc.controller, 1), policy("Gateway", "ledger"))
+			checkRaise(t, 500, "", servedBy("example.com/gateway", 1), policy("Service", "ledger"))
+		})
+	}
+}
