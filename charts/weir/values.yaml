@@ -2,104 +2,107 @@
 
 image:
   repository: weir-dev/weir
-  # Absent: the appVersion of the chart.
+  # Defaults to the chart's appVersion.
   tag: ""
-  # sha256:...; wins over the tag.
+  # sha256:... Takes precedence over the tag.
   digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Two replicas: one leads, the other takes over within seconds.
+crds:
+  # Upgrade the CRDs during `helm upgrade`, with a hook Job. Set to false if you
+  # apply them yourself. Uninstalling never deletes them.
+  upgrade: true
+
+# One replica leads. If it fails, another takes over within seconds.
 replicas: 2
 
-# The namespaces that Weir works in; they must exist. Absent: all. Named, the
-# controller has its rights there alone, and reads no more of the cluster than
-# ClusterAnalysisTemplates, MetricSources, Gateways and GatewayClasses. Whoever installs the chart
-# still needs the rights to make CRDs, policies and roles.
+# The namespaces that Weir works in. They must exist. Defaults to all. If set, the
+# controller gets Roles in these namespaces and reads only a few cluster-wide kinds (see
+# README.md). Installing still needs permission to create CRDs, policies and roles.
 watchNamespaces: []
 
-# false: the controller gets no rights on StatefulSets, and may not delete pods.
-# CassandraRollouts do nothing then: delete them first.
+# Set to false to remove the controller's permissions to manage StatefulSets and delete
+# pods. CassandraRollouts then stop working, so delete them first.
 cassandra:
   enabled: true
 
-# true: steps of Rollouts may run smoke tests, which are Jobs (see docs/smoke-tests.md). The
-# controller then has the right to create Jobs, and with it to run pods with any
-# ServiceAccount of the namespaces that it works in.
+# Set to true to allow smoke tests (see docs/smoke-tests.md). The controller can then
+# create Jobs, and so run pods as any ServiceAccount in its namespaces.
 jobGates:
   enabled: false
 
-# The level of the logs: debug, info, warn or error.
+# One of debug, info, warn or error.
 logLevel: info
-# Further flags of `weir controller`.
+# Extra flags for `weir controller`.
 extraArgs: []
 
 serviceAccount:
-  # Absent: the name of the release.
+  # Defaults to the name of the Helm release.
   name: ""
   annotations: {}
 
-# The user name that the admission policies take for Weir. Absent: the
-# ServiceAccount above. Set it only when the controller runs elsewhere.
+# The user name by which the admission policies recognize Weir. Defaults to the
+# ServiceAccount above. Set it only if the controller runs elsewhere.
 controllerUsername: ""
 
 mutatingAdmissionPolicy:
-  # auto: where the cluster serves MutatingAdmissionPolicy (stable since
-  # Kubernetes 1.36). `helm template` and GitOps tools that render without the
-  # cluster should say true or false.
-  # false: Deployments stay paused between releases (see README.md).
+  # auto detects whether the cluster has MutatingAdmissionPolicy (stable from Kubernetes
+  # 1.36). Set true or false if you render the chart without cluster access, as `helm
+  # template` does. With false, Deployments stay paused between releases (see
+  # docs/older-clusters.md).
   enabled: auto
 
-# A cluster-wide MetricSource for analysis templates that name none.
+# The default MetricSource, used by analysis templates that do not name one.
 metricSource:
   create: false
   name: default
   # For example http://prometheus.monitoring:9090
   url: ""
-  # Which counter says how many requests each Service served; see
-  # `kubectl explain metricsource.spec.prometheus.requestsByService`.
+  # A metric that counts requests per Service. See `kubectl explain
+  # metricsource.spec.prometheus.requestsByService`.
   requestsByService: {}
 
 analysisTemplates:
-  # A ClusterAnalysisTemplate for Rollouts whose routes Istio or Linkerd carries: what
-  # the proxies of the callers count, without a line of PromQL.
+  # A ClusterAnalysisTemplate for workloads in Istio or Linkerd. It judges errors and
+  # latency by the metrics of the callers' proxies (see docs/meshes.md).
   goldenSignals:
     create: false
     name: golden-signals
-    # The largest share of failed requests that is acceptable, such as 1%. Absent: that of
-    # the stable version at the same time.
+    # A fixed limit for failed requests, such as 1%. By default, the new version is compared
+    # with the stable one.
     maxErrorRatio: ""
-    # How many more slow requests than the stable version a new one may have, such as 25%.
-    # Absent: what the sensitivity of the Rollout's analysis says.
+    # How many more slow requests the new version may have than stable, such as 25%. By
+    # default, the sensitivity of the Rollout's analysis decides.
     latencyTolerance: ""
-    # Advisory shows how long requests take, and lets no release wait for it or fail by it.
-    # Absent: Required, which holds every release where Prometheus drops the buckets of the
-    # mesh's histograms: say Advisory there.
+    # Required (the default) or Advisory. Advisory shows latency but never delays or fails a
+    # release. Use it if Prometheus drops the mesh's histogram buckets; otherwise every
+    # release is held.
     latencyRole: ""
-    # The MetricSource of the mesh's series. Absent: the default one.
+    # The MetricSource that has the mesh's series, if it is not the default one.
     metricSourceName: ""
 
-# Control planes of meshes that are asked whether weights are in force (see README.md).
-# Absent: not asked, what is written counts as in force.
+# Mesh control planes that Weir asks to confirm weights (see docs/meshes.md). If unset,
+# a weight counts as accepted once it is written.
 linkerd:
   # For example linkerd-dst.linkerd.svc:8086
   destination: ""
 istio:
-  # For example istiod.istio-system.svc:15012. Port 15012 is TLS, with the CA of the
-  # ConfigMap istio-ca-root-cert and a token of the ServiceAccount; any other, such as
-  # 15010, is plain text.
+  # For example istiod.istio-system.svc:15012. Port 15012 uses TLS, with the CA in the
+  # ConfigMap istio-ca-root-cert and a ServiceAccount token. Other ports, such as 15010,
+  # use plain text.
   istiod: ""
 
 # The server reports releases in a chat (see docs/notifications.md), and asks other systems for
 # approvals (see docs/webhooks.md). The controller works without it.
 server:
   enabled: false
-  # How messages call this cluster, such as prod-eu. Required.
+  # The name of this cluster in messages, such as prod-eu. Required.
   clusterName: ""
-  # An HTTP proxy for what leaves the cluster, such as http://proxy.example.com:3128
+  # An HTTP proxy for outbound requests, such as http://proxy.example.com:3128
   proxy: ""
-  # Where the server may connect to: names, the API server, chats. The port of the proxy
-  # is added. Add those of chats and other systems that run in the cluster.
+  # Egress rules for the server: DNS, the API server and chats. The chart adds the proxy's
+  # port. Add the ports of any chats or other systems inside the cluster.
   egress:
     - ports:
         - {protocol: UDP, port: 53}
@@ -107,30 +110,30 @@ server:
     - ports:
         - {protocol: TCP, port: 443}
         - {protocol: TCP, port: 6443}
-  # A web page that shows releases, without buttons and without a login (see docs/dashboard.md).
+  # A read-only web page of releases. It has no login (see docs/dashboard.md).
   page:
     enabled: false
-    # Host names by which people reach it, such as that of an ingress. The names of its Service
-    # need not be here.
+    # Host names for the page, such as that of an Ingress. The names of its Service always
+    # work.
     hosts: []
-    # Who may reach it: peers of a NetworkPolicy. Empty: nobody.
+    # NetworkPolicy peers that may reach the page. By default, nobody can.
     from: []
   resources:
     requests: {cpu: 10m, memory: 64Mi}
     limits: {memory: 256Mi}
 
-# A Channel for all Rollouts that name none.
+# The default Channel, used by Rollouts that do not name one.
 channel:
   create: false
   name: releases
-  # slack of the Channel. The Secret, in this namespace, has the URL of an incoming
-  # webhook as its key url.
+  # The Channel's spec.slack. The Secret must be in Weir's namespace, with the URL of an
+  # incoming webhook in the key url.
   slack:
     secretRef: {name: slack}
-  # Absent: all events but Advanced.
+  # Defaults to all events except Advanced.
   events: []
 
-# Whether view, edit and admin of the cluster include Weir's kinds.
+# Add Weir's kinds to the built-in roles view, edit and admin.
 userRoles:
   aggregate: true
 
@@ -139,11 +142,11 @@ podDisruptionBudget:
 
 networkPolicy:
   enabled: true
-  # Who may read the metrics. Empty: everybody in the cluster.
+  # NetworkPolicy peers that may read the metrics. By default, the whole cluster can.
   metricsFrom: []
-  # Where the controller may connect to: names, the API server, Prometheus, and nodes of
-  # Cassandra (spec.cql.port of CassandraRollouts). The ports of metricSource.url,
-  # linkerd.destination and istio.istiod are added.
+  # Egress rules for the controller: DNS, the API server, Prometheus and Cassandra
+  # (spec.cql.port). The chart adds the ports of metricSource.url, linkerd.destination and
+  # istio.istiod.
   egress:
     - ports:
         - {protocol: UDP, port: 53}
@@ -157,18 +160,18 @@ networkPolicy:
         - {protocol: TCP, port: 9042}
 
 metrics:
-  # Of the Services with the metrics of the controller and the server.
+  # Applies to the metrics Services of the controller and the server.
   service:
     annotations: {}
-  # These two need the Prometheus Operator (see docs/alerts.md). Its Prometheus may select
-  # them by a label, such as release: kube-prometheus-stack.
+  # serviceMonitor and prometheusRule need the Prometheus Operator (see docs/alerts.md).
+  # Set the labels that your Prometheus selects, such as release: kube-prometheus-stack.
   serviceMonitor:
     enabled: false
     labels: {}
   prometheusRule:
     enabled: false
     labels: {}
-  # A ConfigMap for the sidecar of Grafana, which finds it by this label.
+  # A ConfigMap with a dashboard. Grafana's sidecar finds it by these labels.
   grafanaDashboard:
     enabled: false
     labels: {grafana_dashboard: "1"}

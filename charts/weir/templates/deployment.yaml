@@ -47,10 +47,7 @@ spec:
         {{- end }}
       containers:
         - name: controller
-          {{- with .Values.image }}
-          image: {{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
-          imagePullPolicy: {{ .pullPolicy }}
-          {{- end }}
+          {{- include "weir.image" . | nindent 10 }}
           args:
             - controller
             - --hold={{ include "weir.holdMode" . }}

@@ -34,10 +34,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: server
-          {{- with .Values.image }}
-          image: {{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
-          imagePullPolicy: {{ .pullPolicy }}
-          {{- end }}
+          {{- include "weir.image" . | nindent 10 }}
           args:
             - server
             - {{ printf "--cluster-name=%s" .Values.server.clusterName | quote }}

@@ -153,7 +153,7 @@ spec:
     - expression: >-
         !(variables.imperative && object.spec.?paused.orValue(false) && object.spec.template != oldObject.spec.template)
       messageExpression: >-
-        'held: Rollout ' + variables.rollout + ' releases the new template in steps, a rollback or restart too.'
+        'held: Rollout ' + variables.rollout + ' releases the new template in steps, as it does for a rollout undo or restart.'
         + ' To watch it, run: kubectl weir watch ' + variables.rollout + '.'
         + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + '.'
 ---
