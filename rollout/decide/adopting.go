@@ -41,7 +41,7 @@ func (d *decider) planAdopting() {
 // handOver brings the canary and the traffic to where the workload can adopt,
 // and hands over.
 func (d *decider) handOver() {
-	if c := d.canary; c != nil && c.Available == 0 && d.in.Target.Replicas > 0 && d.stableAvailable() > 0 && !d.giveBackTraffic() {
+	if c := d.canary; c != nil && c.Available == 0 && d.in.Target.Replicas > 0 && d.stableAvailable > 0 && !d.giveBackTraffic() {
 		return // Until its pods are back, those of stable serve.
 	}
 	if len(d.in.Problems) > 0 {
@@ -152,19 +152,6 @@ func (d *decider) giveBackTraffic() bool {
 	return d.awaitProcessed(awaitsRouteAsItWas)
 }
 
-// removeStrays deletes the sets that Weir made for other releases: one of them may have stood in
-// for stable. It is true when there was one.
-func (d *decider) removeStrays() bool {
-	found := false
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; s.Owner == OwnerWeir && !s.Labelled && s != d.canary && !d.isServing(s) {
-			d.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "it belongs to no release"})
-			found = true
-		}
-	}
-	return found
-}
-
 // completeHandover follows the workload until it runs one version alone.
 func (d *decider) completeHandover() {
 	astray := d.rolled != nil || d.in.Target.Revision != d.st.Canary.Revision
@@ -185,7 +172,7 @@ func (d *decider) completeHandover() {
 		d.await(WaitHandOver, "the older pods to terminate before the newest template is released")
 	case d.active != 1 && (d.active != 0 || t.Replicas > 0):
 		d.await(WaitHandOver, "the workload to scale the older pods down")
-	case d.shielded && !d.sharedCallers && d.successor() != "":
+	case d.narrows && d.successor() != "":
 		d.removeStrays() // The workload may have gone on without a handover.
 		d.await(WaitHandOver, "the older pods to terminate")
 	case t.Vetoed:

@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"slices"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
@@ -10,14 +12,17 @@ import (
 // request meets a backend that is not there: traffic, pods, routes, Services. It
 // is true when nothing is left.
 func (d *decider) ensureClear() bool {
-	if !d.hasRemains() {
+	r := d.in.Route
+	routes := r != nil && (r.Split || r.HighestStamp > 0)
+	sets := slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir || s.Vetoed })
+	if !routes && !sets && !d.in.Target.Vetoed && !d.hasServices() {
 		return true
 	}
 	if !d.in.Fresh {
 		d.needLive = true
 		return d.await(WaitLiveRead, "live reads")
 	}
-	if r := d.in.Route; r != nil && r.Split {
+	if r != nil && r.Split {
 		if r.exposes() {
 			d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "no release is under way"})
 			return d.await(WaitExposure, awaitsNoTraffic)
@@ -34,19 +39,6 @@ const (
 	awaitsNoTraffic    = "the data plane to stop sending traffic to the canary"
 	awaitsRouteAsItWas = "the data plane to accept the restored routes"
 )
-
-// hasRemains reports whether anything of Weir's is there.
-func (d *decider) hasRemains() bool {
-	if r := d.in.Route; r != nil && (r.Split || r.HighestStamp > 0) || d.in.Target.Vetoed || d.hasServices() {
-		return true
-	}
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; s.Owner == OwnerWeir || s.Vetoed {
-			return true
-		}
-	}
-	return false
-}
 
 // hasServices reports whether a Service is not as it was before the release.
 func (d *decider) hasServices() bool {

@@ -96,7 +96,7 @@ func (d *decider) state() string {
 		return v1alpha1.ReasonPromoting
 	default:
 	}
-	if d.isStableDown() && d.st.Record.StandIn == "" && !d.mayStandIn() && !d.awaitsStart() && d.st.Record.DesiredWeight < v1alpha1.FullWeight {
+	if d.down && d.st.Record.StandIn == "" && !d.mayStandIn() && !d.awaitsStart() && d.st.Record.DesiredWeight < v1alpha1.FullWeight {
 		return v1alpha1.ReasonServiceDown
 	}
 	switch d.waiting.Reason {
@@ -125,10 +125,11 @@ func (d *decider) setConditions() {
 		{Type: v1alpha1.ConditionReconciling, Status: metav1.ConditionFalse},
 		{Type: v1alpha1.ConditionStalled, Status: c.stalled},
 	}
+	message, now := words.Clip(c.message, maxCondition), *gate.Second(d.in.Now)
 	for i := range next {
 		n := &next[i]
-		n.Reason, n.Message = c.reason, words.Clip(c.message, maxCondition)
-		n.ObservedGeneration, n.LastTransitionTime = d.in.Rollout.Generation, *gate.Second(d.in.Now)
+		n.Reason, n.Message = c.reason, message
+		n.ObservedGeneration, n.LastTransitionTime = d.in.Rollout.Generation, now
 		if was := conditionOf(d.old, n.Type); was.Status == n.Status {
 			n.LastTransitionTime = was.LastTransitionTime
 		}
@@ -206,8 +207,10 @@ func (d *decider) releaseText() string {
 		}
 		return text
 	}
-	text += d.troubleText()
-	if d.isStableDown() {
+	if trouble := d.st.Stable.Trouble; trouble != "" {
+		text += cannotStart + trouble
+	}
+	if d.down {
 		text += "; " + d.outageText()
 	}
 	if failed := d.st.Release.ReportedFailure; failed != "" {
@@ -235,16 +238,11 @@ func (d *decider) stepText() string {
 		return "the handover"
 	default:
 	}
-	text := "step " + d.position()
+	text := "step " + d.plan.position(d.st.Release.StepIndex)
 	if name := d.st.Release.StepName; name != "" {
 		text += " (" + name + ")"
 	}
 	return text
-}
-
-// position is the current step and the number of steps.
-func (d *decider) position() string {
-	return fmt.Sprintf("%d/%d", min(d.st.Release.StepIndex+1, d.plan.count()), d.plan.count())
 }
 
 // exposureText says what the current step exposes.
@@ -255,11 +253,11 @@ func (d *decider) exposureText() string {
 	if !d.routed {
 		return fmt.Sprintf("%s beside %d", words.Count(d.size(), "pod"), d.in.Target.Replicas)
 	}
-	weight, extras := d.allowed()
-	text, e := fmt.Sprintf("%s of the traffic", v1alpha1.FormatWeight(weight)), d.step().extras
-	if extras == "" || extras != e.ID() {
+	text := v1alpha1.FormatWeight(AllowedWeight(d.st)) + " of the traffic"
+	if r := &d.st.Record; r.Lowered || r.DesiredExtras == "" || r.DesiredExtras != d.step().extras.ID() {
 		return text
 	}
+	e := d.step().extras
 	if e.Mirror != nil {
 		text += fmt.Sprintf(" and copies of %d%% of the requests", e.Mirror.Weight)
 	}
@@ -272,13 +270,8 @@ func (d *decider) exposureText() string {
 	return text
 }
 
-// troubleText says what keeps the stable version from starting pods, as a part of a sentence.
-func (d *decider) troubleText() string {
-	if d.st.Stable.Trouble == "" {
-		return ""
-	}
-	return "; stable cannot start pods: " + d.st.Stable.Trouble
-}
+// cannotStart introduces the trouble of the stable version in a message.
+const cannotStart = "; stable cannot start pods: "
 
 // rolledBackText says what a rollback has left, and what to do about it.
 func (d *decider) rolledBackText() string {
@@ -289,6 +282,9 @@ func (d *decider) rolledBackText() string {
 	if d.stable == nil || d.stable.Available == 0 {
 		serves = "has no available pod"
 	}
-	return fmt.Sprintf("Revision %s was rolled back: %s. %s, and stable revision %s %s%s; revert the template, push a fix, or run %s or %s",
-		d.st.Release.FailedRevision, strings.TrimSuffix(d.st.Release.Message, "."), pods, d.st.Stable.Revision, serves, d.troubleText(), words.Command("abort", d.reference()+" --revert"), words.Command("retry", d.reference()))
+	if trouble := d.st.Stable.Trouble; trouble != "" {
+		serves += cannotStart + trouble
+	}
+	return fmt.Sprintf("Revision %s was rolled back: %s. %s, and stable revision %s %s; revert the template, push a fix, or run %s or %s",
+		d.st.Release.FailedRevision, strings.TrimSuffix(d.st.Release.Message, "."), pods, d.st.Stable.Revision, serves, words.Command("abort", d.reference()+" --revert"), words.Command("retry", d.reference()))
 }

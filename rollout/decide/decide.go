@@ -60,10 +60,17 @@ type decider struct {
 	approvals               gate.Approvals
 	// users are the user's Services behind the routes, and twins the canary's.
 	users, twins []Backend
+	// patience is how long the pods of a step may take, and deadline is that long from now. In
+	// Progressing and Promoting the release fails at its deadline. Adopting and RollingBack must
+	// finish whatever happens, so there it only dates the wait for display.
+	patience time.Duration
+	deadline *metav1.MicroTime
 
 	// What follows is found by findSets.
 	sharing
 	plan plan
+	// narrows: the release narrows all Services of the workload.
+	narrows bool
 	// stable is the workload's set of the stable revision, and canary the set of the canary's
 	// hash, nil when there is none. rolled is a set with the canary's template that the workload
 	// has made itself.
@@ -75,12 +82,23 @@ type decider struct {
 	// active is the number of sets of the workload with a size; lone is the one, when it is one.
 	active int
 	lone   *Set
+	// stableAvailable is the number of available pods of stable. If stable has no size, replacement
+	// is the workload's set with the most available pods; otherwise it is nil.
+	stableAvailable int32
+	replacement     *Set
+	// outage: stable has no available pod, or the record says so. Only then does standin.go matter.
+	outage bool
 	// verdict of the analysis, if it is about this release.
 	verdict *gate.Verdict
 
 	// lowered says that the guard has changed the status, and needLive that it saw something
 	// that only live reads can show.
 	lowered, needLive bool
+
+	// For display, once the stages have decided: trouble is what keeps stable from starting pods,
+	// and down says that it is needed and has none.
+	trouble string
+	down    bool
 
 	effects []Effect
 	events  []Event
@@ -100,7 +118,9 @@ func newDecider(in *Input) *decider {
 		observed:  t.ObservedGeneration >= t.Generation,
 		takenOut:  t.UID != "" && t.Label != "" && t.Label != r.Name,
 		approvals: gate.ApprovalsOf(r, in.Approvals),
+		patience:  r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
 	}
+	d.deadline = micro(in.Now.Add(d.patience))
 	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
 	if canary < 0 {
 		canary = len(in.Backends)
@@ -123,7 +143,7 @@ func (d *decider) findSets() {
 		provider = cmp.Or(d.st.Traffic.Provider, provider)
 	}
 	d.plan = planOf(&d.in.Rollout.Spec, provider)
-	d.sharing = d.plan.sharing
+	d.sharing, d.narrows = d.plan.sharing, d.plan.shielded && !d.sharedCallers
 	d.stable, d.canary, d.rolled, d.lone, d.active = nil, nil, nil, nil, 0
 	canary, adopting := d.st.Canary.Revision, d.stage == v1alpha1.StageAdopting
 	var idle *Set
@@ -161,10 +181,29 @@ func (d *decider) findSets() {
 	if c := d.canary; c != nil {
 		d.available, d.handedOver = c.Available, d.handedOver || c.Owner == OwnerTarget || c.Labelled
 	}
+	d.stableAvailable, d.replacement = 0, nil
+	if d.stable != nil {
+		d.stableAvailable = d.stable.Available
+	}
+	if d.stable == nil || d.stable.Size == 0 {
+		d.replacement = busiest(d.in.Sets)
+	}
+	d.outage = d.stableAvailable == 0 || d.st.Record.StandIn != "" || d.st.Release.StableDownSince != nil
 	d.verdict = d.in.Verdict
 	if v := d.verdict; v != nil && (v.Release != d.st.Release.Number || v.Revision != canary) {
 		d.verdict = nil
 	}
+}
+
+// busiest is the workload's set with the most available pods; nil if none has any.
+func busiest(sets []Set) *Set {
+	var most *Set
+	for i := range sets {
+		if s := &sets[i]; s.active() && s.Available > 0 && (most == nil || s.Available > most.Available) {
+			most = s
+		}
+	}
+	return most
 }
 
 // active reports whether a set is one that the workload runs.
@@ -178,7 +217,9 @@ func (d *decider) run() {
 	if d.takenOut && len(d.in.Problems) == 0 {
 		d.in.Problems = []Problem{{Reason: v1alpha1.ReasonUnsupported, Message: d.takenOutText()}}
 	}
-	d.guard()
+	if d.stage.UnderWay() {
+		d.guard()
+	}
 	if !d.in.Fresh && d.st == d.old && len(d.effects) > 0 {
 		// Nothing but less weight, on what the caches say: the rest can wait for
 		// live reads.
@@ -192,32 +233,31 @@ func (d *decider) run() {
 	// same pass.
 	for decided := d.needLive; !decided; {
 		before := d.stage
-		d.planStage()
+		switch d.stage {
+		case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
+			d.planWalking()
+		case v1alpha1.StageAdopting:
+			d.planAdopting()
+		case v1alpha1.StageRollingBack:
+			d.planRollingBack()
+		case v1alpha1.StageAborted:
+			d.planAborted()
+		default:
+			d.planIdle()
+		}
 		decided = d.stage == before
 	}
 	if t := &d.in.Target; t.UID != "" && t.Label != d.in.Rollout.Name && !d.deleting && d.mayHold() {
 		d.ensureLabel()
 	}
-	d.tidyJobs()
-	d.lookAtStable()
+	if len(d.in.Jobs) > 0 || d.st.Record.Jobs {
+		d.tidyJobs()
+	}
+	if s := d.stable; s != nil && (s.Available < s.Size || d.st.Stable.Trouble != "") {
+		d.lookAtStable()
+	}
 	if !d.needLive {
 		d.display()
-	}
-}
-
-// planStage goes on with the release, or with what is left of it.
-func (d *decider) planStage() {
-	switch d.stage {
-	case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
-		d.planWalking()
-	case v1alpha1.StageAdopting:
-		d.planAdopting()
-	case v1alpha1.StageRollingBack:
-		d.planRollingBack()
-	case v1alpha1.StageAborted:
-		d.planAborted()
-	default:
-		d.planIdle()
 	}
 }
 
@@ -290,7 +330,7 @@ func (d *decider) decision() Decision {
 	if d.waiting.Reason == WaitRemoval {
 		d.wake(d.in.Now.Add(removalInterval))
 	}
-	if deadline := d.st.Release.Deadline; deadline != nil && d.stage.GoesUp() && !d.isObstructed() && !d.in.Rollout.Spec.Paused {
+	if deadline := d.st.Release.Deadline; deadline != nil && d.stage.GoesUp() && d.obstacle() == "" && !d.in.Rollout.Spec.Paused {
 		d.wake(deadline.Time)
 	}
 	recorded, effects := d.st != d.old, d.effects
@@ -385,13 +425,6 @@ func (d *decider) tellWorkload(kind EventType, reason, action, message string) {
 
 // defaultProgressDeadline is how long pods and exposure may take where the spec does not say.
 const defaultProgressDeadline = 10 * time.Minute
-
-// deadline is when what begins now ought to be there. In Progressing and
-// Promoting the release fails then. In Adopting and RollingBack, which have to
-// be finished whatever happens, it only dates the wait for display.
-func (d *decider) deadline() *metav1.MicroTime {
-	return micro(d.in.Now.Add(d.patience()))
-}
 
 // micro is a time as it can be recorded and read again without loss.
 func micro(t time.Time) *metav1.MicroTime {

@@ -29,6 +29,7 @@ func (d *decider) display() {
 	if d.deleting && d.st == d.old {
 		return
 	}
+	d.down = d.outage && d.isStableDown()
 	if d.st.ObservedGeneration != d.in.Rollout.Generation {
 		d.edit()
 	}
@@ -36,10 +37,10 @@ func (d *decider) display() {
 		return
 	}
 	// Pods that have just been asked for, after the workload was scaled to zero, are no outage.
-	if trouble := d.stableTrouble(); d.in.Fresh && trouble != "" && d.old.Stable.Trouble == "" {
-		d.event(EventWarning, "StableInTrouble", "Observe", fmt.Sprintf("Stable revision %s cannot start pods: %s", d.st.Stable.Revision, trouble))
+	if d.in.Fresh && d.trouble != "" && d.old.Stable.Trouble == "" {
+		d.event(EventWarning, "StableInTrouble", "Observe", fmt.Sprintf("Stable revision %s cannot start pods: %s", d.st.Stable.Revision, d.trouble))
 	}
-	if d.stage.GoesUp() && d.isStableDown() && !d.saidStableDown() && d.old.Stable.Replicas > 0 {
+	if d.stage.GoesUp() && d.down && !d.saidStableDown() && d.old.Stable.Replicas > 0 {
 		d.event(EventWarning, "StableUnavailable", "Observe", d.outageText())
 	}
 	d.show()
@@ -56,7 +57,7 @@ func (d *decider) show() {
 		st.Release.Gates = gate.Statuses(d.gates)
 	}
 	if d.in.Fresh {
-		st.Stable.Trouble = words.Clip(d.stableTrouble(), maxTrouble)
+		st.Stable.Trouble = words.Clip(d.trouble, maxTrouble)
 	}
 	d.rememberPorts()
 	if s := d.stable; s != nil {
@@ -90,7 +91,7 @@ func (d *decider) show() {
 		x.Configured = v1alpha1.FormatWeight(share)
 		x.Accepted = x.Configured
 	}
-	if d.standsIn() && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
+	if d.outage && d.standsIn() && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
 		x.Accepted = v1alpha1.FormatWeight(v1alpha1.FullWeight) // Whatever the route says, both its ways lead there.
 	}
 	switch m, since := d.in.Measured, d.old.Release.VerifiedAt; {
@@ -100,14 +101,14 @@ func (d *decider) show() {
 		// What was measured at another weight says nothing about this one.
 		x.Measured, x.MeasuredRequests = "", 0
 	}
-	weight, _ := d.allowed()
+	weight := AllowedWeight(st)
 	switch d.stage {
 	case v1alpha1.StageIdle:
 		*x, st.Release.Position = v1alpha1.ExposureStatus{}, ""
 	case v1alpha1.StageRollingBack, v1alpha1.StageAborted:
 		x.Desired = v1alpha1.FormatWeight(0) // Whatever the step allowed that it was at.
 	case v1alpha1.StageProgressing:
-		x.Desired, st.Release.Position = v1alpha1.FormatWeight(weight), d.position()
+		x.Desired, st.Release.Position = v1alpha1.FormatWeight(weight), d.plan.position(d.st.Release.StepIndex)
 	default:
 		x.Desired = v1alpha1.FormatWeight(weight)
 	}
@@ -143,10 +144,10 @@ func (d *decider) awaitNews() bool {
 	until := d.st.Release.DrainUntil
 	// A drain that is over is waited for no longer: a time that is past tells nobody what.
 	drained := d.waiting.Reason != WaitDrain && until != nil && d.st.WaitingFor == drainText(until.Time)
-	if d.in.Fresh && words.Clip(d.stableTrouble(), maxTrouble) != d.st.Stable.Trouble {
+	if d.in.Fresh && words.Clip(d.trouble, maxTrouble) != d.st.Stable.Trouble {
 		return true
 	}
-	if d.stage.GoesUp() && d.isStableDown() != d.saidStableDown() || d.awaitEvidence() || drained {
+	if d.stage.GoesUp() && d.down != d.saidStableDown() || d.awaitEvidence() || drained {
 		return true
 	}
 	switch d.waiting.Reason {
@@ -206,7 +207,7 @@ func (d *decider) waitsSince() time.Time {
 	case r.DrainUntil != nil:
 		return r.DrainUntil.Time
 	case r.Deadline != nil:
-		return r.Deadline.Add(-d.patience())
+		return r.Deadline.Add(-d.patience)
 	default:
 		return time.Time{}
 	}

@@ -18,7 +18,7 @@
 //
 // # Two speeds
 //
-// The guard runs first in every pass, whatever the stage. It may only reduce
+// The guard runs first in every pass of a release. It may only reduce
 // exposure, and it waits for nothing. The stage that the release is in may
 // increase exposure, and waits for everything: live reads, pods, acceptance by
 // the data plane, gates.
@@ -34,6 +34,7 @@
 //	  switching.go  the weight of a Service without a route
 //	adopting.go     its pods become the workload's own
 //	rollingback.go  its traffic and its pods go; what failed stays held
+//	standin.go      who serves while stable has no pod
 //	clear.go        what a release leaves behind, taken away
 //	display.go      what people read, and conditions.go its words
 //	steps.go        the steps in effect

@@ -26,26 +26,6 @@ func (d *decider) allowed() (weight int32, extras string) {
 	return d.st.Record.DesiredWeight, d.st.Record.DesiredExtras
 }
 
-// step is the current step.
-func (d *decider) step() step { return d.plan.at(d.st.Release.StepIndex) }
-
-// size is the size that the canary ought to have now.
-func (d *decider) size() int32 {
-	n := d.in.Target.Replicas
-	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.standsIn() {
-		return n
-	}
-	size := d.step().size(d.st.Record.DesiredWeight, n, d.sharing)
-	if d.st.Release.SecondPodAt != nil && size == 1 {
-		return min(2, n)
-	}
-	return size
-}
-
-// isObstructed reports whether something other than the version keeps its pods from
-// running.
-func (d *decider) isObstructed() bool { return d.obstacle() != "" }
-
 // isInForce reports whether the exposure is exactly what is allowed. Before the
 // clock of the step runs it must also be accepted by the data plane, or without
 // routes the pods must be there. Later neither a new generation of the route
@@ -146,7 +126,7 @@ func (d *decider) sealCanary() {
 func (d *decider) shrink(size int32) {
 	c, r := d.canary, d.in.Route
 	if d.routed {
-		if weight, extras := d.allowed(); r == nil || !r.Processed || r.exceeds(weight, extras) || size == 0 && d.stableAvailable() == 0 && d.in.Target.Replicas > 0 {
+		if weight, extras := d.allowed(); r == nil || !r.Processed || r.exceeds(weight, extras) || size == 0 && d.stableAvailable == 0 && d.in.Target.Replicas > 0 {
 			return // While stable has no pod these may be all that serves.
 		}
 		if d.isOutdated() {
@@ -184,9 +164,9 @@ func (d *decider) ensurePods() bool {
 // awaitPods waits for pods of the canary.
 func (d *decider) awaitPods() bool {
 	d.ensureDeadline()
-	switch {
-	case d.isObstructed():
-		return d.await(WaitObstacle, d.obstacle())
+	switch obstacle := d.obstacle(); {
+	case obstacle != "":
+		return d.await(WaitObstacle, obstacle)
 	case d.canary != nil && d.canary.Stuck != "":
 		return d.await(WaitStuck, "canary pods to be available: "+d.canary.Stuck)
 	default:
@@ -273,16 +253,12 @@ func (d *decider) weigh() {
 	}
 }
 
-// ensureSessions gives users their sessions back where somebody has taken rules for them out
-// of a route that keeps its weight. It is true when nothing is left to do.
-func (d *decider) ensureSessions() bool {
-	if !d.routed || !d.in.Route.Loose {
-		return true
-	}
+// restoreSessions puts back the session rules that somebody has removed from a route.
+func (d *decider) restoreSessions() {
 	if d.ensureSealed() {
 		d.weigh()
 	}
-	return d.await(WaitExposure, "the session rules to be restored in the routes")
+	d.await(WaitExposure, "the session rules to be restored in the routes")
 }
 
 // ensureSealed stamps the objects of the release that no write of this process has
@@ -308,11 +284,11 @@ func (d *decider) ensureSealed() bool {
 // Who matches, and what is mirrored, comes on top of the weight. With sessions that is the
 // share of the users, each of whom sends requests of their own number: that the data plane has
 // accepted the weight has to do then, and the measured share is only shown.
-func (d *decider) shareOff() string {
-	m, since := d.in.Measured, d.st.Release.VerifiedAt
+func (d *decider) shareOff(m *Measured) string {
+	since := d.st.Release.VerifiedAt
 	weight, extras := d.allowed()
 	known := d.routed && weight > 0 && weight < v1alpha1.FullWeight && extras == "" && !d.sessions
-	if !known || m == nil || m.Total < 100 || m.Start.Before(since.Time) {
+	if !known || m.Total < 100 || m.Start.Before(since.Time) {
 		return ""
 	}
 	want := float64(weight) / float64(v1alpha1.FullWeight)
@@ -326,4 +302,17 @@ func (d *decider) shareOff() string {
 		return ""
 	}
 	return fmt.Sprintf("the measured share to be %s, it is %s", v1alpha1.FormatWeight(int32(want*1e4)), v1alpha1.FormatWeight(int32(got*1e4)))
+}
+
+// obstacle says what keeps pods of the canary from running that is not the version's doing;
+// empty if nothing does.
+func (d *decider) obstacle() string {
+	switch c := d.canary; {
+	case c == nil || c.Available >= d.size():
+		return ""
+	case c.Obstacle == "" && c.Faltering && d.isStableWorse():
+		return "pods to be ready again; most stable pods are down too, so the new version is not at fault"
+	default:
+		return c.Obstacle
+	}
 }

@@ -22,21 +22,16 @@ const (
 	unwatched = 30 * time.Second
 )
 
-// guard reduces exposure where it must. It runs first in every pass and waits
-// for nothing.
+// guard reduces exposure where it must. It runs first in every pass of a release and
+// waits for nothing.
 func (d *decider) guard() {
-	switch d.stage {
-	case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
-	case v1alpha1.StageAdopting:
-		if d.handedOver {
-			return // The pods are the workload's, and nobody can take them away.
-		}
-	case v1alpha1.StageRollingBack:
+	switch {
+	case d.stage == v1alpha1.StageAdopting && d.handedOver:
+		return // The pods are the workload's, and nobody can take them away.
+	case d.stage == v1alpha1.StageRollingBack:
 		if d.deleting && d.st.Release.Cause != v1alpha1.CauseDeleted {
 			d.edit().Release.Cause = v1alpha1.CauseDeleted
 		}
-		return
-	default:
 		return
 	}
 	switch end := d.ending(); {
@@ -53,7 +48,7 @@ func (d *decider) guard() {
 	}
 	d.askSecondPod()
 	if d.isLate() && !d.overdue() {
-		d.edit().Release.Deadline = d.deadline()
+		d.edit().Release.Deadline = d.deadline
 	}
 	d.lower()
 }
@@ -157,7 +152,7 @@ func (d *decider) askSecondPod() {
 // ought to be. Nothing is late as long as nobody wants pods.
 func (d *decider) isLate() bool {
 	deadline := d.st.Release.Deadline
-	if deadline == nil || d.in.Now.Before(deadline.Time) || d.in.Target.Replicas == 0 || d.in.Rollout.Spec.Paused || d.isObstructed() || len(d.in.Problems) > 0 {
+	if deadline == nil || d.in.Now.Before(deadline.Time) || d.in.Target.Replicas == 0 || d.in.Rollout.Spec.Paused || d.obstacle() != "" || len(d.in.Problems) > 0 {
 		return false
 	}
 	return !d.in.Fresh || !d.isInForce() || d.available < d.size()
@@ -181,13 +176,13 @@ func (d *decider) overdue() bool {
 		refused := r != nil && r.Processed && !r.Accepted
 		return d.size() > 0 && refused || silent
 	default:
-		return c.Stalled.IsZero() || !d.in.Now.Before(c.Stalled.Add(d.patience()))
+		return c.Stalled.IsZero() || !d.in.Now.Before(c.Stalled.Add(d.patience))
 	}
 }
 
 // overdueText says what the version has failed to do in time, and how to give it longer.
 func (d *decider) overdueText() string {
-	text := fmt.Sprintf("%s was not ready within progressDeadline %s, with %d of %s available", d.stepText(), d.patience(), d.available, words.Count(d.size(), "pod"))
+	text := fmt.Sprintf("%s was not ready within progressDeadline %s, with %d of %s available", d.stepText(), d.patience, d.available, words.Count(d.size(), "pod"))
 	switch {
 	case d.available >= d.size():
 		return text + words.Because(d.st.WaitingFor)
@@ -195,13 +190,6 @@ func (d *decider) overdueText() string {
 		text += words.Because(d.canary.Stuck)
 	}
 	return text + "; set spec.progressDeadline if it needs longer"
-}
-
-// patience is how long the pods of a step may take: what the Rollout says, or else as long
-// as the workload gives them, and the default at least.
-func (d *decider) patience() time.Duration {
-	t := &d.in.Target
-	return d.in.Rollout.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady
 }
 
 // crash is evidence that the canary's pods do not stay up. It counts only on a
@@ -266,19 +254,6 @@ func (d *decider) isStableWorse() bool {
 	return d.stable != nil && 2*d.stable.Available < d.stable.Size
 }
 
-// obstacle says what keeps pods of the canary from running that is not the version's doing;
-// empty if nothing does.
-func (d *decider) obstacle() string {
-	switch c := d.canary; {
-	case c == nil || c.Available >= d.size():
-		return ""
-	case c.Obstacle == "" && c.Faltering && d.isStableWorse():
-		return "pods to be ready again; most stable pods are down too, so the new version is not at fault"
-	default:
-		return c.Obstacle
-	}
-}
-
 // exposes reports whether any rule sends the canary anything.
 func (r *Route) exposes() bool {
 	return r != nil && (r.Weight > 0 || r.Extras != "" || r.Stray)
@@ -289,25 +264,17 @@ func (r *Route) exceeds(weight int32, extras string) bool {
 	return r != nil && (r.Weight > weight || r.Stray || r.Extras != "" && r.Extras != extras)
 }
 
-// wasTried reports whether users have begun to meet the canary.
-func (d *decider) wasTried() bool {
-	r := &d.st.Release
-	return d.stage != v1alpha1.StageProgressing || r.VerifiedAt != nil || r.StepIndex > 0 || r.ExposedSeconds > 0
-}
-
-// wasMet reports whether users could meet the canary: by a weight, or by what a step sends it beside.
-func (d *decider) wasMet() bool {
-	return d.stage != v1alpha1.StageProgressing || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
-}
-
 // rollBack records that the release is over. There is no way back from it.
 func (d *decider) rollBack(e ending) {
-	tried, met := d.wasTried(), d.wasMet()
+	// tried: a step has been in force. met: the record has allowed users to reach the canary.
+	pastSteps, was := d.stage != v1alpha1.StageProgressing, &d.st.Release
+	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || was.ExposedSeconds > 0
+	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met
 	r := &st.Release
 	r.Cause, r.Message, r.Command = e.cause, words.Clip(e.message, maxMessage), cmp.Or(e.command, r.Command)
-	r.VerifiedAt, r.DrainUntil, r.Deadline = nil, nil, d.deadline()
+	r.VerifiedAt, r.DrainUntil, r.Deadline = nil, nil, d.deadline
 	kind := EventNormal
 	switch e.cause {
 	case v1alpha1.CauseFailed, v1alpha1.CauseUserAbort, v1alpha1.CauseDeadlineExceeded:
@@ -353,7 +320,9 @@ func (d *decider) lower() {
 		d.st.Record.Lowered, d.st.Record.Asleep = true, true
 		d.st.Release.Deadline, d.st.Release.ExposedSeconds = nil, exposed
 	}
-	d.followSteps()
+	if d.stage == v1alpha1.StageProgressing && d.st.Record.StepsGeneration != d.in.Rollout.Generation {
+		d.followSteps()
+	}
 	if weight, extras := d.allowed(); d.in.Route.exceeds(weight, extras) {
 		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: extras, Why: "the route carries more than is allowed"})
 	}
@@ -365,7 +334,7 @@ func (d *decider) stopClock() {
 	d.st.Record.ExposureSeq = d.st.Record.Seq
 	d.st.Release.Deadline = nil
 	if d.in.Target.Replicas > 0 {
-		d.st.Release.Deadline = d.deadline()
+		d.st.Release.Deadline = d.deadline
 	}
 	d.lowered = true
 }
@@ -374,9 +343,6 @@ func (d *decider) stopClock() {
 // weight holds at once; a higher one has to be reached by the gates.
 func (d *decider) followSteps() {
 	n, had := d.in.Target.Replicas, d.st.Record
-	if d.stage != v1alpha1.StageProgressing || had.StepsGeneration == d.in.Rollout.Generation {
-		return
-	}
 	index := d.plan.locate(d.st.Release.StepName, d.st.Release.StepIndex, had.DesiredWeight, n)
 	s := d.plan.at(index)
 	// Without routes a number of pods is a weight only beside others.

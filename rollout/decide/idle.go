@@ -170,7 +170,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 		ChangedBy:     words.Clip(t.ChangedBy, 253),
 		ReleaseChange: changeOf(t),
 		Command:       command,
-		Deadline:      d.deadline(),
+		Deadline:      d.deadline,
 	}
 	d.enter(v1alpha1.StageProgressing)
 	st.Record.ReleaseSeq, st.Record.ExposureSeq = st.Record.Seq, st.Record.Seq
@@ -184,7 +184,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	st.Analysis, st.Exposure = v1alpha1.AnalysisStatus{}, v1alpha1.ExposureStatus{}
 	d.sawTarget()
 	d.findSets()
-	first := d.step()
+	first := d.plan.at(0)
 	st.Release.StepName = first.name
 	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.shielded), first.extras.ID()
 	d.event(EventNormal, "ReleaseStarted", "StartRelease", fmt.Sprintf("Release %d of revision %s begins, with %s; stable is revision %s",

@@ -10,7 +10,12 @@ import (
 // ensurePrepared makes everything ready that a canary needs before it may have pods,
 // and keeps it so. It is true when nothing is left to do.
 func (d *decider) ensurePrepared() bool {
-	d.turnBack()
+	// This comes first: a Service that a push has changed to fit the new version reaches no pod.
+	for i := range d.users {
+		if b := &d.users[i]; b.Apart && d.isNarrowed(b) && (b.Revision == "" || b.Outdated) && (!d.switched || d.loweredPin(b) == d.base()) {
+			d.pinToStable(b)
+		}
+	}
 	d.ensureFinalizer()
 	if !d.ensurePaused() {
 		return false
@@ -122,4 +127,17 @@ func (d *decider) ensureBackends() bool {
 func (d *decider) takenOutText() string {
 	return fmt.Sprintf("the workload has the label %s=%s, so this Rollout does not manage it: remove the label to hand it back to Weir",
 		v1alpha1.RolloutLabel, d.in.Target.Label)
+}
+
+// removeStrays deletes the sets that Weir made for other releases: one of them may have stood in
+// for stable. It is true when there was one.
+func (d *decider) removeStrays() bool {
+	found := false
+	for i := range d.in.Sets {
+		if s := &d.in.Sets[i]; s.Owner == OwnerWeir && !s.Labelled && s != d.canary && !d.isServing(s) {
+			d.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "it belongs to no release"})
+			found = true
+		}
+	}
+	return found
 }

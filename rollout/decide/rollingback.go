@@ -12,7 +12,7 @@ import (
 
 // planRollingBack takes the canary's traffic and then its pods away.
 func (d *decider) planRollingBack() {
-	if !d.awaitStable() || !d.closeTraffic() {
+	if d.outage && !d.awaitStable() || !d.closeTraffic() {
 		return
 	}
 	if !d.in.Fresh {
@@ -53,6 +53,9 @@ func (d *decider) closeTraffic() bool {
 	// Without spec.traffic the pods go at once, and nothing can reach a set that is gone.
 	if d.shielded && c != nil && c.Owner == OwnerWeir && c.Stamp < seq {
 		d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "outdated writes must not reach it"})
+	}
+	if d.lowered && !d.in.Fresh && len(d.effects) > 0 {
+		return d.await(WaitExposure, awaitsNoTraffic) // The rest needs live reads.
 	}
 	if !d.takenOut && (c != nil && c.Owner == OwnerWeir || slices.ContainsFunc(d.users, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
 		// From the adoption the canary serves by the user's Services.
@@ -204,7 +207,7 @@ func (d *decider) stayAborted() {
 	case d.active > 1:
 		d.shrinkSmallest()
 		d.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
-	case d.isReplaced():
+	case d.replacement != nil:
 		d.leaveAborted()
 	case !d.awaitRestart():
 	case d.in.Target.PausedBy != v1alpha1.PausedByRollback && !d.isPausedByOthers():
@@ -285,10 +288,10 @@ func (d *decider) expelIntruder() bool {
 	case !d.in.Fresh:
 		d.needLive = true
 		return true
-	case d.stable == nil || d.isReplaced():
+	case d.stable == nil || d.replacement != nil:
 		return false
 	}
-	if runs && d.stableAvailable() == 0 && d.rolled != nil && d.rolled.Available > 0 {
+	if runs && d.stableAvailable == 0 && d.rolled != nil && d.rolled.Available > 0 {
 		return !d.await(WaitStable, d.standInText()) // Its pods are all that serves.
 	}
 	if d.ensurePaused() {
@@ -302,22 +305,4 @@ func (d *decider) expelIntruder() bool {
 		}
 	}
 	return len(d.effects) > 0 && !d.await(WaitRemoval, "the pods of the rolled-back version to terminate")
-}
-
-// isReplaced reports whether other pods than stable's serve for the workload.
-func (d *decider) isReplaced() bool { return d.replacement() != nil }
-
-// replacement is the set with most of those pods; nil if stable has any, or nobody.
-func (d *decider) replacement() *Set {
-	if d.stable != nil && d.stable.Size > 0 {
-		return nil
-	}
-	var most *Set
-	for i := range d.in.Sets {
-		s := &d.in.Sets[i]
-		if s.active() && s.Available > 0 && (most == nil || s.Available > most.Available) {
-			most = s
-		}
-	}
-	return most
 }

@@ -23,9 +23,20 @@ const (
 	againLater    = 5 * time.Second
 )
 
-// isForOne reports whether a Service is for one version alone until the adoption.
-func (d *decider) isForOne(b *Backend) bool {
-	return b.Apart || d.shielded && !d.sharedCallers
+// base is the revision that serves those who do not meet the canary.
+func (d *decider) base() string {
+	if s := d.replacement; d.st.Record.StandIn == "" && s != nil {
+		return s.Hash // The workload has gone to another version by itself.
+	}
+	return cmp.Or(d.st.Record.StandIn, d.st.Stable.Revision)
+}
+
+// baseText names it.
+func (d *decider) baseText() string {
+	if d.st.Record.StandIn == "" {
+		return "the stable version"
+	}
+	return "revision " + d.st.Record.StandIn
 }
 
 // isNarrowed reports whether a Service has to be narrowed to what serves in the place of the canary.
@@ -33,8 +44,13 @@ func (d *decider) isForOne(b *Backend) bool {
 // all versions have: else it would stay at one whose pods are about to go.
 // While something stands in for stable that has lost its pods, too, Services stay as they are.
 func (d *decider) isNarrowed(b *Backend) bool {
-	s, was := d.standIn(), b.Revision != "" && (d.stage.GoesUp() || d.stage == v1alpha1.StageRollingBack)
-	return (d.isForOne(b) || was) && (d.st.Record.StandIn == "" || s != nil && s.Available > 0)
+	if d.st.Record.StandIn != "" {
+		if s := d.standIn(); s == nil || s.Available == 0 {
+			return false
+		}
+	}
+	was := b.Revision != "" && (d.stage.GoesUp() || d.stage == v1alpha1.StageRollingBack)
+	return b.Apart || d.narrows || was
 }
 
 // ensurePinned narrows the user's Services to the stable version where they are not. It
@@ -80,7 +96,7 @@ func (d *decider) lookAgain(b *Backend) {
 // stands in for it.
 func (d *decider) pinToStable(b *Backend) {
 	// What a rollback is to take away is worse than any other, also while the workload rolls to a third version.
-	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both) && (d.stableAvailable() > 0 || d.isReplaced())
+	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both) && (d.stableAvailable > 0 || d.replacement != nil)
 	if stable := d.base(); !b.Mixed && (d.st.Record.StandIn != "" || d.active == 0 || d.lone != nil && d.lone.Hash == stable || goes) {
 		d.pin(b, Effect{Revision: stable, Why: "its callers get " + d.baseText()})
 	}
@@ -95,16 +111,6 @@ func (d *decider) pin(b *Backend, e Effect) {
 		}
 	}
 	d.do(e)
-}
-
-// turnBack is the first thing to do in a release: Services that a push has turned to its new
-// version reach nobody until they are back.
-func (d *decider) turnBack() {
-	for i := range d.users {
-		if b := &d.users[i]; b.Apart && d.isNarrowed(b) && (b.Revision == "" || b.Outdated) && (!d.switched || d.loweredPin(b) == d.base()) {
-			d.pinToStable(b)
-		}
-	}
 }
 
 // awaitPinned waits until the user's Services are narrowed, and the endpoint controller has
@@ -194,10 +200,8 @@ func (d *decider) mostAvailable() string {
 	if d.available > 0 && d.rolled == nil { // Else the canary is about to go.
 		best, available = d.canary.Hash, d.available
 	}
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; s.active() && s.Available > available {
-			best, available = s.Hash, s.Available
-		}
+	if s := busiest(d.in.Sets); s != nil && s.Available > available {
+		return s.Hash
 	}
 	return best
 }

@@ -23,22 +23,6 @@ const (
 	downFor = 2 * time.Minute
 )
 
-// base is the revision that serves those who do not meet the canary.
-func (d *decider) base() string {
-	if s := d.replacement(); d.st.Record.StandIn == "" && s != nil {
-		return s.Hash // The workload has gone to another version by itself.
-	}
-	return cmp.Or(d.st.Record.StandIn, d.st.Stable.Revision)
-}
-
-// baseText names it.
-func (d *decider) baseText() string {
-	if d.st.Record.StandIn == "" {
-		return "the stable version"
-	}
-	return "revision " + d.st.Record.StandIn
-}
-
 // standsIn reports whether the canary serves in place of stable.
 func (d *decider) standsIn() bool {
 	return d.st.Record.StandIn != "" && d.st.Record.StandIn == d.st.Canary.Revision
@@ -48,10 +32,10 @@ func (d *decider) standsIn() bool {
 // One of which nobody wants pods is not down; but when a release is rolled back, or another version
 // stands in, it has to have some, unless the workload has gone to another version by itself.
 func (d *decider) isStableDown() bool {
-	if d.in.Target.Replicas == 0 || d.stableAvailable() > 0 {
+	if d.in.Target.Replicas == 0 || d.stableAvailable > 0 {
 		return false
 	}
-	return d.stable != nil && d.stable.Size > 0 || (d.stage == v1alpha1.StageRollingBack || d.st.Record.StandIn != "") && !d.isReplaced()
+	return d.stable != nil && d.stable.Size > 0 || (d.stage == v1alpha1.StageRollingBack || d.st.Record.StandIn != "") && d.replacement == nil
 }
 
 // watchStable notes since when stable has had no pod, and which version stands in for it.
@@ -94,7 +78,7 @@ func (d *decider) findStandIn() string {
 	// Its pods may come back before those of stable. But no canary can be made for a release under way
 	// before the Services are narrowed, and they do not turn to what has no pods.
 	elsewhere := func(b Backend) bool {
-		return d.isForOne(&b) && (b.Revision != now.Hash || b.Seen != now.Hash || b.Outdated)
+		return (b.Apart || d.narrows) && (b.Revision != now.Hash || b.Seen != now.Hash || b.Outdated)
 	}
 	if now == nil || now.Available == 0 && d.stage.GoesUp() && slices.ContainsFunc(d.users, elsewhere) {
 		return ""
@@ -171,7 +155,7 @@ func (d *decider) passesForOutage() bool {
 	}
 	patience := downFor
 	if d.beganDown() {
-		patience = max(downFor, d.patience())
+		patience = max(downFor, d.patience)
 	}
 	if until := since.Add(patience); d.in.Now.Before(until) {
 		d.wake(until)
@@ -303,14 +287,7 @@ func (d *decider) standInText() string {
 		cause = "fix what keeps those pods from starting (" + trouble + ")"
 	}
 	return fmt.Sprintf("pods of stable revision %s, which has %d of %d: until then revision %s keeps serving; %s, or %s",
-		d.st.Stable.Revision, d.stableAvailable(), d.in.Target.Replicas, serves, cause, remedy)
-}
-
-func (d *decider) stableAvailable() int32 {
-	if d.stable == nil {
-		return 0
-	}
-	return d.stable.Available
+		d.st.Stable.Revision, d.stableAvailable, d.in.Target.Replicas, serves, cause, remedy)
 }
 
 // outageText says that stable has no pod, and who serves instead.

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -76,6 +77,28 @@ func (p plan) count() int32 {
 	default:
 		return n + 1
 	}
+}
+
+// position says which of the steps an index is, such as 2/5.
+func (p plan) position(index int32) string {
+	n := p.count()
+	return fmt.Sprintf("%d/%d", min(index+1, n), n)
+}
+
+// step is the current step.
+func (d *decider) step() step { return d.plan.at(d.st.Release.StepIndex) }
+
+// size is the size that the canary ought to have now.
+func (d *decider) size() int32 {
+	n := d.in.Target.Replicas
+	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.outage && d.standsIn() {
+		return n
+	}
+	size := d.step().size(d.st.Record.DesiredWeight, n, d.sharing)
+	if d.st.Release.SecondPodAt != nil && size == 1 {
+		return min(2, n)
+	}
+	return size
 }
 
 // written is a step as somebody wrote it.

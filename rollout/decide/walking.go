@@ -33,7 +33,9 @@ func (d *decider) planWalking() {
 		}
 		return
 	}
-	d.watchStable()
+	if d.outage {
+		d.watchStable()
+	}
 	if !d.ensurePrepared() {
 		return
 	}
@@ -48,11 +50,16 @@ func (d *decider) planWalking() {
 		case d.stage == v1alpha1.StagePromoting:
 			d.adoptWhenFull()
 			return
+		case d.switched && !d.ensureSwitched():
+			return
+		case d.routed && d.in.Route.Loose:
+			d.restoreSessions()
+			return
 		// Before the exposure is verified all pods must be there. Afterwards too few
 		// of them, for instance after a scale-up, only keep the step from ending.
-		case d.switched && !d.ensureSwitched(), !d.ensureSessions(), d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview()):
+		case d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview()):
 			return
-		case !d.passesForOutage() && !d.awaitGates():
+		case (!d.outage || !d.passesForOutage()) && !d.awaitGates():
 			d.keepUp()
 			d.startJobs() // The API server may refuse them, and then the pass ends.
 			return
@@ -143,12 +150,12 @@ func (d *decider) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
 	}
-	idle := d.in.Target.Replicas == 0 || d.isObstructed() || d.awaitsStart()
+	idle := d.in.Target.Replicas == 0 || d.obstacle() != "" || d.outage && d.awaitsStart()
 	switch {
 	case idle && d.st.Release.Deadline != nil:
 		d.edit().Release.Deadline = nil
 	case !idle && d.st.Release.Deadline == nil:
-		d.edit().Release.Deadline = d.deadline()
+		d.edit().Release.Deadline = d.deadline
 	}
 }
 
@@ -166,10 +173,13 @@ func (d *decider) awaitGates() bool {
 	}
 	step := gate.Step{
 		Terms: terms, Now: d.in.Now, Since: since.Time, Recorded: d.st.Release.Gates, Verdict: d.stepVerdict(),
-		ShareOff: d.shareOff(), Rollout: d.reference(), Namespace: d.in.Rollout.Namespace,
+		Rollout: d.reference(), Namespace: d.in.Rollout.Namespace,
 		Jobs: d.jobsOf(terms.Jobs), Approvals: d.approvals,
 	}
-	step.Unmet = step.ShareOff != "" && d.in.Measured.Canary == 0
+	if m := d.in.Measured; m != nil {
+		step.ShareOff = d.shareOff(m)
+		step.Unmet = step.ShareOff != "" && m.Canary == 0
+	}
 	standing := step.Weigh()
 	d.gates = standing.Gates
 	d.wake(standing.LookAgain)
@@ -231,7 +241,7 @@ func (d *decider) advance() {
 	}
 	st.Record.DesiredWeight, st.Record.StepsGeneration = weight, d.in.Rollout.Generation
 	st.Release.StepIndex, st.Release.StepName = index, now.name
-	st.Release.VerifiedAt, st.Release.ExposedSeconds, st.Release.Gates, st.Release.Deadline = nil, 0, nil, d.deadline()
+	st.Release.VerifiedAt, st.Release.ExposedSeconds, st.Release.Gates, st.Release.Deadline = nil, 0, nil, d.deadline
 	d.sawTarget()
 	d.event(EventNormal, "StepStarted", "RaiseExposure",
 		fmt.Sprintf("Release %d advances to %s with %s", d.st.Release.Number, d.stepText(), d.exposureText()))
@@ -275,7 +285,7 @@ func (d *decider) goToAll(stage v1alpha1.Stage) {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves everybody from here on.
 	}
 	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.Gates = nil, nil, nil
-	st.Release.Deadline = d.deadline()
+	st.Release.Deadline = d.deadline
 	if st.Record.DesiredWeight != v1alpha1.FullWeight || st.Record.DesiredExtras != "" {
 		st.Record.DesiredWeight, st.Record.DesiredExtras = v1alpha1.FullWeight, ""
 		st.Record.ExposureSeq = st.Record.Seq
