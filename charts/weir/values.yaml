@@ -26,6 +26,9 @@ watchNamespaces: []
 # pods. CassandraRollouts then stop working, so delete them first.
 cassandra:
   enabled: true
+  # Adds a ServiceAccount with which a Weir in another cluster can restart Cassandra nodes
+  # in this one (see docs/cassandra-regions.md). watchNamespaces limits its rights, too.
+  remoteAccess: false
 
 # Set to true to allow smoke tests (see docs/smoke-tests.md). The controller can then
 # create Jobs, and so run pods as any ServiceAccount in its namespaces.
@@ -64,6 +67,9 @@ metricSource:
   requestsByService: {}
 
 analysisTemplates:
+  # The ClusterAnalysisTemplate cassandra (see docs/cassandra-metrics.md).
+  cassandra:
+    create: false
   # A ClusterAnalysisTemplate for workloads in Istio or Linkerd. It judges errors and
   # latency by the metrics of the callers' proxies (see docs/meshes.md).
   goldenSignals:

@@ -1,6 +1,7 @@
 package analysis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -59,7 +60,7 @@ func (c *Catalog) Resolve(ctx context.Context, rollout *v1alpha1.Rollout) ([]met
 	var templates []metrics.Template
 	var problems []decide.Problem
 	for i, ref := range rollout.Spec.Analysis.TemplateRefs {
-		template, wrong, err := c.template(ctx, rollout.Namespace, ref)
+		template, wrong, err := c.Template(ctx, rollout.Namespace, ref, "")
 		switch {
 		case err != nil:
 			return nil, nil, err
@@ -74,8 +75,9 @@ func (c *Catalog) Resolve(ctx context.Context, rollout *v1alpha1.Rollout) ([]met
 	return templates, problems, nil
 }
 
-// template reads one template and says what is wrong with it, if anything is.
-func (c *Catalog) template(ctx context.Context, namespace string, ref v1alpha1.TemplateReference) (template metrics.Template, wrong string, err error) {
+// Template reads one template and says what is wrong with it, if anything is. sourceName, if
+// set, replaces the MetricSource that the template names.
+func (c *Catalog) Template(ctx context.Context, namespace string, ref v1alpha1.TemplateReference, sourceName string) (template metrics.Template, wrong string, err error) {
 	obj, spec, err := c.read(ctx, namespace, ref)
 	name := fmt.Sprintf("%s %q", kind(ref), ref.Name)
 	switch {
@@ -94,7 +96,8 @@ func (c *Catalog) template(ctx context.Context, namespace string, ref v1alpha1.T
 	if wrong := c.fits(obj, spec, template.Args); wrong != "" {
 		return template, fmt.Sprintf("%s cannot be used with these args: %s", name, wrong), nil
 	}
-	source, err := c.SourceProblem(ctx, spec.MetricSourceName)
+	template.Spec.MetricSourceName = cmp.Or(sourceName, spec.MetricSourceName)
+	source, err := c.SourceProblem(ctx, template.Spec.MetricSourceName)
 	if source != "" {
 		wrong = name + ": " + source
 	}

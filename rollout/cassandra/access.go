@@ -3,6 +3,7 @@ package cassandra
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -79,6 +80,13 @@ func (r *Reconciler) forbidden(ctx context.Context, o *observation, field, name 
 // blocked notes something that keeps nodes from restarting until a person mends it.
 func (o *observation) blocked(format string, args ...any) {
 	o.input.Problems = append(o.input.Problems, decide.Problem{Reason: v1alpha1.ReasonBlocked, Message: fmt.Sprintf(format, args...)})
+}
+
+// invalid notes an error in the spec.
+func (o *observation) invalid(message string) {
+	if p := (decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Message: message + "."}); !slices.Contains(o.input.Problems, p) {
+		o.input.Problems = append(o.input.Problems, p)
+	}
 }
 
 // refusal says what a node has to allow.

@@ -2,14 +2,11 @@ package cassandra
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/check"
@@ -64,16 +61,16 @@ func (r *Reconciler) check(ctx context.Context, o *observation, k *known) (bool,
 	if k.checking.IsZero() || !o.input.Fresh {
 		return false, nil
 	}
-	budgets := &policyv1.PodDisruptionBudgetList{}
-	if err := r.Live.List(ctx, budgets, client.InNamespace(o.owner.Namespace)); err != nil {
-		return false, fmt.Errorf("cannot list PodDisruptionBudgets: %w", err)
-	}
+	inspection := r.Sets.Inspect(ctx, o.owner, o.facts)
 	in := check.Input{
 		Ring: k.ring, Terms: ring.Terms{AllowUnavailable: o.owner.Spec.AllowUnavailable},
-		Sets: o.facts.StatefulSets, Budgets: budgets.Items, Pods: podsOf(o),
+		Budgets: inspection.Budgets, Problems: inspection.Problems, Pods: podsOf(o),
 	}
-	for i := range o.facts.Sets {
-		in.Datacenters = append(in.Datacenters, o.facts.Sets[i].Datacenter)
+	for _, p := range o.input.Problems {
+		in.Problems, in.Partial = append(in.Problems, p.Message), in.Partial || p.Lost != ""
+	}
+	for _, set := range o.facts.StatefulSets {
+		in.Sets, in.Datacenters = append(in.Sets, *set.StatefulSet), append(in.Datacenters, set.Datacenter)
 	}
 	checks, settled := check.Run(in)
 	if !settled && r.Now().Sub(k.checking) < r.Quiet {

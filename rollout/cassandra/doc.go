@@ -4,10 +4,11 @@
 // One pass, in Reconcile:
 //
 //	observe.go    reads StatefulSets, pods and Approvals, always live: a ring has few objects
-//	poll.go       asks the nodes, and lets package ring compare what they say with before
+//	              asks the nodes, and lets package ring compare what they say with before
 //	  decide      says what to record and what to do
 //	record.go     writes the decision into the CassandraRollout's status
-//	act.go        performs the effects, each on its object as it is now
+//	              and performs the effects, each on its object as it is now
+//	analysis.go   tells the analysis runner which nodes to compare
 //	checks.go     looks for what would keep a release from starting, once an hour
 //
 // What the nodes said is kept in memory. After a restart of the controller it takes two polls

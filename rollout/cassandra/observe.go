@@ -1,15 +1,13 @@
 package cassandra
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/nodes"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
@@ -23,6 +21,8 @@ type observation struct {
 	owner *v1alpha1.CassandraRollout
 	facts sets.Facts
 	input decide.Input
+	// templates of the analysis, by datacenter.
+	templates map[string][]metrics.Template
 }
 
 // observe reads everything that a decision may rest on. With poll it asks the nodes, too. An
@@ -38,14 +38,18 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 	if o.input.Approvals, err = round.Approvals(ctx, r.Live, v1alpha1.KindCassandraRollout, owner); err != nil {
 		return nil, err
 	}
+	for _, err := range v1alpha1.ValidateDatacenters(&owner.Spec) {
+		o.invalid(err.Error())
+	}
+	if err := r.observeAnalysis(ctx, o); err != nil {
+		return nil, err
+	}
 	port, access, err := r.access(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	if poll {
-		if err := r.poll(ctx, o, k, port, access); err != nil {
-			return nil, err
-		}
+		r.poll(ctx, o, k, port, access)
 	}
 	if k.refused != nil && len(o.input.Problems) == 0 {
 		o.input.Problems = append(o.input.Problems, *k.refused)
@@ -56,27 +60,34 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 }
 
 // poll asks all nodes, and lets the ring take note of what they say.
-func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port int32, access *nodes.Access) error {
-	cordoned, err := r.cordoned(ctx, o.facts.Members)
-	if err != nil {
-		return err
-	}
+func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port int32, access *nodes.Access) {
 	var targets []nodes.Target
 	for i := range o.facts.Members {
-		if pod := o.facts.Members[i].Pod; pod != nil && pod.Status.PodIP != "" {
-			targets = append(targets, nodes.Target{Pod: pod.UID, IP: pod.Status.PodIP, Port: port, Access: access})
+		m := &o.facts.Members[i]
+		if m.Pod == nil || m.Pod.Status.PodIP == "" {
+			continue
 		}
+		target := nodes.Target{
+			Pod: m.Pod.UID, IP: m.Pod.Status.PodIP, Port: cmp.Or(o.owner.Spec.Datacenter(m.Datacenter).CQLPort, port),
+			Access: access, Upgrading: o.owner.Status.Upgrade != nil,
+		}
+		if m.Tunnel != nil {
+			target.Dialer = m.Tunnel
+		}
+		targets = append(targets, target)
 	}
 	answers := r.Nodes.Ask(ctx, targets)
 	poll := ring.Poll{At: r.Now()}
 	k.refused = nil
 	for i := range o.facts.Members {
 		m := &o.facts.Members[i]
-		n := ring.Node{Datacenter: m.Datacenter, Pod: m.Name}
+		n := ring.Node{Datacenter: m.Datacenter, Pod: m.Name, Cordoned: m.Cordoned}
+		if restarting := o.owner.Status.Restarting; restarting != nil && restarting.Datacenter == m.Datacenter && restarting.Pod == m.Name {
+			n.RecordedHostID = restarting.HostID
+		}
 		if m.Pod != nil {
 			answer := answers[m.Pod.UID]
 			n.UID, n.Ready, n.ChangedAt = m.Pod.UID, sets.IsReady(m.Pod) && m.Pod.DeletionTimestamp == nil, sets.ReadyChangedAt(m.Pod)
-			n.Cordoned = cordoned[m.Pod.Spec.NodeName]
 			n.Answer, n.AnsweredAt, n.Silence = answer.Answer, answer.At, nodes.Silence(answer.Err)
 			if errors.Is(answer.Err, nodes.ErrRefused) && k.refused == nil {
 				k.refused = refusal(o.owner, m, answer.Err)
@@ -85,26 +96,4 @@ func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port in
 		poll.Nodes = append(poll.Nodes, n)
 	}
 	k.ring.Hear(poll)
-	return nil
-}
-
-// cordoned are the machines of pods that take no new ones.
-func (r *Reconciler) cordoned(ctx context.Context, members []sets.Member) (map[string]bool, error) {
-	out := map[string]bool{}
-	for i := range members {
-		if members[i].Pod == nil || members[i].Pod.Spec.NodeName == "" {
-			continue
-		}
-		name := members[i].Pod.Spec.NodeName
-		if _, ok := out[name]; ok {
-			continue
-		}
-		machine := &corev1.Node{}
-		if err := r.Live.Get(ctx, client.ObjectKey{Name: name}, machine); client.IgnoreNotFound(err) != nil {
-			return nil, fmt.Errorf("cannot read node %q: %w", name, err)
-		}
-		// One that does not exist any more takes no pod either.
-		out[name] = machine.Name == "" || machine.Spec.Unschedulable
-	}
-	return out, nil
 }

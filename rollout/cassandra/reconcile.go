@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -28,6 +29,7 @@ type Nodes interface {
 // Sets reads and writes the StatefulSets and pods of a ring.
 type Sets interface {
 	Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) (sets.Facts, error)
+	Inspect(ctx context.Context, owner *v1alpha1.CassandraRollout, facts sets.Facts) sets.Inspection
 	// Apply performs one effect on its object as it is now, or fails with
 	// fence.ErrPrecondition, fence.ErrFenced or a conflict of the API.
 	Apply(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error
@@ -69,6 +71,9 @@ type Reconciler struct {
 	Nodes     Nodes
 	Events    Recorder
 	Telemetry Telemetry
+	// Templates and Analyses are used only for CassandraRollouts with spec.analysis.
+	Templates Templates
+	Analyses  Analyses
 	// Now is the clock.
 	Now func() time.Time
 	Pace
@@ -89,6 +94,8 @@ type known struct {
 	checking time.Time
 	// incomplete says that a pod was missing or not ready when the pods were last read.
 	incomplete bool
+	// compared is nil unless an analysis is running. The runner reads it from its own goroutine.
+	compared atomic.Pointer[sides]
 }
 
 // Reconcile makes a pass over one CassandraRollout, and further ones at once while others
@@ -128,6 +135,7 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 	if err := r.record(ctx, o, d); err != nil {
 		return 0, err
 	}
+	r.analyse(o, k)
 	err = r.act(ctx, o, d.Effects)
 	r.tell(ctx, o, d)
 	if err != nil {
@@ -142,6 +150,8 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 		return round.MinWake, nil // The next pass finds what there is to wait for.
 	case underWay(o.owner) || !k.checking.IsZero() || o.input.Fresh && d.Waiting.Reason != decide.WaitNothing:
 		return r.until(d.WakeAt, r.Poll), nil
+	case len(sets.RemoteClusters(&owner.Spec)) > 0: // No watch reports a new template there.
+		return r.until(d.WakeAt, min(r.nextCheck(o.owner, k), 3*r.Poll)), nil
 	default:
 		return r.until(d.WakeAt, min(r.nextCheck(o.owner, k), lookEvery)), nil
 	}
@@ -150,7 +160,7 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 // underWay tells whether the nodes have to be watched.
 func underWay(owner *v1alpha1.CassandraRollout) bool {
 	status := &owner.Status
-	return status.Release.Stage.UnderWay() || status.Restarting != nil || len(status.Ill) > 0
+	return status.Release.Stage.UnderWay() || status.Restarting != nil || len(status.Ill) > 0 || status.Upgrade != nil
 }
 
 // until the time at which a decision can change by time alone, at most a while.
@@ -172,6 +182,7 @@ func (r *Reconciler) know(owner *v1alpha1.CassandraRollout) *known {
 	if k := r.rings[name]; k != nil && k.uid == owner.UID {
 		return k
 	}
+	r.stopAnalysis(name, r.rings[name])
 	r.rings[name] = &known{uid: owner.UID, ring: ring.New(r.Timing)}
 	return r.rings[name]
 }
@@ -182,6 +193,7 @@ func (r *Reconciler) forget(name types.NamespacedName) {
 	r.owners.Forget(name)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
+	r.stopAnalysis(name, r.rings[name])
 	delete(r.rings, name)
 }
 

@@ -201,7 +201,7 @@ func TestGivenBack(t *testing.T) {
 	}
 	w.pass(t, func(in decide.Input) decide.Decision {
 		in.Sets[0].UpdateRevision = "new"
-		return decide.Decision{Effects: []decide.Effect{{Kind: decide.EffectFree, Set: "cassandra"}}}
+		return decide.Decision{Effects: []decide.Effect{{Kind: decide.EffectFree, Datacenter: "eu-1", Set: "cassandra"}}}
 	})
 	select {
 	case event := <-recorder.Events:

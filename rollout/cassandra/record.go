@@ -79,25 +79,25 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	if err != nil {
 		return fmt.Errorf("cannot perform %s on %s%s: %w", effect.Kind, effect.Set, effect.Pod, err)
 	}
-	log.FromContext(ctx).Info("Performed", "effect", effect.Kind, "set", effect.Set, "pod", effect.Pod,
+	log.FromContext(ctx).Info("Performed", "effect", effect.Kind, "datacenter", effect.Datacenter, "set", effect.Set, "pod", effect.Pod,
 		"partition", effect.Partition, "revision", effect.Revision, "raise", effect.Raise, "why", effect.Why)
 	if effect.Kind == decide.EffectFree {
-		r.sayHeld(o, effect.Set)
+		r.sayHeld(o, effect.Datacenter, effect.Set)
 	}
 	return nil
 }
 
 // sayHeld says how to go on with a StatefulSet that was given back and stays held: all nodes with
 // an older template would restart at once.
-func (r *Reconciler) sayHeld(o *observation, name string) {
-	at := slices.IndexFunc(o.input.Sets, func(s decide.Set) bool { return s.Name == name })
+func (r *Reconciler) sayHeld(o *observation, datacenter, name string) {
+	at := slices.IndexFunc(o.input.Sets, func(s decide.Set) bool { return s.Datacenter == datacenter && s.Name == name })
 	if at < 0 {
 		return
 	}
 	set := &o.input.Sets[at]
 	if slices.ContainsFunc(set.Pods, func(p decide.Pod) bool { return p.Revision != set.UpdateRevision }) {
 		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "StillHeld", "Free",
-			"StatefulSet %s has nodes with an older template and stays held. To have its controller restart them, set spec.updateStrategy.rollingUpdate.partition to 0, in one StatefulSet after the other", name)
+			"StatefulSet %s (%s) has nodes with an older template and stays held. To have its controller restart them, set spec.updateStrategy.rollingUpdate.partition to 0, in one StatefulSet after the other", name, datacenter)
 	}
 }
 
@@ -114,7 +114,7 @@ func (r *Reconciler) warnLeft(ctx context.Context, name types.NamespacedName) er
 			continue
 		}
 		r.Events.Eventf(set, nil, string(decide.EventWarning), "HeldByNobody", "Hold",
-			"The label %s=%s holds this StatefulSet, so its pods get no new template, but there is no CassandraRollout %s. Create it, or take the label off, also in the manifest, and then set spec.updateStrategy.rollingUpdate.partition to 0",
+			"The label %s=%s holds this StatefulSet, so its pods get no new template, but there is no CassandraRollout %s in this cluster. If it is in another cluster, ignore this. Otherwise create it, or remove the label, also from the manifest, and then set spec.updateStrategy.rollingUpdate.partition to 0",
 			v1alpha1.RolloutLabel, name.Name, name.Name)
 	}
 	return nil

@@ -44,20 +44,7 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
   resources: [pods]
   verbs: [get, list, watch]
 {{- if include "weir.cassandra" . }}
-# Nodes of Cassandra: held by the partition of their StatefulSets, and restarted one by
-# one. The status names the template with which a pod that is lost returns.
-- apiGroups: [apps]
-  resources: [statefulsets]
-  verbs: [get, list, watch, patch]
-- apiGroups: [apps]
-  resources: [statefulsets/status]
-  verbs: [patch]
-- apiGroups: [apps]
-  resources: [controllerrevisions]
-  verbs: [get]
-- apiGroups: [""]
-  resources: [pods]
-  verbs: [patch, delete]
+{{ include "weir.cassandraRules" . }}
 {{- end }}
 {{- if include "weir.jobGates" . }}
 # Smoke tests: Jobs from the templates of CronJobs whose owners allow it.
@@ -131,6 +118,16 @@ What it reads of the whole cluster, whatever namespaces it works in.
 # A machine that somebody drains: a node of Cassandra that restarted there might not come back.
 - apiGroups: [""]
   resources: [nodes]
+  verbs: [get]
+# Other regions, and the labels that decide which namespaces may use them.
+- apiGroups: [weir.dev]
+  resources: [remoteclusters]
+  verbs: [get, list, watch]
+- apiGroups: [weir.dev]
+  resources: [remoteclusters/status]
+  verbs: [update]
+- apiGroups: [""]
+  resources: [namespaces]
   verbs: [get]
 {{- end }}
 # A Gateway that is gone never takes a canary's traffic away: Weir need not wait

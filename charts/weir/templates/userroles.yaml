@@ -14,7 +14,7 @@ metadata:
     {{- end }}
 rules:
   - apiGroups: [weir.dev]
-    resources: [rollouts, cassandrarollouts, analysistemplates, clusteranalysistemplates, metricsources, approvals]
+    resources: [rollouts, cassandrarollouts, analysistemplates, clusteranalysistemplates, metricsources, remoteclusters, approvals]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -170,7 +170,7 @@ func cassandraNames(args []string) (names []string, ok bool, err error) {
 		name, is := cassandraName(arg)
 		if !is && slices.Contains(cassandraKinds(), strings.ToLower(arg)) {
 			if len(args) > 1 {
-				return nil, false, fmt.Errorf("%s stands for all CassandraRollouts: leave the other names away", arg)
+				return nil, false, fmt.Errorf("%s stands for all CassandraRollouts: omit the other names", arg)
 			}
 			return nil, true, nil
 		}
@@ -186,17 +186,24 @@ func cassandraNames(args []string) (names []string, ok bool, err error) {
 
 // cassandraStanding compares the status with the StatefulSets as they are now: a release that
 // the controller has not seen yet has not ended.
-func cassandraStanding(ctx context.Context, c client.Reader, r *v1alpha1.CassandraRollout) (outcome, string, error) {
+func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.CassandraRollout) (outcome, string, error) {
 	answer := cassandraOutcome(r)
 	if answer == outcomeWaiting {
 		return answer, "", nil
 	}
 	for i := range r.Status.Datacenters {
+		datacenter := r.Status.Datacenters[i].Name
+		c := clusters.of(r, datacenter)
+		if c == nil || r.Spec.Datacenter(datacenter) == nil {
+			continue
+		}
 		for _, recorded := range r.Status.Datacenters[i].StatefulSets {
 			set := &appsv1.StatefulSet{}
 			err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: recorded.Name}, set)
 			switch {
 			case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // The status is all that there is to go by.
+			case err != nil && answer == outcomeFailed: // The status already reports a region that is lost.
+				return answer, "", nil
 			case err != nil:
 				return answer, "", fmt.Errorf("cannot read StatefulSet %s: %w", recorded.Name, err)
 			case set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision != recorded.Revision:
@@ -215,6 +222,9 @@ func cassandraStanding(ctx context.Context, c client.Reader, r *v1alpha1.Cassand
 func cassandraOutcome(r *v1alpha1.CassandraRollout) outcome {
 	if r.Status.ObservedGeneration != r.Generation {
 		return outcomeWaiting
+	}
+	if r.Status.Release.Stage == v1alpha1.StageAborted {
+		return outcomeFailed // Also if it is Held, with nodes that stay updated.
 	}
 	switch state, _ := wording.RingState(r); state {
 	case v1alpha1.ReasonStable:

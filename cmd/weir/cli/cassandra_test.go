@@ -73,27 +73,62 @@ What would change that:
 }
 
 func TestRingPlan(t *testing.T) {
-	p, err := makeRingPlan(shopRing(), map[string][]time.Duration{"eu-1": {time.Minute, 90 * time.Second}, "us-1": {30 * time.Second}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	// Two nodes are one more than the step has: a last step with its hold of 5 minutes follows.
-	want := `A release takes about 2h10m, if all goes well:
-  eu-1: 2 nodes, one after another: 3m30s by their last starts; holds of 35m
-  us-1: 1 node, one after another: 1m by their last starts; holds of 30m
+	r := shopRing()
+	r.Spec.Datacenters[1].Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromString("100%"), Gates: &v1alpha1.Gates{Hold: "10m"}}}
+	p := makeRingPlan(r, map[string][]time.Duration{"eu-1": {time.Minute, 90 * time.Second, 48 * time.Hour}, "us-1": {0}})
+	want := `A release takes about 1h55m, if all goes well:
+  before the first node: 2m, until the templates have stopped changing
+  eu-1: 3 nodes, one after another: 6m (based on their last starts); holds of 35m
+  us-1: 1 node, one after another: 2m (a guess: their start times are unknown); holds of 10m
   between datacenters: 1h
 It also waits for people: next.
-Not less, since a node restarts only while all others are up and connected.
+Only the holds can be shortened. Nodes restart one at a time to keep the quorum, and each
+needs about 30s after its start to show that it is connected to all the others.
 `
 	if diff := cmp.Diff(want, p.text()); diff != "" {
 		t.Errorf("the plan: -want, +got:\n%s", diff)
 	}
 }
 
+// TestRestartAcrossClusters: a StatefulSet is changed in its own cluster, or the command for it is
+// printed. One of the same name elsewhere is left alone.
+func TestRestartAcrossClusters(t *testing.T) {
+	r := shopRing()
+	r.Spec.Datacenters[1].ClusterRef = &v1alpha1.ClusterReference{Name: "us"}
+	r.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "us-1", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "c"}}}}
+	for _, contexts := range [][]string{{""}, {"", "us"}} {
+		clusters := ringClusters{}
+		for _, name := range contexts {
+			set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "c", Labels: map[string]string{v1alpha1.RolloutLabel: "shop"}}}
+			clusters[name] = fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(set).Build()
+		}
+		sets, err := clusters.statefulSets(t.Context(), r, "us-1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = (&session{out: io.Discard}).restartSets(t.Context(), r, sets)
+		if (err == nil) != (clusters["us"] != nil) || err != nil && !strings.Contains(err.Error(), "kubectl -n shop rollout restart statefulset/c") {
+			t.Errorf("with contexts %q: %v", contexts, err)
+		}
+		for name, api := range clusters {
+			list := &appsv1.StatefulSetList{}
+			if err := api.List(t.Context(), list); err != nil {
+				t.Fatal(err)
+			}
+			if changed := list.Items[0].Spec.Template.Annotations[restartedAt] != ""; changed != (name == "us") {
+				t.Errorf("with contexts %q, cluster %q changed: %t", contexts, name, changed)
+			}
+		}
+	}
+}
+
 func TestInRack(t *testing.T) {
-	sets := []appsv1.StatefulSet{{ObjectMeta: metav1.ObjectMeta{Name: "c-r1"}}, {ObjectMeta: metav1.ObjectMeta{Name: "c-r2"}}, {ObjectMeta: metav1.ObjectMeta{Name: "d"}}}
+	set := func(datacenter, name string) ringSet {
+		return ringSet{StatefulSet: &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: name}}, datacenter: datacenter}
+	}
+	sets := []ringSet{set("us-1", "c-r1"), set("us-1", "c-r2"), set("eu-1", "d")}
 	cases := map[string]struct {
-		sets       []appsv1.StatefulSet
+		sets       []ringSet
 		rack, want string
 	}{
 		"All":     {sets, "", ""},
@@ -150,7 +185,7 @@ func TestRestartIsHeld(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := &session{out: io.Discard}
-		if err := s.restartSets(t.Context(), api, r, list.Items); (err == nil) != held {
+		if err := s.restartSets(t.Context(), r, []ringSet{{&list.Items[0], "eu-1", api}, {&list.Items[1], "eu-1", api}}); (err == nil) != held {
 			t.Errorf("with the label %q: %v", label, err)
 		}
 		if err := api.List(t.Context(), list); err != nil {

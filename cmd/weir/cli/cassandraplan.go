@@ -1,30 +1,38 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/check"
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	wording "github.com/weir-dev/weir/rollout/explain"
-	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
 // rejoin is what a node needs after its start until all others are known to hear it.
 const rejoin = 30 * time.Second
 
+// assumedStart is used if no pod shows how long a node takes to start.
+const assumedStart = 2 * time.Minute
+
 // ringPlan says how long a release takes, if all goes well.
 type ringPlan struct {
 	Datacenters []datacenterPlan `json:"datacenters"`
+	// Settle is the wait before the first node.
+	Settle metav1.Duration `json:"settle"`
+	// Analysed is true if steps also wait for a verdict.
+	Analysed bool `json:"analysed,omitempty"`
 	// Between two datacenters, and Total of all.
 	Between metav1.Duration `json:"between"`
 	Total   metav1.Duration `json:"total"`
@@ -39,99 +47,116 @@ type datacenterPlan struct {
 	// Restarts of all nodes, one after another, and Holds of the steps.
 	Restarts metav1.Duration `json:"restarts"`
 	Holds    metav1.Duration `json:"holds"`
+	// Assumed is true if no pod of this datacenter showed how long it takes to start.
+	Assumed bool `json:"assumed,omitempty"`
 }
 
-// planCassandra tells how long a release would take, by the newest start of each node.
+// planCassandra estimates how long a release would take.
 func (s *session) planCassandra(ctx context.Context, name string, out format) error {
-	c, r, err := s.cassandra(ctx, name)
+	clusters, r, err := s.ring(ctx, name)
 	if err != nil {
 		return err
 	}
-	pods := &corev1.PodList{}
-	if err := c.List(ctx, pods, client.InNamespace(r.Namespace)); err != nil {
-		return wording.Cannot("list the pods of namespace "+r.Namespace, err)
+	sets, err := clusters.statefulSets(ctx, r, "")
+	if err != nil {
+		return err
 	}
 	starts := map[string][]time.Duration{}
-	for i := range r.Spec.Datacenters {
-		datacenter := r.Spec.Datacenters[i].Name
-		sets, err := statefulSetsOf(ctx, c, r, datacenter)
+	for _, set := range sets {
+		found, err := startsOf(ctx, r, set)
 		if err != nil {
 			return err
 		}
-		for j := range sets {
-			for k := range pods.Items {
-				if metav1.IsControlledBy(&pods.Items[k], &sets[j]) {
-					starts[datacenter] = append(starts[datacenter], check.StartOf(&pods.Items[k]))
-				}
-			}
-		}
+		starts[set.datacenter] = append(starts[set.datacenter], found...)
 	}
-	p, err := makeRingPlan(r, starts)
-	if err != nil {
-		return err
-	}
+	p := makeRingPlan(r, starts)
 	if done, err := printObject(s.out, out, p); done {
 		return err
 	}
 	return s.say("%s", p.text())
 }
 
-// makeRingPlan reckons with how long the nodes of each datacenter took to start.
-func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duration) (*ringPlan, error) {
-	p := &ringPlan{}
-	p.Between.Duration = holdOf(r.Spec.Between, 0) * time.Duration(len(r.Spec.Datacenters)-1)
-	p.Total.Duration = p.Between.Duration
-	for i := range r.Spec.Datacenters {
-		d := datacenterPlan{Name: r.Spec.Datacenters[i].Name, Nodes: len(starts[r.Spec.Datacenters[i].Name])}
-		for _, start := range starts[d.Name] {
-			d.Restarts.Duration += start + rejoin
+// startsOf returns how long each node of a StatefulSet last took to start, or 0 if that is unknown.
+func startsOf(ctx context.Context, r *v1alpha1.CassandraRollout, set ringSet) ([]time.Duration, error) {
+	var starts []time.Duration
+	if set.api == nil {
+		for _, n := range r.Status.Nodes {
+			if n.Datacenter == set.datacenter && set.has(n.Name) {
+				starts = append(starts, 0)
+			}
 		}
-		holds, err := holdsOf(r.Spec.Steps, d.Nodes)
-		if err != nil {
-			return nil, err
+		return starts, nil
+	}
+	pods := &corev1.PodList{}
+	if err := set.api.List(ctx, pods, client.InNamespace(r.Namespace), client.MatchingLabels(set.Spec.Selector.MatchLabels)); err != nil {
+		return nil, wording.Cannot("list the pods of datacenter "+set.datacenter, err)
+	}
+	for i := range pods.Items {
+		if metav1.IsControlledBy(&pods.Items[i], set.StatefulSet) {
+			starts = append(starts, check.StartOf(&pods.Items[i]))
 		}
-		d.Holds.Duration = holds
+	}
+	return starts, nil
+}
+
+// typical returns the median of the known starts. A pod that was briefly unready seems to have
+// taken days, so a mean would not do.
+func typical(starts ...[]time.Duration) time.Duration {
+	known := slices.DeleteFunc(slices.Concat(starts...), func(d time.Duration) bool { return d <= 0 })
+	if len(known) == 0 {
+		return 0
+	}
+	slices.Sort(known)
+	return known[(len(known)-1)/2]
+}
+
+// makeRingPlan adds up restarts and holds, with the steps that the controller would use.
+func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duration) *ringPlan {
+	spec := &r.Spec
+	p := &ringPlan{Settle: metav1.Duration{Duration: decide.SettleTime}, Analysed: spec.Analysis != nil && !spec.Analysis.Reports()}
+	if spec.Between != nil && len(spec.Datacenters) > 1 {
+		p.Between.Duration = spec.Between.Hold.Or(0) * time.Duration(len(spec.Datacenters)-1)
+		p.await(spec.Between.Approvals)
+	}
+	p.Total.Duration = p.Settle.Duration + p.Between.Duration
+	for _, datacenter := range spec.Datacenters {
+		d := datacenterPlan{Name: datacenter.Name, Nodes: len(starts[datacenter.Name])}
+		start := typical(starts[d.Name])
+		if d.Assumed = start == 0; d.Assumed {
+			start = cmp.Or(typical(slices.Collect(maps.Values(starts))...), assumedStart)
+		}
+		d.Restarts.Duration = time.Duration(d.Nodes) * (start + rejoin)
+		for _, step := range decide.Steps(spec, d.Name) {
+			terms := decide.TermsOf(spec, &step, false)
+			d.Holds.Duration += terms.Hold
+			p.await(terms.Approvals)
+		}
 		p.Total.Duration += d.Restarts.Duration + d.Holds.Duration
 		p.Datacenters = append(p.Datacenters, d)
 	}
-	p.Approvals = wording.RingGates(r)
-	return p, nil
+	return p
 }
 
-// holdsOf adds up the holds of all steps, with the one that is appended if the last has fewer
-// than all nodes.
-func holdsOf(steps []v1alpha1.CassandraStep, nodes int) (time.Duration, error) {
-	if len(steps) == 0 {
-		return 2 * gate.ImpliedHold, nil
+func (p *ringPlan) await(approvals []v1alpha1.ApprovalGate) {
+	for _, a := range approvals {
+		if !slices.Contains(p.Approvals, a.Name) {
+			p.Approvals = append(p.Approvals, a.Name)
+		}
 	}
-	var total time.Duration
-	for i := range steps {
-		total += holdOf(steps[i].Gates, gate.ImpliedHold)
-	}
-	last, err := intstr.GetScaledValueFromIntOrPercent(ptr.To(steps[len(steps)-1].Nodes), nodes, true)
-	if err != nil {
-		return 0, fmt.Errorf("spec.steps[%d].nodes: %w", len(steps)-1, err)
-	}
-	if last < nodes {
-		total += gate.ImpliedHold
-	}
-	return total, nil
-}
-
-func holdOf(gates *v1alpha1.Gates, absent time.Duration) time.Duration {
-	if gates == nil {
-		return absent
-	}
-	return gates.Hold.Or(0)
 }
 
 // text prints the plan for people.
 func (p *ringPlan) text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "A release takes about %s, if all goes well:\n", words.Span(p.Total.Round(time.Minute)))
+	fmt.Fprintf(&b, "  before the first node: %s, until the templates have stopped changing\n", words.Span(p.Settle.Duration))
 	for _, d := range p.Datacenters {
-		fmt.Fprintf(&b, "  %s: %s, one after another: %s by their last starts; holds of %s\n",
-			d.Name, words.Count(int32(d.Nodes), "node"), words.Span(d.Restarts.Round(time.Second)), words.Span(d.Holds.Duration))
+		basis := "based on their last starts"
+		if d.Assumed {
+			basis = "a guess: their start times are unknown"
+		}
+		fmt.Fprintf(&b, "  %s: %s, one after another: %s (%s); holds of %s\n",
+			d.Name, words.Count(int32(d.Nodes), "node"), words.Span(d.Restarts.Round(time.Second)), basis, words.Span(d.Holds.Duration))
 	}
 	if p.Between.Duration > 0 {
 		fmt.Fprintf(&b, "  between datacenters: %s\n", words.Span(p.Between.Duration))
@@ -139,6 +164,9 @@ func (p *ringPlan) text() string {
 	if len(p.Approvals) > 0 {
 		fmt.Fprintf(&b, "It also waits for people: %s.\n", strings.Join(p.Approvals, ", "))
 	}
-	b.WriteString("Not less, since a node restarts only while all others are up and connected.\n")
+	if p.Analysed {
+		b.WriteString("A step takes longer than its hold if the analysis has no verdict by then.\n")
+	}
+	fmt.Fprintf(&b, "Only the holds can be shortened. Nodes restart one at a time to keep the quorum, and each\nneeds about %s after its start to show that it is connected to all the others.\n", words.Span(rejoin))
 	return b.String()
 }

@@ -40,7 +40,7 @@ func nodeTable(r *v1alpha1.CassandraRollout) string {
 
 // cassandraStatus tells a script, by its exit code, how the newest release went.
 func (s *session) cassandraStatus(ctx context.Context, name string, wait bool, timeout time.Duration, out format, progress io.Writer) error {
-	c, r, err := s.cassandra(ctx, name)
+	c, r, err := s.ring(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (s *session) cassandraStatus(ctx context.Context, name string, wait bool, t
 
 // awaitCassandra looks once a second until the release has ended or the time is over, and
 // says where it stands. r is as it was read last.
-func awaitCassandra(ctx context.Context, c client.Reader, r *v1alpha1.CassandraRollout, timeout time.Duration, progress io.Writer) (outcome, string, error) {
+func awaitCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRollout, timeout time.Duration, progress io.Writer) (outcome, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ticker := time.NewTicker(watchInterval)
@@ -102,7 +102,7 @@ func awaitCassandra(ctx context.Context, c client.Reader, r *v1alpha1.CassandraR
 		case <-ticker.C:
 		}
 		newest := &v1alpha1.CassandraRollout{}
-		err = c.Get(ctx, client.ObjectKeyFromObject(r), newest)
+		err = c.home().Get(ctx, client.ObjectKeyFromObject(r), newest)
 		switch {
 		case err == nil:
 			*r = *newest
@@ -114,7 +114,7 @@ func awaitCassandra(ctx context.Context, c client.Reader, r *v1alpha1.CassandraR
 
 // followCassandra draws the table of the nodes until the context ends, or the release.
 func (s *session) followCassandra(ctx context.Context, name string, untilEnd bool) error {
-	c, r, err := s.cassandra(ctx, name)
+	c, r, err := s.ring(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (s *session) followCassandra(ctx context.Context, name string, untilEnd boo
 		case <-ticker.C:
 		}
 		newest := &v1alpha1.CassandraRollout{}
-		if err := c.Get(ctx, client.ObjectKeyFromObject(r), newest); err == nil {
+		if err := c.home().Get(ctx, client.ObjectKeyFromObject(r), newest); err == nil {
 			r = newest // An API server that is away for a moment is asked again.
 		}
 	}

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -12,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
@@ -22,58 +24,67 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/egress"
 	"github.com/weir-dev/weir/metrics/telemetry"
+	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/cassandra"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/nodes"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
+	"github.com/weir-dev/weir/rollout/region"
 )
 
 const statefulSetKind = "StatefulSet"
 
-// addCassandra adds the controller of CassandraRollouts as soon as the cluster knows that
-// kind, and lets Weir hold StatefulSets. An upgrade of the chart leaves the CRDs to others.
-func addCassandra(ctx context.Context, mgr manager.Manager, counts *telemetry.Telemetry, self lifeFacts, options Options) error {
-	known, err := servesCassandra(ctx, mgr, options.Namespaces)
-	if err != nil {
+// addCassandra adds the controllers of CassandraRollouts and RemoteClusters.
+func addCassandra(ctx context.Context, mgr manager.Manager, counts *telemetry.Telemetry, metrics evidence, self lifeFacts, options Options) error {
+	// API servers often have private addresses, and RemoteClusters belong to the administrators.
+	guard := egress.New(egress.Options{AllowPrivate: true, AllowLoopback: true})
+	regions := region.New(mgr.GetAPIReader(), options.Namespace, guard.DialContext)
+	rings := func() error { return watchCassandra(mgr, counts, metrics, regions, self, options) }
+	clusters := func() error {
+		return builder.ControllerManagedBy(mgr).Named("remotecluster").
+			For(&v1alpha1.RemoteCluster{}, builder.WithPredicates(specChanged())).
+			WithOptions(ctrlcontroller.Options{MaxConcurrentReconciles: options.Concurrency}).
+			Complete(&region.Status{Clusters: regions, Writer: mgr.GetClient()})
+	}
+	return errors.Join(
+		whenListable(ctx, mgr, rings, options.Namespaces, v1alpha1.GroupVersion.WithKind(v1alpha1.KindCassandraRollout), appsv1.SchemeGroupVersion.WithKind(statefulSetKind)),
+		whenListable(ctx, mgr, clusters, nil, v1alpha1.GroupVersion.WithKind("RemoteCluster")),
+	)
+}
+
+// whenListable adds a controller as soon as the cluster knows the kinds that it watches, and Weir
+// may list them. Before that it would fail and take the others with it. An upgrade of the chart
+// does not install new CRDs.
+func whenListable(ctx context.Context, mgr manager.Manager, add func() error, namespaces []string, kinds ...schema.GroupVersionKind) error {
+	switch known, err := mayList(ctx, mgr.GetAPIReader(), namespaces, kinds...); {
+	case err != nil:
 		return err
+	case known:
+		return add()
 	}
-	if known {
-		return watchCassandra(mgr, counts, self, options)
-	}
-	log.FromContext(ctx).Info("There are no CassandraRollouts, or Weir may not read them and StatefulSets. Looking again", "every", routeKindPace.String())
-	err = mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+	logger := log.FromContext(ctx).WithValues("kind", kinds[0].Kind)
+	logger.Info("The kind is not installed, or Weir lacks the rights for it. Looking again", "every", routeKindPace.String())
+	err := mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 		for ticker := time.Tick(routeKindPace); ; {
 			select {
 			case <-ctx.Done():
 				return nil
 			case <-ticker:
 			}
-			switch known, err := servesCassandra(ctx, mgr, options.Namespaces); {
+			switch known, err := mayList(ctx, mgr.GetAPIReader(), namespaces, kinds...); {
 			case err != nil:
-				log.FromContext(ctx).Error(err, "Cannot look for CassandraRollouts, trying again")
+				logger.Error(err, "Cannot look for the kind, trying again")
 			case known:
-				return watchCassandra(mgr, counts, self, options)
+				return add()
 			}
 		}
 	}))
 	if err != nil {
-		return fmt.Errorf("cannot look for CassandraRollouts: %w", err)
+		return fmt.Errorf("cannot look for %ss: %w", kinds[0].Kind, err)
 	}
 	return nil
-}
-
-// servesCassandra reports whether the cluster knows CassandraRollouts, and lets Weir read what their
-// controller watches. Without the right to that it would fail, and end that of Rollouts, too.
-func servesCassandra(ctx context.Context, mgr manager.Manager, namespaces []string) (bool, error) {
-	kind := v1alpha1.GroupVersion.WithKind(v1alpha1.KindCassandraRollout)
-	switch _, err := mgr.GetRESTMapper().RESTMapping(kind.GroupKind(), kind.Version); {
-	case meta.IsNoMatchError(err):
-		return false, nil
-	case err != nil:
-		return false, fmt.Errorf("cannot tell whether the cluster knows %ss: %w", v1alpha1.KindCassandraRollout, err)
-	}
-	return mayList(ctx, mgr.GetAPIReader(), namespaces, kind, appsv1.SchemeGroupVersion.WithKind(statefulSetKind))
 }
 
 // mayList reports whether objects of some kinds may be listed, in namespaces or, without any, in all.
@@ -86,7 +97,7 @@ func mayList(ctx context.Context, live client.Reader, namespaces []string, kinds
 			list := &metav1.PartialObjectMetadataList{}
 			list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
 			switch err := live.List(ctx, list, client.InNamespace(namespace), client.Limit(1)); {
-			case apierrors.IsForbidden(err):
+			case apierrors.IsForbidden(err), meta.IsNoMatchError(err):
 				return false, nil
 			case err != nil:
 				return false, fmt.Errorf("cannot tell whether %ss may be read: %w", kind.Kind, err)
@@ -97,18 +108,28 @@ func mayList(ctx context.Context, live client.Reader, namespaces []string, kinds
 }
 
 // watchCassandra adds the controller of CassandraRollouts.
-func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, self lifeFacts, options Options) error {
-	reconciler := reconcile.Reconciler(&cassandra.Reconciler{
+func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics evidence, regions *region.Clusters, self lifeFacts, options Options) error {
+	statefulSets := sets.New(mgr.GetAPIReader(), mgr.GetClient())
+	statefulSets.Regions = regions
+	rings := &cassandra.Reconciler{
 		Decide:    decide.Decide,
 		Live:      mgr.GetAPIReader(),
 		Writer:    mgr.GetClient(),
-		Sets:      sets.New(mgr.GetAPIReader(), mgr.GetClient()),
+		Sets:      statefulSets,
+		Templates: metrics.catalog,
 		Nodes:     nodes.New(&net.Dialer{}),
 		Events:    mgr.GetEventRecorder(name),
 		Telemetry: counts,
 		Now:       time.Now,
 		Pace:      options.Cassandra,
-	})
+	}
+	call := &trigger{kind: v1alpha1.KindCassandraRollout}
+	runner := analysis.New(metrics.evaluator, metrics.sources.measure, rings, counts, call.call)
+	rings.Analyses = runner
+	if err := mgr.Add(runner); err != nil {
+		return fmt.Errorf("cannot add the analysis of CassandraRollouts: %w", err)
+	}
+	reconciler := reconcile.Reconciler(rings)
 	if options.LeaderElection {
 		reconciler = whileHeld(self.lease, reconciler)
 	}
@@ -127,6 +148,7 @@ func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, self lifeF
 	w := watches{cached: mgr.GetCache()}
 	changed := predicate.Or[client.Object](specChanged(), predicate.LabelChangedPredicate{})
 	for _, s := range []source.Source{
+		call,
 		source.Kind[client.Object](mgr.GetCache(), &v1alpha1.CassandraRollout{}, &handler.EnqueueRequestForObject{}, specChanged()),
 		source.Kind[client.Object](mgr.GetCache(), set, handler.EnqueueRequestsFromMapFunc(w.byStatefulSet), changed),
 		source.Kind(mgr.GetCache(), &v1alpha1.Approval{}, approvalHandler(v1alpha1.KindCassandraRollout)),
@@ -152,7 +174,7 @@ func (w watches) byStatefulSet(ctx context.Context, obj client.Object) []reconci
 		out = append(out, reconcile.Request{NamespacedName: client.ObjectKey{Namespace: obj.GetNamespace(), Name: label}})
 	}
 	for i := range list.Items {
-		if r := &list.Items[i]; r.Name != label && sets.Selects(r, obj) {
+		if r := &list.Items[i]; r.Name != label && sets.Selects(r, "", obj) {
 			out = append(out, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(r)})
 		}
 	}

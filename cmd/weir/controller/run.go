@@ -279,7 +279,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, cou
 	if err := addRollouts(ctx, mgr, unlabelled, call, passes, routes.Kinds(), options); err != nil {
 		return err
 	}
-	if err := addCassandra(ctx, mgr, counts, self, options); err != nil {
+	if err := addCassandra(ctx, mgr, counts, evidence, self, options); err != nil {
 		return err
 	}
 	return errors.Join(mgr.Add(watcher), mgr.Add(runner), mgr.Add(newSweeper(mgr, routes.Kinds(), options)), evidence.addStatuses(mgr))

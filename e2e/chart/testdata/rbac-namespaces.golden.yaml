@@ -25,6 +25,26 @@ rules:
   verbs:
   - get
 - apiGroups:
+  - weir.dev
+  resources:
+  - remoteclusters
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - weir.dev
+  resources:
+  - remoteclusters/status
+  verbs:
+  - update
+- apiGroups:
+  - ""
+  resources:
+  - namespaces
+  verbs:
+  - get
+- apiGroups:
   - gateway.networking.k8s.io
   resources:
   - gateways
@@ -45,6 +65,7 @@ rules:
   - analysistemplates
   - clusteranalysistemplates
   - metricsources
+  - remoteclusters
   - approvals
   verbs:
   - get
@@ -218,6 +239,12 @@ rules:
   verbs:
   - patch
   - delete
+- apiGroups:
+  - control.k8ssandra.io
+  resources:
+  - cassandratasks
+  verbs:
+  - list
 - apiGroups:
   - ""
   resources:
@@ -416,6 +443,12 @@ rules:
   verbs:
   - patch
   - delete
+- apiGroups:
+  - control.k8ssandra.io
+  resources:
+  - cassandratasks
+  verbs:
+  - list
 - apiGroups:
   - ""
   resources:

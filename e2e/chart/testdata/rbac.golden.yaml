@@ -25,6 +25,26 @@ rules:
   verbs:
   - get
 - apiGroups:
+  - weir.dev
+  resources:
+  - remoteclusters
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - weir.dev
+  resources:
+  - remoteclusters/status
+  verbs:
+  - update
+- apiGroups:
+  - ""
+  resources:
+  - namespaces
+  verbs:
+  - get
+- apiGroups:
   - gateway.networking.k8s.io
   resources:
   - gateways
@@ -121,6 +141,12 @@ rules:
   verbs:
   - patch
   - delete
+- apiGroups:
+  - control.k8ssandra.io
+  resources:
+  - cassandratasks
+  verbs:
+  - list
 - apiGroups:
   - ""
   resources:
@@ -237,6 +263,7 @@ rules:
   - analysistemplates
   - clusteranalysistemplates
   - metricsources
+  - remoteclusters
   - approvals
   verbs:
   - get

@@ -75,8 +75,12 @@ func unused() map[audit.Right]string {
 		"get apps/controllerrevisions":                      ring,
 		"patch pods":                                        ring,
 		"delete pods":                                       ring,
-		"get nodes":                                         ring,
-		"get gateway.networking.k8s.io/gatewayclasses":      "asked for where two controllers have answered for a Gateway",
+		"get namespaces":                                    ring,
+		"get weir.dev/remoteclusters":                       ring,
+		"update weir.dev/remoteclusters/status":             ring,
+		"list control.k8ssandra.io/cassandratasks":          ring,
+		"get nodes": ring,
+		"get gateway.networking.k8s.io/gatewayclasses": "asked for where two controllers have answered for a Gateway",
 	}
 }
 

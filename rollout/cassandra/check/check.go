@@ -23,6 +23,9 @@ import (
 
 // Names of the checks.
 const (
+	Setup            = "setup"
+	MajorVersions    = "major-versions"
+	OrphanedHints    = "orphaned-hints"
 	NodesMayRestart  = "nodes-may-restart"
 	DrainHook        = "drain-hook"
 	GracePeriod      = "grace-period"
@@ -43,24 +46,62 @@ type Input struct {
 	Datacenters []string
 	// Pods of them, those that exist.
 	Pods []*corev1.Pod
-	// Budgets of the namespace.
-	Budgets []policyv1.PodDisruptionBudget
+	// Budgets in the cluster of each datacenter.
+	Budgets map[string][]policyv1.PodDisruptionBudget
+	// Problems with the spec, the StatefulSets or access to them.
+	Problems []string
+	// Partial is true if a datacenter could not be read. Its nodes would look like strangers.
+	Partial bool
 }
 
 // Run all checks. settled is false as long as one of them may still turn out better, since
 // not all nodes have been heard yet.
 func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
-	restart, settled := nodesMayRestart(&in)
-	checks = append(restart, perSet(&in, DrainHook, drainHook), perSet(&in, GracePeriod, gracePeriod),
+	checks = failures(Setup, in.Problems)
+	if !in.Partial {
+		var obstacles []string
+		obstacles, settled = nodesMayRestart(&in)
+		checks = slices.Concat(checks, failures(NodesMayRestart, obstacles), ringWarnings(in.Ring))
+	}
+	checks = append(checks, perSet(&in, DrainHook, drainHook), perSet(&in, GracePeriod, gracePeriod),
 		perSet(&in, LivenessProbe, func(set *appsv1.StatefulSet) string { return livenessProbe(set, longestStart(in.Pods, set)) }),
-		perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbours(set), in.Budgets) }),
+		perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbours(set)) }),
 		perSet(&in, OldTemplates, oldTemplates))
-	return checks, settled
+	return checks, settled || len(in.Problems) > 0
+}
+
+// maxFailures of one check are listed, so that all checks fit into the status.
+const maxFailures = 16
+
+// failures returns a failed check for each message, or one that passed if there are none.
+func failures(name string, messages []string) []v1alpha1.CassandraCheck {
+	if len(messages) == 0 {
+		return []v1alpha1.CassandraCheck{{Name: name, Result: v1alpha1.CheckPass}}
+	}
+	checks := make([]v1alpha1.CassandraCheck, min(len(messages), maxFailures))
+	for i := range checks {
+		checks[i] = v1alpha1.CassandraCheck{Name: fmt.Sprintf("%s-%d", name, i+1), Result: v1alpha1.CheckFail, Message: words.Clip(messages[i], 1024)}
+	}
+	checks[0].Name = name
+	return checks
+}
+
+// ringWarnings are about states of the ring that block no restart.
+func ringWarnings(r *ring.Ring) (checks []v1alpha1.CassandraCheck) {
+	if lowest, highest := r.Majors(); lowest != highest {
+		checks = append(checks, v1alpha1.CassandraCheck{Name: MajorVersions, Result: v1alpha1.CheckWarn, Message: fmt.Sprintf(
+			"The ring runs both Cassandra %d and %d. Do not change the schema, run repairs, or add or remove nodes until the upgrade is finished.", lowest, highest)})
+	}
+	if hosts := r.OrphanedHints(); len(hosts) > 0 {
+		checks = append(checks, v1alpha1.CassandraCheck{Name: OrphanedHints, Result: v1alpha1.CheckWarn, Message: fmt.Sprintf(
+			"Nodes keep hints for host IDs that are not in the ring: %s. Weir ignores these hints. You can delete their files from the hints directory.", words.List(hosts, 3))})
+	}
+	return checks
 }
 
 // nodesMayRestart finds what keeps nodes from restarting. Reasons are said once, not for each
 // node. A machine that is being drained will be back.
-func nodesMayRestart(in *Input) (checks []v1alpha1.CassandraCheck, settled bool) {
+func nodesMayRestart(in *Input) (messages []string, settled bool) {
 	var found []ring.Kind
 	settled = true
 	for _, fact := range in.Ring.Facts() {
@@ -70,23 +111,16 @@ func nodesMayRestart(in *Input) (checks []v1alpha1.CassandraCheck, settled bool)
 		}
 		found = append(found, o.Kind)
 		settled = settled && o.Lasting
-		name := NodesMayRestart
-		if len(found) > 1 {
-			name = fmt.Sprintf("%s-%d", name, len(found))
-		}
-		checks = append(checks, v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckFail, Message: words.Clip(o.Text(), 1024)})
+		messages = append(messages, o.Text())
 	}
-	if len(checks) == 0 {
-		checks = []v1alpha1.CassandraCheck{{Name: NodesMayRestart, Result: v1alpha1.CheckPass}}
-	}
-	return checks, settled
+	return messages, settled
 }
 
 // perSet warns of the first StatefulSet in which something is amiss.
 func perSet(in *Input, name string, amiss func(*appsv1.StatefulSet) string) v1alpha1.CassandraCheck {
 	for i := range in.Sets {
 		if why := amiss(&in.Sets[i]); why != "" {
-			return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckWarn, Message: words.Clip("StatefulSet "+in.Sets[i].Name+" "+why, 1024)}
+			return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckWarn, Message: words.Clip("StatefulSet "+in.Sets[i].Name+" ("+in.Datacenters[i]+") "+why, 1024)}
 		}
 	}
 	return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckPass}
@@ -154,16 +188,17 @@ func oldTemplates(set *appsv1.StatefulSet) string {
 	return "keeps no old templates, so a node that cannot start with a new one cannot get its old one back: set revisionHistoryLimit to 1 or more."
 }
 
-// neighbours are the sets of one datacenter: often there is one for each rack.
-func (in *Input) neighbours(set *appsv1.StatefulSet) []*appsv1.StatefulSet {
-	at := slices.IndexFunc(in.Sets, func(s appsv1.StatefulSet) bool { return s.Name == set.Name })
-	var sets []*appsv1.StatefulSet
-	for i := range in.Sets {
-		if in.Datacenters[i] == in.Datacenters[at] {
-			sets = append(sets, &in.Sets[i])
+// neighbours returns the sets and budgets of the datacenter of set, which points into in.Sets.
+// Names would not do: they can repeat across clusters.
+func (in *Input) neighbours(set *appsv1.StatefulSet) ([]*appsv1.StatefulSet, []policyv1.PodDisruptionBudget) {
+	sets, here := map[string][]*appsv1.StatefulSet{}, ""
+	for i, datacenter := range in.Datacenters {
+		sets[datacenter] = append(sets[datacenter], &in.Sets[i])
+		if &in.Sets[i] == set {
+			here = datacenter
 		}
 	}
-	return sets
+	return sets[here], in.Budgets[here]
 }
 
 // disruptionBudget looks for one that lets a drain of machines take no more than one node of a

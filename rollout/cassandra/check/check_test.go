@@ -36,7 +36,7 @@ func good() check.Input {
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(began.Add(80 * time.Second))}}
 	one := intstr.FromInt32(1)
 	budget := policyv1.PodDisruptionBudget{Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}, MaxUnavailable: &one}}
-	return check.Input{Ring: ring.New(ring.Normal), Sets: []appsv1.StatefulSet{set}, Datacenters: []string{"eu-1"}, Pods: []*corev1.Pod{pod}, Budgets: []policyv1.PodDisruptionBudget{budget}}
+	return check.Input{Ring: ring.New(ring.Normal), Sets: []appsv1.StatefulSet{set}, Datacenters: []string{"eu-1"}, Pods: []*corev1.Pod{pod}, Budgets: map[string][]policyv1.PodDisruptionBudget{"eu-1": {budget}}}
 }
 
 func TestManifests(t *testing.T) {
@@ -56,7 +56,7 @@ func TestManifests(t *testing.T) {
 			in.Sets[0].Spec.Template.Spec.Containers[0].StartupProbe = &corev1.Probe{}
 		}, "", ""},
 		"NoBudget":    {func(in *check.Input) { in.Budgets = nil }, check.DisruptionBudget, "maxUnavailable: 1"},
-		"LooseBudget": {func(in *check.Input) { in.Budgets[0].Spec.MaxUnavailable = &two }, check.DisruptionBudget, "maxUnavailable: 1"},
+		"LooseBudget": {func(in *check.Input) { in.Budgets["eu-1"][0].Spec.MaxUnavailable = &two }, check.DisruptionBudget, "maxUnavailable: 1"},
 		"BudgetOfRack": {func(in *check.Input) {
 			rack := *in.Sets[0].DeepCopy()
 			rack.Name, rack.Spec.Template.Labels = "cassandra-r2", map[string]string{"app": "cassandra-r2"}
@@ -64,7 +64,7 @@ func TestManifests(t *testing.T) {
 		}, check.DisruptionBudget, "in the whole datacenter"},
 		"NoOldTemplates": {func(in *check.Input) { in.Sets[0].Spec.RevisionHistoryLimit = ptr.To[int32](0) }, check.OldTemplates, "cannot get its old one back"},
 		"MinAvailable": {func(in *check.Input) {
-			in.Budgets[0].Spec.MaxUnavailable, in.Budgets[0].Spec.MinAvailable = nil, &two
+			in.Budgets["eu-1"][0].Spec.MaxUnavailable, in.Budgets["eu-1"][0].Spec.MinAvailable = nil, &two
 		}, "", ""},
 	}
 	for name, tc := range cases {
@@ -102,16 +102,16 @@ func TestRing(t *testing.T) {
 		in.Ring.Hear(ring.Poll{At: at, Nodes: nodes})
 	}
 	hear(node("cassandra-0"), node("cassandra-1"))
-	if checks, settled := check.Run(in); settled || checks[0].Result != v1alpha1.CheckFail || checks[1].Name != check.DrainHook {
+	if checks, settled := check.Run(in); settled || checks[1].Result != v1alpha1.CheckFail || checks[2].Name != check.DrainHook {
 		t.Errorf("nobody knows yet whether the nodes are connected: settled %t, %+v", settled, checks)
 	}
 	in.Ring = ring.New(ring.Normal)
 	hear(node("cassandra-0", ring.Keyspace{Name: "shop", Replication: map[string]string{"class": "SimpleStrategy", "replication_factor": "1"}}))
-	if checks, settled := check.Run(in); !settled || checks[0].Result != v1alpha1.CheckFail || !strings.Contains(checks[0].Message, "shop") {
+	if checks, settled := check.Run(in); !settled || checks[1].Result != v1alpha1.CheckFail || !strings.Contains(checks[1].Message, "shop") {
 		t.Errorf("replication factor 1 stays: settled %t, %+v", settled, checks)
 	}
 	in.Terms.AllowUnavailable = []string{"*"}
-	if checks, settled := check.Run(in); !settled || checks[0].Result != v1alpha1.CheckPass {
+	if checks, settled := check.Run(in); !settled || checks[1].Result != v1alpha1.CheckPass {
 		t.Errorf("allowed: settled %t, %+v", settled, checks)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // safety are the gates that Weir adds by itself. Promoting does not skip them.
 var safety = []v1alpha1.ApprovalGate{
-	{Name: v1alpha1.GateUnhealthy}, {Name: v1alpha1.GateIrreversible}, {Name: v1alpha1.GateRepaired},
+	{Name: v1alpha1.GateUnhealthy}, {Name: v1alpha1.GateIrreversible}, {Name: v1alpha1.GateRepaired}, {Name: v1alpha1.GateSchemaFrozen},
 }
 
 // clockSkew is how much later the clock of the API server may be than that of this process.
@@ -22,7 +22,7 @@ const clockSkew = 5 * time.Second
 // subject is what people decide about: the gates of all steps, that between datacenters, and
 // Weir's own.
 func (d *decider) subject() gate.Subject {
-	r, steps := d.in.Rollout, d.in.Rollout.Spec.Steps
+	r, steps := d.in.Rollout, d.in.Rollout.Spec.StepsOf(d.st.Datacenter)
 	return gate.Subject{
 		Name: r.Name, UID: r.UID, Release: &d.st.Release.ReleaseStatus, Revision: d.st.Release.Revision,
 		Steps: len(steps) + 2, Passes: d.isLate, Authors: d.authors(),
@@ -89,6 +89,13 @@ func (d *decider) asked(name string) *v1alpha1.GateStatus {
 func (d *decider) forget(name string) {
 	r := &d.edit().Release
 	r.SafetyGates = slices.DeleteFunc(slices.Clone(r.SafetyGates), func(g v1alpha1.GateStatus) bool { return g.Name == name })
+}
+
+// withdraw removes one of Weir's own gates that is still waiting, but no longer needed.
+func (d *decider) withdraw(name string) {
+	if g := d.asked(name); g != nil && g.State != v1alpha1.GatePassed {
+		d.forget(name)
+	}
 }
 
 // ask is true when people have approved one of Weir's own gates. The message tells them why it

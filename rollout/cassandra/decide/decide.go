@@ -53,6 +53,7 @@ func newDecider(in *Input) *decider {
 
 // run is one pass: first what holds nodes, then what may restart one.
 func (d *decider) run() {
+	d.adoptStamps()
 	if d.deleting {
 		d.planLeaving()
 		return
@@ -61,6 +62,16 @@ func (d *decider) run() {
 	d.observe()
 	d.guard()
 	d.watchIll()
+	if p := d.lost(); p != nil {
+		d.planLost(p)
+	} else {
+		d.plan()
+	}
+	d.display()
+}
+
+// plan needs the sets of all datacenters.
+func (d *decider) plan() {
 	for {
 		before := d.stage()
 		d.planStage()
@@ -68,7 +79,7 @@ func (d *decider) run() {
 			break // Else the next stage goes on in the same pass.
 		}
 	}
-	d.display()
+	d.endUpgrade()
 }
 
 // stage that the release is in.
@@ -114,9 +125,6 @@ func (d *decider) decision() Decision {
 func (d *decider) edit() *v1alpha1.CassandraRolloutStatus {
 	if d.st == d.old {
 		st := *d.old
-		if st.Record.Seq == 0 {
-			st.Record.Seq = d.newestStamp()
-		}
 		st.Record.Seq++
 		st.Datacenters = slices.Clone(st.Datacenters)
 		for i := range st.Datacenters {

@@ -20,6 +20,8 @@ const (
 	shortWait = 3 * time.Minute
 	// blink is how long the ring may be ill before that is.
 	blink = 20 * time.Second
+	// stateUnknown is shown for a node that may be up or down.
+	stateUnknown = "?N"
 )
 
 // display brings what people read up to date: always together with a decision, and by itself
@@ -30,8 +32,9 @@ func (d *decider) display() {
 	}
 	st := d.edit()
 	st.ObservedGeneration, st.WaitingFor = d.in.Rollout.Generation, words.Clip(d.waiting.Short, 128)
-	st.Updated = ""
-	if d.stage() != v1alpha1.StageIdle {
+	if d.stage() == v1alpha1.StageIdle {
+		st.Datacenter, st.Updated = "", ""
+	} else if !d.isLost(st.Datacenter) {
 		all, updated := 0, 0
 		for i := range d.nodes {
 			if n := &d.nodes[i]; n.set.Datacenter == st.Datacenter {
@@ -42,8 +45,6 @@ func (d *decider) display() {
 			}
 		}
 		st.Updated = fmt.Sprintf("%d/%d", updated, all)
-	} else {
-		st.Datacenter = ""
 	}
 	st.Release.Position = ""
 	if at := int(st.Release.StepIndex); d.stage() == v1alpha1.StageProgressing && at >= 0 {
@@ -53,13 +54,14 @@ func (d *decider) display() {
 	if d.gates != nil {
 		st.Release.Gates = gate.Statuses(d.gates)
 	}
+	d.showVerdict()
 	st.Nodes = d.nodeTable()
 	d.setConditions()
 }
 
 // hasNews reports whether the display alone is worth a write.
 func (d *decider) hasNews() bool {
-	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewApprovers() {
+	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewApprovers() || d.hasNewVerdict() {
 		return true
 	}
 	if d.waiting.Reason == WaitBack || d.waiting.Reason == WaitWorkload {
@@ -80,8 +82,12 @@ func (d *decider) hasNews() bool {
 		d.wake(since.Add(blink))
 		return false
 	}
-	status, reason, _ := d.assess()
+	status, reason, message := d.assess()
 	ready := d.recorded(v1alpha1.ConditionReady)
+	// One problem can give way to another under the same reason. Other messages have running counts.
+	if (d.waiting.Reason == WaitProblem || d.waiting.Reason == WaitNothing) && ready.Message != words.Clip(message, 4096) {
+		return true
+	}
 	return ready.Reason != reason || ready.Status != status || d.st.WaitingFor != words.Clip(d.waiting.Short, 128)
 }
 
@@ -114,12 +120,14 @@ func (d *decider) assess() (status metav1.ConditionStatus, reason, message strin
 		if at := slices.IndexFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }); at >= 0 {
 			return metav1.ConditionFalse, v1alpha1.ReasonBlocked, "No release could begin now. " + d.st.Checks[at].Message
 		}
-		return metav1.ConditionTrue, v1alpha1.ReasonStable, d.waiting.Message
+		return metav1.ConditionTrue, v1alpha1.ReasonStable, d.waiting.Message + d.warnings()
 	}
 	reason = v1alpha1.ReasonReleasing
 	switch d.waiting.Reason {
 	case WaitApproval:
 		reason = v1alpha1.ReasonWaitingForApproval
+	case WaitReason(gate.WaitAnalysis), WaitReason(gate.WaitMissingData):
+		reason = v1alpha1.ReasonWaitingForEvidence
 	case WaitPaused:
 		reason = v1alpha1.ReasonPaused
 	case WaitHeld, WaitTimedOut, WaitProblem:
@@ -134,6 +142,20 @@ func (d *decider) assess() (status metav1.ConditionStatus, reason, message strin
 		message = strings.TrimSpace(fmt.Sprintf("Release %d is in %s. %s", d.st.Release.Number, d.st.Datacenter, message))
 	}
 	return metav1.ConditionTrue, reason, message
+}
+
+// warnings names the checks that ended with a warning.
+func (d *decider) warnings() string {
+	var names []string
+	for i := range d.st.Checks {
+		if c := &d.st.Checks[i]; c.Result == v1alpha1.CheckWarn {
+			names = append(names, c.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return " There are warnings for " + words.List(names, 8) + ". To see them, run " + words.Command("check", d.reference()) + "."
 }
 
 // isHeld reports whether no StatefulSet can restart a pod by itself.
@@ -181,7 +203,7 @@ func (d *decider) nodeTable() []v1alpha1.CassandraNodeStatus {
 	nodes := make([]v1alpha1.CassandraNodeStatus, 0, len(d.nodes))
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		one := v1alpha1.CassandraNodeStatus{Name: n.name, Datacenter: n.set.Datacenter, State: "?N", Updated: n.isNew()}
+		one := v1alpha1.CassandraNodeStatus{Name: n.name, Datacenter: n.set.Datacenter, State: stateUnknown, Updated: n.isNew()}
 		if f := d.fact(n); f != nil {
 			one.HostID, one.Address = f.HostID, f.Address
 			if f.Answer != nil {
@@ -197,5 +219,5 @@ func (d *decider) nodeTable() []v1alpha1.CassandraNodeStatus {
 		}
 		nodes = append(nodes, one)
 	}
-	return nodes
+	return append(nodes, d.lostNodes()...)
 }

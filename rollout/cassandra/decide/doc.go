@@ -29,7 +29,10 @@
 //	guard.go    first in every pass: what holds pods, and what ends a release
 //	follow.go   the restarting node, down and back
 //	idle.go     between releases; where one starts, and where Weir lets go
-//	walk.go     datacenters, steps and gates: who restarts next
+//	walk.go     datacenters: who restarts next
+//	steps.go    the steps of a datacenter, their gates and their analysis
+//	regions.go  datacenters that cannot be reached
+//	upgrade.go  major versions and the schema freeze
 //	ill.go      nodes that are down for long, and their cure
 //	stop.go     after an abort or a failure
 //	asking.go   what people decide

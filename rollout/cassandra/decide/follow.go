@@ -63,7 +63,7 @@ func (d *decider) let(n *node) bool {
 func (d *decider) letVanish(r *v1alpha1.RestartingNode) bool {
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
-		if s.Name != r.Pod[:max(0, strings.LastIndexByte(r.Pod, '-'))] {
+		if s.Datacenter != r.Datacenter || s.Name != r.Pod[:max(0, strings.LastIndexByte(r.Pod, '-'))] {
 			continue
 		}
 		if !s.Observed || s.Stamp < d.st.Record.ExposureSeq {
@@ -142,6 +142,11 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 	case len(d.problems) > 0:
 		return &ring.Obstacle{Short: "a remedy", Message: d.problems[0].Message}
 	}
+	if r.Purpose == v1alpha1.RestartUpdate && d.st.Upgrade != nil {
+		if o := d.in.Ring.WhyRepairing(); o != nil {
+			return o
+		}
+	}
 	// A node whose pod is not ready may serve all the same. It may be ill itself, but no other.
 	return d.obstacle(n, r.Purpose == v1alpha1.RestartRequest || !n.pod.Ready)
 }
@@ -175,7 +180,7 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 				d.permit().Restarting.Cancelled = true // The set's next pods get their old template again.
 				return false
 			}
-			if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectSetRevision && e.Set == n.set.Name }) {
+			if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectSetRevision && e.isOn(n.set) }) {
 				return false
 			}
 			return d.giveUp(n, "its pod is not made while one before it is not ready")
@@ -201,13 +206,13 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 	}
 	retry := words.Command("retry", d.reference())
 	if !d.stage().UnderWay() {
-		retry = words.Command("restart", d.reference()+" --node "+n.name)
+		retry = words.Command("restart", d.reference()+" --node "+n.name+" --datacenter "+n.set.Datacenter)
 	}
 	begun, up := r.DownSince.Time, time.Time{} // up is since when the others get to know that it is back.
 	switch f := d.fact(n); {
 	case f == nil:
 	case f.IsUp():
-		up = f.ChangedAt
+		up = f.Since // Since Weir has seen it, which is later if its region was lost.
 	case f.ChangedAt.After(begun):
 		begun = f.ChangedAt // It was down before Weir restarted it.
 	}
@@ -219,6 +224,8 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 	case !d.in.Now.Before(deadline) && !d.in.Now.Before(up.Add(shortWait)):
 		d.await(WaitHeld, why.Short, fmt.Sprintf("%s has been restarting since %s. It may be replaying its commit log, so Weir does not end it. %s To give it a new pod, run %s.",
 			n.title(), words.Clock(begun), why.Text(), retry))
+	case why.Kind == ring.NotConnected && why.Remedy != "": // A cut is no ordinary part of a restart.
+		d.awaitRing(why, why.Text())
 	default:
 		d.waiting = Waiting{Reason: WaitBack, Short: why.Short, Message: why.Text(), Since: up}
 	}

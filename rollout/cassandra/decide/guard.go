@@ -29,6 +29,7 @@ func (d *decider) guard() {
 	}
 	if d.stage().UnderWay() {
 		d.obey()
+		d.heedVerdict()
 	} else {
 		d.heedRequest()
 	}
@@ -50,7 +51,7 @@ func (d *decider) heedRequest() {
 // hold makes the partition of a set at least what is allowed, and stamps the set.
 func (d *decider) hold(s *Set, why string) {
 	for i := range d.effects {
-		if e := &d.effects[i]; e.Kind == EffectHold && e.Set == s.Name && e.Datacenter == s.Datacenter {
+		if e := &d.effects[i]; e.Kind == EffectHold && e.isOn(s) {
 			e.Partition = d.allowed(s) // Something was withdrawn in the meantime.
 			return
 		}
@@ -150,7 +151,7 @@ func (d *decider) retryNode(asked time.Time) bool {
 		return true
 	}
 	sick := d.sickest()
-	if sick == nil {
+	if sick == nil || d.lost() != nil {
 		return false
 	}
 	for i := range d.edit().Ill {
@@ -209,6 +210,9 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 func (d *decider) turnBack() bool {
 	r := d.st.Restarting
 	n := d.find(r.Datacenter, r.Pod)
+	if updates(r) && d.isLost(r.Datacenter) {
+		d.permit().Restarting.Cancelled = true // When the region returns, follow sees whether it went down.
+	}
 	if n == nil || !updates(r) {
 		return true
 	}

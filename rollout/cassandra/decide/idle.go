@@ -29,7 +29,7 @@ func (d *decider) planIdle() {
 func (d *decider) begin() {
 	st := d.edit()
 	number, formats := st.Release.Number+1, st.Release.Formats
-	st.Release = v1alpha1.CassandraReleaseStatus{Formats: formats}
+	st.Release = v1alpha1.CassandraReleaseStatus{Formats: formats, MajorVersion: st.Release.MajorVersion}
 	r := &st.Release
 	r.Number, r.Stage, r.StartTime = number, v1alpha1.StageProgressing, gate.Second(d.in.Now)
 	for i := range d.in.Sets {
@@ -42,6 +42,21 @@ func (d *decider) begin() {
 	}
 	d.enter(d.choose())
 	d.event(EventNormal, "ReleaseStarted", "Release", fmt.Sprintf("Release %d begins in %s", r.Number, st.Datacenter))
+	d.warnUnheld()
+}
+
+// warnUnheld names the configuration that can change under nodes which keep their old template.
+func (d *decider) warnUnheld() {
+	var names []string
+	for i := range d.in.Sets {
+		names = append(names, d.in.Sets[i].Unheld...)
+	}
+	if len(names) == 0 {
+		return
+	}
+	slices.Sort(names)
+	d.event(EventWarning, "ConfigurationNotHeld", "Release", "Weir cannot hold or roll back "+words.List(slices.Compact(names), 5)+
+		". Any node that restarts reads the current content, even with the old template. Give each version its own name, as kustomize does")
 }
 
 // finish ends a release that has reached all nodes.
@@ -61,6 +76,7 @@ func (d *decider) rest() {
 	st := d.edit()
 	r := &st.Release
 	r.Stage, r.Cause, r.Formats, r.Gates, r.SafetyGates, r.VerifiedAt, r.StepName = v1alpha1.StageIdle, "", nil, nil, nil, nil, ""
+	r.MajorVersion = 0
 	for i := range st.Datacenters {
 		for j := range st.Datacenters[i].StatefulSets {
 			k := &st.Datacenters[i].StatefulSets[j]
@@ -99,6 +115,11 @@ func (d *decider) planLeaving() {
 		if s := &d.in.Sets[i]; s.Label == d.in.Rollout.Name || s.Label == "" && s.Stamp < d.st.Record.Seq {
 			d.do(Effect{Kind: EffectFree, Datacenter: s.Datacenter, Set: s.Name, Why: "the CassandraRollout is deleted"})
 		}
+	}
+	if p := d.lost(); p != nil { // Its sets would stay held forever.
+		d.awaitRegion(p)
+		d.display()
+		return
 	}
 	if len(d.effects) == 0 && slices.Contains(d.in.Rollout.Finalizers, v1alpha1.Finalizer) {
 		d.do(Effect{Kind: EffectRemoveFinalizer, Why: "nothing is held any more"})

@@ -54,7 +54,7 @@ func (d *decider) watchIll() {
 	}
 	for i := len(d.st.Ill) - 1; i >= 0; i-- {
 		one := &d.st.Ill[i]
-		if one.MissedWrites {
+		if one.MissedWrites || d.isLost(one.Datacenter) {
 			continue
 		}
 		switch n := d.find(one.Datacenter, one.Pod); {
@@ -83,6 +83,9 @@ func (d *decider) illness(n *node) *v1alpha1.IllNode {
 // that is what mends them, and asks people before.
 func (d *decider) ensureHealth() bool {
 	sick := d.sickest()
+	if sick == nil {
+		d.withdraw(v1alpha1.GateUnhealthy)
+	}
 	switch {
 	case sick != nil && d.canCure(sick):
 		d.cure(sick)
@@ -149,6 +152,9 @@ func (d *decider) cure(n *node) {
 	if n.set.Datacenter != d.st.Datacenter {
 		d.enter(n.set.Datacenter) // The approval is for the templates there.
 	}
+	if !d.acceptVersion(n) {
+		return
+	}
 	story := d.sayIll(n)
 	all := story
 	for i := range d.nodes {
@@ -173,6 +179,15 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 	}
 	st := d.permit()
 	st.Restarting = r
+	if updates(r) && st.Release.MajorVersion == 0 {
+		st.Release.MajorVersion, _ = d.in.Ring.Majors()
+	}
+	if d.in.Rollout.Spec.Analysis != nil && st.Release.StepIndex != atEntry {
+		st.Release.VerifiedAt = nil // The metrics of a restart say nothing about the template.
+	}
+	if d.fact(n).IsRepairing() {
+		d.event(EventWarning, "RepairInterrupted", "Restart", n.title()+" restarts during a repair. That repair will fail and has to run again")
+	}
 	// What it has missed before it has missed still.
 	st.Ill = slices.DeleteFunc(st.Ill, func(one v1alpha1.IllNode) bool {
 		return !one.MissedWrites && one.Datacenter == r.Datacenter && one.Pod == r.Pod

@@ -224,6 +224,10 @@ func (d *decider) rename(s *Set) {
 		return
 	}
 	for i := range d.st.Datacenters {
+		spec, name := &d.in.Rollout.Spec, d.st.Datacenters[i].Name
+		if spec.Datacenter(name) != nil && spec.ClusterOf(name) != spec.ClusterOf(s.Datacenter) {
+			continue // A set of that name in another cluster is another set.
+		}
 		at := slices.IndexFunc(d.st.Datacenters[i].StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return k.Name == s.Name })
 		if at < 0 {
 			continue

@@ -30,6 +30,8 @@ type Input struct {
 	Approvals []v1alpha1.Approval
 	// Problems that keep nodes from restarting. The guard goes on working.
 	Problems []Problem
+	// Verdict is the latest of the analysis, or nil. It may be about an earlier step.
+	Verdict *gate.Verdict
 	// Waits are others than usual, in tests.
 	Waits Waits
 }
@@ -47,9 +49,12 @@ type Waits struct {
 	Ill time.Duration
 }
 
+// SettleTime is the usual value of Waits.Settle.
+const SettleTime = 2 * time.Minute
+
 // orUsual fills in what is usual.
 func (w Waits) orUsual() Waits {
-	return Waits{Settle: cmp.Or(w.Settle, 2*time.Minute), CatchUp: cmp.Or(w.CatchUp, 10*time.Minute), Ill: cmp.Or(w.Ill, 5*time.Minute)}
+	return Waits{Settle: cmp.Or(w.Settle, SettleTime), CatchUp: cmp.Or(w.CatchUp, 10*time.Minute), Ill: cmp.Or(w.Ill, 5*time.Minute)}
 }
 
 // Held is the partition by which a StatefulSet keeps all its pods as they are.
@@ -77,6 +82,10 @@ type Set struct {
 	// who made the change, if known. Change says what it changes, in words.
 	ChangedBy, ChangeAuthor string
 	Change                  v1alpha1.ReleaseChange
+	// Major is the major version in the image tag of the newest template, 0 if the tag shows none.
+	Major int32
+	// Unheld lists the ConfigMaps and Secrets that the template refers to by a constant name.
+	Unheld []string
 	// Pods that exist, by ordinal.
 	Pods []Pod
 }
@@ -90,6 +99,8 @@ type Pod struct {
 	// Revision of its template.
 	Revision           string
 	Ready, Terminating bool
+	// Major is the major version in its image tag, 0 if the tag shows none.
+	Major int32
 	// Stamp on the pod; 0 when it has none.
 	Stamp int64
 	// CannotStart says in words why its containers will not start without help: the image cannot
@@ -107,6 +118,8 @@ type Problem struct {
 	Reason string
 	// Message says what is wrong, with field and value, and the remedy.
 	Message string
+	// Lost names a datacenter whose cluster could not be read. The input lacks its sets and nodes.
+	Lost string
 }
 
 // Decision is what to record and then to do.
@@ -180,6 +193,9 @@ type Effect struct {
 	Why string
 }
 
+// isOn compares the datacenter too, because sets in different clusters can have the same name.
+func (e *Effect) isOn(s *Set) bool { return e.Set == s.Name && e.Datacenter == s.Datacenter }
+
 // EventType is the type of a Kubernetes Event.
 type EventType string
 
@@ -211,6 +227,7 @@ const (
 
 	WaitSettle   WaitReason = "Settle"
 	WaitRing     WaitReason = "Ring"
+	WaitRegion   WaitReason = "Region"
 	WaitBack     WaitReason = "Back"
 	WaitWorkload WaitReason = "Workload"
 	WaitLiveRead WaitReason = "LiveRead"

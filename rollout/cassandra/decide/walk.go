@@ -3,13 +3,10 @@ package decide
 import (
 	"fmt"
 	"slices"
-	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -18,8 +15,6 @@ const (
 	// atEntry is the index of the step before the first one of a datacenter: the templates have
 	// to settle, and the gates between datacenters to pass.
 	atEntry int32 = -1
-	// impliedHold is how long a step without gates is held.
-	impliedHold = gate.ImpliedHold
 )
 
 // planProgressing restarts one node after the other, and asks the gates in between.
@@ -48,6 +43,7 @@ func (d *decider) planProgressing() {
 		d.await(WaitPaused, "spec.paused to be false", "The release is paused.")
 	case d.st.Release.StepIndex == atEntry && !d.isSettled():
 	case !d.ensureHealth():
+	case !d.ensureFrozen():
 	default:
 		d.walk()
 	}
@@ -116,7 +112,7 @@ func (d *decider) isEarlier(datacenter string) bool {
 // enter brings the release to a datacenter. What people approve is for the templates there.
 func (d *decider) enter(datacenter string) {
 	st := d.edit()
-	st.Datacenter = datacenter
+	st.Datacenter, st.Analysis = datacenter, v1alpha1.AnalysisStatus{}
 	r := &st.Release
 	r.Revision, r.StepIndex, r.StepName = d.revision(datacenter), atEntry, ""
 	r.VerifiedAt, r.Gates, r.SafetyGates, d.gates = nil, nil, nil, nil
@@ -203,20 +199,6 @@ func (d *decider) hasFinished() bool {
 	return false
 }
 
-// steps of a datacenter: those of the spec, or one node and then all, and at last all nodes.
-func (d *decider) steps() []v1alpha1.CassandraStep {
-	steps := d.in.Rollout.Spec.Steps
-	if len(steps) == 0 {
-		return implied
-	}
-	if last := steps[len(steps)-1].Nodes; last.Type == intstr.String && last.StrVal == "100%" {
-		return steps
-	}
-	return append(slices.Clip(steps), implied[1])
-}
-
-var implied = []v1alpha1.CassandraStep{{Name: "first", Nodes: intstr.FromInt32(1)}, {Name: "all", Nodes: intstr.FromString("100%")}}
-
 // walk goes through the steps of the datacenter.
 func (d *decider) walk() {
 	steps := d.steps()
@@ -227,7 +209,10 @@ func (d *decider) walk() {
 				d.awaitPods()
 				return
 			}
-			if d.hasFinished() && d.in.Rollout.Spec.Between != nil && !d.pass(d.in.Rollout.Spec.Between, 0) {
+			if d.awaitFix() {
+				return
+			}
+			if between := d.in.Rollout.Spec.Between; between != nil && d.hasFinished() && !d.pass(gate.Terms{Hold: between.Hold.Or(0), Approvals: between.Approvals}) {
 				return
 			}
 			d.next(steps, 0)
@@ -246,7 +231,7 @@ func (d *decider) walk() {
 		case updated < min(want, all):
 			d.awaitPods()
 			return
-		case !d.pass(steps[at].Gates, impliedHold):
+		case !d.pass(TermsOf(&d.in.Rollout.Spec, &steps[at], old > 0)):
 			return
 		case at < len(steps)-1:
 			d.next(steps, int32(at)+1)
@@ -268,73 +253,6 @@ func (d *decider) awaitPods() {
 	d.await(WaitWorkload, "all pods", "Some nodes have no pod, or the controller of their StatefulSet has yet to see its newest template.")
 }
 
-// next brings the release to a step.
-func (d *decider) next(steps []v1alpha1.CassandraStep, index int32) {
-	r := &d.edit().Release
-	r.StepIndex, r.StepName, r.VerifiedAt, r.Gates, d.gates = index, steps[index].Name, nil, nil, nil
-}
-
-// pass is true when all gates of a step have passed. Without gates the step is held.
-func (d *decider) pass(gates *v1alpha1.Gates, hold time.Duration) bool {
-	if d.isPromoted() || d.isReverting(d.st.Datacenter) {
-		return true
-	}
-	if d.st.Release.VerifiedAt == nil {
-		if o := d.in.Ring.Illness(-1); o != nil {
-			d.awaitRing(o, o.Text())
-			return false
-		}
-		d.edit().Release.VerifiedAt = new(metav1.NewMicroTime(gate.Second(d.in.Now).Time))
-	} else if o := d.whyBad(); o != nil {
-		// What is held has to be well all the time.
-		d.edit().Release.VerifiedAt = nil
-		d.awaitRing(o, o.Text())
-		return false
-	}
-	terms := gate.Terms{Hold: hold}
-	if gates != nil {
-		terms = gate.Terms{Hold: gates.Hold.Or(0), Approvals: gates.Approvals}
-	}
-	step := gate.Step{
-		Terms: terms, Now: d.in.Now, Since: d.st.Release.VerifiedAt.Time, Recorded: d.st.Release.Gates,
-		Rollout: d.reference(), Approvals: d.approvals,
-	}
-	standing := step.Weigh()
-	d.gates = standing.Gates
-	d.wake(standing.LookAgain)
-	for i := range d.gates {
-		switch g := &d.gates[i]; g.State {
-		case v1alpha1.GatePassed:
-		case v1alpha1.GateFailed:
-			d.stop(v1alpha1.CauseUserAbort, g.Message)
-			return false
-		default:
-			d.await(WaitReason(g.Wait.Reason), g.Wait.Message, d.sayGate(g))
-			return false
-		}
-	}
-	return true
-}
-
-// sayGate says what a gate waits for.
-func (d *decider) sayGate(g *gate.Gate) string {
-	if g.Type != v1alpha1.GateApproval {
-		return "The next node restarts when this step has been held " + g.Message + "."
-	}
-	return fmt.Sprintf("Gate %s is %s. To approve it, run %s.", g.Name, g.Message, words.Command("approve", d.reference()+" "+g.Name))
-}
-
-// whyBad is why the datacenter is not as good as when its step was verified: a node is down.
-func (d *decider) whyBad() *ring.Obstacle {
-	for i := range d.nodes {
-		n := &d.nodes[i]
-		if f := d.fact(n); n.set.Datacenter == d.st.Datacenter && f != nil && f.State == ring.Down {
-			return d.in.Ring.Illness(-1)
-		}
-	}
-	return nil
-}
-
 // restartNext lets the next node of the datacenter restart, if it may.
 func (d *decider) restartNext() {
 	for i := range d.nodes {
@@ -342,7 +260,7 @@ func (d *decider) restartNext() {
 		if n.set.Datacenter != d.st.Datacenter || !d.isOld(n) {
 			continue
 		}
-		if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Set == n.set.Name && e.Datacenter == n.set.Datacenter }) {
+		if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.isOn(n.set) }) {
 			d.await(WaitWorkload, "StatefulSet "+n.set.Name, "StatefulSet "+n.set.Name+" is being put right first.")
 			return
 		}
@@ -354,8 +272,14 @@ func (d *decider) restartNext() {
 			d.await(WaitHeld, n.title()+" to be rebuilt", n.title()+" cannot go back to the old template. "+d.sayFormats(n)+" Bring the new template again, or delete the node's volume and pod, so that it gets its data from its neighbours.")
 			return
 		}
-		if !d.acceptFormats() {
+		if !d.acceptVersion(n) || !d.acceptFormats() {
 			return
+		}
+		if d.st.Upgrade != nil {
+			if why := d.in.Ring.WhyRepairing(); why != nil {
+				d.awaitRing(why, why.Text())
+				return
+			}
 		}
 		d.permit()
 		if len(d.st.Release.Formats) == 0 {

@@ -32,6 +32,10 @@ type Target struct {
 	Port int32
 	// Access is what the node asks of clients; nil for nothing.
 	Access *Access
+	// Dialer replaces that of the Client, if it is set.
+	Dialer Dialer
+	// Upgrading also reads the repairs, and reads the schema each time. Both tables can be large.
+	Upgrading bool
 }
 
 // Access is what a node asks of clients.
@@ -51,7 +55,7 @@ func (t Target) same(other Target) bool {
 		}
 		return a.Version
 	}
-	return t.Pod == other.Pod && t.IP == other.IP && t.Port == other.Port && version(t.Access) == version(other.Access)
+	return t.Pod == other.Pod && t.IP == other.IP && t.Port == other.Port && t.Upgrading == other.Upgrading && version(t.Access) == version(other.Access)
 }
 
 // Answer is the newest one of a node.

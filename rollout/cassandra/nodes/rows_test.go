@@ -42,7 +42,7 @@ func captureRows(from string) error {
 		return err
 	}
 	defer open.close()
-	r, err := ask(context.Background(), open.(conversation).session)
+	r, err := ask(context.Background(), open.(*conversation).session)
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,9 @@ func (p pinned) DialContext(ctx context.Context, network, _ string) (net.Conn, e
 // connect to one node. A driver is made to find all nodes of a ring and to move between
 // them; here each answer must come from the node that was asked.
 func connect(dialer Dialer, target Target) (connection, error) {
+	if target.Dialer != nil {
+		dialer = target.Dialer
+	}
 	config := gocql.NewCluster(target.IP)
 	config.Port = int(target.Port)
 	config.Dialer = pinned{dialer: dialer, address: net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))}
@@ -58,23 +61,48 @@ func connect(dialer Dialer, target Target) (connection, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect: %w", refused(err))
 	}
-	return conversation{session}, nil
+	return &conversation{session: session, upgrading: target.Upgrading}, nil
 }
 
 // conversation is a connection by CQL.
-type conversation struct{ session *gocql.Session }
+type conversation struct {
+	session   *gocql.Session
+	upgrading bool
+	// tables were read at tablesAt, when the node had the schema version schema.
+	tables   *ring.Tables
+	tablesAt time.Time
+	schema   string
+}
 
-func (c conversation) ask(ctx context.Context) (*ring.Answer, error) {
+func (c *conversation) ask(ctx context.Context) (*ring.Answer, error) {
 	r, err := ask(ctx, c.session)
 	if err != nil {
 		return nil, refused(err)
 	}
-	return answerOf(&r), nil
+	answer := answerOf(&r)
+	if ring.IsTooOld(answer.Version) {
+		return answer, nil
+	}
+	if c.upgrading || c.schema != answer.Schema || time.Since(c.tablesAt) > tablesLast || len(c.tables.Bare) > 0 {
+		if c.tables, err = readTables(ctx, c.session); err != nil {
+			return nil, refused(err)
+		}
+		c.tablesAt, c.schema = time.Now(), answer.Schema
+	}
+	answer.Tables = c.tables
+	if c.upgrading {
+		if answer.Repairs, err = readRepairs(ctx, c.session); err != nil {
+			return nil, refused(err)
+		}
+	}
+	return answer, nil
 }
 
-func (c conversation) close() { c.session.Close() }
+func (c *conversation) close() { c.session.Close() }
 
 const (
+	// tablesLast is how long a healthy schema with an unchanged version is not read again.
+	tablesLast = 5 * time.Minute
 	// connectTimeout of a connection.
 	connectTimeout = 3 * time.Second
 	// slowest is how long a node may take for one answer before the connection is given

@@ -25,4 +25,5 @@
 //	pairs.go     which nodes are connected
 //	obstacle.go  why a node may not restart, and quorum.go which keyspaces would suffer
 //	back.go      whether a node that restarted is back
+//	upgrade.go   major versions, tables and repairs
 package ring

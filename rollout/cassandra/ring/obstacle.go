@@ -15,11 +15,11 @@ type Kind string
 
 // The kinds, in the order in which they are looked for.
 const (
+	BareTable      Kind = "TableWithoutColumns"
 	NodeDown       Kind = "NodeDown"
 	NodeUnknown    Kind = "NodeUnknown"
 	WrongName      Kind = "WrongDatacenterName"
 	OldVersion     Kind = "OldVersion"
-	MixedVersions  Kind = "MixedMajorVersions"
 	ForeignNode    Kind = "ForeignNode"
 	NodeMoving     Kind = "NodeNotNormal"
 	NotConnected   Kind = "NotConnected"
@@ -28,6 +28,7 @@ const (
 	HintsPending   Kind = "HintsPending"
 	QuorumLost     Kind = "QuorumLost"
 	MachineDrained Kind = "MachineCordoned"
+	Repairing      Kind = "Repairing"
 	WrongHost      Kind = "OtherHostID"
 )
 
@@ -67,6 +68,9 @@ func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
 	at := slices.IndexFunc(r.facts, func(f Fact) bool { return f.Pod == pod && f.Datacenter == datacenter })
 	if at < 0 {
 		return unheard(datacenter, pod)
+	}
+	if o := r.facts[at].whyBare(); o != nil {
+		return o
 	}
 	except := -1
 	if terms.Asked {
@@ -114,7 +118,7 @@ func (r *Ring) Late(datacenter, pod string) *Obstacle {
 // negative, may itself be down or cut off.
 func (r *Ring) Illness(except int) *Obstacle {
 	for _, look := range [...]func(int) *Obstacle{
-		r.whyDown, r.whyUnknown, r.whyMisnamed, r.whyVersions, r.whyGossip, r.whyCut, r.whySchema, r.whyStreams, r.whyHints,
+		r.whyDown, r.whyUnknown, r.whyMisnamed, r.whyTooOld, r.whyGossip, r.whyCut, r.whySchema, r.whyStreams, r.whyHints,
 	} {
 		if o := look(except); o != nil {
 			return o
@@ -192,56 +196,6 @@ func (r *Ring) whyMisnamed(int) *Obstacle {
 		Message: fmt.Sprintf("%s says that its datacenter is %q.", f.Name(), f.Answer.Datacenter),
 		Remedy:  fmt.Sprintf("Set the name of the datacenter %q in spec.datacenters to that.", f.Datacenter),
 	}
-}
-
-// major is the major version, and minor the minor one; 0 where a version says nothing.
-func version(v string) (major, minor int) {
-	first, rest, _ := strings.Cut(v, ".")
-	second, _, _ := strings.Cut(rest, ".")
-	major, _ = strconv.Atoi(first)
-	minor, _ = strconv.Atoi(second)
-	return major, minor
-}
-
-// IsTooOld reports whether a version lacks tables that Weir asks for.
-func IsTooOld(v string) bool {
-	major, minor := version(v)
-	return major < 4 || major == 4 && minor < 1
-}
-
-// whyVersions finds nodes that are too old to say what Weir asks, and an upgrade to another
-// major version, for which more than these rules is needed.
-func (r *Ring) whyVersions(except int) *Obstacle {
-	var one *Fact
-	for i := range r.facts {
-		f := &r.facts[i]
-		if f.State != Up || one != nil && one.Answer.Version == f.Answer.Version {
-			continue
-		}
-		if IsTooOld(f.Answer.Version) { // A person who names it knows no more of it.
-			return &Obstacle{
-				Kind: OldVersion, Lasting: true, Short: "Cassandra 4.1 or newer",
-				Message: fmt.Sprintf("%s runs Cassandra %s, which does not say enough about itself.", f.Name(), f.Answer.Version),
-				Remedy:  "Weir needs 4.1 or newer: upgrade by other means first.",
-			}
-		}
-		if i == except {
-			continue
-		}
-		if one == nil {
-			one = f
-			continue
-		}
-		major, _ := version(f.Answer.Version)
-		if other, _ := version(one.Answer.Version); other != major {
-			return &Obstacle{
-				Kind: MixedVersions, Lasting: true, Short: "one major version in the ring",
-				Message: fmt.Sprintf("%s runs Cassandra %s and %s runs %s: Weir does not upgrade to another major version.", one.Name(), one.Answer.Version, f.Name(), f.Answer.Version),
-				Remedy:  "Abort the release, if it brought this version.",
-			}
-		}
-	}
-	return nil
 }
 
 // whyGossip finds nodes that join, leave or move, and those outside of the StatefulSets.
@@ -328,20 +282,22 @@ func (r *Ring) sayCut(i, j int) *Obstacle {
 	return o
 }
 
+// whySchema compares nodes of the same major version: 4.1 and 5.0 never agree on a schema version.
 func (r *Ring) whySchema(except int) *Obstacle {
-	one := r.first(except, func(f *Fact) bool { return f.State == Up })
-	if one == nil {
-		return nil
+	for i := range r.facts {
+		f := &r.facts[i]
+		if i == except || f.State != Up {
+			continue
+		}
+		if one := r.first(except, func(o *Fact) bool { return o.State == Up && o.Major == f.Major }); one.Answer.Schema != f.Answer.Schema {
+			return &Obstacle{
+				Kind: SchemaDiffers, Short: "all nodes to have one schema",
+				Message: fmt.Sprintf("%s and %s have different versions of the schema.", one.Name(), f.Name()),
+				Remedy:  "If this persists, run nodetool describecluster, then nodetool reloadlocalschema on the nodes that differ.",
+			}
+		}
 	}
-	f := r.first(except, func(f *Fact) bool { return f.State == Up && f.Answer.Schema != one.Answer.Schema })
-	if f == nil {
-		return nil
-	}
-	return &Obstacle{
-		Kind: SchemaDiffers, Short: "all nodes to have one schema",
-		Message: fmt.Sprintf("%s and %s have different versions of the schema.", one.Name(), f.Name()),
-		Remedy:  "If that lasts, run nodetool describecluster, and nodetool reloadlocalschema on the nodes that differ.",
-	}
+	return nil
 }
 
 // whyStreams finds nodes that give data to others, or get them. Many rings always repair, so
@@ -353,7 +309,7 @@ func (r *Ring) whyStreams(except int) *Obstacle {
 			continue
 		}
 		for _, s := range f.Answer.Streams {
-			if s.Status != "success" && s.Status != "failure" && !strings.EqualFold(s.Operation, "Repair") {
+			if s.isRunning() && !s.isRepair() {
 				return &Obstacle{
 					Kind: Streaming, Short: f.Name() + " to finish streaming",
 					Message: fmt.Sprintf("%s streams data (%s). A restart would break that off.", f.Name(), s.Operation),
@@ -362,6 +318,25 @@ func (r *Ring) whyStreams(except int) *Obstacle {
 		}
 	}
 	return nil
+}
+
+func (s Stream) isRunning() bool { return s.Status != "success" && s.Status != "failure" }
+func (s Stream) isRepair() bool  { return strings.EqualFold(s.Operation, "Repair") }
+
+// OrphanedHints lists the host IDs that nodes keep hints for, but that are not in the ring.
+func (r *Ring) OrphanedHints() []string {
+	var hosts []string
+	for i := range r.facts {
+		if r.facts[i].State != Up {
+			return nil // The hints may be for this node.
+		}
+		for _, h := range r.facts[i].Answer.Hints {
+			if r.byHost(h.HostID, i) < 0 && !slices.Contains(hosts, h.HostID) {
+				hosts = append(hosts, h.HostID)
+			}
+		}
+	}
+	return hosts
 }
 
 // whyHints finds nodes that have not got all writes. A ring under load always has young hints;

@@ -23,6 +23,8 @@ type Node struct {
 	// is not known.
 	Ready     bool
 	ChangedAt time.Time
+	// RecordedHostID identifies a node in gossip that has not answered this process yet.
+	RecordedHostID string
 	// Cordoned says that no pod can come back to the pod's machine.
 	Cordoned bool
 	// Answer is the newest that this pod gave, nil without any, and AnsweredAt when that was.
@@ -50,7 +52,30 @@ type Answer struct {
 	Hints     []Hints
 	Streams   []Stream
 	Keyspaces []Keyspace
+	// Tables is nil if the node was not asked for them.
+	Tables  *Tables
+	Repairs Repairs
 }
+
+// Tables summarizes system_schema.tables and system_schema.columns. Names are keyspace.table.
+type Tables struct {
+	// Columns has a hash of the column names of each user table, and Hash covers them all. Unlike
+	// the schema version, they can be compared across major versions.
+	Columns map[string]uint64
+	Hash    string
+	// Bare lists the tables that have no columns.
+	Bare []string
+}
+
+// Repairs tells whether a node takes part in a repair.
+type Repairs int8
+
+// Nodes are asked about repairs only during an upgrade.
+const (
+	RepairsUnknown Repairs = iota
+	RepairsNone
+	RepairsRunning
+)
 
 // Gossip is a row of system_views.gossip_info.
 type Gossip struct {

@@ -49,6 +49,9 @@ type Fact struct {
 	Generation      int64
 	// Formats of the data files that it has.
 	Formats []string
+	// Major is the major part of the version that it last reported, 0 if it never has.
+	Major   int32
+	version string
 
 	// late says that it has answered nothing since the poll before: it is slow, or has just died.
 	late bool
@@ -164,6 +167,12 @@ func (f *Fact) hear(n *Node, now time.Time, patience time.Duration) {
 	f.Node = *n
 	if a := n.Answer; a != nil {
 		f.HostID, f.Generation = a.HostID, a.Generation
+		if a.Version != f.version {
+			major, _ := version(a.Version)
+			f.version, f.Major = a.Version, int32(major)
+		}
+	} else if f.HostID == "" {
+		f.HostID = n.RecordedHostID
 	}
 }
 

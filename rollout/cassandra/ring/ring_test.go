@@ -243,10 +243,6 @@ func TestObstacles(t *testing.T) {
 			"4.0 does not say enough", func(c *cluster) { c.change(0, func(a *ring.Answer) { a.Version = "4.0.18" }) },
 			ring.Terms{}, ring.OldVersion, "Weir needs 4.1 or newer",
 		},
-		"Major": {
-			"major versions are upgraded with more care", func(c *cluster) { c.change(0, func(a *ring.Answer) { a.Version = "4.1.10" }) },
-			ring.Terms{}, ring.MixedVersions, "does not upgrade to another major version",
-		},
 		"Joining": {
 			"a node that joins gets data", func(c *cluster) {
 				c.change(0, func(a *ring.Answer) { a.Gossip = slices.Clone(a.Gossip); a.Gossip[3].Status = "BOOT" })

@@ -19,13 +19,13 @@ import (
 
 // performers are the effects on StatefulSets and pods; see decide.EffectKind for what must
 // be true before each.
-var performers = map[decide.EffectKind]func(*Client, context.Context, *v1alpha1.CassandraRollout, decide.Effect) error{
-	decide.EffectHold:        (*Client).hold,
-	decide.EffectSealPod:     (*Client).sealPod,
-	decide.EffectRelease:     (*Client).release,
-	decide.EffectDeletePod:   (*Client).deletePod,
-	decide.EffectSetRevision: (*Client).setRevision,
-	decide.EffectFree:        (*Client).free,
+var performers = map[decide.EffectKind]func(*cluster, context.Context, *v1alpha1.CassandraRollout, decide.Effect) error{
+	decide.EffectHold:        (*cluster).hold,
+	decide.EffectSealPod:     (*cluster).sealPod,
+	decide.EffectRelease:     (*cluster).release,
+	decide.EffectDeletePod:   (*cluster).deletePod,
+	decide.EffectSetRevision: (*cluster).setRevision,
+	decide.EffectFree:        (*cluster).free,
 }
 
 // Apply performs one effect for the owner, which has to be as it was recorded. The error is
@@ -39,10 +39,14 @@ func (c *Client) Apply(ctx context.Context, owner *v1alpha1.CassandraRollout, ef
 	if effect.Raise && owner.DeletionTimestamp != nil {
 		return fence.Unmet("the CassandraRollout is being deleted")
 	}
-	return perform(c, ctx, owner, effect)
+	in, err := c.cluster(ctx, owner, owner.Spec.ClusterOf(effect.Datacenter))
+	if err != nil {
+		return err
+	}
+	return perform(in, ctx, owner, effect)
 }
 
-func (c *Client) hold(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
+func (c *cluster) hold(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	set, err := c.writable(ctx, owner, effect.Set)
 	if err != nil {
 		return err
@@ -60,7 +64,7 @@ func (c *Client) hold(ctx context.Context, owner *v1alpha1.CassandraRollout, eff
 	return c.patch(ctx, owner, set, after)
 }
 
-func (c *Client) sealPod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
+func (c *cluster) sealPod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	pod, err := c.pod(ctx, owner, effect)
 	if err != nil {
 		return err
@@ -70,7 +74,7 @@ func (c *Client) sealPod(ctx context.Context, owner *v1alpha1.CassandraRollout, 
 	return c.fence.Patch(ctx, c.confirm(owner), pod, after)
 }
 
-func (c *Client) release(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
+func (c *cluster) release(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	set, err := c.rolling(ctx, owner, effect.Set)
 	if err != nil {
 		return err
@@ -103,7 +107,7 @@ func (c *Client) release(ctx context.Context, owner *v1alpha1.CassandraRollout, 
 	return c.patch(ctx, owner, set, after)
 }
 
-func (c *Client) deletePod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
+func (c *cluster) deletePod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	pod, err := c.pod(ctx, owner, effect)
 	if err != nil {
 		return err
@@ -134,7 +138,7 @@ func nextRevision(set *appsv1.StatefulSet, ordinal int32) string {
 	return set.Status.UpdateRevision
 }
 
-func (c *Client) setRevision(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
+func (c *cluster) setRevision(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	set, err := c.rolling(ctx, owner, effect.Set)
 	if err != nil {
 		return err
@@ -160,7 +164,7 @@ func (c *Client) setRevision(ctx context.Context, owner *v1alpha1.CassandraRollo
 
 // free leaves a StatefulSet to its controller. Pods with an older template stay held, since
 // all of them would restart.
-func (c *Client) free(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
+func (c *cluster) free(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	if owner.DeletionTimestamp == nil {
 		return fence.Unmet("the CassandraRollout is not being deleted")
 	}
@@ -191,30 +195,31 @@ func (c *Client) free(ctx context.Context, owner *v1alpha1.CassandraRollout, eff
 }
 
 // isAwaited reports whether another CassandraRollout is about to hold a StatefulSet.
-func (c *Client) isAwaited(ctx context.Context, owner *v1alpha1.CassandraRollout, set *appsv1.StatefulSet) (bool, error) {
+func (c *cluster) isAwaited(ctx context.Context, owner *v1alpha1.CassandraRollout, set *appsv1.StatefulSet) (bool, error) {
 	list := &v1alpha1.CassandraRolloutList{}
-	if err := c.live.List(ctx, list, client.InNamespace(owner.Namespace)); err != nil {
+	if err := c.home.Live.List(ctx, list, client.InNamespace(owner.Namespace)); err != nil {
 		return false, fmt.Errorf("cannot list the CassandraRollouts of namespace %s: %w", owner.Namespace, err)
 	}
 	for i := range list.Items {
 		other := &list.Items[i]
-		if other.UID != owner.UID && other.DeletionTimestamp == nil && Selects(other, set) {
+		if other.UID != owner.UID && other.DeletionTimestamp == nil && Selects(other, c.name, set) {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-// Selects reports whether a StatefulSet belongs to one of the datacenters.
-func Selects(r *v1alpha1.CassandraRollout, set client.Object) bool {
+// Selects reports whether a StatefulSet belongs to one of the datacenters. cluster names its
+// RemoteCluster, if it has one.
+func Selects(r *v1alpha1.CassandraRollout, cluster string, set client.Object) bool {
 	return slices.ContainsFunc(r.Spec.Datacenters, func(d v1alpha1.CassandraDatacenter) bool {
 		selector, err := metav1.LabelSelectorAsSelector(&d.Selector)
-		return err == nil && selector.Matches(labels.Set(set.GetLabels()))
+		return err == nil && r.Spec.ClusterOf(d.Name) == cluster && selector.Matches(labels.Set(set.GetLabels()))
 	})
 }
 
 // writable reads a StatefulSet that Weir may write for the owner.
-func (c *Client) writable(ctx context.Context, owner *v1alpha1.CassandraRollout, name string) (*appsv1.StatefulSet, error) {
+func (c *cluster) writable(ctx context.Context, owner *v1alpha1.CassandraRollout, name string) (*appsv1.StatefulSet, error) {
 	set := &appsv1.StatefulSet{}
 	if err := c.live.Get(ctx, client.ObjectKey{Namespace: owner.Namespace, Name: name}, set); err != nil {
 		return nil, fmt.Errorf("cannot read StatefulSet %q: %w", name, fence.Missing(err))
@@ -226,7 +231,7 @@ func (c *Client) writable(ctx context.Context, owner *v1alpha1.CassandraRollout,
 }
 
 // rolling is writable for what may take a pod down: a partition has to hold all others.
-func (c *Client) rolling(ctx context.Context, owner *v1alpha1.CassandraRollout, name string) (*appsv1.StatefulSet, error) {
+func (c *cluster) rolling(ctx context.Context, owner *v1alpha1.CassandraRollout, name string) (*appsv1.StatefulSet, error) {
 	set, err := c.writable(ctx, owner, name)
 	if err == nil && !rolls(set) {
 		return nil, fence.Unmet("StatefulSet %q has update strategy %s", name, set.Spec.UpdateStrategy.Type)
@@ -235,7 +240,7 @@ func (c *Client) rolling(ctx context.Context, owner *v1alpha1.CassandraRollout, 
 }
 
 // pod reads the pod of an effect, if it is still that one.
-func (c *Client) pod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) (*corev1.Pod, error) {
+func (c *cluster) pod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) (*corev1.Pod, error) {
 	pod := &corev1.Pod{}
 	if err := c.live.Get(ctx, client.ObjectKey{Namespace: owner.Namespace, Name: effect.Pod}, pod); err != nil {
 		return nil, fmt.Errorf("cannot read pod %q: %w", effect.Pod, fence.Missing(err))
@@ -250,12 +255,12 @@ func (c *Client) pod(ctx context.Context, owner *v1alpha1.CassandraRollout, effe
 func observed(set *appsv1.StatefulSet) bool { return set.Status.ObservedGeneration == set.Generation }
 
 // confirm that the owner's record is still the newest.
-func (c *Client) confirm(owner *v1alpha1.CassandraRollout) fence.Confirmation {
-	return func(ctx context.Context) error { return c.fence.Confirm(ctx, owner) }
+func (c *cluster) confirm(owner *v1alpha1.CassandraRollout) fence.Confirmation {
+	return func(ctx context.Context) error { return c.home.Confirm(ctx, owner) }
 }
 
 // patch writes a StatefulSet with the stamp, unless it has all of that.
-func (c *Client) patch(ctx context.Context, owner *v1alpha1.CassandraRollout, before, after *appsv1.StatefulSet) error {
+func (c *cluster) patch(ctx context.Context, owner *v1alpha1.CassandraRollout, before, after *appsv1.StatefulSet) error {
 	fence.Stamp(after, owner.Status.Record.Seq)
 	if partitionOf(before) == partitionOf(after) && fence.StampOf(before) == fence.StampOf(after) &&
 		before.Labels[v1alpha1.RolloutLabel] == after.Labels[v1alpha1.RolloutLabel] {

@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -17,18 +20,26 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/region"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Facts are what was read of a ring.
 type Facts struct {
 	// Sets in the order of the spec, those of a datacenter by name.
 	Sets []decide.Set
-	// Members are the pods that the sets ought to have, in the order of the sets.
+	// Members are the pods that the sets ought to have, in a stable order.
 	Members []Member
 	// Problems that keep nodes from restarting.
 	Problems []decide.Problem
-	// StatefulSets as they were read, in the order of Sets.
-	StatefulSets []appsv1.StatefulSet
+	// StatefulSets as they were read.
+	StatefulSets []StatefulSet
+}
+
+// StatefulSet is an object with the name of its datacenter.
+type StatefulSet struct {
+	Datacenter string
+	*appsv1.StatefulSet
 }
 
 // Member is the place of one node.
@@ -36,22 +47,116 @@ type Member struct {
 	Datacenter, Name string
 	// Pod is nil while there is none.
 	Pod *corev1.Pod
+	// Cordoned is true if its machine takes no new pods.
+	Cordoned bool
+	// Tunnel reaches the pod. It is nil if the pod is dialed directly.
+	Tunnel region.DialFunc
 }
 
-// Observe reads the StatefulSets of all datacenters, and their pods.
+// remoteTimeout limits all reads from one other cluster, so that a pass has time left to hold the
+// StatefulSets of the rest.
+const remoteTimeout = 15 * time.Second
+
+// Observe reads the StatefulSets and pods of all datacenters, from all clusters in parallel. If
+// another cluster cannot be read, its datacenters are reported as Problems and have no sets.
 func (c *Client) Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) (Facts, error) {
-	var facts Facts
+	names := RemoteClusters(&owner.Spec)
+	parts := make([]Facts, len(names))
+	var reading sync.WaitGroup
+	for i, name := range names {
+		reading.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
+			defer cancel()
+			var err error
+			if parts[i], err = c.observeCluster(ctx, owner, name); err != nil {
+				parts[i] = Facts{Problems: unreachable(&owner.Spec, name, err)}
+			}
+		})
+	}
+	all, err := c.observeCluster(ctx, owner, "")
+	reading.Wait()
+	for _, part := range parts {
+		all.Sets, all.StatefulSets = append(all.Sets, part.Sets...), append(all.StatefulSets, part.StatefulSets...)
+		all.Members, all.Problems = append(all.Members, part.Members...), append(all.Problems, part.Problems...)
+	}
+	place := map[string]int{}
 	for i := range owner.Spec.Datacenters {
-		if err := c.observe(ctx, owner, &owner.Spec.Datacenters[i], &facts); err != nil {
-			return facts, err
+		place[owner.Spec.Datacenters[i].Name] = i
+	}
+	slices.SortStableFunc(all.Sets, func(a, b decide.Set) int { return place[a.Datacenter] - place[b.Datacenter] })
+	return all, err
+}
+
+// unreachable reports every datacenter of a cluster that cannot be read.
+func unreachable(spec *v1alpha1.CassandraRolloutSpec, cluster string, err error) []decide.Problem {
+	remedy := "See 'kubectl get remotecluster " + cluster + "'."
+	if apierrors.IsForbidden(err) {
+		remedy = grantAccess
+	}
+	var problems []decide.Problem
+	for i := range spec.Datacenters {
+		if name := spec.Datacenters[i].Name; spec.ClusterOf(name) == cluster {
+			problems = append(problems, decide.Unreachable(name, words.Clip(err.Error(), 512)+". "+remedy))
 		}
 	}
-	return facts, c.observeLeft(ctx, owner, &facts)
+	return problems
+}
+
+// observeCluster reads the datacenters of one cluster.
+func (c *Client) observeCluster(ctx context.Context, owner *v1alpha1.CassandraRollout, name string) (Facts, error) {
+	var facts Facts
+	in, err := c.cluster(ctx, owner, name)
+	if err != nil {
+		return facts, err
+	}
+	neighbour := ""
+	for i := range owner.Spec.Datacenters {
+		if datacenter := &owner.Spec.Datacenters[i]; owner.Spec.ClusterOf(datacenter.Name) == name {
+			neighbour = datacenter.Name
+			if err := in.observe(ctx, owner, datacenter, &facts); err != nil {
+				return facts, err
+			}
+		}
+	}
+	if err := in.locate(ctx, facts.Members); err != nil {
+		return facts, err
+	}
+	if err := in.observeTasks(ctx, owner, &facts); err != nil {
+		return facts, err
+	}
+	err = in.observeLeft(ctx, owner, neighbour, &facts)
+	return facts, err
+}
+
+// locate adds how each pod is reached, and whether its machine is cordoned.
+func (c *cluster) locate(ctx context.Context, members []Member) error {
+	var reading errgroup.Group
+	reading.SetLimit(16) // One round trip after another would take too long across regions.
+	for i := range members {
+		m := &members[i]
+		if m.Pod == nil || m.Pod.Spec.NodeName == "" {
+			continue
+		}
+		if c.remote != nil {
+			m.Tunnel = c.remote.Tunnel(m.Pod.Namespace, m.Name)
+		}
+		reading.Go(func() error {
+			machine := &corev1.Node{}
+			err := c.live.Get(ctx, client.ObjectKey{Name: m.Pod.Spec.NodeName}, machine)
+			m.Cordoned = err != nil || machine.Spec.Unschedulable // A deleted machine takes no pods either.
+			return client.IgnoreNotFound(err)
+		})
+	}
+	if err := reading.Wait(); err != nil {
+		return fmt.Errorf("cannot read the machines of the pods: %w", err)
+	}
+	return nil
 }
 
 // observeLeft finds StatefulSets that are held for the owner though no datacenter selects them any
-// more. They are given back with all others when it is deleted.
-func (c *Client) observeLeft(ctx context.Context, owner *v1alpha1.CassandraRollout, facts *Facts) error {
+// more. They are given back with all others when it is deleted. They then count as part of
+// neighbour, a datacenter of the same cluster, so that effects find them.
+func (c *cluster) observeLeft(ctx context.Context, owner *v1alpha1.CassandraRollout, neighbour string, facts *Facts) error {
 	list := &appsv1.StatefulSetList{}
 	if err := c.live.List(ctx, list, client.InNamespace(owner.Namespace), client.MatchingLabels{v1alpha1.RolloutLabel: owner.Name}); err != nil {
 		return fmt.Errorf("cannot list the StatefulSets with the label %s: %w", v1alpha1.RolloutLabel, err)
@@ -71,14 +176,14 @@ func (c *Client) observeLeft(ctx context.Context, owner *v1alpha1.CassandraRollo
 		if err != nil {
 			return err
 		}
-		facts.add(owner, "", set, pods)
+		facts.add(owner, neighbour, set, pods)
 	}
 	facts.Members = members
 	return nil
 }
 
 // observe one datacenter.
-func (c *Client) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, datacenter *v1alpha1.CassandraDatacenter, facts *Facts) error {
+func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, datacenter *v1alpha1.CassandraDatacenter, facts *Facts) error {
 	selector, err := metav1.LabelSelectorAsSelector(&datacenter.Selector)
 	if err != nil {
 		facts.problem(v1alpha1.ReasonInvalidSpec, "The selector of datacenter %s is not valid: %s. Correct it in spec.datacenters.", datacenter.Name, err)
@@ -97,7 +202,7 @@ func (c *Client) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, 
 	for i := range list.Items {
 		set := &list.Items[i]
 		if slices.ContainsFunc(facts.Sets, func(s decide.Set) bool { return s.Name == set.Name }) {
-			facts.problem(v1alpha1.ReasonInvalidSpec, "StatefulSet %s is selected by two datacenters, %s among them: each node is in one. Correct the selectors in spec.datacenters.",
+			facts.problem(v1alpha1.ReasonInvalidSpec, "StatefulSet %s is selected by two datacenters, including %s. Correct the selectors in spec.datacenters.",
 				set.Name, datacenter.Name)
 			continue
 		}
@@ -112,7 +217,7 @@ func (c *Client) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, 
 
 // add a StatefulSet with its pods.
 func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *appsv1.StatefulSet, pods []corev1.Pod) {
-	f.StatefulSets = append(f.StatefulSets, *set)
+	f.StatefulSets = append(f.StatefulSets, StatefulSet{datacenter, set})
 	s := decide.Set{
 		Datacenter: datacenter, Name: set.Name, UID: set.UID,
 		First: firstOf(set), Replicas: ptr.Deref(set.Spec.Replicas, 1), Partition: partitionOf(set),
@@ -121,6 +226,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		CurrentRevision: set.Status.CurrentRevision, UpdateRevision: set.Status.UpdateRevision,
 		Stamp: fence.StampOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
 		ChangedBy: set.Annotations[v1alpha1.ChangedByAnnotation], ChangeAuthor: set.Annotations[v1alpha1.ChangeAuthorAnnotation],
+		Major: taggedMajor(&set.Spec.Template.Spec), Unheld: unheld(&set.Spec.Template.Spec),
 		Change: v1alpha1.ReleaseChange{ChangeRef: set.Annotations[v1alpha1.ChangeRefAnnotation]},
 	}
 	for i := range pods {
@@ -128,7 +234,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		s.Pods = append(s.Pods, decide.Pod{
 			Name: pod.Name, UID: pod.UID, Ordinal: ordinalOf(pod), Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
 			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.StampOf(pod), CannotStart: cannotStart(pod, time.Now()),
-			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID),
+			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(&pod.Spec),
 		})
 	}
 	f.Sets = append(f.Sets, s)
@@ -143,7 +249,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		f.mislabelled(set.Name, label, owner.Name)
 	}
 	if !rolls(set) {
-		f.problem(v1alpha1.ReasonUnsupported, "StatefulSet %s has spec.updateStrategy.type %s, with which its pods take a new template at any restart. Set it to RollingUpdate, and rollingUpdate.partition to %d in the same write, so that no node restarts before its turn.",
+		f.problem(v1alpha1.ReasonUnsupported, "StatefulSet %s has spec.updateStrategy.type %s, so any pod that restarts gets the new template. Set it to RollingUpdate, and rollingUpdate.partition to %d in the same write, so that no node restarts before its turn.",
 			set.Name, set.Spec.UpdateStrategy.Type, decide.Held)
 	}
 }
@@ -151,10 +257,10 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 // mislabelled notes a StatefulSet that Weir may not write for this owner.
 func (f *Facts) mislabelled(set, label, owner string) {
 	if label == v1alpha1.RolloutOff {
-		f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s is out of Weir's hands: its label %s is off. Set it to %s to have its nodes restarted by Weir again.", set, v1alpha1.RolloutLabel, owner)
+		f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s is not managed by Weir, because its label %s is off. Set the label to %s to hand it back.", set, v1alpha1.RolloutLabel, owner)
 		return
 	}
-	f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s belongs to CassandraRollout %s, by its label %s. Name it in one of the two, or correct the label.", set, label, v1alpha1.RolloutLabel)
+	f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s belongs to CassandraRollout %s (label %s). Select it in spec.datacenters of only one CassandraRollout, or correct the label.", set, label, v1alpha1.RolloutLabel)
 }
 
 func (f *Facts) problem(reason, format string, args ...any) {

@@ -16,10 +16,11 @@ const (
 	broken            // it starts nowhere
 	picky             // it does not start on every other node
 	rewriting         // it writes data that older templates cannot read
+	sluggish          // it starts, and its metrics are bad
 	qualities
 )
 
-var qualityNames = [qualities]string{"good", "slow", "broken", "picky", "rewriting"}
+var qualityNames = [qualities]string{"good", "slow", "broken", "picky", "rewriting", "sluggish"}
 
 // cassandra is the process of a node, and its volume.
 type cassandra struct {
@@ -36,6 +37,13 @@ type cassandra struct {
 	// lostVolume says that its next pod begins with an empty volume.
 	lostVolume bool
 	cordoned   bool
+	// stuck says that its pod, once deleted, does not go away and so is not replaced.
+	stuck bool
+	// major is the version that it last started with, and tables counts the changes of its schema.
+	major  int32
+	tables int
+	// bare says that it has a table without columns, with which it does not start.
+	bare, repairing bool
 	// deaf says that Weir cannot reach it, although it serves.
 	deaf bool
 	// downAt is when it went down last, and hintsUntil when it has got its missed writes.
@@ -70,7 +78,7 @@ func (w *World) starts(node int, t template) bool {
 	if n.rewritten && w.quality[t] != rewriting {
 		return false
 	}
-	return t >= n.needs
+	return t >= n.needs && !n.bare
 }
 
 // startTime is how long a container takes to start or to fail.
@@ -123,6 +131,7 @@ func (w *World) comeUp(node int, t template) {
 		n.rewritten = false
 	}
 	n.up, n.generation, n.hintsUntil = true, w.Now.Unix()*maxNodes+int64(node), w.Now.Add(15*time.Second)
+	n.major = w.majors[t]
 	n.rewritten = n.rewritten || w.quality[t] == rewriting
 	for i := range w.places {
 		w.sent[i][node], w.received[i][node], w.sent[node][i], w.received[node][i] = 0, 0, 0, 0
@@ -208,7 +217,7 @@ func (s *shell) ask() ring.Poll {
 	count := 0
 	for i := range n {
 		at, c, p := &w.places[i], &w.nodes[i], &live[i]
-		if at.ordinal >= int32(all[at.set].replicas) {
+		if at.ordinal >= int32(all[at.set].replicas) || w.lost[at.datacenter] {
 			continue
 		}
 		out := &a.nodes[count]
@@ -231,10 +240,11 @@ func (s *shell) answer(i int, hints []ring.Hints) {
 	a.at[i], a.said[i], a.pods[i] = w.Now, w.Now, w.pods.Live()[i].uid
 	one.HostID, one.Generation, one.Datacenter = hostNames[c.host], c.generation, datacenterNames[w.places[i].datacenter]
 	one.MaxHintWindow = w.cfg.HintWindow
-	one.Version, one.Schema, one.Keyspaces, one.Gossip, one.Hints, one.Streams = "5.0.6", "s", w.keyspaces, a.gossip[:n], hints, nil
+	one.Version, one.Schema, one.Keyspaces, one.Gossip, one.Hints, one.Streams = versionNames[c.major], versionNames[c.major], w.keyspaces, a.gossip[:n], hints, nil
 	if w.Now.Before(c.streamsUntil) {
 		one.Streams = streaming
 	}
+	s.answerUpgrade(c, one)
 	if one.Inbound == nil {
 		one.Inbound, one.Outbound = make([]ring.Inbound, n), make([]ring.Outbound, n)
 	}

@@ -1,4 +1,4 @@
-// Package sim is a model of a Cassandra ring in a Kubernetes cluster, in which the decisions
+// Package sim is a model of a Cassandra ring in one or more clusters, in which the decisions
 // about its nodes are tried: the StatefulSet controller line by line and in the four ways in
 // which its versions differ, the kubelet, Cassandra with its gossip and its volumes, admission,
 // users, and the shell around the decisions. Package faults adds caches that lag, crashes
@@ -22,6 +22,9 @@
 //	K9     a crash at any two points leads to the same end
 //	K10 W  people have approved what goes on, for this release and this datacenter
 //	K11 W  no process that may still start is ended because of a clock
+//	K12 W  a major version changes only from 4 to 5, and only with the schema frozen
+//	K13 W  no node restarts that has reported a table without columns
+//	K14 W  an analysed step ends only on a verdict about that step
 //	L1     in calm everything comes to rest, with a true reason: every set is held, and a node
 //	       that its new template would cure is cured, or waits for people
 //

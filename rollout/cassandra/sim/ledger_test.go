@@ -2,16 +2,18 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // ledger is what the invariants need to remember.
 type ledger struct {
-	records, writes, releases, restarts, cures, races int
+	records, writes, releases, restarts, cures, races, freezes int
 
 	// fallen nodes went down because of Weir, and are not yet up again.
 	fallen [maxNodes]bool
@@ -43,13 +45,13 @@ func (w *World) loosened(i int) { w.ledger.tainted[i] = true }
 func (w *World) remade(i int)   { w.ledger.remade[i] = true }
 
 // corrected notes that Weir has seen the sets that were made anew, and has nothing to correct.
-// Without a pod nothing tells it which template they had.
+// Nothing tells it which template a pod had that is gone.
 func (w *World) corrected(s *shell, in *decide.Input, d *decide.Decision) {
 	for i := range w.nsets {
 		seen := &w.sets.At(s.View[kindSets])[i]
-		if w.ledger.remade[i] && in.Fresh && seen.uid == w.sets.Live()[i].uid && seen.observed >= seen.generation &&
-			slices.ContainsFunc(w.pods.At(s.View[kindPods])[w.first[i]:w.first[i]+w.cfg.Nodes], func(p pod) bool { return p.uid != 0 && !p.terminating }) &&
-			!slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Set == setNames[i] }) {
+		if w.ledger.remade[i] && in.Fresh && !w.lost[w.datacenters[i]] && seen.uid == w.sets.Live()[i].uid && seen.observed >= seen.generation &&
+			!slices.ContainsFunc(w.pods.At(s.View[kindPods])[w.first[i]:w.first[i]+w.cfg.Nodes], func(p pod) bool { return p.uid == 0 || p.terminating }) &&
+			!slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Set != "" && w.setOf(e.Datacenter, e.Set) == i }) {
 			w.ledger.remade[i] = false
 		}
 	}
@@ -64,16 +66,16 @@ func (w *World) created(node int, seen *set, t template) {
 		return
 	}
 	st := w.status()
-	if r := st.Restarting; r != nil && r.Pod != w.podName(node) && r.Purpose != v1alpha1.RestartUpdate && w.places[w.nodeNamed(r.Pod)].set == i && seen.current == t {
+	if r := st.Restarting; r != nil && !w.isRestarting(node) && r.Purpose != v1alpha1.RestartUpdate && w.places[w.nodeOf(r.Datacenter, r.Pod)].set == i && seen.current == t {
 		l.races++ // It was lost in the moment in which another pod of its set was to get its cure.
 		return
 	}
 	k := w.known(i)
-	if held := w.places[node].ordinal < seen.partition; held && t == seen.update && seen.current == w.sets.Live()[i].current && (st.Restarting == nil || st.Restarting.Pod != w.podName(node)) && k != nil && templateNamed(k.From) != t {
+	if held := w.places[node].ordinal < seen.partition; held && t == seen.update && seen.current == w.sets.Live()[i].current && !w.isRestarting(node) && k != nil && templateNamed(k.From) != t {
 		w.Violate("K4", "%s was held, and returns with the new template %s", w.podName(node), t)
 	}
 	// A node on its way to a cure may get its pod in the moment in which people end the release.
-	late := st.Restarting != nil && st.Restarting.Pod == w.podName(node) && st.Restarting.Purpose == v1alpha1.RestartTakeBack
+	late := w.isRestarting(node) && st.Restarting.Purpose == v1alpha1.RestartTakeBack
 	if k != nil && !late && templateNamed(k.FailedRevision) == t && seen.stamp >= st.Record.ExposureSeq {
 		w.Violate("K7", "%s starts with template %s, which has failed", w.podName(node), t)
 	}
@@ -94,9 +96,9 @@ func (w *World) created(node int, seen *set, t template) {
 
 // takenDown checks that a node may go down because of Weir.
 func (w *World) takenDown(node int, by string) {
-	l, r := &w.ledger, w.status().Restarting
+	l := &w.ledger
 	l.had[node] = w.pods.Live()[node].template
-	if r == nil || r.Pod != w.podName(node) {
+	if !w.isRestarting(node) {
 		w.Violate("K3", "%s takes down %s, which no record names", by, w.podName(node))
 	}
 	if !w.pods.Live()[node].ready {
@@ -115,7 +117,7 @@ func (w *World) takenDown(node int, by string) {
 func (w *World) deleted(s *shell, node int, p *pod) {
 	st := w.status()
 	if r := st.Restarting; r != nil && !p.ready && p.failures < 3 && r.Attempt > 1 && r.Purpose != v1alpha1.RestartRequest &&
-		st.Release.Cause != v1alpha1.CauseUserAbort && revisionNames[w.places[node].set][p.template] == r.Revision {
+		st.Release.Cause != v1alpha1.CauseUserAbort && revisionNames[w.names[w.places[node].set]][p.template] == r.Revision {
 		w.Violate("K11", "%s ends the process of %s, which may still start", s.Term, w.podName(node))
 	}
 	w.takenDown(node, s.Term)
@@ -132,16 +134,19 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 	if old.Release.Cause == v1alpha1.CauseFailed && stageOf(old) == v1alpha1.StageRollingBack && stageOf(now) == v1alpha1.StageProgressing {
 		l.acquits++
 	}
+	w.checkFreeze(old, now)
+	w.checkVerdict(s, old, now)
 	r, was := now.Restarting, old.Restarting
-	if was != nil && (r == nil || r.Pod != was.Pod || r.Purpose != was.Purpose) {
-		if k := w.known(w.places[w.nodeNamed(was.Pod)].set); k != nil && k.Revision != was.Revision {
+	same := r != nil && was != nil && r.Datacenter == was.Datacenter && r.Pod == was.Pod && r.Purpose == was.Purpose
+	if was != nil && !same {
+		if k := w.known(w.places[w.nodeOf(was.Datacenter, was.Pod)].set); k != nil && k.Revision != was.Revision {
 			l.acquits++ // Its set has got a fix, so what failed there may be tried in another.
 		}
 	}
-	if r == nil || was != nil && (was.Pod == r.Pod && was.Purpose == r.Purpose) || r.Cancelled {
+	if r == nil || same || r.Cancelled {
 		return
 	}
-	node := w.nodeNamed(r.Pod)
+	node := w.nodeOf(r.Datacenter, r.Pod)
 	switch r.Purpose {
 	case v1alpha1.RestartCure:
 		l.cures++
@@ -156,6 +161,7 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 		return
 	case v1alpha1.RestartUpdate:
 		w.checkGates(s, node, now)
+		w.checkVersion(s, node, now)
 	default:
 	}
 }
@@ -167,7 +173,7 @@ func (w *World) checkRaise(s *shell, d *decide.Decision) {
 		if e.Kind != decide.EffectRelease && (e.Kind != decide.EffectDeletePod || !e.Ready) {
 			continue
 		}
-		if node := w.nodeNamed(e.Pod); w.pods.At(s.View[kindPods])[node].ready {
+		if node := w.nodeOf(e.Datacenter, e.Pod); w.pods.At(s.View[kindPods])[node].ready {
 			w.checkPoll(s, node)
 		}
 	}
@@ -175,6 +181,12 @@ func (w *World) checkRaise(s *shell, d *decide.Decision) {
 
 // checkPoll checks what the nodes said when one of them was chosen to go down.
 func (w *World) checkPoll(s *shell, node int) {
+	if slices.Contains(w.lost[:], true) {
+		w.Violate("K5", "%s may restart although a region is lost", w.podName(node))
+	}
+	if c := &w.nodes[node]; c.bare && c.up && !c.deaf {
+		w.Violate("K13", "%s may restart although it has a table without columns", w.podName(node))
+	}
 	n, here := len(w.places), 0
 	all := w.sets.At(s.View[kindSets])
 	for i := range n {
@@ -263,7 +275,7 @@ func (w *World) CheckState() {
 	}
 	for i := range w.nsets {
 		if s := &all[i]; s.uid != 0 && s.labelled && !s.loose && w.cfg.Mutant != NoPolicy && s.stamp >= seq && s.partition < w.allowed(i) {
-			w.Violate("K4", "the partition of %s is %d, and the record allows %d", setNames[i], s.partition, w.allowed(i))
+			w.Violate("K4", "the partition of %s is %d, and the record allows %d", w.setName(i), s.partition, w.allowed(i))
 		}
 	}
 }
@@ -274,8 +286,14 @@ func (w *World) CheckRest() {
 	if !o.exists {
 		for i := range w.nsets {
 			if all[i].uid != 0 && all[i].labelled {
-				w.Violate("L1", "%s is still held, and its CassandraRollout is gone", setNames[i])
+				w.Violate("L1", "%s is still held, and its CassandraRollout is gone", w.setName(i))
 			}
+		}
+		return
+	}
+	if slices.Contains(w.lost[:], true) {
+		if why := w.ledger.waiting; why.Reason != decide.WaitRegion {
+			w.Violate("L1", "a region is lost, and the reason is %s: %s", why.Reason, why.Message)
 		}
 		return
 	}
@@ -286,7 +304,7 @@ func (w *World) CheckRest() {
 	trouble := w.trouble()
 	for i := range w.nsets {
 		if s := &all[i]; s.uid != 0 && s.partition < w.allowed(i) {
-			w.Violate("L1", "%s is not held at rest", setNames[i])
+			w.Violate("L1", "%s is not held at rest", w.setName(i))
 		}
 	}
 	truth := true
@@ -298,10 +316,12 @@ func (w *World) CheckRest() {
 	case decide.WaitPaused:
 		truth = o.Spec.Paused
 	case decide.WaitApproval:
+	case decide.WaitReason(gate.WaitMissingData):
+		truth = w.blind
 	case decide.WaitProblem:
 		truth = w.isStopped()
 	case decide.WaitRing, decide.WaitHeld, decide.WaitBack:
-		truth = trouble != ""
+		truth = trouble != "" || strings.HasPrefix(why.Short, "a fix in") && w.hasFailedTemplate()
 	default:
 		truth = false
 	}
@@ -313,7 +333,7 @@ func (w *World) CheckRest() {
 	}
 	for i := range w.places {
 		s, p := &all[w.places[i].set], &pods[i]
-		if p.uid == 0 || p.ready || p.template == s.update || !w.starts(i, s.update) || w.nodes[i].cordoned {
+		if p.uid == 0 || p.ready || p.template == s.update || !w.starts(i, s.update) || w.nodes[i].cordoned || p.terminating || why.Short == "a supported version" {
 			continue
 		}
 		k := w.known(w.places[i].set)
@@ -361,5 +381,15 @@ func (w *World) trouble() string {
 			}
 		}
 	}
-	return ""
+	return w.upgradeTrouble()
+}
+
+// hasFailedTemplate says whether a set still has a template that has failed.
+func (w *World) hasFailedTemplate() bool {
+	for i := range w.nsets {
+		if k := w.known(i); k != nil && templateNamed(k.FailedRevision) == w.sets.Live()[i].template {
+			return true
+		}
+	}
+	return false
 }

@@ -41,6 +41,14 @@ const (
 	NoStamp
 	// NoConfirm performs effects whose record is no longer the newest.
 	NoConfirm
+	// LostIsGone takes a region that cannot be reached for one without StatefulSets.
+	LostIsGone
+	// NoTags does not read versions from images.
+	NoTags
+	// NoTables does not look for tables without columns.
+	NoTables
+	// AnyVerdict takes the verdict on an earlier step for one on this step.
+	AnyVerdict
 	mutants
 )
 
@@ -48,7 +56,7 @@ const (
 func (m Mutant) String() string {
 	return [...]string{
 		"None", "NoFailedRevision", "NoArithmetic", "NoPairs", "UnknownIsUp", "NoCancel", "NoCAS", "NoSeal", "NoObservation", "NoGuard", "NoCure",
-		"NoPolicy", "NoStamp", "NoConfirm",
+		"NoPolicy", "NoStamp", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
 	}[m]
 }
 
@@ -62,6 +70,8 @@ func (s *shell) mutatePoll(p ring.Poll) ring.Poll {
 		switch s.w.cfg.Mutant {
 		case NoArithmetic:
 			n.Answer.Keyspaces = nil
+		case NoTables:
+			n.Answer.Tables = nil
 		case NoPairs:
 			for j := range n.Answer.Inbound {
 				n.Answer.Inbound[j].Received = p.At.Unix()
@@ -78,6 +88,13 @@ func (s *shell) mutatePoll(p ring.Poll) ring.Poll {
 
 // mutateInput shows the core something other than what is there.
 func (w *World) mutateInput(in *decide.Input) {
+	switch r := &in.Rollout.Status.Release; {
+	case w.cfg.Mutant == LostIsGone:
+		in.Problems = nil
+	case w.cfg.Mutant == AnyVerdict && r.VerifiedAt != nil:
+		stale := *in.Verdict
+		stale.Release, stale.StepStart, in.Verdict = r.Number, r.VerifiedAt.Time, &stale
+	}
 	for i := range in.Sets {
 		s := &in.Sets[i]
 		switch w.cfg.Mutant {
@@ -87,6 +104,8 @@ func (w *World) mutateInput(in *decide.Input) {
 			for j := range s.Pods {
 				s.Pods[j].Stamp = max(s.Pods[j].Stamp, seq)
 			}
+		case NoTags:
+			s.Major = 0
 		case NoObservation:
 			s.Observed = true
 		case NoCure:
@@ -111,7 +130,7 @@ func (w *World) mutateDecision(in *decide.Input, d *decide.Decision) {
 		}
 	case NoSeal:
 		d.Effects = slices.DeleteFunc(d.Effects, func(e decide.Effect) bool {
-			return e.Kind == decide.EffectSealPod || e.Kind == decide.EffectHold && w.sets.Live()[setNamed(e.Set)].partition >= e.Partition
+			return e.Kind == decide.EffectSealPod || e.Kind == decide.EffectHold && w.sets.Live()[w.setOf(e.Datacenter, e.Set)].partition >= e.Partition
 		})
 	case NoCancel:
 		if d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.Cancelled {

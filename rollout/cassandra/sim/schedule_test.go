@@ -33,12 +33,19 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *World) {
 		if r.IntN(2) == 0 {
 			w.quality[t] = quality(r.IntN(int(qualities)))
 		}
+		if cfg.Major != 0 {
+			w.majors[t] = [...]int32{4, 5, 5, 5, 5, 6}[r.IntN(6)]
+		}
 	}
-	w.Log("%+v, qualities %v", cfg, w.quality)
+	if node := r.IntN(12 * len(w.places)); node < len(w.places) { // It is ill from the start.
+		w.nodes[node].needs = 2
+		w.die(node)
+	}
+	w.Log("%+v, qualities %v, majors %v", cfg, w.quality, w.majors)
 	w.Storm(w, storm)
 	l := &w.ledger
 	return faults.Result{Seed: seed, Violations: w.Violations, Counts: map[string]int{
-		"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "cures": l.cures, "races": l.races,
+		"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "cures": l.cures, "races": l.races, "freezes": l.freezes,
 	}}, w
 }
 
@@ -160,13 +167,16 @@ func (w *World) checkTwice(in *decide.Input, first *decide.Decision) {
 }
 
 // describe prints an effect.
-func describe(e *decide.Effect) string {
+func (w *World) describe(e *decide.Effect) string {
 	var b strings.Builder
 	b.WriteString(string(e.Kind))
 	if e.Pod != "" {
 		b.WriteString(" " + e.Pod)
 	} else if e.Set != "" {
 		b.WriteString(" " + e.Set)
+	}
+	if w.cfg.Regions && e.Datacenter != "" {
+		b.WriteString(" (" + e.Datacenter + ")")
 	}
 	switch e.Kind {
 	case decide.EffectHold, decide.EffectRelease:

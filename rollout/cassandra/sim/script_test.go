@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -107,7 +108,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"deploy": func(arg func(int) string) {
 			only := -1
 			if arg(1) != "" {
-				only = setNamed(arg(1))
+				only = w.setNamed(arg(1))
 			}
 			w.deploy(templateNamed(arg(0)), only)
 		},
@@ -126,8 +127,8 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		},
 		"cut":    func(arg func(int) string) { w.setCut(w.nodeNamed(arg(0)), w.nodeNamed(arg(1)), true) },
 		"heal":   func(func(int) string) { w.heal() },
-		"scale":  func(arg func(int) string) { w.scale(setNamed(arg(0)), int8(atoi(arg(1)))) },
-		"remake": func(arg func(int) string) { w.recreate(setNamed(arg(0))) },
+		"scale":  func(arg func(int) string) { w.scale(w.setNamed(arg(0)), int8(atoi(arg(1)))) },
+		"remake": func(arg func(int) string) { w.recreate(w.setNamed(arg(0))) },
 		"template": func(arg func(int) string) {
 			for q := good; q < qualities; q++ {
 				if qualityNames[q] == arg(1) {
@@ -135,6 +136,11 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 				}
 			}
 		},
+		"version": func(arg func(int) string) { w.majors[templateNamed(arg(0))] = atoi(arg(1)) },
+		"alter":   func(arg func(int) string) { w.alter(w.nodeNamed(arg(0)), arg(1) == "harmful") },
+		"repair":  node(func(n int) { w.nodes[n].repairing = true }),
+		"lose":    func(arg func(int) string) { w.lose(slices.Index(datacenterNames[:], arg(0)), true) },
+		"blind":   func(func(int) string) { w.blind = true },
 		"stop":    func(func(int) string) { s.stopped = w.Leader; w.NewLeader() },
 		"wake":    func(arg func(int) string) { s.wake(arg(0)) },
 		"delete":  func(func(int) string) { w.remove() },
@@ -196,6 +202,14 @@ func (s *script) world(args []string) error {
 			cfg.Factor = int(atoi(value))
 		case "parallel":
 			cfg.Parallel = value == "yes"
+		case "regions":
+			cfg.Regions = value == "yes"
+		case "major":
+			cfg.Major = atoi(value)
+		case "untagged":
+			cfg.Untagged = value == "yes"
+		case "analysis":
+			cfg.OnFailure = v1alpha1.FailurePolicy(value)
 		case "between":
 			cfg.Between = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: value}}}
 		case "steps":
@@ -223,7 +237,7 @@ func (w *World) objects() string {
 	all, pods := w.sets.Live(), w.pods.Live()
 	for i := range w.nsets {
 		s := &all[i]
-		text := fmt.Sprintf("%s template %s", setNames[i], s.template)
+		text := fmt.Sprintf("%s template %s", w.setName(i), s.template)
 		if s.partition < decide.Held {
 			text += fmt.Sprintf(" from pod %d on", s.partition)
 		}

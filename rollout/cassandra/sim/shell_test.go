@@ -9,6 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/faults"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // shell is what a process does in its passes. What it knows of the ring goes with it.
@@ -21,6 +22,7 @@ type shell struct {
 	sets     [maxSets]decide.Set
 	pods     [maxNodes]decide.Pod
 	decision decide.Decision
+	verdict  gate.Verdict
 	// at is the version of the owner that effects rest on, and seq its record.
 	at     faults.Version
 	seq    int64
@@ -111,7 +113,7 @@ func (s *shell) observe(o *owner, fresh bool) decide.Input {
 	used, count := 0, 0
 	for i := range w.nsets {
 		one := &all[i]
-		if one.uid == 0 {
+		if one.uid == 0 || w.lost[w.datacenters[i]] {
 			continue
 		}
 		first := used
@@ -126,8 +128,8 @@ func (s *shell) observe(o *owner, fresh bool) decide.Input {
 				trouble = "its container has ended 3 times"
 			}
 			s.pods[used] = decide.Pod{
-				Name: podNames[i][o], UID: podUID(p.uid), Ordinal: int32(o), Revision: revisionNames[i][p.template], Ready: p.ready,
-				Terminating: p.terminating, Stamp: p.stamp, CannotStart: trouble, RestartRequested: p.requested,
+				Name: podNames[w.names[i]][o], UID: podUID(p.uid), Ordinal: int32(o), Revision: revisionNames[w.names[i]][p.template], Ready: p.ready,
+				Terminating: p.terminating, Stamp: p.stamp, CannotStart: trouble, RestartRequested: p.requested, Major: w.tag(p.template),
 			}
 			used++
 		}
@@ -136,15 +138,15 @@ func (s *shell) observe(o *owner, fresh bool) decide.Input {
 			label = "shop"
 		}
 		s.sets[count] = decide.Set{
-			Datacenter: datacenterNames[w.datacenters[i]], Name: setNames[i], UID: podUID(one.uid), Replicas: int32(one.replicas), Partition: one.partition,
-			Parallel: w.cfg.Parallel, Observed: one.observed >= one.generation, CurrentRevision: revisionNames[i][one.current],
-			UpdateRevision: revisionNames[i][one.update], Stamp: one.stamp, Label: label, Pods: s.pods[first:used],
+			Datacenter: datacenterNames[w.datacenters[i]], Name: w.setName(i), UID: podUID(one.uid), Replicas: int32(one.replicas), Partition: one.partition,
+			Parallel: w.cfg.Parallel, Observed: one.observed >= one.generation, CurrentRevision: revisionNames[w.names[i]][one.current],
+			UpdateRevision: revisionNames[w.names[i]][one.update], Stamp: one.stamp, Label: label, Pods: s.pods[first:used], Major: w.tag(one.template),
 		}
 		count++
 	}
 	return decide.Input{
 		Now: s.Clock(), Fresh: fresh, Rollout: &o.CassandraRollout, Sets: s.sets[:count], Ring: s.ring,
-		Approvals: *w.approvals.At(s.View[kindApprovals]),
+		Approvals: *w.approvals.At(s.View[kindApprovals]), Problems: w.unreachable(), Verdict: s.analyse(o),
 	}
 }
 
@@ -185,15 +187,15 @@ func (s *shell) meets(e *decide.Effect) bool {
 	if e.Kind == decide.EffectAddFinalizer || e.Kind == decide.EffectRemoveFinalizer {
 		return true
 	}
-	i := setNamed(e.Set)
+	i := w.setOf(e.Datacenter, e.Set)
 	one := &w.sets.Live()[i]
 	s.rv = one.rv
-	if one.uid == 0 {
+	if one.uid == 0 || w.lost[w.datacenters[i]] {
 		return false
 	}
 	fenced := w.cfg.Mutant != NoStamp
 	if e.Pod != "" && e.Kind != decide.EffectRelease {
-		p := &w.pods.Live()[w.nodeNamed(e.Pod)]
+		p := &w.pods.Live()[w.nodeOf(e.Datacenter, e.Pod)]
 		s.rv = p.rv
 		if podUID(p.uid) != e.UID || fenced && p.stamp > s.seq {
 			return false
@@ -202,10 +204,10 @@ func (s *shell) meets(e *decide.Effect) bool {
 			return true
 		}
 		next := one.update
-		if w.places[w.nodeNamed(e.Pod)].ordinal < one.partition {
+		if w.places[w.nodeOf(e.Datacenter, e.Pod)].ordinal < one.partition {
 			next = one.current
 		}
-		return p.ready == e.Ready && !p.terminating && one.observed >= one.generation && (e.Revision == "" || revisionNames[i][next] == e.Revision)
+		return p.ready == e.Ready && !p.terminating && one.observed >= one.generation && (e.Revision == "" || revisionNames[w.names[i]][next] == e.Revision)
 	}
 	if fenced && one.stamp > s.seq {
 		return false
@@ -214,8 +216,8 @@ func (s *shell) meets(e *decide.Effect) bool {
 	case decide.EffectSetRevision:
 		return one.partition >= decide.Held
 	case decide.EffectRelease:
-		node := w.nodeNamed(e.Pod)
-		if one.observed < one.generation || revisionNames[i][one.update] != e.Revision || one.partition < e.Partition {
+		node := w.nodeOf(e.Datacenter, e.Pod)
+		if one.observed < one.generation || revisionNames[w.names[i]][one.update] != e.Revision || one.partition < e.Partition {
 			return false
 		}
 		for o := e.Partition; o < int32(one.replicas); o++ {
@@ -224,7 +226,7 @@ func (s *shell) meets(e *decide.Effect) bool {
 				if podUID(p.uid) != e.UID || p.terminating {
 					return false
 				}
-			} else if revisionNames[i][p.template] != e.Revision {
+			} else if revisionNames[w.names[i]][p.template] != e.Revision {
 				return false
 			}
 		}
@@ -241,7 +243,7 @@ func (s *shell) Write() bool {
 		return false
 	}
 	if w.Tracing() {
-		w.Log("%s does %s", s.Term, describe(e))
+		w.Log("%s does %s", s.Term, w.describe(e))
 	}
 	w.ledger.writes++
 	s.effect++
@@ -254,7 +256,7 @@ func (s *shell) write(e *decide.Effect) bool {
 	case decide.EffectAddFinalizer, decide.EffectRemoveFinalizer:
 		return s.writeFinalizer(e.Kind == decide.EffectAddFinalizer)
 	case decide.EffectDeletePod, decide.EffectSealPod:
-		node := w.nodeNamed(e.Pod)
+		node := w.nodeOf(e.Datacenter, e.Pod)
 		p := &w.pods.Live()[node]
 		if podUID(p.uid) != e.UID || p.rv != s.rv && w.cfg.Mutant != NoCAS {
 			return false
@@ -270,7 +272,7 @@ func (s *shell) write(e *decide.Effect) bool {
 		return true
 	default:
 	}
-	i := setNamed(e.Set)
+	i := w.setOf(e.Datacenter, e.Set)
 	if one := &w.sets.Live()[i]; one.uid == 0 || one.rv != s.rv && w.cfg.Mutant != NoCAS {
 		return false
 	}

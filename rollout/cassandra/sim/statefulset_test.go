@@ -133,7 +133,7 @@ func (c *sync) delete(ordinal int, replace bool) {
 	case replace && c.set.loose:
 		w.loosened(c.i) // It rolls natively.
 	case replace:
-		w.takenDown(node, "the controller of "+setNames[c.i])
+		w.takenDown(node, "the controller of "+w.setName(c.i))
 	}
 	w.Log("controller: replaces %s", w.podName(node))
 	w.endPod(node)
@@ -199,6 +199,9 @@ func (w *World) stepPod(node int) bool {
 		return false
 	}
 	if p.terminating {
+		if w.nodes[node].stuck {
+			return false
+		}
 		w.pods.Next()[node] = pod{}
 		return true
 	}

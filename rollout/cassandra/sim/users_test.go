@@ -18,6 +18,7 @@ type weather struct {
 	deploy, approve, abort, retry, promote, pause, request int
 	die, cut, heal, cordon, deaf, stream, volume, outgrow  int
 	mend, scale, recreate, loosen, remove                  int
+	drain, stick, lose, alter, repair, blind               int
 }
 
 // randomWeather draws a climate: most things happen in some schedules only.
@@ -32,6 +33,7 @@ func randomWeather(r *rand.Rand) weather {
 		deploy: 5 + some(15), approve: 10 + some(20), abort: some(5), retry: some(6), promote: some(5), pause: some(5), request: some(5),
 		die: some(12), cut: some(8), heal: 10, cordon: some(4), deaf: some(5), stream: some(4), volume: some(2), outgrow: some(4),
 		mend: some(4), scale: some(2), recreate: some(2), loosen: some(2), remove: some(2),
+		drain: some(4), stick: some(2), lose: some(16), alter: some(12), repair: some(6), blind: some(4),
 	}
 }
 
@@ -78,6 +80,12 @@ func (w *World) act() {
 		{we.recreate, func() { w.recreate(w.places[node].set) }},
 		{we.remove, w.remove},
 		{we.loosen, func() { w.loosen(w.places[node].set) }},
+		{we.drain, func() { w.drain(node) }},
+		{we.stick, func() { c.stuck = true }},
+		{we.lose, func() { w.lose(w.places[node].datacenter, !w.lost[w.places[node].datacenter]) }},
+		{we.alter, func() { w.alter(node, w.Chance(1, 2)) }},
+		{we.repair, func() { c.repairing = !c.repairing }},
+		{we.blind, func() { w.blind = !w.blind }},
 	}
 	n := w.Rand.IntN(130)
 	for i := range acts {
@@ -109,7 +117,7 @@ func (w *World) deploy(t template, only int) {
 			continue
 		}
 		if !w.cfg.Policy && one.labelled && one.partition < decide.Held && w.cfg.Mutant != NoPolicy {
-			w.Log("admission refuses %s for %s: its partition is lowered", t, setNames[i])
+			w.Log("admission refuses %s for %s: its partition is lowered", t, w.setName(i))
 			continue
 		}
 		n := &w.sets.Next()[i]
@@ -121,7 +129,7 @@ func (w *World) deploy(t template, only int) {
 		} else if n.labelled {
 			n.partition, n.loose = decide.Held, false
 		}
-		w.Log("user: gives %s template %s", setNames[i], t)
+		w.Log("user: gives %s template %s", w.setName(i), t)
 		w.pushed(i, t)
 	}
 }
@@ -217,6 +225,33 @@ func (w *World) die(node int) {
 	w.Log("%s dies", w.podName(node))
 }
 
+// drain cordons the machine of a node and evicts its pod.
+func (w *World) drain(node int) {
+	if p := &w.pods.Live()[node]; p.uid != 0 && !p.terminating {
+		w.nodes[node].cordoned = true
+		w.Log("user: drains the machine of %s", w.podName(node))
+		w.endPod(node)
+	}
+}
+
+// lose cuts Weir off from a region, or connects it again. A write that is on its way still lands.
+func (w *World) lose(datacenter int, lost bool) {
+	if w.cfg.Regions && w.lost[datacenter] != lost {
+		w.lost[datacenter] = lost
+		w.Log("region %s: lost %t", datacenterNames[datacenter], lost)
+	}
+}
+
+// unreachable reports the lost regions as the shell does.
+func (w *World) unreachable() (problems []decide.Problem) {
+	for i, lost := range w.lost {
+		if lost {
+			problems = append(problems, decide.Unreachable(datacenterNames[i], "no answer."))
+		}
+	}
+	return problems
+}
+
 // setCut drops all packets between two nodes, or lets them pass again.
 func (w *World) setCut(a, b int, cut bool) {
 	if a != b && w.cut[a][b] != cut {
@@ -228,8 +263,11 @@ func (w *World) setCut(a, b int, cut bool) {
 
 // heal mends what is broken around the nodes.
 func (w *World) heal() {
+	w.blind = false
 	for i := range w.places {
-		w.nodes[i].deaf, w.nodes[i].cordoned = false, false
+		c := &w.nodes[i]
+		c.deaf, c.cordoned, c.stuck, c.bare, c.repairing = false, false, false, false, false
+		w.lose(w.places[i].datacenter, false)
 		for j := range i {
 			w.setCut(i, j, false)
 		}
@@ -243,14 +281,14 @@ func (w *World) scale(i int, replicas int8) {
 		return
 	}
 	if replicas == 0 && one.current != one.template && one.labelled {
-		w.Log("admission refuses to scale %s to 0 with a template that was not released", setNames[i])
+		w.Log("admission refuses to scale %s to 0 with a template that was not released", w.setName(i))
 		return
 	}
 	n := &w.sets.Next()[i]
 	n.rv++
 	n.generation++
 	n.replicas = replicas
-	w.Log("user: scales %s to %d", setNames[i], replicas)
+	w.Log("user: scales %s to %d", w.setName(i), replicas)
 	w.scaled(i)
 }
 
@@ -264,7 +302,7 @@ func (w *World) recreate(i int) {
 	w.lastUID++
 	n := &w.sets.Next()[i]
 	*n = set{uid: w.lastUID, rv: n.rv + 1, generation: 1, template: n.template, replicas: n.replicas, partition: decide.Held, labelled: true}
-	w.Log("user: makes %s anew over its pods", setNames[i])
+	w.Log("user: makes %s anew over its pods", w.setName(i))
 	w.remade(i)
 }
 
@@ -278,7 +316,7 @@ func (w *World) loosen(i int) {
 	n.rv++
 	n.generation++
 	n.partition, n.loose = 0, true
-	w.Log("user: sets the partition of %s to 0", setNames[i])
+	w.Log("user: sets the partition of %s to 0", w.setName(i))
 	w.loosened(i)
 }
 

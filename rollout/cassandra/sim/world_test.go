@@ -1,7 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand/v2"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,7 +116,7 @@ type place struct {
 	datacenter int
 }
 
-// World is a ring in one Kubernetes cluster.
+// World is a ring in one Kubernetes cluster, or in one for each datacenter.
 type World struct {
 	*faults.World
 	cfg Config
@@ -128,6 +131,14 @@ type World struct {
 	datacenters [maxSets]int
 	first       [maxSets]int // node of each set with ordinal 0
 	nsets       int
+	// names are the indexes of the sets' names, which repeat in each region.
+	names [maxSets]int
+	// lost regions cannot be reached by Weir.
+	lost [maxDatacenters]bool
+	// majors are the major versions of the templates.
+	majors [maxTemplates + 1]int32
+	// blind says that there are no metrics.
+	blind bool
 
 	nodes     [maxNodes]cassandra
 	addressed [maxNodes]addressed
@@ -147,11 +158,17 @@ type World struct {
 func newWorld(seed uint64, cfg Config) *World {
 	w := &World{World: faults.New(seed), cfg: cfg, keyspaces: keyspaces[cfg.Factor]}
 	now, start := w.Now, w.Now.Add(-time.Hour)
+	for t := range w.majors {
+		w.majors[t] = cmp.Or(cfg.Major, 5)
+	}
 	all, pods := w.sets.Next(), w.pods.Next()
 	for dc := range cfg.Datacenters {
 		for range cfg.Racks {
 			i := w.nsets
 			w.nsets++
+			if w.names[i] = i; cfg.Regions {
+				w.names[i] %= cfg.Racks
+			}
 			w.datacenters[i], w.first[i] = dc, len(w.places)
 			all[i] = set{uid: int32(i) + 1, rv: 1, generation: 1, observed: 1, template: 1, current: 1, update: 1, replicas: int8(cfg.Nodes), loose: true}
 			for o := range int32(cfg.Nodes) {
@@ -160,7 +177,7 @@ func newWorld(seed uint64, cfg Config) *World {
 				w.lastUID++
 				pods[n] = pod{uid: w.lastUID, rv: 1, template: 1, ready: true, changedAt: start}
 				w.ledger.had[n] = 1
-				w.nodes[n] = cassandra{up: true, host: n, generation: start.Unix() + int64(n)}
+				w.nodes[n] = cassandra{up: true, major: w.majors[1], host: n, generation: start.Unix() + int64(n)}
 			}
 		}
 	}
@@ -188,23 +205,42 @@ func stageOf(st *v1alpha1.CassandraRolloutStatus) v1alpha1.Stage {
 	return st.Release.Stage
 }
 
-// nodeNamed is the node with a pod, -1 if there is none.
+// nodeNamed finds a node as transcripts name it: r1-0, or us/r1-0.
 func (w *World) nodeNamed(name string) int {
-	for i := range w.places {
-		if w.podName(i) == name {
-			return i
-		}
-	}
-	return -1
+	return w.first[w.setNamed(name[:len(name)-2])] + int(name[len(name)-1]-'0')
 }
+
+// setNamed finds a set as transcripts name it: r1, or us/r1.
+func (w *World) setNamed(name string) int {
+	datacenter, set := path.Split(name)
+	return w.setOf(path.Clean(datacenter), set)
+}
+
+// setOf finds a set by its name, or that of one of its pods.
+func (w *World) setOf(datacenter, name string) int {
+	i := int(name[1] - '1')
+	if w.cfg.Regions {
+		i += w.cfg.Racks * slices.Index(datacenterNames[:], datacenter)
+	}
+	return i
+}
+
+func (w *World) nodeOf(datacenter, pod string) int {
+	return w.first[w.setOf(datacenter, pod)] + int(pod[len(pod)-1]-'0')
+}
+
+// isRestarting reports whether the newest record names a node.
+func (w *World) isRestarting(node int) bool {
+	r := w.status().Restarting
+	return r != nil && w.nodeOf(r.Datacenter, r.Pod) == node
+}
+
+func (w *World) setName(i int) string { return setNames[w.names[i]] }
 
 func (w *World) podName(node int) string {
 	at := &w.places[node]
-	return podNames[at.set][at.ordinal]
+	return podNames[w.names[at.set]][at.ordinal]
 }
-
-// setNamed is the StatefulSet with a name.
-func setNamed(name string) int { return int(name[1] - '1') }
 
 // allowed is the partition that the newest record allows.
 func (w *World) allowed(i int) int32 {
@@ -219,7 +255,7 @@ func (w *World) known(i int) *v1alpha1.StatefulSetStatus {
 	st := w.status()
 	for d := range st.Datacenters {
 		for s := range st.Datacenters[d].StatefulSets {
-			if k := &st.Datacenters[d].StatefulSets[s]; k.Name == setNames[i] {
+			if k := &st.Datacenters[d].StatefulSets[s]; w.setOf(st.Datacenters[d].Name, k.Name) == i {
 				return k
 			}
 		}
@@ -259,6 +295,14 @@ type Config struct {
 	Steps   []v1alpha1.CassandraStep
 	Between *v1alpha1.Gates
 	Mutant  Mutant
+	// Regions puts each datacenter into a cluster of its own.
+	Regions bool
+	// Major is the version that the ring starts with; 0 for a ring in which all templates have 5.
+	// Untagged images do not show it.
+	Major    int32
+	Untagged bool
+	// OnFailure is empty where there is no analysis.
+	OnFailure v1alpha1.FailurePolicy
 	// Kind says that people mend and approve everything when the storm is over.
 	Kind bool
 	// Weather is how often things happen.
@@ -279,6 +323,12 @@ func (c *Config) spec() v1alpha1.CassandraRolloutSpec {
 	spec := v1alpha1.CassandraRolloutSpec{Steps: c.Steps, Between: c.Between}
 	for i := range c.Datacenters {
 		spec.Datacenters = append(spec.Datacenters, v1alpha1.CassandraDatacenter{Name: datacenterNames[i]})
+		if c.Regions {
+			spec.Datacenters[i].ClusterRef = &v1alpha1.ClusterReference{Name: datacenterNames[i]}
+		}
+	}
+	if c.OnFailure != "" {
+		spec.Analysis, spec.OnFailure = &v1alpha1.Analysis{}, c.OnFailure
 	}
 	if c.Allow {
 		spec.AllowUnavailable = []string{"*"}
@@ -304,5 +354,10 @@ func randomConfig(r *rand.Rand) Config {
 	}
 	c.HintWindow = []time.Duration{20 * time.Minute, 3 * time.Hour}[r.IntN(2)]
 	c.Weather, c.Kind = randomWeather(r), r.IntN(3) > 0
+	c.Regions = r.IntN(2) == 0
+	if r.IntN(4) == 0 {
+		c.Major, c.Untagged = 4+r.Int32N(5)/4, r.IntN(3) == 0
+	}
+	c.OnFailure = [8]v1alpha1.FailurePolicy{v1alpha1.FailureHold, v1alpha1.FailureRollback}[r.IntN(8)]
 	return c
 }

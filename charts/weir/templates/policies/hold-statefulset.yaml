@@ -41,7 +41,7 @@ spec:
       - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [CREATE, UPDATE]}
   variables:
     - name: byWeir
-      expression: request.userInfo.username == {{ include "weir.celUsername" $ }}
+      expression: request.userInfo.username in {{ include "weir.celReleasers" $ }}
     - name: changed
       expression: oldObject == null || object.spec.template != oldObject.spec.template
     {{- include "weir.partitions" $held | nindent 4 }}
@@ -105,13 +105,16 @@ spec:
       - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [CREATE, UPDATE]}
   matchConditions:
     - name: not-weir
-      expression: request.userInfo.username != {{ include "weir.celUsername" . }}
+      expression: >-
+        !(request.userInfo.username in {{ include "weir.celReleasers" . }})
   variables:
     - name: changed
       expression: oldObject == null || object.spec.template != oldObject.spec.template
     {{- include "weir.partitions" $held | nindent 4 }}
   validations:
     - expression: variables.after >= variables.before
+      # cass-operator deletes and re-creates a StatefulSet if an update fails as Invalid.
+      reason: Forbidden
       messageExpression: >-
         'spec.updateStrategy.rollingUpdate.partition must be at least ' + string(variables.before)
         + ': Weir restarts the nodes of this StatefulSet one by one, and lowers the partition itself.'
@@ -141,6 +144,7 @@ spec:
         object.spec.?replicas.orValue(1) != 0 || oldObject.spec.?replicas.orValue(1) == 0
         || object.spec.template == oldObject.spec.template
         && oldObject.?status.?currentRevision.orValue('') == oldObject.?status.?updateRevision.orValue('')
+      reason: Forbidden # Not Invalid, which makes cass-operator re-create the StatefulSet.
       message: >-
         spec.replicas may not become 0 while the nodes do not have the template of the StatefulSet, since it would forget theirs
         and later start all nodes with the new one at once: put the old template back first, or set the label weir.dev/rollout to off

@@ -240,6 +240,11 @@ func beyondSchema(object *unstructured.Unstructured) field.ErrorList {
 		if read(object.Object, &r) == nil {
 			return v1alpha1.ValidateSpec(&r.Spec)
 		}
+	case v1alpha1.KindCassandraRollout:
+		var r v1alpha1.CassandraRollout
+		if read(object.Object, &r) == nil {
+			return v1alpha1.ValidateCassandraSpec(&r.Spec)
+		}
 	case "AnalysisTemplate", "ClusterAnalysisTemplate":
 		var t v1alpha1.AnalysisTemplate // The other kind has the same spec.
 		if read(object.Object, &t) == nil {

@@ -1,0 +1,32 @@
+{{/* Not empty if a Weir in another cluster may restart Cassandra nodes in this one. */}}
+{{- define "weir.remoteAccess" -}}
+{{- if and (include "weir.cassandra" .) (get (get .Values "cassandra" | default dict) "remoteAccess") }}true{{ end }}
+{{- end -}}
+
+{{/* The users that may lower the partition of a held StatefulSet, as a CEL list. */}}
+{{- define "weir.celReleasers" -}}
+[{{ include "weir.celUsername" . }}
+{{- if include "weir.remoteAccess" . }}, 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "weir.fullname" . }}-remote'{{ end }}]
+{{- end -}}
+
+{{/* The rights that only CassandraRollouts need. */}}
+{{- define "weir.cassandraRules" -}}
+# Nodes of Cassandra: held by the partition of their StatefulSets, and restarted one by
+# one. The status names the template with which a pod that is lost returns.
+- apiGroups: [apps]
+  resources: [statefulsets]
+  verbs: [get, list, watch, patch]
+- apiGroups: [apps]
+  resources: [statefulsets/status]
+  verbs: [patch]
+- apiGroups: [apps]
+  resources: [controllerrevisions]
+  verbs: [get]
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [patch, delete]
+# Some tasks of cass-operator delete pods. No node restarts while one runs.
+- apiGroups: [control.k8ssandra.io]
+  resources: [cassandratasks]
+  verbs: [list]
+{{- end -}}

@@ -1,0 +1,61 @@
+{{- if include "weir.remoteAccess" . }}
+{{- $name := printf "%s-remote" (include "weir.fullname" .) }}
+# The identity of a Weir that runs in another cluster and restarts Cassandra nodes in this one.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "weir.labels" . | nindent 4 }}
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $name }}
+  labels: {{- include "weir.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $name }}-work
+  labels: {{- include "weir.labels" . | nindent 4 }}
+rules:
+  {{- include "weir.cassandraRules" . | nindent 2 }}
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list]
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [list]
+  # For RemoteClusters with podAccess: PortForward.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    verbs: [get, create]
+{{- $everywhere := list "" }}
+{{- range $role, $namespaces := dict $name $everywhere (printf "%s-work" $name) (.Values.watchNamespaces | default $everywhere) }}
+{{- range $namespaces }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ if not . }}Cluster{{ end }}RoleBinding
+metadata:
+  name: {{ $role }}
+  {{- with . }}
+  namespace: {{ . }}
+  {{- end }}
+  labels: {{- include "weir.labels" $ | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ $role }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ $name }}
+    namespace: {{ $.Release.Namespace }}
+{{- end }}
+{{- end }}
+{{- end }}

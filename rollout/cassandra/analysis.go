@@ -1,0 +1,131 @@
+package cassandra
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/analysis"
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
+)
+
+// defaultFalseRollbackRate applies if spec.analysis sets none.
+const defaultFalseRollbackRate = 0.01
+
+// Templates finds analysis templates. It is an analysis.Catalog.
+type Templates interface {
+	Template(ctx context.Context, namespace string, ref v1alpha1.TemplateReference, source string) (template metrics.Template, wrong string, err error)
+}
+
+// Analyses evaluates metrics in the background. It is an analysis.Runner.
+type Analyses interface {
+	Follow(owner v1alpha1.Key, subject metrics.Request)
+	Forget(owner v1alpha1.Key)
+	Answer(owner v1alpha1.Key) (analysis.Answer, bool)
+}
+
+// sides are the pods of the current datacenter, by their template.
+type sides struct{ old, updated []string }
+
+// observeAnalysis reads the latest verdict, and the templates for every datacenter: a mistake in
+// the last one should show before the first one starts.
+func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error {
+	spec := &o.owner.Spec
+	if spec.Analysis == nil {
+		return nil
+	}
+	o.templates = map[string][]metrics.Template{}
+	for _, datacenter := range spec.Datacenters {
+		for i, ref := range spec.Analysis.TemplateRefs {
+			switch template, wrong, err := r.Templates.Template(ctx, o.owner.Namespace, ref, datacenter.MetricSourceName); {
+			case err != nil:
+				return err //nolint:wrapcheck // it says what could not be read
+			case wrong != "":
+				o.invalid(fmt.Sprintf("spec.analysis.templateRefs[%d]: %s", i, wrong))
+			default:
+				o.templates[datacenter.Name] = append(o.templates[datacenter.Name], template)
+			}
+		}
+	}
+	if answer, ok := r.Analyses.Answer(key(client.ObjectKeyFromObject(o.owner))); ok && answer.Verdict != nil {
+		verdict := *answer.Verdict
+		verdict.StepStart = answer.StepStart
+		o.input.Verdict = &verdict
+	}
+	return nil
+}
+
+// analyse starts or stops the analysis to match what was just recorded.
+func (r *Reconciler) analyse(o *observation, k *known) {
+	name, spec, status := client.ObjectKeyFromObject(o.owner), &o.owner.Spec, &o.owner.Status
+	compared, templates := sidesOf(o), o.templates[status.Datacenter]
+	if !decide.IsAnalysed(spec, status) || len(compared.updated) == 0 || len(templates) < len(spec.Analysis.TemplateRefs) {
+		r.stopAnalysis(name, k)
+		return
+	}
+	start := status.Release.VerifiedAt.UTC()
+	// Each step is a comparison of its own, so nothing counted for another one may be reused.
+	revision := fmt.Sprintf("%s-%d", status.Release.Revision, start.Unix())
+	subject := metrics.Request{
+		Namespace: name.Namespace, Workload: status.Datacenter, Release: status.Release.Number,
+		StableRevision: "before-" + revision, CanaryRevision: revision, Start: start, StepStart: start, Templates: templates,
+	}
+	analysis.Configure(&subject, spec.Analysis)
+	steps := 0
+	for i := range spec.Datacenters {
+		steps += len(decide.Steps(spec, spec.Datacenters[i].Name))
+	}
+	// The rate is promised for the whole release, so the steps share it.
+	subject.FalseRollbackRate = cmp.Or(subject.FalseRollbackRate, defaultFalseRollbackRate) / float64(steps)
+	k.compared.Store(compared)
+	r.Analyses.Follow(key(name), subject)
+}
+
+// stopAnalysis stops the analysis of a ring, if one is running. k may be nil.
+func (r *Reconciler) stopAnalysis(name types.NamespacedName, k *known) {
+	if k != nil && k.compared.Swap(nil) != nil {
+		r.Analyses.Forget(key(name))
+	}
+}
+
+// sidesOf counts the nodes of a rack that the release does not change as old ones.
+func sidesOf(o *observation) *sides {
+	status, released := &o.owner.Status, map[string]bool{}
+	for _, datacenter := range status.Datacenters {
+		for _, set := range datacenter.StatefulSets {
+			if datacenter.Name == status.Datacenter && set.From != "" && set.From != set.Revision {
+				released[set.Revision] = true
+			}
+		}
+	}
+	out := &sides{}
+	for _, set := range o.input.Sets {
+		for _, pod := range set.Pods {
+			switch {
+			case set.Datacenter != status.Datacenter:
+			case released[pod.Revision]:
+				out.updated = append(out.updated, pod.Name)
+			default:
+				out.old = append(out.old, pod.Name)
+			}
+		}
+	}
+	return out
+}
+
+// Names implements analysis.Pods: old nodes are the stable version, updated ones the canary.
+func (r *Reconciler) Names(owner v1alpha1.Key) (stable, canary []string, ok bool) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if k := r.rings[owner.NamespacedName]; k != nil {
+		if compared := k.compared.Load(); compared != nil {
+			return compared.old, compared.updated, true
+		}
+	}
+	return nil, nil, false
+}

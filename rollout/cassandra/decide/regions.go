@@ -1,0 +1,85 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// Unreachable is the Problem of a datacenter whose cluster could not be read. why ends with a
+// full stop.
+func Unreachable(datacenter, why string) Problem {
+	return Problem{
+		Reason: v1alpha1.ReasonBlocked, Lost: datacenter,
+		Message: "Weir cannot reach datacenter " + datacenter + ": " + why + " No node restarts until it is reachable again.",
+	}
+}
+
+// lost returns the Problem of the first datacenter that cannot be reached, or nil.
+func (d *decider) lost() *Problem {
+	if at := slices.IndexFunc(d.problems, func(p Problem) bool { return p.Lost != "" }); at >= 0 {
+		return &d.problems[at]
+	}
+	return nil
+}
+
+func (d *decider) isLost(datacenter string) bool {
+	return datacenter != "" && slices.ContainsFunc(d.problems, func(p Problem) bool { return p.Lost == datacenter })
+}
+
+// planLost replaces the planner while a datacenter cannot be reached. Its sets are missing from
+// the input, so nothing may be concluded about the whole ring. A restart elsewhere is cancelled
+// if the node is still up, and completed otherwise.
+func (d *decider) planLost(p *Problem) {
+	if r := d.st.Restarting; r != nil && !d.isLost(r.Datacenter) {
+		d.follow()
+	}
+	d.awaitRegion(p)
+}
+
+func (d *decider) awaitRegion(p *Problem) {
+	d.await(WaitRegion, "datacenter "+p.Lost+" to be reachable", p.Message)
+}
+
+// adoptStamps moves the record past the stamps that an earlier CassandraRollout left in a cluster
+// which this one sees for the first time. They would fence every write there.
+func (d *decider) adoptStamps() {
+	if !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return d.known(&s) == nil }) {
+		return
+	}
+	if newest := d.newestStamp(); newest > d.old.Record.Seq {
+		d.edit().Record.Seq = newest + 1
+		d.permit()
+	}
+}
+
+// lostNodes returns the last known nodes of the datacenters that cannot be reached.
+func (d *decider) lostNodes() []v1alpha1.CassandraNodeStatus {
+	var nodes []v1alpha1.CassandraNodeStatus
+	for i := range d.old.Nodes {
+		if d.isLost(d.old.Nodes[i].Datacenter) {
+			nodes = append(nodes, d.old.Nodes[i])
+			nodes[len(nodes)-1].State = stateUnknown
+		}
+	}
+	return nodes
+}
+
+// awaitFix keeps a release out of a datacenter while an earlier one still has a failed template.
+// A template that arrives only after the failure, in a region that was cut off for example, is not
+// marked as failed, but may well be the same change.
+func (d *decider) awaitFix() bool {
+	here := d.st.Datacenter
+	for i := range d.in.Sets {
+		s := &d.in.Sets[i]
+		if k := d.known(s); k != nil && k.FailedRevision == k.Revision && d.isEarlier(s.Datacenter) && !d.isReverting(here) && !d.isPromoted() {
+			d.await(WaitHeld, "a fix in "+s.Datacenter, fmt.Sprintf(
+				"%s still has a template that failed, and the new template of %s may be the same change. Revert or fix it in %[2]s first, then in %[1]s. To update %[2]s anyway, without gates, run %[3]s.",
+				s.Datacenter, here, words.Command("promote", d.reference())))
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,190 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+var implied = []v1alpha1.CassandraStep{{Name: "first", Nodes: intstr.FromInt32(1)}, {Name: "all", Nodes: intstr.FromString("100%")}}
+
+// Steps returns the steps of a datacenter, with defaults. The last step has all nodes.
+func Steps(spec *v1alpha1.CassandraRolloutSpec, datacenter string) []v1alpha1.CassandraStep {
+	steps := spec.StepsOf(datacenter)
+	if len(steps) == 0 {
+		return implied
+	}
+	if steps[len(steps)-1].Nodes == implied[1].Nodes {
+		return steps
+	}
+	return append(slices.Clip(steps), implied[1])
+}
+
+func (d *decider) steps() []v1alpha1.CassandraStep { return Steps(&d.in.Rollout.Spec, d.st.Datacenter) }
+
+// TermsOf returns what a step waits for. mixed is true if old nodes are left to compare with.
+func TermsOf(spec *v1alpha1.CassandraRolloutSpec, step *v1alpha1.CassandraStep, mixed bool) gate.Terms {
+	exposure := gate.Everybody
+	if mixed {
+		exposure = gate.Partial
+	}
+	terms := gate.TermsOf(step.Gates, spec.Analysis, exposure)
+	// Unlike in a Rollout, an analysis does not replace the default hold.
+	terms.Hold, terms.Ungated = gate.ImpliedHold, ""
+	if step.Gates != nil {
+		terms.Hold = step.Gates.Hold.Or(0)
+	}
+	return terms
+}
+
+// next brings the release to a step.
+func (d *decider) next(steps []v1alpha1.CassandraStep, index int32) {
+	r := &d.edit().Release
+	r.StepIndex, r.StepName, r.VerifiedAt, r.Gates, d.gates = index, steps[index].Name, nil, nil, nil
+}
+
+// pass is true when all gates of a step have passed.
+func (d *decider) pass(terms gate.Terms) bool {
+	if d.isPromoted() || d.isReverting(d.st.Datacenter) {
+		return true
+	}
+	if d.st.Release.VerifiedAt == nil {
+		if o := d.in.Ring.Illness(-1); o != nil {
+			d.awaitRing(o, o.Text())
+			return false
+		}
+		d.edit().Release.VerifiedAt = new(metav1.NewMicroTime(gate.Second(d.in.Now).Time))
+	} else if o := d.whyBad(); o != nil {
+		// What is held has to be well all the time.
+		d.edit().Release.VerifiedAt = nil
+		d.awaitRing(o, o.Text())
+		return false
+	}
+	step := gate.Step{
+		Terms: terms, Now: d.in.Now, Since: d.st.Release.VerifiedAt.Time, Recorded: d.st.Release.Gates,
+		Rollout: d.reference(), Approvals: d.approvals, Verdict: d.verdict(),
+	}
+	standing := step.Weigh()
+	d.gates = standing.Gates
+	d.wake(standing.LookAgain)
+	for i := range d.gates {
+		switch g := &d.gates[i]; g.State {
+		case v1alpha1.GatePassed:
+		case v1alpha1.GateFailed:
+			d.stop(v1alpha1.CauseUserAbort, g.Message)
+			return false
+		default:
+			d.await(WaitReason(g.Wait.Reason), g.Wait.Message, d.sayGate(g))
+			return false
+		}
+	}
+	if g := gate.Analysis(d.gates); g.IsUnproven() {
+		d.edit().Release.UnprovenSteps++
+		d.event(EventWarning, "StepUnproven", "Release", "The step in "+d.st.Datacenter+" "+g.Message)
+	}
+	return true
+}
+
+// sayGate says what a gate waits for.
+func (d *decider) sayGate(g *gate.Gate) string {
+	if g.Type == v1alpha1.GateAnalysis {
+		return "The analysis " + g.Message + "."
+	}
+	if g.Type != v1alpha1.GateApproval {
+		return "This step is on hold " + g.Message + "."
+	}
+	return fmt.Sprintf("Gate %s is %s. To approve it, run %s.", g.Name, g.Message, words.Command("approve", d.reference()+" "+g.Name))
+}
+
+// whyBad is why the datacenter is not as good as when its step was verified: a node is down.
+func (d *decider) whyBad() *ring.Obstacle {
+	for i := range d.nodes {
+		n := &d.nodes[i]
+		if f := d.fact(n); n.set.Datacenter == d.st.Datacenter && f != nil && f.State == ring.Down {
+			return d.in.Ring.Illness(-1)
+		}
+	}
+	return nil
+}
+
+// IsAnalysed reports whether the metrics of the current step count. A pod keeps its name when it
+// gets a new template, so they count only from verifiedAt, while no node changes sides.
+func IsAnalysed(spec *v1alpha1.CassandraRolloutSpec, st *v1alpha1.CassandraRolloutStatus) bool {
+	r := &st.Release
+	return spec.Analysis != nil && r.Stage == v1alpha1.StageProgressing && r.StepIndex != atEntry && r.VerifiedAt != nil
+}
+
+// verdict returns the verdict on the current step, or nil.
+func (d *decider) verdict() *gate.Verdict {
+	v, r := d.in.Verdict, &d.st.Release
+	if v == nil || !IsAnalysed(&d.in.Rollout.Spec, d.st) || v.Release != r.Number || !v.StepStart.Equal(r.VerifiedAt.Time) {
+		return nil
+	}
+	if v.Lone {
+		// One node that is slightly worse may just own busier data. A Rollout would try a second
+		// pod, but the step does not allow a second node. So the step waits, and then people decide.
+		return &gate.Verdict{
+			Value: v1alpha1.VerdictInconclusive, Step: v1alpha1.VerdictInconclusive,
+			Reason: v.Reason, Message: v.Message, WindowEnd: v.WindowEnd, Metrics: v.Metrics,
+		}
+	}
+	return v
+}
+
+// heedVerdict stops a release whose analysis has failed, even while it is paused.
+func (d *decider) heedVerdict() {
+	v, spec := d.verdict(), &d.in.Rollout.Spec
+	if v == nil || v.Value != v1alpha1.VerdictFail || d.revision(d.st.Datacenter) != d.st.Release.Revision {
+		return // With another revision, a newer template has arrived, which may be the fix.
+	}
+	message := "the analysis failed in " + d.st.Datacenter + words.Because(strings.TrimSuffix(v.Message, "."))
+	if spec.Analysis.Reports() {
+		if d.st.Release.ReportedFailure == "" {
+			d.edit().Release.ReportedFailure = words.Clip(message, 1024)
+			d.event(EventWarning, "FailureReported", "Report", "The release continues because enforcement is Report, but "+message)
+		}
+		return
+	}
+	d.showVerdict()
+	cause := v1alpha1.CauseFailed
+	if spec.OnFailure == v1alpha1.FailureRollback {
+		cause = v1alpha1.CauseUserAbort // The user has asked for an abort in advance.
+	}
+	d.stop(cause, message)
+}
+
+// hasNewVerdict reports whether the verdict or its gate has changed since the last record.
+func (d *decider) hasNewVerdict() bool {
+	if v := d.verdict(); v != nil && v.Value != d.st.Analysis.Verdict {
+		return true
+	}
+	g := gate.Analysis(d.gates)
+	return g != nil && !slices.ContainsFunc(d.st.Release.Gates, func(r v1alpha1.GateStatus) bool {
+		return r.Type == g.Type && r.State == g.State && r.Reason == g.Reason
+	})
+}
+
+func (d *decider) showVerdict() {
+	v := d.verdict()
+	if v == nil {
+		return
+	}
+	shown := v1alpha1.AnalysisStatus{
+		Verdict: v.Value, Reason: words.Clip(v.Reason, 64), Message: words.Clip(v.Message, 1024), Metrics: v.Metrics[:min(len(v.Metrics), 64)],
+	}
+	if !v.WindowEnd.IsZero() {
+		shown.WindowEnd = gate.Second(v.WindowEnd)
+	}
+	if g := gate.Awaited(d.gates); g != nil {
+		shown.EstimatedTime = g.Expected
+	}
+	d.edit().Analysis = shown
+}

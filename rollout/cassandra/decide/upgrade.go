@@ -1,0 +1,100 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// The one upgrade that Weir supports. 6.0 migrates the cluster metadata, which needs other rules.
+const upgradeFrom, upgradeTo int32 = 4, 5
+
+// majors returns the change of major version that updating a node is part of. from and to are
+// equal if there is none, or if nothing shows it yet.
+func (d *decider) majors(n *node) (from, to int32) {
+	lowest, highest := d.in.Ring.Majors()
+	// Tags count only if the running one matches what nodes report: some images have their own numbers.
+	if tag := n.pod.Major; tag > 0 && (tag == lowest || tag == highest) && n.set.Major > 0 && n.set.Major != tag {
+		return tag, n.set.Major
+	}
+	if before := d.st.Release.MajorVersion; lowest > 0 && lowest < before {
+		return before, lowest
+	}
+	return lowest, highest
+}
+
+// acceptVersion is true if a node may get the major version of its new template.
+func (d *decider) acceptVersion(n *node) bool {
+	from, to := d.majors(n)
+	switch k := d.known(n.set); {
+	case from == to, k.Revision == k.From: // For a revert, the formats decide.
+		return true
+	case from != upgradeFrom || to != upgradeTo:
+		d.await(WaitHeld, "a supported version", fmt.Sprintf(
+			"The image in StatefulSet %s would take %s from Cassandra %d to %d. The only change of major version that Weir supports is from 4.1 to 5.0. Correct the image, or run %s.",
+			n.set.Name, n.title(), from, to, words.Command("abort", d.reference()+" --revert")))
+		return false
+	}
+	return d.st.Upgrade != nil || d.freeze(
+		"This release upgrades Cassandra from 4.1 to 5.0. Until all datacenters are done, do not change the schema, run repairs, or add or remove nodes. Take a snapshot now: a node that has written the new SSTable format cannot go back.")
+}
+
+// freeze asks people to leave the schema alone, and records it when they agree.
+func (d *decider) freeze(message string) bool {
+	if !d.ask(v1alpha1.GateSchemaFrozen, message) {
+		return false
+	}
+	d.edit().Upgrade = &v1alpha1.CassandraUpgrade{FrozenAt: *gate.Second(d.in.Now), Schemas: d.in.Ring.Schemas()}
+	return true
+}
+
+// ensureFrozen is false if the schema has changed during an upgrade. Waiting does not fix that, so
+// people hear of it at once, even during a hold.
+func (d *decider) ensureFrozen() bool {
+	if d.st.Upgrade == nil {
+		// If no tag announced the upgrade, the first node does.
+		lowest, highest := d.in.Ring.Majors()
+		if lowest == highest {
+			return true
+		}
+		next := slices.IndexFunc(d.nodes, func(n node) bool { return d.isOld(&n) })
+		return next < 0 || d.acceptVersion(&d.nodes[next])
+	}
+	bare, change := d.in.Ring.WhyBare(), d.in.Ring.SchemaChange(d.st.Upgrade.Schemas)
+	if bare != nil || change == "" {
+		d.withdraw(v1alpha1.GateSchemaFrozen)
+		if bare != nil {
+			d.awaitRing(bare, bare.Text())
+		}
+		return bare == nil
+	}
+	message := "The schema changed during the upgrade. " + change + " Stop whatever is changing it: this can leave 4.1 nodes unable to start."
+	if g := d.asked(v1alpha1.GateSchemaFrozen); g == nil || g.State == v1alpha1.GatePassed {
+		d.forget(v1alpha1.GateSchemaFrozen) // That approval was for the schema before the change.
+		d.listen()
+		d.event(EventWarning, "SchemaChanged", "Hold", message)
+	}
+	return d.freeze(message)
+}
+
+// endUpgrade lifts the freeze when no release is under way and all nodes run one major version.
+func (d *decider) endUpgrade() {
+	if d.st.Upgrade == nil || d.stage().UnderWay() || len(d.problems) > 0 {
+		return
+	}
+	lowest, highest := d.in.Ring.Majors()
+	if lowest != highest || slices.ContainsFunc(d.nodes, func(n node) bool { return !d.fact(&n).IsUp() }) {
+		return
+	}
+	d.edit().Upgrade = nil
+	message := fmt.Sprintf("All nodes run Cassandra %d. You can change the schema, run repairs, and add or remove nodes again.", highest)
+	if old := d.in.Ring.WithOldFormats(); len(old) > 0 {
+		message += " Run nodetool upgradesstables on the nodes with SSTables in an old format: " + words.List(old, 12) + "."
+	} else if highest == upgradeTo {
+		message += " Run nodetool upgradesstables on each node once storage_compatibility_mode is no longer CASSANDRA_4."
+	}
+	d.event(EventNormal, "SchemaFreezeEnded", "Release", message)
+}

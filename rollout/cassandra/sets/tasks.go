@@ -1,0 +1,61 @@
+package sets
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// operatorLabel is where cass-operator puts the name of a StatefulSet's CassandraDatacenter.
+const operatorLabel = "cassandra.datastax.com/datacenter"
+
+// observeTasks reports running tasks of cass-operator that delete pods. No partition holds those.
+func (c *cluster) observeTasks(ctx context.Context, owner *v1alpha1.CassandraRollout, facts *Facts) error {
+	var operated []string
+	for _, set := range facts.StatefulSets {
+		if name := set.Labels[operatorLabel]; name != "" {
+			operated = append(operated, name)
+		}
+	}
+	if len(operated) == 0 {
+		return nil
+	}
+	tasks := &unstructured.UnstructuredList{}
+	tasks.SetGroupVersionKind(schema.GroupVersionKind{Group: "control.k8ssandra.io", Version: "v1alpha1", Kind: "CassandraTaskList"})
+	if err := c.live.List(ctx, tasks, client.InNamespace(owner.Namespace)); client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
+		return fmt.Errorf("cannot list CassandraTasks: %w", err)
+	}
+	for _, task := range tasks.Items {
+		if datacenter := text(task.Object, "spec", "datacenter", "name"); slices.Contains(operated, datacenter) && isDeletingPods(task.Object) {
+			facts.problem(v1alpha1.ReasonBlocked, "CassandraTask %s is replacing pods of %s. No other node restarts until the task completes or you delete it.", task.GetName(), datacenter)
+		}
+	}
+	return nil
+}
+
+// isDeletingPods is false for a plain restart: that task waits for Weir, so Weir must not wait for it.
+func isDeletingPods(task map[string]any) bool {
+	scheduled := text(task, "spec", "scheduledTime") != "" && text(task, "status", "startTime") == ""
+	if scheduled || text(task, "status", "completionTime") != "" {
+		return false
+	}
+	jobs, _, _ := unstructured.NestedSlice(task, "spec", "jobs")
+	return slices.ContainsFunc(jobs, func(item any) bool {
+		job, _ := item.(map[string]any)
+		fast, _, _ := unstructured.NestedBool(job, "args", "fast")
+		return fast || text(job, "command") == "replacenode"
+	})
+}
+
+// text returns a string field, or "" if there is none.
+func text(object map[string]any, path ...string) string {
+	value, _, _ := unstructured.NestedString(object, path...)
+	return value
+}

@@ -1,0 +1,142 @@
+// Package region connects to the Kubernetes clusters that RemoteClusters name.
+//
+// It keeps no caches and no watches. Every read is live and has a deadline, so a cluster that
+// cannot be reached delays only the callers that need it, and never yields stale objects.
+package region
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// timeout limits one request to another cluster.
+const timeout = 10 * time.Second
+
+// DialFunc opens a network connection.
+type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// DialContext calls f.
+func (f DialFunc) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	return f(ctx, network, address)
+}
+
+// Cluster is a connection to another cluster.
+type Cluster struct {
+	client.Client
+	config    *rest.Config
+	http      *http.Client
+	podAccess v1alpha1.PodAccess
+	// kubeconfig that the connection was made from.
+	kubeconfig string
+}
+
+// Clusters hands out connections. It is safe for concurrent use.
+type Clusters struct {
+	home      client.Reader
+	namespace string
+	dial      DialFunc
+
+	mutex sync.Mutex
+	open  map[string]*Cluster
+}
+
+// New returns Clusters that reads RemoteClusters from home, and their Secrets from a namespace
+// there.
+func New(home client.Reader, namespace string, dial DialFunc) *Clusters {
+	return &Clusters{home: home, namespace: namespace, dial: dial, open: map[string]*Cluster{}}
+}
+
+// Connect returns the named cluster, if a namespace may use it. It reads the RemoteCluster and
+// its Secret each time, so new credentials and withdrawn permissions apply at once.
+func (c *Clusters) Connect(ctx context.Context, name, namespace string) (*Cluster, error) {
+	remote := &v1alpha1.RemoteCluster{}
+	switch err := c.home.Get(ctx, client.ObjectKey{Name: name}, remote); {
+	case apierrors.IsNotFound(err):
+		return nil, fmt.Errorf("RemoteCluster %q does not exist: create it, or correct clusterRef.name", name)
+	case err != nil:
+		return nil, fmt.Errorf("cannot read RemoteCluster %q: %w", name, err)
+	}
+	allowed, err := allowedNamespaces(remote)
+	if err != nil {
+		return nil, err
+	}
+	ns := &corev1.Namespace{}
+	if err := c.home.Get(ctx, client.ObjectKey{Name: namespace}, ns); err != nil {
+		return nil, fmt.Errorf("cannot read namespace %q: %w", namespace, err)
+	}
+	if !allowed.Matches(labels.Set(ns.Labels)) {
+		return nil, fmt.Errorf("RemoteCluster %q does not allow namespace %q: select it in spec.allowedNamespaces", name, namespace)
+	}
+	return c.connect(ctx, remote)
+}
+
+func allowedNamespaces(remote *v1alpha1.RemoteCluster) (labels.Selector, error) {
+	selector, err := metav1.LabelSelectorAsSelector(remote.Spec.AllowedNamespaces)
+	if err != nil {
+		return nil, fmt.Errorf("spec.allowedNamespaces of RemoteCluster %q is not a valid selector: %w", remote.Name, err)
+	}
+	return selector, nil
+}
+
+// connect reuses the previous connection unless its settings have changed.
+func (c *Clusters) connect(ctx context.Context, remote *v1alpha1.RemoteCluster) (*Cluster, error) {
+	secret, key := &corev1.Secret{}, client.ObjectKey{Namespace: c.namespace, Name: remote.Spec.KubeconfigSecretRef.Name}
+	switch err := c.home.Get(ctx, key, secret); {
+	case apierrors.IsNotFound(err):
+		return nil, fmt.Errorf("spec.kubeconfigSecretRef: Secret %s does not exist: create it with the key %s", key, kubeconfigKey)
+	case err != nil:
+		return nil, fmt.Errorf("cannot read Secret %s: %w", key, err)
+	}
+	kubeconfig := secret.Data[kubeconfigKey]
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if old := c.open[remote.Name]; old != nil && old.kubeconfig == string(kubeconfig) && old.podAccess == remote.Spec.PodAccess {
+		return old, nil
+	}
+	c.drop(remote.Name)
+	config, err := restConfig(kubeconfig)
+	if err != nil {
+		return nil, fmt.Errorf("spec.kubeconfigSecretRef: Secret %s: %w", key, err)
+	}
+	config.Dial = c.dial
+	cluster := &Cluster{config: config, podAccess: remote.Spec.PodAccess, kubeconfig: string(kubeconfig)}
+	if cluster.http, err = rest.HTTPClientFor(config); err != nil {
+		return nil, fmt.Errorf("spec.kubeconfigSecretRef: Secret %s has an invalid certificate or key: %w", key, err)
+	}
+	// The transport adds the token to every request, also to a redirect to another host.
+	cluster.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	if cluster.Client, err = client.New(config, client.Options{HTTPClient: cluster.http}); err != nil {
+		return nil, fmt.Errorf("cannot create a client for %s: %w", config.Host, err)
+	}
+	c.open[remote.Name] = cluster
+	return cluster, nil
+}
+
+// forget closes the connection to a cluster whose RemoteCluster was deleted.
+func (c *Clusters) forget(name string) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.drop(name)
+}
+
+// drop needs the mutex.
+func (c *Clusters) drop(name string) {
+	if old := c.open[name]; old != nil {
+		utilnet.CloseIdleConnectionsFor(old.http.Transport)
+		delete(c.open, name)
+	}
+}
