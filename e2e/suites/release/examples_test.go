@@ -61,6 +61,8 @@ var elsewhere = []string{
 	"02-shared-virtualservice.yaml", // suites/mesh/istio
 	"13-ask-in-chat.yaml",           // suites/people
 	"14-cassandra.yaml",             // suites/cassandra
+	"20-cassandra-regions.yaml",     // suites/cassandra
+	"21-cassandra-metrics.yaml",     // suites/cassandra
 	"15-change-board.yaml",          // suites/people
 }
 
