@@ -73,8 +73,10 @@ const (
 // cell is one scenario with its judges.
 type cell struct {
 	world.Scenario
-	group  group
-	runs   int
+	group group
+	runs  int
+	// seed of the first run.
+	seed   int
 	judges []rival.Judge
 	// mixed, if there are any, are the kinds of noise that the runs have in turn.
 	mixed []world.Noise

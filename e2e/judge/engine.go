@@ -329,13 +329,17 @@ func slower(history []world.Scrape) []int {
 	if bounds == nil {
 		return nil
 	}
-	buckets := map[float64]float64{}
+	sums := make([]float64, len(bounds)+1)
 	for _, scrape := range history {
 		for _, pod := range scrape.Times.Stable {
 			for i, n := range pod {
-				buckets[upper(bounds, i)] += n
+				sums[i] += n
 			}
 		}
+	}
+	buckets := map[float64]float64{}
+	for i, n := range sums {
+		buckets[upper(bounds, i)] = n
 	}
 	var first []int
 	chosen := judge.Bounds(buckets)
@@ -408,10 +412,11 @@ func (m *comparison) count(into []judge.Counts, pods []world.Counts, times [][]f
 		into[0] = into[0].Plus(judge.Counts(pods[pod]))
 		return
 	}
-	for i, first := range m.slower {
-		into[i].Total += pods[pod].Total
-		for _, n := range times[pod][first:] {
-			into[i].Bad += n
+	slow, bucket := 0.0, len(times[pod])
+	for i, first := range slices.Backward(m.slower) {
+		for ; bucket > first; bucket-- {
+			slow += times[pod][bucket-1]
 		}
+		into[i] = into[i].Plus(judge.Counts{Bad: slow, Total: pods[pod].Total})
 	}
 }

@@ -22,7 +22,7 @@ var version = "dev"
 
 type options struct {
 	out, plots string
-	runs       int
+	runs, seed int
 	only       *regexp.Regexp
 }
 
@@ -31,6 +31,7 @@ func main() {
 	flag.StringVar(&o.out, "out", "", "file for the figures, as JSON")
 	flag.StringVar(&o.plots, "plots", "", "folder for plots, as SVG")
 	flag.IntVar(&o.runs, "runs", 3000, "releases of each good scenario; others have fewer")
+	flag.IntVar(&o.seed, "seed", 0, "seed of the first release: tune on other seeds than those that you report")
 	long := flag.Bool("long", false, "20000 runs, for narrower intervals: it takes hours")
 	flag.Func("only", "pattern of what to run, in texts like \"good/clumps/Flagger\"", func(pattern string) (err error) {
 		o.only, err = regexp.Compile(pattern)
@@ -40,8 +41,8 @@ func main() {
 	if *long {
 		o.runs = 20000
 	}
-	if o.runs < 1 {
-		fmt.Fprintln(os.Stderr, "judge: --runs must be at least 1")
+	if o.runs < 1 || o.seed < 0 {
+		fmt.Fprintln(os.Stderr, "judge: --runs must be at least 1, and --seed at least 0")
 		os.Exit(2)
 	}
 	if err := run(o); err != nil {
@@ -59,6 +60,7 @@ func run(o options) error {
 		if len(c.judges) == 0 {
 			continue
 		}
+		c.seed = o.seed
 		began := time.Now()
 		for judge, runs := range c.play() {
 			f.Rows = append(f.Rows, c.row(judge, runs))

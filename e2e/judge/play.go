@@ -38,7 +38,7 @@ func (c *cell) play() [][]outcome {
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for run := int(next.Add(1)) - 1; run < c.runs; run = int(next.Add(1)) - 1 {
-				for judge, o := range c.run(run) {
+				for judge, o := range c.run(c.seed + run) {
 					out[judge][run] = o
 				}
 			}

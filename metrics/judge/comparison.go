@@ -93,7 +93,8 @@ func (i *Inquiry) Step(margin Margin) {
 
 // Add a window. Windows come in order.
 func (i *Inquiry) Add(p Pair) {
-	i.warm.pods, i.cold.pods = p.Pods, p.Pods
+	i.warm.setPods(p.Pods)
+	i.cold.setPods(p.Pods)
 	i.warm.add(p.Canary, p.Stable)
 	if i.comparison.ColdToo {
 		i.cold.add(p.All, p.Stable)

@@ -143,7 +143,7 @@ func (r *restarted) add(window int64, gains []float64) {
 	r.rest = rest
 	for i, gain := range gains {
 		r.before[i] = r.odds[i] + begins
-		r.odds[i] = min(r.before[i]*math.Exp(gain), highest)
+		r.odds[i] = min(r.before[i]*exp(gain), highest)
 	}
 }
 
@@ -159,6 +159,15 @@ func (r *restarted) evidence() float64 {
 	return sum
 }
 
+// exp is math.Exp with a shortcut for the most common case: the data refute an alternative so
+// clearly that it adds nothing to any sum.
+func exp(x float64) float64 {
+	if x < -40 {
+		return 0
+	}
+	return math.Exp(x)
+}
+
 // logSum is the logarithm of the sum of numbers that are given as logarithms.
 func logSum(logs []float64) float64 {
 	largest := math.Inf(-1)
@@ -170,7 +179,7 @@ func logSum(logs []float64) float64 {
 	}
 	sum := 0.0
 	for _, log := range logs {
-		sum += math.Exp(log - largest)
+		sum += exp(log - largest)
 	}
 	return largest + math.Log(sum)
 }

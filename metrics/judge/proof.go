@@ -110,14 +110,13 @@ func (p *proof) log() float64 { return p.scaled(1) }
 func (p *proof) scaled(factor float64) float64 {
 	least := math.Inf(1)
 	for _, answer := range p.answers {
-		var buffer [16]float64
-		logs := buffer[:0]
+		sum := 0.0 // If it overflows, there is enough evidence for any pass.
 		for j, a := range better {
-			logs = append(logs, math.Log(a.weight)+factor*(answer.sums[j]+answer.last[j]))
+			sum += a.weight * exp(factor*(answer.sums[j]+answer.last[j]))
 		}
-		least = min(least, logSum(logs))
+		least = min(least, sum)
 	}
-	return least
+	return math.Log(least)
 }
 
 // windowsFor so much evidence, and for as many events as a pass needs.

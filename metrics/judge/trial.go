@@ -88,6 +88,8 @@ type trial struct {
 	gains     []float64
 	// required evidence for a failure, and the most that one window may add.
 	required, most float64
+	// gross is a share of all events that is tolerated in addition.
+	gross float64
 	// windows since the canary had its first event.
 	windows int64
 	// pods of the canary in the next window.
@@ -101,23 +103,31 @@ type trial struct {
 // question is one of several about the same events.
 type question struct {
 	*restarted
-	margin     func(pods int) Margin
+	margin     Margin
 	dispersion float64
 }
 
 // newTrial asks whether a canary is worse than a control tolerates, by more than a share of
 // all its events.
 func newTrial(c Control, questions int, gross, required float64) *trial {
-	t := &trial{control: c, gains: make([]float64, len(more)), required: required, most: mostAtOnce(required)}
+	t := &trial{control: c, gross: gross, pods: -1, gains: make([]float64, len(more)), required: required, most: mostAtOnce(required)}
 	for i := range questions {
-		margin := func(pods int) Margin {
-			m := c.marginOf(i, pods)
-			m.Absolute += gross
-			return m
-		}
-		t.questions = append(t.questions, question{restarted: newRestarted(more), margin: margin, dispersion: c.usual(i).Dispersion})
+		t.questions = append(t.questions, question{restarted: newRestarted(more), dispersion: c.usual(i).Dispersion})
 	}
+	t.setPods(0)
 	return t
+}
+
+// setPods sets the number of canary pods in the next windows.
+func (t *trial) setPods(pods int) {
+	if pods == t.pods {
+		return
+	}
+	t.pods = pods
+	for i := range t.questions {
+		t.questions[i].margin = t.control.marginOf(i, pods)
+		t.questions[i].margin.Absolute += t.gross
+	}
 }
 
 // add a window. Windows come in order. The one before an outage of the stable version and the
@@ -132,7 +142,7 @@ func (t *trial) add(canary, stable []Counts) {
 	t.outage = outage
 	bad := 0.0
 	for i, q := range t.questions {
-		margin := q.margin(t.pods)
+		margin := q.margin
 		if outage {
 			margin = margin.during(stable[i])
 		}

@@ -16,8 +16,11 @@ func (r *Release) accident(p *pod, t int) accident {
 	noise, a := r.scenario.Noise, accident{longer: 1}
 	// hit says whether this is one of the spells of 20 minutes in which a pod has bad luck.
 	hit := func(kind Noise) bool {
+		if noise&kind == 0 {
+			return false
+		}
 		begun := t + int(spell*r.chance(kind, p.id, -1))
-		return noise&kind != 0 && r.chance(kind, p.id, 2+(begun+PastScrapes)/spell) < 1.0/36
+		return r.chance(kind, p.id, 2+(begun+PastScrapes)/spell) < 1.0/36
 	}
 	if hit(SlowNodes) {
 		a.failed += 0.005
@@ -27,7 +30,7 @@ func (r *Release) accident(p *pod, t int) accident {
 		a.failed += 0.01
 		a.long += 0.02
 	}
-	if noise&StartBursts != 0 && t-p.born <= int(4*r.chance(StartBursts, p.id, 0)) {
+	if noise&StartBursts != 0 && t-p.born < 4 && t-p.born <= int(4*r.chance(StartBursts, p.id, 0)) {
 		a.failed += 0.1
 		a.long += 0.1
 	}
@@ -43,7 +46,7 @@ func (r *Release) accident(p *pod, t int) accident {
 // moment of its own.
 func (r *Release) outage(p *pod, t int) float64 {
 	away := func(kind Noise, from, shortest, longest int) float64 {
-		if r.scenario.Noise&kind == 0 {
+		if r.scenario.Noise&kind == 0 || t < from || t > from+PastScrapes {
 			return 0
 		}
 		length := shortest + int(float64(longest-shortest)*r.chance(kind, 0, 1))

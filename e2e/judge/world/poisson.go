@@ -6,7 +6,15 @@ import (
 )
 
 // poisson draws a count with the mean.
-func poisson(dice *rand.Rand, mean float64) float64 {
+func poisson(dice *rand.Rand, mean float64) float64 { return new(counter).draw(dice, mean) }
+
+// counter draws Poisson counts, and is faster while their mean stays the same.
+type counter struct {
+	// none is the probability of a count of 0 at the mean.
+	mean, none float64
+}
+
+func (c *counter) draw(dice *rand.Rand, mean float64) float64 {
 	switch {
 	case mean <= 0:
 		return 0
@@ -21,7 +29,10 @@ func poisson(dice *rand.Rand, mean float64) float64 {
 	if u <= 1-mean { // which is below e^-mean, and most often enough to know
 		return 0
 	}
-	p, k := math.Exp(-mean), 0.0
+	if mean != c.mean {
+		c.mean, c.none = mean, math.Exp(-mean)
+	}
+	p, k := c.none, 0.0
 	for u > p && p > 0 {
 		u -= p
 		k++

@@ -15,6 +15,7 @@ type stream struct {
 	canary, stable []pod
 	past           []Scrape
 	spare          []Counts
+	spareTimes     []float64
 	bounds         []float64 // of buckets, if the metric has any
 }
 
@@ -26,12 +27,17 @@ type pod struct {
 	drift  float64 // for minutes, as a logarithm
 	burst  int     // scrapes for which it fails more
 	missed Counts  // by scrapes, and in its counters
+	bad    counter
 
 	// For histograms: how many times as long as others it takes, and what follows.
 	speed       float64
 	slower      Slower
 	shares      []float64
 	missedTimes []float64
+	buckets     []counter
+	// accident is the latest one, with the shares that it leads to.
+	accident       accident
+	accidentShares []float64
 }
 
 // Sizes of what the kinds of noise say in words.
@@ -84,7 +90,7 @@ type fault struct {
 
 // version draws a scrape of the pods of one version, which share its requests.
 func (m *stream) version(r *Release, pods []pod, requests float64, wrong func(pod int) fault) ([]Counts, [][]float64) {
-	counts := m.take(len(pods))
+	counts := take(&m.spare, len(pods))
 	requests /= float64(len(pods))
 	if r.scenario.Buckets == NoBuckets {
 		for i := range pods {
@@ -124,13 +130,13 @@ func (m *stream) grow(pods []pod, n int, firstID uint64, noise Noise) []pod {
 	return pods[:n]
 }
 
-// take room for the counts of so many pods.
-func (m *stream) take(n int) []Counts {
-	if len(m.spare) < n {
-		m.spare = make([]Counts, max(n, 1024))
+// take n elements from a spare slice, which saves an allocation for each scrape.
+func take[T any](spare *[]T, n int) []T {
+	if len(*spare) < n {
+		*spare = make([]T, max(n, 1024))
 	}
-	out := m.spare[:n:n]
-	m.spare = m.spare[n:]
+	out := (*spare)[:n:n]
+	*spare = (*spare)[n:]
 	return out
 }
 
@@ -162,7 +168,7 @@ func (m *stream) serve(r *Release, p *pod, requests, share float64) Counts {
 	if noise&Clumps != 0 {
 		c.Bad = clumped(m.dice, requests*counted*share, clumpSize)
 	} else {
-		c.Bad = poisson(m.dice, requests*counted*share)
+		c.Bad = p.bad.draw(m.dice, requests*counted*share)
 	}
 	c.Total = c.Bad + poisson(m.dice, requests*counted*(1-share))
 	if noise&(MissedScrapes|Outage) == 0 {

@@ -113,9 +113,10 @@ func lognormal(seconds float64) float64 {
 func (m *stream) observe(r *Release, p *pod, requests float64, slower Slower) []float64 {
 	if p.shares == nil || p.slower != slower {
 		p.slower, p.shares = slower, slower.shares(m.bounds, p.speed)
+		p.buckets, p.accident = make([]counter, len(p.shares)), accident{}
 	}
-	row := make([]float64, len(p.shares))
-	if r.scenario.Noise != Poisson {
+	row := take(&m.spareTimes, len(p.shares))
+	if r.scenario.Noise&(Autocorrelated|PodBursts|Restarts) != 0 {
 		_, counted := m.trouble(r, p, 0)
 		requests *= counted
 	}
@@ -125,11 +126,14 @@ func (m *stream) observe(r *Release, p *pod, requests float64, slower Slower) []
 	}
 	if r.scenario.Noise&accidents != 0 {
 		if a := r.accident(p, m.t); a.longer > 1 || a.long > 0 {
-			shares = a.shares(slower, m.bounds, p.speed)
+			if a != p.accident {
+				p.accident, p.accidentShares = a, a.shares(slower, m.bounds, p.speed)
+			}
+			shares = p.accidentShares
 		}
 	}
 	for i, share := range shares {
-		row[i] = poisson(m.dice, requests*share)
+		row[i] = p.buckets[i].draw(m.dice, requests*share)
 	}
 	for i, missed := range p.missedTimes {
 		row[i] += missed
