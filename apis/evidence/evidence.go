@@ -18,8 +18,8 @@ type Verdict struct {
 	// Value is the verdict since the first exposure, on which a failure acts; Step the one
 	// since StepStart, which a gate needs.
 	Value, Step v1alpha1.VerdictValue
-	// Lone says that a failure rests on a single pod that is only a little worse. The cause
-	// may be the pod or its node, and no second pod has confirmed or refuted that yet.
+	// Lone says that the canary fails, or does not pass, because its only pod is a little
+	// worse. The cause may be the pod or its node. A second pod would tell.
 	Lone bool
 	// Reason is a word, Message explains the verdict to people.
 	Reason, Message string

@@ -67,7 +67,8 @@ const (
 	groupWarmUp group = "warmup"
 	groupMixed  group = "mixed"
 	// groupEveryone has services of all sizes.
-	groupEveryone group = "everyone"
+	groupEveryone  group = "everyone"
+	groupSecondPod group = "secondpod"
 )
 
 // cell is one scenario with its judges.
@@ -98,7 +99,7 @@ func cells(runs int) []cell {
 	few := max(1, runs/6)
 	return slices.Concat(
 		goodCells(runs), errorCells(few), hardCells(few), marginCells(max(1, runs/3)), timeCells(few),
-		stepCells(max(1, runs/15)), warmUpCells(few), mixedCells(runs), everyoneCells(max(1, runs/3)),
+		stepCells(max(1, runs/15)), warmUpCells(few), mixedCells(runs), everyoneCells(max(1, runs/3)), secondPodCells(few),
 	)
 }
 
@@ -136,6 +137,30 @@ func everyoneCells(runs int) []cell {
 				out = append(out, c)
 			}
 		}
+	}
+	return out
+}
+
+// secondPodCells have one canary pod at one weight, with and without the means to add a second.
+func secondPodCells(runs int) []cell {
+	two := weir()
+	two.weights = []float64{0.1}
+	one := two
+	one.name, one.onePod = "Weir, one pod", true
+	var out []cell
+	add := func(name string, change func(*world.Scenario)) {
+		s := healthy(name)
+		change(&s)
+		out = append(out, cell{Scenario: s, group: groupSecondPod, runs: runs, judges: []rival.Judge{two, one}})
+	}
+	for _, share := range []float64{0.005, 0.01, 0.02, 0.05, 0.2} {
+		add(fmt.Sprintf("%g %% errors", 100*share), func(s *world.Scenario) { s.Canary = share })
+	}
+	add("all +20 %", func(s *world.Scenario) { s.Buckets, s.Slower = world.Classic, world.AllBy20 })
+	add("2 % by +1 s", func(s *world.Scenario) { s.Buckets, s.Slower = world.Classic, world.SomeBySecond })
+	for _, noise := range []world.Noise{world.SlowNodes, world.StickyClients} {
+		add(noise.String()+", errors", func(s *world.Scenario) { s.Noise = noise })
+		add(noise.String()+", latency", func(s *world.Scenario) { s.Noise, s.Buckets = noise, world.Classic })
 	}
 	return out
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -25,6 +24,8 @@ type engine struct {
 	// bare tolerates nothing, takes events for independent, and counts pods from their first
 	// request on.
 	bare bool
+	// onePod cannot ask for a second pod, like a release without a route.
+	onePod bool
 }
 
 const (
@@ -35,6 +36,8 @@ const (
 	pastPods, stablePods = 10, 20
 	// A step whose pass cannot be expected within its timeout goes on after the exposure.
 	timeout, exposure = 30 * time.Minute, 5 * time.Minute
+	// secondPodTime is how long a second pod has to clear the version.
+	secondPodTime = 10 * time.Minute
 )
 
 // weir has the defaults of a Rollout.
@@ -81,26 +84,26 @@ func (s *engineSession) next() float64 {
 
 // Look at all metrics. A failure acts at any time.
 func (s *engineSession) Look(at time.Duration, metrics []world.Scrape) rival.Verdict {
-	verdict, lone := rival.Pass, false
+	lone := false
 	for i, m := range s.metrics {
-		m.add(at, &metrics[i])
-		switch m.verdict() {
-		case v1alpha1.VerdictFail:
-			if !m.lone() || s.asked > 0 && at-s.asked >= exposure {
-				return rival.Rollback
-			}
-			lone = true
-		case v1alpha1.VerdictPass:
-		default:
-			verdict = rival.Undecided
+		if m.add(at, &metrics[i]); !m.inquiry.HasFailed() {
+			continue
 		}
+		if !m.inquiry.IsLone() || s.engine.onePod || s.asked > 0 && at-s.asked >= secondPodTime {
+			return rival.Rollback
+		}
+		lone = true
 	}
 	switch {
-	case lone && s.asked == 0:
+	case s.asked == 0 && (lone || s.isStalled(at)):
 		s.asked = at
 		return rival.SecondPod
 	case lone, s.over:
 		return rival.Undecided
+	}
+	verdict := rival.Pass
+	if slices.ContainsFunc(s.metrics, func(m *comparison) bool { return m.inquiry.Verdict() != v1alpha1.VerdictPass }) {
+		verdict = rival.Undecided
 	}
 	if verdict == rival.Undecided && s.lowTraffic(at) {
 		verdict = rival.Unproven
@@ -109,6 +112,13 @@ func (s *engineSession) Look(at time.Duration, metrics []world.Scrape) rival.Ver
 		s.advance(at)
 	}
 	return verdict
+}
+
+// isStalled says whether a step has waited for long enough for its only pod. A release without
+// steps shows the same pods to all judges.
+func (s *engineSession) isStalled(at time.Duration) bool {
+	return len(s.weights) > 0 && !s.over && !s.engine.onePod && at-s.since >= judge.StallTime &&
+		slices.ContainsFunc(s.metrics, func(m *comparison) bool { return m.inquiry.IsStalled() })
 }
 
 // lowTraffic says whether the step goes on without a verdict: it has lasted for long
@@ -120,7 +130,7 @@ func (s *engineSession) lowTraffic(at time.Duration) bool {
 		return false
 	}
 	return !slices.ContainsFunc(s.metrics, func(m *comparison) bool {
-		return m.verdict() != v1alpha1.VerdictPass && m.soonest(lasted) <= timeout
+		return m.inquiry.Verdict() != v1alpha1.VerdictPass && (m.inquiry.Suspected() || m.soonest(lasted) <= timeout)
 	})
 }
 
@@ -154,94 +164,6 @@ type comparison struct {
 	born []time.Duration
 	// pair is written anew for each scrape.
 	pair judge.Pair
-	// begin another inquiry, for which the scrapes so far are kept, and the steps by the number of
-	// scrapes before them.
-	begin   func() *judge.Inquiry
-	scrapes []moment
-	steps   map[int]float64
-	// without these pods the canary is judged, and others is the same without one more.
-	without map[int]bool
-	others  *comparison
-}
-
-// moment of a scrape.
-type moment struct {
-	at time.Duration
-	*world.Scrape
-}
-
-// verdict of a metric. A pod that alone looks guilty is left out.
-func (m *comparison) verdict() v1alpha1.VerdictValue {
-	if m.others != nil {
-		return m.others.verdict()
-	}
-	v := m.inquiry.Verdict()
-	if v != v1alpha1.VerdictFail || m.mesh {
-		return v
-	}
-	loner, ok := m.loner()
-	if !ok {
-		return v
-	}
-	o := *m
-	o.without, o.born, o.scrapes = maps.Clone(m.without), nil, nil
-	o.without[loner] = true
-	o.pair, o.inquiry = newPair(m.questions()), m.begin()
-	for i, s := range m.scrapes {
-		if next, ok := m.steps[i]; ok {
-			o.step(next)
-		}
-		o.add(s.at, s.Scrape)
-	}
-	if o.inquiry.Guilty() {
-		return v
-	}
-	m.others = &o
-	return o.verdict()
-}
-
-// loner is the worst pod of several, if it may have trouble of its own.
-func (m *comparison) loner() (pod int, ok bool) {
-	worst, served, little := m.worstPod(m.scrapes)
-	return worst, len(m.without) < judge.MostLoners(served+len(m.without)) && served > 1 && little
-}
-
-// lone says whether the canary has had one pod, which may have errors of its own.
-func (m *comparison) lone() bool {
-	if m.mesh || m.bare || m.kind() != judge.Errors {
-		return false
-	}
-	_, served, little := m.worstPod(m.scrapes)
-	_, _, lately := m.worstPod(m.scrapes[max(0, len(m.scrapes)-8):])
-	return served == 1 && len(m.without) == 0 && little && lately
-}
-
-// worstPod of those that served, and whether it is so little worse that it may have trouble of
-// its own.
-func (m *comparison) worstPod(scrapes []moment) (worst, served int, little bool) {
-	question := m.inquiry.Worst()
-	_, stable := m.inquiry.Seen()
-	pods := make([]judge.Loner, len(m.born))
-	sum := make([]judge.Counts, m.questions())
-	for _, s := range scrapes {
-		for i := range s.Canary {
-			if !m.without[i] {
-				clear(sum)
-				m.count(sum, s.Canary, s.Times.Canary, i)
-				pods[i].Pod = pods[i].Pod.Plus(sum[question])
-			}
-		}
-	}
-	for i := range pods {
-		pods[i].Kind, pods[i].Stable = m.kind(), stable[question]
-		if pods[i].Pod.Total > 0 {
-			served++
-		}
-		if pods[i].Excess() > pods[worst].Excess() {
-			worst = i
-		}
-	}
-	return worst, served, served > 0 && pods[worst].Little()
 }
 
 func (m *comparison) kind() judge.Kind {
@@ -261,15 +183,14 @@ func newComparison(e engine, history []world.Scrape, alpha float64, mesh bool) *
 	kind := m.kind()
 	c := judge.Comparison{
 		Control: judge.Control{Tolerated: judge.Margin{Relative: 1}, Known: true},
-		Alpha:   alpha, Beta: falsePasses, Questions: m.questions(), ColdToo: kind == judge.Errors && !e.bare,
+		Alpha:   alpha, Beta: falsePasses, Kind: kind, Questions: m.questions(), ColdToo: kind == judge.Errors && !e.bare,
 	}
 	past := m.past(history) // Where a mesh counts, it is what the proxies of the pods know.
 	if !e.bare {
-		c.Control = judge.Calibration{Tolerated: judge.Tolerated(kind, e.sensitivity), Alpha: alpha, Spread: judge.Spread(kind)}.Control(past)
+		c.Control = judge.Calibration{Tolerated: judge.Tolerated(kind, e.sensitivity), Alpha: alpha, Kind: kind, Spread: judge.Spread(kind)}.Control(past)
 	}
 	m.pair = newPair(c.Questions)
-	m.inquiry, m.begin = c.Begin(), c.Begin
-	m.steps, m.without = map[int]float64{}, map[int]bool{}
+	m.inquiry = c.Begin()
 	return m
 }
 
@@ -277,19 +198,15 @@ func newComparison(e engine, history []world.Scrape, alpha float64, mesh bool) *
 // traffic.
 func (m *comparison) step(next float64) {
 	m.requests = 0
-	m.steps[len(m.scrapes)] = next
 	m.inquiry.Step(judge.Passing(m.rate, next))
-	if m.others != nil {
-		m.others.step(next)
-	}
 }
 
 // soonest is how long a step that has lasted for some time takes to pass if the canary is
 // no worse than the stable version. When its time is over, it is how long it does take.
 func (m *comparison) soonest(lasted time.Duration) time.Duration {
 	windows := m.inquiry.AlikeAfter()
-	if after := m.inquiry.PassAfter(); lasted == timeout && !math.IsInf(after, 1) {
-		windows = after
+	if lasted == timeout && !math.IsInf(m.inquiry.PassAfter(), 1) {
+		windows = m.inquiry.PassAfter()
 	}
 	switch {
 	case m.requests == 0:
@@ -361,11 +278,6 @@ func upper(bounds []float64, bucket int) float64 {
 
 // add a scrape.
 func (m *comparison) add(at time.Duration, s *world.Scrape) {
-	kept := *s
-	m.scrapes = append(m.scrapes, moment{at, &kept})
-	if m.others != nil {
-		m.others.add(at, s)
-	}
 	p := &m.pair
 	p.Pods = 0
 	cold := false
@@ -374,9 +286,10 @@ func (m *comparison) add(at time.Duration, s *world.Scrape) {
 	clear(p.Stable)
 	for len(m.born) < len(s.Canary) {
 		m.born = append(m.born, 0)
+		p.Each = append(p.Each, make([]judge.Counts, m.questions()))
 	}
 	for i, pod := range s.Canary {
-		if pod.Total == 0 || m.without[i] {
+		if clear(p.Each[i]); pod.Total == 0 {
 			continue
 		}
 		m.born[i] = cmp.Or(m.born[i], at)
@@ -384,6 +297,7 @@ func (m *comparison) add(at time.Duration, s *world.Scrape) {
 		m.count(p.All, s.Canary, s.Times.Canary, i)
 		if m.warmUp == 0 || at-m.born[i] > m.warmUp {
 			m.count(p.Canary, s.Canary, s.Times.Canary, i)
+			m.count(p.Each[i], s.Canary, s.Times.Canary, i)
 			p.Pods++
 		} else {
 			cold = true
@@ -391,6 +305,9 @@ func (m *comparison) add(at time.Duration, s *world.Scrape) {
 	}
 	if m.mesh && cold { // It does not say whose requests these are.
 		clear(p.Canary)
+		for _, pod := range p.Each {
+			clear(pod)
+		}
 	}
 	// The first scrape of a counter that is older than the release does not say what of it
 	// happened since.

@@ -28,6 +28,8 @@ type Row struct {
 	Passed            Share   `json:"passed"`
 	Unproven          Share   `json:"unproven"`
 	Held              Share   `json:"held"`
+	NoVerdict         Share   `json:"no_verdict_with_3_metrics"`
+	SecondPod         Share   `json:"second_pod"`
 	SecondsToRollback float64 `json:"median_seconds_to_rollback"`
 	SecondsToPass     float64 `json:"median_seconds_to_pass"`
 	Requests          float64 `json:"median_canary_requests"`
@@ -51,6 +53,7 @@ func (c *cell) row(judge int, runs []outcome) Row {
 	passed, unproven, rolledBack, held, failed := 0, 0, 0, 0, 0.0
 	rollbacks, passes := make([]float64, n), make([]float64, n)
 	requests, bad := make([]float64, n), make([]float64, n)
+	second, three, undecided := 0, 0, 0
 	records := map[string]int{}
 	for i, o := range runs {
 		rollbacks[i], passes[i] = s.Length.Seconds(), s.Length.Seconds()
@@ -60,6 +63,15 @@ func (c *cell) row(judge int, runs []outcome) Row {
 		}
 		if o.held && o.rollback == 0 {
 			held++
+		}
+		if o.second {
+			second++
+		}
+		if o.metrics == 3 {
+			three++
+			if o.rollback == 0 && (o.held || o.unproven > 0) {
+				undecided++
+			}
 		}
 		if o.pass > 0 {
 			passes[i] = o.pass.Seconds()
@@ -76,6 +88,7 @@ func (c *cell) row(judge int, runs []outcome) Row {
 	return Row{
 		Group: string(c.group), Scenario: c.Name, Judge: c.judges[judge].Name(), Good: c.Good(), Runs: n,
 		CanaryPercent: 100 * c.Canary, RolledBack: share(rolledBack, n), Passed: share(passed, n), Unproven: share(unproven, n), Held: share(held, n),
+		NoVerdict: share(undecided, max(1, three)), SecondPod: share(second, n),
 		SecondsToRollback: median(rollbacks), SecondsToPass: median(passes),
 		Requests: median(requests), Bound: math.Round(bound(s, falseRollbacks/float64(s.Metrics))), Failed: median(bad), MeanFailed: math.Round(100*failed/float64(n)) / 100,
 		Record: mostly(records),

@@ -19,6 +19,10 @@ type outcome struct {
 	rollback, pass time.Duration
 	// held says that a step had no verdict at its timeout, so that a person has to decide.
 	held bool
+	// second says that the judge asked for a second pod.
+	second bool
+	// metrics of the service.
+	metrics int
 	// unproven is how many steps have ended without a verdict.
 	unproven int
 	// requests of the canary until it was rolled back, promoted by steps, or the release
@@ -57,6 +61,8 @@ func (c *cell) run(seed int) []outcome {
 	after := time.Duration(0)
 	switch c.group {
 	case groupSteps:
+	case groupSecondPod:
+		after = time.Hour
 	case groupEveryone:
 		s, after = anyService(s, seed), time.Hour
 	default:
@@ -138,12 +144,12 @@ func stepwise(s world.Scenario, judge rival.Judge, seed uint64, after time.Durat
 	pods := func(weight float64) int { return max(least, int(math.Ceil(weight*float64(s.StablePods)))) }
 	metrics := make([]world.Scrape, s.Metrics)
 	session := judge.Begin(release.Histories(), s)
-	o, sum, began := outcome{}, world.Counts{}, time.Duration(0)
+	o, sum, began := outcome{metrics: s.Metrics}, world.Counts{}, time.Duration(0)
 	for at, end := world.Interval, s.Length; o.rollback == 0 && at <= end && release.Scrape(metrics); at += world.Interval {
 		count(&sum, metrics[0].Canary)
-		if at == second && len(steps) > 0 {
+		if at == second {
 			least = 2
-			release.SetWeight(steps[0], pods(steps[0]))
+			release.SetWeight(metrics[0].Weight, pods(metrics[0].Weight))
 		}
 		switch verdict := session.Look(at, metrics); verdict {
 		case rival.Rollback:
@@ -157,9 +163,7 @@ func stepwise(s world.Scenario, judge rival.Judge, seed uint64, after time.Durat
 				release.SetWeight(steps[0], pods(steps[0]))
 			}
 		case rival.SecondPod:
-			if len(steps) > 0 {
-				second = at + startTime
-			}
+			o.second, second = true, at+startTime
 		case rival.Undecided:
 			if o.pass == 0 && !o.held && after > 0 && at-began > timeout {
 				o.held, end = true, at+after

@@ -25,6 +25,7 @@ var (
 	rolledBack = column{"rolled back", func(r *Row) string { return percent(r.RolledBack.Percent) }}
 	surely     = column{"95 % sure", func(r *Row) string { return r.RolledBack.interval() }}
 	unproven   = column{"unproven", func(r *Row) string { return percent(r.Unproven.Percent) }}
+	secondPod  = column{"second pod", func(r *Row) string { return percent(r.SecondPod.Percent) }}
 	after      = column{"after", func(r *Row) string { return usually(r.SecondsToRollback, r.RolledBack.Percent) }}
 	requests   = column{"canary requests", func(r *Row) string { return fmt.Sprintf("%.0f", r.Requests) }}
 	least      = column{"bound", (*Row).boundText}
@@ -46,8 +47,10 @@ var tables = []table{
 		rolledBack, after, requests, failures, {"on record", func(r *Row) string { return r.Record }},
 	}},
 	{groupEveryone, "Whole releases of services with 2 to 50 pods and 1 to 10 metrics, and the hour after them", []column{
-		rolledBack, surely, {"held", func(r *Row) string { return percent(r.Held.Percent) }}, unproven, after, requests,
+		rolledBack, surely, {"held", func(r *Row) string { return percent(r.Held.Percent) }}, unproven,
+		{"either, 3 metrics", func(r *Row) string { return percent(r.NoVerdict.Percent) }}, secondPod, after, requests,
 	}},
+	{groupSecondPod, "One canary pod at 10 %: what does a second pod cost, and what does it save?", []column{rolledBack, surely, secondPod, after, requests, failures}},
 }
 
 // print all tables that have rows.

@@ -56,10 +56,10 @@ func goals() []goal {
 			func(r *Row) string { return r.RolledBack.interval() },
 		},
 		{
-			"the same: at most 3 % without a verdict within the timeout", name,
+			"the same, with three metrics: at most 3 % without a verdict within the timeout", name,
 			func(r *Row) bool { return r.Good && r.Group == string(groupEveryone) },
-			func(r *Row) float64 { return (r.Held.Percent + r.Unproven.Percent) / 3 },
-			func(r *Row) string { return percent(r.Held.Percent + r.Unproven.Percent) },
+			func(r *Row) float64 { return r.NoVerdict.Percent / 3 },
+			func(r *Row) string { return percent(r.NoVerdict.Percent) },
 		},
 		{
 			"1 % errors: rolled back within 120 s and 1400 canary requests", name, is(groupErrors, "1 % errors"),

@@ -46,7 +46,7 @@ func (l *look) baseline(ctx context.Context, source metrics.Source, c comparison
 			p = pods
 		}
 	}
-	b.Control = p.Control(judge.Calibration{Tolerated: c.tolerated, Alpha: l.alpha, ByTime: c.PerTime, Spread: judge.Spread(c.Kind())})
+	b.Control = p.Control(judge.Calibration{Tolerated: c.tolerated, Alpha: l.alpha, Kind: c.Kind(), Spread: judge.Spread(c.Kind())})
 	return b, nil
 }
 

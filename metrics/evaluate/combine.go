@@ -82,6 +82,8 @@ type combination struct {
 	work evidence.Work
 	// proven says that a required metric fails, and not for one pod alone.
 	proven bool
+	// lone says that a required metric needs a second pod.
+	lone bool
 }
 
 func newCombination(request metrics.Request) *combination {
@@ -135,6 +137,7 @@ func (c *combination) require(name string, o outcome) {
 		}
 		c.missingSince = tally.Earlier(c.missingSince, since)
 	}
+	c.lone = c.lone || o.lone
 	c.proven = c.proven || o.value == v1alpha1.VerdictFail && !o.lone
 	if o.step != v1alpha1.VerdictPass {
 		c.unsure = c.unsure || o.passAt.IsZero()
@@ -158,7 +161,7 @@ func (c *combination) verdict() metrics.Verdict {
 		Value: c.value, Step: c.step, Reason: c.reason, Metrics: c.metrics,
 		WindowStart: c.request.Start, WindowEnd: c.newest,
 		MissingSince: c.missingSince, NextLook: c.next, Work: c.work,
-		Lone: c.value == v1alpha1.VerdictFail && !c.proven,
+		Lone: c.lone && !c.proven,
 	}
 	if !c.unsure && !c.request.StepStart.IsZero() {
 		v.PassAt = c.passAt

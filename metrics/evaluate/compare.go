@@ -3,10 +3,8 @@ package evaluate
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -31,6 +29,9 @@ type inquiry struct {
 	warm, stable, all [][]judge.Counts
 	// pods of the canary that were warm in each row.
 	pods []int
+	// each reads the pods one by one, nil if they are not told apart. witness is set where a mesh counts.
+	each    *tally.PodReader
+	witness *judge.Witness
 	// first row of the step.
 	first int
 }
@@ -145,6 +146,8 @@ type grounds struct {
 	comparison
 	baseline       baseline
 	canary, stable tally.Counted
+	// each pod of the canary, for one inquiry.
+	each *tally.PodReader
 }
 
 // grounds of a comparison. Those of histograms without a bucket in common have no bounds.
@@ -157,20 +160,23 @@ func (l *look) grounds(ctx context.Context, source metrics.Source, c comparison,
 			return grounds{}, err
 		}
 	}
-	if own, ok := c.ofPods(nil); ok {
-		pods, err := l.count(ctx, source, own, l.party(own, tally.Canary).Some(stablePods), time.Time{})
-		if err != nil {
-			return grounds{}, err
-		}
-		canary.Lives = pods.Lives
+	pods, err := l.eachPod(ctx, source, c.measure, canary)
+	if err != nil {
+		return grounds{}, err
+	}
+	if canary.Lives, err = l.lives(ctx, source, c.measure, canary, pods); err != nil {
+		return grounds{}, err
+	}
+	whole := wholeQuestions(c.Questions(), canary, stable)
+	if len(wholeQuestions(c.Questions(), canary, stable, pods)) < len(whole) {
+		pods = tally.Counted{} // Their proxies have other buckets than the callers'.
 	}
 	if len(c.Bounds) > 0 {
 		b.Control = b.WithMore(l.more(source, c.measure))
-		whole := wholeQuestions(len(c.Bounds), canary, stable)
 		c.Bounds, canary, stable = pick(c.Bounds, whole), only(canary, whole), only(stable, whole)
 		b.Usual = pick(b.Usual, whole)
 	}
-	return grounds{comparison: c, baseline: b, canary: canary, stable: stable}, nil
+	return grounds{comparison: c, baseline: b, canary: canary, stable: stable, each: pods.ByPod(whole)}, nil
 }
 
 // against judges the canary by the stable version.
@@ -182,75 +188,35 @@ func (l *look) against(ctx context.Context, source metrics.Source, c comparison,
 	case len(g.Bounds) == 0 && len(c.Bounds) > 0:
 		return l.noControl("the histograms of the two versions have other buckets, so they cannot be compared"), nil
 	}
-	c, canary, stable = g.comparison, g.canary, g.stable
-	i := l.inquire(c, g.baseline, canary, stable)
-	var loners []string
-	for i.Verdict() == v1alpha1.VerdictFail {
-		loner, ok := c.loner(i, canary, stable, len(loners))
-		if !ok {
-			break
-		}
-		party := l.party(c.measure, tally.Canary)
-		party.Names, party.Chosen = slices.DeleteFunc(slices.Sorted(maps.Keys(canary.Owners)), func(pod string) bool { return pod == loner }), true
-		others, err := l.count(ctx, source, c.measure, party, canary.Newest)
-		if err != nil {
-			return outcome{}, err
-		}
-		again := l.inquire(c, g.baseline, others, stable)
-		if again.Guilty() {
-			break
-		}
-		i, canary, loners = again, others, append(loners, loner)
-	}
-	o, err := l.found(c, i, canary, stable)
-	o.lone = o.value == v1alpha1.VerdictFail && l.isLone(c, i, canary, stable)
-	if len(loners) > 0 && o.value != v1alpha1.VerdictFail {
-		o.message += fmt.Sprintf(", without %s, which alone is worse: look at its node", strings.Join(loners, " and "))
-	}
-	return o, err
+	return l.found(g.comparison, l.inquire(g), g.canary, g.stable)
 }
 
-// loner is the worst pod of several, if it may have trouble of its own. So many have been left out.
-func (c comparison) loner(i inquiry, canary, stable tally.Counted, left int) (pod string, ok bool) {
-	if left >= judge.MostLoners(len(canary.Owners)+left) || len(canary.Owners) < 2 {
-		return "", false
+// eachPod gives counts that tell the canary's pods apart, or none if the canary is judged as a
+// whole. Where a mesh counts, they are those of the pods' own proxies.
+func (l *look) eachPod(ctx context.Context, source metrics.Source, m measure, canary tally.Counted) (tally.Counted, error) {
+	own, hasProxies := m.ofPods(m.Bounds)
+	switch {
+	case m.PerTime: // A pod that crashes is the version's fault.
+	case m.By == nil:
+		return canary, nil
+	case hasProxies:
+		own.Least = m.Least
+		return l.count(ctx, source, own, l.party(own, tally.Canary).Some(stablePods), time.Time{})
 	}
-	return c.worstPod(i, canary, stable)
+	return tally.Counted{}, nil
 }
 
-// lately is how far back the errors of the only pod have to be few. Since the release began they
-// may be, though by now everything fails.
-const lately = 2 * time.Minute
-
-// isLone says whether the canary has one pod, which may have errors of its own. Of slow requests
-// a second pod tells so late that more bad versions get through than good ones are saved.
-func (l *look) isLone(c comparison, i inquiry, canary, stable tally.Counted) bool {
-	if _, little := c.worstPod(i, canary, stable); !little || c.Kind() != judge.Errors || len(canary.Owners) != 1 {
-		return false
+// lives of the canary's pods. Proxies that have no usable durations still count requests.
+func (l *look) lives(ctx context.Context, source metrics.Source, m measure, canary, pods tally.Counted) (map[string]tally.Life, error) {
+	if _, hasProxies := m.ofPods(nil); !hasProxies {
+		return canary.Lives, nil
 	}
-	now := sidesOf(canary, stable, i.Worst(), l.request.Now.Add(-lately))
-	return judge.Loner{Kind: judge.Errors, Pod: now.canary, Stable: now.stable}.Little()
-}
-
-// worstPod of the canary, and whether it is so little worse that it may have trouble of its own.
-func (c comparison) worstPod(i inquiry, canary, stable tally.Counted) (pod string, little bool) {
-	question := i.Worst()
-	if c.By != nil || question >= len(canary.Each) {
-		return "", false
+	var err error
+	if len(pods.Lives) == 0 && len(m.Bounds) > 0 {
+		m.Bounds = nil
+		pods, err = l.eachPod(ctx, source, m, canary)
 	}
-	all := judge.Counts{}
-	if question < len(stable.Each) {
-		for _, n := range stable.Each[question] {
-			all = all.Plus(n)
-		}
-	}
-	var worst judge.Loner
-	for _, owner := range slices.Sorted(maps.Keys(canary.Each[question])) {
-		if l := (judge.Loner{Kind: c.Kind(), Pod: canary.Each[question][owner], Stable: all}); pod == "" || l.Excess() > worst.Excess() {
-			pod, worst = owner, l
-		}
-	}
-	return pod, worst.Little()
+	return pods.Lives, err
 }
 
 // wholeQuestions are those that all histograms of both versions can answer. A version may
@@ -268,7 +234,7 @@ func wholeQuestions(number int, versions ...tally.Counted) []int {
 
 // only some of the questions.
 func only(c tally.Counted, questions []int) tally.Counted {
-	c.Windows, c.Warm, c.Culprits, c.Each = pick(c.Windows, questions), pick(c.Warm, questions), pick(c.Culprits, questions), pick(c.Each, questions)
+	c.Windows, c.Warm, c.Culprits = pick(c.Windows, questions), pick(c.Warm, questions), pick(c.Culprits, questions)
 	return c
 }
 
@@ -285,10 +251,14 @@ func pick[T any](list []T, indices []int) []T {
 }
 
 // inquire judges all windows since the release began.
-func (l *look) inquire(c comparison, b baseline, canary, stable tally.Counted) inquiry {
+func (l *look) inquire(g grounds) inquiry {
+	c, b, canary, stable := g.comparison, g.baseline, g.canary, g.stable
 	number := int64(l.request.Now.Sub(l.request.Start)/b.step) + 1
 	rows := func(w []judge.Windows) [][]judge.Counts { return tally.Spread(w, c.Questions(), b.step, number) }
 	i := inquiry{baseline: b, warm: rows(canary.Warm), stable: rows(stable.Warm), all: rows(canary.Windows)}
+	if i.each = g.each; c.By != nil {
+		i.witness = &judge.Witness{}
+	}
 	i.pods = make([]int, len(i.warm))
 	for k := range i.pods {
 		end := l.request.Start.Add(time.Duration(k) * b.step)
@@ -305,7 +275,7 @@ func (l *look) inquire(c comparison, b baseline, canary, stable tally.Counted) i
 
 // judgement is the question of a comparison.
 func (l *look) judgement(c comparison, control judge.Control) judge.Comparison {
-	return judge.Comparison{Control: control, Alpha: l.alpha, Beta: beta, Questions: c.Questions(), ColdToo: c.coldToo}
+	return judge.Comparison{Control: control, Alpha: l.alpha, Beta: beta, Kind: c.Kind(), Questions: c.Questions(), ColdToo: c.coldToo}
 }
 
 // walk through the windows, of which those from first on are the step's.
@@ -314,7 +284,14 @@ func (i *inquiry) walk(passing judge.Margin) {
 		if k == i.first {
 			i.Step(passing)
 		}
-		i.Add(judge.Pair{Canary: i.warm[k], All: i.all[k], Stable: i.stable[k], Pods: i.pods[k]})
+		p := judge.Pair{Canary: i.warm[k], All: i.all[k], Stable: i.stable[k], Pods: i.pods[k]}
+		if i.each != nil {
+			p.Each = i.each.Next(i.baseline.step, time.Duration(k+1)*i.baseline.step)
+		}
+		if i.witness != nil {
+			i.witness.Reconcile(p.Canary, p.Each)
+		}
+		i.Add(p)
 	}
 	if i.first >= len(i.warm) {
 		i.Step(passing)
@@ -347,6 +324,10 @@ func (l *look) found(c comparison, i inquiry, canary, stable tally.Counted) (out
 	default:
 		o.reason, o.message = ReasonNotProven, c.seenText(worst, seen)+c.unsureText(seen, i.Suspected())
 	}
+	if o.step != v1alpha1.VerdictFail {
+		o.message += lonersText(pick(i.each.Names, i.Loners()))
+	}
+	o.lone = i.IsLone() || l.request.Now.Sub(l.begin()) >= judge.StallTime && i.IsStalled()
 	o.passAt, o.soonest = l.outlook(i, step)
 	o.value, o.canary, o.stable = o.step, c.fraction(seen.canary), c.fraction(seen.stable)
 	if seen.canary.Total > 0 {

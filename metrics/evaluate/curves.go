@@ -172,7 +172,7 @@ func (l *look) drawCounts(ctx context.Context, source metrics.Source, c comparis
 			return nil
 		}
 		c, canary, stable = g.comparison, g.canary, g.stable
-		question = l.inquire(c, g.baseline, canary, stable).Worst()
+		question = l.inquire(g).Worst()
 		into.Limit.Tolerated = g.baseline.Margin(question)
 	}
 	if len(c.Bounds) > 0 {

@@ -63,7 +63,8 @@ type outcome struct {
 	next, passAt, soonest time.Time
 	// work is what the pods of both versions have counted in the step.
 	work evidence.Work
-	// lone says that a failure rests on the only pod of the canary, and that it is a little one.
+	// lone says that the metric fails, or does not pass, because of a single pod that is a
+	// little worse.
 	lone bool
 }
 

@@ -42,7 +42,7 @@ func TestLoner(t *testing.T) {
 			if lone := name == "Only"; got.Lone != lone {
 				t.Errorf("%s: a second pod would tell: %t, want %t", tc.reason, got.Lone, lone)
 			}
-			if got.Value != tc.want || tc.want == pass && !strings.Contains(got.Message+got.Metrics[0].Message, "without canary-2, which alone is worse") {
+			if got.Value != tc.want || tc.want == pass && !strings.Contains(got.Message+got.Metrics[0].Message, "Pod canary-2 is worse than the others and is left out") {
 				t.Errorf("%s: got %s %q, want %s", tc.reason, got.Value, got.Metrics[0].Message, tc.want)
 			}
 		})
@@ -73,12 +73,72 @@ func TestSecondPod(t *testing.T) {
 			halved.served = func(at float64) float64 { return served(min(at, join)) + math.Floor(max(0, at-join)*rate/2) }
 			halved.failed = func(at float64) float64 { return math.Floor(halved.served(at) * tc.first) }
 			two := world{scrape: 15, pods: append(pods, halved, steady("canary-2", join, rate/2, tc.second))}
-			both, _ := failure(t, &two, 7200, join+15)
+			both := 0.0
+			for e, at := two.evaluator(), join; at < join+1800 && both == 0; at += 15 {
+				got, err := e.Evaluate(t.Context(), two.request(at, template(errorRate(""))))
+				switch {
+				case err != nil:
+					t.Fatal(err)
+				case got.Value == fail && !got.Lone:
+					both = at
+				case got.Value != fail && (tc.bad || at == join), got.Value != pass && at > join+1200:
+					t.Fatalf("%v s after the second pod came, the verdict is %s: %s", at-join, got.Value, got.Message)
+				}
+			}
 			if (both > 0) != tc.bad {
 				t.Errorf("with two pods the failure is found after %v s", both)
 			}
 			t.Logf("one pod fails after %v s, two after %v s", alone, both)
 		})
+	}
+}
+
+// TestStalled: a second pod is wanted when the only one is too bad to pass and too good to fail.
+func TestStalled(t *testing.T) {
+	for name, tc := range map[string]struct {
+		share, at float64
+		pods      int
+		want      bool
+	}{
+		"Stalled": {0.02, 900, 1, true}, "Young": {0.02, 200, 1, false}, "Good": {0.01, 900, 1, false}, "TwoPods": {0.02, 900, 2, false},
+	} {
+		w := world{scrape: 15, pods: fleet(2, -4000, 50, 0.01)}
+		for i := range tc.pods {
+			w.pods = append(w.pods, steady("canary-"+string(rune('1'+i)), 0, 10, 1.1*tc.share))
+		}
+		got, err := w.evaluator().Evaluate(t.Context(), w.request(tc.at, template(errorRate(""))))
+		if err != nil || got.Value == fail || got.Lone != tc.want {
+			t.Errorf("%s: got %s %q, lone %t, error %v", name, got.Value, got.Message, got.Lone, err)
+		}
+	}
+}
+
+// TestSlowLoner: a slow node moves a fifth of a pod's requests past the median.
+func TestSlowLoner(t *testing.T) {
+	buckets := func(fast, medium, slow float64) []metrics.Bucket {
+		return []metrics.Bucket{{Upper: 0.05, Count: fast}, {Upper: 0.25, Count: medium}, {Upper: 1, Count: slow}}
+	}
+	usual, slow := buckets(0.5, 0.49, 0.01), buckets(0.3, 0.67, 0.03)
+	metric := v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: "request_seconds"}}
+	for name, tc := range map[string]struct {
+		canary [][]metrics.Bucket
+		want   v1alpha1.VerdictValue
+	}{
+		"Only": {[][]metrics.Bucket{slow}, fail}, "One": {[][]metrics.Bucket{slow, usual}, pass}, "Both": {[][]metrics.Bucket{slow, slow}, fail},
+	} {
+		w := world{scrape: 15, pods: fleet(9, -4000, 30, 0)}
+		for i := range w.pods {
+			w.pods[i].times = usual
+		}
+		for i, times := range tc.canary {
+			p := steady("canary-"+string(rune('1'+i)), 0, 30, 0)
+			p.times = times
+			w.pods = append(w.pods, p)
+		}
+		got, err := w.evaluator().Evaluate(t.Context(), w.request(900, template(metric)))
+		if err != nil || got.Value != tc.want || got.Lone != (name == "Only") {
+			t.Errorf("%s: got %s %q, lone %t, error %v", name, got.Value, got.Message, got.Lone, err)
+		}
 	}
 }
 

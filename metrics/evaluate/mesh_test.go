@@ -19,6 +19,8 @@ type sidecars struct {
 	world
 	// none: the pods have no proxies.
 	none bool
+	// unaware: the proxies of the pods count no failure, as when callers give up waiting.
+	unaware bool
 }
 
 func (s *sidecars) Counters(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
@@ -59,6 +61,9 @@ func (s *sidecars) Counters(_ context.Context, selector v1alpha1.Selector, owner
 					continue
 				}
 				value := p.failed(t)
+				if byPod && s.unaware {
+					value = 0
+				}
 				if code == "200" {
 					value = p.served(t) - value
 				}
@@ -94,24 +99,28 @@ func TestMesh(t *testing.T) {
 		p.failed = func(t float64) float64 { return warm(t) + float64(int(p.served(min(t, from+45))/20)) }
 		return p
 	}
+	alike, oneWorse := slices.Repeat([]float64{0.001}, 5), []pod{steady("canary-1", 0, 20, 0.02), steady("canary-2", 0, 20, 0.001)}
 	for name, tc := range map[string]struct {
 		reason string
 		// shares of the stable pods' requests that fail.
-		shares []float64
-		canary []pod
-		none   bool
-		want   v1alpha1.VerdictValue
+		shares        []float64
+		canary        []pod
+		none, unaware bool
+		want          v1alpha1.VerdictValue
 	}{
-		"Uneven":  {reason: "a pod that differs as others do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.03)}, want: pass},
-		"Broken":  {reason: "one that differs by far more", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.3)}, want: fail},
-		"Even":    {reason: "where all are alike, twice as much is a difference", shares: []float64{0.016, 0.016, 0.016, 0.016, 0.016}, canary: []pod{steady("canary-1", 0, 20, 0.035)}, want: fail},
-		"Ambient": {reason: "where pods have no proxies they may differ as pods usually do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.027)}, none: true, want: pass},
+		"Uneven":       {reason: "a pod that differs as others do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.03)}, want: pass},
+		"Broken":       {reason: "one that differs by far more", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.3)}, want: fail},
+		"Even":         {reason: "where all are alike, twice as much is a difference", shares: []float64{0.016, 0.016, 0.016, 0.016, 0.016}, canary: []pod{steady("canary-1", 0, 20, 0.035)}, want: fail},
+		"Ambient":      {reason: "where pods have no proxies they may differ as pods usually do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.027)}, none: true, want: pass},
+		"Loner":        {reason: "its own proxy says which pod has the errors", shares: alike, canary: oneWorse, want: pass},
+		"LonerUnseen":  {reason: "errors that only callers see are the version's", shares: alike, canary: oneWorse, unaware: true, want: fail},
+		"LonerAmbient": {reason: "so are those of pods without proxies", shares: alike, canary: oneWorse, none: true, want: fail},
 		"Cold": {reason: "each pod that comes is cold at first", shares: []float64{0.001, 0.001, 0.001, 0.001, 0.001}, canary: []pod{
 			coldly("canary-1", 0, 20, 0.001), coldly("canary-2", 300, 20, 0.001), coldly("canary-3", 600, 20, 0.001), coldly("canary-4", 900, 20, 0.001),
 		}, want: pass},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &sidecars{world: world{scrape: 15, pods: tc.canary}, none: tc.none}
+			s := &sidecars{world: world{scrape: 15, pods: tc.canary}, none: tc.none, unaware: tc.unaware}
 			for i, share := range tc.shares {
 				s.pods = append(s.pods, steady(fmt.Sprintf("stable-%d", i), -4000, 30, share))
 			}

@@ -198,6 +198,17 @@ func (c comparison) unsureText(seen sides, suspected bool) string {
 	return ": no sign of a fault, but too few for a pass"
 }
 
+// lonersText names the pods that a verdict leaves out, the worst first.
+func lonersText(pods []string) string {
+	switch len(pods) {
+	case 0:
+		return ""
+	case 1:
+		return ". Pod " + pods[0] + " is worse than the others and is left out: check its node"
+	}
+	return fmt.Sprintf(". Pod %s and %d more are worse than the others and are left out: check their nodes", pods[0], len(pods)-1)
+}
+
 // tooFew says why there are too few events to compare.
 func (l *look) tooFew(c comparison, seen judge.Counts, newest time.Time) (reason, message string) {
 	switch {

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"math"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -15,6 +16,10 @@ func (c Counts) Plus(other Counts) Counts {
 	return Counts{Bad: c.Bad + other.Bad, Total: c.Total + other.Total}
 }
 
+func (c Counts) minus(other Counts) Counts {
+	return Counts{Bad: c.Bad - other.Bad, Total: c.Total - other.Total}
+}
+
 // Pair is what both versions did in one window: one entry for each question that is
 // asked of the same events, such as how many took longer than each of some durations.
 type Pair struct {
@@ -23,6 +28,9 @@ type Pair struct {
 	Stable      []Counts
 	// Pods of the canary that served in the window, zero where that is not known.
 	Pods int
+	// Each is Canary pod by pod. A pod has the same index in all windows, and nil while it does not
+	// run. Without Each, a failure is always the version's fault.
+	Each [][]Counts
 }
 
 // Comparison is the question whether a canary is worse than the stable version at the
@@ -34,6 +42,8 @@ type Comparison struct {
 	// Beta bounds the probability that a canary passes a step though it is as bad as the
 	// step's margin.
 	Beta float64
+	// Kind of what is counted.
+	Kind Kind
 	// Questions that are asked of the same events.
 	Questions int
 	// ColdToo says that pods count while they are cold, too, if they are much worse.
@@ -62,12 +72,16 @@ type Inquiry struct {
 	// warm is about pods that have run for a while, cold about all.
 	warm, cold *trial
 	step       proof
+	appeal     *appeal
+	// forgiven says that this step has had its fresh start without a loner.
+	forgiven bool
 }
 
 // Begin an inquiry. The whole release is its first step.
 func (c Comparison) Begin() *Inquiry {
 	i := &Inquiry{
 		comparison: c,
+		appeal:     newAppeal(c),
 		warm:       newTrial(c.Control, c.Questions, 0, c.required(c.Alpha*(1-grossPart))),
 		cold:       newTrial(c.Control, c.Questions, gross, c.required(c.Alpha*grossPart)),
 	}
@@ -88,7 +102,7 @@ func (c Comparison) required(alpha float64) float64 {
 // margin, or clearly worse than tolerated where that is more.
 func (i *Inquiry) Step(margin Margin) {
 	i.step = newProof(margin, i.comparison)
-	i.step.tolerant = true
+	i.step.tolerant, i.forgiven = true, false
 }
 
 // Add a window. Windows come in order.
@@ -99,7 +113,14 @@ func (i *Inquiry) Add(p Pair) {
 	if i.comparison.ColdToo {
 		i.cold.add(p.All, p.Stable)
 	}
-	i.step.add(p)
+	a := i.appeal
+	before := a.ruling
+	a.add(p, i.warm)
+	if before != cleared && a.ruling == cleared || !i.forgiven && len(a.loners) > 0 {
+		i.step.forgive()
+		i.forgiven = true
+	}
+	i.step.add(p.without(a.loners, a.buffer))
 }
 
 // Odds of an inquiry.
@@ -119,14 +140,35 @@ func (i *Inquiry) Odds() Odds {
 // because it takes more than Alpha asks for where pods differ, or where nobody knows.
 func (i *Inquiry) Suspected() bool {
 	suspected := func(t *trial) bool { return t.bad >= MinBad && t.log() >= -math.Log(i.comparison.Alpha) }
-	return suspected(i.warm) || suspected(i.cold)
+	if i.appeal.ruling == cleared {
+		return suspected(i.cold)
+	}
+	return i.appeal.ruling == pending || suspected(i.warm) || suspected(i.cold)
 }
 
-// Guilty says that the canary looks rather worse than tolerated than not, by now.
-func (i *Inquiry) Guilty() bool {
-	const odds = 3
-	return max(i.warm.log(), i.cold.log()) >= math.Log(odds)
+// HasFailed reports whether the verdict is Fail. That is final, unless the failure IsLone.
+func (i *Inquiry) HasFailed() bool {
+	return i.cold.hasFailed() || i.appeal.ruling == upheld || i.IsLone()
 }
+
+// IsLone reports whether the canary has failed because its only pod is a little worse. The failure
+// stands until a second pod clears the version.
+func (i *Inquiry) IsLone() bool {
+	return i.appeal.ruling == pending && i.appeal.lone && !i.cold.hasFailed()
+}
+
+// StallTime is how long a step lasts before it is worth asking whether it IsStalled.
+const StallTime = 5 * time.Minute
+
+// IsStalled reports whether the canary has one pod, and would long have passed the step if that pod
+// did as the stable version does. More requests may never decide that, but a second pod can.
+func (i *Inquiry) IsStalled() bool {
+	const overdue = 2
+	return len(i.appeal.serving) == 1 && i.Verdict() == v1alpha1.VerdictNoFailure && i.step.before+i.step.windows > overdue*i.AlikeAfter()
+}
+
+// Loners are the pods that a pass leaves out at the moment, as indices of Pair.Each.
+func (i *Inquiry) Loners() []int { return i.appeal.loners }
 
 // strongest is the trial that is nearest to a failure, or furthest beyond.
 func (i *Inquiry) strongest() *trial {
@@ -138,13 +180,12 @@ func (i *Inquiry) strongest() *trial {
 
 // Verdict is Fail, or since the step began Pass, NoFailure or Inconclusive.
 func (i *Inquiry) Verdict() v1alpha1.VerdictValue {
-	odds := i.Odds()
 	switch {
-	case odds.Against >= odds.Required:
+	case i.HasFailed():
 		return v1alpha1.VerdictFail
 	case i.step.canary[0].Total < MinTotal:
 		return v1alpha1.VerdictInconclusive
-	case i.step.log() >= i.needed():
+	case i.appeal.ruling != pending && i.step.log() >= i.needed():
 		return v1alpha1.VerdictPass
 	}
 	return v1alpha1.VerdictNoFailure

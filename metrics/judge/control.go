@@ -38,11 +38,17 @@ type Usual struct {
 	Share float64
 	// Dispersion divides all evidence: events that come in groups of so many are worth one.
 	Dispersion float64
+	// Lasting is the part of Dispersion that comes from pods that differ all the time. More
+	// events do not even that out, so a pass does not wait for them.
+	Lasting float64
 	// Times as large as that of the others the share of a single pod may be for good.
 	Times float64
 	// More is a share of all events that is tolerated besides.
 	More float64
 }
+
+// grouping is the part of the dispersion that more events even out.
+func (u Usual) grouping() float64 { return u.Dispersion - u.Lasting }
 
 // usual in a question, as far as it is known.
 func (c Control) usual(question int) Usual {
@@ -108,8 +114,8 @@ type Calibration struct {
 	Tolerated Margin
 	// Alpha bounds the probability that it fails a good version.
 	Alpha float64
-	// ByTime says that events are counted by the seconds that pods ran.
-	ByTime bool
+	// Kind of what is counted.
+	Kind Kind
 	// Spread is by how much pods may differ for good where there are too few to tell, as a
 	// standard deviation of the logarithm of their shares.
 	Spread float64
@@ -122,8 +128,9 @@ func (by Calibration) Control(past Past) Control {
 	if len(past) == 0 {
 		return c
 	}
-	if !by.ByTime {
+	if by.Kind != Events {
 		past.calm()
+		past.dropEpisodes(by.Kind)
 		past.endure()
 	}
 	all := past.sum()
@@ -132,9 +139,9 @@ func (by Calibration) Control(past Past) Control {
 	for question, share := range usual(all) {
 		u := Usual{Share: share, Dispersion: 1}
 		if n := past.noise(question); c.Known {
-			u.Dispersion, u.Times = n.dispersion, by.widest(n.spread, len(past))
+			u.Dispersion, u.Lasting, u.Times = n.dispersion, n.lasting, by.widest(n.spread, len(past))
 		}
-		if !by.ByTime && share > 0 {
+		if by.Kind != Events && share > 0 {
 			u.Times = min(u.Times, halfWay(share))
 		}
 		c.Usual = append(c.Usual, u)
@@ -247,7 +254,7 @@ func (p Past) most(window, question int, usual float64) bool {
 			worst = c
 		}
 	}
-	return len(p) == 1 || Counts{Bad: others.Bad - worst.Bad, Total: others.Total - worst.Total}.unusual(usual)
+	return len(p) == 1 || others.minus(worst).unusual(usual)
 }
 
 const (
@@ -322,7 +329,7 @@ func (c Control) suspicion(pod, all [][]Counts) float64 {
 	others := make([]Counts, len(c.Usual))
 	for i, counts := range pod {
 		for question, n := range counts {
-			others[question] = Counts{Bad: all[i][question].Bad - n.Bad, Total: all[i][question].Total - n.Total}
+			others[question] = all[i][question].minus(n)
 		}
 		t.add(counts, others)
 	}

@@ -108,22 +108,22 @@ func TestNoise(t *testing.T) {
 		// least and most that are found.
 		least, most noise
 	}{
-		"Chance":  {reason: "neither", group: 1, events: steady, least: noise{dispersion: 1}, most: noise{1.05, 0.01}},
-		"Groups":  {reason: "events in groups", group: 5, events: steady, least: noise{dispersion: 4.7}, most: noise{5.3, 0.02}},
-		"ForGood": {reason: "pods that differ", group: 1, spread: 0.3, events: steady, least: noise{1, 0.22}, most: noise{1.2, 0.32}},
-		"Both":    {reason: "both at once", group: 5, spread: 0.3, events: steady, least: noise{4.7, 0.15}, most: noise{5.6, 0.32}},
+		"Chance":  {reason: "neither", group: 1, events: steady, least: noise{dispersion: 1}, most: noise{dispersion: 1.05, spread: 0.01}},
+		"Groups":  {reason: "events in groups", group: 5, events: steady, least: noise{dispersion: 4.7}, most: noise{dispersion: 5.3, spread: 0.02}},
+		"ForGood": {reason: "pods that differ", group: 1, spread: 0.3, events: steady, least: noise{dispersion: 1, spread: 0.22}, most: noise{dispersion: 1.2, spread: 0.32}},
+		"Both":    {reason: "both at once", group: 5, spread: 0.3, events: steady, least: noise{dispersion: 4.7, spread: 0.15}, most: noise{dispersion: 5.6, spread: 0.32}},
 		"Peak": {reason: "a peak of traffic does not hide how pods differ", group: 1, spread: 0.3, events: func(_, window int) int {
 			if window < 20 {
 				return 2000
 			}
 			return 50
-		}, least: noise{1, 0.26}, most: noise{1.5, 0.33}},
+		}, least: noise{dispersion: 1, spread: 0.26}, most: noise{dispersion: 1.5, spread: 0.33}},
 		"Absent": {reason: "nor do pods that are there for a part of the time hide groups", group: 5, events: func(pod, window int) int {
 			if (pod+window/20)%3 != 0 {
 				return 0
 			}
 			return 450
-		}, least: noise{dispersion: 4.7}, most: noise{5.3, 0.02}},
+		}, least: noise{dispersion: 4.7}, most: noise{dispersion: 5.3, spread: 0.02}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mean := noise{}

@@ -55,6 +55,11 @@
 // stable pods that is a wide margin. With fewer nothing is known, and the odds required are
 // squared.
 //
+// Trouble that hits single pods now and then, such as a slow node, is handled by an appeal.
+// When the canary fails and its worst pods are only mildly worse, its other pods have to
+// confirm the failure. An appeal never adds a failure, so the bound alpha holds. A pass leaves
+// out pods that are clearly worse than the others, so the bound beta is about the others.
+//
 // Some rules are no statistics. A failure needs MinBad bad events, and more than one
 // window (unless the limit is zero). A pass needs MinTotal events, and
 // windows in which the stable version has an outage do not count for it.

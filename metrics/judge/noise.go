@@ -11,6 +11,8 @@ type noise struct {
 	// spread is by how much shares differ between pods for minutes and longer, by their
 	// node or their cache, as a standard deviation of their logarithm.
 	spread float64
+	// lasting is the part of the dispersion that comes from pods that differ all the time.
+	lasting float64
 }
 
 // blocks are the lengths of time, in windows, over which shares are compared for the
@@ -30,6 +32,8 @@ func (p Past) noise(question int) noise {
 		// Of shares with a normal logarithm, whose variance this is, relative to the mean.
 		variance := max(0, d.ratio-explained) / d.mean
 		n.spread = max(n.spread, math.Sqrt(math.Log1p(variance)))
+		// Such differences add up over a block, and chance does not. The longest block tells best.
+		n.lasting = min(n.dispersion-1, max(0, d.ratio-explained)/float64(block-1))
 	}
 	return n
 }

@@ -75,14 +75,24 @@ func (p *proof) add(pair Pair) {
 
 // gains of a window in a question, written into a slice with a place for each alternative.
 func (p *proof) gains(question int, pair Pair, into []float64) {
-	margin := p.margin
+	margin, usual := p.margin, p.control.usual(question)
 	if p.tolerant {
-		tolerated := p.control.marginOf(question, pair.Pods)
+		// One pod less, so that a second pod never makes a pass harder than it was for the first.
+		tolerated := p.control.marginOf(question, pair.Pods-1)
 		tolerated.Relative = min(tolerated.Relative, max(p.control.Tolerated.Relative, mostPassing))
-		margin = margin.beyond(tolerated, p.control.usual(question).Share)
+		margin = margin.beyond(tolerated, usual.Share)
 	}
 	for j, gain := range margin.gains(better, pair.Canary[question], pair.Stable[question], into) {
-		into[j] = gain / p.control.usual(question).Dispersion
+		into[j] = gain / usual.grouping()
+	}
+}
+
+// forgive drops the evidence against a pass. It was about a pod, and not about the version.
+func (p *proof) forgive() {
+	for _, a := range p.answers {
+		for j := range a.sums {
+			a.sums[j], a.last[j] = max(0, a.sums[j]), max(0, a.last[j])
+		}
 	}
 }
 

@@ -169,6 +169,9 @@ func (t *trial) add(canary, stable []Counts) {
 	}
 }
 
+// hasFailed reports whether the evidence has ever been enough for a failure.
+func (t *trial) hasFailed() bool { return t.largest >= t.required }
+
 // log is the logarithm of the evidence as it is now.
 func (t *trial) log() float64 {
 	sum := 0.0

@@ -47,9 +47,10 @@ type History struct {
 	born map[string]time.Time
 	// windows of each question, and what of them is of owners that are warm.
 	windows, warm []judge.Windows
-	// bad events of each question by owner, and all events.
-	bad   []map[string]float64
-	total map[string]float64
+	// bad events of each question by owner.
+	bad []map[string]float64
+	// byPod are the events of each warm pod of the canary, nil for other parties.
+	byPod map[podKey]events
 	// torn are the questions that some histogram cannot answer.
 	torn []bool
 	// heard is up to when the source has samples of others. Owners without any until then
@@ -113,8 +114,8 @@ type Counted struct {
 	// culprits are, for each question, the owner with nearly all bad events, empty where
 	// there is none or only one owner.
 	Culprits []string
-	// each are the events of each question by owner.
-	Each []map[string]judge.Counts
+	// byPod are the events of each warm pod of the canary.
+	byPod map[podKey]events
 	// torn are the questions that some histogram cannot answer.
 	Torn []bool
 	// elsewhere is the time of the newest sample of bad events that others count than all
@@ -156,7 +157,7 @@ type CounterQuery struct {
 func newHistory(start time.Time, warmUp time.Duration) *History {
 	return &History{
 		start: start, origin: judge.Zero, warmUp: min(warmUp, LongestWarmUp), Until: start.Add(-Lookback),
-		owners: map[string]bool{}, total: map[string]float64{}, series: map[string]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
+		owners: map[string]bool{}, byPod: map[podKey]events{}, series: map[string]*tracked{}, born: map[string]time.Time{}, labels: map[string]int{},
 		latest: map[string][]judge.Increase{}, metric: promql.Metric{},
 	}
 }
@@ -166,7 +167,7 @@ func newHistory(start time.Time, warmUp time.Duration) *History {
 // scrapes around the start do not say on which side of it a request was.
 func newOlderHistory(start time.Time, warmUp time.Duration) *History {
 	h := newHistory(start, warmUp)
-	h.targets = map[Target]time.Time{}
+	h.targets, h.byPod = map[Target]time.Time{}, nil
 	return h
 }
 
@@ -272,7 +273,7 @@ func (h *History) add(c counters) {
 	if c.clocks {
 		origin = judge.Unknown
 	}
-	total, warm := h.grown(totalKey, c.total, origin, h.total)
+	total, warm := h.grown(totalKey, c.total, origin, nil)
 	h.keepLatest()
 	for i, series := range c.bad {
 		if len(h.windows) == i {
@@ -282,7 +283,7 @@ func (h *History) add(c counters) {
 			h.torn = append(h.torn, false)
 		}
 		h.torn[i] = h.torn[i] || i < len(c.torn) && c.torn[i]
-		bad, warmBad := h.grown(badKey+strconv.Itoa(i), series, h.origin, h.bad[i])
+		bad, warmBad := h.grown(badKeyOf(i), series, h.origin, h.bad[i])
 		h.windows[i] = h.windows[i].Merge(judge.Count(h.start, bad, total))
 		h.warm[i] = h.warm[i].Merge(judge.Count(h.start, warmBad, warm))
 	}
@@ -327,6 +328,9 @@ func (h *History) grown(prefix string, series []metrics.Series, origin judge.Ori
 			}
 			if h.warmUp == 0 || i.Time.Sub(h.born[s.Owner]) > h.warmUp {
 				warm = append(warm, i)
+				if k := (podKey{s.Owner, prefix}); h.byPod != nil {
+					h.byPod[k] = h.byPod[k].with(h.start, i)
+				}
 			}
 		}
 	}
@@ -390,11 +394,11 @@ func (h *History) counted() Counted {
 	there := c.Newest.Add(-MaxAge(c.Interval))
 	c.Elsewhere = h.elsewhere(there)
 	c.Busy, c.Gone = h.work(there)
+	c.byPod = make(map[podKey]events, len(h.byPod))
+	for k, e := range h.byPod {
+		c.byPod[k] = slices.Clone(e)
+	}
 	for i, bad := range h.bad {
-		c.Each = append(c.Each, map[string]judge.Counts{})
-		for owner, total := range h.total {
-			c.Each[i][owner] = judge.Counts{Bad: bad[owner], Total: total}
-		}
 		if len(c.Owners) > 1 {
 			c.Culprits[i] = culprit(bad)
 		}
@@ -465,17 +469,10 @@ func (t *tracked) gapsWith(samples []metrics.Sample) []time.Duration {
 	return gaps[max(0, len(gaps)-keptGaps):]
 }
 
-// median of durations, zero of none.
-func median(list []time.Duration) time.Duration {
-	if len(list) == 0 {
-		return 0
-	}
-	slices.Sort(list)
-	return list[len(list)/2]
-}
-
 // The same series may be a counter of bad and of all events.
 const badKey, totalKey = "bad:", "total:"
+
+func badKeyOf(question int) string { return badKey + strconv.Itoa(question) }
 
 // key tells a series from others.
 func key(labels map[string]string) string {

@@ -124,3 +124,12 @@ func (c Counted) Serving(from, to time.Time, warmUp time.Duration) (warm int, co
 	}
 	return warm, cold
 }
+
+// median of durations, zero of none.
+func median(list []time.Duration) time.Duration {
+	if len(list) == 0 {
+		return 0
+	}
+	slices.Sort(list)
+	return list[len(list)/2]
+}

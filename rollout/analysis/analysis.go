@@ -12,6 +12,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"strconv"
 	"sync"
 	"time"
 
@@ -318,10 +319,11 @@ func (r *Runner) keep(f *followed, subject metrics.Request, answer *Answer) bool
 func missing(v *metrics.Verdict) bool { return v != nil && v.Value == v1alpha1.VerdictNoData }
 
 // gist is what a decision may rest on.
-func gist(a *Answer) [4]string {
-	g := [4]string{3: a.StepStart.String()}
+func gist(a *Answer) [5]string {
+	g := [5]string{3: a.StepStart.String()}
 	if v := a.Verdict; v != nil {
 		g[0], g[1], g[2] = string(v.Value), string(v.Step), v.Reason
+		g[4] = strconv.FormatBool(v.Lone)
 	}
 	return g
 }
