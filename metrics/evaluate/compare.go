@@ -61,7 +61,7 @@ func (l *look) compare(ctx context.Context, source metrics.Source, c comparison)
 // stable version does: that is neither a pass nor a lack of requests.
 func (l *look) unlessCountedOtherwise(m measure, o outcome, canary, stable tally.Counted) outcome {
 	if label := m.Renamed(canary, stable); label != "" {
-		return l.noData(metrics.NoSeries, fmt.Sprintf("the counters of the canary have no label %s, by which bad selects and which those of the stable version have", label), time.Time{})
+		return l.noData(metrics.NoSeries, fmt.Sprintf("the counters of the canary have no label %s, but bad selects by it and the stable version has it", label), time.Time{})
 	}
 	if !l.routed() && !m.PerTime {
 		return l.unlessIdle(m, o, canary, stable)
@@ -73,7 +73,7 @@ func (l *look) unlessCountedOtherwise(m measure, o outcome, canary, stable tally
 	_, events := canary.Of(0).Since(l.begin())
 	_, others := stable.Of(0).Since(l.begin())
 	if due := others * weight / (1 - weight); due >= judge.MinTotal && events < due/10 {
-		o = l.inconclusive(ReasonNoRequests, fmt.Sprintf("%s events where its share of the traffic lets one expect %s: does the canary count them by another name, or do callers not reach it?",
+		o = l.inconclusive(ReasonNoRequests, fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it uses the same metric name",
 			count(events), count(due)))
 		o.newest = canary.Newest
 	}
@@ -97,14 +97,14 @@ func (l *look) control(ctx context.Context, source metrics.Source, m measure, ca
 func (l *look) uncounted(ctx context.Context, source metrics.Source, m measure, canary bool) (outcome, error) {
 	party := l.party(m, tally.Stable).Some(stablePods)
 	if party.Shared() {
-		return l.noControl("nothing of that is counted of the stable version, so there is nothing to compare with"), nil
+		return l.noControl("the stable version has no such series, so there is nothing to compare with"), nil
 	}
 	up, err := l.count(ctx, source, measure{tally.Measure{PerTime: true}}, party, time.Time{})
 	if err != nil {
 		return outcome{}, err
 	}
 	if len(up.Owners) == 0 {
-		return l.noData(metrics.NoSeries, "the source has no samples of the stable version's pods, with which the canary is compared: are they scraped?", time.Time{}), nil
+		return l.noData(metrics.NoSeries, "the source has no samples of the stable version's pods to compare with: are they scraped?", time.Time{}), nil
 	}
 	quiet, known, err := l.quiet(ctx, source, m)
 	if err != nil {
@@ -119,7 +119,7 @@ func (l *look) uncounted(ctx context.Context, source metrics.Source, m measure, 
 		case err != nil:
 			return outcome{}, err
 		case why != "" && canary:
-			why = fmt.Sprintf("the new version alone has %s, so there is nothing to compare it with: select what both have, or promote it by hand", s)
+			why = fmt.Sprintf("only the new version has %s, so there is nothing to compare it with: select what both have, or promote it by hand", s)
 			fallthrough
 		case why != "":
 			o := l.noData(metrics.NoSeries, why, time.Time{})
@@ -129,7 +129,7 @@ func (l *look) uncounted(ctx context.Context, source metrics.Source, m measure, 
 			return o, nil
 		}
 	}
-	return l.inconclusive(ReasonNotSeenYet, "the source has seen the counters of the stable version just now"), nil
+	return l.inconclusive(ReasonNotSeenYet, "the counters of the stable version have only just appeared"), nil
 }
 
 // noControl is the outcome where the canary cannot be compared. No time will change that.
@@ -169,7 +169,7 @@ func (l *look) grounds(ctx context.Context, source metrics.Source, c comparison,
 	}
 	whole := wholeQuestions(c.Questions(), canary, stable)
 	if len(wholeQuestions(c.Questions(), canary, stable, pods)) < len(whole) {
-		pods = tally.Counted{} // Their proxies have other buckets than the callers'.
+		pods = tally.Counted{} // Their proxies have different buckets than the callers'.
 	}
 	if len(c.Bounds) > 0 {
 		b.Control = b.WithMore(l.more(source, c.measure))
@@ -186,7 +186,7 @@ func (l *look) against(ctx context.Context, source metrics.Source, c comparison,
 	case err != nil:
 		return outcome{}, err
 	case len(g.Bounds) == 0 && len(c.Bounds) > 0:
-		return l.noControl("the histograms of the two versions have other buckets, so they cannot be compared"), nil
+		return l.noControl("the histograms of the two versions have different buckets, so they cannot be compared"), nil
 	}
 	return l.found(g.comparison, l.inquire(g), g.canary, g.stable)
 }
@@ -320,7 +320,7 @@ func (l *look) found(c comparison, i inquiry, canary, stable tally.Counted) (out
 		o.reason, o.message = l.tooFew(c, step.canary, o.newest)
 	case step.stable.Total == 0 && !l.young():
 		o.step, o.reason = v1alpha1.VerdictInconclusive, ReasonNoControl
-		o.message = "nothing was counted of the stable version in this step, so there is nothing to compare with"
+		o.message = "the stable version has counted nothing in this step, so there is nothing to compare with"
 	default:
 		o.reason, o.message = ReasonNotProven, c.seenText(worst, seen)+c.unsureText(seen, i.Suspected())
 	}

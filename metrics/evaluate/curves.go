@@ -125,7 +125,7 @@ func (l *look) draw(ctx context.Context, source metrics.Source, template metrics
 			return err
 		}
 		if into.What = "slow events"; len(c.Bounds) == 0 {
-			into.Missing = "there are no durations of the stable version yet, by which events are slow"
+			into.Missing = "the stable version has no durations yet, so Weir cannot choose a threshold"
 			return nil
 		}
 		return l.drawCounts(ctx, source, c, into)
@@ -168,7 +168,7 @@ func (l *look) drawCounts(ctx context.Context, source metrics.Source, c comparis
 			return err
 		}
 		if len(g.Bounds) == 0 && len(c.Bounds) > 0 {
-			into.Missing = "the histograms of the two versions have other buckets"
+			into.Missing = "the histograms of the two versions have different buckets"
 			return nil
 		}
 		c, canary, stable = g.comparison, g.canary, g.stable
@@ -261,7 +261,7 @@ func (l *look) drawValues(ctx context.Context, source metrics.Source, template m
 	into.Limit = Limit{Fixed: &test.limit.value, IsLowest: test.limit.bad(test.limit.value - 1)}
 	last := l.lastLook(test)
 	if last < 1 {
-		into.Missing = "the first look is still to come"
+		into.Missing = "there is no measurement yet"
 		return nil
 	}
 	each := (last-1)/MostWindows + 1

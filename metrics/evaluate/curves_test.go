@@ -127,9 +127,9 @@ func TestCurvesMissing(t *testing.T) {
 		want   string
 	}{
 		"NoPod":       {world{pods: stable}, errorRate("1%"), 60, "the canary has no pod yet"},
-		"NoHistogram": {world{pods: stable}, slowness(), 60, "there are no durations"},
+		"NoHistogram": {world{pods: stable}, slowness(), 60, "has no durations yet"},
 		"Away":        {world{pods: stable, err: away}, latency(), 60, "the source does not answer"},
-		"Early":       {world{pods: stable}, latency(), 5, "the first look is still to come"},
+		"Early":       {world{pods: stable}, latency(), 5, "there is no measurement yet"},
 		"Invalid":     {world{pods: stable}, errorRate("a lot"), 60, "is not a percentage"},
 	} {
 		t.Run(name, func(t *testing.T) {

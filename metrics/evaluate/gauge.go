@@ -80,7 +80,7 @@ type gauge struct {
 
 // tooFewPods explains why pods are not compared.
 func tooFewPods(canary, stable int) string {
-	return fmt.Sprintf("too few pods with a level above zero to compare: %d, and %d of the stable version, where it takes %d and %d",
+	return fmt.Sprintf("too few pods with a level above zero to compare: %d, and %d of the stable version; the minimum is %d and %d",
 		canary, stable, judge.FewestCanaries, judge.FewestStables)
 }
 
@@ -139,7 +139,7 @@ func (l *look) levelless(ctx context.Context, source metrics.Source, g gauge) (o
 // less is worse is none, and waits for somebody to look.
 func (l *look) zeros(g gauge, canary, stable []float64, at time.Time) outcome {
 	c, s := slices.Max(canary), slices.Max(stable)
-	o := l.noControl(fmt.Sprintf("up to %s, stable up to %s: there are no multiples of zero, so use a Condition", quantity(c), quantity(s)))
+	o := l.noControl(fmt.Sprintf("up to %s, stable up to %s: a relative tolerance cannot apply to zero, so use a Condition", quantity(c), quantity(s)))
 	if g.worse == v1alpha1.WorseLower {
 		o.passAt, o.soonest = time.Time{}, time.Time{}
 	}

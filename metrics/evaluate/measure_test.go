@@ -26,11 +26,11 @@ func TestCountedOtherwise(t *testing.T) {
 		// unknown says that it is not known when the step could pass.
 		unknown bool
 	}{
-		"Label":      {reason: "no request of a canary that renamed the label is a bad one", canary: renamed, metric: errorRate(""), value: noData, word: string(metrics.NoSeries), message: "the counters of the canary have no label code, by which bad selects", unknown: true},
+		"Label":      {reason: "no request of a canary that renamed the label is a bad one", canary: renamed, metric: errorRate(""), value: noData, word: string(metrics.NoSeries), message: "the counters of the canary have no label code, but bad selects", unknown: true},
 		"LabelLimit": {reason: "with a limit as well", canary: renamed, metric: errorRate("1%"), value: noData, word: string(metrics.NoSeries), message: "have no label code", unknown: true},
 		"ErrorLabel": {reason: "a label that only errors have is not missing", canary: good, metric: byError, value: pass, word: ReasonMetricsPassed},
-		"Name":       {reason: "a canary that renamed the counter gets its share of the requests", canary: idle("canary-1"), metric: errorRate(""), weight: 1000, value: inconclusive, word: ReasonNoRequests, message: "0 events where its share of the traffic lets one expect 5883: does the canary count them by another name", unknown: true},
-		"NameLimit":  {reason: "with a limit as well", canary: idle("canary-1"), metric: errorRate("1%"), weight: 1000, value: inconclusive, word: ReasonNoRequests, message: "by another name", unknown: true},
+		"Name":       {reason: "a canary that renamed the counter gets its share of the requests", canary: idle("canary-1"), metric: errorRate(""), weight: 1000, value: inconclusive, word: ReasonNoRequests, message: "0 events where its share of the traffic should give 5883: check that callers reach the canary", unknown: true},
+		"NameLimit":  {reason: "with a limit as well", canary: idle("canary-1"), metric: errorRate("1%"), weight: 1000, value: inconclusive, word: ReasonNoRequests, message: "the same metric name", unknown: true},
 		"NoWeight":   {reason: "where nobody knows its share it has no requests", canary: idle("canary-1"), metric: errorRate(""), value: inconclusive, word: ReasonNoRequests, message: "no request yet"},
 		"Small":      {reason: "nor is one missed that gets next to no traffic", canary: idle("canary-1"), metric: errorRate(""), weight: 1, value: inconclusive, word: ReasonNoRequests, message: "no request yet"},
 	} {

@@ -199,7 +199,7 @@ func (l *look) unlessStable(ctx context.Context, source metrics.Source, test rat
 		o.message = seenText(test.text, found) + ": the next scrape tells whether the stable version breaks the limit, too"
 	default:
 		o, _ = l.judgeLimit(test, canary, events)
-		o.message += ", besides when the stable version broke it, too"
+		o.message += ", not counting the time when the stable version also broke it"
 	}
 	return o, nil
 }
@@ -222,7 +222,7 @@ func (l *look) scraped(m measure, stable tally.Counted) time.Time {
 func (l *look) few(bad, total float64, newest time.Time) (reason, message string) {
 	switch {
 	case total > 0:
-		return ReasonFewRequests, fmt.Sprintf("%s bad of %s, too few to say anything: %d are needed at least",
+		return ReasonFewRequests, fmt.Sprintf("%s bad of %s, too few for a verdict: %d or more are needed",
 			count(bad), count(total), judge.MinTotal)
 	case !newest.IsZero() && !newest.After(l.request.StepStart):
 		return ReasonNotSeenYet, "no scrape in this step yet"
@@ -313,9 +313,9 @@ func (l *look) unseen(c coverage, pods int) *outcome {
 func (l *look) unheard(m measure, party tally.Party, f tally.Freshness) *outcome {
 	switch {
 	case f.Newest.IsZero() && l.early(l.begin()):
-		return new(l.inconclusive(ReasonNotSeenYet, "nothing that carries the traffic has counted a request yet"))
+		return new(l.inconclusive(ReasonNotSeenYet, "no proxy has counted a request yet"))
 	case f.Newest.IsZero():
-		return new(l.noData(metrics.NoSeries, fmt.Sprintf("the source has no series %s: are the proxies of the callers, and gateways, in the mesh and scraped?",
+		return new(l.noData(metrics.NoSeries, fmt.Sprintf("the source has no series %s: check that callers and gateways are in the mesh, and that their proxies are scraped",
 			party.Describe(m.Total)), time.Time{}))
 	}
 	return l.stale(f.Newest, tally.MaxAge(f.Interval))

@@ -65,7 +65,7 @@ func (l *look) counters(signal v1alpha1.Signal) (*metrics.RequestCounters, error
 	if l.request.Requests == nil {
 		return nil, &metrics.Error{
 			Failure: metrics.NoSeries,
-			Message: fmt.Sprintf("signal %s: nothing that counts requests has taken the routes yet", signal),
+			Message: fmt.Sprintf("signal %s: no mesh that counts requests has accepted the routes yet", signal),
 		}
 	}
 	return l.request.Requests, nil

@@ -59,7 +59,7 @@ func (s sight) unseen(ctx context.Context, selector promql.Selector, histogram b
 	if err != nil {
 		return "", false, err
 	}
-	text := fmt.Sprintf("the source scrapes the pods, and has no series %s of them: ", selector)
+	text := fmt.Sprintf("the pods are scraped, but have no series %s: ", selector)
 	if like := alike(selector.Name(), names, histogram); like != "" {
 		return text + "is it " + like + "?", slipped(selector.Name(), like), nil
 	}

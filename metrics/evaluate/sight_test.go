@@ -30,7 +30,7 @@ func TestMistyped(t *testing.T) {
 		"HealthyLimit": {reason: "nor with a limit", bad: `requests_total{code=~"5.."}`, total: "requests_total", limit: "1%", value: pass},
 		"HealthyLabel": {reason: "nor by a label that only failures have", bad: `requests_total{error!=""}`, total: "requests_total", value: pass},
 		"HealthyApart": {reason: "nor by a counter of its own, which comes with the first failure", bad: "panics_total", total: "requests_total", value: pass},
-		"Total":        {reason: "a letter is missing", bad: `request_total{code=~"5.."}`, total: "request_total", value: noData, message: "error-rate: the source scrapes the pods, and has no series request_total of them: is it requests_total?"},
+		"Total":        {reason: "a letter is missing", bad: `request_total{code=~"5.."}`, total: "request_total", value: noData, message: "error-rate: the pods are scraped, but have no series request_total: is it requests_total?"},
 		"TotalLimit":   {reason: "with a limit, too", bad: `request_total{code=~"5.."}`, total: "request_total", limit: "1%", value: noData, message: "is it requests_total?"},
 		"TotalLabel":   {reason: "all requests are selected by a label that there is not", bad: `requests_total{app="web",code=~"5.."}`, total: `requests_total{app="web"}`, value: noData, message: "no series of requests_total has the label app"},
 		"Bad":          {reason: "it is missing in one of two selectors", bad: `request_total{code=~"5.."}`, total: "requests_total", value: noData, message: "bad: the source has no series request_total: is it requests_total?"},

@@ -118,14 +118,14 @@ func TestSignal(t *testing.T) {
 		"NewJob":    {reason: "nor that of one that a second job begins to scrape: its series are new, its counters are not", series: []metrics.Series{stable, good, sent("a", "web", "job=second code=200", 30, 6500, 7000), sent("a", "web-canary", "job=second code=500", 30, 900, 900)}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
 		"Callers":   {reason: "the callers are one", series: []metrics.Series{stable, good, sent("b", "web", "code=200", 0, 10, 20, 30, 40), sent("b", "web-canary", "code=500", 30, 25, 50)}, at: 46, value: fail, word: ReasonLimitExceeded, message: "50 bad of 450", canary: "50/450"},
 		"Idle":      {reason: "the proxies are scraped, and sent nothing to the canary", series: []metrics.Series{stable}, at: 46, value: inconclusive, word: ReasonNoRequests, message: "no request yet", canary: "0/0"},
-		"NotYet":    {reason: "no proxy has been scraped yet", at: 46, value: inconclusive, word: ReasonNotSeenYet, message: "nothing that carries the traffic has counted a request yet"},
+		"NotYet":    {reason: "no proxy has been scraped yet", at: 46, value: inconclusive, word: ReasonNotSeenYet, message: "no proxy has counted a request yet"},
 		"Nothing": {
 			reason: "no proxy is scraped: the message says what was asked for", at: 200, value: noData, word: string(metrics.NoSeries),
-			message: `no series http_answers_total{side="caller",backend_namespace="shop",backend=~"web|web-canary"} or grpc_answers_total{backend_namespace="shop",backend=~"web|web-canary"}: are the proxies`,
+			message: `no series http_answers_total{side="caller",backend_namespace="shop",backend=~"web|web-canary"} or grpc_answers_total{backend_namespace="shop",backend=~"web|web-canary"}: check that callers and gateways are in the mesh`,
 		},
 		"Stale":     {reason: "the proxies are no longer scraped", series: []metrics.Series{stable, good}, at: 200, value: noData, word: string(metrics.StaleData), message: "2m35s old"},
 		"StaleFail": {reason: "evidence stands", series: []metrics.Series{stable, sent("a", "web-canary", "code=500", 15, 50, 90)}, at: 200, value: fail, word: ReasonLimitExceeded},
-		"Unknown":   {reason: "who carries the traffic is not known yet", unknown: true, at: 46, value: noData, word: string(metrics.NoSeries), message: "signal RequestErrors: nothing that counts requests has taken the routes yet"},
+		"Unknown":   {reason: "who carries the traffic is not known yet", unknown: true, at: 46, value: noData, word: string(metrics.NoSeries), message: "signal RequestErrors: no mesh that counts requests has accepted the routes yet"},
 		"NoService": {reason: "no Service tells the canary's requests", services: []string{}, at: 46, value: inconclusive, word: ReasonNotSeenYet, message: "the canary has no Service yet"},
 	}
 	for name, tc := range cases {

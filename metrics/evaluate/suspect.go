@@ -50,7 +50,7 @@ func suspectSelector(text v1alpha1.Selector, at *field.Path) field.ErrorList {
 	errs := suspectPatterns(s, at)
 	for _, c := range s.Conditions() {
 		if ofService(c) {
-			errs = append(errs, suspect(at, "%s may be the name of the Service, which is another one for the new version: leave it out, since Weir selects the pods of each version by itself", c.Label))
+			errs = append(errs, suspect(at, "%s may be the name of the Service, and the new version has a different Service: remove it, because Weir selects the pods of each version", c.Label))
 		}
 	}
 	return errs
@@ -113,7 +113,7 @@ func suspectQuery(query string, at *field.Path) field.ErrorList {
 		}
 	}
 	if !slices.Contains(promql.Placeholders(query), "canaryPods") && promql.Counts(query) {
-		errs = append(errs, suspect(at, `the query counts what both versions do, so that a bad version hardly shows in it, and an outage of both looks like its fault: add pod=~"{{canaryPods}}" to its selectors%s, or use type Ratio, which compares the versions`, narrowed(query)))
+		errs = append(errs, suspect(at, `the query counts both versions, so it hides a bad canary and blames the canary for shared outages: add pod=~"{{canaryPods}}" to its selectors%s, or use type Ratio, which compares the versions`, narrowed(query)))
 	}
 	for _, d := range promql.Divisions(query) {
 		if narrower(d) && !promql.Alternative(d.Dividend) {

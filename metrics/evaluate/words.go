@@ -56,7 +56,7 @@ func seenText(limit string, f judge.Finding) string {
 func failedText(limit string, f judge.Finding, alpha float64) string {
 	text := seenText(limit, f)
 	if low := judge.LowerBound(f.Bad, f.Total, alpha); low > 0 {
-		text += fmt.Sprintf(", at least %s for certain", percent(low))
+		text += fmt.Sprintf(", at least %s after allowing for chance", percent(low))
 	}
 	return text
 }
@@ -161,7 +161,7 @@ const mostTimes = 100
 // worseText explains a failure. The canary is so many times as bad at least. The first
 // sentence is what stands where there is little room.
 func (c comparison) worseText(question int, seen sides, least float64, culprit string) string {
-	text := fmt.Sprintf("%s. That is at least %s times as many for certain, %s times are tolerated",
+	text := fmt.Sprintf("%s. That is at least %s times as many after allowing for chance; %s times is tolerated",
 		c.seenText(question, seen), atLeast(least), number(c.tolerated.Relative))
 	if culprit != "" {
 		text += ". Nearly all are from " + culprit
@@ -187,15 +187,15 @@ func (c comparison) unsureText(seen sides, suspected bool) string {
 	difference := ""
 	if seen.canary.Bad > 0 && seen.stable.Bad > 0 {
 		times := seen.canary.Bad / seen.canary.Total * seen.stable.Total / seen.stable.Bad
-		difference = fmt.Sprintf(" (%s times as many, %s times are tolerated)", strconv.FormatFloat(times, 'g', 2, 64), number(c.tolerated.Relative))
+		difference = fmt.Sprintf(" (%s times as many, %s times is tolerated)", strconv.FormatFloat(times, 'g', 2, 64), number(c.tolerated.Relative))
 	}
 	if suspected {
-		return ": it looks worse, but pods differ, so that takes more evidence" + difference
+		return ": it looks worse, but pods vary, so a verdict needs more data" + difference
 	}
 	if seen.canary.Bad*seen.stable.Total > c.tolerated.Relative*seen.stable.Bad*seen.canary.Total+c.tolerated.Absolute*seen.canary.Total*seen.stable.Total {
 		return ": worse, which may be chance" + difference
 	}
-	return ": no sign of a fault, but too few for a pass"
+	return ": no sign of a fault, but a pass needs more data"
 }
 
 // lonersText names the pods that a verdict leaves out, the worst first.
@@ -215,11 +215,11 @@ func (l *look) tooFew(c comparison, seen judge.Counts, newest time.Time) (reason
 	case c.PerTime && seen.Total < judge.MinTotal:
 		return ReasonNotSeenYet, "the pods have not been seen for long enough in this step"
 	case seen.Total == 0 && len(c.Bounds) > 0:
-		return ReasonNoRequests, "the canary has no histogram yet, as without requests"
+		return ReasonNoRequests, "the canary has no histogram yet, probably because it has had no requests"
 	case seen.Total < judge.MinTotal:
 		return l.few(seen.Bad, seen.Total, newest)
 	}
-	return ReasonFewRequests, fmt.Sprintf("%s so far, but what pods do in their first %s does not count", count(seen.Total), brief(l.request.WarmUp))
+	return ReasonFewRequests, fmt.Sprintf("%s so far, but a pod's first %s does not count", count(seen.Total), brief(l.request.WarmUp))
 }
 
 // brief prints a time without parts that are zero: 2m, not 2m0s.

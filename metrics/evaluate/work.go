@@ -19,7 +19,7 @@ func (l *look) unlessIdle(m measure, o outcome, canary, stable tally.Counted) ou
 	others *= float64(len(all.Names)) / float64(len(chosen.Names))
 	work := evidence.Work{Canary: events, Total: events + others}
 	if events == 0 && !l.young() && o.step != v1alpha1.VerdictPass && l.mostWork(len(chosen.Names), stable) {
-		idle := l.inconclusive(ReasonNoWork, "the canary has counted nothing in this step, while most stable pods have: does no work reach it (more consumers than partitions, connections that last), or does it count by another name?")
+		idle := l.inconclusive(ReasonNoWork, "the canary has counted nothing in this step, while most stable pods have: check for more consumers than partitions, long-lived connections, or a renamed metric")
 		idle.newest, idle.canary, idle.stable, idle.next = o.newest, o.canary, o.stable, o.next
 		o = idle
 	}

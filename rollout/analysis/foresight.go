@@ -59,7 +59,7 @@ func (s *TemplateStatus) foresee(ctx context.Context, obj client.Object, spec *v
 		default:
 			ready.Reason = reasonUnseen
 		}
-		ready.Message = fmt.Sprintf("metric %s finds nothing of %s/%s: %s", blind.Metric, u.namespace, u.workload, blind.Why)
+		ready.Message = fmt.Sprintf("metric %s finds no data for %s/%s: %s", blind.Metric, u.namespace, u.workload, blind.Why)
 		return foreseePace, nil
 	}
 	return again, nil

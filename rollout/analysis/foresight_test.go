@@ -51,7 +51,7 @@ func TestForesee(t *testing.T) {
 		return v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Bad: bad, Total: total}}}}
 	}
 	up, requests := map[string]string{"__name__": "up"}, map[string]string{"__name__": "requests_total", "code": "200"}
-	const usable = "True Usable every query can be parsed and the source is there"
+	const usable = "True Usable all queries are valid and the MetricSource exists"
 	using := func(stage v1alpha1.Stage) *v1alpha1.Rollout {
 		r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"}}
 		r.Spec.WorkloadRef.Name = "web"
@@ -70,10 +70,10 @@ func TestForesee(t *testing.T) {
 		again  time.Duration
 	}{
 		"Sound":     {reason: "no request has failed yet", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: usable, again: soundPace},
-		"Name":      {reason: "a letter is missing", spec: ratio(`request_total{code=~"5.."}`, "request_total"), series: []map[string]string{up, requests}, want: "False NothingToFind metric errors finds nothing of shop/web: the source scrapes the pods, and has no series request_total of them: is it requests_total?", again: foreseePace},
-		"Label":     {reason: "the label has another name", spec: ratio(`requests_total{status=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds nothing of shop/web: no series of requests_total has the label status: write code=~"5.."`, again: foreseePace},
-		"Query":     {reason: "a pattern behind an equals sign in a query", spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`max(requests_total{code="5.."})`)}, series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds nothing of shop/web: no series of requests_total can match code="5..": write code=~"5.."`, again: foreseePace},
-		"NoRequest": {reason: "a new service has no series, perhaps", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up}, want: "True NothingFoundYet metric errors finds nothing of shop/web: the source scrapes the pods, and has no series requests_total of them: is the name right?", again: foreseePace},
+		"Name":      {reason: "a letter is missing", spec: ratio(`request_total{code=~"5.."}`, "request_total"), series: []map[string]string{up, requests}, want: "False NothingToFind metric errors finds no data for shop/web: the pods are scraped, but have no series request_total: is it requests_total?", again: foreseePace},
+		"Label":     {reason: "the label has another name", spec: ratio(`requests_total{status=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total has the label status: write code=~"5.."`, again: foreseePace},
+		"Query":     {reason: "a pattern behind an equals sign in a query", spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`max(requests_total{code="5.."})`)}, series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total can match code="5..": write code=~"5.."`, again: foreseePace},
+		"NoRequest": {reason: "a new service has no series, perhaps", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up}, want: "True NothingFoundYet metric errors finds no data for shop/web: the pods are scraped, but have no series requests_total: is the name right?", again: foreseePace},
 		"Unscraped": {reason: "of pods that are not scraped nothing is known", spec: ratio("x", "y"), want: usable, again: foreseePace},
 		"Releasing": {reason: "a release looks for itself", spec: ratio("x", "y"), series: []map[string]string{up}, stage: v1alpha1.StageProgressing, want: usable, again: foreseePace},
 		"Unused":    {reason: "nobody uses it", spec: ratio("x", "y"), series: []map[string]string{up}, unused: true, want: usable, again: foreseePace},

@@ -93,7 +93,7 @@ func (s *TemplateStatus) ready(ctx context.Context, obj client.Object, spec *v1a
 	case wrong != "":
 		ready.Reason, ready.Message = reasonNoSource, wrong
 	default:
-		ready.Status, ready.Reason, ready.Message = metav1.ConditionTrue, reasonUsable, "every query can be parsed and the source is there"
+		ready.Status, ready.Reason, ready.Message = metav1.ConditionTrue, reasonUsable, "all queries are valid and the MetricSource exists"
 		if odd := evaluate.Suspect(*spec, field.NewPath("spec")); len(odd) > 0 {
 			ready.Message = odd[0].Field + ": " + odd[0].Detail
 		}

@@ -22,7 +22,7 @@ func TestMistyped(t *testing.T) {
 		bad, total v1alpha1.Selector
 		message    string
 	}{
-		"name":  {`http_request_total{code=~"5.."}`, "http_request_total", "no series http_request_total of them: is it http_requests_total?"},
+		"name":  {`http_request_total{code=~"5.."}`, "http_request_total", "no series http_request_total: is it http_requests_total?"},
 		"equal": {`http_requests_total{code="5.."}`, "http_requests_total", `write code=~"5.."`},
 	} {
 		t.Run(name, func(t *testing.T) {
