@@ -160,6 +160,25 @@ func TestChangeCalls(t *testing.T) {
 	})
 }
 
+// TestConfirmedFailureCalls: the rollback must not wait once a second pod confirms a failure.
+func TestConfirmedFailureCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fails := says(v1alpha1.VerdictFail, time.Second)
+		lone := func(r metrics.Request) (metrics.Verdict, error) {
+			v, err := fails(r)
+			v.Lone = true
+			return v, err
+		}
+		r, _, calls := start(t, &script{next: []func(metrics.Request) (metrics.Verdict, error){lone, fails}}, names{})
+		r.Follow(web, subject(metrics.Request{Release: 3, CanaryRevision: "w1"}))
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		if got := calls(); got != 2 {
+			t.Errorf("got %d calls, want 2", got)
+		}
+	})
+}
+
 func TestNewStepIsLookedAtAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){says(v1alpha1.VerdictPass, time.Minute)}}

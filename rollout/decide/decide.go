@@ -105,6 +105,9 @@ type decider struct {
 	waiting Waiting
 	wakeAt  time.Time
 	gates   []gate.Gate
+	// deferred says that the analysis has failed, but a second pod may still clear the version. The
+	// step does not end meanwhile, even if its gates have passed.
+	deferred bool
 }
 
 // newDecider derives what decisions need from the input.

@@ -176,7 +176,7 @@ func (d *decider) awaitNews() bool {
 // by itself, and is not worth a write. Its numbers are while the step waits, once a minute.
 func (d *decider) awaitEvidence() bool {
 	v, a, g := d.stepVerdict(), &d.st.Analysis, gate.Awaited(d.gates)
-	if v == nil || g == nil && !d.in.Rollout.Spec.Analysis.Reports() {
+	if v == nil || g == nil && !d.deferred && !d.in.Rollout.Spec.Analysis.Reports() {
 		return false
 	}
 	// For how long the step waits is recorded when it can be told for the first time. Later
@@ -184,7 +184,7 @@ func (d *decider) awaitEvidence() bool {
 	first := g != nil && d.waiting.Reason == WaitAnalysis && a.EstimatedTime == nil && g.Expected != nil && g.Expected.Sub(d.in.Now) > shortWait
 	shown := d.st.Release.VerifiedAt.Add(shortWait)
 	if d.shownVerdict(v) == a.Verdict && words.Clip(v.Reason, maxReason) == a.Reason && !first {
-		if g == nil || a.WindowEnd == nil || !gate.Second(v.WindowEnd).After(a.WindowEnd.Time) { // As it is recorded, in whole seconds.
+		if g == nil && !d.deferred || a.WindowEnd == nil || !gate.Second(v.WindowEnd).After(a.WindowEnd.Time) { // As it is recorded, in whole seconds.
 			return false
 		}
 		shown = a.WindowEnd.Add(freshFor)

@@ -46,7 +46,9 @@ func (d *decider) guard() {
 	if d.stage == v1alpha1.StageAdopting {
 		return
 	}
-	d.askSecondPod()
+	if d.verdict != nil && d.verdict.Lone {
+		d.askSecondPod()
+	}
 	if d.isLate() && !d.overdue() {
 		d.edit().Release.Deadline = d.deadline
 	}
@@ -119,33 +121,6 @@ func (d *decider) ending() ending {
 		return ending{cause: v1alpha1.CauseDeadlineExceeded, live: true, message: d.overdueText()}
 	}
 	return ending{}
-}
-
-// secondPodTime is how long a release that fails for its only pod waits for a second one, and
-// for what that shows.
-const secondPodTime = 5 * time.Minute
-
-// mayClear reports whether a second pod may clear the version of a failure that rests on one
-// pod alone, which may be on a bad node. Without routes one more pod is more exposure.
-func (d *decider) mayClear() bool {
-	if !d.verdict.Lone || !d.routed || d.stage != v1alpha1.StageProgressing || d.in.Target.Replicas < 2 {
-		return false
-	}
-	asked := d.st.Release.SecondPodAt
-	return asked == nil || d.in.Now.Before(asked.Add(secondPodTime))
-}
-
-// askSecondPod records that the release wants a second pod before it fails for the first.
-func (d *decider) askSecondPod() {
-	v := d.verdict
-	if v == nil || v.Value != v1alpha1.VerdictFail || d.in.Rollout.Spec.Analysis.Reports() {
-		return // Else the release would have ended, were it not for the second pod.
-	}
-	if d.st.Release.SecondPodAt == nil {
-		d.edit().Release.SecondPodAt = micro(d.in.Now)
-		d.event(EventNormal, "SecondPod", "AskSecondPod", "The only canary pod looks worse than stable. Weir starts a second pod to rule out a bad node. "+v.Message)
-	}
-	d.wake(d.st.Release.SecondPodAt.Add(secondPodTime))
 }
 
 // isLate reports whether the recorded deadline has passed and the release is not where it

@@ -59,7 +59,10 @@ func (d *decider) planWalking() {
 		// of them, for instance after a scale-up, only keep the step from ending.
 		case d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview()):
 			return
-		case (!d.outage || !d.passesForOutage()) && !d.awaitGates():
+		case (!d.outage || !d.passesForOutage()) && !d.awaitGates(), d.deferred:
+			if d.deferred {
+				d.awaitSecondPod()
+			}
 			d.keepUp()
 			d.startJobs() // The API server may refuse them, and then the pass ends.
 			return
@@ -211,7 +214,7 @@ func (d *decider) keepUp() {
 	}
 	switch size := d.size(); {
 	case c.Size < size && c.Stamp >= d.st.Record.TermSeq:
-		d.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: size, Raise: true, Why: "the workload was scaled up"})
+		d.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: size, Raise: true, Why: "the step needs more pods"})
 	case c.Size > size:
 		d.shrink(size)
 	}

@@ -77,6 +77,12 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 
 // nextOfGates says what would open the gates of the current step.
 func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
+	if st := &r.Status; st.Release.Stage == v1alpha1.StageProgressing && st.Release.SecondPodAt != nil && st.Analysis.Verdict == v1alpha1.VerdictFail && !r.Spec.Analysis.Reports() {
+		return []string{
+			"The first canary pod is a little worse than stable, and its node may be the cause. If a second pod does well, the release goes on. Otherwise Weir rolls it back.",
+			abortHint(r),
+		}
+	}
 	var lines []string
 	for i := range r.Status.Release.Gates {
 		if line := gateHint(r, &r.Status.Release.Gates[i], now); line != "" {

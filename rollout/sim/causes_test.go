@@ -104,7 +104,7 @@ func (w *World) hasFailed(p *process, a *v1alpha1.Analysis, old *v1alpha1.Rollou
 	for i := range w.ledger.verdicts {
 		s := &w.ledger.verdicts[i]
 		// Before a release fails for the only pod of the canary, another one has its time.
-		alone := s.lone && w.routed() && w.target.at(p.View[kindTarget]).replicas > 1 && stageOf(old) == v1alpha1.StageProgressing && w.Now.Sub(s.at) < 5*time.Minute-tolerance
+		alone := s.lone && w.routed() && w.target.at(p.View[kindTarget]).replicas > 1 && stageOf(old) == v1alpha1.StageProgressing && w.Now.Sub(s.at) < 10*time.Minute-tolerance
 		if s.release == old.Release.Number && s.overall == v1alpha1.VerdictFail && !alone {
 			return true
 		}

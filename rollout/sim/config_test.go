@@ -54,7 +54,8 @@ type Config struct {
 	Idle, Blind bool
 	// Tests says that steps have smoke tests.
 	Tests bool
-	// BadNode says that the first pod of each canary is worse than others, for its node.
+	// BadNode says that the first pod of each canary is worse than others, for its node. It fails
+	// odd releases, and keeps even ones from passing.
 	BadNode bool
 
 	// Weather: how often, out of 1000 events, each kind of fault or user acts.

@@ -31,7 +31,8 @@
 //	H18 W  a step goes on unproven only after sound data that showed too few requests,
 //	       and after five minutes of exposure
 //	H19 W  an analysis that only reports says once what it would have done
-//	H20 W  a failure that is enforced ends the release in the decision that is shown it
+//	H20 W  a failure that is enforced ends the release in the decision that is shown it,
+//	       or holds its step while a second pod may clear the version
 //	H21 W  no release fails for pods that were taken away: by a drained node, an autoscaler
 //	       or a preemption
 //	H23 S  at rest people are told of the ConfigMap without which the stable version

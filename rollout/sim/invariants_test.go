@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -115,7 +116,10 @@ func (w *World) checkActs(in *decide.Input, d *decide.Decision) {
 	if d.Status != nil {
 		after = d.Status
 	}
-	if asked := after.Release.SecondPodAt; v.Lone && asked != nil && in.Now.Sub(asked.Time) < 5*time.Minute {
+	if asked := after.Release.SecondPodAt; v.Lone && asked != nil && in.Now.Sub(asked.Time) < 10*time.Minute {
+		if slices.ContainsFunc(d.Events, func(e decide.Event) bool { return e.Reason == "StepStarted" }) {
+			w.violate("H20", "release %d advances before a second pod has cleared it", st.Release.Number)
+		}
 		return
 	}
 	if d.Status == nil || d.Status.Release.Number == st.Release.Number && walks(d.Status) {

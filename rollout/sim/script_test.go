@@ -275,6 +275,7 @@ var settings = map[string]func(*Config, string){
 		c.Analysis = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "golden"}}, Timeout: v1alpha1.Duration(v)}
 	},
 	"enforcement":  func(c *Config, v string) { c.Analysis.Enforcement = v1alpha1.Enforcement(v) },
+	"bad-node":     func(c *Config, v string) { c.BadNode = v == "yes" },
 	"low-traffic":  func(c *Config, v string) { c.Analysis.OnLowTraffic = v1alpha1.TimeoutAction(v) },
 	"fresh":        func(c *Config, v string) { c.Fresh = v == "true" },
 	"labelled":     func(c *Config, v string) { c.Labelled = v == "true" },

@@ -346,8 +346,12 @@ func (p *process) look() bool {
 	if c := w.sets.live().find(hashNamed(st.Canary.Revision)); c != nil && c.available > 1 {
 		w.ledger.two = true
 	}
-	if w.cfg.BadNode && !w.ledger.two && v.Step == v1alpha1.VerdictPass {
+	switch {
+	case !w.cfg.BadNode || w.ledger.two:
+	case v.Release%2 == 1 && (v.Step == v1alpha1.VerdictPass || v.Step == v1alpha1.VerdictFail):
 		v.Value, v.Step, v.Lone = v1alpha1.VerdictFail, v1alpha1.VerdictFail, true
+	case v.Step == v1alpha1.VerdictPass && w.routed() && w.target.live().replicas > 1:
+		v.Value, v.Step, v.Lone = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, true
 	}
 	v.SoonestPass = w.soonestPass(p, &v)
 	v.PassAt = v.SoonestPass
@@ -359,7 +363,7 @@ func (p *process) look() bool {
 		v.MissingSince, v.Message = faults.Epoch, "no series"
 	}
 	w.ledger.show(&v, w.Now)
-	if p.looked && p.verdict.Release == v.Release && p.verdict.Revision == v.Revision && p.verdict.StepStart.Equal(v.StepStart) && p.verdict.Value == v.Value && p.verdict.Step == v.Step {
+	if p.looked && p.verdict.Release == v.Release && p.verdict.Revision == v.Revision && p.verdict.StepStart.Equal(v.StepStart) && p.verdict.Value == v.Value && p.verdict.Step == v.Step && p.verdict.Lone == v.Lone {
 		p.verdict.PassAt, p.verdict.SoonestPass = v.PassAt, v.SoonestPass // Nobody is called for another estimate.
 		return false
 	}

@@ -1,0 +1,79 @@
+package analysis
+
+import (
+	"strings"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/stage"
+)
+
+// TestSecondPod: when the only canary pod fails a few requests, a second pod decides whether the
+// version is to blame.
+func TestSecondPod(t *testing.T) {
+	t.Parallel()
+	s := open(t, "second-pod", service{rate: rate / 4, past: past / 3}, v1alpha1.RolloutSpec{
+		Analysis: template(t, "second-pod", errorRate("")),
+		Steps:    []v1alpha1.Step{stage.Hold(25, "1h"), stage.Weight(100)},
+	})
+	s.in("BadVersion", func(s *scene) {
+		n := s.releaseToTwoPods("v2", "0.025")
+		s.blames(s.await("the rollback", stage.RolledBack(n)), "errors")
+	})
+	s.in("BadNode", func(s *scene) {
+		n := s.releaseToTwoPods("v3", "0")
+		s.await("the second pod to clear the version", func(r *v1alpha1.Rollout) bool {
+			return atFirstStep(n)(r) && r.Status.Analysis.Verdict != v1alpha1.VerdictFail && !strings.Contains(r.Status.WaitingFor, "second")
+		})
+		s.whySays("errors")
+		_, _, err := s.CLI(s.t.Context(), harness.Admin, "promote", stage.Name)
+		must(s.t, err)
+		s.await("the promotion", stage.Promoted(n))
+	})
+}
+
+// releaseToTwoPods releases a version whose first pod fails 2.5% of its requests. Later pods
+// fail the given share. Each pod reads its share from a ConfigMap, and cannot start without it.
+func (s *scene) releaseToTwoPods(version, later string) int64 {
+	s.t.Helper()
+	s.measure()
+	ctx := s.t.Context()
+	errors := func(share string) *corev1.ConfigMap {
+		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: version}, Data: map[string]string{"ERROR_RATE": share}}
+	}
+	r, err := s.Rollout(ctx)
+	must(s.t, err)
+	n := r.Status.Release.Number + 1
+	must(s.t, s.Admin.Create(ctx, errors("0.025")))
+	must(s.t, s.EditDeployment(ctx, func(d *appsv1.Deployment) {
+		c := &d.Spec.Template.Spec.Containers[0]
+		c.Env = []corev1.EnvVar{{Name: "VERSION", Value: version}, {Name: "EVEN", Value: "true"}}
+		c.EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: version}}}}
+	}))
+	s.await("the first step", atFirstStep(n))
+	must(s.t, s.Admin.Delete(ctx, errors(""))) // The failure takes hundreds of requests to the canary.
+	s.await("the request for a second pod", func(r *v1alpha1.Rollout) bool {
+		return atFirstStep(n)(r) && r.Status.Release.SecondPodAt != nil
+	})
+	s.whySays("a second canary pod", "% bad (")
+	must(s.t, s.Admin.Create(ctx, errors(later)))
+	return n
+}
+
+// whySays checks the output of kubectl weir why.
+func (s *scene) whySays(parts ...string) {
+	s.t.Helper()
+	out, _, err := s.CLI(s.t.Context(), harness.Admin, "why", stage.Name)
+	must(s.t, err)
+	s.t.Log(out)
+	for _, part := range parts {
+		if !strings.Contains(strings.Join(strings.Fields(out), " "), part) {
+			s.t.Errorf("why does not say %q", part)
+		}
+	}
+}
