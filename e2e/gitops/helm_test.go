@@ -36,15 +36,20 @@ type helm struct {
 	values map[string]any
 }
 
-// newHelm makes the chart of the docs, and prepares Helm for a namespace.
-func newHelm(t *testing.T, shop *stage.Shop) *helm {
+// helmFor prepares Helm for a namespace of a cluster.
+func helmFor(t *testing.T, kubeconfig, namespace string) *action.Configuration {
 	t.Helper()
 	flags := genericclioptions.NewConfigFlags(false)
-	kubeconfig := shop.Kubeconfig(harness.Admin)
-	flags.KubeConfig, flags.Namespace = &kubeconfig, &shop.Namespace
+	flags.KubeConfig, flags.Namespace = &kubeconfig, &namespace
 	config := action.NewConfiguration(action.ConfigurationSetLogger(slog.DiscardHandler))
-	must(t, config.Init(flags, shop.Namespace, "secret"))
+	must(t, config.Init(flags, namespace, "secret"))
+	return config
+}
 
+// newHelm makes the chart of the docs, and prepares Helm for the namespace of a shop.
+func newHelm(t *testing.T, shop *stage.Shop) *helm {
+	t.Helper()
+	config := helmFor(t, shop.Kubeconfig(harness.Admin), shop.Namespace)
 	dir, err := chartutil.Create(stage.Name, t.TempDir())
 	must(t, err)
 	template := strings.ReplaceAll(snippet(t, "kind: Rollout\nmetadata:\n  name: {{"), `"web.`, `"`+stage.Name+".")

@@ -82,7 +82,7 @@ func Commands() []*cobra.Command {
 		s.approveCommand(), s.rejectCommand(),
 		s.promoteCommand(), s.abortCommand(), s.retryCommand(),
 		s.pauseCommand(true), s.pauseCommand(false), s.planCommand(),
-		s.checkCommand(), s.restartCommand(), s.letGoCommand(), s.dashboardCommand(),
+		s.checkCommand(), s.restartCommand(), s.letGoCommand(), s.dashboardCommand(), s.applyCRDsCommand(),
 	}
 	for _, c := range commands {
 		s.bindFlags(c)
