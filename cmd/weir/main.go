@@ -42,7 +42,7 @@ func main() {
 func root(program string) *cobra.Command {
 	command := &cobra.Command{
 		Use:           "weir",
-		Short:         "Release new versions step by step, and take back those that fail",
+		Short:         "Release new versions step by step, and roll back those that fail",
 		SilenceErrors: true,
 	}
 	if strings.HasPrefix(filepath.Base(program), "kubectl-") {

@@ -248,7 +248,7 @@ func whyValueless(query string, has func(string) (value, none bool), mistaken fu
 	for _, d := range promql.Divisions(query) {
 		_, none := has(d.Dividend)
 		if divisor, _ := has(d.Divisor); none && divisor {
-			return text + ": its divisor has one, and no event of its dividend was counted yet, as in a service that has never failed; write (DIVIDEND or vector(0)) / DIVISOR, or use type Ratio"
+			return text + ": the dividend has no series yet, which is normal for a service that has never failed; write (DIVIDEND or vector(0)) / DIVISOR, or use type Ratio"
 		}
 	}
 	return unseen

@@ -207,7 +207,7 @@ func (v valued) Values(_ context.Context, _, query string, looks metrics.Looks) 
 func TestValueless(t *testing.T) {
 	const total = `sum(rate(requests_total{pod=~"{{canaryPods}}"}[1m]))`
 	for name, tc := range map[string]struct{ reason, query, failures, message string }{
-		"NoFailure": {"a counter of failures comes with the first one", `100 * sum(rate(requests_total{pod=~"{{canaryPods}}",code=~"50[234]"}[1m])) / ` + total, "50[234]", "no event of its dividend was counted yet, as in a service that has never failed; write (DIVIDEND or vector(0)) / DIVISOR, or use type Ratio"},
+		"NoFailure": {"a counter of failures comes with the first one", `100 * sum(rate(requests_total{pod=~"{{canaryPods}}",code=~"50[234]"}[1m])) / ` + total, "50[234]", "the dividend has no series yet, which is normal for a service that has never failed; write (DIVIDEND or vector(0)) / DIVISOR, or use type Ratio"},
 		"Within":    {"wherever the quotient is", `1 - (sum(rate(requests_total{code=~"5.."}[1m])) / ` + total + `)`, "5..", "write (DIVIDEND or vector(0))"},
 		"Equal":     {"a pattern behind an equals sign selects none", `sum(rate(requests_total{code="5.."}[1m])) / ` + total, "5..", `no series of requests_total can match code="5..": write code=~"5.."`},
 		"Name":      {"nor does a name that does not exist", `max(lag{queue="a"})`, "lag", `no series matches lag{queue="a"}: are the name and the labels right?`},

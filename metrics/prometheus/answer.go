@@ -141,7 +141,7 @@ func (s *Source) translate(ctx context.Context, err error) error {
 	var answer *promv1.Error
 	switch {
 	case ctx.Err() != nil:
-		return unavailable("the look was given up", ctx.Err())
+		return unavailable("the query was cancelled", ctx.Err())
 	case errors.Is(err, errTooLarge):
 		return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the answer is too large: select fewer series"}
 	case errors.Is(err, errPartial):
@@ -167,7 +167,7 @@ func refusal(answer *promv1.Error) error {
 	case promv1.ErrBadData, promv1.ErrExec:
 		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: " + shorten(answer.Msg)}
 	case promv1.ErrClient:
-		return unavailable(shorten(answer.Msg)+" (for 401 and 403 see httpConfigSecretRef, for 404 url)", nil)
+		return unavailable(shorten(answer.Msg)+" (for 401 or 403, check httpConfigSecretRef; for 404, check url)", nil)
 	case promv1.ErrServer:
 		return unavailable(shorten(answer.Msg), nil)
 	default:

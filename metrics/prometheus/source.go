@@ -129,7 +129,7 @@ func checkURL(raw string) error {
 	case err != nil || parsed.Host == "" || parsed.Scheme != "http" && parsed.Scheme != "https":
 		return errors.New("it must be an http or https URL such as http://prometheus.monitoring:9090")
 	case parsed.User != nil:
-		return errors.New("credentials do not belong into the URL: put basic_auth into the Secret of httpConfigSecretRef")
+		return errors.New("credentials do not belong in the URL: put basic_auth into the Secret of httpConfigSecretRef")
 	case parsed.RawQuery != "" || parsed.Fragment != "":
 		return errors.New("it may have no query and no fragment")
 	}
@@ -148,7 +148,7 @@ func (s *Source) Check(ctx context.Context) error {
 		return err
 	}
 	if scalar, ok := value.(*model.Scalar); !ok || scalar.Value != 1 {
-		return &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source computes something else than 1 for 1"}
+		return &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source gives a wrong result for the test query 1"}
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ const grpcRoute = "GRPCRoute"
 func (d dialect) Matched(rule split.Rule, name string, copies []split.Copy, extras *v1alpha1.Extras) (map[string]any, *split.Refusal) {
 	if extras.Fault != nil {
 		return nil, &split.Refusal{
-			Field: split.RulePath(rule, "fault"), Problem: "is no field of Gateway API",
+			Field: split.RulePath(rule, "fault"), Problem: "is not supported by Gateway API",
 			Remedy: "take the fault out of the steps, or use a VirtualService",
 		}
 	}
@@ -72,7 +72,7 @@ func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refu
 		for _, other := range list {
 			if h, _ := other.(map[string]any); isSetCookie(h) {
 				return &split.Refusal{
-					Field: split.RulePath(rule, "backendRefs[].filters"), Problem: "has a Set-Cookie header already, beside which Gateway API takes no other",
+					Field: split.RulePath(rule, "backendRefs[].filters"), Problem: "has a Set-Cookie header already, and Gateway API allows only one",
 				}
 			}
 		}
@@ -96,7 +96,7 @@ func (d dialect) both(rule split.Rule, base map[string]any, m v1alpha1.Match) (m
 	out := runtime.DeepCopyJSON(base)
 	if len(m.QueryParams) > 0 && d.kind == grpcRoute {
 		return nil, &split.Refusal{
-			Field: split.RulePath(rule, "matches[].queryParams"), Problem: "is no field of GRPCRoute",
+			Field: split.RulePath(rule, "matches[].queryParams"), Problem: "is not supported by GRPCRoute",
 			Remedy: "match headers in the steps",
 		}
 	}

@@ -114,7 +114,7 @@ func TestSessionRefused(t *testing.T) {
 		"Three": {reason: "three rules with four of Weir's each are fifteen", edit: many(3)},
 		"Four": {
 			reason: "a fourth is too many", edit: many(4),
-			want: "HTTPRoute/ledger-http: spec.rules: has 4 rules, of which 4 need 4 of Weir's beside each for matches and sessions: a route has at most 16: " +
+			want: "HTTPRoute/ledger-http: spec.rules: has 4 rules, and 4 of them need 4 more each for matches and sessions: a route has at most 16: " +
 				"take sessionAffinity out of spec.traffic, divide the route, or name fewer rules in ruleNames of the Rollout",
 		},
 		"Matches": {
@@ -143,7 +143,7 @@ func TestSessionRefused(t *testing.T) {
 					"add": []any{map[string]any{"name": "set-cookie", "value": "a=b"}},
 				}}}
 			},
-			want: "HTTPRoute/ledger-http: spec.rules[0].backendRefs[].filters: has a Set-Cookie header already, beside which Gateway API takes no other" + remedy,
+			want: "HTTPRoute/ledger-http: spec.rules[0].backendRefs[].filters: has a Set-Cookie header already, and Gateway API allows only one" + remedy,
 		},
 	}
 	for name, tc := range cases {

@@ -47,8 +47,8 @@ func (p policies) attached(ctx context.Context, target providers.Target, _ []*un
 			if isFor(rule, pair.Stable) && hasPolicy(rule) {
 				return &providers.UnsupportedError{
 					Object: destinationRule + "/" + rule.Name, Field: "spec.host",
-					Problem: fmt.Sprintf("has a traffic policy for Service %q that the canary's would be without", pair.Stable),
-					Remedy:  fmt.Sprintf("add a DestinationRule with the same policy for host %q, which may be there before the Service", hostOf(rule.Spec.GetHost(), pair.Canary)),
+					Problem: fmt.Sprintf("has a traffic policy for Service %q that does not apply to the canary", pair.Stable),
+					Remedy:  fmt.Sprintf("add a DestinationRule with the same policy for host %q; you can create it before the Service exists", hostOf(rule.Spec.GetHost(), pair.Canary)),
 				}
 			}
 		}

@@ -46,8 +46,8 @@ func subset(policy bool) func(spec map[string]any) {
 // TestAttachedPolicy: a DestinationRule for the user's Service that the canary's
 // would be without is refused, naming it.
 func TestAttachedPolicy(t *testing.T) {
-	const remedy = `has a traffic policy for Service "cart" that the canary's would be without: add a DestinationRule with the same policy for host `
-	const behind = `, which may be there before the Service`
+	const remedy = `has a traffic policy for Service "cart" that does not apply to the canary: add a DestinationRule with the same policy for host `
+	const behind = `; you can create it before the Service exists`
 	resource := schema.GroupResource{Group: Group, Resource: "destinationrules"}
 	elsewhere := ruleFor("cart.shop.svc.cluster.local")
 	elsewhere.SetNamespace("elsewhere")

@@ -84,7 +84,7 @@ func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refu
 	for name := range at {
 		if strings.EqualFold(name, "Set-Cookie") {
 			return &split.Refusal{
-				Field: split.RulePath(rule, "route[].headers.response.add"), Problem: "has a Set-Cookie header already, beside which a VirtualService takes no other",
+				Field: split.RulePath(rule, "route[].headers.response.add"), Problem: "has a Set-Cookie header already, and a VirtualService allows only one",
 			}
 		}
 	}
@@ -153,7 +153,7 @@ func (dialect) Mirrored(rule split.Rule, copied split.Copy, weight int32) (map[s
 	}
 	if rule.Raw["mirror"] != nil {
 		return nil, &split.Refusal{
-			Field: split.RulePath(rule, "mirror"), Problem: "is there, beside which a VirtualService takes no other mirror",
+			Field: split.RulePath(rule, "mirror"), Problem: "is set, so the VirtualService cannot have another mirror",
 			Remedy: "write it as the first entry of mirrors",
 		}
 	}

@@ -61,7 +61,7 @@ func TestSessionRefused(t *testing.T) {
 				entry := spec["http"].([]any)[0].(map[string]any)["route"].([]any)[0].(map[string]any)
 				entry["headers"] = map[string]any{"response": map[string]any{"add": map[string]any{"set-cookie": "a=b"}}}
 			},
-			want: `VirtualService/shop: spec.http[name="cart"].route[].headers.response.add: has a Set-Cookie header already, beside which a VirtualService takes no other: ` +
+			want: `VirtualService/shop: spec.http[name="cart"].route[].headers.response.add: has a Set-Cookie header already, and a VirtualService allows only one: ` +
 				"take sessionAffinity out of spec.traffic of the Rollout, or leave the rule out of its ruleNames",
 		},
 		"Cookie": {

@@ -100,7 +100,7 @@ func unfollowed(route *unstructured.Unstructured, planned []*v1alpha1.Extras) er
 		for j, filter := range children(rule, "filters") {
 			if kind, _ := filter["type"].(string); !knows(kind) {
 				return refuse(fmt.Sprintf("%s.filters[%d]", at, j),
-					fmt.Sprintf("is a %s, with which Linkerd accepts the route and goes on with the weights that it had", kind), "take the filter out of the route")
+					fmt.Sprintf("is a %s, which makes Linkerd accept the route but ignore new weights", kind), "take the filter out of the route")
 			}
 		}
 		for j, backend := range children(rule, "backendRefs") {

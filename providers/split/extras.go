@@ -220,7 +220,7 @@ func (r *route) refuseExtras(v *view) *Refusal {
 		if other := r.overruled(v, withSession(e, r.session).Matches); other != nil {
 			return &Refusal{
 				Field:   RulePath(other.Rule, r.dialect.Kind().Matches),
-				Problem: fmt.Sprintf("counts before rule %d, but not before the rule for the matches of a step, which asks for more: requests would go there", v.Place),
+				Problem: fmt.Sprintf("takes precedence over rule %d, but would lose requests to the more specific rule that Weir adds for the step's matches", v.Place),
 				Remedy:  "match more headers in it, or take the matches out of the steps",
 			}
 		}

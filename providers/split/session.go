@@ -144,7 +144,7 @@ func (r *route) refuseSession(v *view) *Refusal {
 	if other := r.overruled(v, cookie(r.session, v1alpha1.MatchExact, r.session.Canary())); other != nil {
 		return &Refusal{
 			Field:   RulePath(other.Rule, r.dialect.Kind().Matches),
-			Problem: fmt.Sprintf("counts before rule %d, but not before the rules for its sessions, which match a cookie as well: requests would go there", v.Place),
+			Problem: fmt.Sprintf("takes precedence over rule %d, but would lose requests to that rule's session rules, which also match a cookie", v.Place),
 			Remedy:  "match one header more in it, or take sessionAffinity out of spec.traffic of the Rollout",
 		}
 	}

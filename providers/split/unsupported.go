@@ -61,7 +61,7 @@ func (r *route) tooManyRules(split int) error {
 	if most == 0 || each == 0 || len(r.views)+split*each <= most {
 		return nil
 	}
-	return r.refuse(r.where(), fmt.Sprintf("has %d rules, of which %d need %d of Weir's beside each for matches and sessions: a route has at most %d", len(r.views), split, each, most),
+	return r.refuse(r.where(), fmt.Sprintf("has %d rules, and %d of them need %d more each for matches and sessions: a route has at most %d", len(r.views), split, each, most),
 		"take "+what+", divide the route, or name fewer rules in ruleNames of the Rollout")
 }
 

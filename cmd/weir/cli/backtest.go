@@ -40,13 +40,13 @@ func (s *session) backtestCommand() *cobra.Command {
 	var p past
 	c := &cobra.Command{
 		Use:   "backtest -f TEMPLATE --prometheus URL --namespace NAMESPACE --workload NAME",
-		Short: "Let analysis templates judge past hours, or a release that was",
-		Long: `Let analysis templates judge past hours. Each pod of the workload in turn plays the canary
-against the others. They are of one version, so every failure is a false one, and you see
-how often your template would roll back a version that is no different.
+		Short: "Test analysis templates on past metrics",
+		Long: `Test analysis templates on past metrics. Each pod of the workload takes a turn as the canary.
+All pods run the same version, so every failure is a false alarm. The result shows how
+often your template would roll back a good version.
 
-With --canary-pods and --start one real release is judged again. Nothing is written, and
-the cluster is not asked: only Prometheus is.`,
+With --canary-pods and --start, the command replays one real release instead.
+It only reads from Prometheus, and does not contact the cluster.`,
 		Example: `  kubectl weir backtest -f template.yaml --prometheus http://localhost:9090 -n shop --workload web
   kubectl weir backtest -f template.yaml --prometheus http://localhost:9090 -n shop --workload web \
       --canary-pods 'web-7d9c.*' --start 2026-03-04T12:00:00Z`,
@@ -71,10 +71,10 @@ the cluster is not asked: only Prometheus is.`,
 	flags.StringArrayVarP(&p.files, "filename", "f", nil, "a file or folder with analysis templates, or with a Rollout and its templates, or - for standard input; may be repeated")
 	p.prometheus.bind(flags)
 	flags.StringVarP(&p.subject.Namespace, "namespace", "n", "", "namespace of the workload")
-	flags.StringVar(&p.subject.Workload, "workload", "", "name of the workload; absent: that of the Rollout")
-	flags.StringVar(&p.subject.Pods, "pods", "", "regular expression for the names of its pods; absent: those that a Deployment makes")
+	flags.StringVar(&p.subject.Workload, "workload", "", "name of the workload (default: the Rollout's workload)")
+	flags.StringVar(&p.subject.Pods, "pods", "", "regular expression for the workload's pod names (default: the names that a Deployment generates)")
 	flags.DurationVar(&p.since, "since", 24*time.Hour, "how far to go back")
-	flags.DurationVar(&p.length, "length", 30*time.Minute, "how long each release is")
+	flags.DurationVar(&p.length, "length", 30*time.Minute, "duration of each release")
 	flags.StringVar(&p.canary, "canary-pods", "", "regular expression for the pods of the new version in a real release, with --start")
 	flags.StringVar(&p.start, "start", "", "when that release began, such as 2026-03-04T12:00:00Z")
 	flags.VarP(&p.out, "output", "o", "json or yaml")
@@ -96,11 +96,11 @@ func (p *past) complete() error {
 	case p.length < time.Minute:
 		return errors.New("--length must be at least 1m")
 	case p.since < p.length:
-		return errors.New("--since must be as long as --length at least")
+		return errors.New("--since must be at least as long as --length")
 	}
 	for flag, pattern := range map[string]string{"--pods": p.subject.Pods, "--canary-pods": p.canary} {
 		if _, err := regexp.Compile(pattern); err != nil {
-			return fmt.Errorf("%s is no regular expression: %w", flag, err)
+			return fmt.Errorf("%s is not a valid regular expression: %w", flag, err)
 		}
 	}
 	return nil
@@ -146,14 +146,14 @@ func (p *past) judgedBy(all *found, notes io.Writer) error {
 		p.subject.Workload = cmp.Or(p.subject.Workload, r.Spec.WorkloadRef.Name)
 		p.subject.Templates, err = analysed(r, all.templateIn(r.Namespace))
 	default:
-		err = errors.New("there are several Rollouts in the files: name those of one")
+		err = errors.New("the files contain several Rollouts: pass only one")
 	}
 	if err != nil {
 		return err
 	}
 	p.subject.Templates, err = countedByPods(p.subject.Templates, notes)
 	if err == nil && p.subject.Workload == "" {
-		err = errors.New("--workload is missing: name the workload whose pods are to be judged")
+		err = errors.New("--workload is missing: name the workload to test")
 	}
 	return err
 }
@@ -166,14 +166,14 @@ func countedByPods(templates []metrics.Template, notes io.Writer) ([]metrics.Tem
 		spec.Metrics = slices.DeleteFunc(slices.Clone(spec.Metrics), func(m v1alpha1.Metric) bool {
 			signal := m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != ""
 			if signal {
-				_, _ = fmt.Fprintf(notes, "%s is left out: proxies of a mesh count by Service, and do not tell pods apart\n", m.Name)
+				_, _ = fmt.Fprintf(notes, "%s is left out: mesh proxies count per Service, not per pod\n", m.Name)
 			}
 			return signal
 		})
 		left += len(spec.Metrics)
 	}
 	if left == 0 {
-		return nil, errors.New("there is no metric to judge by: do the files have an analysis template with counters of the pods?")
+		return nil, errors.New("there is no metric to test: pass an analysis template that uses the pods' own metrics")
 	}
 	return templates, nil
 }

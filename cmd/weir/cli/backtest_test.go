@@ -172,7 +172,7 @@ func TestBacktest(t *testing.T) {
 	if err := printBacktest(&text, &report); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"24 times a pod of web played the canary", "It was rolled back", "errors   ", "Rolled back soonest:", pods[3].name + " after"} {
+	for _, want := range []string{"In 24 runs, a pod of web acted as the canary", "It was rolled back", "errors   ", "Rolled back soonest:", pods[3].name + " after"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the report lacks %q:\n%s", want, text.String())
 		}
@@ -190,7 +190,7 @@ func TestReplay(t *testing.T) {
 	}{
 		"Bad":  {"a bad release is found again", 10, time.Hour, []string{"Inconclusive", "Fail", "It would have been rolled back after"}},
 		"Good": {"a good one passes", 0, time.Hour, []string{"Inconclusive", "Pass", "It would not have been rolled back."}},
-		"Gone": {"of one whose pods were soon gone nobody knows", 0, 40 * time.Second, []string{"NoData", "Nobody can tell"}},
+		"Gone": {"of one whose pods were soon gone nobody knows", 0, 40 * time.Second, []string{"NoData", "The result is unknown"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -220,12 +220,12 @@ func TestBacktestErrors(t *testing.T) {
 	}{
 		"NoPrometheus": {"what is missing is named", []string{"-n", "shop"}, "--prometheus is missing"},
 		"HalfARelease": {"a release has pods and a beginning", []string{"-n", "shop", "--prometheus", url, "--start", "2026-03-04T12:00:00Z"}, "--canary-pods and --start go together"},
-		"BadPattern":   {"a pattern is a regular expression", []string{"-n", "shop", "--prometheus", url, "--pods", "web-("}, "--pods is no regular expression"},
+		"BadPattern":   {"a pattern is a regular expression", []string{"-n", "shop", "--prometheus", url, "--pods", "web-("}, "--pods is not a valid regular expression"},
 		"NoAnswer":     {"a server that is away is named", []string{"-n", "shop", "--workload", "web", "--prometheus", "http://127.0.0.1:1"}, "cannot ask http://127.0.0.1:1: the source is not available"},
 		"BadURL":       {"an address is that of the flag", []string{"-n", "shop", "--workload", "web", "--prometheus", "localhost:9090"}, "--prometheus: it must be an http or https URL"},
 		"NoWorkload":   {"a template says nothing of a workload", []string{"-n", "shop", "--prometheus", url}, "--workload is missing"},
 		"NoCanary": {"who was there instead is named", []string{"-n", "shop", "--workload", "web", "--prometheus", url, "--canary-pods", "web-x.*", "--start", time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)},
-			"of web there were web-5d9c-abcd0, web-5d9c-abcd1"},
+			"the pods of web were web-5d9c-abcd0, web-5d9c-abcd1"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -16,13 +16,13 @@ const enoughPlays = 30
 
 // printBacktest prints a report for people.
 func printBacktest(w io.Writer, r *backtest.Report) error {
-	text := fmt.Sprintf("%d times a pod of %s played the canary against others of its version, for %s each, from %s to %s. %s",
+	text := fmt.Sprintf("In %d runs, a pod of %s acted as the canary against pods of the same version. Each run covers %s between %s and %s. %s",
 		r.Failed.Plays, r.Workload, plan.Span(r.Length.Duration), clock(r.From), clock(r.To), failures(r))
 	if r.PassedAfter != nil {
-		text += fmt.Sprintf(" It passed %d times, after %s in the median.", r.Passed, plan.Span(r.PassedAfter.Duration))
+		text += fmt.Sprintf(" It passed %d times, after a median of %s.", r.Passed, plan.Span(r.PassedAfter.Duration))
 	}
 	if r.Skipped > 0 {
-		text += fmt.Sprintf(" %s left out: too few pods ran through them.", count(r.Skipped, "stretch was", "stretches were"))
+		text += fmt.Sprintf(" %s skipped because too few pods ran the whole time.", count(r.Skipped, "period was", "periods were"))
 	}
 	if _, err := fmt.Fprintf(w, "%s\n\n", strings.Join(folded(text, textWidth), "\n")); err != nil {
 		return err
@@ -44,9 +44,9 @@ func failures(r *backtest.Report) string {
 		return fmt.Sprintf("It never failed, but fewer than %d runs prove little: use a longer --since.", enoughPlays)
 	}
 	if f.Number == 0 {
-		return fmt.Sprintf("It never failed, so fewer than %s of such releases do, with 95%% certainty.", percent(f.High))
+		return fmt.Sprintf("It never failed. With 95%% confidence, fewer than %s of good releases would.", percent(f.High))
 	}
-	return fmt.Sprintf("It was rolled back %s, which is %s, with 95%% certainty between %s and %s.",
+	return fmt.Sprintf("It was rolled back %s, which is %s (95%% confidence interval: %s to %s).",
 		count(f.Number, "time", "times"), percent(float64(f.Number)/float64(f.Plays)), percent(f.Low), percent(f.High))
 }
 
@@ -93,7 +93,7 @@ func printLooks(w io.Writer, looks []backtest.Look) error {
 	case v1alpha1.VerdictFail:
 		text = "It would have been rolled back after " + plan.Span(last.After.Duration) + "."
 	case v1alpha1.VerdictNoData:
-		text = "Nobody can tell whether it would have been rolled back: data are missing. Did its pods run until then?"
+		text = "The result is unknown because data is missing. Check that the pods ran for the whole --length."
 	default:
 	}
 	_, err := fmt.Fprintf(w, "\n%s\n", text)

@@ -119,9 +119,9 @@ func misuse(cmd *cobra.Command, err error) error {
 // others work, too.
 func shownFlags() map[string]string {
 	return map[string]string{
-		clientcmd.FlagNamespace:   "namespace of the Rollout; absent: that of the context",
-		clientcmd.FlagContext:     "context of the kubeconfig; absent: the current one",
-		clientcmd.FlagImpersonate: "user to act as, where you may impersonate",
+		clientcmd.FlagNamespace:   "namespace of the Rollout (default: the context's namespace)",
+		clientcmd.FlagContext:     "kubeconfig context to use (default: the current context)",
+		clientcmd.FlagImpersonate: "user to impersonate",
 	}
 }
 
@@ -139,7 +139,7 @@ func (s *session) bindFlags(c *cobra.Command) {
 	})
 	c.Flags().AddFlagSet(&connection)
 	c.Flags().StringVar(&s.rules.ExplicitPath, "kubeconfig", "",
-		"path of the kubeconfig; absent: $KUBECONFIG, else ~/.kube/config (kubectl's other flags for connections work, too)")
+		"path to the kubeconfig (default: $KUBECONFIG or ~/.kube/config); kubectl's other connection flags also work")
 	if c.PreRun == nil {
 		c.PreRun = func(cmd *cobra.Command, _ []string) { s.out = cmd.OutOrStdout() }
 	}

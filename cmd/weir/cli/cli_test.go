@@ -85,7 +85,7 @@ func TestErrors(t *testing.T) {
 		"PlanOfWhat": {
 			reason: "a plan is of one Rollout, or of files",
 			args:   []string{"plan", "web", "-f", "web.yaml", "--rate", "5"},
-			want:   "either the NAME of a Rollout in the cluster, or files by -f: see 'weir plan --help'",
+			want:   "either the NAME of a Rollout in the cluster, or files with -f: see 'weir plan --help'",
 		},
 		"PlanWithoutRate": {
 			reason: "nobody knows how many requests there are",
@@ -100,7 +100,7 @@ func TestErrors(t *testing.T) {
 		"PlanWithoutTemplate": {
 			reason: "what a Rollout refers to must be there",
 			args:   []string{"plan", "-f", "../../../docs/examples/08-golden-signals.yaml", "--rate", "5"},
-			want:   "ClusterAnalysisTemplate golden-signals is in none of the files: name its file by -f, too",
+			want:   "ClusterAnalysisTemplate golden-signals is in none of the files: add its file with -f",
 		},
 	}
 	for name, tc := range cases {

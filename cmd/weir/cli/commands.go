@@ -18,13 +18,13 @@ func (s *session) approveCommand() *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "approve NAME GATE",
-		Short: "Approve a gate of the release under way",
+		Short: "Approve a gate of the current release",
 		Args:  takes("NAME", "GATE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.decide(cmd.Context(), args[0], v1alpha1.ActionApprove, args[1], reason)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "why, for the record")
+	c.Flags().StringVar(&reason, "reason", "", "reason to record with the decision")
 	return c
 }
 
@@ -41,7 +41,7 @@ func (s *session) rejectCommand() *cobra.Command {
 			return s.decide(cmd.Context(), args[0], v1alpha1.ActionReject, args[1], reason)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "why, for those who made the change")
+	c.Flags().StringVar(&reason, "reason", "", "reason to show to the authors of the change")
 	return c
 }
 
@@ -49,13 +49,13 @@ func (s *session) promoteCommand() *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "promote NAME",
-		Short: "Skip the steps that are left, with their approvals (a failing analysis still rolls back)",
+		Short: "Skip the remaining steps and their approvals (a failing analysis still rolls back)",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.decide(cmd.Context(), args[0], v1alpha1.ActionPromote, "", reason)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "why, for the record")
+	c.Flags().StringVar(&reason, "reason", "", "reason to record with the decision")
 	return c
 }
 
@@ -63,13 +63,13 @@ func (s *session) retryCommand() *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:   "retry NAME",
-		Short: "Release the version that was rolled back anew, from the first step",
+		Short: "Release the rolled-back version again, from the first step",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.decide(cmd.Context(), args[0], v1alpha1.ActionRetry, "", reason)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "why, for the record")
+	c.Flags().StringVar(&reason, "reason", "", "reason to record with the decision")
 	return c
 }
 
@@ -80,7 +80,7 @@ func (s *session) abortCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "abort NAME",
-		Short: "Roll the release back; with --revert also take its template out of the workload",
+		Short: "Roll the release back; with --revert, also restore the stable template",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if ring, ok := cassandraName(args[0]); ok && revert {
@@ -92,15 +92,15 @@ func (s *session) abortCommand() *cobra.Command {
 			return s.decide(cmd.Context(), args[0], v1alpha1.ActionAbort, "", reason)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "why, for the record")
+	c.Flags().StringVar(&reason, "reason", "", "reason to record with the decision")
 	c.Flags().BoolVar(&revert, "revert", false, "write the stable version's template back into the workload")
 	return c
 }
 
 func (s *session) pauseCommand(pause bool) *cobra.Command {
-	verb, short := "pause", "Hold the release where it is (a rollback is never held up)"
+	verb, short := "pause", "Pause the release at its current step (rollbacks still happen)"
 	if !pause {
-		verb, short = "resume", "Let a paused release go on"
+		verb, short = "resume", "Resume a paused release"
 	}
 	return &cobra.Command{
 		Use:   verb + " NAME",
@@ -176,7 +176,7 @@ func recordDecision(ctx context.Context, c client.Client, namespace string, deci
 func newApproval(ctx context.Context, c client.Client, namespace string, decision v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {
 	review := &authenticationv1.SelfSubjectReview{}
 	if err := c.Create(ctx, review); err != nil {
-		return nil, fmt.Errorf("cannot ask the API server who you are, which an Approval has to say: %w", err)
+		return nil, fmt.Errorf("cannot get your user name, which the Approval needs: %w", err)
 	}
 	decision.Approver = &v1alpha1.Approver{Username: review.Status.UserInfo.Username}
 	return &v1alpha1.Approval{

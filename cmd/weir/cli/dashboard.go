@@ -30,27 +30,27 @@ func (s *session) dashboardCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "dashboard",
-		Short: "Show all releases on a web page on this machine, and decide there",
-		Long: `Show all releases on a web page on this machine, and decide there.
+		Short: "View and control releases on a local web page",
+		Long: `View and control releases on a local web page.
 
-The command prints the URL of the page, and serves it until you press Ctrl+C. The page
-sees and does what you may, with your kubeconfig. Only this machine can reach it, and
+The command prints the page's URL and serves it until you press Ctrl+C. The page uses
+your kubeconfig and has your permissions. It is reachable only from this machine, and
 only with the key in the URL.
 
-The page of a release has plots of its metrics. They come from the Prometheus of the
-default MetricSource, if you may get services/proxy there, or else from --prometheus.`,
+Each release has plots of its metrics. They come from the default MetricSource, which
+needs permission to get services/proxy. Otherwise, use --prometheus.`,
 		Example: `  kubectl weir dashboard -A
 
-  # With plots from a Prometheus that you reach yourself
+  # With plots from a Prometheus that you can reach directly
   kubectl weir dashboard --prometheus http://localhost:9090
 
-  # On a machine that you reach by SSH: open the printed URL on your own
+  # On a remote machine; open the printed URL in your local browser
   ssh -t -L 8001:127.0.0.1:8001 HOST kubectl weir dashboard --port 8001`,
 		Args: takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.serveDashboard(cmd.Context(), all, port, from) },
 	}
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show the releases of all namespaces")
-	c.Flags().Uint16Var(&port, "port", 0, "port of the page; absent: any that is free")
+	c.Flags().Uint16Var(&port, "port", 0, "port to listen on (default: any free port)")
 	from.bind(c.Flags())
 	return c
 }

@@ -22,7 +22,7 @@ func (s *session) getCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "get [NAME...]",
-		Short: "List Rollouts and where their releases stand ('get wcr': CassandraRollouts)",
+		Short: "List Rollouts and their states ('get wcr' lists CassandraRollouts)",
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if rings, ok, err := cassandraNames(names); err != nil || ok {
 				if err != nil {
@@ -34,7 +34,7 @@ func (s *session) getCommand() *cobra.Command {
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json, yaml or wide")
-	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list those of all namespaces")
+	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list Rollouts in all namespaces")
 	return c
 }
 

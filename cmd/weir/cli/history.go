@@ -15,7 +15,7 @@ func (s *session) historyCommand() *cobra.Command {
 	var out format
 	c := &cobra.Command{
 		Use:   "history NAME",
-		Short: "List the last releases and how each ended",
+		Short: "List recent releases and their results",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if ring, ok := cassandraName(args[0]); ok {

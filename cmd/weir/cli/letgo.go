@@ -25,11 +25,11 @@ func (s *session) letGoCommand() *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
 		Use:   "letgo NAME",
-		Short: "Take a Deployment out of Weir's hands, whether the controller runs or not",
-		Long: `Take a Deployment out of Weir's hands, whether the controller runs or not.
+		Short: "Take a Deployment away from Weir, even if the controller is down",
+		Long: `Take a Deployment away from Weir, even if the controller is down.
 
-The Deployment then rolls to its current template by itself, tested or not, and so to
-one that was rolled back, too. Each step is printed as a command of kubectl.`,
+The Deployment then does a normal rolling update to its current template, even one that
+is untested or was rolled back. Each step is printed as a kubectl command.`,
 		Example: `  kubectl weir letgo web
   kubectl weir letgo web --dry-run  # prints the commands and runs none`,
 		Args:              takes("NAME"),
@@ -38,7 +38,7 @@ one that was rolled back, too. Each step is printed as a command of kubectl.`,
 			return s.letGo(cmd.Context(), args[0], dryRun)
 		},
 	}
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "print the commands and run none")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "print the commands without running them")
 	return c
 }
 
@@ -68,7 +68,7 @@ func (s *session) letGo(ctx context.Context, name string, dryRun bool) error {
 		if r.Name != "" { // What is stable is known only from the Rollout.
 			back = " To go back first, run: kubectl weir abort " + words.Reference(namespace, r.Name) + " --revert"
 		}
-		if err := s.say("Deployment %s rolls to the template that it has now, tested or not.%s\n", name, back); err != nil {
+		if err := s.say("Deployment %s will roll out its current template, tested or not.%s\n", name, back); err != nil {
 			return err
 		}
 	}
@@ -84,7 +84,7 @@ func (s *session) letGo(ctx context.Context, name string, dryRun bool) error {
 			return fmt.Errorf("cannot write the patch: %w", err)
 		}
 		if err := c.Patch(ctx, step.object, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
-			return fmt.Errorf("cannot do this step, and those after it: %w", err)
+			return fmt.Errorf("this step failed, and the remaining steps were skipped: %w", err)
 		}
 	}
 	return s.sayWhatIsLeft(&r, deployment, services.Items, dryRun)
@@ -159,14 +159,14 @@ func (s *session) sayWhatIsLeft(r *v1alpha1.Rollout, d *appsv1.Deployment, servi
 	}
 	for i := range services {
 		if _, ok := services[i].Annotations[v1alpha1.HeldAnnotation]; ok && selects(&services[i], d) {
-			if err := s.say("Service %s may still fit the stable version: apply it again as you have it.\n", services[i].Name); err != nil {
+			if err := s.say("Service %s may still have the stable version's ports or selector: apply your manifest again.\n", services[i].Name); err != nil {
 				return err
 			}
 		}
 	}
 	if weight := r.Status.Exposure.Configured; r.Status.Release.Stage.UnderWay() && weight != "" {
 		for _, route := range r.Status.Traffic.Routes {
-			if err := s.say("If the controller is down, %s still sends the canary %s. Then write its weights as you want them, after: kubectl label %s %s=off --overwrite\n",
+			if err := s.say("If the controller is down, %s still sends the canary %s. Run this, then set the weights yourself: kubectl label %s %s=off --overwrite\n",
 				route, weight, words.Reference(r.Namespace, strings.ToLower(route)), v1alpha1.SplitAnnotation); err != nil {
 				return err
 			}
@@ -175,5 +175,5 @@ func (s *session) sayWhatIsLeft(r *v1alpha1.Rollout, d *appsv1.Deployment, servi
 	if r.Name == "" {
 		return nil
 	}
-	return s.say("To put the Deployment back into Weir's hands, run: kubectl label %s %s-\n", words.Reference(r.Namespace, "deployment/"+r.Spec.WorkloadRef.Name), v1alpha1.RolloutLabel)
+	return s.say("To return the Deployment to Weir, run: kubectl label %s %s-\n", words.Reference(r.Namespace, "deployment/"+r.Spec.WorkloadRef.Name), v1alpha1.RolloutLabel)
 }

@@ -24,10 +24,10 @@ func (s *session) lintCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "lint -f FILE|DIR|-",
-		Short: "Check manifests of Weir's kinds without a cluster",
+		Short: "Check Weir manifests without a cluster",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return misuse(cmd, fmt.Errorf("%q is an argument: name files by -f", args[0]))
+				return misuse(cmd, fmt.Errorf("unexpected argument %q: pass files with -f", args[0]))
 			}
 			return nil
 		},

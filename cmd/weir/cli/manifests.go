@@ -82,11 +82,11 @@ func (f *found) templateIn(namespace string) func(v1alpha1.TemplateReference) (*
 		}
 		switch len(fit) {
 		case 0:
-			return nil, fmt.Errorf("%s %s is in none of the files: name its file by -f, too", ref.Kind, ref.Name)
+			return nil, fmt.Errorf("%s %s is in none of the files: add its file with -f", ref.Kind, ref.Name)
 		case 1:
 			return &fit[0].Spec, nil
 		}
-		return nil, fmt.Errorf("%s %s is in the files %d times: name those of one namespace", ref.Kind, ref.Name, len(fit))
+		return nil, fmt.Errorf("%s %s is in the files %d times: pass the files of one namespace only", ref.Kind, ref.Name, len(fit))
 	}
 }
 
@@ -99,7 +99,7 @@ func analysed(r *v1alpha1.Rollout, find func(v1alpha1.TemplateReference) (*v1alp
 	var templates []metrics.Template
 	of, remedy := "rollout "+r.Name+": ", ""
 	if r.Name == "" {
-		of, remedy = "", ": name a Rollout that gives them by -f, too"
+		of, remedy = "", ": use -f to add a Rollout that sets them"
 	}
 	for _, ref := range r.Spec.Analysis.TemplateRefs {
 		if ref.Kind == "" {

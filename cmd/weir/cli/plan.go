@@ -32,10 +32,10 @@ func (s *session) planCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "plan NAME|-f FILE --rate REQUESTS",
-		Short: "Tell how long a good version would take, and how bad one must be to be found",
-		Long: `Tell how long a good version would take at each step, and how bad one must be to be
-found. Nothing is sent to the workload, and nothing is written: the analysis looks at an
-imagined service that gets so many requests a second.`,
+		Short: "Estimate how long a release takes and which faults it can detect",
+		Long: `Estimate how long each step takes for a good version, and the smallest fault that it can
+detect. The command runs the real analysis on a simulated service with the given request
+rate. It sends nothing to the workload and changes nothing.`,
 		Example: `  kubectl weir plan -f rollout.yaml -f template.yaml --rate 100
   kubectl weir plan web --rate 5 --baseline 0.5%`,
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -67,9 +67,9 @@ imagined service that gets so many requests a second.`,
 		},
 	}
 	c.Flags().StringArrayVarP(&files, "filename", "f", nil, "a file or folder with a Rollout and its templates, or - for standard input, instead of NAME; may be repeated")
-	c.Flags().Float64Var(&service.Rate, "rate", 0, "requests a second that the workload gets")
-	c.Flags().Var(&baseline, "baseline", "share of them that fails anyway")
-	c.Flags().Int32Var(&service.Replicas, "replicas", 0, "pods of the workload; absent: those that it has, or 10 with -f")
+	c.Flags().Float64Var(&service.Rate, "rate", 0, "requests per second that the workload receives")
+	c.Flags().Var(&baseline, "baseline", "share of requests that normally fail")
+	c.Flags().Int32Var(&service.Replicas, "replicas", 0, "number of pods (default: the workload's replicas, or 10 with -f)")
 	c.Flags().DurationVar(&service.Scrape, "scrape-interval", 15*time.Second, "time between two scrapes of a pod")
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
 	return c
@@ -79,7 +79,7 @@ imagined service that gets so many requests a second.`,
 func plannable(names, files []string, service plan.Service) error {
 	switch {
 	case len(names)+min(len(files), 1) != 1:
-		return errors.New("give either the NAME of a Rollout in the cluster, or files by -f")
+		return errors.New("give either the NAME of a Rollout in the cluster, or files with -f")
 	case !(service.Rate > 0) || math.IsInf(service.Rate, 1):
 		return errors.New("--rate is missing: say how many requests a second the workload gets")
 	case service.Scrape < time.Second:
@@ -137,7 +137,7 @@ func planLive(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, service
 	if service.Replicas == 0 {
 		var workload appsv1.Deployment
 		if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name}, &workload); err != nil {
-			return nil, fmt.Errorf("cannot tell how many pods the workload has, so say it by --replicas: %w", err)
+			return nil, fmt.Errorf("cannot read the workload's number of pods, so set --replicas: %w", err)
 		}
 		service.Replicas = 1
 		if n := workload.Spec.Replicas; n != nil {

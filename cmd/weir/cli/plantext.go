@@ -140,24 +140,24 @@ func planNotes(p *plan.Plan) []string {
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		if len(s.Jobs) > 0 {
-			notes = append(notes, fmt.Sprintf("Step %d also waits for the job %s, whose time is left out.", i+1, strings.Join(s.Jobs, " and ")))
+			notes = append(notes, fmt.Sprintf("Step %d also waits for the job %s. Its duration is not included.", i+1, strings.Join(s.Jobs, " and ")))
 		}
 		if len(s.Approvals) > 0 {
 			notes = append(notes, fmt.Sprintf("Step %d then waits for the approval %s.", i+1, strings.Join(s.Approvals, " and ")))
 		}
 	}
 	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.End == plan.EndUnknown }) {
-		notes = append(notes, "A question mark: nobody knows how many requests match, so the time of that step is left out.")
+		notes = append(notes, "A question mark means that the number of matching requests is unknown. That step's duration is not included.")
 	}
 	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.End == plan.EndUnproven }) {
-		notes = append(notes, "Unproven: the canary gets too few requests for a verdict in time, so the step goes on without one, and the release is recorded so.")
+		notes = append(notes, "Unproven: the canary gets too few requests for a verdict in time. The step continues without one, and the history records this.")
 	}
 	if anyMetric(p, func(_ plan.Step, m plan.Metric) bool { return len(m.Found) > 0 }) {
-		notes = append(notes, "Found: a version is rolled back in that time if at least so many of its requests fail, or are slow for a latency. "+
-			"Each step is reckoned as though the release began with it. A dash: no version is found so soon.")
+		notes = append(notes, "Found: the smallest share of failed or slow requests that causes a rollback within that time. "+
+			"Each step is calculated as if the release began with it. A dash means that no fault is found so soon.")
 	}
 	if anyMetric(p, alone) {
-		notes = append(notes, "With all of the traffic no stable version is left to compare with: only a metric with maxRatio finds a fault there.")
+		notes = append(notes, "At 100% there is no stable traffic to compare with, so only a metric with maxRatio finds a fault.")
 	}
 	for _, w := range p.Warnings {
 		notes = append(notes, fmt.Sprintf("Warning: %s, %s: %s.", w.Metric, stepsText(w.Steps), strings.TrimSuffix(w.Message, ".")))
@@ -191,7 +191,7 @@ func outlook(p *plan.Plan) string {
 		case plan.EndPassed, plan.EndUnproven, plan.EndUnknown:
 		}
 	}
-	return fmt.Sprintf("A good version of %s has passed all steps after %s, and the time in which pods start and people answer.",
+	return fmt.Sprintf("A good version of %s has passed all steps after %s, plus the time for pod starts and approvals.",
 		p.Rollout, plan.About(p.Lasts.Duration))
 }
 

@@ -45,14 +45,12 @@ func TestPrintPlan(t *testing.T) {
                                           jobs     never          -             4/h
 2/2    100%     2/s        10m            errors   -              1.2%          0.12%
 
-A good version of web has passed all steps after 32m, and the time in which pods start and people
-answer.
+A good version of web has passed all steps after 32m, plus the time for pod starts and approvals.
 Step 2 then waits for the approval sre.
-Unproven: the canary gets too few requests for a verdict in time, so the step goes on without one,
-and the release is recorded so.
-Found: a version is rolled back in that time if at least so many of its requests fail, or are slow
-for a latency. Each step is reckoned as though the release began with it. A dash: no version is
-found so soon.
+Unproven: the canary gets too few requests for a verdict in time. The step continues without one,
+and the history records this.
+Found: the smallest share of failed or slow requests that causes a rollback within that time. Each
+step is calculated as if the release began with it. A dash means that no fault is found so soon.
 Warning: jobs, steps 1, 2: no version can pass.
 `,
 		},
@@ -66,13 +64,10 @@ Warning: jobs, steps 1, 2: no version can pass.
 			want: `STEP   WEIGHT   REQUESTS   LASTS   METRIC   PASSES AFTER   FOUND IN 10m
 1/1    100%     2/s        10m     errors   -              -
 
-A good version of web has passed all steps after 10m, and the time in which pods start and people
-answer.
-Found: a version is rolled back in that time if at least so many of its requests fail, or are slow
-for a latency. Each step is reckoned as though the release began with it. A dash: no version is
-found so soon.
-With all of the traffic no stable version is left to compare with: only a metric with maxRatio finds
-a fault there.
+A good version of web has passed all steps after 10m, plus the time for pod starts and approvals.
+Found: the smallest share of failed or slow requests that causes a rollback within that time. Each
+step is calculated as if the release began with it. A dash means that no fault is found so soon.
+At 100% there is no stable traffic to compare with, so only a metric with maxRatio finds a fault.
 `,
 		},
 		"NoAnalysis": {
@@ -83,8 +78,7 @@ a fault there.
 			want: `STEP   WEIGHT   REQUESTS   LASTS
 1/1    100%     20/s       5m
 
-A good version of web has passed all steps after 5m, and the time in which pods start and people
-answer.
+A good version of web has passed all steps after 5m, plus the time for pod starts and approvals.
 `,
 		},
 		"Held": {
@@ -151,7 +145,7 @@ func TestPlanLive(t *testing.T) {
 	if diff := cmp.Diff([]string{"AnalysisTemplate/own/errors", "ClusterAnalysisTemplate/shared/errors"}, names); diff != "" {
 		t.Errorf("the metrics are those of both templates: -want, +got:\n%s", diff)
 	}
-	for i, want := range []string{"AnalysisTemplate own", "ClusterAnalysisTemplate shared", "say it by --replicas"} {
+	for i, want := range []string{"AnalysisTemplate own", "ClusterAnalysisTemplate shared", "set --replicas"} {
 		c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(slices.Delete(slices.Clone(objects), i, i+1)...).Build()
 		if _, err := planLive(t.Context(), c, r, service); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("what is missing is named: got error %v, want one with %q", err, want)

@@ -22,8 +22,8 @@ type prometheusFlags struct {
 func (p *prometheusFlags) bind(flags *pflag.FlagSet) {
 	flags.StringVar(&p.URL, "prometheus", "", "URL of the Prometheus that has the metrics")
 	flags.StringVar(&p.httpConfig, "http-config", "", "file with the HTTP client configuration of Prometheus (basic_auth, authorization, tls_config), as in the Secret of a MetricSource")
-	flags.StringVar(&p.PodLabel, "pod-label", "pod", "label of the series that names the pod")
-	flags.StringVar(&p.NamespaceLabel, "namespace-label", "namespace", "label of the series that names the namespace")
+	flags.StringVar(&p.PodLabel, "pod-label", "pod", "series label that holds the pod name")
+	flags.StringVar(&p.NamespaceLabel, "namespace-label", "namespace", "series label that holds the namespace")
 }
 
 // open makes a client. It asks nothing yet.

@@ -71,7 +71,7 @@ func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha
 			}
 		}
 		if !left {
-			return s.say("the pods of revision %s, which serves, are restarted; the version that was rolled back stays held\n", r.Status.Stable.Revision)
+			return s.say("restarted the pods of stable revision %s; the version that was rolled back stays held\n", r.Status.Stable.Revision)
 		}
 		select {
 		case <-ctx.Done():

@@ -34,7 +34,7 @@ func (s *session) abortAndRevert(ctx context.Context, name, reason string) error
 	if err := revertTemplate(ctx, c, r); err != nil {
 		return err
 	}
-	return s.say("the template of %s %s is that of the stable version %s again; where it comes from Git, revert it there too\n",
+	return s.say("reverted the template of %s %s to the stable version %s; if it comes from Git, revert it there too\n",
 		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, r.Status.Stable.Revision)
 }
 
@@ -45,7 +45,7 @@ func (s *session) abortAndRevert(ctx context.Context, name, reason string) error
 func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) error {
 	stable := r.Status.Stable.Revision
 	if stable == "" {
-		return errors.New("there is no stable version yet whose template could be written back")
+		return errors.New("there is no stable version yet to revert to")
 	}
 	sets := &unstructured.UnstructuredList{}
 	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("ReplicaSetList"))

@@ -31,15 +31,18 @@ func (s *session) statusCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "status NAME [--wait]",
-		Short: "Tell how the newest release went",
-		Long: `Tell how the newest release went.
+		Short: "Show the result of the latest release",
+		Long: `Show the result of the latest release.
 
-Exit codes: 0 the workload runs what it should; 3 the release was rolled back, or
-the Rollout cannot go on; 4 the release is under way, or the controller has not
-yet looked at the newest workload; 1 any other error.
-With --wait it waits for one of the first two, at most as long as --timeout, and says
-on the standard error where the release stands. It may
-follow 'kubectl apply' at once: the outcome is that of what was applied.`,
+With --wait, the command waits until the release ends or --timeout passes, and prints
+progress to standard error. You can run it right after 'kubectl apply': it waits for
+the version that you applied.
+
+Exit codes:
+  0  The workload runs the desired version.
+  3  The release was rolled back, or the Rollout cannot continue.
+  4  The release is in progress, or the controller has not seen the latest change.
+  1  Any other error.`,
 		Example: `  kubectl apply -f web.yaml && kubectl weir status web --wait --timeout 30m`,
 		Args:    takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,7 +69,7 @@ follow 'kubectl apply' at once: the outcome is that of what was applied.`,
 	}
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
 	c.Flags().BoolVar(&wait, "wait", false, "wait for the end of the release")
-	c.Flags().DurationVar(&timeout, "timeout", time.Hour, "how long to wait at most")
+	c.Flags().DurationVar(&timeout, "timeout", time.Hour, "maximum time to wait")
 	return c
 }
 
@@ -83,12 +86,12 @@ func (s *session) printStatus(answer standing, out format) error {
 	}
 	switch answer.outcome {
 	case outcomeFailed:
-		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("rollout %s is %s: 'kubectl weir why %s' says what would change that", r.Name, state, wording.Reference(r))}
+		return &ExitCodeError{Code: ExitFailed, Err: fmt.Errorf("rollout %s is %s: 'kubectl weir why %s' says what you can do", r.Name, state, wording.Reference(r))}
 	case outcomeWaiting:
 		if answer.behind != "" {
 			return &ExitCodeError{Code: ExitWaiting, Err: errors.New(answer.behind)}
 		}
-		return &ExitCodeError{Code: ExitWaiting, Err: fmt.Errorf("rollout %s is %s and not at its end: 'kubectl weir why %s' says what it waits for", r.Name, state, wording.Reference(r))}
+		return &ExitCodeError{Code: ExitWaiting, Err: fmt.Errorf("rollout %s is %s and has not finished: 'kubectl weir why %s' says what it waits for", r.Name, state, wording.Reference(r))}
 	case outcomeDone:
 	}
 	return nil
@@ -117,7 +120,7 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 	case err != nil:
 		return answer, fmt.Errorf("cannot tell whether rollout %s has seen the newest %s %s: %w", r.Name, ref.Kind, ref.Name, err)
 	case seen.UID != workload.UID || seen.ObservedGeneration < workload.Generation:
-		answer.behind = fmt.Sprintf("the controller has not looked at generation %d of %s %s yet: if that lasts, see whether it runs",
+		answer.behind = fmt.Sprintf("the controller has not looked at generation %d of %s %s yet: if this persists, check that it is running",
 			workload.Generation, ref.Kind, ref.Name)
 		if answer.outcome == outcomeDone {
 			answer.outcome = outcomeWaiting

@@ -39,7 +39,7 @@ func (s *session) watchCommand() *cobra.Command {
 			return s.follow(cmd.Context(), c, client.ObjectKeyFromObject(r), untilEnd)
 		},
 	}
-	c.Flags().BoolVar(&untilEnd, "until-end", false, "leave when the release has ended")
+	c.Flags().BoolVar(&untilEnd, "until-end", false, "exit when the release ends")
 	return c
 }
 

@@ -20,7 +20,7 @@ func (s *session) whyCommand() *cobra.Command {
 	var out format
 	c := &cobra.Command{
 		Use:   "why NAME",
-		Short: "Explain what a Rollout waits for, and what would change that",
+		Short: "Explain what a Rollout is waiting for and what you can do",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if ring, ok := cassandraName(args[0]); ok {

@@ -72,11 +72,11 @@ type Meshes struct {
 // bind declares the flags with their defaults.
 func (m *Meshes) bind(flags *pflag.FlagSet) {
 	flags.StringVar(&m.LinkerdDestination, "linkerd-destination", "",
-		"HOST:PORT of Linkerd's destination controller, which is asked whether the weights of a ServiceProfile are in force; absent: not asked, they are when they are written")
+		"HOST:PORT of Linkerd's destination controller, to confirm the weights of ServiceProfiles (default: a weight is accepted once written)")
 	flags.StringVar(&m.Istiod, "istiod", "",
-		"HOST:PORT of istiod, which is asked whether the routes of a VirtualService are in force; absent: not asked, they are when they are written")
-	flags.StringVar(&m.IstiodCA, "istiod-ca", "", "file with the certificates that istiod's is signed by; absent: plain text")
-	flags.StringVar(&m.IstiodToken, "istiod-token", "", "file with a service account token for audience istio-ca, of the namespace that the controller runs in")
+		"HOST:PORT of istiod, to confirm the routes of VirtualServices (default: a route is accepted once written)")
+	flags.StringVar(&m.IstiodCA, "istiod-ca", "", "file with the CA certificates for istiod (default: connect without TLS)")
+	flags.StringVar(&m.IstiodToken, "istiod-token", "", "file with a service account token from the controller's namespace, for the audience istio-ca")
 }
 
 // validate refuses values that cannot be meant.
@@ -90,7 +90,7 @@ func (m *Meshes) validate() error {
 		}
 	}
 	if (m.IstiodCA == "") != (m.IstiodToken == "") {
-		return errors.New("--istiod-ca and --istiod-token: use both or none, since a token is not sent in plain text, and without one istiod does not answer by TLS")
+		return errors.New("--istiod-ca and --istiod-token: use both or none, because the token needs TLS and istiod's TLS port needs a token")
 	}
 	if m.Istiod == "" && m.IstiodCA != "" {
 		return errors.New("--istiod-ca without --istiod: say where istiod is")
@@ -104,8 +104,8 @@ func Command() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "controller",
 		Short: "Run the controller",
-		Long: "Run the controller: it makes releases of the workloads that have a Rollout.\n" +
-			"It is installed by the chart; run it by hand to develop it.",
+		Long: "Run the controller, which releases the workloads that have a Rollout.\n" +
+			"The chart installs it. Run it by hand only for development.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := options.validate(); err != nil {
@@ -121,21 +121,21 @@ func Command() *cobra.Command {
 
 // bind declares the flags with their defaults.
 func (o *Options) bind(flags *pflag.FlagSet) {
-	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path of a kubeconfig; absent: $KUBECONFIG, else the cluster that it runs in")
-	flags.StringSliceVar(&o.Namespaces, "namespace", nil, "namespaces to work in, separated by commas; absent: all")
+	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path to a kubeconfig (default: $KUBECONFIG, or the in-cluster configuration)")
+	flags.StringSliceVar(&o.Namespaces, "namespace", nil, "comma-separated namespaces to work in (default: all)")
 	flags.StringVar((*string)(&o.Hold), "hold", string(HoldAuto),
 		"how new templates are held: AdmissionPolicy, Paused (idle Deployments stay paused), or Auto (AdmissionPolicy where the policy weir-hold is installed)")
 	flags.StringVar(&o.MetricsAddress, "metrics-bind-address", ":8080", "where Weir's own metrics are served; 0 turns them off")
 	flags.StringVar(&o.HealthAddress, "health-probe-bind-address", ":8081", "where /healthz and /readyz are served; 0 turns them off")
-	flags.StringVar(&o.ProfilingAddress, "pprof-bind-address", "0", "where profiles of the process are served, without any check of who asks; 0 turns them off")
-	flags.BoolVar(&o.LeaderElection, "leader-elect", true, "let one of several controllers work at a time")
+	flags.StringVar(&o.ProfilingAddress, "pprof-bind-address", "0", "address for profiling endpoints, which have no authentication; 0 turns them off")
+	flags.BoolVar(&o.LeaderElection, "leader-elect", true, "elect a leader, so that only one replica is active")
 	flags.StringVar(&o.Namespace, "leader-election-namespace", defaultNamespace(),
-		"namespace of the lease, and of the Secrets that MetricSources name; absent: $POD_NAMESPACE")
-	flags.DurationVar(&o.LeaseDuration, "leader-election-lease-duration", 15*time.Second, "how long a leader that is not heard of stays the leader")
-	flags.IntVar(&o.Concurrency, "concurrency", 16, "number of Rollouts that are worked on at a time")
-	flags.Float32Var(&o.QPS, "kube-api-qps", -1, "requests to the API server a second; negative leaves the limit to the server, which shares itself out fairly")
-	flags.IntVar(&o.Burst, "kube-api-burst", 0, "requests to the API server that may come at once, where kube-api-qps is positive")
-	flags.BoolVar(&o.JobGates, "job-gates", false, "let gates of Rollouts run Jobs from the templates of CronJobs; takes rights on both, which the chart gives with jobGates.enabled")
+		"namespace of the lease and of the Secrets for MetricSources (default: $POD_NAMESPACE)")
+	flags.DurationVar(&o.LeaseDuration, "leader-election-lease-duration", 15*time.Second, "how long to wait before replacing an unresponsive leader")
+	flags.IntVar(&o.Concurrency, "concurrency", 16, "number of Rollouts to reconcile in parallel")
+	flags.Float32Var(&o.QPS, "kube-api-qps", -1, "maximum requests per second to the API server; a negative value leaves limiting to the server")
+	flags.IntVar(&o.Burst, "kube-api-burst", 0, "maximum burst of requests to the API server, if --kube-api-qps is positive")
+	flags.BoolVar(&o.JobGates, "job-gates", false, "allow gates to run Jobs from CronJob templates; needs the permissions that the chart grants with jobGates.enabled")
 	flags.TextVar(&o.LogLevel, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	o.Meshes.bind(flags)
 }

@@ -29,7 +29,7 @@ func TestOptions(t *testing.T) {
 		"Lease":       {reason: "a lease that cannot be renewed in time is none", args: []string{"--leader-election-lease-duration=1s"}, want: "--leader-election-lease-duration 1s: use at least 3s"},
 		"Istiod":      {reason: "istiod may be asked in plain text", args: []string{"--istiod=istiod.istio-system.svc:15010", "--linkerd-destination=linkerd-dst.linkerd.svc:8086"}},
 		"Address":     {reason: "an address has a port", args: []string{"--istiod=istiod.istio-system.svc"}, want: `--istiod "istiod.istio-system.svc": use HOST:PORT`},
-		"Token":       {reason: "a token is not sent in plain text", args: []string{"--istiod=istiod:15012", "--istiod-token=token"}, want: "--istiod-ca and --istiod-token: use both or none, since a token is not sent in plain text, and without one istiod does not answer by TLS"},
+		"Token":       {reason: "a token is not sent in plain text", args: []string{"--istiod=istiod:15012", "--istiod-token=token"}, want: "--istiod-ca and --istiod-token: use both or none, because the token needs TLS and istiod's TLS port needs a token"},
 		"NoIstiod":    {reason: "files for nobody are a mistake", args: []string{"--istiod-ca=ca", "--istiod-token=token"}, want: "--istiod-ca without --istiod: say where istiod is"},
 		"Level":       {reason: "a level that does not exist is refused", args: []string{"--log-level=loud"}, want: `invalid argument "loud" for "--log-level" flag: slog: level string "loud": unknown name`},
 	}

@@ -43,7 +43,7 @@ func Replay(ctx context.Context, source metrics.Source, subject Subject, release
 	}
 	canary, stable := parties(found, release.Canary)
 	if len(canary) == 0 {
-		return nil, fmt.Errorf("no pod of the canary was there from %s to %s: of %s there were %s",
+		return nil, fmt.Errorf("no pod matches --canary-pods between %s and %s; the pods of %s were %s",
 			release.Start.Format(time.RFC3339), end.Format(time.RFC3339), subject.Workload, listed(stable))
 	}
 	stable = some(stable, mostPods, 0)

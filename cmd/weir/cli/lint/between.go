@@ -40,7 +40,7 @@ func between(objects []Object) []Finding {
 		}
 		of := r.Spec.WorkloadRef.Kind + " " + r.Namespace + "/" + r.Spec.WorkloadRef.Name
 		if first, ok := owners[of]; ok && first != r.Name {
-			warn("spec.workloadRef", "Rollout %s names the same %s, which can have one: delete one of the two", first, r.Spec.WorkloadRef.Kind)
+			warn("spec.workloadRef", "Rollout %s names the same %s, but a workload can have only one Rollout: delete one of the two", first, r.Spec.WorkloadRef.Kind)
 		}
 		owners[of] = r.Name
 		for _, problem := range deploymentProblems(&r, objects) {
@@ -57,7 +57,7 @@ func between(objects []Object) []Finding {
 func foreign(o *Object) string {
 	of := map[string]string{"argoproj.io/Rollout": "Argo Rollouts", "argoproj.io/AnalysisTemplate": "Argo Rollouts", "flagger.app/Canary": "Flagger"}
 	if name := of[o.GroupVersionKind().Group+"/"+o.GetKind()]; name != "" {
-		return "this is an object of " + name + ", which Weir does not read: one of Weir begins with apiVersion: " + v1alpha1.GroupVersion.String()
+		return "this is an object of " + name + ", which Weir does not read: Weir's objects have apiVersion: " + v1alpha1.GroupVersion.String()
 	}
 	return ""
 }

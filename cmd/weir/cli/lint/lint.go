@@ -224,7 +224,7 @@ func nameless(object *unstructured.Unstructured) []Finding {
 	}
 	message := "the name is missing"
 	if name, _, _ := unstructured.NestedFieldNoCopy(object.Object, "metadata", "name"); name != nil {
-		message = "YAML reads this name as " + plain(name) + ", which is no text: write it in quotes"
+		message = "YAML reads this name as " + plain(name) + ", which is not a string: write it in quotes"
 	}
 	object.SetName("nameless")
 	return []Finding{{Object: object.GetKind(), Field: "metadata.name", Message: message}}

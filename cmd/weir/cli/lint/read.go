@@ -35,7 +35,7 @@ func Read(file string, r io.Reader) ([]Object, error) {
 	}
 	if bytes.ContainsRune(bytes.ReplaceAll(text, []byte("\r\n"), nil), '\r') {
 		// All documents but the first would be passed over without a word.
-		return nil, errors.New("lines end with CR alone, as on old Macs: save the file with line ends of Unix (LF)")
+		return nil, errors.New("lines end with CR alone, as on old Macs: save the file with Unix line endings (LF)")
 	}
 	const bufferSize = 4096
 	decoder := utilyaml.NewYAMLOrJSONDecoder(bytes.NewReader(text), bufferSize)
@@ -90,11 +90,11 @@ func oddity(text []byte) string {
 		indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
 		switch {
 		case strings.HasPrefix(line, "```"):
-			return fmt.Sprintf("line %d is a mark of Markdown: remove it", number)
+			return fmt.Sprintf("line %d is a Markdown code fence: remove it", number)
 		case strings.Contains(indent, "\t"):
 			return fmt.Sprintf("line %d is indented with a tab: use spaces", number)
 		case oddSpace.MatchString(line):
-			return fmt.Sprintf("line %d has a space that is none for YAML, as web pages and chats have: type it anew", number)
+			return fmt.Sprintf("line %d has a special space character, probably pasted from a web page or chat: retype it", number)
 		}
 	}
 	return ""

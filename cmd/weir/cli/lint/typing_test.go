@@ -29,7 +29,7 @@ func TestTyping(t *testing.T) {
 		"ArgoPause":        {head + "  steps: [{pause: {}}]\n", "spec.steps[0].pause", "gates: {hold: 10m}"},
 		"ArgoObject":       {strings.Replace(head, "weir.dev/", "argoproj.io/", 1), "apiVersion", "an object of Argo Rollouts"},
 		"Nameless":         {strings.Replace(head, "name: web", "", 1), "metadata.name", "the name is missing"},
-		"NameIsNoText":     {strings.Replace(head, "name: web", "name: off", 1), "metadata.name", "which is no text: write it in quotes"},
+		"NameIsNoText":     {strings.Replace(head, "name: web", "name: off", 1), "metadata.name", "which is not a string: write it in quotes"},
 		"NameOfTemplate":   {head + "  analysis: {templateRefs: [{name: checkout-heath}]}\n" + template, "spec.analysis.templateRefs[0].name", "is it checkout-health?"},
 		"NameOfRoute":      {head + "  traffic: {routeRefs: [{kind: HTTPRoute, name: shpo}]}\n---\napiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nmetadata: {name: shop}\n", "spec.traffic.routeRefs[0].name", "is it shop?"},
 		"NameOfDeployment": {strings.Replace(head, "Deployment, name: web", "Deployment, name: chekout", 1) + strings.Replace(deployment, "web", "checkout", 1), "spec.workloadRef.name", "is it checkout?"},
@@ -66,10 +66,10 @@ func TestSaved(t *testing.T) {
 		"ByteOrder":    {save: func(s string) string { return "\ufeff" + s }},
 		"SpacesAtEnd":  {save: func(s string) string { return strings.ReplaceAll(s, "\n", "  \n") }},
 		"NoLastLine":   {save: func(s string) string { return strings.TrimRight(s, "\n") }},
-		"Mac":          {func(s string) string { return strings.ReplaceAll(s, "\n", "\r") }, "save the file with line ends of Unix"},
+		"Mac":          {func(s string) string { return strings.ReplaceAll(s, "\n", "\r") }, "save the file with Unix line endings"},
 		"Tabs":         {func(s string) string { return strings.ReplaceAll(s, "\n  ", "\n\t") }, "is indented with a tab: use spaces"},
-		"Markdown":     {func(s string) string { return "```yaml\n" + s + "```\n" }, "line 1 is a mark of Markdown: remove it"},
-		"NoBreakSpace": {func(s string) string { return strings.Replace(s, "kind: ", "kind:\u00a0", 1) }, "has a space that is none for YAML"},
+		"Markdown":     {func(s string) string { return "```yaml\n" + s + "```\n" }, "line 1 is a Markdown code fence: remove it"},
+		"NoBreakSpace": {func(s string) string { return strings.Replace(s, "kind: ", "kind:\u00a0", 1) }, "has a special space character"},
 	}
 	files, err := filepath.Glob("../../../../docs/examples/*.yaml")
 	if err != nil || len(files) == 0 {

@@ -69,7 +69,7 @@ func strangerText(object *unstructured.Unstructured, structural *schema.Structur
 		text += "is it " + like + "? "
 	}
 	explained := strings.Join(append([]string{strings.ToLower(object.GetKind())}, parents...), ".")
-	return text + "'kubectl explain " + explained + " --api-version=" + object.GetAPIVersion() + "' lists those that there are"
+	return text + "'kubectl explain " + explained + " --api-version=" + object.GetAPIVersion() + "' lists the valid fields"
 }
 
 // isLeftEmpty reports whether an error is about an object that only lacks a field since it has an

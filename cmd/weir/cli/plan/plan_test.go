@@ -92,7 +92,7 @@ func TestEnds(t *testing.T) {
 		"Cold": {
 			reason: "pods that are cold until the time is over prove nothing", service: busy, metrics: []v1alpha1.Metric{errorRate("")},
 			change: func(s *v1alpha1.RolloutSpec) { s.Analysis.WarmUp, s.Analysis.Timeout = "4m", "3m" }, want: []End{EndHeld, EndPassed},
-			least: 3 * time.Minute, warning: "within the timeout of 3m, since that takes 4m",
+			least: 3 * time.Minute, warning: "within the timeout of 3m, because a pass takes at least 4m",
 		},
 		"Looks": {
 			reason: "five looks take longer than the step", service: busy, metrics: []v1alpha1.Metric{errorRate("1%"), condition("10m")}, want: []End{EndHeld, EndPassed},

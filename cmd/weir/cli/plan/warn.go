@@ -42,7 +42,7 @@ func (p *planner) hopeless(ctx context.Context, step phase, timeout time.Duratio
 		}
 		return &Warning{cause: v.Reason, Message: "no version can pass: " + v.Metrics[0].Message}, nil
 	}
-	message := fmt.Sprintf("no version can pass within the timeout of %s, since that takes %s at least: %s",
+	message := fmt.Sprintf("no version can pass within the timeout of %s, because a pass takes at least %s: %s",
 		Span(timeout), About(takes), remedy(p.templates[at.template].Spec.Metrics[at.metric].Type))
 	return &Warning{cause: message, Message: message}, nil
 }

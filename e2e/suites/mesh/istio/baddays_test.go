@@ -162,8 +162,8 @@ func TestDestinationRule(t *testing.T) {
 	m.call("http")
 	m.Must(m.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: []v1alpha1.Step{stage.Hold(50, "2s")}}))
 	r := m.AwaitState("the refusal", stage.InState(v1alpha1.ReasonUnsupported))
-	const want = `DestinationRule/shop: spec.host: has a traffic policy for Service "shop" that the canary's would be without: ` +
-		`add a DestinationRule with the same policy for host "shop-canary", which may be there before the Service`
+	const want = `DestinationRule/shop: spec.host: has a traffic policy for Service "shop" that does not apply to the canary: ` +
+		`add a DestinationRule with the same policy for host "shop-canary"; you can create it before the Service exists`
 	if got := stage.Message(r); got != want {
 		t.Errorf("the refusal says\n%s\nand not\n%s", got, want)
 	}
