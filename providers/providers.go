@@ -69,6 +69,8 @@ type Target struct {
 	// Planned are the extras of all steps, so that what a route cannot do is said
 	// before a release begins.
 	Planned []*v1alpha1.Extras
+	// PlannedWeights are the weights of all steps, for the same purpose.
+	PlannedWeights []int32
 	// Session keeps each user with one version; nil for none.
 	Session *Session
 }

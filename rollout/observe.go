@@ -89,7 +89,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 		Namespace: o.rollout.Namespace, Owner: o.rollout.Name, OwnerUID: string(o.rollout.UID), Releasing: measured(o.rollout),
 		Routes: routes(o.rollout), Pairs: pairs(o.rollout.Status.Traffic.Services),
 		Extras:  o.rollout.Spec.Extras(o.rollout.Status.Record.DesiredExtras),
-		Planned: planned(o.rollout),
+		Planned: planned(o.rollout), PlannedWeights: plannedWeights(o.rollout),
 		Session: session(o.rollout, decide.AllowedWeight(&o.rollout.Status)),
 	}
 	var seen providers.Observation
@@ -219,6 +219,15 @@ func planned(rollout *v1alpha1.Rollout) []*v1alpha1.Extras {
 		if e := &rollout.Spec.Steps[i].Extras; e.ID() != "" {
 			out = append(out, e)
 		}
+	}
+	return out
+}
+
+// plannedWeights are the weights of all steps. With routes they do not depend on the number of pods.
+func plannedWeights(rollout *v1alpha1.Rollout) []int32 {
+	var out []int32
+	for _, step := range decide.Exposures(&rollout.Spec, 1, rollout.Spec.Provider()) {
+		out = append(out, step.Weight)
 	}
 	return out
 }

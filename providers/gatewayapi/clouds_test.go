@@ -15,14 +15,17 @@ func servedBy(controller string, weight int64) *unstructured.Unstructured {
 	return route
 }
 
-// checkRaise raises the share of a route, and expects a refusal with a text, or none.
+// checkRaise plans a share and raises a route to it. It expects a refusal with a text both times, or none.
 func checkRaise(t *testing.T, share int32, refusal string, objects ...*unstructured.Unstructured) {
 	t.Helper()
 	target := ledger()
-	target.Routes = target.Routes[:1]
-	err := alone(newCluster(t, objects...)).Raise(t.Context(), target, share, 1, nil)
-	if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
-		t.Errorf("got %v, want %q", err, refusal)
+	target.Routes, target.PlannedWeights = target.Routes[:1], []int32{share}
+	p := alone(newCluster(t, objects...))
+	_, beforehand := p.Observe(t.Context(), target, true)
+	for _, err := range []error{beforehand, p.Raise(t.Context(), target, share, 1, nil)} {
+		if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
+			t.Errorf("got %v, want %q", err, refusal)
+		}
 	}
 }
 

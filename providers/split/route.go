@@ -28,6 +28,8 @@ type route struct {
 	// may have to do later.
 	extras  *v1alpha1.Extras
 	planned []*v1alpha1.Extras
+	// weights are those of all steps.
+	weights []int32
 	// session keeps users with one version, nil for none.
 	session *providers.Session
 }
@@ -36,7 +38,7 @@ type route struct {
 // earlier release of the same owner left in the annotation: what is there must
 // be found even when discovery has nothing to say.
 func newRoute(dialect Dialect, object *unstructured.Unstructured, ref v1alpha1.RouteReference, target providers.Target) *route {
-	r := &route{dialect: dialect, object: object, ref: ref, owner: target.Owner, extras: target.Extras, planned: target.Planned}
+	r := &route{dialect: dialect, object: object, ref: ref, owner: target.Owner, extras: target.Extras, planned: target.Planned, weights: target.PlannedWeights}
 	if dialect.Kind().Cookies {
 		r.session = target.Session
 	}

@@ -163,6 +163,11 @@ func (r *route) unsupportedWeights(v view, weight int32) error {
 				"write smaller weights in the same ratio")
 		}
 	}
+	for _, planned := range r.weights {
+		if err := r.tooHeavy(v, base, planned); err != nil {
+			return err
+		}
+	}
 	return r.tooHeavy(v, base, weight)
 }
 
