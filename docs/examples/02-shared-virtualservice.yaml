@@ -1,10 +1,9 @@
-# Istio: a VirtualService that is shared with other services, and with other people who
-# release by it. This Rollout splits the rules cart and cart-admin, and no other: weights
-# in other rules, their order and everything else in the object stay as they are. Another
-# Rollout may name other rules of the same VirtualService, and release at the same time.
+# Istio: a VirtualService shared with other services. This Rollout splits only the rules
+# cart and cart-admin. Everything else in the object stays unchanged. Another Rollout can
+# split other rules at the same time.
 #
 # Presumes a Deployment named cart, a Service of that name, and a VirtualService named
-# shop, some http routes of which are named cart and cart-admin and have that Service as
+# shop, whose http routes cart and cart-admin have that Service as
 # their destination.
 apiVersion: weir.dev/v1alpha1
 kind: Rollout

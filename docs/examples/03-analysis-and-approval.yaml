@@ -1,7 +1,6 @@
-# 1, 5, 25, 50 and 100 percent, gated on errors, with two of the group sre-leads
-# before 50. The analysis is implied in each step; people are asked last, with
-# the evidence in hand. At 100 percent the release bakes for ten minutes with an
-# instant way back, and is then promoted.
+# Five steps, each gated on errors. Before 50 percent, two members of sre-leads must
+# approve. They are asked after the analysis has passed. The release stays at 100 percent
+# for ten minutes, during which a rollback is instant.
 #
 # Presumes a Deployment named pay whose pods count their requests, a Service and an
 # HTTPRoute of that name, and a default MetricSource.
@@ -38,7 +37,7 @@ spec:
         total: http_requests_total
         maxRatio: "1%"
 ---
-# Who may answer the gate is RBAC: the verb approve on rollouts/<name of the gate>.
+# RBAC decides who may answer the gate: the verb approve on rollouts/<name of the gate>.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,7 +1,6 @@
-# Blue/green: the new version comes up at full size, without traffic, and can be looked at
-# through a Service of its own. When somebody has approved the switch it gets all of the
-# traffic at once. For fifteen minutes more the old version stays up, so that the way back
-# takes no longer than a change of the route (kubectl weir abort api); then it goes.
+# Blue/green: the new version starts at full size without traffic. You test it through a
+# preview Service. After the approval, it gets all traffic at once. The old pods stay for
+# fifteen minutes, so `kubectl weir abort api` can switch back instantly.
 #
 # Presumes a Deployment named api, a Service and an HTTPRoute of that name. Weir makes the
 # Service api-preview.

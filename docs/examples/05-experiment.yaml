@@ -1,7 +1,6 @@
-# An experiment of a day, before anybody else meets the new version: whoever says so
-# by a header or by a cookie gets it, all others get the stable one. Then it goes on as
-# any release does. How many match is not known, so the step says how many pods they
-# may need; the analysis has to pass on their requests.
+# A one-day experiment, followed by a normal release. Requests with a certain header or
+# cookie go to the new version, and the analysis must pass on them. Weir cannot know how
+# many requests will match, so the step sets the number of pods.
 #
 # Presumes a Deployment named search whose pods count their requests, a Service and an
 # HTTPRoute of that name, and a default MetricSource.

@@ -1,6 +1,6 @@
-# First the new version gets copies of a fifth of the requests, and nobody gets its
-# answers; what it answers is analysed. Only what passes there meets users, few of them
-# at first. Mirror only what may be done twice: a copy of an order is an order.
+# The new version first gets copies of 20 percent of the requests. Its responses are
+# analysed and discarded. If it passes, real traffic follows in steps. Mirror only
+# requests that are safe to process twice.
 #
 # Presumes a Deployment named rank whose pods count their requests, a Service and an
 # HTTPRoute of that name, and a default MetricSource.

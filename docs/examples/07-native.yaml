@@ -1,5 +1,5 @@
-# Without a route the share of the new version is its share of the pods: one of
-# four is 25 percent, the smallest share that three replicas allow.
+# Without a route, traffic follows the number of pods. One new pod next to three old ones
+# gets 25 percent, the smallest share possible here.
 #
 # Presumes a Deployment named admin, with three replicas, and a Service of that name.
 apiVersion: weir.dev/v1alpha1

@@ -1,6 +1,6 @@
-# 5, 25, 50 and 100 percent in a mesh, gated on what the mesh itself counts: no line of
-# PromQL, and no metric of the pods' own. The proxies of the callers also see what
-# never reached a pod, such as connections that the new version refuses.
+# A release in a mesh, gated on the mesh's own metrics. It needs no PromQL and no metrics
+# from the pods. The callers' proxies also see requests that never reach a pod, such as
+# refused connections.
 #
 # Presumes a Deployment named shop, a Service and a VirtualService of that name, a
 # default MetricSource that has the series of Istio's proxies, and the chart's template

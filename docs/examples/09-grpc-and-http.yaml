@@ -1,7 +1,6 @@
-# One workload that serves HTTP and gRPC, by two routes. Both move together: before a step
-# counts as reached, every rule of both has its weight and is accepted. Of the HTTPRoute
-# only the rules v1 and v2 are split; what its other rules serve they go on to serve from
-# the stable version.
+# One workload serves HTTP and gRPC through two routes, which move together. A step starts
+# when both have its weight and are accepted. In the HTTPRoute, only the rules v1 and v2
+# are split. Its other rules stay on the stable version.
 #
 # Presumes a Deployment named ledger, a Service of that name, an HTTPRoute named
 # ledger-http with rules named v1 and v2, and a GRPCRoute named ledger-grpc.

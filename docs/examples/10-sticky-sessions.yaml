@@ -1,7 +1,6 @@
-# Sticky sessions: whoever meets the new version stays with it, by a cookie, and within
-# a step nobody meets two versions. The weights are shares of the users: when one goes
-# up, users of the old version are drawn again, and those of the new one stay. A
-# rollback takes all of them back at once.
+# Sticky sessions: a cookie keeps each user on one version. The weights are shares of
+# users. When the weight rises, more users move to the new version, and none move back. A
+# rollback returns all users to stable at once.
 #
 # Presumes a Deployment named cart, and a Service and an HTTPRoute of that name.
 apiVersion: weir.dev/v1alpha1
@@ -13,8 +12,8 @@ spec:
   traffic:
     routeRefs: [{kind: HTTPRoute, name: cart}]
     sessionAffinity:
-      cookieName: cart-version # weir-cart, if it is left away
-      maxAge: 8h # 24h, if it is left away
+      cookieName: cart-version # default: weir-cart
+      maxAge: 8h # default: 24h
   steps:
     - weight: 5
       gates: {hold: 1h}

@@ -1,8 +1,8 @@
-# 25, 50 and 100 percent, gated on a comparison with the stable version at the same
-# moments. There is no limit to choose: a version that fails more requests, or answers
-# slower, is rolled back, and an outage that hits both versions is nobody's fault. How much
-# worse it may be is sensitivity; a metric may say so itself, in its tolerance. At 100
-# percent nothing is left to compare with: a second metric with maxRatio judges there, too.
+# The analysis compares the new version with stable, so you do not choose limits. A
+# version that fails more often or responds more slowly is rolled back. An outage that
+# hits both versions does not count. sensitivity, or a metric's tolerance, sets how much
+# worse the new version may be. At 100 percent there is nothing to compare with; only a
+# metric with maxRatio works there.
 #
 # Presumes a Deployment named checkout whose pods count their requests and keep a histogram
 # of how long they took, a Service and an HTTPRoute of that name, and a default MetricSource.
@@ -17,7 +17,7 @@ spec:
   analysis:
     templateRefs: [{kind: AnalysisTemplate, name: checkout-health}]
     sensitivity: Normal # High: no worse than stable; Low: up to twice as many errors
-    warmUp: 1m # in which a pod counts only if it fails much more than the stable version
+    warmUp: 1m # only severe failures count while a pod warms up
   steps:
     - weight: 25
     - weight: 50

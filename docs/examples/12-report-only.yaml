@@ -1,7 +1,6 @@
-# An analysis on trial. It looks at each release and decides nothing: steps wait for their
-# holds alone. Where it would have rolled a release back there is an event WouldRollBack,
-# and the history says why (kubectl weir history mail). When it has been right for a while,
-# take enforcement away.
+# A trial run of an analysis. It judges each release but never stops or delays one. If it
+# would have rolled back, you get a WouldRollBack event, and `kubectl weir history mail`
+# says why. Remove enforcement once you trust it.
 #
 # Presumes a Deployment named mail whose pods count their requests, a Service and an
 # HTTPRoute of that name, and a default MetricSource.

@@ -1,5 +1,6 @@
-# Tests each new version before any user meets it. One pod of it runs, without traffic, and a
-# Job sends requests to it by the preview Service. A test that fails rolls the release back.
+# A smoke test runs before any user reaches the new version. One pod starts without
+# traffic, and a Job tests it through the preview Service. A failed test rolls the release
+# back.
 #
 # Presumes a Deployment named orders, a Service and an HTTPRoute of that name, and a Weir whose
 # chart has jobGates.enabled: true.
@@ -20,7 +21,7 @@ spec:
     - weight: 25
       gates: {hold: 10m}
 ---
-# The test. Suspended, it never runs by its schedule; the label lets steps run it.
+# The test. It is suspended, so its schedule never runs it. The label lets steps run it.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
