@@ -1,4 +1,4 @@
-{{- if and .Values.server.enabled .Values.networkPolicy.enabled }}
+{{- if and (.Values.server).enabled .Values.networkPolicy.enabled }}
 # Nobody needs to reach the server but those who read its metrics, and the page if there is one.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

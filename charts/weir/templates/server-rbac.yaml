@@ -1,4 +1,4 @@
-{{- if .Values.server.enabled }}
+{{- if (.Values.server).enabled }}
 # What the server may do in the cluster: read what it reports, and say of Channels whether
 # messages arrive. It can change no workload.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,4 +1,4 @@
-{{- if .Values.server.enabled }}
+{{- if (.Values.server).enabled }}
 # The server talks to people's chats. The controller does not know of it, and goes on
 # without it.
 apiVersion: v1

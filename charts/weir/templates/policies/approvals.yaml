@@ -24,7 +24,7 @@ spec:
       - {apiGroups: [weir.dev], apiVersions: ["*"], resources: [approvals], operations: [CREATE]}
   variables:
     - name: fromServer
-      expression: {{ if .Values.server.enabled }}{{ printf "object.spec.targetRef.kind == 'Rollout' && request.userInfo.username == 'system:serviceaccount:%s:%s'" .Release.Namespace (include "weir.serverName" .) | quote }}{{ else }}"false"{{ end }}
+      expression: {{ if (.Values.server).enabled }}{{ printf "object.spec.targetRef.kind == 'Rollout' && request.userInfo.username == 'system:serviceaccount:%s:%s'" .Release.Namespace (include "weir.serverName" .) | quote }}{{ else }}"false"{{ end }}
     - name: approver
       expression: object.spec.?approver.username.orValue('')
     - name: aboutGate
