@@ -13,6 +13,8 @@ import (
 
 // job is the Job of a gate.
 type job struct {
+	// late says that a stopped process created it after a newer record.
+	late       bool
 	name, gate string
 	rv         int32
 	stamp      int64
@@ -113,7 +115,7 @@ func (w *World) performJob(p *process, e *decide.Effect) {
 			w.race(RaceLateCreate)
 		}
 		one := job{name: e.Name, rv: 1, stamp: p.seq, state: gate.JobRunning, created: w.Now.Truncate(time.Second),
-			release: ro.Status.Release.Number, revision: ro.Status.Canary.Revision, owner: ro.UID}
+			release: ro.Status.Release.Number, revision: ro.Status.Canary.Revision, owner: ro.UID, late: p.seq != w.status().Record.Seq}
 		for _, g := range gate.JobGates(&ro.Spec) {
 			if gate.JobName(ro, &ro.Status, g.Name) == e.Name {
 				one.gate = g.Name
@@ -208,6 +210,9 @@ func (w *World) hasTestFailed(p *process, old *v1alpha1.RolloutStatus) bool {
 func (w *World) checkJobs() {
 	st, ro := w.status(), w.rollout.live()
 	for _, j := range *w.jobs.live() {
+		if j.late && !st.Record.Jobs && len(gate.JobGates(&ro.Spec)) == 0 {
+			continue // Weir no longer looks for Jobs. This late create goes with the Rollout.
+		}
 		if j.release != st.Release.Number {
 			w.violate("L4", "Job %s of release %d is left in release %d", j.gate, j.release, st.Release.Number)
 		}

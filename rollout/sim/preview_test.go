@@ -93,6 +93,8 @@ func (w *World) checkPreviewWrite(p *process, e *decide.Effect, st *v1alpha1.Rol
 	switch {
 	case e.Kind == decide.EffectCreateCanary && pinName(v.pin) != e.Revision:
 		w.violate("H17", "the canary %s is made while the preview selects %q", e.Revision, pinName(v.pin))
+	case e.Kind == decide.EffectDeleteCanary && !p.preview.Exists:
+		// A stopped process has created it since this one read. That is counted as a late create.
 	case e.Kind == decide.EffectDeleteCanary && e.Revision == st.Canary.Revision && pinName(v.pin) == e.Revision:
 		w.violate("H17", "pods of %s go while the preview shows them", e.Revision)
 	}

@@ -50,6 +50,8 @@ type process struct {
 	crashes  [2 * maxTemplates]decide.Crash
 	// weightAtCheck and so on are what the live check of a raise saw.
 	seenAvailable int32
+	// seenPin is what the EndpointSlices of a Service without a route showed for the decision.
+	seenPin hash
 }
 
 // start makes the shell of a new leader.
@@ -249,7 +251,7 @@ func (p *process) observe(fresh bool) decide.Input {
 	}
 	if w.cfg.Switched {
 		p.backends[0] = p.observeUser(&in, &w.services.at(p.View[kindServices]).user, &w.slices.at(p.View[kindSlices]).user)
-		in.Backends = p.backends[:1]
+		in.Backends, p.seenPin = p.backends[:1], hashNamed(p.backends[0].Seen)
 		p.observePreview(&in)
 	}
 	p.observeStable(&in)

@@ -45,7 +45,7 @@ func (w *World) checkSwitch(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 	user, to, canary := &w.services.live().user, hashNamed(e.Revision), hashNamed(st.Canary.Revision)
 	jumps := !user.pin.isWide() && (user.pin == canary || to == canary)
 	// The slices that the process has read must have shown the pods that stay.
-	seen := w.slices.at(p.View[kindSlices]).user.seen
+	seen := p.seenPin
 	hurries := user.pin == both && !seen.isWide() && seen != to
 	if !to.isWide() && to != user.pin && (jumps || hurries) && !p.backends[0].Apart && p.seq == st.Record.Seq {
 		w.violate("H26", "the Service goes from %s to %s, and its slices showed %q", user.pin, to, pinName(seen))
@@ -53,8 +53,8 @@ func (w *World) checkSwitch(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 	if !e.Raise {
 		return
 	}
-	allowed, n := decide.AllowedWeight(st), w.target.at(p.View[kindTarget]).replicas
-	switch c := w.sets.at(p.View[kindSets]).find(canary); {
+	allowed, n := decide.AllowedWeight(st), p.kept.target.replicas
+	switch c := p.kept.sets.find(canary); {
 	case p.seq != st.Record.Seq && user.stamp < st.Record.ExposureSeq && st.Release.VerifiedAt == nil && st.Release.DrainUntil == nil:
 		w.race(RaceInFlight)
 		w.ledger.stripped = true
