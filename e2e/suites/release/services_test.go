@@ -33,7 +33,7 @@ func openService(t *testing.T, namespace string, rate int) *scene {
 	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{Native: true})
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
-	t.Cleanup(s.report)
+	s.EndWith(t)
 	s.beside, err = shop.LoadBesideRoute(t.Context(), rate)
 	must(t, err)
 	t.Cleanup(func() { s.end(s.beside) })
@@ -71,7 +71,7 @@ func (s *scene) says(wants ...string) {
 	out, _, err := s.CLI(s.t.Context(), harness.Admin, "why", stage.Name)
 	must(s.t, err)
 	for _, want := range wants {
-		if !strings.Contains(out, want) {
+		if !strings.Contains(strings.ReplaceAll(out, "\n", " "), want) {
 			s.t.Errorf("why does not say %q:\n%s", want, out)
 		}
 	}
@@ -276,6 +276,7 @@ func TestServiceRefused(t *testing.T) {
 			shop, err := world.NewShop(t.Context(), "service-refused-"+name, stage.ShopOptions{Native: true, Replicas: 1})
 			must(t, err)
 			s := &scene{Shop: shop, t: t}
+			s.EndWith(t)
 			must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: serviceRefs()}))
 			if withoutMutatingPolicies {
 				must(t, s.AwaitDeployment(t.Context(), "the hold", func(d *appsv1.Deployment) bool { return d.Spec.Paused }))

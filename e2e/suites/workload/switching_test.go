@@ -32,6 +32,7 @@ func TestSwitchContract(t *testing.T) {
 		return decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: revision, Size: size, Raise: size > 0}
 	}
 	written, stable := read(), w.rollout.Status.Stable.Revision
+	w.push(t, "v2")
 	canary := w.startRelease(t, 2)
 	w.refused(t, pin(v1alpha1.PinBoth, 1), "the canary has surplus pods")
 	w.refused(t, pin(v1alpha1.PinBoth, 3), "the canary lacks pods")
