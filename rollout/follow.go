@@ -181,7 +181,7 @@ func (r *Reconciler) clean(ctx context.Context, name types.NamespacedName) (reco
 		return reconcile.Result{}, fmt.Errorf("cannot find what is left of the Rollout: %w", err)
 	}
 	if split {
-		log.FromContext(ctx).Info("The Rollout is gone, and a route is still split for it: create it again to have that ended")
+		log.FromContext(ctx).Info("The Rollout is gone, but a route is still split for it: recreate the Rollout so that Weir can restore the route")
 		return reconcile.Result{}, nil
 	}
 	switch done, err := r.Workload.Forget(ctx, name.Namespace, name.Name); {

@@ -198,7 +198,7 @@ func TestUnprovenIsRemembered(t *testing.T) {
 	if asked == nil || asked.WaitingFor != "approval qa 0/1" || asked.Analysis.Verdict != v1alpha1.VerdictUnproven {
 		t.Fatalf("people are not asked, or not told that nothing is proven: %+v", asked)
 	}
-	message := "went on without a verdict, since the canary gets too few requests or pods for one within 30m: errors: 0 bad of 3 requests"
+	message := "went on without a verdict: too few requests or pods for one within 30m: errors: 0 bad of 3 requests"
 	if diff := cmp.Diff(message, asked.Release.Gates[0].Message); diff != "" {
 		t.Errorf("the gate says why it has passed: -want, +got:\n%s", diff)
 	}

@@ -165,7 +165,7 @@ func TestWeightAfter(t *testing.T) {
 
 // TestUnmet: an analysis that waits for requests says when none of them meet the canary.
 func TestUnmet(t *testing.T) {
-	const unmet = "no request meets the canary"
+	const unmet = "no request reaches the canary"
 	verified := now.Add(-time.Minute)
 	for name, tc := range map[string]struct {
 		reason string

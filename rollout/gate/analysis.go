@@ -90,7 +90,7 @@ func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus)
 		}
 		if low {
 			g.Expected = nil
-			g.Message += fmt.Sprintf("; the canary gets too few requests or pods for that until %s, and onLowTraffic is %s",
+			g.Message += fmt.Sprintf("; the canary gets too few requests or pods to reach it by %s, and onLowTraffic is %s",
 				words.Clock(due), s.Terms.OnLowTraffic)
 		}
 	case v.Step == v1alpha1.VerdictNoData:
@@ -99,7 +99,7 @@ func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus)
 		s.timeOut(g, low)
 	}
 	if g.State == v1alpha1.GateWaiting && s.Unmet {
-		g.Message = "no request meets the canary: do the callers pass the route? In a mesh those without its proxy do not; " + g.Message
+		g.Message = "no request reaches the canary: check that callers use the route and, in a mesh, have a proxy; " + g.Message
 	}
 }
 
@@ -175,7 +175,7 @@ func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, due time.Time) bool {
 // passUnproven lets the step go on without its verdict, once it has been exposed since the
 // metrics were there for as long as a step without an analysis.
 func (s *Step) passUnproven(out *Standing, g *Gate, begin time.Time) {
-	why := fmt.Sprintf(", since the canary gets too few requests or pods for one within %s%s",
+	why := fmt.Sprintf(": too few requests or pods for one within %s%s",
 		words.Span(s.Terms.Timeout), words.Because(words.Headline(s.Verdict.Message)))
 	until := begin.Add(max(ImpliedHold, s.Terms.Hold))
 	if s.Now.Before(until) {
