@@ -104,7 +104,7 @@ func TestEnds(t *testing.T) {
 		},
 		"FewPods": {
 			reason: "one pod is not compared with others", service: busy, metrics: []v1alpha1.Metric{memory()}, want: []End{EndUnproven, EndPassed},
-			least: 5 * time.Minute, warning: "it takes 2 and 5",
+			least: 5 * time.Minute, warning: "the minimum is 2 and 5",
 		},
 		"Advisory": {
 			reason: "what stops no release keeps no step waiting", service: busy, want: []End{EndPassed, EndPassed},
