@@ -167,7 +167,7 @@ func TestBlindMetrics(t *testing.T) {
 		"EqualQuery": {"in a query, too", condition(`max(m{pod="{{canaryPods}}"})`), "condition.query", `write pod=~"{{canaryPods}}"`},
 		"Name":       {"a letter is missing", ratio(`request_total{code=~"5.."}`, "requests_total"), "ratio.bad", "has nearly the name of requests_total"},
 		"Bucket":     {"one of the series of a histogram", "type: Latency, latency: {histogram: r_seconds_bucket}", "latency.histogram", "without the suffix _bucket: write r_seconds"},
-		"Job":        {"the job is the name of the Service", ratio(`r{job="web",code=~"5.."}`, "r"), "ratio.bad", "leave it out"},
+		"Job":        {"the job is the name of the Service", ratio(`r{job="web",code=~"5.."}`, "r"), "ratio.bad", "remove it"},
 		"JobQuery":   {"in a query, too", condition(`max(m{job="web"})`), "condition.query", `write job=~"web(-canary)?"`},
 		"Both":       {"a query of a dashboard", condition(`histogram_quantile(0.9, sum by (le) (rate(r_bucket[5m])))`), "condition.query", `add pod=~"{{canaryPods}}"`},
 		"NoFailure":  {"a service that never fails has no value", condition(`sum(rate(r{pod=~"{{canaryPods}}",code="503"}[1m])) / sum(rate(r{pod=~"{{canaryPods}}"}[1m]))`), "condition.query", "or vector(0)) / ..., or use type Ratio"},
