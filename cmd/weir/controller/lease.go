@@ -30,7 +30,7 @@ type lease struct {
 // newLease makes the lease of a process.
 func newLease(config *rest.Config, process string, options Options) (*lease, error) {
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, options.Namespace, name,
-		resourcelock.ResourceLockConfig{Identity: process}, rest.AddUserAgent(config, "leader-election"), renewDeadline(options))
+		resourcelock.ResourceLockConfig{Identity: process}, rest.AddUserAgent(rest.CopyConfig(config), "leader-election"), renewDeadline(options))
 	if err != nil {
 		return nil, fmt.Errorf("cannot make the lease: %w", err)
 	}
