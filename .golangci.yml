@@ -116,12 +116,21 @@ linters:
           allow: [$gostd, github.com/weir-dev/weir/apis/]
         providers:
           list-mode: lax
-          files: ["${base-path}/providers/**", "!${base-path}/providers/istio/served/**", "!${base-path}/providers/linkerd/served/**", "!$test"]
+          files: ["${base-path}/providers/**", "!${base-path}/providers/ingress/served/**", "!${base-path}/providers/istio/served/**", "!${base-path}/providers/linkerd/served/**", "!$test"]
           allow: [github.com/weir-dev/weir/providers$, github.com/weir-dev/weir/providers/split$, github.com/weir-dev/weir/providers/ownership$]
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
             - {pkg: github.com/weir-dev/weir/providers/, desc: a provider knows nothing of other providers}
+            - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
+        ingress-served: # the check of Ingress controllers, which its provider knows as an interface
+          list-mode: lax
+          files: ["${base-path}/providers/ingress/served/**", "!$test"]
+          allow: [github.com/weir-dev/weir/providers/ingress$]
+          deny:
+            - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
+            - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
+            - {pkg: github.com/weir-dev/weir/providers, desc: a client knows its own provider alone}
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
         istio-served: # a client of the mesh's control plane, which its provider knows as an interface
           list-mode: lax

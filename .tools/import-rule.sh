@@ -43,6 +43,7 @@ add providers/gatewayapi depguard $weir/providers/linkerd
 add providers/gatewayapi depguard $weir/rollout/pods
 add providers/gatewayapi depguard $weir/metrics
 add providers/gatewayapi depguard $weir/providers/istio/served
+add providers/ingress/served depguard $weir/providers/split
 add providers/istio/served depguard $weir/providers/linkerd
 add providers/istio/served depguard $weir/providers/split
 add providers/linkerd/served depguard $weir/rollout/pods

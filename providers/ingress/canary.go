@@ -1,0 +1,166 @@
+package ingress
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers"
+)
+
+// Kind is the kind of route that this package splits.
+const Kind = "Ingress"
+
+const (
+	nginx = "nginx.ingress.kubernetes.io/"
+	// canaryAnnotation is also the prefix of all annotations that send requests to a canary.
+	canaryAnnotation        = nginx + "canary"
+	weightAnnotation        = nginx + "canary-weight"
+	headerAnnotation        = nginx + "canary-by-header"
+	headerPatternAnnotation = nginx + "canary-by-header-pattern"
+	affinityAnnotation      = nginx + "affinity"
+	behaviorAnnotation      = nginx + "affinity-canary-behavior"
+	passthroughAnnotation   = nginx + "ssl-passthrough"
+	classAnnotation         = "kubernetes.io/ingress.class"
+
+	// HeaderValueAnnotation holds the value of the header that selects the canary.
+	HeaderValueAnnotation = nginx + "canary-by-header-value"
+)
+
+// percent is the smallest weight. A finer one would need canary-weight-total, which
+// ingress-nginx ignores before 1.7: 500 of 10,000 would then be all traffic.
+const percent = v1alpha1.FullWeight / 100
+
+// canaryName is the name of the canary Ingress that a Rollout has for one of the user's.
+func canaryName(rollout, ingress string) string {
+	name := "weir-" + rollout + "-" + ingress
+	if len(name) <= validation.DNS1123SubdomainMaxLength {
+		return name
+	}
+	return fmt.Sprintf("weir-%s-%x", rollout, sha256.Sum256([]byte(ingress)))
+}
+
+// classOf is the IngressClass of an Ingress, or empty.
+func classOf(ingress *networkingv1.Ingress) string {
+	return ptr.Deref(ingress.Spec.IngressClassName, ingress.Annotations[classAnnotation])
+}
+
+// isSet reports whether a boolean annotation is true.
+func isSet(ingress *networkingv1.Ingress, annotation string) bool {
+	set, err := strconv.ParseBool(ingress.Annotations[annotation])
+	return err == nil && set
+}
+
+// numberOf reads a numeric annotation. Like the controllers, it takes anything else for 0.
+func numberOf(ingress *networkingv1.Ingress, annotation string) int64 {
+	n, err := strconv.ParseInt(ingress.Annotations[annotation], 10, 64)
+	if err != nil {
+		return 0
+	}
+	return max(n, 0)
+}
+
+func stampOf(canary *networkingv1.Ingress) int64 { return numberOf(canary, v1alpha1.SeqAnnotation) }
+
+// weightOf a canary Ingress, in parts per 10,000.
+func weightOf(canary *networkingv1.Ingress) int32 {
+	return int32(min(numberOf(canary, weightAnnotation), 100)) * percent
+}
+
+// stateOf changes with every write by Weir and with every change of the routing, but not when
+// a controller writes the status.
+func stateOf(canary *networkingv1.Ingress) string {
+	if canary == nil {
+		return ""
+	}
+	return fmt.Sprint(canary.UID, canary.Generation, stampOf(canary), routingOf(canary))
+}
+
+// headerOf is the header that extras match. It is nil if they do anything else, or nothing.
+func headerOf(extras *v1alpha1.Extras) *v1alpha1.ValueMatch {
+	if extras == nil || extras.Mirror != nil || extras.Fault != nil || len(extras.Matches) != 1 {
+		return nil
+	}
+	if m := extras.Matches[0]; len(m.Headers) == 1 && len(m.Cookies)+len(m.QueryParams) == 0 {
+		return &m.Headers[0]
+	}
+	return nil
+}
+
+// routing is the annotations that send the canary a weight, and the requests with a header.
+func routing(weight int32, header *v1alpha1.ValueMatch) map[string]string {
+	annotations := map[string]string{canaryAnnotation: "true", weightAnnotation: strconv.Itoa(int(weight / percent))}
+	if weight < percent {
+		// Without this, ingress-nginx keeps clients with an affinity cookie on the canary.
+		annotations[behaviorAnnotation] = "legacy"
+	}
+	switch {
+	case header == nil:
+	case header.Type == v1alpha1.MatchRegularExpression:
+		// The controllers search for the pattern, but the API promises a match of the whole value.
+		annotations[headerAnnotation], annotations[headerPatternAnnotation] = header.Name, "^("+header.Value+")$"
+	default:
+		annotations[headerAnnotation], annotations[HeaderValueAnnotation] = header.Name, header.Value
+	}
+	return annotations
+}
+
+func isRouting(annotation, _ string) bool {
+	return strings.HasPrefix(annotation, canaryAnnotation) || annotation == behaviorAnnotation
+}
+
+// routingOf is the annotations of a canary Ingress that decide which requests it gets.
+func routingOf(canary *networkingv1.Ingress) map[string]string {
+	annotations := maps.Clone(canary.Annotations)
+	maps.DeleteFunc(annotations, func(key, value string) bool { return !isRouting(key, value) })
+	return annotations
+}
+
+// hasRouting reports whether a canary Ingress gets only its weight and the requests with a
+// header, which may be nil.
+func hasRouting(canary *networkingv1.Ingress, header *v1alpha1.ValueMatch) bool {
+	return maps.Equal(routingOf(canary), routing(weightOf(canary), header))
+}
+
+// routed is a stamped copy of a canary Ingress with other paths and routing annotations.
+func routed(canary *networkingv1.Ingress, paths []path, annotations map[string]string, stamp int64) *networkingv1.Ingress {
+	next := canary.DeepCopy()
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.SeqAnnotation, strconv.FormatInt(stamp, 10))
+	maps.DeleteFunc(next.Annotations, isRouting)
+	maps.Copy(next.Annotations, annotations)
+	next.Spec.Rules = rulesOf(paths)
+	return next
+}
+
+// newCanary is a canary Ingress without paths. It has neither the TLS section nor the annotations
+// of the user's: the controllers take them from there, and cert-manager would act on a copy.
+func newCanary(target providers.Target, user *networkingv1.Ingress, labels map[string]string) *networkingv1.Ingress {
+	canary := &networkingv1.Ingress{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: target.Namespace, Name: canaryName(target.Owner, user.Name), Labels: labels,
+			// ExternalDNS skips objects that name another controller.
+			Annotations: map[string]string{"external-dns.kubernetes.io/controller": "weir", "external-dns.alpha.kubernetes.io/controller": "weir"},
+		},
+		Spec: networkingv1.IngressSpec{IngressClassName: user.Spec.IngressClassName},
+	}
+	metav1.SetMetaDataLabel(&canary.ObjectMeta, v1alpha1.RolloutLabel, target.Owner)
+	metav1.SetMetaDataLabel(&canary.ObjectMeta, v1alpha1.ManagedLabel, target.Owner)
+	if class := user.Annotations[classAnnotation]; class == classOf(user) {
+		canary.Annotations[classAnnotation] = class
+	}
+	if target.OwnerUID != "" {
+		canary.OwnerReferences = []metav1.OwnerReference{{
+			APIVersion: v1alpha1.GroupVersion.String(), Kind: v1alpha1.KindRollout, Name: target.Owner, UID: types.UID(target.OwnerUID), Controller: ptr.To(true),
+		}}
+	}
+	return canary
+}

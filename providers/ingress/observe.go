@@ -1,0 +1,101 @@
+package ingress
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers"
+)
+
+// Observe implements providers.Router.
+func (p *Provider) Observe(ctx context.Context, target providers.Target, live bool) (providers.Observation, error) {
+	o := providers.Observation{Accepted: true, Processed: true, Stamp: math.MaxInt64}
+	if p.Checker == nil {
+		return o, notEnabled(target)
+	}
+	v, reader := &view{Target: target}, client.Reader(p.Client)
+	if live {
+		reader = p.Live
+	}
+	if err := v.read(ctx, reader); err != nil {
+		return providers.Observation{}, err
+	}
+	var reports []Report
+	o.LowestWeight, o.Whole = v1alpha1.FullWeight, true
+	for _, name := range v.names() {
+		v.addCanary(&o, v.canaries[name])
+		class, report := p.follow(ctx, v, name)
+		reports = append(reports, report)
+		if !report.InForce && o.Accepted {
+			o.Accepted, o.Processed, o.Unannounced = false, false, true
+			o.Message = cmp.Or(report.Trouble, "the controller of IngressClass "+class+" has not applied the change yet")
+		}
+		if user := v.users[name]; user != nil {
+			v.addUser(&o, user)
+		}
+	}
+	o.LowestWeight = min(o.LowestWeight, o.Weight)
+	o.Services, o.Warnings = unique(o.Services), unique(o.Warnings)
+	o.Requests, o.Uncounted = v.counters(reports)
+	return o, p.problems(ctx, v)
+}
+
+// addCanary adds a canary Ingress, or the lack of one, to an observation.
+func (v *view) addCanary(o *providers.Observation, canary *networkingv1.Ingress) {
+	if canary == nil {
+		o.LowestWeight, o.Whole = 0, false
+		return
+	}
+	header := headerOf(v.Extras)
+	matches := header != nil && hasRouting(canary, header)
+	o.Split = true
+	o.Weight, o.LowestWeight = max(o.Weight, weightOf(canary)), min(o.LowestWeight, weightOf(canary))
+	o.Stamp, o.HighestStamp = min(o.Stamp, stampOf(canary)), max(o.HighestStamp, stampOf(canary))
+	o.Extras, o.Whole = o.Extras || matches, o.Whole && matches
+	o.Stray = o.Stray || v.isStray(canary)
+	// A new path needs a raise, but is no reason to restart the step.
+	o.Loose = o.Loose || (matches || weightOf(canary) > 0) && !hasAll(pathsOf(canary), v.wanted(canary))
+}
+
+// addUser adds one of the user's Ingresses to an observation.
+func (v *view) addUser(o *providers.Observation, user *networkingv1.Ingress) {
+	o.Routes = append(o.Routes, Kind+"/"+user.Name)
+	o.Services = append(o.Services, servicesOf(user)...)
+	for _, other := range v.sharing(user) {
+		o.Sticky = o.Sticky || other.Annotations[affinityAnnotation] == "cookie"
+		if !v.isNamed(other) {
+			o.Warnings = append(o.Warnings, fmt.Sprintf(
+				"Ingress %s leads to the same Service and port as Ingress %s, so its requests are split too: give it a Service of its own to keep it on the stable version", other.Name, user.Name))
+		}
+	}
+}
+
+// follow asks the Checker about the canary Ingress of a name.
+func (p *Provider) follow(ctx context.Context, v *view, name string) (class string, report Report) {
+	class = classOf(cmp.Or(v.canaries[name], v.users[name]))
+	if !p.Checker.Knows(class) {
+		// Nothing is raised for this class, and a rollback must not wait for an answer forever.
+		return class, Report{InForce: true}
+	}
+	return class, p.Checker.Follow(ctx, class, Subject{
+		Rollout: types.NamespacedName{Namespace: v.Namespace, Name: v.Owner},
+		Name:    name, State: stateOf(v.canaries[name]), Releasing: v.Releasing,
+	})
+}
+
+// problems joins the first problem of each route.
+func (p *Provider) problems(ctx context.Context, v *view) error {
+	var all []error
+	for _, ref := range v.Routes {
+		all = append(all, p.problem(ctx, v, ref))
+	}
+	return errors.Join(all...)
+}

@@ -1,0 +1,224 @@
+package ingress
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/providers"
+	"github.com/weir-dev/weir/providers/ownership"
+)
+
+// maxAttempts bounds the writes of one canary Ingress in one call.
+const maxAttempts = 12
+
+// Provider is the providers.Router for Ingresses. It keeps no state.
+type Provider struct {
+	// Client writes, and reads from a cache. Live reads from the API server.
+	Client client.Client
+	Live   client.Reader
+	// Checker is nil if no IngressClass is configured. Weir then has no rights on Ingresses, and
+	// the Provider refuses them all without reading them.
+	Checker Checker
+	// CopyLabels returns a copy of those labels of the user's that a canary Ingress gets.
+	CopyLabels func(map[string]string) map[string]string
+}
+
+// Lower implements providers.Router. It creates nothing, so a rollback is safe with any controller.
+func (p *Provider) Lower(ctx context.Context, target providers.Target, weight int32, stamp int64) error {
+	if p.Checker == nil {
+		return nil
+	}
+	w, err := p.begin(ctx, target, stamp, nil)
+	if err != nil {
+		return err
+	}
+	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) { return w.lowered(name, weight), nil })
+	for _, ref := range target.Routes {
+		if w.users[canaryName(target.Owner, ref.Name)] == nil {
+			err = errors.Join(err, &providers.NotFoundError{Kind: Kind, Name: ref.Name})
+		}
+	}
+	return err
+}
+
+// Raise implements providers.Router.
+func (p *Provider) Raise(ctx context.Context, target providers.Target, weight int32, stamp int64, confirm providers.Confirm) error {
+	if p.Checker == nil {
+		return notEnabled(target)
+	}
+	if weight%percent != 0 {
+		return refuse(target.Routes[0].Name, rulesField, "weight "+v1alpha1.FormatWeight(weight)+" is not a whole percent", "round it, or use an HTTPRoute")
+	}
+	target.Releasing = true
+	w, err := p.begin(ctx, target, stamp, confirm)
+	if err != nil {
+		return err
+	}
+	if err := p.problems(ctx, &w.view); err != nil {
+		return err
+	}
+	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) {
+		if canary := w.canaries[name]; canary == nil || weightOf(canary) <= weight && !w.isStray(canary) {
+			return canary, nil
+		}
+		return w.lowered(name, weight), nil
+	})
+	if err != nil {
+		return err
+	}
+	return w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) {
+		user, canary := w.users[name], w.canaries[name]
+		// The Ingresses may have been read again after a conflict.
+		if err := p.problems(ctx, &w.view); err != nil || user == nil {
+			return nil, err
+		}
+		paths := canaryPaths(user, target.Pairs)
+		if canary == nil {
+			return routed(newCanary(target, user, p.CopyLabels(user.Labels)), paths, routing(0, nil), stamp), nil
+		}
+		return routed(canary, paths, routing(weight, headerOf(target.Extras)), stamp), nil
+	})
+}
+
+// Restore implements providers.Router. It deletes the canary Ingresses.
+func (p *Provider) Restore(ctx context.Context, target providers.Target, stamp int64, confirm providers.Confirm) error {
+	if p.Checker == nil {
+		return nil
+	}
+	w, err := p.begin(ctx, target, stamp, confirm)
+	if err != nil {
+		return err
+	}
+	return w.changeAll(ctx, func(string) (*networkingv1.Ingress, error) { return nil, nil })
+}
+
+// Splits reports whether a Rollout, which may be gone, has a canary Ingress.
+func (p *Provider) Splits(ctx context.Context, namespace, rollout string) (bool, error) {
+	if p.Checker == nil {
+		return false, nil
+	}
+	v := &view{Target: providers.Target{Namespace: namespace, Owner: rollout}}
+	err := v.read(ctx, p.Live)
+	return len(v.canaries) > 0, err
+}
+
+// Withdraw deletes all of Weir's canary Ingresses of a class. It is for a controller that ignores
+// the annotations, where a lower weight would change nothing. It only takes traffic away from
+// canaries, so it needs no stamp.
+func Withdraw(ctx context.Context, c client.Client, class string) error {
+	var list networkingv1.IngressList
+	if err := c.List(ctx, &list, client.HasLabels{v1alpha1.ManagedLabel}); err != nil {
+		return fmt.Errorf("cannot list the canary Ingresses: %w", err)
+	}
+	var failures []error
+	for i := range list.Items {
+		if canary := &list.Items[i]; classOf(canary) == class {
+			if err := c.Delete(ctx, canary); client.IgnoreNotFound(err) != nil {
+				failures = append(failures, fmt.Errorf("cannot delete Ingress %s/%s: %w", canary.Namespace, canary.Name, err))
+			}
+		}
+	}
+	return errors.Join(failures...)
+}
+
+// writer changes the canary Ingresses of a target during one call.
+type writer struct {
+	view
+	provider *Provider
+	stamp    int64
+	confirm  providers.Confirm
+}
+
+// plan returns the canary Ingress of a name as it should be, or nil if there should be none.
+type plan func(name string) (*networkingv1.Ingress, error)
+
+func (p *Provider) begin(ctx context.Context, target providers.Target, stamp int64, confirm providers.Confirm) (*writer, error) {
+	w := &writer{view: view{Target: target}, provider: p, stamp: stamp, confirm: confirm}
+	return w, w.read(ctx, p.Live)
+}
+
+// lowered is a canary Ingress with at most a weight, or nil if none of its paths is left. It
+// follows the user's paths, but gains no Service: only a raise checks that one has endpoints.
+func (w *writer) lowered(name string, weight int32) *networkingv1.Ingress {
+	canary := w.canaries[name]
+	if canary == nil {
+		return nil
+	}
+	services := servicesOf(canary)
+	paths := slices.DeleteFunc(w.wanted(canary), func(p path) bool { return !slices.Contains(services, p.backend.Name) })
+	if len(paths) == 0 {
+		return nil
+	}
+	header := headerOf(w.Extras)
+	if !hasRouting(canary, header) {
+		header = nil
+	}
+	return routed(canary, paths, routing(min(weight, weightOf(canary)), header), w.stamp)
+}
+
+// changeAll applies a plan to each canary Ingress, even if it fails for another.
+func (w *writer) changeAll(ctx context.Context, want plan) error {
+	var failures []error
+	for _, name := range w.names() {
+		failures = append(failures, w.change(ctx, name, want))
+	}
+	return errors.Join(failures...)
+}
+
+// change writes a canary Ingress until it is as planned. After a conflict it reads and plans again.
+func (w *writer) change(ctx context.Context, name string, want plan) error {
+	for range maxAttempts {
+		current := w.canaries[name]
+		if current != nil && stampOf(current) > w.stamp {
+			return fmt.Errorf("cannot write Ingress %q: %w: %d, not %d", name, providers.ErrFenced, stampOf(current), w.stamp)
+		}
+		next, err := want(name)
+		if err != nil || equality.Semantic.DeepEqual(current, next) {
+			return err
+		}
+		if w.confirm != nil {
+			if err := w.confirm(ctx); err != nil {
+				return err
+			}
+		}
+		switch err := w.swap(ctx, current, next); {
+		case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err):
+			if err := w.read(ctx, w.provider.Live); err != nil {
+				return err
+			}
+		case err != nil:
+			return err
+		case next == nil:
+			delete(w.canaries, name)
+		default:
+			w.canaries[name] = next
+		}
+	}
+	return fmt.Errorf("cannot write Ingress %q: another writer or an admission webhook keeps changing it", name)
+}
+
+// swap replaces an Ingress unless it has changed since it was read. Nil stands for no Ingress.
+func (w *writer) swap(ctx context.Context, current, next *networkingv1.Ingress) (err error) {
+	c, manager := w.provider.Client, client.FieldOwner(ownership.Controller)
+	switch {
+	case current == nil:
+		err = c.Create(ctx, next, manager)
+	case next == nil:
+		err = c.Delete(ctx, current, client.Preconditions{UID: &current.UID, ResourceVersion: &current.ResourceVersion})
+	default:
+		err = c.Patch(ctx, next, client.MergeFromWithOptions(current, client.MergeFromWithOptimisticLock{}), manager)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot write Ingress %q: %w", cmp.Or(current, next).Name, err)
+	}
+	return nil
+}
