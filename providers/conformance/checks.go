@@ -23,7 +23,7 @@ func testUntouched(t *testing.T, f *fixture) {
 	want := providers.Observation{
 		Services: servicesOf(f.Dialect.Rules(route)), Routes: []string{f.kind + "/" + route.GetName()},
 		Accepted: o.Accepted, Message: o.Message, ForeignWriter: o.ForeignWriter, // of no matter here
-		Requests: o.Requests, Uncounted: o.Uncounted,
+		Requests: o.Requests, Uncounted: o.Uncounted, Stamp: f.unsplitStamp(0),
 		Processed: true, // nobody serves it: what its parents are does not exist, or reports nothing
 	}
 	if diff := cmp.Diff(want, o); diff != "" {
@@ -49,7 +49,7 @@ func testRaiseAndRestore(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
 	f.witness.base(start)
 	target := f.target("shop")
-	for i, weight := range []int32{10, 100, 1000, 3333, 5000, 10000, 0, 1} {
+	for i, weight := range f.weights(10, 100, 1000, 3333, 5000, 10000, 0, 1) {
 		stamp := int64(i + 1)
 		f.witness.atMost(max(weight, f.observe(t, target).Weight), number(f.get(t, "shop")))
 		f.raise(t, target, weight, stamp)
@@ -100,7 +100,7 @@ func testLowerOnlyStamps(t *testing.T, f *fixture) {
 	if diff := cmp.Diff(start.Object["spec"], f.get(t, "shop").Object["spec"]); diff != "" {
 		t.Errorf("lowering changed the user's route (-want +got):\n%s", diff)
 	}
-	if o := f.observe(t, target); o.Stamp != 7 || o.Split {
+	if o := f.observe(t, target); o.Stamp != f.unsplitStamp(7) || o.Split {
 		t.Errorf("observation: %+v, want stamp 7 and no split", o)
 	}
 }
@@ -132,13 +132,16 @@ func testFencing(t *testing.T, f *fixture) {
 func testDeposedLeader(t *testing.T, f *fixture) {
 	f.witness.base(f.create(t, f.route("shop", shopRules()...)))
 	target := f.target("shop")
+	if f.Capabilities.Beside {
+		f.raise(t, target, 0, 1) // Until there is an object to stamp, only Confirm stops a leader.
+	}
 	var leaders sync.WaitGroup
 	for i := range int64(4) {
 		leaders.Go(func() {
 			old := f.New(f.Weir)
 			for n := range int32(10) {
 				// Conflicts and fences are what is to happen.
-				_ = old.Raise(t.Context(), target, 1000+n*int32(i+1), i+1, nil)
+				_ = old.Raise(t.Context(), target, 1000+100*n*int32(i+1), i+1, nil)
 			}
 		})
 	}
@@ -333,8 +336,8 @@ func testLowersBeforeRaising(t *testing.T, f *fixture) {
 	}
 	want := []string{f.route("second").GetName(), f.route("first").GetName()}
 	names = slices.Compact(names) // Each write is followed by one that returns the rules to their managers.
-	if diff := cmp.Diff(want, names); diff != "" {
-		t.Errorf("objects written, in their order (-want +got):\n%s", diff)
+	if !slices.EqualFunc(names, want, isOf) {
+		t.Errorf("objects written, in their order: got %v, want %v", names, want)
 	}
 }
 

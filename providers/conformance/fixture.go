@@ -91,6 +91,9 @@ func (f *fixture) get(t *testing.T, name string) *unstructured.Unstructured {
 	if err := f.User.Get(t.Context(), client.ObjectKeyFromObject(u), u); err != nil {
 		t.Fatalf("cannot read %s: %v", name, err)
 	}
+	if f.Capabilities.Beside {
+		f.noteBeside(t, u)
+	}
 	return u
 }
 
@@ -165,7 +168,7 @@ func mustBe(t *testing.T, want, got *unstructured.Unstructured) {
 func written(u *unstructured.Unstructured) map[string]any {
 	annotations := u.GetAnnotations()
 	delete(annotations, lastApplied)
-	return map[string]any{"spec": u.Object["spec"], "labels": u.GetLabels(), "annotations": orEmpty(annotations)}
+	return map[string]any{"spec": u.Object["spec"], "labels": u.GetLabels(), "annotations": orEmpty(annotations), besideField: u.Object[besideField]}
 }
 
 // orEmpty makes nothing and an empty map the same.
@@ -192,11 +195,9 @@ func eventually(t *testing.T, what string, ask func(context.Context) error) {
 // overtaken makes a client whose first write is preceded by somebody else's.
 func overtaken(c client.WithWatch, by func()) client.Client {
 	var once sync.Once
-	return interceptor.NewClient(c, interceptor.Funcs{
-		Patch: func(ctx context.Context, inner client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
-			once.Do(by)
-			return inner.Patch(ctx, o, p, opts...)
-		},
+	return aroundWrites(c, func(write func() error) error {
+		once.Do(by)
+		return write()
 	})
 }
 
@@ -208,20 +209,34 @@ var errCrash = errors.New("the process ended")
 func crashing(c client.WithWatch, n int) (client.Client, *int) {
 	var lock sync.Mutex
 	writes := 0
+	count := func(write func() error) error {
+		lock.Lock()
+		defer lock.Unlock()
+		if writes >= n {
+			return errCrash
+		}
+		if err := write(); err != nil {
+			return err
+		}
+		if writes++; writes >= n {
+			return fmt.Errorf("after write %d: %w", writes, errCrash)
+		}
+		return nil
+	}
+	return aroundWrites(c, count), &writes
+}
+
+// aroundWrites makes a client that hands each of its writes to a function.
+func aroundWrites(c client.WithWatch, around func(write func() error) error) client.Client {
 	return interceptor.NewClient(c, interceptor.Funcs{
-		Patch: func(ctx context.Context, inner client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
-			lock.Lock()
-			defer lock.Unlock()
-			if writes >= n {
-				return errCrash
-			}
-			if err := inner.Patch(ctx, o, p, opts...); err != nil {
-				return err
-			}
-			if writes++; writes >= n {
-				return fmt.Errorf("after write %d: %w", writes, errCrash)
-			}
-			return nil
+		Create: func(ctx context.Context, inner client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+			return around(func() error { return inner.Create(ctx, o, opts...) })
 		},
-	}), &writes
+		Patch: func(ctx context.Context, inner client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
+			return around(func() error { return inner.Patch(ctx, o, p, opts...) })
+		},
+		Delete: func(ctx context.Context, inner client.WithWatch, o client.Object, opts ...client.DeleteOption) error {
+			return around(func() error { return inner.Delete(ctx, o, opts...) })
+		},
+	})
 }

@@ -60,7 +60,7 @@ func testUnderGitOps(t *testing.T, f *fixture) {
 	target := f.target("shop")
 	g.Round(t)
 	stamp := int64(0)
-	for _, weight := range []int32{10, 500, 5000, 100, 0, 10000} {
+	for _, weight := range f.weights(10, 500, 5000, 100, 0, 10000) {
 		stamp++
 		// In this order: a tool may undo the split between the two reads.
 		if before := f.observe(t, target).Weight; before < weight {
@@ -166,11 +166,11 @@ func testNoDrift(t *testing.T, f *fixture) {
 		if n > 0 && f.Capabilities.MixedRules {
 			rules = randomRules(random)
 		}
-		weight := []int32{0, 7, 10, 500, 777, 2500, 3333, 10000}[random.IntN(8)]
+		weight := f.weights(0, 7, 10, 500, 777, 2500, 3333, 10000)[random.IntN(8)]
 		manifest := f.route(fmt.Sprintf("shop-%d", n), rules...)
 		f.create(t, manifest)
 		target := f.target(manifest.GetName())
-		f.raise(t, target, 10, 1) // so that there is a split at 0, too
+		f.raise(t, target, 100, 1) // so that there is a split at 0, too
 		f.raise(t, target, weight, 1)
 		f.noDrift(t, manifest, fmt.Sprintf("seed %d, route %d at %d", seed, n, weight))
 	}
@@ -215,6 +215,7 @@ func (f *fixture) noDrift(t *testing.T, manifest *unstructured.Unstructured, wha
 			t.Errorf("%s: %s would change (-live +written):\n%s", what, name, diff)
 		}
 	}
+	delete(live.Object, besideField)
 	if diff := cmp.Diff(written(live), written(replaced)); diff != "" {
 		t.Errorf("%s: replace would change (-live +written):\n%s", what, diff)
 	}

@@ -31,6 +31,14 @@ type Capabilities struct {
 	// Unwritten: a route that says nothing of backends has one. Whoever applies it
 	// leaves the split alone, and whoever takes the split out of it leaves no name.
 	Unwritten bool
+	// Beside: the split of all rules and the stamp are in one object of the provider's own,
+	// whose name ends with that of the route. No writer of the route can undo the split, so
+	// set SplitPolicy and Unwritten too.
+	Beside bool
+	// WholePercent: there are no finer weights.
+	WholePercent bool
+	// OneHeader: a step can match a single header and nothing else.
+	OneHeader bool
 	// RuleNames: single rules of a route can be named.
 	RuleNames bool
 	// SharedRoutes: several Rollouts can split rules of one route.
@@ -174,13 +182,15 @@ func (h Harness) tests() map[string]func(*testing.T, *fixture) {
 		tests["SessionsCrash"] = testSessionsCrash
 		tests["SessionsUndone"] = testSessionsUndone
 	}
-	if !c.OneRule {
+	if !c.OneRule && !c.Beside {
 		tests["OneRuleAtATime"] = testOneRuleAtATime
 	}
 	if c.Matches {
 		tests["ExtrasCrash"] = testExtrasCrash
 		tests["ExtrasShared"] = testExtrasShared
 		tests["ExtrasUndone"] = testExtrasUndone
+	}
+	if c.Matches && !c.Beside {
 		tests["ExtrasOutdated"] = testExtrasOutdated
 	}
 	if c.RuleNames {

@@ -42,7 +42,7 @@ func testUpgrades(t *testing.T, f *fixture) {
 	manifest := f.route("shop", shopRules()...)
 	f.witness.base(f.upgraded(t, manifest, "install"))
 	target := f.target("shop")
-	for i, weight := range []int32{10, 2500, 10000, 100, 0} {
+	for i, weight := range f.weights(10, 2500, 10000, 100, 0) {
 		f.raise(t, target, weight, int64(i+1))
 		f.keeps(t, target, manifest, weight)
 		f.Dialect.Annotate(manifest, "web", i+1)

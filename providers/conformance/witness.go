@@ -87,7 +87,8 @@ func number(u *unstructured.Unstructured) uint64 {
 	if err != nil {
 		return 0
 	}
-	return n
+	beside, _ := u.Object[besideField].(int64)
+	return max(n, uint64(beside))
 }
 
 // base tells the witness what a user wrote: the shares between the backends of
@@ -122,7 +123,7 @@ func (w *witness) caughtUp(t *testing.T, u *unstructured.Unstructured) {
 	eventually(t, "the watch to see "+u.GetName(), func(context.Context) error {
 		w.lock.Lock()
 		defer w.lock.Unlock()
-		if !slices.ContainsFunc(w.seen, func(v version) bool { return v.name == u.GetName() && v.number >= number(u) }) {
+		if !slices.ContainsFunc(w.seen, func(v version) bool { return isOf(v.name, u.GetName()) && v.number >= number(u) }) {
 			return errors.New("not seen")
 		}
 		return nil
