@@ -30,7 +30,7 @@ func (o *observation) signalProblems() []decide.Problem {
 				continue
 			}
 			return []decide.Problem{{Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.analysis.templateRefs", Message: fmt.Sprintf(
-				"%s: signal %s of metric %q is what proxies of Istio or Linkerd count, and %s: write %s instead",
+				"%s: signal %s of metric %q needs the metrics of Istio, Linkerd, ingress-nginx or Traefik, and %s: write %s instead",
 				template.Ref, signal, metric.Name, o.uncounted, instead)}}
 		}
 	}

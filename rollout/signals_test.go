@@ -25,7 +25,7 @@ func TestSignals(t *testing.T) {
 	counters := &evidence.RequestCounters{Total: []v1alpha1.Selector{"total"}, Failed: []v1alpha1.Selector{"total{failed=\"yes\"}"}, Durations: []v1alpha1.Selector{"duration"}, ServiceLabel: "s", NamespaceLabel: "n"}
 	refused := func(signal, why, instead string) []decide.Problem {
 		return []decide.Problem{{Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.analysis.templateRefs", Message: "ClusterAnalysisTemplate/golden-signals: signal " + signal +
-			" is what proxies of Istio or Linkerd count, and " + why + ": write " + instead + " instead"}}
+			" needs the metrics of Istio, Linkerd, ingress-nginx or Traefik, and " + why + ": write " + instead + " instead"}}
 	}
 	refusedErrors := func(why string) []decide.Problem {
 		return refused(`RequestErrors of metric "errors"`, why, "bad and total, with counters of the pods' own,")

@@ -99,6 +99,12 @@ istio:
   # use plain text.
   istiod: ""
 
+# Enables releases through Ingresses (see docs/ingress.md). Maps each IngressClass to the address
+# at which its controller serves requests inside the cluster, or to a list of addresses:
+#   nginx: http://ingress-nginx-controller.ingress-nginx.svc
+# While this is empty, Weir has no rights on Ingresses.
+ingress: {}
+
 # The server reports releases in a chat (see docs/notifications.md), and asks other systems for
 # approvals (see docs/webhooks.md). The controller works without it.
 server:

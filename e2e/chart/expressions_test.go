@@ -27,7 +27,7 @@ func TestExpressions(t *testing.T) {
 		t.Run(cluster.Version, func(t *testing.T) {
 			env := environment.MustBaseEnvSet(version.MustParseGeneric(cluster.Version).OffsetMinor(-1))
 			compiled := 0
-			for _, o := range mustRender(t, nil, cluster) {
+			for _, o := range mustRender(t, withIngress, cluster) {
 				if kind := o.GetKind(); kind == "ValidatingAdmissionPolicy" || kind == "MutatingAdmissionPolicy" {
 					compiled += compilePolicy(t, o, env)
 				}

@@ -35,7 +35,7 @@ type Explanation struct {
 	// The rest is no part of a Rollout: whoever may read more of the cluster adds it.
 
 	// Split is the canary's share of the pods behind the Services, where no route
-	// splits the traffic.
+	// splits the traffic, or the weight of the Ingresses.
 	Split string `json:"split,omitempty"`
 	// Obstacles are seen in the cluster now, such as pods that do not start.
 	Obstacles []string `json:"obstacles,omitempty"`

@@ -82,6 +82,9 @@ func copiedLabel(key, value string) bool {
 	return !inDomain(key, deployers) && !inDomain(key, once) && (key != managedByLabel || value == "Helm")
 }
 
+// CopyLabels returns those labels of a user's object that its twin for the canary may have.
+func CopyLabels(labels map[string]string) map[string]string { return only(labels, copiedLabel) }
+
 // copiedAnnotationKey is true for annotations of a Service that its twin may have, too.
 func copiedAnnotationKey(key string) bool {
 	return !inDomain(key, deployers) && !inDomain(key, once) && !strings.HasPrefix(key, groupsOfEndpoints)

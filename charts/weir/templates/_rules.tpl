@@ -84,6 +84,12 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
 - apiGroups: [networking.istio.io]
   resources: [virtualservices]
   verbs: [get, list, watch, patch]
+{{- if .Values.ingress }}
+# The policy weir-ingress limits these writes to Weir's own canary Ingresses.
+- apiGroups: [networking.k8s.io]
+  resources: [ingresses]
+  verbs: [list, watch, create, patch, delete]
+{{- end }}
 # Without these the canary's Service would be spoken to in plain text where the
 # user's is spoken to in TLS, or without the user's limits.
 - apiGroups: [gateway.networking.k8s.io]

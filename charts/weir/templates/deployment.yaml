@@ -70,6 +70,13 @@ spec:
             - --istiod-ca=/var/run/weir/istio/root-cert.pem
             - --istiod-token=/var/run/weir/istio/token
             {{- end }}
+            {{- if .Values.ingress }}
+            - --ingress-stable-bind-address=:8082
+            - --ingress-canary-bind-address=:8083
+            {{- range include "weir.ingressAddresses" . | fromJsonArray }}
+            - --ingress={{ .class }}={{ .url }}
+            {{- end }}
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | quote }}
             {{- end }}
@@ -86,6 +93,10 @@ spec:
           ports:
             - {name: metrics, containerPort: 8080, protocol: TCP}
             - {name: health, containerPort: 8081, protocol: TCP}
+            {{- if .Values.ingress }}
+            - {name: check-stable, containerPort: 8082, protocol: TCP}
+            - {name: check-canary, containerPort: 8083, protocol: TCP}
+            {{- end }}
           livenessProbe:
             httpGet: {path: /healthz, port: health}
             periodSeconds: 10

@@ -17,11 +17,24 @@ spec:
       {{- with .Values.networkPolicy.metricsFrom }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if .Values.ingress }}
+    # Ingress controllers forward the requests of the check. These ports answer one fixed word.
+    - ports:
+        - {protocol: TCP, port: check-stable}
+        - {protocol: TCP, port: check-canary}
+    {{- end }}
   egress: {{- toYaml .Values.networkPolicy.egress | nindent 4 }}
     {{- if .Values.metricSource.create }}
     {{- $url := urlParse .Values.metricSource.url }}
     - ports:
         - {protocol: TCP, port: {{ regexFind "[0-9]+$" (regexFind ":[0-9]+$" $url.host) | default (eq $url.scheme "https" | ternary "443" "80") }}}
+    {{- end }}
+    {{- range include "weir.ingressAddresses" . | fromJsonArray }}
+    {{- $tls := hasPrefix "https:" .url }}
+    # A policy sees the port of the pod, which in Traefik's chart is not that of the Service.
+    - ports:
+        - {protocol: TCP, port: {{ regexFind ":[0-9]+$" .url | trimPrefix ":" | default ($tls | ternary 443 80) }}}
+        - {protocol: TCP, port: {{ $tls | ternary 8443 8000 }}}
     {{- end }}
     {{- range list .Values.linkerd.destination .Values.istio.istiod }}
     {{- with . }}

@@ -13,6 +13,13 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get]
+  {{- if .Values.ingress }}
+  # The number by which it checks Ingress controllers.
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
+    resourceNames: {{ include "weir.ingressChecks" . }}
+    verbs: [get, patch]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

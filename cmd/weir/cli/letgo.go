@@ -87,6 +87,9 @@ func (s *session) letGo(ctx context.Context, name string, dryRun bool) error {
 			return fmt.Errorf("this step failed, and the remaining steps were skipped: %w", err)
 		}
 	}
+	if err := s.deleteCanaryIngresses(ctx, c, &r, dryRun); err != nil {
+		return err
+	}
 	return s.sayWhatIsLeft(&r, deployment, services.Items, dryRun)
 }
 
@@ -164,7 +167,7 @@ func (s *session) sayWhatIsLeft(r *v1alpha1.Rollout, d *appsv1.Deployment, servi
 			}
 		}
 	}
-	if weight := r.Status.Exposure.Configured; r.Status.Release.Stage.UnderWay() && weight != "" {
+	if weight := r.Status.Exposure.Configured; r.Status.Release.Stage.UnderWay() && weight != "" && r.Status.Traffic.Provider != v1alpha1.ProviderIngress {
 		for _, route := range r.Status.Traffic.Routes {
 			if err := s.say("If the controller is down, %s still sends the canary %s. Run this, then set the weights yourself: kubectl label %s %s=off --overwrite\n",
 				route, weight, words.Reference(r.Namespace, strings.ToLower(route)), v1alpha1.SplitAnnotation); err != nil {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -56,7 +57,7 @@ func (s *session) whyCommand() *cobra.Command {
 func (e *explanation) observe(ctx context.Context, c client.Client, r *v1alpha1.Rollout) error {
 	obstacles, err := podObstacles(ctx, c, r)
 	split, splitErr := splitByPods(ctx, c, r)
-	e.Obstacles, e.Split = obstacles, split
+	e.Obstacles, e.Split = obstacles, cmp.Or(split, splitByIngress(&r.Status))
 	for _, err := range []error{err, splitErr} {
 		switch {
 		case apierrors.IsForbidden(err):

@@ -55,6 +55,8 @@ type Options struct {
 	LogLevel slog.Level
 	// Meshes that are asked what is in force.
 	Meshes
+	// Ingress says which Ingress controllers there are, and how they are checked.
+	Ingress IngressOptions
 	// Cassandra says how often rings are looked at. There is no flag for it: tests are in a hurry.
 	Cassandra cassandra.Pace
 }
@@ -138,6 +140,7 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.JobGates, "job-gates", false, "allow gates to run Jobs from CronJob templates; needs the permissions that the chart grants with jobGates.enabled")
 	flags.TextVar(&o.LogLevel, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	o.Meshes.bind(flags)
+	o.Ingress.bind(flags)
 }
 
 // defaultNamespace is where the process runs, or where the chart installs it.

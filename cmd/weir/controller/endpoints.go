@@ -14,6 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/weir-dev/weir/providers/ingress/served"
 )
 
 const (
@@ -76,6 +78,8 @@ func serve(ctx context.Context, ready *readiness, options Options) (stop func(),
 	}{
 		{"health", options.HealthAddress, probes(ready)},
 		{"profiling", options.ProfilingAddress, profiles()},
+		{"stable check", options.Ingress.StableAddress, served.Backend(served.Stable)},
+		{"canary check", options.Ingress.CanaryAddress, served.Backend(served.Canary)},
 	} {
 		if endpoint.address == noAddress || endpoint.address == "" {
 			continue

@@ -22,7 +22,7 @@ import (
 // routeGroups are the API groups of all kinds of route.
 func routeGroups() []string { return []string{gatewayv1.GroupName, istio.Group, linkerd.Group} }
 
-// newRouter splits routes of every kind that Weir knows. One Rollout may have had
+// newRouter splits routes of every kind but Ingress. One Rollout may have had
 // routes of one kind and have others now, both of which have to be given back. The
 // control planes of meshes are asked what is in force where options say so, for as
 // long as the manager runs.

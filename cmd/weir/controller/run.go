@@ -256,13 +256,17 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, cou
 	if err != nil {
 		return err
 	}
+	ingresses, err := newIngressProvider(mgr, call.call, options)
+	if err != nil {
+		return err
+	}
 	reconciler := &rollout.Reconciler{
 		Decide:    decide.Decide,
 		Cached:    mgr.GetCache(),
 		Live:      live,
 		Writer:    mgr.GetClient(),
 		Workload:  deployments,
-		Routes:    routes,
+		Routes:    kindRouter{ingresses: ingresses, others: routes},
 		Templates: evidence.catalog,
 		Analyses:  runner,
 		Pods:      watcher,
@@ -298,7 +302,7 @@ func addRollouts(ctx context.Context, mgr manager.Manager, unlabelled cache.Cach
 		return fmt.Errorf("cannot make the controller: %w", err)
 	}
 	w := watches{cached: mgr.GetCache()}
-	for _, s := range slices.Concat(w.sources(mgr.GetCache(), unlabelled), jobs(mgr.GetCache(), options), []source.Source{call}) {
+	for _, s := range slices.Concat(w.sources(mgr.GetCache(), unlabelled), jobs(mgr.GetCache(), options), w.ingresses(mgr.GetCache(), options), []source.Source{call}) {
 		if err := c.Watch(s); err != nil {
 			return fmt.Errorf("cannot watch: %w", err)
 		}

@@ -64,6 +64,7 @@ var elsewhere = []string{
 	"20-cassandra-regions.yaml",     // suites/cassandra
 	"21-cassandra-metrics.yaml",     // suites/cassandra
 	"15-change-board.yaml",          // suites/people
+	"21-ingress.yaml",               // suites/ingress
 }
 
 // exampleRun is a release by an example.

@@ -43,6 +43,9 @@ func between(objects []Object) []Finding {
 			warn("spec.workloadRef", "Rollout %s names the same %s, but a workload can have only one Rollout: delete one of the two", first, r.Spec.WorkloadRef.Kind)
 		}
 		owners[of] = r.Name
+		for _, problem := range ingressProblems(&r, objects) {
+			warn("spec.traffic.routeRefs", "%s", problem)
+		}
 		for _, problem := range deploymentProblems(&r, objects) {
 			warn("spec.workloadRef", "%s", problem)
 		}

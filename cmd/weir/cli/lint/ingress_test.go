@@ -1,0 +1,26 @@
+package lint_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestIngressProblems(t *testing.T) {
+	example, err := os.ReadFile("../../../../docs/examples/21-ingress.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := newLinter(t)
+	for metadata, want := range map[string]string{
+		`{name: shop, annotations: {nginx.ingress.kubernetes.io/canary: "true"}}`:          "name the main Ingress",
+		`{name: shop, annotations: {nginx.ingress.kubernetes.io/ssl-passthrough: "true"}}`: "use spec.traffic.serviceRefs",
+		`{name: shops, annotations: {nginx.ingress.kubernetes.io/canary: "true"}}`:         "shops?",
+	} {
+		findings, _ := check(t, l, strings.NewReader(strings.Replace(string(example), "name: shop", metadata, 1)))
+		if len(findings) != 1 || !strings.Contains(fmt.Sprint(findings), want) {
+			t.Errorf("%s: got %v, want %q", metadata, findings, want)
+		}
+	}
+}
