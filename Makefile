@@ -31,7 +31,7 @@ PAUSED_TESTS := ^Test(Promote|RollbackByMetric|Abort|NewTemplateMidRelease|Rever
 # one. A suite that needs many libraries has a module of its own beside e2e/suites; its
 # second run begins when the first has compiled them.
 MEASURING     := release conformance analysis metrics
-OTHERS        := $(filter-out mesh cassandra $(MEASURING),$(notdir $(wildcard e2e/suites/*)))
+OTHERS        := $(filter-out mesh ingress cassandra $(MEASURING),$(notdir $(wildcard e2e/suites/*)))
 SUITE_MODULES := $(filter-out sandbox page,$(patsubst e2e/%/go.mod,%,$(wildcard e2e/*/go.mod)))
 MESHES        := $(sort $(patsubst e2e/suites/mesh/%/,%,$(dir $(wildcard e2e/suites/mesh/*/*_test.go))))
 WAITING_TESTS   := $(SUITE_MODULES:%=module-%) paused-outages $(SUITE_MODULES:%=paused-%) $(OTHERS:%=suite-%) sandbox-tests
@@ -138,6 +138,7 @@ sim: ## Run SCHEDULES simulated schedules of the decision core, all invariants c
 e2e: sandbox build ## Run the end-to-end suites on the sandbox
 	@failed=; $(MAKE) -k -O -j 2 $(WAITING_TESTS) || failed=1; $(MAKE) -k $(MEASURING_TESTS) && [ -z "$$failed" ]
 	@echo "Left out: the suites on Istio's and Linkerd's control planes. Run them by 'make test-mesh', which needs Python 3 with pip."
+	@echo "Left out: releases through Traefik. Run them by 'make test-ingress', which needs micromamba."
 	@echo "Left out: the dashboard in a browser. Run it by 'make test-page', which needs Chromium."
 	@echo "Left out: releases of a real Cassandra ring. Run them by 'make test-cassandra', which needs Java 17 and Maven."
 
@@ -169,6 +170,22 @@ sandbox-meshes:
 .PHONY: test-mesh
 test-mesh: meshes build ## Run the suites on Istio's and Linkerd's control planes (needs Python 3 with pip)
 	@$(MAKE) -k sandbox-meshes $(MESHES:%=mesh-suite-%)
+
+# Traefik as conda-forge builds it: 3.7 obeys canary annotations, and 3.6 does not.
+TRAEFIK_VERSIONS := 3.7.1 3.6.12
+
+.PHONY: traefik
+traefik: $(TRAEFIK_VERSIONS:%=$(BIN)/traefik-%)
+
+$(BIN)/traefik-%:
+	@command -v micromamba >/dev/null || { echo "Traefik comes from conda-forge: install micromamba, or put Traefik $* at $@" >&2; exit 1; }
+	@mkdir -p $(BIN) && rm -rf $@.part
+	micromamba create --quiet --yes --prefix $@.part --override-channels --channel conda-forge traefik==$*
+	@mv $@.part/bin/traefik $@ && rm -rf $@.part
+
+.PHONY: test-ingress
+test-ingress: sandbox build traefik ## Run releases through Ingresses with Traefik (needs micromamba)
+	cd e2e && $(SUITE_TEST) -parallel 6 ./suites/ingress
 
 # The page of 'kubectl weir dashboard' in a browser. What it looks like is left in .out/pictures;
 # docs/pictures has copies for the manual.

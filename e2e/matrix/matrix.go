@@ -26,12 +26,13 @@ const (
 	LinkerdGRPCRoute = "GRPCRoute in Linkerd"
 	VirtualService   = "VirtualService"
 	ServiceProfile   = "ServiceProfile"
+	Ingress          = "Ingress"
 	Service          = "Service"
 )
 
 // Columns in their order.
 func Columns() []string {
-	return []string{HTTPRoute, GRPCRoute, LinkerdHTTPRoute, LinkerdGRPCRoute, VirtualService, ServiceProfile, Service}
+	return []string{HTTPRoute, GRPCRoute, LinkerdHTTPRoute, LinkerdGRPCRoute, VirtualService, ServiceProfile, Ingress, Service}
 }
 
 // Suite that cells belong to.
@@ -44,6 +45,7 @@ const (
 	Istio       Suite = "mesh/istio"
 	Linkerd     Suite = "mesh/linkerd"
 	Served      Suite = "mesh/served"
+	Ingresses   Suite = "ingress"
 	Release     Suite = "release"
 )
 
@@ -55,7 +57,10 @@ type Cell struct {
 
 // suiteOf a cell.
 func suiteOf(c Cell) Suite {
-	if c.Column == Service {
+	switch c.Column {
+	case Ingress:
+		return Ingresses
+	case Service:
 		return Release
 	}
 	for suite, cells := range map[Suite][]Cell{

@@ -1,0 +1,179 @@
+// Package ingress runs releases through Ingresses with two versions of the real Traefik.
+package ingress
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/util/cert"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/e2e/audit"
+	"github.com/weir-dev/weir/e2e/chart"
+	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/stage"
+)
+
+const (
+	patience = 3 * time.Minute
+	// weirIP is where the controller under test listens in the sandbox.
+	weirIP = "10.0.0.4"
+	// Traefik obeys canary annotations since 3.7.
+	obeying, ignoring = "3.7.1", "3.6.12"
+)
+
+// addresses of the controllers in the sandbox, by class. Traefik 3.7 serves nginx, nothing
+// serves silent, and the others belong to one test each.
+var addresses = map[string]string{"nginx": "10.0.0.20", "changing": "10.0.0.21", "silent": "10.0.0.22", "undisturbed": "10.0.0.23"}
+
+var (
+	world *stage.World
+	shown = matrix.New(matrix.Ingresses)
+)
+
+func TestMain(m *testing.M) {
+	os.Exit(shown.Check(harness.Main(m, "ingress", []string{"--scrape-interval=1s", "--no-gateway"}, prepare)))
+}
+
+// values of the chart.
+func values() map[string]any {
+	classes := map[string]any{}
+	for class, address := range addresses {
+		classes[class] = "http://" + address
+	}
+	// A wide limit needs few requests for a verdict.
+	signals := map[string]any{"create": true, "maxErrorRatio": "10%", "latencyRole": "Advisory"}
+	return map[string]any{"ingress": classes, "analysisTemplates": map[string]any{"goldenSignals": signals}}
+}
+
+func prepare(ctx context.Context, s *harness.Sandbox) (err error) {
+	if err := audit.Log(ctx, s, chart.ControllerUsername); err != nil {
+		return err
+	}
+	if world, err = stage.NewWorld(ctx, s, stage.Options{WithoutController: true}); err != nil {
+		return err
+	}
+	if err := chart.Install(ctx, world.Admin, chart.InstallOptions{WithoutController: true, Values: values()}); err != nil {
+		return err
+	}
+	for class := range addresses {
+		err := world.Admin.Create(ctx, &networkingv1.IngressClass{
+			ObjectMeta: metav1.ObjectMeta{Name: class}, Spec: networkingv1.IngressClassSpec{Controller: "k8s.io/ingress-" + class},
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if err := writeCertificate(); err != nil {
+		return err
+	}
+	if _, err := startTraefik(ctx, "nginx", obeying); err != nil {
+		return err
+	}
+	return startWeir(ctx)
+}
+
+// startWeir starts the controller with the chart's flags for Ingresses. It is not a pod, so the
+// Services of the check get their endpoints here, with the ports of the chart's container.
+func startWeir(ctx context.Context) error {
+	objects, err := chart.Render(values(), chart.Cluster{})
+	if err != nil {
+		return err
+	}
+	var deployment appsv1.Deployment
+	for _, o := range objects {
+		if o.GetKind() == "Deployment" {
+			if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &deployment); err != nil {
+				return err
+			}
+		}
+	}
+	container := deployment.Spec.Template.Spec.Containers[0]
+	var services corev1.ServiceList
+	if err := world.Admin.List(ctx, &services, client.InNamespace(chart.Namespace)); err != nil {
+		return err
+	}
+	for _, service := range services.Items {
+		port := service.Spec.Ports[0]
+		target := container.Ports[slices.IndexFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.Name == port.TargetPort.StrVal })]
+		err := world.Admin.Create(ctx, &discoveryv1.EndpointSlice{
+			ObjectMeta:  metav1.ObjectMeta{Namespace: chart.Namespace, Name: service.Name, Labels: map[string]string{discoveryv1.LabelServiceName: service.Name}},
+			AddressType: discoveryv1.AddressTypeIPv4,
+			Endpoints:   []discoveryv1.Endpoint{{Addresses: []string{weirIP}, Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(true), Serving: ptr.To(true)}}},
+			Ports:       []discoveryv1.EndpointPort{{Name: &port.Name, Port: &target.ContainerPort}},
+		})
+		if err != nil {
+			return err
+		}
+	}
+	args := slices.DeleteFunc(container.Args, func(arg string) bool { return !strings.HasPrefix(arg, "--ingress") })
+	return world.StartController(ctx, stage.ControllerName, args...)
+}
+
+func certificateFile() string { return filepath.Join(world.Dir, "traefik.yaml") }
+
+// writeCertificate gives Traefik a default certificate, or it generates an RSA key at each reload.
+func writeCertificate() error {
+	certificate, key, err := cert.GenerateSelfSignedCertKey("example.com", nil, nil)
+	if err != nil {
+		return err
+	}
+	const config = "tls: {stores: {default: {defaultCertificate: {certFile: %q, keyFile: %q}}}}"
+	return os.WriteFile(certificateFile(), fmt.Appendf(nil, config, certificate, key), 0o600)
+}
+
+// startTraefik runs a version of Traefik for a class, as a pod that Prometheus scrapes.
+func startTraefik(ctx context.Context, class, version string) (*corev1.Pod, error) {
+	binary, err := harness.Binary("traefik-" + version)
+	if err != nil {
+		return nil, fmt.Errorf("run 'make traefik' first: %w", err)
+	}
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: metav1.NamespaceDefault, GenerateName: "traefik-" + class + "-",
+			Annotations: map[string]string{"prometheus.io/scrape": "true", "prometheus.io/port": "9100"},
+		},
+		Spec: corev1.PodSpec{
+			TerminationGracePeriodSeconds: ptr.To[int64](1),
+			Containers: []corev1.Container{{
+				Name: "traefik", Image: "traefik:" + version,
+				Command: []string{
+					binary, "--global.checknewversion=false", "--global.sendanonymoususage=false",
+					"--providers.file.filename=" + certificateFile(), "--providers.file.watch=false",
+					"--entrypoints.web.address=" + addresses[class] + ":80",
+					"--entrypoints.metrics.address=$(POD_IP):9100", "--metrics.prometheus.entrypoint=metrics",
+					"--providers.kubernetesingressnginx.ingressclass=" + class,
+					"--providers.kubernetesingressnginx.controllerclass=k8s.io/ingress-" + class,
+				},
+				Env: []corev1.EnvVar{
+					{Name: "POD_IP", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIP"}}},
+					// Pods in the sandbox have no token.
+					{Name: "KUBERNETES_SERVICE_HOST"},
+					{Name: "KUBECONFIG", Value: filepath.Join(world.Dir, "kubeconfigs", "admin.yaml")},
+				},
+			}},
+		},
+	}
+	return pod, world.Admin.Create(ctx, pod)
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,187 @@
+package ingress
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	eventsv1 "k8s.io/api/events/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/providers/conformance"
+)
+
+// TestReleases groups the tests that run side by side, so that they end before the later ones begin.
+func TestReleases(t *testing.T) {
+	for name, test := range map[string]func(*testing.T){
+		"Weights": testWeights, "Example": testExample, "TwoServices": testTwoServices, "Edits": testEdits,
+		"WrongController": testWrongController, "Refusals": testRefusals,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t)
+		})
+	}
+}
+
+// Each step has its share from the moment that Weir says so, while three tools write the
+// Ingress every second, one of them with a forced apply.
+func testWeights(t *testing.T) {
+	s := open(t, "weights", "undisturbed")
+	s.rate, s.tolerance = 50, 1
+	_, err := startTraefik(t.Context(), s.class, obeying)
+	s.Must(err)
+	shown.ShowAtEnd(t, matrix.Ingress, conformance.Measured, conformance.SaysInForce)
+	weights := []int{5, 25, 60, 100}
+	s.begin(s.ingress(), spec(weights...))
+	tools := conformance.StartGitOps(t, s.GitOps, untyped(s.ingress()))
+	for i, weight := range weights {
+		s.wantShare(users, float64(weight), s.inForce(int32(i)))
+		s.wantOutput(fmt.Sprintf("Ingress/shop %d%%, in force", weight), "why", stage.Name)
+		tools.Round(t)
+		s.next()
+	}
+	s.await("the promotion", stage.Promoted(1))
+	s.awaitNone(&networkingv1.IngressList{})
+	s.GivenBack(untyped(s.ingress()))
+	s.wantShare(users, 100, time.Now())
+	s.NoneFailed()
+}
+
+// Traefik's metrics fail a bad version, pass a good one, and give the measured share.
+func testExample(t *testing.T) {
+	s := open(t, "shop", "nginx")
+	example, err := os.ReadFile("../../../docs/examples/21-ingress.yaml")
+	s.Must(err)
+	s.kubectl(string(example), "apply", "-f", "-")
+	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Capacity = &v1alpha1.Capacity{ScaleDownDelay: "1s"} }))
+	s.await("the Rollout to be stable", stage.InState(v1alpha1.ReasonStable))
+	s.rate = 40
+	s.send(users, "")
+	s.Must(s.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.6"}))
+	s.await("the rollback", stage.RolledBack(1))
+	s.FoundBySignal(1)
+	s.awaitNone(&networkingv1.IngressList{})
+
+	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[1].Gates = &v1alpha1.Gates{Hold: "1h"} }))
+	s.Must(s.Release(t.Context(), "v3", nil))
+	r := s.await("the first step to pass", stage.AtStep(1))
+	t.Logf("%+v", r.Status.Analysis.Metrics)
+	// Weir writes what it has measured together with other news, such as a new generation.
+	s.logUntil(users, time.Now().Add(window))
+	harness.Eventually(t, patience, "the measured share", func(ctx context.Context) error {
+		time.Sleep(time.Second)
+		var x v1alpha1.ExposureStatus
+		s.Must(s.EditRollout(ctx, func(r *v1alpha1.Rollout) {
+			x, r.Spec.ProgressDeadline = r.Status.Exposure, v1alpha1.Duration(fmt.Sprintf("%dm", 10+r.Generation))
+		}))
+		if share, err := strconv.ParseFloat(strings.TrimSuffix(x.Measured, "%"), 64); err != nil || math.Abs(share-50) > s.tolerance {
+			return fmt.Errorf("got %+v, want about 50%%", x)
+		}
+		return nil
+	})
+}
+
+// Two workloads behind one Ingress have their own weights, and one ends without the other noticing.
+func testTwoServices(t *testing.T) {
+	s := open(t, "two", "nginx")
+	applyPay := func(version string) {
+		manifests, err := s.Manifests(version, false)
+		s.Must(err)
+		s.kubectl(strings.NewReplacer(": shop", ": pay", "replicas: 4", "replicas: 1").Replace(manifests), "apply", "-f", "-")
+	}
+	pay := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "pay"}, Spec: spec(70, 100)}
+	pay.Spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: "Deployment", Name: "pay"}
+	applyPay("v1")
+	s.kubectl("", "rollout", "status", "deployment/pay", "--timeout=90s")
+	s.begin(s.ingress("/pay=pay"), spec(20, 100))
+	s.Must(s.Admin.Create(t.Context(), pay))
+	s.awaitOf(pay.Name, "pay to be stable", stage.InState(v1alpha1.ReasonStable))
+	s.send("payers", "/pay")
+	applyPay("v2")
+	s.inForce(0)
+	s.awaitOf(pay.Name, "the step of pay", stage.AtStep(0))
+	both := time.Now()
+	s.wantShare(users, 20, both)
+	s.wantShare("payers", 70, both)
+	s.awaitCanaryPaths("weir-pay-shop /pay pay-canary, weir-shop-shop / shop-canary")
+
+	s.Abort()
+	one := time.Now()
+	s.wantShare(users, 0, one)
+	s.wantShare("payers", 70, one)
+	s.awaitCanaryPaths("weir-pay-shop /pay pay-canary")
+	s.NoneFailed()
+}
+
+// awaitCanaryPaths waits until the paths of all canary Ingresses are these.
+func (s *site) awaitCanaryPaths(want string) {
+	s.T.Helper()
+	harness.Eventually(s.T, patience, "the paths "+want, func(ctx context.Context) error {
+		var list networkingv1.IngressList
+		s.Must(s.Admin.List(ctx, &list, client.InNamespace(s.Namespace), client.HasLabels{v1alpha1.ManagedLabel}))
+		var paths []string
+		for _, canary := range list.Items {
+			for _, p := range canary.Spec.Rules[0].HTTP.Paths {
+				paths = append(paths, canary.Name+" "+p.Path+" "+p.Backend.Service.Name)
+			}
+		}
+		if got := strings.Join(paths, ", "); got != want {
+			return fmt.Errorf("got %q", got)
+		}
+		return nil
+	})
+}
+
+// A step matches a header, and the canary Ingress follows what users do during the release.
+func testEdits(t *testing.T) {
+	s := open(t, "edits", "nginx")
+	s.Must(s.Admin.Create(t.Context(), newIngress(s.Namespace, "partners", s.class, "partners.example.com", "/=shop")))
+	steps := spec(0, 100)
+	steps.Steps[0].Matches = []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Type: v1alpha1.MatchRegularExpression, Name: "x-team", Value: "qa|dev"}}}}
+	s.Must(s.Admin.Create(t.Context(), s.ingress()))
+	s.Must(s.CreateRollout(t.Context(), steps))
+	s.Must(s.Release(t.Context(), "v2", nil))
+	s.inForce(0)
+	for team, share := range map[string]float64{"qa": 100, "qatar": 0} {
+		s.send(team, "", "x-team="+team)
+		s.wantShare(team, share, time.Now())
+		_, err := s.Loads[team].Stop(t.Context())
+		s.Must(err)
+	}
+	var events eventsv1.EventList
+	s.Must(s.Admin.List(t.Context(), &events, client.InNamespace(s.Namespace)))
+	if !strings.Contains(events.String(), "Ingress partners leads to the same Service and port") {
+		t.Error("no event names the other Ingress that is split")
+	}
+
+	s.Must(s.GitOps.Update(t.Context(), s.ingress("/cart=shop")))
+	s.awaitCanaryPaths("weir-shop-shop /cart shop-canary, weir-shop-shop / shop-canary")
+	s.Must(s.GitOps.Update(t.Context(), s.ingress("/cart=cart")))
+	s.awaitCanaryPaths("weir-shop-shop / shop-canary")
+	s.Must(s.GitOps.Delete(t.Context(), s.ingress()))
+	s.awaitCanaryPaths("")
+	s.Must(s.GitOps.Create(t.Context(), s.ingress()))
+	s.awaitCanaryPaths("weir-shop-shop / shop-canary")
+
+	// After a rollback the Rollout moves to an HTTPRoute. Until the next release it has both kinds.
+	s.Abort()
+	manifests, err := s.Manifests("v2", true)
+	s.Must(err)
+	s.kubectl(manifests[strings.LastIndex(manifests, "---"):], "apply", "-f", "-")
+	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Traffic = stage.RouteRefs() }))
+	s.Must(s.Release(t.Context(), "v3", nil))
+	s.await("a release on the HTTPRoute", func(r *v1alpha1.Rollout) bool { return r.Status.Traffic.Provider == v1alpha1.ProviderGatewayAPI })
+	s.awaitCanaryPaths("")
+}

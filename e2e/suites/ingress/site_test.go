@@ -1,0 +1,246 @@
+package ingress
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/sandbox/control"
+	"github.com/weir-dev/weir/e2e/sandbox/load"
+	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
+)
+
+const (
+	canaryAnnotation = "nginx.ingress.kubernetes.io/canary"
+	// window is the shortest time over which a share is counted.
+	window = 5 * time.Second
+	// users is the load that most tests have.
+	users = "users"
+)
+
+// site is a shop behind the controller of a class.
+type site struct {
+	*scene.Scene
+	class string
+	// rate of each load, and the tolerance of a share in percentage points. Traefik takes turns
+	// between the versions, and starts over whenever another test makes it reload.
+	rate      int
+	tolerance float64
+}
+
+func open(t *testing.T, namespace, class string) *site {
+	t.Helper()
+	// On a busy machine Traefik takes many seconds to notice that a pod is terminating.
+	options := stage.ShopOptions{Replicas: 1, Template: func(pod *corev1.PodTemplateSpec) {
+		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](30)
+		pod.Spec.Containers[0].Env = append(pod.Spec.Containers[0].Env, corev1.EnvVar{Name: "DRAIN", Value: "15s"})
+	}}
+	return &site{Scene: scene.Open(t, world, namespace, options), class: class, rate: 15, tolerance: 8}
+}
+
+// await waits for a lasting state of the shop's Rollout.
+func (s *site) await(what string, ok stage.Condition) *v1alpha1.Rollout {
+	s.T.Helper()
+	return s.awaitOf(stage.Name, what, ok)
+}
+
+// awaitOf waits for a lasting state of a Rollout. It polls slowly, to leave the machine to Traefik.
+func (s *site) awaitOf(name, what string, ok stage.Condition) *v1alpha1.Rollout {
+	s.T.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(300 * time.Millisecond) {
+		r := &v1alpha1.Rollout{}
+		s.Must(s.Admin.Get(s.T.Context(), client.ObjectKey{Namespace: s.Namespace, Name: name}, r))
+		if ok(r) {
+			return r
+		}
+		if time.Now().After(deadline) {
+			s.T.Fatalf("timed out waiting for %s: %s", what, stage.Describe(r))
+		}
+	}
+}
+
+// newIngress has one host. Its paths are given as PATH=SERVICE.
+func newIngress(namespace, name, class, host string, paths ...string) *networkingv1.Ingress {
+	rule := &networkingv1.HTTPIngressRuleValue{}
+	for _, p := range paths {
+		path, service, _ := strings.Cut(p, "=")
+		rule.Paths = append(rule.Paths, networkingv1.HTTPIngressPath{
+			Path: path, PathType: ptr.To(networkingv1.PathTypePrefix),
+			Backend: networkingv1.IngressBackend{Service: &networkingv1.IngressServiceBackend{Name: service, Port: networkingv1.ServiceBackendPort{Number: 80}}},
+		})
+	}
+	return &networkingv1.Ingress{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "networking.k8s.io/v1", Kind: "Ingress"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
+		Spec: networkingv1.IngressSpec{
+			IngressClassName: &class,
+			Rules:            []networkingv1.IngressRule{{Host: host, IngressRuleValue: networkingv1.IngressRuleValue{HTTP: rule}}},
+		},
+	}
+}
+
+// ingress is the site's Ingress, with the path / for the shop and further paths.
+func (s *site) ingress(paths ...string) *networkingv1.Ingress {
+	return newIngress(s.Namespace, stage.Name, s.class, s.Host(), append(paths, "/=shop")...)
+}
+
+// spec has steps that last until the test calls next.
+func spec(weights ...int) v1alpha1.RolloutSpec {
+	out := v1alpha1.RolloutSpec{Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "Ingress", Name: stage.Name}}}}
+	for _, weight := range weights {
+		out.Steps = append(out.Steps, stage.Hold(weight, "1h"))
+	}
+	return out
+}
+
+// begin creates an Ingress and a Rollout, starts the users' load and pushes v2.
+func (s *site) begin(ingress *networkingv1.Ingress, spec v1alpha1.RolloutSpec) {
+	s.T.Helper()
+	s.Must(s.Admin.Create(s.T.Context(), ingress))
+	s.Must(s.CreateRollout(s.T.Context(), spec))
+	s.send(users, "")
+	s.Must(s.Release(s.T.Context(), "v2", nil))
+}
+
+// next ends the current step.
+func (s *site) next() {
+	s.T.Helper()
+	s.Must(s.EditRollout(s.T.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[r.Status.Release.StepIndex].Gates.Hold = "1s" }))
+}
+
+// awaitServing waits until the controller serves the site.
+func (s *site) awaitServing() {
+	s.T.Helper()
+	inside := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: control.NewClient(world.Dir).DialContext, DisableKeepAlives: true}}
+	harness.Eventually(s.T, patience, "Traefik to serve the site", func(ctx context.Context) error {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addresses[s.class], nil)
+		s.Must(err)
+		request.Host = s.Host()
+		response, err := inside.Do(request)
+		if err != nil {
+			return err
+		}
+		s.Must(response.Body.Close())
+		if response.StatusCode != http.StatusOK {
+			return fmt.Errorf("status %s", response.Status)
+		}
+		return nil
+	})
+}
+
+// send starts a load on a path, with headers as NAME=VALUE.
+func (s *site) send(name, path string, headers ...string) {
+	s.T.Helper()
+	s.awaitServing()
+	l, err := s.LoadThroughProxy(s.T.Context(), name, addresses[s.class]+path, s.Host(), load.HTTP, s.rate, headers...)
+	s.Load(name, l, err)
+}
+
+// logUntil waits for a time, and returns the log of a load.
+func (s *site) logUntil(name string, until time.Time) *load.Log {
+	s.T.Helper()
+	s.Must(s.Loads[name].Until(s.T.Context(), until))
+	log, err := s.Loads[name].Log(s.T.Context())
+	s.Must(err)
+	return log
+}
+
+// inForce waits for a step, and returns the time since which Weir says that its weight is in force.
+func (s *site) inForce(step int32) time.Time {
+	s.T.Helper()
+	return s.await("the step", stage.AtStep(step)).Status.Release.VerifiedAt.Time
+}
+
+// wantShare checks the share of v2 since a time, exactly for 0 and 100. It counts for longer if
+// the share is off, because a busy machine reorders the requests at the ends of the window.
+func (s *site) wantShare(name string, percent float64, from time.Time) {
+	s.T.Helper()
+	for to := from.Add(window); to.Sub(from) <= 4*window; to = to.Add(window) {
+		share, of := s.logUntil(name, to).DueBetween(from, to).Share("v2")
+		s.T.Logf("%s: weight %v%%: v2 answered %.2f%% of %d requests", name, percent, 100*share, of)
+		if of > 0 && math.Abs(100*share-percent) <= min(s.tolerance, percent, 100-percent) {
+			return
+		}
+	}
+	s.T.Errorf("%s: the share is not %v%%", name, percent)
+}
+
+// wantEnd checks that v2 got no request later than a limit after an event.
+func (s *site) wantEnd(event string, at time.Time, limit time.Duration) {
+	s.T.Helper()
+	log := s.logUntil(users, at.Add(limit+2*time.Second))
+	last, _ := log.Last(time.Now(), func(r load.Response) bool { return r.Version == "v2" })
+	took := last.DueAt().Sub(at)
+	s.T.Logf("the last request for v2 came %s after %s", took.Round(time.Millisecond), event)
+	if stable := log.DueBetween(at.Add(limit), time.Now()).Of("v1").Total(); took > limit || stable == 0 {
+		s.T.Errorf("v1 is not alone after %s; it has answered %d requests since", limit, stable)
+	}
+}
+
+// count is the number of objects that Weir has made for the shop, of the kind of a list.
+func (s *site) count(list client.ObjectList) int {
+	s.T.Helper()
+	s.Must(s.Admin.List(s.T.Context(), list, client.InNamespace(s.Namespace), client.MatchingLabels{v1alpha1.ManagedLabel: stage.Name}))
+	return meta.LenList(list)
+}
+
+// awaitNone waits until there are no such objects.
+func (s *site) awaitNone(list client.ObjectList) {
+	s.T.Helper()
+	harness.Eventually(s.T, time.Minute, "Weir's objects to go", func(context.Context) error {
+		if n := s.count(list); n > 0 {
+			return fmt.Errorf("%d left in %T", n, list)
+		}
+		return nil
+	})
+}
+
+// awaitUnsupported waits until the Rollout is Unsupported with a message.
+func (s *site) awaitUnsupported(message string) *v1alpha1.Rollout {
+	s.T.Helper()
+	return s.await("the message "+message, func(r *v1alpha1.Rollout) bool {
+		return stage.State(r) == v1alpha1.ReasonUnsupported && strings.Contains(stage.Message(r), message)
+	})
+}
+
+// wantRefused checks that a message appears, and that no release starts.
+func (s *site) wantRefused(message string) {
+	s.T.Helper()
+	s.T.Log(stage.Message(s.awaitUnsupported(message)))
+	time.Sleep(time.Second) // The message may be older than the new template.
+	if r := s.awaitUnsupported(message); r.Status.Release.Number+int64(s.count(&appsv1.ReplicaSetList{})+s.count(&networkingv1.IngressList{})) > 0 {
+		s.T.Errorf("a release has started: %s", stage.Describe(r))
+	}
+}
+
+func (s *site) kubectl(stdin string, args ...string) string {
+	s.T.Helper()
+	out, _, err := s.Kubectl(s.T.Context(), harness.Admin, stdin, append(args, "-n", s.Namespace)...)
+	s.Must(err)
+	return out
+}
+
+// wantOutput runs a command of the plugin, and checks a part of its output.
+func (s *site) wantOutput(want string, args ...string) {
+	s.T.Helper()
+	out, code, err := s.CLI(s.T.Context(), harness.Admin, args...)
+	s.Must(err)
+	if code != 0 || !strings.Contains(out, want) {
+		s.T.Errorf("%v: exit code %d, want 0 and %q in:\n%s", args, code, want, out)
+	}
+}

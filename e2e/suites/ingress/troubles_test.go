@@ -1,0 +1,135 @@
+package ingress
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/sandbox/load"
+	"github.com/weir-dev/weir/e2e/stage"
+)
+
+// Each setup that cannot work is explained before a release starts. A controller that fails the
+// check is in testWrongController.
+func testRefusals(t *testing.T) {
+	type ingress = networkingv1.Ingress
+	for _, tc := range []struct {
+		name, class, want string
+		// change edits the user's Ingress. other edits a copy, which is created too.
+		change, other func(*ingress)
+	}{
+		{name: "unknown-class", class: "inner", want: "set ingress.inner in Weir's chart, or remove spec.traffic"},
+		{name: "no-class", want: "Ingress/shop: spec.ingressClassName: it has no class", change: func(i *ingress) { i.Spec.IngressClassName = nil }},
+		{name: "no-answer", class: "silent", want: "does not answer at http://10.0.0.22, or does not watch namespace weir-system"},
+		{name: "aws", class: "alb", want: "has no weights that Weir can use on an Ingress: use an HTTPRoute"},
+		{name: "rival", class: "nginx", want: "Ingress other already splits rival.example.com/: delete it", other: func(i *ingress) {
+			i.Annotations = map[string]string{canaryAnnotation: "true"}
+		}},
+		{name: "exposed", class: "nginx", want: "ignore the split or answer 404: point it at the Service of spec.traffic.previewServiceName", other: func(i *ingress) {
+			i.Spec.Rules[0].Host, i.Spec.Rules[0].HTTP.Paths[0].Backend.Service.Name = "preview.example.com", "shop-canary"
+		}},
+		{name: "default-backend", class: "silent", want: "spec.defaultBackend: only rules can be split: replace it with a rule for the path /", change: func(i *ingress) {
+			i.Spec.DefaultBackend, i.Spec.Rules = &i.Spec.Rules[0].HTTP.Paths[0].Backend, nil
+		}},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			s := open(t, tc.name, tc.class)
+			own, other := s.ingress(), s.ingress()
+			if tc.change != nil {
+				tc.change(own)
+			}
+			if tc.other != nil {
+				other.Name = "other"
+				tc.other(other)
+				s.Must(s.Admin.Create(t.Context(), other))
+			}
+			s.Must(s.Admin.Create(t.Context(), own))
+			s.Must(s.CreateRolloutOnly(t.Context(), spec(25, 100)))
+			s.await("a stable version", func(r *v1alpha1.Rollout) bool { return r.Status.Stable.Revision != "" })
+			s.Must(s.Release(t.Context(), "v2", nil))
+			s.wantRefused(tc.want)
+		})
+	}
+}
+
+// With Traefik 3.6 no release starts. It starts after an upgrade to 3.7, loses its traffic after
+// a downgrade, and can then still be aborted.
+func testWrongController(t *testing.T) {
+	const advice = "use ingress-nginx, or Traefik 3.7 or newer with the provider kubernetesIngressNGINX"
+	s := open(t, "wrong", "changing")
+	traefik, err := startTraefik(t.Context(), s.class, ignoring)
+	s.Must(err)
+	replace := func(version string) (started time.Time) {
+		s.Must(s.Admin.Delete(t.Context(), traefik))
+		harness.Eventually(t, patience, "Traefik to stop", func(ctx context.Context) error {
+			if !apierrors.IsNotFound(s.Admin.Get(ctx, client.ObjectKeyFromObject(traefik), &corev1.Pod{})) {
+				return errors.New("its pod is still there")
+			}
+			return nil
+		})
+		started = time.Now()
+		traefik, err = startTraefik(t.Context(), s.class, version)
+		s.Must(err)
+		return started
+	}
+	s.begin(s.ingress(), spec(25, 100))
+	s.wantRefused(advice)
+	if all := s.logUntil(users, time.Now()).All(); all.Total() == 0 || all.Of("v1").Total() != all.Total() {
+		t.Errorf("not all users met v1: %v", all)
+	}
+
+	replace(obeying)
+	s.wantShare(users, 25, s.inForce(0))
+
+	started := replace(ignoring)
+	s.awaitUnsupported(advice)
+	first, _ := s.logUntil(users, time.Now().Add(time.Second)).First(started, func(r load.Response) bool { return r.Version != "" && r.DueAt().After(started) })
+	s.wantEnd("the first answer of Traefik 3.6", first.At, 10*time.Second)
+	s.awaitNone(&networkingv1.IngressList{})
+	s.Abort()
+}
+
+// Without Weir, one command or letgo ends a split. If the Rollout is removed by force instead,
+// Kubernetes ends it.
+func TestWeirIsGone(t *testing.T) {
+	glass, letgo, forced := open(t, "glass", "nginx"), open(t, "letgo", "nginx"), open(t, "forced", "nginx")
+	sites := []*site{glass, letgo, forced}
+	for _, s := range sites {
+		s.Must(s.Admin.Create(t.Context(), s.ingress()))
+		s.Must(s.CreateRollout(t.Context(), spec(25, 100)))
+		s.Must(s.Release(t.Context(), "v2", nil))
+	}
+	glass.send(users, "")
+	for _, s := range sites {
+		s.inForce(0)
+	}
+	_, err := world.Run(t.Context(), "kill", stage.ControllerName)
+	must(t, err)
+	glass.wantShare(users, 25, time.Now())
+	glass.kubectl("", "delete", "ingress", "-l", "weir.dev/rollout=shop")
+	glass.wantEnd("the command", time.Now(), 3*time.Second)
+	glass.NoneFailed()
+
+	letgo.wantOutput("kubectl delete ingress/weir-shop-shop", "letgo", stage.Name, "--dry-run")
+	letgo.awaitCanaryPaths("weir-shop-shop / shop-canary")
+	letgo.wantOutput("kubectl delete ingress/weir-shop-shop", "letgo", stage.Name)
+	letgo.awaitNone(&networkingv1.IngressList{})
+
+	forced.Must(forced.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Finalizers = nil }))
+	forced.kubectl("", "delete", "rollout", stage.Name)
+	forced.awaitNone(&networkingv1.IngressList{})
+
+	// When Weir is back, it cleans up after the one Rollout and resumes the other.
+	_, err = world.Run(t.Context(), "start", stage.ControllerName)
+	must(t, err)
+	forced.awaitNone(&corev1.ServiceList{})
+	glass.awaitCanaryPaths("weir-shop-shop / shop-canary")
+}
