@@ -91,7 +91,7 @@ func (o *observation) invalid(message string) {
 
 // refusal says what a node has to allow.
 func refusal(owner *v1alpha1.CassandraRollout, m *sets.Member, err error) *decide.Problem {
-	remedy := "Name a Secret with username and password in spec.cql.credentialsSecretRef, and check what it says."
+	remedy := "Name a Secret with username and password in spec.cql.credentialsSecretRef, and check that both are correct."
 	if strings.Contains(err.Error(), "permission") {
 		remedy = "Run in cqlsh: GRANT SELECT ON KEYSPACE system_views TO the role of Secret " + credentials(owner) + "."
 	}

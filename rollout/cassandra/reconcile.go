@@ -3,6 +3,7 @@ package cassandra
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -56,6 +57,10 @@ type Pace struct {
 	// Waits of the decisions. Zero stands for the usual ones.
 	Waits decide.Waits
 }
+
+// recheckRevision is how soon a revision that was written is read again. The StatefulSet controller
+// may overwrite it, and may create the next pod at any moment.
+const recheckRevision = 500 * time.Millisecond
 
 // Normal is the pace outside of tests.
 var Normal = Pace{Timing: ring.Normal, Poll: 10 * time.Second}
@@ -148,6 +153,8 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 	switch {
 	case d.Status != nil || checked:
 		return round.MinWake, nil // The next pass finds what there is to wait for.
+	case slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectSetRevision }):
+		return min(r.Poll, recheckRevision), nil
 	case underWay(o.owner) || !k.checking.IsZero() || o.input.Fresh && d.Waiting.Reason != decide.WaitNothing:
 		return r.until(d.WakeAt, r.Poll), nil
 	case len(sets.RemoteClusters(&owner.Spec)) > 0: // No watch reports a new template there.

@@ -97,7 +97,7 @@ func (r *Reconciler) sayHeld(o *observation, datacenter, name string) {
 	set := &o.input.Sets[at]
 	if slices.ContainsFunc(set.Pods, func(p decide.Pod) bool { return p.Revision != set.UpdateRevision }) {
 		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "StillHeld", "Free",
-			"StatefulSet %s (%s) has nodes with an older template and stays held. To have its controller restart them, set spec.updateStrategy.rollingUpdate.partition to 0, in one StatefulSet after the other", name, datacenter)
+			"StatefulSet %s (%s) has nodes with an older template and stays held. To let Kubernetes restart them, set spec.updateStrategy.rollingUpdate.partition to 0, in one StatefulSet after the other", name, datacenter)
 	}
 }
 

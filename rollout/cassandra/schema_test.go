@@ -23,6 +23,9 @@ func TestBadObjectsAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	const good = "datacenters: [{name: eu-1, selector: {matchLabels: {app: cassandra}}}]"
+	second := func(fields string) string {
+		return strings.TrimSuffix(good, "]") + ", {name: us-1, selector: {matchLabels: {app: cassandra}}" + fields + "}]"
+	}
 	cases := map[string]struct {
 		reason, name, spec, want string
 	}{
@@ -42,7 +45,12 @@ func TestBadObjectsAreRefused(t *testing.T) {
 		"SameBetween":   {"also that between datacenters", "shop", good + ", steps: [{nodes: 1, gates: {approvals: [{name: a}]}}], between: {approvals: [{name: a}]}", "only once in steps and between"},
 		"OwnApproval":   {"Weir's own approvals have names", "shop", good + ", steps: [{nodes: 1, gates: {approvals: [{name: repaired}]}}]", "Weir itself asks for"},
 		"OwnBetween":    {"also between datacenters", "shop", good + ", between: {approvals: [{name: unhealthy}]}", "Weir itself asks for"},
-		"Analysis":      {"there is no analysis yet", "shop", good + ", steps: [{nodes: 1, gates: {analysis: {require: Pass}}}]", "use hold and approvals"},
+		"Analysis":      {"a verdict needs metrics", "shop", good + ", steps: [{nodes: 1, gates: {analysis: {require: Pass}}}]", "use hold and approvals"},
+		"FewerPercent":  {"shares do not go back either", "shop", good + ", steps: [{nodes: 50%}, {nodes: 20%}]", "nodes may not go down"},
+		"SameSelector":  {"a StatefulSet is in one datacenter", "shop", second(""), "eu-1 has the same selector"},
+		"OtherCluster":  {"selectors may repeat across clusters", "shop", second(", clusterRef: {name: us}"), ""},
+		"OwnSteps":      {"a datacenter's steps follow the same rules", "shop", second(", steps: [{nodes: 3}, {nodes: 2}]"), "datacenters[1].steps[1].nodes"},
+		"OwnGates":      {"so do its approvals", "shop", second(", steps: [{nodes: 1, gates: {approvals: [{name: a}]}}]") + ", between: {approvals: [{name: a}]}", "rename one of them"},
 		"NoDeadline":    {"zero would report every restart", "shop", good + ", progressDeadline: 0s", "progressDeadline must be longer than zero"},
 	}
 	for name, tc := range cases {

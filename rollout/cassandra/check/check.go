@@ -132,7 +132,7 @@ func drainHook(set *appsv1.StatefulSet) string {
 			return ""
 		}
 	}
-	return "has no preStop hook, so its nodes end without a drain: let one run nodetool drain."
+	return "has no preStop hook, so its nodes stop without draining: add one that runs nodetool drain."
 }
 
 func gracePeriod(set *appsv1.StatefulSet) string {
@@ -140,7 +140,7 @@ func gracePeriod(set *appsv1.StatefulSet) string {
 	if grace >= leastGrace {
 		return ""
 	}
-	return fmt.Sprintf("kills a node %s after it was told to end, which may be in the middle of a drain: set terminationGracePeriodSeconds to 300 or more.", words.Span(grace))
+	return fmt.Sprintf("kills a node %s after asking it to stop, which may be in the middle of a drain: set terminationGracePeriodSeconds to 300 or more.", words.Span(grace))
 }
 
 // livenessProbe finds one that would kill a node which starts as slowly as one did last.
@@ -152,7 +152,7 @@ func livenessProbe(set *appsv1.StatefulSet, start time.Duration) string {
 		}
 		allows := time.Duration(p.InitialDelaySeconds+max(p.PeriodSeconds, 1)*max(p.FailureThreshold, 1)) * time.Second
 		if start > allows {
-			return fmt.Sprintf("has a livenessProbe that ends a node which is not up after %s, and the last start took %s: add a startupProbe.",
+			return fmt.Sprintf("has a livenessProbe that kills a node that is not up after %s, and the last start took %s: add a startupProbe.",
 				words.Span(allows), words.Span(start.Round(time.Second)))
 		}
 	}
@@ -216,7 +216,7 @@ func disruptionBudget(sets []*appsv1.StatefulSet, budgets []policyv1.PodDisrupti
 			return ""
 		}
 	}
-	return "has no PodDisruptionBudget that allows one unavailable pod at most in the whole datacenter, so a drain of machines may end several nodes at once: create one with maxUnavailable: 1 for all its StatefulSets."
+	return "has no PodDisruptionBudget that allows one unavailable pod at most in the whole datacenter, so draining machines may stop several nodes at once: create one with maxUnavailable: 1 for all its StatefulSets."
 }
 
 // allowsOne reports whether at most one of the pods may be unavailable.

@@ -47,7 +47,7 @@ func TestManifests(t *testing.T) {
 	}{
 		"Good":    {func(*check.Input) {}, "", ""},
 		"NoHook":  {func(in *check.Input) { in.Sets[0].Spec.Template.Spec.Containers[0].Lifecycle = nil }, check.DrainHook, "nodetool drain"},
-		"NoGrace": {func(in *check.Input) { in.Sets[0].Spec.Template.Spec.TerminationGracePeriodSeconds = nil }, check.GracePeriod, "after it was told to end"},
+		"NoGrace": {func(in *check.Input) { in.Sets[0].Spec.Template.Spec.TerminationGracePeriodSeconds = nil }, check.GracePeriod, "after asking it to stop"},
 		"Liveness": {func(in *check.Input) {
 			in.Pods[0].Status.Conditions[0].LastTransitionTime.Time = in.Pods[0].CreationTimestamp.Add(2 * time.Minute)
 		}, check.LivenessProbe, "add a startupProbe"},

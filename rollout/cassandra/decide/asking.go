@@ -58,6 +58,9 @@ func (d *decider) authors() []string {
 
 // listen finds the approvals of the release, as it is on record now.
 func (d *decider) listen() {
+	if len(d.in.Approvals) == 0 {
+		return
+	}
 	d.approvals = gate.ApprovalsFor(d.subject(), d.in.Approvals)
 }
 
@@ -120,7 +123,7 @@ func (d *decider) ask(name, message string) bool {
 	if g.State == v1alpha1.GatePassed {
 		return true
 	}
-	then := " To agree, run "
+	then := " To approve, run "
 	if name == v1alpha1.GateRepaired {
 		then = " Then run "
 	}

@@ -173,6 +173,11 @@ func (d *decider) await(reason WaitReason, short, message string) {
 	d.waiting = Waiting{Reason: reason, Short: short, Message: message}
 }
 
+// awaitController waits until the StatefulSet controller has observed a set.
+func (d *decider) awaitController(s *Set) {
+	d.await(WaitWorkload, "the controller of StatefulSet "+s.Name, "The StatefulSet controller has not processed the latest change to "+s.Name+" ("+s.Datacenter+") yet.")
+}
+
 // awaitRing says what of the ring keeps the next node from restarting.
 func (d *decider) awaitRing(o *ring.Obstacle, message string) {
 	d.waiting = Waiting{Reason: WaitRing, Short: o.Short, Message: message, Since: o.Since}

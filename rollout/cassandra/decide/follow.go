@@ -33,7 +33,7 @@ func (d *decider) follow() bool {
 		if r.Purpose == v1alpha1.RestartTakeBack {
 			d.steer(n, r) // That cannot wait: the next pod may be made any moment.
 		}
-		d.await(WaitWorkload, "the controller of StatefulSet "+n.set.Name, fmt.Sprintf("The controller of StatefulSet %s has not seen its newest change yet.", n.set.Name))
+		d.awaitController(n.set)
 		return false
 	case n.isGone(r):
 		return d.bringBack(n, r)
@@ -41,6 +41,8 @@ func (d *decider) follow() bool {
 		return d.let(n)
 	case n.pod.Ready && n.pod.Revision == r.Revision && (r.Purpose != v1alpha1.RestartRequest || r.Attempt > 1):
 		return d.bringBack(n, r) // It has started after all, and need not go down once more.
+	case r.Attempt > 1 && n.pod.Revision == r.Revision && n.pod.CannotStart == "":
+		return d.bringBack(n, r) // Its process runs again, and may start this time.
 	default:
 		return d.bringDown(n, r)
 	}
@@ -52,7 +54,7 @@ func (d *decider) let(n *node) bool {
 	r := d.st.Restarting
 	if !d.isSealed(n, r) {
 		d.seal(n, r)
-		d.await(WaitWorkload, "StatefulSet "+n.set.Name, fmt.Sprintf("Weir makes sure that %s does not restart once more.", n.title()))
+		d.await(WaitWorkload, "StatefulSet "+n.set.Name, fmt.Sprintf("Weir is making sure that no earlier write can restart %s.", n.title()))
 		return false
 	}
 	d.edit().Restarting = nil
@@ -68,7 +70,7 @@ func (d *decider) letVanish(r *v1alpha1.RestartingNode) bool {
 		}
 		if !s.Observed || s.Stamp < d.st.Record.ExposureSeq {
 			d.hold(s, "what was allowed before must not happen any more")
-			d.await(WaitWorkload, "StatefulSet "+s.Name, "The controller of StatefulSet "+s.Name+" has not seen its newest change yet.")
+			d.awaitController(s)
 			return false
 		}
 	}
@@ -83,15 +85,10 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 		if sick := d.sickest(); r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && (sick == nil || !d.canCure(sick)) {
 			return false // It has to go back all the same, when it may. But a cure would wait for that for ever.
 		}
-		if r.Purpose == v1alpha1.RestartUpdate {
-			d.permit()
-			d.remember(n.set).Partition = nil
-		}
-		d.permit().Restarting.Cancelled = true
-		d.seal(n, r)
+		d.cancel(n, r)
 		return false
 	}
-	d.await(WaitBack, n.title()+" to restart", n.title()+" is about to restart.")
+	d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
 	if r.Purpose == v1alpha1.RestartUpdate {
 		if n.set.Partition > d.allowed(n.set) {
 			d.do(Effect{
@@ -106,6 +103,15 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 	}
 	d.replace(n, r)
 	return false
+}
+
+// cancel withdraws a restart. The node stays on record until the seal is in place.
+func (d *decider) cancel(n *node, r *v1alpha1.RestartingNode) {
+	d.permit().Restarting.Cancelled = true
+	if r.Purpose == v1alpha1.RestartUpdate {
+		d.remember(n.set).Partition = nil
+	}
+	d.seal(n, r)
 }
 
 // replace deletes a pod, when the next one will have the right template.
@@ -124,6 +130,9 @@ func (d *decider) replace(n *node, r *v1alpha1.RestartingNode) {
 		Kind: EffectDeletePod, Datacenter: n.set.Datacenter, Set: n.set.Name, Pod: n.pod.Name, UID: n.pod.UID,
 		Revision: revision, Ready: n.pod.Ready, Raise: true, Why: "the node is to restart",
 	})
+	if revision == "" && n.set.Partition >= Held { // The next pass may come after the next pod.
+		d.setRevision(n.set, r.Revision, "the next pod is to have this template")
+	}
 }
 
 // whyStay is why the restarting node may not go down after all, nil if it may.
@@ -132,15 +141,15 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 	switch {
 	case r.Purpose == v1alpha1.RestartUpdate && (k.Revision != r.Revision || k.Partition == nil),
 		r.Purpose == v1alpha1.RestartCure && k.Revision != r.Revision:
-		return &ring.Obstacle{Short: "the newest template", Message: "StatefulSet " + n.set.Name + " has got another template."}
+		return &ring.Obstacle{Short: "the newest template", Message: "StatefulSet " + n.set.Name + " has a newer template."}
 	case r.Purpose == v1alpha1.RestartCure && n.pod.Ready:
-		return &ring.Obstacle{Short: n.title() + " to be back", Message: n.title() + " has become ready by itself."}
+		return &ring.Obstacle{Short: n.title() + " to be back", Message: n.title() + " has recovered without a restart."}
 	case !n.pod.Ready && (r.Purpose == v1alpha1.RestartCure || d.isDown(n)):
 		return nil // It serves nothing.
 	case r.Purpose == v1alpha1.RestartUpdate && d.in.Rollout.Spec.Paused:
 		return &ring.Obstacle{Short: "spec.paused to be false", Message: "The release is paused."}
 	case len(d.problems) > 0:
-		return &ring.Obstacle{Short: "a remedy", Message: d.problems[0].Message}
+		return &ring.Obstacle{Short: "a problem to be fixed", Message: d.problems[0].Message}
 	}
 	if r.Purpose == v1alpha1.RestartUpdate && d.st.Upgrade != nil {
 		if o := d.in.Ring.WhyRepairing(); o != nil {
@@ -183,18 +192,22 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 			if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectSetRevision && e.isOn(n.set) }) {
 				return false
 			}
-			return d.giveUp(n, "its pod is not made while one before it is not ready")
+			return d.giveUp(n, "its pod is not created until the pods with lower ordinals are ready")
 		}
 		return false
 	}
 	if steers(r) && n.pod.Revision != r.Revision && !n.pod.Ready {
 		// The controller was faster than the revision, or has overwritten it.
 		d.permit().Restarting.PodUID = n.pod.UID
-		d.await(WaitBack, n.title()+" to get its template", n.title()+" has come back with another template than it should have, and restarts once more.")
+		d.await(WaitBack, n.title()+" to get its template", n.title()+" came back with the wrong template and will restart again.")
 		return false
 	}
+	if r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision != r.Revision && d.allowed(n.set) < Held {
+		// It was evicted, and recreated before the controller saw the partition. That would restart it again.
+		d.cancel(n, r)
+	}
 	if r.Cancelled && updates(r) && n.pod.Revision == r.Revision && d.stage() == v1alpha1.StageRollingBack && d.turnBack() {
-		d.await(WaitBack, n.title()+" to get its template", n.title()+" got the new template after all, and goes back.")
+		d.await(WaitBack, n.title()+" to get its template", n.title()+" got the new template before the release stopped, and will be rolled back.")
 		return false
 	}
 	if n.pod.CannotStart != "" && !n.pod.Ready {
@@ -204,6 +217,12 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 	if why == nil {
 		return d.welcome(n, r)
 	}
+	d.awaitReturn(n, r, why)
+	return false
+}
+
+// awaitReturn says why a node is not back yet, and asks for a person after the deadline.
+func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obstacle) {
 	retry := words.Command("retry", d.reference())
 	if !d.stage().UnderWay() {
 		retry = words.Command("restart", d.reference()+" --node "+n.name+" --datacenter "+n.set.Datacenter)
@@ -222,14 +241,13 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 	case why.Lasting:
 		d.await(WaitHeld, why.Short, why.Text()+" Then run "+retry+".")
 	case !d.in.Now.Before(deadline) && !d.in.Now.Before(up.Add(shortWait)):
-		d.await(WaitHeld, why.Short, fmt.Sprintf("%s has been restarting since %s. It may be replaying its commit log, so Weir does not end it. %s To give it a new pod, run %s.",
+		d.await(WaitHeld, why.Short, fmt.Sprintf("%s has been restarting since %s. It may be replaying its commit log, so Weir does not stop it. %s To give it a new pod, run %s.",
 			n.title(), words.Clock(begun), why.Text(), retry))
 	case why.Kind == ring.NotConnected && why.Remedy != "": // A cut is no ordinary part of a restart.
 		d.awaitRing(why, why.Text())
 	default:
 		d.waiting = Waiting{Reason: WaitBack, Short: why.Short, Message: why.Text(), Since: up}
 	}
-	return false
 }
 
 // steer sees to it that the next pod of a node gets its template. So do all others of the set
@@ -258,6 +276,10 @@ func (d *decider) steer(n *node, r *v1alpha1.RestartingNode) {
 
 // welcome ends the restart of a node that is back.
 func (d *decider) welcome(n *node, r *v1alpha1.RestartingNode) bool {
+	if r.Purpose == v1alpha1.RestartTakeBack && !r.Cancelled && n.pod.Revision != r.Revision && d.stage() == v1alpha1.StageRollingBack {
+		d.missedTakeBack(n, r)
+		return false
+	}
 	since := r.DownSince
 	if !d.let(n) {
 		return false
@@ -284,7 +306,7 @@ func (d *decider) tryAgain(n *node, r *v1alpha1.RestartingNode) bool {
 		return !d.turnBack() && d.giveUp(n, trouble)
 	case r.Purpose == v1alpha1.RestartCure:
 		if r.Revision == newest {
-			d.fail(fmt.Sprintf("%s cannot start with the new template either: %s. Bring another template, replace the node, or run nodetool removenode", n.title(), trouble))
+			d.fail(fmt.Sprintf("%s cannot start with the new template either: %s. Push another template, replace the node, or run nodetool removenode", n.title(), trouble))
 		}
 		return d.giveUp(n, trouble)
 	case r.Attempt < lastAttempt-1:
@@ -298,7 +320,7 @@ func (d *decider) tryAgain(n *node, r *v1alpha1.RestartingNode) bool {
 	default:
 		message := fmt.Sprintf("%s cannot start with the new template: %s", n.title(), trouble)
 		if formats := d.newFormats(n); len(formats) > 0 {
-			message += ". It has written data in the format " + words.List(formats, 3) + ", which the old version cannot read: rebuild it from its neighbours, or bring a template with which it starts"
+			message += ". It has written data in the format " + words.List(formats, 3) + ", which the old version cannot read: rebuild it from its neighbours, or push a template that works"
 		}
 		d.fail(message)
 		return !d.turnBack() && d.giveUp(n, trouble)

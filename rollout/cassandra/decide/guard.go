@@ -17,7 +17,7 @@ func (d *decider) guard() {
 		s := &d.in.Sets[i]
 		if s.Label != "" && s.Label != d.in.Rollout.Name {
 			d.problems = append(slices.Clip(d.problems), Problem{Reason: v1alpha1.ReasonUnsupported, Message: fmt.Sprintf(
-				"StatefulSet %s has the label %s=%s, so it is not in the hands of this CassandraRollout: take the label off to bring it back", s.Name, v1alpha1.RolloutLabel, s.Label)})
+				"StatefulSet %s has the label %s=%s, so this CassandraRollout does not manage it. Remove the label to hand it back.", s.Name, v1alpha1.RolloutLabel, s.Label)})
 			continue
 		}
 		if least := d.allowed(s); s.Partition < least || s.Label == "" {
@@ -93,7 +93,7 @@ func (d *decider) isSteered(s *Set) bool {
 		return false
 	}
 	n := d.find(r.Datacenter, r.Pod)
-	return n != nil && n.set == s && (n.pod == nil || n.pod.UID == r.PodUID || n.pod.Revision != r.Revision)
+	return n != nil && n.set == s && (n.pod == nil || n.pod.Terminating || n.pod.UID == r.PodUID || n.pod.Revision != r.Revision)
 }
 
 // steers reports whether a restart brings its template by the revision of held pods, and not by

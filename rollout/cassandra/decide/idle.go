@@ -18,7 +18,7 @@ func (d *decider) planIdle() {
 	case d.hasOld():
 		d.begin()
 	case len(d.problems) > 0:
-		d.await(WaitProblem, "a remedy", d.problems[0].Message)
+		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 	case !d.serveRequest() && d.waiting.Reason == "":
 		d.await(WaitNothing, "", "All nodes have the newest template.")
 	}
@@ -109,7 +109,7 @@ func (d *decider) ensureFinalizer() {
 
 // planLeaving gives the sets back when the CassandraRollout is deleted.
 func (d *decider) planLeaving() {
-	d.await(WaitDeletion, "", "The StatefulSets are given back.")
+	d.await(WaitDeletion, "", "Weir is releasing its hold on the StatefulSets.")
 	for i := range d.in.Sets {
 		// The stamp makes a late write fail that would hold the set for ever.
 		if s := &d.in.Sets[i]; s.Label == d.in.Rollout.Name || s.Label == "" && s.Stamp < d.st.Record.Seq {

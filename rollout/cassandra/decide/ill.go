@@ -95,7 +95,7 @@ func (d *decider) ensureHealth() bool {
 		d.awaitRing(o, o.Text())
 		return false
 	case sick != nil:
-		d.await(WaitHeld, sick.title()+" to be up", d.sayIll(sick)+" Healthy nodes wait for it. Bring a template with which it starts, run "+words.Command("retry", d.reference())+
+		d.await(WaitHeld, sick.title()+" to be up", d.sayIll(sick)+" Healthy nodes wait for it. Push a template that fixes it, run "+words.Command("retry", d.reference())+
 			" to give it a new pod, or remove it from the ring with nodetool removenode.")
 		return false
 	}
@@ -106,7 +106,7 @@ func (d *decider) ensureHealth() bool {
 	if len(missed) == 0 {
 		return true
 	}
-	if !d.ask(v1alpha1.GateRepaired, fmt.Sprintf("%s was down for longer than the others keep writes for it. Repair it with nodetool repair before another node restarts.", words.List(missed, 3))) {
+	if !d.ask(v1alpha1.GateRepaired, fmt.Sprintf("%s was down for longer than max_hint_window and has missed writes. Run nodetool repair on it before another node restarts.", words.List(missed, 3))) {
 		return false
 	}
 	st := d.edit()
@@ -144,7 +144,7 @@ func (d *decider) sayIll(n *node) string {
 	case n.pod.CannotStart != "":
 		return text + ": " + n.pod.CannotStart + "."
 	}
-	return text + ". Its process runs, and may be replaying its commit log."
+	return text + ". Its process is running and may be replaying its commit log."
 }
 
 // cure gives an ill node the new template, when people agree.

@@ -200,7 +200,7 @@ func (d *decider) observe() {
 		if k != nil && s.Replicas == 0 && len(s.Pods) == 0 {
 			// Its controller has forgotten the old template.
 			d.problems = append(slices.Clip(d.problems), Problem{Reason: v1alpha1.ReasonBlocked, Message: fmt.Sprintf(
-				"StatefulSet %s has no pods, and a template that was not released: all its nodes would start with that at once. Put the old template back first, and start it then", s.Name)})
+				"StatefulSet %s has no pods and an unreleased template, which all its nodes would get at once. Put the old template back before you scale it up.", s.Name)})
 			continue
 		}
 		d.permit()
@@ -212,6 +212,11 @@ func (d *decider) observe() {
 		}
 		if k.FailedRevision == s.UpdateRevision {
 			k.FailedRevision = "" // Somebody has pushed it again.
+		}
+		for j := range d.st.Ill {
+			if ill := &d.st.Ill[j]; ill.Datacenter == s.Datacenter && ill.TriedRevision == s.UpdateRevision {
+				ill.TriedRevision = ""
+			}
 		}
 		k.Revision, k.ChangedAt, k.Partition = s.UpdateRevision, gate.Second(d.in.Now), nil
 	}

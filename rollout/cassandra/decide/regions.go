@@ -46,10 +46,8 @@ func (d *decider) awaitRegion(p *Problem) {
 // adoptStamps moves the record past the stamps that an earlier CassandraRollout left in a cluster
 // which this one sees for the first time. They would fence every write there.
 func (d *decider) adoptStamps() {
-	if !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return d.known(&s) == nil }) {
-		return
-	}
-	if newest := d.newestStamp(); newest > d.old.Record.Seq {
+	newest := d.newestStamp()
+	if newest > d.old.Record.Seq && slices.ContainsFunc(d.in.Sets, func(s Set) bool { return d.known(&s) == nil }) {
 		d.edit().Record.Seq = newest + 1
 		d.permit()
 	}

@@ -119,3 +119,29 @@ func TestRenamedDatacenter(t *testing.T) {
 		t.Error("the input has changed")
 	}
 }
+
+// TestTakeBackIsBounded: a node that always returns with the new template is not restarted forever.
+func TestTakeBackIsBounded(t *testing.T) {
+	in := pair()
+	set, st := &in.Sets[0], &in.Rollout.Status
+	set.Replicas, set.Pods, set.CurrentRevision = 1, set.Pods[:1], "b"
+	set.Pods[0].Revision, st.Datacenters[0].StatefulSets[0].FailedRevision = "b", "b"
+	st.Release.Stage, st.Release.Cause, st.Datacenter = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, "eu-1"
+	restarts := 0
+	for range 50 {
+		in.Now = in.Now.Add(10 * time.Second)
+		answer := &ring.Answer{HostID: "0", Datacenter: "eu-1", Version: "5.0.6"}
+		in.Ring.Hear(ring.Poll{At: in.Now, Nodes: []ring.Node{{Datacenter: "eu-1", Pod: "cassandra-0", Ready: true, Answer: answer, AnsweredAt: in.Now}}})
+		d := decide.Decide(in)
+		if d.Status != nil {
+			*st, set.Stamp = *d.Status, d.Status.Record.Seq
+		}
+		if len(d.Effects) == 2 && d.Effects[0].Kind == decide.EffectDeletePod && d.Effects[1].Revision == "a" {
+			restarts++
+			set.Pods[0].UID += "+"
+		}
+	}
+	if restarts != 4 || st.Release.Stage != v1alpha1.StageAborted {
+		t.Errorf("%d restarts, then stage %s", restarts, st.Release.Stage)
+	}
+}

@@ -25,8 +25,26 @@ func (d *decider) planRollingBack() {
 		d.restart(n, v1alpha1.RestartTakeBack, d.known(n.set).From, *gate.Second(d.in.Now))
 		return
 	}
+	d.endRollback()
+}
+
+func (d *decider) endRollback() {
 	d.record(v1alpha1.ResultRolledBack, d.st.Release.Message)
 	d.edit().Release.Stage = v1alpha1.StageAborted
+}
+
+// missedTakeBack deals with a node that was to get its old template, but is ready with the new one
+// again: its StatefulSet controller was faster than Weir. The attempts are limited, because each
+// one restarts a healthy node.
+func (d *decider) missedTakeBack(n *node, r *v1alpha1.RestartingNode) {
+	if r.Attempt <= lastAttempt {
+		next := d.permit().Restarting
+		next.Attempt, next.PodUID = r.Attempt+1, n.pod.UID
+		d.await(WaitBack, n.title()+" to get its template", n.title()+" came back with the new template and will restart again.")
+	} else if d.let(n) {
+		d.event(EventWarning, "RollbackIncomplete", "Hold", n.title()+" keeps coming back with the new template. Revert the template to roll it back")
+		d.endRollback()
+	}
 }
 
 // forgetFailures lets templates that have failed be released again.
@@ -77,7 +95,7 @@ func (d *decider) planAborted() {
 		d.begin()
 		return
 	}
-	if d.isWhole() {
+	if d.isWhole() && d.nextBack() == nil { // A template can fail after it has reached every node.
 		d.rest()
 		return
 	}
@@ -88,7 +106,7 @@ func (d *decider) planAborted() {
 
 // abortedText says what is left of a release, and the ways out.
 func (d *decider) abortedText() string {
-	text := fmt.Sprintf("Release %d has ended: %s. Its template is not started again by itself.", d.st.Release.Number, d.st.Release.Message)
+	text := fmt.Sprintf("Release %d has ended: %s. Weir does not retry its template automatically.", d.st.Release.Number, d.st.Release.Message)
 	var left []string
 	for _, dc := range d.datacenters() {
 		if _, updated, _ := d.count(dc.Name); updated > 0 && d.hasChanged(dc.Name) {
@@ -96,7 +114,7 @@ func (d *decider) abortedText() string {
 		}
 	}
 	if len(left) > 0 {
-		text += " It stays on " + words.List(left, 5) + ": to take those back, too, revert the template."
+		text += " The template still runs on " + words.List(left, 5) + "."
 	}
 	for i := range d.nodes {
 		if n := &d.nodes[i]; !d.canGoBack(n) {

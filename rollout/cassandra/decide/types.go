@@ -130,7 +130,7 @@ type Decision struct {
 	// Status to record, whole; nil when there is nothing to record. Its record.seq is one more
 	// than before.
 	Status *v1alpha1.CassandraRolloutStatus
-	// Effects in order: those that hold first, at most one that raises last.
+	// Effects in order: those that hold first, then at most one that takes a pod down.
 	Effects []Effect
 	// Events, after the effects and best effort. There are none without a Status.
 	Events []Event

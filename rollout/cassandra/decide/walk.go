@@ -26,7 +26,7 @@ func (d *decider) planProgressing() {
 	for i := range d.in.Sets {
 		if s := &d.in.Sets[i]; !s.Observed {
 			// Until then nobody knows which of its nodes are new, nor where the release stands.
-			d.await(WaitWorkload, "the controller of StatefulSet "+s.Name, "The controller of StatefulSet "+s.Name+" has not seen its newest change yet.")
+			d.awaitController(s)
 			return
 		}
 	}
@@ -37,7 +37,7 @@ func (d *decider) planProgressing() {
 	d.place()
 	switch {
 	case len(d.problems) > 0:
-		d.await(WaitProblem, "a remedy", d.problems[0].Message)
+		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 	case d.serveRequest():
 	case d.in.Rollout.Spec.Paused:
 		d.await(WaitPaused, "spec.paused to be false", "The release is paused.")
@@ -92,7 +92,7 @@ func (d *decider) place() {
 	if d.revision(d.st.Datacenter) == r.Revision && !d.isEarlier(next) {
 		return
 	}
-	d.record(v1alpha1.ResultSuperseded, "a newer template came")
+	d.record(v1alpha1.ResultSuperseded, "a newer template arrived")
 	d.begin()
 }
 
@@ -167,7 +167,7 @@ func (d *decider) isSettled() bool {
 		}
 		if until := d.changedAt(here).Add(d.waits.CatchUp); !d.hasChanged(dc.Name) && d.in.Now.Before(until) {
 			d.wake(until)
-			d.await(WaitSettle, "a new template in "+dc.Name, fmt.Sprintf("%s has a new template, %s not yet. The release begins in %s when it has one, or in %s alone at %s. To begin now, run %s.",
+			d.await(WaitSettle, "a new template in "+dc.Name, fmt.Sprintf("%s has a new template, but %s does not. The release begins in %s as soon as it has one, or else in %s at %s. To begin now, run %s.",
 				here, dc.Name, dc.Name, here, words.Clock(until), words.Command("promote", d.reference())))
 			return false
 		}
@@ -261,7 +261,7 @@ func (d *decider) restartNext() {
 			continue
 		}
 		if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.isOn(n.set) }) {
-			d.await(WaitWorkload, "StatefulSet "+n.set.Name, "StatefulSet "+n.set.Name+" is being put right first.")
+			d.await(WaitWorkload, "StatefulSet "+n.set.Name, "StatefulSet "+n.set.Name+" needs its partition or revision corrected first.")
 			return
 		}
 		if why := d.whyWait(n, false); why != nil {
@@ -269,7 +269,7 @@ func (d *decider) restartNext() {
 			return
 		}
 		if k := d.known(n.set); k.Revision == k.From && !d.canGoBack(n) {
-			d.await(WaitHeld, n.title()+" to be rebuilt", n.title()+" cannot go back to the old template. "+d.sayFormats(n)+" Bring the new template again, or delete the node's volume and pod, so that it gets its data from its neighbours.")
+			d.await(WaitHeld, n.title()+" to be rebuilt", n.title()+" cannot go back to the old template. "+d.sayFormats(n)+" Restore the new template, or delete the node's volume and pod, so that it gets its data from its neighbours.")
 			return
 		}
 		if !d.acceptVersion(n) || !d.acceptFormats() {
@@ -325,11 +325,11 @@ func (d *decider) serveRequest() bool {
 			continue
 		}
 		if len(d.problems) > 0 {
-			d.await(WaitProblem, "a remedy", d.problems[0].Message)
+			d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 			return false
 		}
 		if why := d.whyWait(n, true); why != nil {
-			d.awaitRing(why, fmt.Sprintf("%s cannot restart yet, as somebody has asked. %s", n.title(), why.Text()))
+			d.awaitRing(why, fmt.Sprintf("The requested restart of %s has to wait. %s", n.title(), why.Text()))
 			continue
 		}
 		d.restart(n, v1alpha1.RestartRequest, n.pod.Revision, *gate.Second(d.in.Now))

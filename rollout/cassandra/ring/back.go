@@ -20,7 +20,7 @@ func (r *Ring) WhyNotBack(datacenter, pod, hostID string) *Obstacle {
 			return &Obstacle{
 				Kind: WrongHost, Lasting: true, Short: f.Name() + " to have its data",
 				Message: fmt.Sprintf("%s has come back with the host ID %s instead of %s: its volume was lost, and it may lack data.", f.Name(), f.HostID, hostID),
-				Remedy:  "Look whether it has got its data from its neighbours, or run nodetool rebuild.",
+				Remedy:  "Check that it has streamed its data from the other replicas, or run nodetool rebuild.",
 			}
 		case f.back && f.wasBack:
 			return nil
@@ -28,7 +28,7 @@ func (r *Ring) WhyNotBack(datacenter, pod, hostID string) *Obstacle {
 		if o := r.whyNotBack(i); o != nil {
 			return o
 		}
-		return &Obstacle{Kind: NotConnected, Short: f.Name() + " to stay connected", Message: f.Name() + " is back, and is asked once more."}
+		return &Obstacle{Kind: NotConnected, Short: f.Name() + " to stay connected", Message: f.Name() + " is back. Weir confirms this with one more poll."}
 	}
 	return unheard(datacenter, pod)
 }
@@ -47,7 +47,7 @@ func (r *Ring) whyNotBack(at int) *Obstacle {
 	case kind == HintsPending:
 		return &Obstacle{
 			Kind: kind, Short: f.Name() + " to get its missed writes",
-			Message: fmt.Sprintf("%s still has writes for %s from the time when that was down.", r.facts[other].Name(), f.Name()),
+			Message: fmt.Sprintf("%s still has hints for %s from its downtime.", r.facts[other].Name(), f.Name()),
 		}
 	case r.link(at, other) != Connected:
 		return r.sayCut(at, other)

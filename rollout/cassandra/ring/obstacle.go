@@ -94,7 +94,7 @@ func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
 
 // unheard says that nothing is known of a node.
 func unheard(datacenter, pod string) *Obstacle {
-	return &Obstacle{Kind: NodeUnknown, Short: pod + " to answer", Message: fmt.Sprintf("Nothing is known of %s (%s) yet.", pod, datacenter)}
+	return &Obstacle{Kind: NodeUnknown, Short: pod + " to answer", Message: fmt.Sprintf("Weir has not heard from %s (%s) yet.", pod, datacenter)}
 }
 
 // Late is a node that is up as far as is known, and has not answered since the poll before; nil if
@@ -110,7 +110,7 @@ func (r *Ring) Late(datacenter, pod string) *Obstacle {
 	}
 	return &Obstacle{
 		Kind: NodeUnknown, Short: f.Name() + " to answer", Since: f.AnsweredAt,
-		Message: fmt.Sprintf("%s has not answered%s, and is asked once more.", f.Name(), words.Since(f.AnsweredAt)),
+		Message: fmt.Sprintf("%s has not answered%s. Weir will ask again.", f.Name(), words.Since(f.AnsweredAt)),
 	}
 }
 
@@ -177,7 +177,7 @@ func (r *Ring) sayUnknown(f *Fact) *Obstacle {
 	o := &Obstacle{Kind: NodeUnknown, Short: f.Name() + " to answer", Since: f.Since}
 	if f.Ready {
 		o.Message = fmt.Sprintf("The pod of %s is ready, but Cassandra in it has not answered%s%s.", f.Name(), words.Since(f.AnsweredAt), words.Because(f.Silence))
-		o.Remedy = "Look whether Weir can reach its CQL port, and whether its role may read system_views."
+		o.Remedy = "Check that Weir can reach its CQL port and that Weir's role may read system_views."
 		return o
 	}
 	o.Message = fmt.Sprintf("The pod of %s is not ready any more, and it is not clear yet whether Cassandra is down.", f.Name())
@@ -194,7 +194,7 @@ func (r *Ring) whyMisnamed(int) *Obstacle {
 	return &Obstacle{
 		Kind: WrongName, Lasting: true, Short: "the datacenter's right name",
 		Message: fmt.Sprintf("%s says that its datacenter is %q.", f.Name(), f.Answer.Datacenter),
-		Remedy:  fmt.Sprintf("Set the name of the datacenter %q in spec.datacenters to that.", f.Datacenter),
+		Remedy:  fmt.Sprintf("Use that name instead of %q in spec.datacenters.", f.Datacenter),
 	}
 }
 
@@ -216,7 +216,7 @@ func (r *Ring) whyGossip(except int) *Obstacle {
 				return &Obstacle{
 					Kind: ForeignNode, Lasting: true, Short: "the node at " + row.Address + " to belong to a datacenter",
 					Message: fmt.Sprintf("The ring has a node with the host ID %s at %s, which belongs to no pod of spec.datacenters.", row.HostID, row.Address),
-					Remedy:  "Name its datacenter in the spec, or run nodetool removenode if it is gone for good.",
+					Remedy:  "Select its StatefulSet in spec.datacenters, or run nodetool removenode if it is gone for good.",
 				}
 			case k == except || row.Status == "NORMAL" || row.Generation < r.facts[k].Generation:
 			default:
@@ -278,7 +278,7 @@ func (r *Ring) sayCut(i, j int) *Obstacle {
 	}
 	o.Message = fmt.Sprintf("%s has received nothing from %s since %s, %s. Gossip may report both as UN, since it learns that from other nodes.",
 		to.Name(), from.Name(), words.Clock(p.heardAt), sent)
-	o.Remedy = "Look at the network between the two, port 7000 or 7001."
+	o.Remedy = "Check the network between them, on port 7000 or 7001."
 	return o
 }
 
@@ -312,7 +312,7 @@ func (r *Ring) whyStreams(except int) *Obstacle {
 			if s.isRunning() && !s.isRepair() {
 				return &Obstacle{
 					Kind: Streaming, Short: f.Name() + " to finish streaming",
-					Message: fmt.Sprintf("%s streams data (%s). A restart would break that off.", f.Name(), s.Operation),
+					Message: fmt.Sprintf("%s is streaming data (%s). A restart would interrupt the stream.", f.Name(), s.Operation),
 				}
 			}
 		}

@@ -118,7 +118,7 @@ func (a *Answer) sent(address string, hint int) Outbound {
 // link is whether messages from node i reach node j.
 func (r *Ring) link(i, j int) Link {
 	p := &r.pairs[i*len(r.facts)+j]
-	if r.at.Sub(p.heardAt) > r.quiet && p.link != Broken {
+	if p.heardAt.Before(r.outdated) && p.link != Broken {
 		return Unproven
 	}
 	return p.link

@@ -90,7 +90,7 @@ func (r *Ring) whyQuorumSuffers(at int, allowed []string) *Obstacle {
 	}
 	o := &Obstacle{Kind: QuorumLost, Lasting: true, Short: "replicas of keyspace " + words.List(names, 2)}
 	if l := &losses[0]; l.Factor == 0 {
-		o.Message = fmt.Sprintf("Keyspace %s has the replication strategy %s, of which Weir cannot tell what a restart does to it.", l.Keyspace, l.Class)
+		o.Message = fmt.Sprintf("Keyspace %s has the replication strategy %s, so Weir cannot tell whether a restart is safe.", l.Keyspace, l.Class)
 	} else {
 		o.Message = fmt.Sprintf("Without %s, keyspace %s has no quorum in %s: its replication factor there is %d.", f.Name(), l.Keyspace, f.Datacenter, l.Factor)
 	}

@@ -76,6 +76,8 @@ type Ring struct {
 	comparedAt time.Time
 	// quiet is for how long a pair counts as before while nothing is sent.
 	quiet time.Duration
+	// outdated is that long before the newest poll.
+	outdated time.Time
 }
 
 // New is a ring of which nothing is known.
@@ -102,6 +104,7 @@ func (r *Ring) Find(datacenter, pod string) *Fact {
 func (r *Ring) Hear(poll Poll) {
 	r.at = poll.At
 	r.arrange(poll.Nodes)
+	r.outdated = r.at.Add(-r.quiet)
 	for i := range r.facts {
 		r.facts[i].hear(&poll.Nodes[i], poll.At, r.timing.Answer)
 	}

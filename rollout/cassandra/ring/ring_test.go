@@ -237,7 +237,7 @@ func TestObstacles(t *testing.T) {
 		},
 		"Name": {
 			"Kubernetes and Cassandra have to mean the same datacenter", func(c *cluster) { c.change(3, func(a *ring.Answer) { a.Datacenter = "us-1" }) },
-			ring.Terms{}, ring.WrongName, `Set the name of the datacenter "us"`,
+			ring.Terms{}, ring.WrongName, `instead of "us" in spec.datacenters`,
 		},
 		"TooOld": {
 			"4.0 does not say enough", func(c *cluster) { c.change(0, func(a *ring.Answer) { a.Version = "4.0.18" }) },
@@ -277,7 +277,7 @@ func TestObstacles(t *testing.T) {
 		"Rebuild": {
 			"a restart would break it off", func(c *cluster) {
 				c.change(0, func(a *ring.Answer) { a.Streams = []ring.Stream{{Operation: "Rebuild", Status: "started"}} })
-			}, ring.Terms{}, ring.Streaming, "r1-0 (eu) streams data (Rebuild)",
+			}, ring.Terms{}, ring.Streaming, "r1-0 (eu) is streaming data (Rebuild)",
 		},
 		"FinishedStreams": {
 			"finished ones stay listed, and many rings always repair", func(c *cluster) {
@@ -420,11 +420,11 @@ func TestBack(t *testing.T) {
 	c.change(1, func(a *ring.Answer) { a.Hints = []ring.Hints{{HostID: "host-1", Oldest: c.now.Add(-10 * time.Second)}} })
 	hear()
 	hear()
-	expect("with missed writes", "r2-0 (eu) still has writes for r1-0 (eu)")
+	expect("with missed writes", "r2-0 (eu) still has hints for r1-0 (eu)")
 
 	c.change(1, func(a *ring.Answer) { a.Hints = nil })
 	hear()
-	expect("after one good poll", "is asked once more")
+	expect("after one good poll", "one more poll")
 	hear()
 	expect("after two", "")
 

@@ -27,7 +27,7 @@ func cannotStart(pod *corev1.Pod, now time.Time) string {
 	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && now.Sub(c.LastTransitionTime.Time) >= unscheduledFor {
-			return "no machine takes its pod: " + c.Message
+			return "its pod cannot be scheduled: " + c.Message
 		}
 	}
 	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {

@@ -34,4 +34,6 @@
 //
 // Kubernetes has no transaction over two objects, so a node may die, or a cut begin, between
 // the last poll and the write that takes another node down. What counts is what the nodes said.
+// Likewise, a pod that is lost while a neighbour gets its cure may return with the new template.
+// Both are counted, as "surprises" and "races".
 package sim

@@ -23,7 +23,7 @@ var hunts = []struct {
 	{NoPolicy, 20000, "", "a template takes all pods that the one before was allowed to"},
 	{LostIsGone, 20000, "", "a release forgets the nodes of a region"},
 	{NoTags, 20000, "", "a node gets another major version before the schema is frozen"},
-	{NoTables, 20000, "", "a node restarts that cannot come back"},
+	{NoTables, 0, "upgrade", "a node restarts that cannot come back"},
 	{AnyVerdict, 20000, "", "a step passes on the metrics of another"},
 	{NoStamp, 0, "trap-stamp", "a process that was stopped lets a node restart after the release has ended"},
 	{NoConfirm, 0, "trap-confirm", "a process that was stopped lets a node restart that its successor holds"},

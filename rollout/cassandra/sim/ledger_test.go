@@ -13,7 +13,7 @@ import (
 
 // ledger is what the invariants need to remember.
 type ledger struct {
-	records, writes, releases, restarts, cures, races, freezes int
+	records, writes, releases, restarts, cures, races, surprises, freezes int
 
 	// fallen nodes went down because of Weir, and are not yet up again.
 	fallen [maxNodes]bool
@@ -24,9 +24,12 @@ type ledger struct {
 	acquits  int
 	curedIn  string // datacenter of the last cure
 	number   int64
-	tainted  [maxSets]bool // somebody has given its pods templates by other means
-	remade   [maxSets]bool // its controller has forgotten the old template, and Weir has yet to see it
-	newHosts bool          // a volume was lost
+	tainted  [maxSets]bool     // somebody has given its pods templates by other means
+	remade   [maxSets]bool     // its controller has forgotten the old template, and Weir has yet to see it
+	steered  [maxSets]template // the last that Weir has written into its status
+	freed    [maxSets]int32    // its version when its CassandraRollout, with the record, was deleted
+	retried  bool              // the release got its number from a retry
+	newHosts bool              // a volume was lost
 	waiting  decide.Waiting
 }
 
@@ -49,7 +52,8 @@ func (w *World) remade(i int)   { w.ledger.remade[i] = true }
 func (w *World) corrected(s *shell, in *decide.Input, d *decide.Decision) {
 	for i := range w.nsets {
 		seen := &w.sets.At(s.View[kindSets])[i]
-		if w.ledger.remade[i] && in.Fresh && !w.lost[w.datacenters[i]] && seen.uid == w.sets.Live()[i].uid && seen.observed >= seen.generation &&
+		if w.ledger.remade[i] && in.Fresh && !w.lost[w.datacenters[i]] && seen.uid == w.sets.Live()[i].uid && seen.observed >= seen.generation && seen.rv == w.sets.Live()[i].rv &&
+			in.Rollout.Status.Restarting == nil && seen.partition >= decide.Held &&
 			!slices.ContainsFunc(w.pods.At(s.View[kindPods])[w.first[i]:w.first[i]+w.cfg.Nodes], func(p pod) bool { return p.uid == 0 || p.terminating }) &&
 			!slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Set != "" && w.setOf(e.Datacenter, e.Set) == i }) {
 			w.ledger.remade[i] = false
@@ -62,12 +66,19 @@ func (w *World) created(node int, seen *set, t template) {
 	l, i := &w.ledger, w.places[node].set
 	before := l.had[node]
 	l.had[node] = t
-	if before == t || before == 0 || seen.loose || l.tainted[i] || l.remade[i] {
+	if seen.loose && before != t {
+		w.loosened(i)
+	}
+	if before == t || before == 0 || l.tainted[i] || l.remade[i] {
 		return
 	}
 	st := w.status()
 	if r := st.Restarting; r != nil && !w.isRestarting(node) && r.Purpose != v1alpha1.RestartUpdate && w.places[w.nodeOf(r.Datacenter, r.Pod)].set == i && seen.current == t {
 		l.races++ // It was lost in the moment in which another pod of its set was to get its cure.
+		return
+	}
+	if l.steered[i] == t && !w.isRestarting(node) && seen.current == t && !slices.ContainsFunc(w.pods.Live()[w.first[i]:w.first[i]+w.cfg.Nodes], func(p pod) bool { return p.uid != 0 && !p.terminating && p.template != t }) {
+		l.races++ // All old pods were lost during a cure, so the set looks like one that is finished.
 		return
 	}
 	k := w.known(i)
@@ -106,6 +117,12 @@ func (w *World) takenDown(node int, by string) {
 	}
 	l.restarts++
 	for other := range w.places {
+		if other != node && (!w.nodes[other].up || slices.Contains(w.cut[other][:], true)) {
+			l.surprises++
+			break
+		}
+	}
+	for other := range w.places {
 		if l.fallen[other] && other != node {
 			w.Violate("K1", "%s takes down %s while %s is not back", by, w.podName(node), w.podName(other))
 		}
@@ -129,6 +146,7 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 	if now.Release.Number != l.number {
 		l.number, l.acquits = now.Release.Number, 0
 		l.reached = [maxTemplates + 1][maxNodes]bool{}
+		l.retried = now.Release.Command.Action != ""
 		l.releases++
 	}
 	if old.Release.Cause == v1alpha1.CauseFailed && stageOf(old) == v1alpha1.StageRollingBack && stageOf(now) == v1alpha1.StageProgressing {
@@ -155,7 +173,7 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 			l.curedIn, l.reached = r.Datacenter, [maxTemplates + 1][maxNodes]bool{}
 		}
 		// What was approved before a retry counts for the same templates.
-		if now.Release.Command.Action != v1alpha1.ActionRetry && !w.hasApproval(v1alpha1.GateUnhealthy, now) {
+		if !l.retried && !w.hasApproval(v1alpha1.GateUnhealthy, now) {
 			w.Violate("K10", "%s gets its cure without an approval", r.Pod)
 		}
 		return
@@ -318,6 +336,8 @@ func (w *World) CheckRest() {
 	case decide.WaitApproval:
 	case decide.WaitReason(gate.WaitMissingData):
 		truth = w.blind
+	case decide.WaitWorkload:
+		truth = slices.ContainsFunc(pods[:], func(p pod) bool { return p.terminating })
 	case decide.WaitProblem:
 		truth = w.isStopped()
 	case decide.WaitRing, decide.WaitHeld, decide.WaitBack:

@@ -45,7 +45,8 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *World) {
 	w.Storm(w, storm)
 	l := &w.ledger
 	return faults.Result{Seed: seed, Violations: w.Violations, Counts: map[string]int{
-		"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "cures": l.cures, "races": l.races, "freezes": l.freezes,
+		"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "cures": l.cures, "races": l.races,
+		"surprises": l.surprises, "freezes": l.freezes,
 	}}, w
 }
 
@@ -92,6 +93,19 @@ func (w *World) Breathe() bool {
 	}
 	moved := w.Leader.CatchUp()
 	moved = w.Leader.Step() || moved
+	for w.cfg.Brisk && w.Leader.Next() != faults.Resting && w.Leader.Step() {
+		w.CheckState()
+	}
+	for w.stepCluster() {
+		if moved = true; !w.cfg.Brisk {
+			break
+		}
+	}
+	return moved
+}
+
+// stepCluster lets the StatefulSet controller and the kubelets act once.
+func (w *World) stepCluster() (moved bool) {
 	w.controller.sets, w.controller.pods = w.sets.Head(), w.pods.Head()
 	for i := range w.nsets {
 		moved = w.syncSet(i) || moved
@@ -149,7 +163,7 @@ func search(first, n uint64, mutant Mutant) faults.Result {
 // TestSchedules runs schedules of consecutive seeds, each in a world of its own.
 func TestSchedules(t *testing.T) {
 	n, first := number(t, "WEIR_SIM_SCHEDULES", 10000), number(t, "WEIR_SIM_SEED", 1)
-	defer debug.SetGCPercent(debug.SetGCPercent(4000)) // Little is alive at a time.
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // Little is alive at a time.
 	begin := time.Now()
 	total := search(first, n, None)
 	if len(total.Violations) > 0 {

@@ -32,6 +32,11 @@ type shell struct {
 	// quiet is how many passes in a row came to nothing: polls become rarer.
 	quiet int
 	last  faults.View
+	// idleAt is the time of the last pass, if that read live and found nothing to do.
+	idleAt time.Time
+	// polledCalm and polledPods describe the world at the last poll.
+	polledCalm bool
+	polledPods faults.Version
 }
 
 // maxQuiet is how many polls without any news there are before only events count.
@@ -50,14 +55,21 @@ func (s *shell) Decide(fresh bool) faults.Step {
 		return faults.Resting
 	}
 	due := w.Now.Sub(s.answers.asked) >= 5*time.Second || w.Calm && w.Now.After(s.answers.asked)
-	if !fresh && due && w.Calm {
+	if w.cfg.Brisk && s.idleAt.Equal(w.Now) && s.View == s.last && s.polledCalm == w.Calm {
+		return faults.Resting // The same input again.
+	}
+	if !fresh && w.Calm && (due || w.cfg.Brisk) {
 		return faults.Reading // Most passes come because of a poll.
 	}
 	if fresh {
 		if w.Now.Sub(s.answers.asked) > time.Minute {
 			s.quiet = min(s.quiet, 2) // One poll alone shows no pair.
 		}
-		s.ring.Hear(s.mutatePoll(s.ask()))
+		// In the calm, nodes say nothing new unless time passes or a pod changes.
+		if !w.cfg.Brisk || !s.polledCalm || due || s.polledPods != w.pods.Head() {
+			s.ring.Hear(s.mutatePoll(s.ask()))
+		}
+		s.polledCalm, s.polledPods = w.Calm, w.pods.Head()
 	}
 	in := s.observe(o, fresh)
 	w.mutateInput(&in)
@@ -85,13 +97,16 @@ func (s *shell) Decide(fresh bool) faults.Step {
 	} else {
 		s.quiet = 0
 	}
-	s.last = s.View
+	s.last, s.idleAt = s.View, time.Time{}
+	if fresh && d.Status == nil && len(d.Effects)+len(d.Answers) == 0 {
+		s.idleAt = w.Now
+	}
 	if d.Status == nil && len(d.Effects) == 0 {
 		if w.Tracing() {
 			w.Log("%s waits (%s): %s", s.Term, d.Waiting.Reason, d.Waiting.Message)
 		}
 	}
-	if s.quiet < maxQuiet {
+	if s.quiet < maxQuiet && (!w.cfg.Brisk || needsPolls(&in, &d)) {
 		poll := s.Clock().Add(10 * time.Second << min(2, max(0, s.quiet-2)))
 		if s.WakeAt.IsZero() || poll.Before(s.WakeAt) {
 			s.WakeAt = poll
@@ -104,6 +119,16 @@ func (s *shell) Decide(fresh bool) faults.Step {
 		return faults.Recording
 	}
 	return faults.Checking
+}
+
+// needsPolls is false while only people or the clock can end a wait.
+func needsPolls(in *decide.Input, d *decide.Decision) bool {
+	switch st := &in.Rollout.Status; d.Waiting.Reason {
+	case decide.WaitNothing, decide.WaitRevert, decide.WaitPaused, decide.WaitSettle, decide.WaitApproval, decide.WaitRegion, decide.WaitHold:
+		return len(st.Ill) > 0 || st.Restarting != nil || decide.IsAnalysed(&in.Rollout.Spec, st)
+	default:
+		return true
+	}
 }
 
 // observe makes the input of a decision from what was read.
@@ -290,8 +315,10 @@ func (s *shell) write(e *decide.Effect) bool {
 		one.partition, one.loose = e.Partition, false
 	case decide.EffectSetRevision:
 		one.current = templateNamed(e.Revision)
+		w.ledger.steered[i] = one.current
 	case decide.EffectFree:
 		one.labelled, one.loose = false, true // From now on it rolls natively.
+		w.ledger.freed[i] = one.rv
 		if w.allNew(i) {
 			one.partition = 0
 		}

@@ -130,7 +130,7 @@ func (c *sync) delete(ordinal int, replace bool) {
 		return
 	}
 	switch {
-	case replace && c.set.loose:
+	case replace && (c.set.loose || c.set.rv < w.ledger.freed[c.i]):
 		w.loosened(c.i) // It rolls natively.
 	case replace:
 		w.takenDown(node, "the controller of "+w.setName(c.i))
@@ -185,6 +185,9 @@ func (c *sync) writeStatus() bool {
 	}
 	if live.observed == c.set.generation && live.current == current && live.update == c.update {
 		return false
+	}
+	if live.current != c.set.current && live.current != current {
+		w.remade(c.i) // It overwrites what Weir has written.
 	}
 	s := &w.sets.Next()[c.i]
 	s.rv++

@@ -303,6 +303,9 @@ type Config struct {
 	Untagged bool
 	// OnFailure is empty where there is no analysis.
 	OnFailure v1alpha1.FailurePolicy
+	// Brisk saves time, mostly in the calm: it leaves out polls that can find nothing new, and
+	// Kubernetes acts without waiting for Weir.
+	Brisk bool
 	// Kind says that people mend and approve everything when the storm is over.
 	Kind bool
 	// Weather is how often things happen.
@@ -354,7 +357,7 @@ func randomConfig(r *rand.Rand) Config {
 	}
 	c.HintWindow = []time.Duration{20 * time.Minute, 3 * time.Hour}[r.IntN(2)]
 	c.Weather, c.Kind = randomWeather(r), r.IntN(3) > 0
-	c.Regions = r.IntN(2) == 0
+	c.Regions, c.Brisk = r.IntN(2) == 0, r.IntN(16) > 0
 	if r.IntN(4) == 0 {
 		c.Major, c.Untagged = 4+r.Int32N(5)/4, r.IntN(3) == 0
 	}

@@ -1,0 +1,39 @@
+package chart
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// TestRemoteAccess: the ServiceAccount for another cluster is trusted only on request, and works
+// only in the watched namespaces.
+func TestRemoteAccess(t *testing.T) {
+	for _, tc := range []struct {
+		enabled    bool
+		namespaces []any
+		want       []string
+	}{
+		{false, []any{}, nil},
+		{true, []any{}, []string{"ClusterRoleBinding /weir-remote", "ClusterRoleBinding /weir-remote-work"}},
+		{true, []any{"shop"}, []string{"ClusterRoleBinding /weir-remote", "RoleBinding shop/weir-remote-work"}},
+	} {
+		for _, cluster := range []Cluster{modern, {}} {
+			var bindings []string
+			trusted := false
+			for _, o := range mustRender(t, map[string]any{"cassandra": map[string]any{"remoteAccess": tc.enabled}, "watchNamespaces": tc.namespaces}, cluster) {
+				if strings.Contains(fmt.Sprint(o.Object["subjects"]), "weir-remote") {
+					bindings = append(bindings, o.GetKind()+" "+o.GetNamespace()+"/"+o.GetName())
+				}
+				trusted = trusted || strings.Contains(fmt.Sprint(o.Object["spec"]), ":weir-remote'")
+			}
+			slices.Sort(bindings)
+			if diff := cmp.Diff(tc.want, bindings); diff != "" || trusted != tc.enabled {
+				t.Errorf("%+v: trusted by the policy: %t; bindings -want, +got:\n%s", tc, trusted, diff)
+			}
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package decide_test
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/gate"
+)
+
+func TestWhichFailuresStopARelease(t *testing.T) {
+	for name, tc := range map[string]struct {
+		change          func(*decide.Input)
+		stops, reported bool
+	}{
+		"Failure":     {func(*decide.Input) {}, true, false},
+		"LastStep":    {func(in *decide.Input) { in.Sets[0].Pods[0].Revision = "b" }, true, false},
+		"Paused":      {func(in *decide.Input) { in.Rollout.Spec.Paused = true }, true, false},
+		"EarlierStep": {func(in *decide.Input) { in.Verdict.StepStart = now.Add(-time.Hour) }, false, false},
+		"LoneNode":    {func(in *decide.Input) { in.Verdict.Lone = true }, false, false},
+		"FixArrived":  {func(in *decide.Input) { in.Sets[0].UpdateRevision = "c" }, false, false},
+		"ReportOnly":  {func(in *decide.Input) { in.Rollout.Spec.Analysis.Enforcement = "Report" }, false, true},
+	} {
+		in := pair()
+		in.Rollout.Spec.Analysis, in.Sets[0].Pods[1].Revision = &v1alpha1.Analysis{}, "b"
+		in.Rollout.Status = *decide.Decide(in).Status
+		in.Rollout.Status.Release.VerifiedAt = new(metav1.NewMicroTime(now))
+		in.Verdict = &gate.Verdict{Release: 1, StepStart: now, Value: v1alpha1.VerdictFail, Step: v1alpha1.VerdictFail}
+		tc.change(&in)
+		if r := cmp.Or(decide.Decide(in).Status, &in.Rollout.Status).Release; (r.Stage == v1alpha1.StageAborted) != tc.stops || (r.ReportedFailure != "") != tc.reported {
+			t.Errorf("%s: stage %s, reported %q", name, r.Stage, r.ReportedFailure)
+		}
+	}
+}
+
+func TestUnhealthyIsWithdrawn(t *testing.T) {
+	in := pair()
+	in.Rollout.Status = *decide.Decide(in).Status
+	in.Rollout.Status.Release.SafetyGates = []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: v1alpha1.GateUnhealthy, State: v1alpha1.GateWaiting}}
+	if st := decide.Decide(in).Status; st == nil || len(st.Release.SafetyGates) > 0 {
+		t.Errorf("no node is ill, and people are still asked: %+v", st)
+	}
+}
