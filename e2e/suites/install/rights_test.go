@@ -106,17 +106,18 @@ func TestEverywhere(t *testing.T) {
 }
 
 // TestNamespaces is the chart for some namespaces, in which everything works with
-// rights there alone, and outside of which Weir does nothing.
+// rights there alone, and outside of which Weir does nothing. Smoke tests are enabled.
 func TestNamespaces(t *testing.T) {
 	s := audited(t, "rights-namespaces")
-	w, err := stage.NewWorld(t.Context(), s, stage.Options{Namespaces: namespaces()})
+	w, err := stage.NewWorld(t.Context(), s, stage.Options{Namespaces: append(namespaces(), smoke), JobGates: true})
 	must(t, err)
 	outside, err := w.NewShop(t.Context(), "outside", stage.ShopOptions{Replicas: 1, Native: true})
 	must(t, err)
 	must(t, outside.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{}))
+	smokeStory(t, &stage.Shop{World: w, Namespace: smoke})
 	stories(t, w)
 	used, refused := asked(t, s)
-	compare(t, granted(t, map[string]any{"watchNamespaces": []any{routed}}), used, refused, unused())
+	compare(t, granted(t, map[string]any{"watchNamespaces": []any{routed}, "jobGates": map[string]any{"enabled": true}}), used, refused, unused())
 
 	r, err := outside.Rollout(t.Context())
 	must(t, err)
