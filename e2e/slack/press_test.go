@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/people"
 	client "github.com/weir-dev/weir/rollout/people/slack"
 )
@@ -79,7 +80,7 @@ func TestPresses(t *testing.T) {
 	c := cluster(t)
 	socket := connect(t, s, &people.Answerer{Cluster: "prod", Cached: c, Live: c, Writer: c, Count: func(string) {}})
 	sender := &people.Sender{
-		Cluster: "prod", Cached: c, Live: c, Writer: c, Namespace: "weir-system", Count: func(string, string) {}, Now: time.Now,
+		Cluster: "prod", Kinds: explain.Kinds(), Cached: c, Live: c, Writer: c, Namespace: "weir-system", Count: func(string, string) {}, Now: time.Now,
 		Open: func(channel *v1alpha1.Channel, _ *corev1.Secret) (people.Outlet, error) {
 			return client.NewApp(socket.Client, BotToken, SocketToken, *channel.Spec.Slack)
 		},

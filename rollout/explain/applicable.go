@@ -23,7 +23,7 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 		}
 		return fmt.Errorf("the newest release of rollout %s was not rolled back, so there is nothing to retry: a new template starts a release", r.Name)
 	case v1alpha1.ActionApprove, v1alpha1.ActionReject:
-		if !slices.Contains(gateNames(r), gate) {
+		if !slices.Contains(SubjectOf(r).gateNames(), gate) {
 			return fmt.Errorf("rollout %s has no approval gate named %q: %s", r.Name, gate, gatesText(r))
 		}
 	case v1alpha1.ActionPromote, v1alpha1.ActionAbort:
@@ -54,18 +54,21 @@ func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
 // Reference is a Rollout as commands take it, from whatever namespace.
 func Reference(r *v1alpha1.Rollout) string { return words.Reference(r.Namespace, r.Name) }
 
-// gateNames are the names of the gates that people answer, in their order.
-func gateNames(r *v1alpha1.Rollout) []string {
+// gateNames returns the names of all gates that can be answered, in their order.
+func (s *Subject) gateNames() []string {
 	var names []string
-	for _, gate := range ApprovalGates(r) {
+	for _, gate := range s.Approvals {
 		names = append(names, gate.Name)
+	}
+	for i := range s.ownGates {
+		names = append(names, s.ownGates[i].Name)
 	}
 	return names
 }
 
 // gatesText names the gates that there are.
 func gatesText(r *v1alpha1.Rollout) string {
-	names := gateNames(r)
+	names := SubjectOf(r).gateNames()
 	if len(names) == 0 {
 		return "none of its steps asks for approvals"
 	}

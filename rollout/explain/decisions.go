@@ -16,10 +16,11 @@ type Decision struct {
 	Consequence string
 }
 
-// Decisions are those that fit the state of a Rollout. Who may take them is RBAC.
-func Decisions(r *v1alpha1.Rollout) []Decision {
-	release := &r.Status.Release
-	switch release.Stage {
+func (r rollout) Decisions() []Decision {
+	if r.isLetGo() {
+		return nil
+	}
+	switch r.Status.Release.Stage {
 	case v1alpha1.StageAborted:
 		return []Decision{{
 			Label: "Retry...", Action: v1alpha1.ActionRetry,
@@ -29,20 +30,21 @@ func Decisions(r *v1alpha1.Rollout) []Decision {
 	default:
 		return nil
 	}
-	all := answers(Gates(r))
-	if state, _ := State(r); state == v1alpha1.ReasonHeld && helpsToPromote(r) {
-		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r)})
+	all := answers(Gates(r.Rollout))
+	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) {
+		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r.Rollout)})
 	}
 	return append(all, Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "The release is rolled back."})
 }
 
-// RingDecisions are those that fit the state of a CassandraRollout.
-func RingDecisions(r *v1alpha1.CassandraRollout) []Decision {
+// Decisions offers no promotion: it would skip the gates of all datacenters, and what holds a ring
+// is nearly always its health, which a promotion does not override.
+func (r ring) Decisions() []Decision {
 	switch r.Status.Release.Stage {
 	case v1alpha1.StageAborted:
 		return []Decision{{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "The templates that were taken back are released again."}}
 	case v1alpha1.StageProgressing:
-		return append(answers(ringGatesNow(r)), Decision{
+		return append(answers(ringGatesNow(r.CassandraRollout)), Decision{
 			Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "The nodes of this datacenter that are new are taken back.",
 		})
 	default:
@@ -64,11 +66,16 @@ func answers(gates []v1alpha1.GateStatus) []Decision {
 func waitingApprovals(gates []v1alpha1.GateStatus) []string {
 	var names []string
 	for i := range gates {
-		if g := &gates[i]; g.Type == v1alpha1.GateApproval && g.State == v1alpha1.GateWaiting {
+		if g := &gates[i]; isAsking(g) {
 			names = append(names, g.Name)
 		}
 	}
 	return names
+}
+
+// isAsking reports whether a gate is an approval that waits for an answer.
+func isAsking(g *v1alpha1.GateStatus) bool {
+	return g.Type == v1alpha1.GateApproval && g.State == v1alpha1.GateWaiting
 }
 
 // skipped says what a promotion leaves out.
@@ -76,10 +83,8 @@ func skipped(r *v1alpha1.Rollout) string {
 	text := "This skips all steps that are left after " + r.Status.Release.Position
 	var gates []string
 	for i := int(r.Status.Release.StepIndex); i < len(r.Spec.Steps); i++ {
-		if g := r.Spec.Steps[i].Gates; g != nil {
-			for j := range g.Approvals {
-				gates = append(gates, g.Approvals[j].Name)
-			}
+		for _, approval := range approvalsOf(r.Spec.Steps[i].Gates) {
+			gates = append(gates, approval.Name)
 		}
 	}
 	if len(gates) == 0 {

@@ -1,12 +1,14 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -55,7 +57,7 @@ func New(r *v1alpha1.Rollout, now time.Time) Explanation {
 		Evidence: Evidence(r),
 	}
 	if r.Status.Release.Stage != v1alpha1.StageIdle {
-		e.Change = Change(r)
+		e.Change = change(&r.Status.Release)
 	}
 	if r.Status.Release.Stage.UnderWay() {
 		e.Exposure = r.Status.Exposure
@@ -66,17 +68,23 @@ func New(r *v1alpha1.Rollout, now time.Time) Explanation {
 
 // State is what people read of a Rollout: reason and message of Ready.
 func State(r *v1alpha1.Rollout) (reason, message string) {
-	ready := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReady)
+	return stateOf(v1alpha1.KindRollout, r.Status.Conditions)
+}
+
+// unknown is the state of an object that has no status yet.
+const unknown = "Unknown"
+
+func stateOf(kind string, conditions []metav1.Condition) (reason, message string) {
+	ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady)
 	if ready == nil {
-		return "Unknown", "The controller has not looked at this Rollout yet: see whether it runs, and works in this namespace."
+		return unknown, "The controller has not looked at this " + kind + " yet. Check that it is running and watches this namespace."
 	}
 	return ready.Reason, ready.Message
 }
 
-// Change names what the newest release changes and who made the change, as far as
+// change names what a release changes and who made the change, as far as
 // that was recorded.
-func Change(r *v1alpha1.Rollout) string {
-	release := &r.Status.Release
+func change(release *v1alpha1.ReleaseStatus) string {
 	var parts []string
 	if release.Change != "" {
 		parts = append(parts, release.Change)
@@ -98,28 +106,9 @@ func Gates(r *v1alpha1.Rollout) []v1alpha1.GateStatus {
 	return r.Status.Release.Gates
 }
 
-// ApprovalGate finds a gate in the spec by its name, which is there only once; nil if no
-// step has it.
-func ApprovalGate(r *v1alpha1.Rollout, name string) *v1alpha1.ApprovalGate {
-	for _, gate := range ApprovalGates(r) {
-		if gate.Name == name {
-			return gate
-		}
-	}
-	return nil
-}
-
-// ApprovalGates are those of all steps.
-func ApprovalGates(r *v1alpha1.Rollout) []*v1alpha1.ApprovalGate {
-	var all []*v1alpha1.ApprovalGate
-	for i := range r.Spec.Steps {
-		if gates := r.Spec.Steps[i].Gates; gates != nil {
-			for j := range gates.Approvals {
-				all = append(all, &gates.Approvals[j])
-			}
-		}
-	}
-	return all
+// Revision returns the revision of the latest release.
+func Revision(r *v1alpha1.Rollout) string {
+	return cmp.Or(r.Status.Canary.Revision, r.Status.Release.FailedRevision, r.Status.Stable.Revision)
 }
 
 // earlier says whether the recorded evidence is that of a step before the current
@@ -190,13 +179,4 @@ func expected(r *v1alpha1.Rollout, now time.Time) string {
 		return "within a minute"
 	}
 	return "in about " + duration.HumanDuration(left)
-}
-
-// WaitingFor is what a Rollout waits for, and for how long where that can be expected.
-func WaitingFor(r *v1alpha1.Rollout, now time.Time) string {
-	what, left := r.Status.WaitingFor, expected(r, now)
-	if state, _ := State(r); state == v1alpha1.ReasonWaitingForEvidence && left != "" {
-		return what + ", " + left
-	}
-	return what
 }

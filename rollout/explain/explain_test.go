@@ -50,10 +50,10 @@ func TestSystemIsNamed(t *testing.T) {
 	r := pay(func(r *v1alpha1.Rollout) {
 		r.Spec.Steps[0].Gates.Approvals[0].ChannelRef = &v1alpha1.ChannelReference{Name: "change-board"}
 	})
-	if got := NoticeOf(r, v1alpha1.EventWaiting, "sre-leads", noon).Details[1]; got != "Channel change-board is asked, and has not decided yet." {
+	if got := SubjectOf(r).Notice(v1alpha1.EventWaiting, "sre-leads", noon).Details[1]; got != "Weir has asked Channel change-board and is waiting for its decision." {
 		t.Errorf("the message says %q", got)
 	}
-	want := "Channel change-board answers gate sre-leads: 'kubectl events --for rollout/pay -n shop' shows why it has not. 'kubectl weir approve pay sre-leads -n shop' answers in its place."
+	want := "Gate sre-leads is waiting for Channel change-board. To see why, run 'kubectl events --for rollout/pay -n shop'. To approve it yourself, run 'kubectl weir approve pay sre-leads -n shop'."
 	if got := New(r, noon).Next[0]; got != want {
 		t.Errorf("the explanation is %q, want %q", got, want)
 	}
@@ -71,14 +71,14 @@ func TestNotice(t *testing.T) {
 		"Started": {
 			reason: "people look for the version first",
 			event:  v1alpha1.EventStarted,
-			want:   Notice{Headline: "shop/pay begins release 7", Details: []string{release}, Commands: []Command{{"To see more", why}}},
+			want:   Notice{Headline: "shop/pay has started release 7", Details: []string{release}, Commands: []Command{{"To see more", why}}},
 		},
 		"Advanced": {
 			reason: "a step has a name, if somebody gave it one",
 			event:  v1alpha1.EventAdvanced,
 			want: Notice{
 				Headline: "shop/pay is at step 3/5 (quarter)",
-				Details:  []string{release + " It has 25% of the traffic, for 18m."},
+				Details:  []string{release + " It has had 25% of the traffic for 18m."},
 				Commands: []Command{{"To see more", why}},
 			},
 		},
@@ -87,7 +87,7 @@ func TestNotice(t *testing.T) {
 			event:  v1alpha1.EventWaiting,
 			want: Notice{
 				Headline: "shop/pay waits for approval sre-leads, 0 of 2",
-				Details:  []string{release + " It has 25% of the traffic, for 18m.", "errors: Pass (canary 8/742, stable 7/6690)"},
+				Details:  []string{release + " It has had 25% of the traffic for 18m.", "errors: Pass (canary 8/742, stable 7/6690)"},
 				Commands: []Command{{"To approve", "kubectl weir approve pay sre-leads -n shop"}, {"To see more", why}},
 			},
 		},
@@ -101,7 +101,7 @@ func TestNotice(t *testing.T) {
 			event: v1alpha1.EventHeld,
 			want: Notice{
 				Headline: "shop/pay is held",
-				Details:  []string{release + " It has 25% of the traffic.", "It waits for exceeded quota: pods."},
+				Details:  []string{release + " It has 25% of the traffic.", "Waiting for: exceeded quota: pods."},
 				Commands: []Command{{"To see more", why}, {"To roll it back", "kubectl weir abort pay -n shop"}},
 			},
 		},
@@ -115,8 +115,8 @@ func TestNotice(t *testing.T) {
 			event: v1alpha1.EventHeld,
 			want: Notice{
 				Headline: "shop/pay is held",
-				Details:  []string{release + " It has 25% of the traffic, for 18m.", "Analysis: metrics are missing"},
-				Commands: []Command{{"To see more", why}, {"To skip the steps that are left", "kubectl weir promote pay -n shop"}, {"To roll it back", "kubectl weir abort pay -n shop"}},
+				Details:  []string{release + " It has had 25% of the traffic for 18m.", "Analysis: metrics are missing"},
+				Commands: []Command{{"To see more", why}, {"To skip the remaining steps", "kubectl weir promote pay -n shop"}, {"To roll it back", "kubectl weir abort pay -n shop"}},
 			},
 		},
 		"CannotRelease": {
@@ -163,7 +163,7 @@ func TestNotice(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(tc.want, NoticeOf(pay(tc.change), tc.event, "sre-leads", noon)); diff != "" {
+			if diff := cmp.Diff(tc.want, SubjectOf(pay(tc.change)).Notice(tc.event, "sre-leads", noon)); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}
 		})
@@ -175,7 +175,7 @@ func TestNoticeFits(t *testing.T) {
 	r := pay(func(r *v1alpha1.Rollout) {
 		r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageAborted, strings.Repeat("é", 2000)
 	})
-	for _, detail := range NoticeOf(r, v1alpha1.EventRolledBack, "", noon).Details {
+	for _, detail := range SubjectOf(r).Notice(v1alpha1.EventRolledBack, "", noon).Details {
 		if n := len([]rune(detail)); n > maxDetail {
 			t.Errorf("a detail has %d characters, more than %d", n, maxDetail)
 		}
@@ -231,7 +231,7 @@ func TestDecisions(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(tc.want, Decisions(pay(tc.change))); diff != "" {
+			if diff := cmp.Diff(tc.want, SubjectOf(pay(tc.change)).Decisions()); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}
 		})

@@ -11,13 +11,6 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// command is a command about a Rollout as people can paste it, whatever namespace
-// they work in.
-func command(r *v1alpha1.Rollout, verb string, args ...string) string {
-	parts := append([]string{"kubectl weir", verb, r.Name}, args...)
-	return strings.Join(append(parts, "-n", r.Namespace), " ")
-}
-
 // quoted is a command in a sentence.
 func quoted(r *v1alpha1.Rollout, verb string) string { return words.Command(verb, Reference(r)) }
 
@@ -125,7 +118,7 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 	}
 	switch gate.Type {
 	case v1alpha1.GateHold:
-		if gate.Deadline != nil && now.After(gate.Deadline.Add(overdue)) {
+		if isOverdueHold(gate, now) {
 			return "The hold was over at " + gate.Deadline.UTC().Format("15:04:05 MST") + ", and the release has not gone on: see whether Weir's controller runs."
 		}
 		return "The hold ends by itself" + left + "."
@@ -136,12 +129,7 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 		}
 		return "The analysis " + gate.Message + left + "; canary pods that get no requests give no evidence."
 	case v1alpha1.GateApproval:
-		if a := ApprovalGate(r, gate.Name); a != nil && a.ChannelRef != nil {
-			return fmt.Sprintf("Channel %s answers gate %s%s: %s shows why it has not. '%s' answers in its place.",
-				a.ChannelRef.Name, gate.Name, left, words.Kubectl("events --for rollout/"+r.Name, r.Namespace), command(r, "approve", gate.Name))
-		}
-		return fmt.Sprintf("'%s' approves%s; 'kubectl auth can-i approve rollouts/%s --subresource=%s -n %s' says whether you may.",
-			command(r, "approve", gate.Name), left, r.Name, gate.Name, r.Namespace)
+		return SubjectOf(r).approvalHint(gate.Name, left)
 	case v1alpha1.GateJob:
 		if gate.Deadline == nil {
 			return fmt.Sprintf("Job %s %s.", gate.Name, gate.Message)
@@ -158,4 +146,15 @@ func outlookOf(gate *v1alpha1.GateStatus) string {
 		return "goes on"
 	}
 	return "passes"
+}
+
+// approvalHint says how to answer a gate. left says how much time there is.
+func (s *Subject) approvalHint(gate, left string) string {
+	approve := s.command("approve", gate)
+	if channel := s.ChannelOf(gate); channel != "" {
+		return fmt.Sprintf("Gate %s is waiting for Channel %s%s. To see why, run %s. To approve it yourself, run '%s'.",
+			gate, channel, left, words.Kubectl("events --for "+strings.ToLower(s.Kind)+"/"+s.Name, s.Namespace), approve)
+	}
+	return fmt.Sprintf("To approve, run '%s'%s. To check your permission, run 'kubectl auth can-i approve %s/%s --subresource=%s -n %s'.",
+		approve, left, Resource(s.Kind), s.Name, gate, s.Namespace)
 }

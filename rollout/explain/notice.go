@@ -1,12 +1,11 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
@@ -33,42 +32,45 @@ const (
 	maxEvidence = 4
 )
 
-// NoticeOf words an event of a Rollout. gate is that which waits, for EventWaiting.
-func NoticeOf(r *v1alpha1.Rollout, event v1alpha1.ReleaseEvent, gate string, now time.Time) Notice {
-	n := Notice{Headline: r.Namespace + "/" + r.Name + " " + headline(r, event, gate)}
-	if r.Status.Release.Number > 0 {
-		n.Details = append(n.Details, releaseLine(r, event, now))
+// Notice words an event. For EventWaiting, gate is the gate that waits.
+func (s *Subject) Notice(event v1alpha1.ReleaseEvent, gate string, now time.Time) Notice {
+	n := Notice{Headline: s.Title + " " + s.headline(event, gate), Commands: s.commands(event, gate)}
+	if s.Release.Number > 0 {
+		n.Details = append(n.Details, s.releaseLine(event, now))
 	}
-	n.Details = append(n.Details, details(r, event, gate)...)
+	n.Details = append(n.Details, s.details(event, gate)...)
 	for i := range n.Details {
 		n.Details[i] = words.Clip(n.Details[i], maxDetail)
 	}
-	n.Commands = commands(r, event, gate)
 	return n
 }
 
-// headline says what happened, after the name of the Rollout.
-func headline(r *v1alpha1.Rollout, event v1alpha1.ReleaseEvent, gate string) string {
-	release := &r.Status.Release
+// headline says what happened. It follows the title.
+func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
+	var where string
+	if s.Datacenter != "" {
+		where = " in " + s.Datacenter
+	}
 	switch event {
 	case v1alpha1.EventStarted:
-		return fmt.Sprintf("begins release %d", release.Number)
+		return fmt.Sprintf("has started release %d", s.Release.Number)
 	case v1alpha1.EventAdvanced:
-		return "is at step " + release.Position + named(release.StepName)
+		return "is at step " + s.Release.Position + named(s.Release.StepName) + where
 	case v1alpha1.EventWaiting:
-		return "waits for approval " + gate + counted(r, gate)
+		return "waits for approval " + gate + where + s.counted(gate)
 	case v1alpha1.EventHeld:
-		if state, _ := State(r); Unable(state) {
-			return "cannot release: " + state
+		switch {
+		case s.IsLetGo:
+			return "is no longer managed by Weir"
+		case Unable(s.State):
+			return "cannot release: " + s.State
 		}
-		return "is held"
+		return "is held" + where
 	case v1alpha1.EventRolledBack:
-		if release.Stage == v1alpha1.StageRollingBack {
-			return fmt.Sprintf("is rolling back release %d", release.Number)
-		}
-		return fmt.Sprintf("has rolled back release %d", release.Number)
+		headline, _ := s.rollback()
+		return headline
 	case v1alpha1.EventPromoted:
-		return fmt.Sprintf("has promoted release %d", release.Number)
+		return fmt.Sprintf("has promoted release %d", s.Release.Number)
 	}
 	return string(event)
 }
@@ -81,143 +83,130 @@ func named(step string) string {
 	return " (" + step + ")"
 }
 
-// Unable says whether a state is one in which a Rollout cannot release at all.
+// Unable reports whether no release can start in a state.
 func Unable(state string) bool {
-	return slices.Contains([]string{v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported}, state)
+	return slices.Contains([]string{v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported, v1alpha1.ReasonBlocked}, state)
 }
 
 // counted says how many people have approved a gate, and how many must.
-func counted(r *v1alpha1.Rollout, gate string) string {
-	approvers := 0
-	for i := range r.Status.Release.Gates {
-		if g := &r.Status.Release.Gates[i]; g.Type == v1alpha1.GateApproval && g.Name == gate {
-			approvers = len(g.Approvers)
-		}
+func (s *Subject) counted(gate string) string {
+	spec, status := s.Approval(gate), s.Waiting(gate)
+	if spec == nil || status == nil {
+		return ""
 	}
-	if a := ApprovalGate(r, gate); a != nil {
-		return fmt.Sprintf(", %d of %d", approvers, max(a.MinApprovals, 1))
-	}
-	return ""
+	return fmt.Sprintf(", %d of %d", len(status.Approvers), max(spec.MinApprovals, 1))
 }
 
-// releaseLine says which version it is about, and how many users meet it.
-func releaseLine(r *v1alpha1.Rollout, event v1alpha1.ReleaseEvent, now time.Time) string {
-	release := &r.Status.Release
-	what := Change(r)
-	if release.Change == "" { // The same images, or a release from before they were recorded.
-		what = strings.TrimSuffix("revision "+Revision(r)+", "+what, ", ")
+// releaseLine names the version, and says how far it has come.
+func (s *Subject) releaseLine(event v1alpha1.ReleaseEvent, now time.Time) string {
+	what, revision := s.Change(), s.Revision
+	if end := s.Ending(); end != nil {
+		revision = end.Revision
 	}
-	line := fmt.Sprintf("Release %d: %s.", release.Number, what)
-	if event == v1alpha1.EventStarted || release.Stage != v1alpha1.StageProgressing || r.Status.Exposure.Configured == "" {
+	if s.Release.Change == "" { // The same images, or a release from before they were recorded.
+		what = strings.TrimSuffix("revision "+revision+", "+what, ", ")
+	}
+	line := fmt.Sprintf("Release %d: %s.", s.Release.Number, what)
+	if event == v1alpha1.EventStarted || s.Release.Stage != v1alpha1.StageProgressing {
 		return line
 	}
-	of := "traffic"
-	if r.Status.Traffic.Provider == v1alpha1.ProviderKubernetes {
-		of = "pods"
-	}
-	line += fmt.Sprintf(" It has %s of the %s", r.Status.Exposure.Configured, of)
-	if since := release.VerifiedAt; since != nil && now.Sub(since.Time) >= time.Minute {
-		line += ", for " + duration.HumanDuration(now.Sub(since.Time))
-	}
-	return line + "."
+	return strings.TrimSpace(line + " " + s.progress(now))
 }
 
-// Revision that the newest release is about.
-func Revision(r *v1alpha1.Rollout) string {
-	for _, revision := range []string{r.Status.Canary.Revision, r.Status.Release.FailedRevision} {
-		if revision != "" {
-			return revision
-		}
-	}
-	return r.Status.Stable.Revision
-}
-
-// details say why, and what the decision rests on.
-func details(r *v1alpha1.Rollout, event v1alpha1.ReleaseEvent, gate string) []string {
+// details give the reason and the evidence.
+func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 	switch event {
 	case v1alpha1.EventWaiting:
-		return slices.Concat(asked(r, gate), timeout(r, gate), metrics(r))
+		return append(s.question(gate), s.metrics()...)
 	case v1alpha1.EventHeld:
-		if state, message := State(r); Unable(state) {
-			return []string{message}
+		switch {
+		case s.IsLetGo:
+			return []string{fmt.Sprintf("The workload has the label %s=%s and rolls out its template without steps. To hand it back to Weir, remove the label.",
+				v1alpha1.RolloutLabel, v1alpha1.RolloutOff)}
+		case Unable(s.State):
+			return []string{s.Message}
 		}
-		return append([]string{heldBy(r)}, metrics(r)...)
+		_, why := s.Hold()
+		return append([]string{why}, s.metrics()...)
 	case v1alpha1.EventRolledBack:
-		return []string{"Reason: " + r.Status.Release.Message}
+		return s.aftermath()
 	default:
 		return nil
 	}
 }
 
-// asked says which system is asked, if one is.
-func asked(r *v1alpha1.Rollout, gate string) []string {
-	if a := ApprovalGate(r, gate); a != nil && a.ChannelRef != nil {
-		return []string{"Channel " + a.ChannelRef.Name + " is asked, and has not decided yet."}
+// question is what people should know before they answer a gate.
+func (s *Subject) question(gate string) []string {
+	g := s.Waiting(gate)
+	if g == nil {
+		return nil
 	}
-	return nil
-}
-
-// timeout says how long a gate waits for people, if not for ever.
-func timeout(r *v1alpha1.Rollout, gate string) []string {
-	for i := range r.Status.Release.Gates {
-		if g := &r.Status.Release.Gates[i]; g.Type == v1alpha1.GateApproval && g.Name == gate && g.Deadline != nil {
-			return []string{"An approval counts until " + g.Deadline.UTC().Format("2006-01-02 15:04 MST") + "."}
-		}
-	}
-	return nil
-}
-
-// heldBy says what holds a release: a gate that waited too long, or else what its pods
-// lack.
-func heldBy(r *v1alpha1.Rollout) string {
-	var by *v1alpha1.GateStatus
-	for i := range r.Status.Release.Gates {
-		g := &r.Status.Release.Gates[i]
-		if g.State == v1alpha1.GateWaiting && g.Message != "" && (by == nil || by.Reason == "" && g.Reason != "") {
-			by = g
-		}
-	}
-	if by == nil || !helpsToPromote(r) {
-		return "It waits for " + r.Status.WaitingFor + "."
-	}
-	return strings.TrimSpace(fmt.Sprintf("%s %s", by.Type, by.Name)) + ": " + by.Message
-}
-
-// metrics are what was seen of both versions.
-func metrics(r *v1alpha1.Rollout) []string {
 	var lines []string
-	for i, metric := range r.Status.Analysis.Metrics {
+	if s.Occasion(gate) != 0 { // Nobody wrote this gate, so only its message says what it is for.
+		lines = append(lines, g.Message)
+	}
+	if channel := s.ChannelOf(gate); channel != "" {
+		lines = append(lines, "Weir has asked Channel "+channel+" and is waiting for its decision.")
+	}
+	if len(g.Approvers) > 0 {
+		lines = append(lines, "Approved so far by "+strings.Join(g.Approvers, ", ")+".")
+	}
+	if g.Deadline != nil {
+		lines = append(lines, "The gate times out at "+g.Deadline.UTC().Format("2006-01-02 15:04 MST")+".")
+	}
+	return lines
+}
+
+// aftermath says why a release was rolled back, and what is left of it.
+func (s *Subject) aftermath() []string {
+	var lines []string
+	reason := s.Release.Message
+	if end := s.Ending(); end != nil {
+		reason = cmp.Or(reason, end.Message)
+	}
+	_, detail := s.rollback()
+	if !strings.Contains(detail, reason) {
+		lines = append(lines, "Reason: "+reason)
+	}
+	if detail != "" {
+		lines = append(lines, detail)
+	}
+	return lines
+}
+
+// metrics are the measurements of both versions.
+func (s *Subject) metrics() []string {
+	var lines []string
+	for i, metric := range s.Analysis.Metrics {
 		if i == maxEvidence {
-			return append(lines, fmt.Sprintf("There are %d more metrics.", len(r.Status.Analysis.Metrics)-i))
+			return append(lines, fmt.Sprintf("And %d more.", len(s.Analysis.Metrics)-i))
 		}
 		lines = append(lines, fmt.Sprintf("%s: %s%s", metric.Name, metric.Verdict, numbers(metric)))
 	}
 	return lines
 }
 
-// commands that fit the event and the state.
-func commands(r *v1alpha1.Rollout, event v1alpha1.ReleaseEvent, gate string) []Command {
-	more := Command{"To see more", command(r, "why")}
+// purposes introduce the commands for decisions about a whole release.
+var purposes = map[v1alpha1.ApprovalAction]string{
+	v1alpha1.ActionPromote: "To skip the remaining steps", v1alpha1.ActionAbort: "To roll it back", v1alpha1.ActionRetry: "To release the same version again",
+}
+
+// commands are those that fit the event and the state.
+func (s *Subject) commands(event v1alpha1.ReleaseEvent, gate string) []Command {
+	all := []Command{{"To see more", s.command("why")}}
 	switch event {
 	case v1alpha1.EventWaiting:
-		return []Command{{"To approve", command(r, "approve", gate)}, more}
-	case v1alpha1.EventHeld:
-		if state, _ := State(r); Unable(state) {
-			return []Command{more}
+		return append([]Command{{"To approve", s.command("approve", gate)}}, all...)
+	case v1alpha1.EventHeld, v1alpha1.EventRolledBack:
+		for _, d := range s.Decisions() {
+			if purpose, ok := purposes[d.Action]; ok {
+				all = append(all, Command{purpose, s.command(strings.ToLower(string(d.Action)))})
+			}
 		}
-		answers := []Command{more}
-		if helpsToPromote(r) {
-			answers = append(answers, Command{"To skip the steps that are left", command(r, "promote")})
-		}
-		return append(answers, Command{"To roll it back", command(r, "abort")})
-	case v1alpha1.EventRolledBack:
-		if r.Status.Release.Stage == v1alpha1.StageAborted {
-			return []Command{more, {"To release the same version again", command(r, "retry")}}
-		}
-		return []Command{more}
+		return all
 	case v1alpha1.EventPromoted:
 		return nil
 	default:
-		return []Command{more}
+		return all
 	}
 }

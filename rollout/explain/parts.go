@@ -78,6 +78,7 @@ func (e *Ring) Parts() []Part {
 		found[i] = strings.TrimSuffix(fmt.Sprintf("%s %s: %s", check.Result, check.Name, check.Message), ": ")
 	}
 	return filled([]Part{
+		{Title: "What was seen", Lines: e.Evidence, IsProse: true},
 		{Title: "What was found", Lines: found, IsProse: true},
 		{Title: "What would change that", Lines: e.Next},
 	})

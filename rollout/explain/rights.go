@@ -14,7 +14,7 @@ type Right struct{ Verb, Resource, Subresource string }
 
 // RightTo is the right to decide something about a target of a kind.
 func RightTo(kind string, action v1alpha1.ApprovalAction, gate string) Right {
-	right := Right{Verb: strings.ToLower(string(action)), Resource: strings.ToLower(kind) + "s"}
+	right := Right{Verb: strings.ToLower(string(action)), Resource: Resource(kind)}
 	if gate != "" {
 		right.Verb, right.Subresource = "approve", gate
 	}

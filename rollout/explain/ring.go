@@ -5,24 +5,21 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/api/meta"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
+// ringPrefix marks the name of a CassandraRollout on the command line.
+const ringPrefix = "wcr/"
+
 // RingReference is a CassandraRollout as commands take it, from whatever namespace.
 func RingReference(r *v1alpha1.CassandraRollout) string {
-	return words.Reference(r.Namespace, "wcr/"+r.Name)
+	return words.Reference(r.Namespace, ringPrefix+r.Name)
 }
 
-// RingState is what people read of a CassandraRollout: reason and message of Ready.
+// RingState returns the reason and the message of a CassandraRollout's Ready condition.
 func RingState(r *v1alpha1.CassandraRollout) (reason, message string) {
-	ready := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReady)
-	if ready == nil {
-		return "Unknown", "The controller has not looked at this CassandraRollout yet: see whether it runs, and works in this namespace."
-	}
-	return ready.Reason, ready.Message
+	return stateOf(v1alpha1.KindCassandraRollout, r.Status.Conditions)
 }
 
 // Ring answers why a release stands where it does.
@@ -34,6 +31,8 @@ type Ring struct {
 	Datacenter       string                `json:"datacenter,omitempty"`
 	Updated          string                `json:"updated,omitempty"`
 	Gates            []v1alpha1.GateStatus `json:"gates,omitempty"`
+	// Evidence is the result of the analysis, metric by metric.
+	Evidence []string `json:"evidence,omitempty"`
 	// Checks that did not pass.
 	Checks []v1alpha1.CassandraCheck `json:"checks,omitempty"`
 	Next   []string                  `json:"next,omitempty"`
@@ -54,7 +53,15 @@ func NewRing(r *v1alpha1.CassandraRollout) Ring {
 			e.Checks = append(e.Checks, check)
 		}
 	}
-	for _, gate := range waitingApprovals(e.Gates) {
+	s := SubjectOf(r)
+	if e.Release > 0 {
+		e.Evidence = s.metrics()
+	}
+	for _, gate := range s.Questions() {
+		if s.ChannelOf(gate) != "" {
+			e.Next = append(e.Next, s.approvalHint(gate, ""))
+			continue
+		}
 		e.Next = append(e.Next, fmt.Sprintf("To let the release go on, run: kubectl weir approve %s %s", RingReference(r), gate))
 	}
 	switch {
@@ -93,25 +100,8 @@ func Nodes(r *v1alpha1.CassandraRollout, datacenter string) [][]string {
 	return rows
 }
 
-// RingGates are the names of the approvals that a release may ask for.
-func RingGates(r *v1alpha1.CassandraRollout) []string {
-	var names []string
-	add := func(gates *v1alpha1.Gates) {
-		if gates != nil {
-			for i := range gates.Approvals {
-				names = append(names, gates.Approvals[i].Name)
-			}
-		}
-	}
-	for i := range r.Spec.Steps {
-		add(r.Spec.Steps[i].Gates)
-	}
-	add(r.Spec.Between)
-	for i := range r.Status.Release.SafetyGates {
-		names = append(names, r.Status.Release.SafetyGates[i].Name)
-	}
-	return names
-}
+// RingGates returns the names of the approvals that a release can ask for.
+func RingGates(r *v1alpha1.CassandraRollout) []string { return SubjectOf(r).gateNames() }
 
 // RingApplicable says why a decision would have no effect now, before it is made.
 func RingApplicable(r *v1alpha1.CassandraRollout, action v1alpha1.ApprovalAction, gate string) error {

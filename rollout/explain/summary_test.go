@@ -2,6 +2,7 @@ package explain
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -33,26 +34,51 @@ func TestSummary(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if got, attention := Summary(pay(tc.change), noon); got != tc.want || attention != tc.attention {
+			if got, attention := SubjectOf(pay(tc.change)).Summary(noon); got != tc.want || attention != tc.attention {
 				t.Errorf("%s: got %q, %d, want %q, %d", tc.reason, got, attention, tc.want, tc.attention)
 			}
 		})
 	}
 }
 
+// TestControllerDown: lists show a release that should have moved on, and no other.
+func TestControllerDown(t *testing.T) {
+	hold := func(state string, ago time.Duration, others ...v1alpha1.GateStatus) *v1alpha1.Rollout {
+		return pay(func(r *v1alpha1.Rollout) {
+			in(r, state, "")
+			r.Status.Release.Gates = append(others, v1alpha1.GateStatus{Type: v1alpha1.GateHold, State: v1alpha1.GateWaiting, Deadline: &metav1.Time{Time: noon.Add(-ago)}})
+		})
+	}
+	for name, tc := range map[string]struct {
+		rollout *v1alpha1.Rollout
+		want    bool
+	}{
+		"LongOver":  {hold(v1alpha1.ReasonReleasing, time.Minute), true},
+		"JustOver":  {hold(v1alpha1.ReasonReleasing, time.Second), false},
+		"Paused":    {hold(v1alpha1.ReasonPaused, time.Hour), false},
+		"JobRuns":   {hold(v1alpha1.ReasonReleasing, time.Hour, v1alpha1.GateStatus{Type: v1alpha1.GateJob, State: v1alpha1.GateWaiting}), false},
+		"NeverSeen": {&v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: metav1.NewTime(noon.Add(-time.Minute))}}, true},
+	} {
+		_, attention := SubjectOf(tc.rollout).Summary(noon)
+		if got := WaitingFor(tc.rollout, noon); (got == controllerDown) != tc.want || (attention == NeedsPerson) != tc.want {
+			t.Errorf("%s: waits for %q with attention %d", name, got, attention)
+		}
+	}
+}
+
 // TestRing: a gate that Weir asks by itself is one that people answer.
 func TestRing(t *testing.T) {
 	r := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "orders"}}
-	r.Status.WaitingFor = "approval unhealthy 0/1"
+	r.Status.Datacenter = "eu-1"
 	r.Status.Release.Stage = v1alpha1.StageProgressing
 	r.Status.Release.SafetyGates = []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: "unhealthy", State: v1alpha1.GateWaiting}}
-	if got, attention := RingSummary(r); got != "waits for approval unhealthy 0/1" || attention != NeedsPerson {
+	if got, attention := SubjectOf(r).Summary(noon); got != "waits for approval unhealthy in eu-1" || attention != NeedsPerson {
 		t.Errorf("got %q, %d", got, attention)
 	}
 	var labels []string
 	for _, stage := range []v1alpha1.Stage{v1alpha1.StageProgressing, v1alpha1.StageRollingBack, v1alpha1.StageAborted} {
 		r.Status.Release.Stage = stage
-		for _, d := range RingDecisions(r) {
+		for _, d := range SubjectOf(r).Decisions() {
 			labels = append(labels, d.Label)
 		}
 	}

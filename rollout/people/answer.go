@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 const (
@@ -45,7 +46,7 @@ type Member struct {
 type Answerer struct {
 	// Cluster is its name for people.
 	Cluster string
-	// Cached reads Channels, Live the Approvals that were made.
+	// Cached reads Channels and subjects, Live the Approvals that were made.
 	Cached, Live client.Reader
 	Writer       client.Client
 	// Count counts presses by what became of them.
@@ -93,6 +94,17 @@ func (a *Answerer) answer(ctx context.Context, press Press, by Member, why strin
 	if refusal, err := a.review(ctx, press, user); refusal != "" || err != nil {
 		return refusal, "", err
 	}
+	if press.Occasion != 0 {
+		// An Approval does not name the occasion, so the controller would count an old button for
+		// the new question.
+		r, err := readSubject(ctx, a.Cached, press.key())
+		if err != nil {
+			return "", "", err
+		}
+		if r.Occasion(press.Gate) != press.Occasion {
+			return "This question is no longer open. See the latest message about this release.", "", nil
+		}
+	}
 	approval := approvalOf(press, user.Username, why)
 	switch err := create(ctx, a.Writer, a.Live, approval); {
 	case err == nil:
@@ -102,7 +114,7 @@ func (a *Answerer) answer(ctx context.Context, press Press, by Member, why strin
 		return "", "", fmt.Errorf("cannot record the decision: %w", err)
 	}
 	log.FromContext(ctx).Info("A press was recorded", "member", by.ID, "username", user.Username, "action", press.Action,
-		"rollout", press.Namespace+"/"+press.Rollout, "release", press.Release, "gate", press.Gate, "approval", approval.Name)
+		"kind", press.key().Kind, "rollout", press.Namespace+"/"+press.Rollout, "release", press.Release, "gate", press.Gate, "approval", approval.Name)
 	return "", approval.Name, nil
 }
 
@@ -137,35 +149,33 @@ func userOf(channel *v1alpha1.Channel, by Member) *v1alpha1.SlackUser {
 // review asks the API server whether a person may decide this, by the rules that kubectl
 // meets. It gives the refusal in the words of the admission policy.
 func (a *Answerer) review(ctx context.Context, press Press, user *v1alpha1.SlackUser) (refusal string, err error) {
-	verb := strings.ToLower(string(press.Action))
-	if press.Gate != "" {
-		verb = "approve"
-	}
+	kind := press.key().Kind
+	right := explain.RightTo(kind, press.Action, press.Gate)
 	review := &authorizationv1.LocalSubjectAccessReview{
 		ObjectMeta: metav1.ObjectMeta{Namespace: press.Namespace},
 		Spec: authorizationv1.SubjectAccessReviewSpec{
 			User: user.Username, Groups: append([]string{"system:authenticated"}, user.Groups...),
 			ResourceAttributes: &authorizationv1.ResourceAttributes{
-				Namespace: press.Namespace, Verb: verb, Group: v1alpha1.GroupVersion.Group, Resource: "rollouts", Subresource: press.Gate, Name: press.Rollout,
+				Namespace: press.Namespace, Verb: right.Verb, Group: v1alpha1.GroupVersion.Group, Resource: right.Resource, Subresource: right.Subresource, Name: press.Rollout,
 			},
 		},
 	}
 	if err := a.Writer.Create(ctx, review); err != nil {
-		return "", fmt.Errorf("cannot ask whether %s may %s: %w", user.Username, verb, err)
+		return "", fmt.Errorf("cannot ask whether %s may %s: %w", user.Username, right.Verb, err)
 	}
-	switch {
-	case review.Status.Allowed:
+	if review.Status.Allowed {
 		return "", nil
-	case press.Gate != "":
-		return fmt.Sprintf("you may not answer gate %s of Rollout %s: it needs verb approve on rollouts/%s in group weir.dev", press.Gate, press.Rollout, press.Gate), nil
-	default:
-		return fmt.Sprintf("you may not %s Rollout %s: it needs verb %s on rollouts in group weir.dev", verb, press.Rollout, verb), nil
 	}
+	return explain.Refusal(kind, press.Rollout, press.Action, press.Gate, right), nil
 }
 
 // approvalOf is the decision. Its name is the same for a press that comes twice.
 func approvalOf(press Press, username, why string) *v1alpha1.Approval {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %s %s %s", press.UID, press.Release, press.Revision, press.Action, press.Gate, username))
+	identity := fmt.Appendf(nil, "%s %d %s %s %s %s", press.UID, press.Release, press.Revision, press.Action, press.Gate, username)
+	if press.Occasion != 0 {
+		identity = fmt.Appendf(identity, " %d", press.Occasion)
+	}
+	sum := sha256.Sum256(identity)
 	var labels map[string]string
 	if len(press.Channel) <= validation.LabelValueMaxLength { // Names may be longer.
 		labels = map[string]string{ChannelLabel: press.Channel}
@@ -173,7 +183,7 @@ func approvalOf(press Press, username, why string) *v1alpha1.Approval {
 	return &v1alpha1.Approval{
 		ObjectMeta: metav1.ObjectMeta{Namespace: press.Namespace, Name: press.Rollout + "-" + hex.EncodeToString(sum[:8]), Labels: labels},
 		Spec: v1alpha1.ApprovalSpec{
-			TargetRef: v1alpha1.ApprovalTarget{Kind: v1alpha1.KindRollout, Name: press.Rollout, UID: press.UID},
+			TargetRef: v1alpha1.ApprovalTarget{Kind: press.key().Kind, Name: press.Rollout, UID: press.UID},
 			Release:   press.Release, Revision: press.Revision, Action: press.Action, Gate: press.Gate, Reason: why,
 			Approver: &v1alpha1.Approver{Username: username},
 		},
@@ -229,7 +239,8 @@ func ParsePress(value string) (Press, error) {
 	var press Press
 	decoder := json.NewDecoder(strings.NewReader(value))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&press); err != nil || press.Channel == "" {
+	err := decoder.Decode(&press)
+	if _, known := explain.KindNamed(press.key().Kind); err != nil || !known || press.Channel == "" {
 		return Press{}, errors.New("this is no button of Weir")
 	}
 	return press, nil

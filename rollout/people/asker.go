@@ -39,18 +39,19 @@ const (
 	maxNote, maxWhy = 1000, 1000
 )
 
-// GateKey names a gate of a Rollout.
+// GateKey names a gate of a Rollout or CassandraRollout.
 type GateKey struct {
-	types.NamespacedName
+	v1alpha1.Key
 	Gate string
 }
 
 // AskedGates are the gates of a Rollout that other systems answer.
-func AskedGates(r *v1alpha1.Rollout) []GateKey {
+func AskedGates(r *explain.Subject) []GateKey {
+	owner := v1alpha1.Key{Kind: r.Kind, NamespacedName: types.NamespacedName{Namespace: r.Namespace, Name: r.Name}}
 	var keys []GateKey
-	for _, gate := range explain.ApprovalGates(r) {
+	for _, gate := range r.Approvals {
 		if gate.ChannelRef != nil {
-			keys = append(keys, GateKey{client.ObjectKeyFromObject(r), gate.Name})
+			keys = append(keys, GateKey{owner, gate.Name})
 		}
 	}
 	return keys
@@ -94,9 +95,9 @@ type asked struct {
 
 // Reconcile asks about one gate, if it is time to.
 func (a *Asker) Reconcile(ctx context.Context, key GateKey) (reconcile.Result, error) {
-	rollout := &v1alpha1.Rollout{}
-	if err := a.Cached.Get(ctx, key.NamespacedName, rollout); client.IgnoreNotFound(err) != nil {
-		return reconcile.Result{}, fmt.Errorf("cannot read Rollout %s: %w", key.NamespacedName, err)
+	rollout, err := readSubject(ctx, a.Cached, key.Key)
+	if err != nil {
+		return reconcile.Result{}, err
 	}
 	question, channel := questionOf(a.Cluster, rollout, key.Gate, a.Now())
 	state := a.stateOf(key, question)
@@ -154,7 +155,7 @@ func (a *Asker) end(channel string) {
 }
 
 // look asks once, and says when to ask again.
-func (a *Asker) look(ctx context.Context, state *asked, r *v1alpha1.Rollout, question *Question, channel string) (time.Duration, error) {
+func (a *Asker) look(ctx context.Context, state *asked, r *explain.Subject, question *Question, channel string) (time.Duration, error) {
 	system, err := a.open(ctx, channel, r.Namespace)
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
 		return setupPace, a.complain(ctx, state, r, question.Gate, channel, refusal.Message)
@@ -210,36 +211,33 @@ func (a *Asker) open(ctx context.Context, name, namespace string) (System, error
 }
 
 // record makes the Approval of a clear answer.
-func (a *Asker) record(ctx context.Context, r *v1alpha1.Rollout, question *Question, channel string, reply Reply) error {
+func (a *Asker) record(ctx context.Context, r *explain.Subject, question *Question, channel string, reply Reply) error {
 	why := reply.Reason
 	if reply.Action == v1alpha1.ActionReject && why == "" {
 		why = "Channel " + channel + " gave no reason"
 	}
-	approval := approvalOf(Press{
-		Channel: channel, Namespace: r.Namespace, Rollout: r.Name, UID: r.UID, Release: question.Release, Revision: r.Status.Canary.Revision,
-		Action: reply.Action, Gate: question.Gate,
-	}, v1alpha1.ChannelApprover+channel, words.Clip(why, maxWhy))
+	approval := approvalOf(pressOf(a.Cluster, channel, r, reply.Action, question.Gate), v1alpha1.ChannelApprover+channel, words.Clip(why, maxWhy))
 	if err := create(ctx, a.Writer, a.Live, approval); err != nil {
 		return fmt.Errorf("cannot record the answer %s: %w", reply.Action, err)
 	}
 	log.FromContext(ctx).Info("An answer was recorded", "channel", channel, "action", reply.Action,
-		"rollout", question.Rollout, "release", question.Release, "gate", question.Gate, "approval", approval.Name)
+		"kind", r.Kind, "rollout", question.Rollout, "release", question.Release, "gate", question.Gate, "approval", approval.Name)
 	return nil
 }
 
 // complain says in an Event since when and why a gate has had no clear answer.
-func (a *Asker) complain(ctx context.Context, state *asked, r *v1alpha1.Rollout, gate, channel, why string) error {
+func (a *Asker) complain(ctx context.Context, state *asked, r *explain.Subject, gate, channel, why string) error {
 	if state.since.IsZero() {
 		state.since = a.Now()
 	}
-	log.FromContext(ctx).Info("A question has no clear answer", "channel", channel, "rollout", r.Namespace+"/"+r.Name, "gate", gate, "failures", state.failures)
+	log.FromContext(ctx).Info("A question has no clear answer", "channel", channel, "kind", r.Kind, "rollout", r.Namespace+"/"+r.Name, "gate", gate, "failures", state.failures)
 	note := fmt.Sprintf("Gate %s has had no clear answer of Channel %s%s: %s", gate, channel, words.Since(state.since), why)
 	return a.note(ctx, state, r, corev1.EventTypeWarning, "NoClearAnswer", note)
 }
 
 // note writes an Event, unless it says what the one before said. The recorder of client-go
 // would keep the words of the first one.
-func (a *Asker) note(ctx context.Context, state *asked, r *v1alpha1.Rollout, kind, reason, note string) error {
+func (a *Asker) note(ctx context.Context, state *asked, r *explain.Subject, kind, reason, note string) error {
 	note = words.Clip(note, maxNote)
 	if state.note == note && a.Now().Before(state.notedAt.Add(eventPace)) {
 		return nil
@@ -249,7 +247,7 @@ func (a *Asker) note(ctx context.Context, state *asked, r *v1alpha1.Rollout, kin
 		EventTime:  metav1.NewMicroTime(a.Now()), Type: kind, Reason: reason, Action: "Ask", Note: note,
 		ReportingController: "weir-server", ReportingInstance: "weir-server",
 		Regarding: corev1.ObjectReference{
-			APIVersion: v1alpha1.GroupVersion.String(), Kind: v1alpha1.KindRollout, Namespace: r.Namespace, Name: r.Name, UID: r.UID,
+			APIVersion: v1alpha1.GroupVersion.String(), Kind: r.Kind, Namespace: r.Namespace, Name: r.Name, UID: r.UID,
 		},
 	}
 	if err := a.Writer.Create(ctx, event); err != nil {

@@ -89,7 +89,7 @@ func newHall(t *testing.T, r *v1alpha1.Rollout, more ...client.Object) *hall {
 func (h *hall) work(d time.Duration) {
 	h.t.Helper()
 	for end := h.now.Add(d); h.now.Before(end); {
-		result, err := h.asker.Reconcile(h.t.Context(), GateKey{client.ObjectKey{Namespace: "shop", Name: "pay"}, "cab"})
+		result, err := h.asker.Reconcile(h.t.Context(), GateKey{v1alpha1.RolloutKey(client.ObjectKey{Namespace: "shop", Name: "pay"}), "cab"})
 		if err != nil {
 			h.t.Fatal(err)
 		}

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // candidate is a Rollout of which there may be something to tell in a Channel.
 type candidate struct {
-	*v1alpha1.Rollout
+	*explain.Subject
 	cluster, channel string
 	// before is what was told so far.
 	before *told
@@ -23,12 +24,12 @@ func (c *candidate) known() told {
 	if c.told != nil {
 		return *c.told
 	}
-	return c.before.of(c.Status.Release.Number)
+	return c.before.of(c.Release.Number)
 }
 
 // isReplaced says whether there is still the card of an older release.
 func (c *candidate) isReplaced() bool {
-	return c.before != nil && c.before.Card != "" && c.before.Release != c.Status.Release.Number
+	return c.before != nil && c.before.Card != "" && c.before.Release != c.Release.Number
 }
 
 // isDue says whether there is something to send.
@@ -47,7 +48,7 @@ func (c *candidate) isDue(outlet Outlet) bool {
 }
 
 func (c *candidate) card() *Card {
-	card := cardOf(c.cluster, c.channel, c.Rollout)
+	card := cardOf(c.cluster, c.channel, c.Subject)
 	return &card
 }
 
@@ -70,16 +71,16 @@ func (c *candidate) compare(other *candidate) int {
 // send sends one message or edit, and gives what is to be remembered; nil for nothing.
 func (c *candidate) send(ctx context.Context, outlet Outlet, now time.Time) (*told, error) {
 	if feed, ok := outlet.(Feed); ok {
-		return c.after(c.known()), feed.Tell(ctx, eventOf(c.cluster, c.Rollout, *c.tell, now))
+		return c.after(c.known()), feed.Tell(ctx, eventOf(c.cluster, c.Subject, *c.tell, now))
 	}
 	board, ok := outlet.(Board)
 	if !ok {
-		return c.after(c.known()), outlet.Send(ctx, message(c.cluster, c.Rollout, *c.tell, now))
+		return c.after(c.known()), outlet.Send(ctx, message(c.cluster, c.Subject, *c.tell, now))
 	}
 	known, card := c.known(), c.card()
 	switch {
 	case c.isReplaced():
-		return &known, board.Edit(ctx, c.before.Card, replacedCard(c.cluster, c.Rollout, c.before.Release)) //nolint:wrapcheck // a refusal says what could not be done
+		return &known, board.Edit(ctx, c.before.Card, replacedCard(c.cluster, c.Subject, c.before.Release)) //nolint:wrapcheck // a refusal says what could not be done
 	case known.Card == "":
 		name, err := board.Post(ctx, *card)
 		known.Card, known.Shows = name, card.fingerprint()
@@ -89,7 +90,7 @@ func (c *candidate) send(ctx context.Context, outlet Outlet, now time.Time) (*to
 		known.Shows = card.fingerprint()
 		return c.edited(known), board.Edit(ctx, known.Card, *card)
 	case c.isMessage():
-		return c.after(known), board.Reply(ctx, known.Card, message(c.cluster, c.Rollout, *c.tell, now), c.audience())
+		return c.after(known), board.Reply(ctx, known.Card, message(c.cluster, c.Subject, *c.tell, now), c.audience())
 	}
 	return c.after(known), nil
 }
@@ -113,7 +114,7 @@ func (c *candidate) edited(known told) *told {
 // audience of the news: who answers questions, and who made the change that has failed.
 func (c *candidate) audience() Audience {
 	if c.tell.event == v1alpha1.EventRolledBack {
-		return Audience{Username: c.Status.Release.ChangeAuthor}
+		return Audience{Username: c.Release.ChangeAuthor}
 	}
 	return Audience{Asked: c.tell.asks()}
 }

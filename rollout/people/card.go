@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -49,6 +50,23 @@ type Press struct {
 	Revision  string                  `json:"v,omitempty"`
 	Action    v1alpha1.ApprovalAction `json:"a,omitempty"`
 	Gate      string                  `json:"g,omitempty"`
+	// Kind is empty on buttons from versions that knew only Rollouts.
+	Kind string `json:"k,omitempty"`
+	// Occasion is that of one of Weir's own gates: see explain.Subject.Occasion.
+	Occasion int64 `json:"o,omitempty"`
+}
+
+// pressOf is a decision about the latest release of a subject.
+func pressOf(cluster, channel string, r *explain.Subject, action v1alpha1.ApprovalAction, gate string) Press {
+	return Press{
+		Cluster: cluster, Channel: channel, Kind: r.Kind, Namespace: r.Namespace, Rollout: r.Name, UID: r.UID,
+		Release: r.Release.Number, Revision: r.Revision, Action: action, Gate: gate, Occasion: r.Occasion(gate),
+	}
+}
+
+// key names the object that the press is about.
+func (p *Press) key() v1alpha1.Key {
+	return v1alpha1.Key{Kind: cmp.Or(p.Kind, v1alpha1.KindRollout), NamespacedName: types.NamespacedName{Namespace: p.Namespace, Name: p.Rollout}}
 }
 
 // fingerprint changes with what people see of a card.
@@ -63,23 +81,18 @@ func (c *Card) fingerprint() string {
 
 // cardOf is the card of the newest release of a Rollout. It has no times that go on by
 // themselves, so that it is edited when something has happened.
-func cardOf(cluster, channel string, r *v1alpha1.Rollout) Card {
-	current := news{event: v1alpha1.EventStarted}
+func cardOf(cluster, channel string, r *explain.Subject) Card {
+	current := news{event: v1alpha1.EventRolledBack} // Only a release that was withdrawn has no news.
 	if all := newsOf(r); len(all) > 0 {
 		current = all[0]
 	}
-	notice := explain.NoticeOf(r, current.event, current.about, time.Time{})
+	notice := r.Notice(current.event, current.about, time.Time{})
 	card := Card{Headline: cluster + ": " + notice.Headline, Lines: notice.Details}
 	for _, c := range notice.Commands {
 		card.Commands = append(card.Commands, c.Purpose+": "+c.Line)
 	}
-	press := Press{
-		Cluster: cluster, Channel: channel, Namespace: r.Namespace, Rollout: r.Name, UID: r.UID,
-		Release: r.Status.Release.Number, Revision: explain.Revision(r),
-	}
-	for _, d := range explain.Decisions(r) {
-		button := Button{Label: d.Label, Press: press, Confirm: d.Consequence, AsksWhy: d.Action == v1alpha1.ActionReject}
-		button.Press.Action, button.Press.Gate = d.Action, d.Gate
+	for _, d := range r.Decisions() {
+		button := Button{Label: d.Label, Press: pressOf(cluster, channel, r, d.Action, d.Gate), Confirm: d.Consequence, AsksWhy: d.Action == v1alpha1.ActionReject}
 		button.Good, button.Bad = d.Action == v1alpha1.ActionApprove, d.Action == v1alpha1.ActionReject || d.Action == v1alpha1.ActionAbort
 		card.Buttons = append(card.Buttons, button)
 	}
@@ -87,8 +100,8 @@ func cardOf(cluster, channel string, r *v1alpha1.Rollout) Card {
 }
 
 // replacedCard is what remains of the card of a release that a newer one has replaced.
-func replacedCard(cluster string, r *v1alpha1.Rollout, old int64) Card {
-	return Card{Headline: fmt.Sprintf("%s: %s/%s has replaced release %d by release %d", cluster, r.Namespace, r.Name, old, r.Status.Release.Number)}
+func replacedCard(cluster string, r *explain.Subject, old int64) Card {
+	return Card{Headline: fmt.Sprintf("%s: %s has replaced release %d with release %d", cluster, r.Title, old, r.Release.Number)}
 }
 
 // greetingCard has a button by which people see whether theirs will work.

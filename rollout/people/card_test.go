@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // board is a chat with cards, which notes what was done to them.
@@ -58,7 +59,7 @@ func TestCards(t *testing.T) {
 		return slices.Clone(b.lines)
 	}
 	expect(t, "The greeting has a button to try.", []string{"new card 1: Weir in cluster prod-eu reports releases here. 0 of 1 Rollouts wait for a person. [Test]"}, work(nil))
-	expect(t, "A release has one card.", []string{"new card 2: prod-eu: shop/pay begins release 7 [Abort...]"},
+	expect(t, "A release has one card.", []string{"new card 2: prod-eu: shop/pay has started release 7 [Abort...]"},
 		work(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing)))
 	expect(t, "A question is a message of its own.", []string{
 		"card 2: prod-eu: shop/pay waits for approval leads [Approve leads, Reject leads..., Abort...]", "below card 2: prod-eu: shop/pay waits for approval leads",
@@ -66,10 +67,20 @@ func TestCards(t *testing.T) {
 	expect(t, "Nothing happens, and nothing is edited.", nil, work(nil))
 	newer := func(r *v1alpha1.Rollout) { r.Status.Release.Number = 8 }
 	expect(t, "The card of a release that was replaced loses its buttons.", []string{
-		"card 2: prod-eu: shop/pay has replaced release 7 by release 8 []", "new card 3: prod-eu: shop/pay begins release 8 [Abort...]",
+		"card 2: prod-eu: shop/pay has replaced release 7 with release 8 []", "new card 3: prod-eu: shop/pay has started release 8 [Abort...]",
 	}, work(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing, newer)))
 	expect(t, "So does that of one that was promoted.", []string{"card 3: prod-eu: shop/pay has promoted release 8 []"},
 		work(rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, newer, func(r *v1alpha1.Rollout) {
 			r.Status.History = []v1alpha1.HistoryEntry{{Number: 8, Result: v1alpha1.ResultPromoted}}
 		})))
+}
+
+// The card of a failed release still says so after the template was reverted.
+func TestCardAfterRevert(t *testing.T) {
+	card := cardOf("prod-eu", "releases", explain.SubjectOf(rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, func(r *v1alpha1.Rollout) {
+		r.Status.Stable.Revision = "good"
+		r.Status.History = []v1alpha1.HistoryEntry{{Number: 7, Revision: "bad", Result: v1alpha1.ResultRolledBack, Message: "errors"}}
+	})))
+	expect(t, "It names the failed version.", []string{"prod-eu: shop/pay has rolled back release 7", "Release 7: revision bad.", "Reason: errors"},
+		append([]string{card.Headline}, card.Lines...))
 }

@@ -38,10 +38,10 @@ var eventTypes = map[v1alpha1.ReleaseEvent]string{
 }
 
 // eventOf is a piece of news for another system.
-func eventOf(cluster string, r *v1alpha1.Rollout, n news, now time.Time) *Event {
-	notice := explain.NoticeOf(r, n.event, n.about, now)
+func eventOf(cluster string, r *explain.Subject, n news, now time.Time) *Event {
+	notice := r.Notice(n.event, n.about, now)
 	// What is due later may happen again in a release, at another time.
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %d", r.UID, r.Status.Release.Number, n.key(), n.due.Unix()))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %d", r.UID, r.Release.Number, n.key(), n.due.Unix()))
 	event := &Event{
 		ID: hex.EncodeToString(sum[:16]), Type: eventTypes[n.event], Facts: factsOf(cluster, r),
 		Message: strings.Join(append([]string{notice.Headline}, notice.Details...), "\n"),

@@ -37,3 +37,20 @@ func TestFeed(t *testing.T) {
 	o.becomes(rolloutIn("pay", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, failed))
 	expect(t, "A rollback is told.", []string{"release.rolledBack shop/pay "}, o.work(time.Minute))
 }
+
+// A Channel shows that its receiver has died, and that it is back, without any release.
+func TestIdleFeedIsPinged(t *testing.T) {
+	o := newOffice(t)
+	o.outlet = &feed{chat: o.chat}
+	if pings := o.work(time.Hour); len(pings) != int(time.Hour/pingPace) {
+		t.Errorf("got %d pings in an hour", len(pings))
+	}
+	o.chat.err = &Refusal{Reason: "Unreachable"}
+	if o.work(pingPace + secretPace); o.ready().Reason != "Unreachable" {
+		t.Errorf("the receiver is dead, and the Channel says %v", o.ready())
+	}
+	o.chat.err = nil
+	if o.work(time.Minute); o.ready().Reason != "Sent" {
+		t.Errorf("the receiver is back, and the Channel says %v", o.ready())
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
@@ -21,8 +20,8 @@ func Plain(text string) string { return plain.Replace(text) }
 
 // message is a piece of news as the text of a chat. Commands stand in backticks, from
 // which they are copied unchanged.
-func message(cluster string, r *v1alpha1.Rollout, n news, now time.Time) string {
-	notice := explain.NoticeOf(r, n.event, n.about, now)
+func message(cluster string, r *explain.Subject, n news, now time.Time) string {
+	notice := r.Notice(n.event, n.about, now)
 	lines := append([]string{cluster + ": " + notice.Headline}, notice.Details...)
 	for i := range lines {
 		lines[i] = plain.Replace(lines[i])
@@ -41,7 +40,7 @@ func greeting(cluster string, rollouts []reported) string {
 	}
 	waiting := 0
 	for _, r := range rollouts {
-		if waits(r.Rollout) {
+		if waits(r.Subject) {
 			waiting++
 		}
 	}
@@ -49,9 +48,9 @@ func greeting(cluster string, rollouts []reported) string {
 }
 
 // waits says whether a release waits for somebody to act.
-func waits(r *v1alpha1.Rollout) bool {
+func waits(r *explain.Subject) bool {
 	for _, n := range newsOf(r) {
-		if n.asks() && r.Status.Release.Stage.UnderWay() {
+		if n.asks() && r.Release.Stage.UnderWay() {
 			return true
 		}
 	}

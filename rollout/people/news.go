@@ -2,10 +2,9 @@ package people
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
-
-	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
@@ -24,6 +23,9 @@ type news struct {
 	event v1alpha1.ReleaseEvent
 	// about tells it from other news of the event in the same release, such as the gate.
 	about string
+	// round tells it from the same news earlier in the release: a CassandraRollout takes its
+	// steps once in each datacenter.
+	round string
 	// due is when it is worth telling; zero for at once.
 	due time.Time
 	// isReminder says that it was told before.
@@ -32,7 +34,7 @@ type news struct {
 
 // key by which it is remembered.
 func (n news) key() string {
-	key := strings.TrimSuffix(string(n.event)+"/"+n.about, "/")
+	key := strings.TrimSuffix(string(n.event)+"/"+n.about, "/") + n.round
 	if n.isReminder {
 		key += "/again"
 	}
@@ -50,75 +52,79 @@ func (n news) goesOn() bool {
 	return n.event == v1alpha1.EventStarted || n.event == v1alpha1.EventAdvanced
 }
 
-// newsOf is all that is true of a Rollout now, what matters most first.
-func newsOf(r *v1alpha1.Rollout) []news {
-	release := &r.Status.Release
-	var all []news
-	if state, _ := explain.State(r); explain.Unable(state) {
-		all = append(all, news{event: v1alpha1.EventHeld, about: state, due: unableSince(r).Add(unableFor)})
+// letGo is the news that somebody has taken the workload away from Weir.
+var letGo = news{event: v1alpha1.EventHeld, about: "LetGo"}
+
+// newsOf returns all that is true of a subject now, the most important first.
+func newsOf(r *explain.Subject) []news {
+	if r.IsLetGo {
+		// The status goes through a rollback and a promotion while the workload takes over. Weir
+		// has decided neither.
+		return []news{letGo}
 	}
-	switch release.Stage {
-	case v1alpha1.StageProgressing, v1alpha1.StagePromoting, v1alpha1.StageAdopting:
-		return append(all, newsUnderWay(r)...)
-	case v1alpha1.StageRollingBack, v1alpha1.StageAborted:
-		if release.Cause == v1alpha1.CauseFailed || release.Cause == v1alpha1.CauseDeadlineExceeded || release.Cause == v1alpha1.CauseUserAbort {
-			all = append(all, news{event: v1alpha1.EventRolledBack})
+	var all []news
+	if explain.Unable(r.State) {
+		all = append(all, news{event: v1alpha1.EventHeld, about: r.State, due: unableSince(r).Add(unableFor)})
+	}
+	for _, gate := range r.Questions() {
+		all = append(all, newsOfGate(r, r.Waiting(gate))...)
+	}
+	if r.State == v1alpha1.ReasonHeld && r.Release.Stage.UnderWay() {
+		cause, _ := r.Hold()
+		all = append(all, news{event: v1alpha1.EventHeld, about: cause, round: roundOf(r)})
+	}
+	switch stage, end := r.Release.Stage, r.Ending(); {
+	case stage.GoesUp(), stage == v1alpha1.StageAdopting:
+		// The first step of a Rollout is its start. That of a datacenter is news.
+		if step := r.Release.StepIndex; step > 0 || step == 0 && r.Datacenter != "" {
+			all = append(all, news{event: v1alpha1.EventAdvanced, about: r.Release.Position, round: roundOf(r)})
 		}
-	default:
-		if h := r.Status.History; len(h) > 0 && h[0].Number == release.Number && h[0].Result == v1alpha1.ResultPromoted {
-			all = append(all, news{event: v1alpha1.EventPromoted})
+		all = append(all, news{event: v1alpha1.EventStarted})
+	case end != nil && end.Result == v1alpha1.ResultPromoted:
+		all = append(all, news{event: v1alpha1.EventPromoted})
+	case stage == v1alpha1.StageRollingBack, stage == v1alpha1.StageAborted:
+		if cause := r.Release.Cause; cause == v1alpha1.CauseFailed || cause == v1alpha1.CauseDeadlineExceeded || cause == v1alpha1.CauseUserAbort {
+			all = append(all, news{event: v1alpha1.EventRolledBack})
 		}
 	}
 	return all
 }
 
-// newsUnderWay is what is true of a release that has not ended.
-func newsUnderWay(r *v1alpha1.Rollout) []news {
-	var all []news
-	for i := range r.Status.Release.Gates {
-		g := &r.Status.Release.Gates[i]
-		if r.Status.Release.Stage == v1alpha1.StageProgressing && g.Type == v1alpha1.GateApproval && g.State == v1alpha1.GateWaiting {
-			waiting := news{event: v1alpha1.EventWaiting, about: g.Name}
-			if a := explain.ApprovalGate(r, g.Name); a != nil && a.ChannelRef != nil && g.AskedAt != nil {
-				waiting.due = g.AskedAt.Add(systemFor)
-			}
-			all = append(all, waiting)
-			if g.AskedAt != nil && g.Deadline != nil {
-				left := g.Deadline.Sub(g.AskedAt.Time) / 4
-				all = append(all, news{event: v1alpha1.EventWaiting, about: g.Name, due: g.Deadline.Add(-left), isReminder: true})
-			}
-		}
+// newsOfGate returns the question of a waiting gate and, if it can time out, a reminder.
+func newsOfGate(r *explain.Subject, g *v1alpha1.GateStatus) []news {
+	question := news{event: v1alpha1.EventWaiting, about: g.Name, round: roundOf(r)}
+	if occasion := r.Occasion(g.Name); occasion != 0 {
+		question.round += "@" + strconv.FormatInt(occasion, 10)
 	}
-	if state, _ := explain.State(r); state == v1alpha1.ReasonHeld {
-		all = append(all, news{event: v1alpha1.EventHeld, about: heldFor(r)})
+	if g.AskedAt != nil && r.ChannelOf(g.Name) != "" {
+		question.due = g.AskedAt.Add(systemFor)
 	}
-	if r.Status.Release.StepIndex > 0 {
-		all = append(all, news{event: v1alpha1.EventAdvanced, about: r.Status.Release.Position})
+	if g.AskedAt == nil || g.Deadline == nil {
+		return []news{question}
 	}
-	return append(all, news{event: v1alpha1.EventStarted})
+	reminder := question
+	reminder.due, reminder.isReminder = g.Deadline.Add(-g.Deadline.Sub(g.AskedAt.Time)/4), true
+	return []news{question, reminder}
 }
 
-// heldFor is a word for why a release is held, the same for as long as it is that.
-func heldFor(r *v1alpha1.Rollout) string {
-	for i := range r.Status.Release.Gates {
-		g := &r.Status.Release.Gates[i]
-		switch {
-		case g.State != v1alpha1.GateWaiting:
-		case g.Reason != "":
-			return string(g.Reason)
-		case g.Type == v1alpha1.GateApproval:
-			return "late-" + g.Name
-		}
+// roundOf changes whenever earlier approvals of the same release stop counting.
+func roundOf(r *explain.Subject) string {
+	if r.Datacenter == "" {
+		return ""
 	}
-	return "pods"
+	return "@" + r.Revision
 }
 
-// unableSince is since when a Rollout has been stalled.
-func unableSince(r *v1alpha1.Rollout) time.Time {
-	if stalled := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionStalled); stalled != nil {
-		return stalled.LastTransitionTime.Time
+// unableSince returns when a subject became unable to release. Depending on the cause, that
+// changed Ready, Stalled or both.
+func unableSince(r *explain.Subject) time.Time {
+	var since time.Time
+	for i := range r.Conditions {
+		if at := r.Conditions[i].LastTransitionTime.Time; at.After(since) {
+			since = at
+		}
 	}
-	return time.Time{}
+	return since
 }
 
 // told is what a Channel was told of one Rollout.
@@ -141,10 +147,18 @@ func (t *told) of(release int64) told {
 	return known
 }
 
-// covers says whether a piece of news is none any more: it was told, or it is the end of a
-// release whose beginning nobody has heard of.
+// covers reports whether a piece of news needs no message: it was told, or it is the end of a
+// release that was let go, or the promotion of one that nobody has heard of.
 func (t *told) covers(n news) bool {
-	return slices.Contains(t.Told, n.key()) || n.event == v1alpha1.EventPromoted && !slices.Contains(t.Told, string(v1alpha1.EventStarted))
+	has := func(n news) bool { return slices.Contains(t.Told, n.key()) }
+	switch n.event {
+	case v1alpha1.EventPromoted:
+		return has(n) || has(letGo) || !has(news{event: v1alpha1.EventStarted})
+	case v1alpha1.EventRolledBack:
+		return has(n) || has(letGo)
+	default:
+		return has(n)
+	}
 }
 
 // listener is whom a Rollout is reported to, as far as it matters for what is told.
@@ -158,8 +172,8 @@ type listener struct {
 
 // wants says whether a piece of news is for a listener, who may have got another that is
 // more urgent.
-func (l listener) wants(n news, r *v1alpha1.Rollout, other *news) bool {
-	if l.isNew && (!n.asks() || !r.Status.Release.Stage.UnderWay()) {
+func (l listener) wants(n news, r *explain.Subject, other *news) bool {
+	if l.isNew && (!n.asks() || !r.Release.Stage.UnderWay()) {
 		return false
 	}
 	return n.event.Reported(l.events) && (!n.goesOn() || other == nil)
@@ -177,9 +191,9 @@ type review struct {
 
 // reviewNews compares what is true of a Rollout with what was told. What is not wanted now
 // counts as told.
-func reviewNews(r *v1alpha1.Rollout, before *told, to listener, now time.Time) review {
+func reviewNews(r *explain.Subject, before *told, to listener, now time.Time) review {
 	var out review
-	known := before.of(r.Status.Release.Number)
+	known := before.of(r.Release.Number)
 	for _, n := range newsOf(r) {
 		switch {
 		case known.covers(n):
@@ -191,7 +205,7 @@ func reviewNews(r *v1alpha1.Rollout, before *told, to listener, now time.Time) r
 			out.tell = &n
 		}
 	}
-	if state, _ := explain.State(r); out.tell != nil || state != v1alpha1.ReasonStable {
+	if out.tell != nil || r.State != v1alpha1.ReasonStable {
 		out.told = &known
 	}
 	return out

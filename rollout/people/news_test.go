@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
@@ -118,7 +119,7 @@ func TestReviewNews(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			now := noon.Add(tc.now)
-			got := reviewNews(tc.rollout, tc.before, listener{events: tc.chosen, isNew: tc.isNew}, now)
+			got := reviewNews(explain.SubjectOf(tc.rollout), tc.before, listener{events: tc.chosen, isNew: tc.isNew}, now)
 			tell, later := "", time.Duration(0)
 			if got.tell != nil {
 				tell = got.tell.key()

@@ -14,6 +14,8 @@ import (
 // Facts are what another system reads of a release.
 type Facts struct {
 	Cluster string `json:"cluster"`
+	// Kind is Rollout or CassandraRollout.
+	Kind string `json:"kind"`
 	// Rollout as namespace/name.
 	Rollout      string `json:"rollout"`
 	Release      int64  `json:"release"`
@@ -22,14 +24,17 @@ type Facts struct {
 	ChangeAuthor string `json:"changeAuthor,omitempty"`
 	Step         string `json:"step,omitempty"`
 	Weight       string `json:"weight,omitempty"`
+	// Datacenter and Updated say how far a CassandraRollout is.
+	Datacenter string `json:"datacenter,omitempty"`
+	Updated    string `json:"updated,omitempty"`
 }
 
-func factsOf(cluster string, r *v1alpha1.Rollout) Facts {
-	release := &r.Status.Release
+func factsOf(cluster string, r *explain.Subject) Facts {
+	release := r.Release
 	return Facts{
-		Cluster: cluster, Rollout: r.Namespace + "/" + r.Name, Release: release.Number,
+		Cluster: cluster, Kind: r.Kind, Rollout: r.Namespace + "/" + r.Name, Release: release.Number,
 		Change: release.Change, ChangeRef: release.ChangeRef, ChangeAuthor: release.ChangeAuthor,
-		Step: release.Position, Weight: r.Status.Exposure.Configured,
+		Step: release.Position, Weight: r.Weight, Datacenter: r.Datacenter, Updated: r.Updated,
 	}
 }
 
@@ -60,28 +65,21 @@ type System interface {
 	Ask(ctx context.Context, question *Question) (Reply, error)
 }
 
-// questionOf is what a Channel is asked about a gate now; nil for nothing. Its name comes
-// with it.
-func questionOf(cluster string, r *v1alpha1.Rollout, gate string, now time.Time) (question *Question, channel string) {
-	wanted := explain.ApprovalGate(r, gate)
-	// While a Rollout is paused, the answer would be old when the release goes on.
-	if wanted == nil || wanted.ChannelRef == nil || r.Spec.Paused {
+// questionOf returns what to ask about a gate now, and which Channel. It returns nil for nothing.
+func questionOf(cluster string, r *explain.Subject, gate string, now time.Time) (question *Question, channel string) {
+	g, channel := r.Waiting(gate), r.ChannelOf(gate)
+	// An answer given during a pause would be old when the release continues.
+	if g == nil || channel == "" || r.IsPaused {
 		return nil, ""
 	}
-	for _, g := range explain.Gates(r) {
-		if g.Type != v1alpha1.GateApproval || g.Name != gate || g.State != v1alpha1.GateWaiting {
-			continue
+	q := &Question{Facts: factsOf(cluster, r), Gate: gate, Verdict: r.Analysis.Verdict, Message: r.Analysis.Message}
+	if g.Deadline != nil {
+		q.Deadline = g.Deadline.UTC()
+		if now.After(q.Deadline) {
+			return nil, "" // An approval would not count any more.
 		}
-		q := &Question{Facts: factsOf(cluster, r), Gate: gate, Verdict: r.Status.Analysis.Verdict, Message: r.Status.Analysis.Message}
-		if g.Deadline != nil {
-			q.Deadline = g.Deadline.UTC()
-			if now.After(q.Deadline) {
-				return nil, "" // An approval would not count any more.
-			}
-		}
-		sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %s %s", r.UID, r.Status.Release.Number, r.Status.Canary.Revision, gate, wanted.ChannelRef.Name))
-		q.ID = hex.EncodeToString(sum[:16])
-		return q, wanted.ChannelRef.Name
 	}
-	return nil, ""
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %s %s", r.UID, r.Release.Number, r.Revision, gate, channel))
+	q.ID = hex.EncodeToString(sum[:16])
+	return q, channel
 }

@@ -6,51 +6,72 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // reported is a Rollout that is reported in a Channel, and which events are.
 type reported struct {
-	*v1alpha1.Rollout
+	*explain.Subject
 	events []v1alpha1.ReleaseEvent
 }
 
 // reach gives the Rollouts that are reported in a Channel. They are those of the cache:
 // nobody may change them.
-func reach(ctx context.Context, cached client.Reader, channel *v1alpha1.Channel) ([]reported, error) {
+func reach(ctx context.Context, cached client.Reader, kinds []explain.Kind, channel *v1alpha1.Channel) ([]reported, error) {
 	admits, err := admission(ctx, cached, channel)
 	if err != nil {
 		return nil, err
 	}
-	var list v1alpha1.RolloutList
-	if err := cached.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, fmt.Errorf("cannot list the Rollouts for Channel %q: %w", channel.Name, err)
-	}
 	var found []reported
-	for i := range list.Items {
-		r := &list.Items[i]
-		if events, ok := asksFor(r, channel); ok && admits(r.Namespace) {
-			found = append(found, reported{Rollout: r, events: events})
+	for _, kind := range kinds {
+		list := kind.NewList()
+		if err := cached.List(ctx, list, client.UnsafeDisableDeepCopy); err != nil {
+			return nil, fmt.Errorf("cannot list the %ss for Channel %q: %w", kind.Name, channel.Name, err)
+		}
+		items, err := meta.ExtractList(list)
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the list of %ss: %w", kind.Name, err)
+		}
+		for _, item := range items {
+			r := explain.SubjectOf(item)
+			if events, ok := asksFor(r, channel); ok && admits(r.Namespace) {
+				found = append(found, reported{Subject: r, events: events})
+			}
 		}
 	}
 	return found, nil
 }
 
+// readSubject reads one subject. If it does not exist, the result is empty and waits for nothing.
+func readSubject(ctx context.Context, cached client.Reader, key v1alpha1.Key) (*explain.Subject, error) {
+	kind, ok := explain.KindNamed(key.Kind)
+	if !ok {
+		return nil, fmt.Errorf("kind %q has no releases", key.Kind)
+	}
+	object := kind.New()
+	if err := cached.Get(ctx, key.NamespacedName, object); client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("cannot read %s %s: %w", key.Kind, key.NamespacedName, err)
+	}
+	return explain.SubjectOf(object), nil
+}
+
 // asksFor says whether a Rollout is to be reported in a Channel, and what of it: because
 // it names the Channel, or because it names none and this is a default one.
-func asksFor(r *v1alpha1.Rollout, channel *v1alpha1.Channel) ([]v1alpha1.ReleaseEvent, bool) {
-	if len(r.Spec.Notifications) == 0 {
+func asksFor(r *explain.Subject, channel *v1alpha1.Channel) ([]v1alpha1.ReleaseEvent, bool) {
+	if len(r.Notifications) == 0 {
 		return channel.Spec.Events, channel.Annotations[v1alpha1.DefaultChannelAnnotation] == "true"
 	}
-	i := slices.IndexFunc(r.Spec.Notifications, func(n v1alpha1.Notification) bool { return n.ChannelRef.Name == channel.Name })
+	i := slices.IndexFunc(r.Notifications, func(n v1alpha1.Notification) bool { return n.ChannelRef.Name == channel.Name })
 	if i < 0 {
 		return nil, false
 	}
-	if events := r.Spec.Notifications[i].Events; len(events) > 0 {
+	if events := r.Notifications[i].Events; len(events) > 0 {
 		return events, true
 	}
 	return channel.Spec.Events, true

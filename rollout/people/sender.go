@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 const (
@@ -29,6 +30,9 @@ const (
 	passPace = 200 * time.Millisecond
 	// secretPace is how often a Secret is read again. There is no watch on Secrets.
 	secretPace = time.Minute
+	// pingPace is how long a system gets no request before it is pinged, so that the Channel
+	// shows a dead receiver before a release needs it. A chat would show pings to people.
+	pingPace = 5 * time.Minute
 	// Pauses after a message that could not be sent.
 	minPause, maxPause = 5 * time.Second, 30 * time.Second
 )
@@ -38,7 +42,9 @@ const (
 type Sender struct {
 	// Cluster is its name for people.
 	Cluster string
-	// Cached reads Rollouts, Channels and namespaces; Live reads Secrets and ConfigMaps,
+	// Kinds are those that the server can read in this cluster.
+	Kinds []explain.Kind
+	// Cached reads the Kinds, Channels and namespaces; Live reads Secrets and ConfigMaps,
 	// in Namespace.
 	Cached, Live client.Reader
 	Writer       client.Client
@@ -66,6 +72,8 @@ type line struct {
 	// could not be sent.
 	idleUntil time.Time
 	failures  int
+	// sentAt is when a message was last delivered.
+	sentAt time.Time
 }
 
 // Reconcile makes one pass over a Channel.
@@ -131,7 +139,7 @@ func (s *Sender) pass(ctx context.Context, l *line, channel *v1alpha1.Channel) (
 	if err := s.open(ctx, l, channel); err != nil {
 		return 0, err
 	}
-	rollouts, err := reach(ctx, s.Cached, channel)
+	rollouts, err := reach(ctx, s.Cached, s.Kinds, channel)
 	if err != nil {
 		return 0, err
 	}
@@ -140,8 +148,10 @@ func (s *Sender) pass(ctx context.Context, l *line, channel *v1alpha1.Channel) (
 	if err != nil {
 		return 0, err
 	}
+	_, isFeed := l.outlet.(Feed)
+	needsPing := isFeed && best == nil && s.Now().Sub(l.sentAt) >= pingPace
 	switch {
-	case next.Annotations[greetedAnnotation] != l.outlet.Fingerprint():
+	case next.Annotations[greetedAnnotation] != l.outlet.Fingerprint(), needsPing:
 		return messagePace, s.send(ctx, l, channel, next, func() error {
 			if err := greet(ctx, l.outlet, s.Cluster, channel.Name, rollouts); err != nil {
 				return err
@@ -167,7 +177,7 @@ func (s *Sender) send(ctx context.Context, l *line, channel *v1alpha1.Channel, n
 	if err := message(); err != nil {
 		return errors.Join(s.keep(ctx, l, next), err)
 	}
-	l.failures, l.idleUntil = 0, s.Now().Add(messagePace)
+	l.failures, l.sentAt, l.idleUntil = 0, s.Now(), s.Now().Add(messagePace)
 	s.Count(channel.Name, "Sent")
 	if err := s.keep(ctx, l, next); err != nil {
 		return err
@@ -224,11 +234,11 @@ func (s *Sender) choose(channel *v1alpha1.Channel, outlet Outlet, rollouts []rep
 	for _, r := range rollouts {
 		delete(gone, string(r.UID))
 		before := next.told(r.UID)
-		found := reviewNews(r.Rollout, before, listener{events: r.events, isNew: !isKnown && before == nil}, now)
+		found := reviewNews(r.Subject, before, listener{events: r.events, isNew: !isKnown && before == nil}, now)
 		if !found.later.IsZero() {
 			later = min(later, found.later.Sub(now))
 		}
-		c := &candidate{Rollout: r.Rollout, cluster: s.Cluster, channel: channel.Name, before: before, review: found}
+		c := &candidate{Subject: r.Subject, cluster: s.Cluster, channel: channel.Name, before: before, review: found}
 		if !c.isDue(outlet) {
 			if err := next.keep(r.UID, found.told); err != nil {
 				return nil, 0, err

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // chat is an outlet that remembers the first line of each message.
@@ -70,7 +71,7 @@ func newOffice(t *testing.T, objects ...client.Object) *office {
 // restart makes a new sender, as after the death of the process.
 func (o *office) restart() {
 	o.sender = &Sender{
-		Cluster: "prod-eu", Cached: o, Live: o, Writer: o, Namespace: "weir-system",
+		Cluster: "prod-eu", Kinds: explain.Kinds(), Cached: o, Live: o, Writer: o, Namespace: "weir-system",
 		Open:  func(*v1alpha1.Channel, *corev1.Secret) (Outlet, error) { return o.outlet, nil },
 		Count: func(string, string) {},
 		Now:   func() time.Time { return o.now },
@@ -91,14 +92,15 @@ func (o *office) work(d time.Duration) []string {
 	return o.chat.lines
 }
 
-// becomes changes a Rollout.
-func (o *office) becomes(r *v1alpha1.Rollout) {
+// becomes changes a Rollout or a CassandraRollout.
+func (o *office) becomes(r client.Object) {
 	o.t.Helper()
-	var stored v1alpha1.Rollout
-	if err := o.Get(o.t.Context(), client.ObjectKeyFromObject(r), &stored); err != nil {
+	kind, _ := explain.KindNamed(explain.SubjectOf(r).Kind)
+	stored := kind.New()
+	if err := o.Get(o.t.Context(), client.ObjectKeyFromObject(r), stored); err != nil {
 		o.t.Fatal(err)
 	}
-	r.ResourceVersion = stored.ResourceVersion
+	r.SetResourceVersion(stored.GetResourceVersion())
 	if err := o.Update(o.t.Context(), r); err != nil {
 		o.t.Fatal(err)
 	}
@@ -136,7 +138,7 @@ func TestSender(t *testing.T) {
 	}
 
 	o.becomes(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
-	expect(t, "A release begins.", []string{"prod-eu: shop/pay begins release 7"}, o.work(time.Minute))
+	expect(t, "A release begins.", []string{"prod-eu: shop/pay has started release 7"}, o.work(time.Minute))
 	o.restart()
 	expect(t, "A new process does not repeat what was said.", nil, o.work(time.Minute))
 	o.becomes(rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted))
@@ -155,7 +157,7 @@ func TestSenderPace(t *testing.T) {
 	o.becomes(rolloutIn("c", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")))
 	expect(t, "The question comes first.", []string{"prod-eu: shop/c waits for approval leads"}, o.work(messagePace))
 	expect(t, "The rollback is next.", []string{"prod-eu: shop/b is rolling back release 7"}, o.work(messagePace))
-	expect(t, "What goes on by itself is last.", []string{"prod-eu: shop/a begins release 7"}, o.work(messagePace))
+	expect(t, "What goes on by itself is last.", []string{"prod-eu: shop/a has started release 7"}, o.work(messagePace))
 }
 
 // TestSenderOutage: after an outage of the chat people read what is true then.
@@ -239,7 +241,7 @@ func TestReach(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			found, err := reach(t.Context(), o, &tc.channel)
+			found, err := reach(t.Context(), o, explain.Kinds(), &tc.channel)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -257,7 +259,7 @@ func TestMessageIsPlain(t *testing.T) {
 	r := rolloutIn("pay", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, failed, func(r *v1alpha1.Rollout) {
 		r.Status.Release.Message = "aborted by bob: <!channel> <https://example.com|click> @here & so on"
 	})
-	got := message("prod-eu", r, news{event: v1alpha1.EventRolledBack}, noon)
+	got := message("prod-eu", explain.SubjectOf(r), news{event: v1alpha1.EventRolledBack}, noon)
 	for _, bad := range []string{"<", "@here", "& "} {
 		if strings.Contains(got, bad) {
 			t.Errorf("the message has %q:\n%s", bad, got)

@@ -16,7 +16,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{/* What the server may do in the namespaces whose Rollouts it reports. */}}
 {{- define "weir.serverWorkRules" -}}
 - apiGroups: [weir.dev]
-  resources: [rollouts{{ if include "weir.hasPage" . }}, cassandrarollouts{{ end }}]
+  resources: [rollouts{{ if or (include "weir.cassandra" .) (include "weir.hasPage" .) }}, cassandrarollouts{{ end }}]
   verbs: [list, watch]
 # Who presses a button decides by an Approval, if RBAC lets them.
 - apiGroups: [weir.dev]

@@ -21,6 +21,9 @@ import (
 // loopback is where the page is: nobody reaches it from outside.
 const loopback = "127.0.0.1"
 
+// usualNamespace is where Weir is installed by default.
+const usualNamespace = "weir-system"
+
 // dashboardCommand serves a web page about releases.
 func (s *session) dashboardCommand() *cobra.Command {
 	var (
@@ -85,7 +88,7 @@ func (s *session) serveDashboard(ctx context.Context, all bool, port uint16, fro
 	}
 	return dashboard.Serve(ctx, listener, dashboard.Options{
 		Cluster: s.clusterName(), User: who.Status.UserInfo.Username, Namespace: namespace, Client: c,
-		Prometheus: named, API: config,
+		WeirNamespace: usualNamespace, Prometheus: named, API: config,
 		Explain: func(ctx context.Context, r *v1alpha1.Rollout) (wording.Explanation, error) {
 			e := explain(r, time.Now())
 			err := e.observe(ctx, c, r)

@@ -5,7 +5,8 @@
 //	guard.go      what is refused before anything is looked at
 //	wall.go       the same page for a cluster: for everybody who can reach it, and without buttons
 //	releases.go   what the cluster has, followed by watches
-//	subject.go    a Rollout and a CassandraRollout as one thing
+//	heartbeat.go  whether the controller is running
+//	subject.go    what the page says of a release, and its buttons
 //	rights.go     what the user may decide
 //	list.go       the page of all releases
 //	release.go    the page of one release
@@ -16,6 +17,7 @@ package dashboard
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -41,7 +43,9 @@ type Options struct {
 	Cluster, User string
 	// Namespace that is shown, or several, separated by commas; empty for all.
 	Namespace string
-	Client    client.WithWatch
+	// WeirNamespace is where the controller keeps its Lease.
+	WeirNamespace string
+	Client        client.WithWatch
 	// Explain says where a Rollout stands, with what is seen in the cluster now.
 	Explain func(context.Context, *v1alpha1.Rollout) (explain.Explanation, error)
 	// Record writes a decision in the name of the user; nil for a page that only shows.
@@ -70,11 +74,12 @@ var assets embed.FS
 // dashboard serves the page.
 type dashboard struct {
 	Options
-	releases releases
-	rights   *rights
-	curves   *curves.Reader
-	pages    *template.Template
-	now      func() time.Time
+	releases   releases
+	controller heartbeat
+	rights     *rights
+	curves     *curves.Reader
+	pages      *template.Template
+	now        func() time.Time
 }
 
 func newDashboard(o Options) (*dashboard, error) {
@@ -87,6 +92,12 @@ func newDashboard(o Options) (*dashboard, error) {
 		Options: o, pages: pages, now: time.Now, releases: newReleases(o.Client, o.Namespace, o.Record == nil), rights: known,
 		curves: curves.NewReader(curves.Options{Client: o.Client, Prometheus: o.Prometheus, API: o.API, May: known.may}),
 	}, nil
+}
+
+// follow keeps what the page knows up to date until the context ends.
+func (d *dashboard) follow(ctx context.Context) {
+	go d.controller.follow(ctx, d.Client, d.WeirNamespace)
+	d.releases.follow(ctx)
 }
 
 // capital makes a sentence of words that follow a name elsewhere.
@@ -106,7 +117,7 @@ func Serve(ctx context.Context, listener net.Listener, o Options, ready func(url
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	d.releases.follow(ctx)
+	d.follow(ctx)
 	guard := newGuard(listener.Addr().String(), d.handler())
 	server := &http.Server{
 		Handler: guard, ReadHeaderTimeout: readTimeout,
@@ -151,7 +162,7 @@ type page struct {
 	Cluster  string
 	User     string
 	Where    string
-	// Outage says since when the API server has not answered; empty while it does.
+	// Outage says since when the API server or the controller has been down, if one is.
 	Outage string
 	// List and Release are what the template is about.
 	List    *listView
@@ -167,7 +178,7 @@ func (d *dashboard) newPage(name, title string) *page {
 		where = "all namespaces"
 	}
 	return &page{
-		Template: name, Status: http.StatusOK, Title: title, Cluster: d.Cluster, User: d.User, Where: where, Outage: d.releases.outage(),
+		Template: name, Status: http.StatusOK, Title: title, Cluster: d.Cluster, User: d.User, Where: where, Outage: cmp.Or(d.releases.outage(), d.controller.outage()),
 	}
 }
 

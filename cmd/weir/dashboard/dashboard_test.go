@@ -466,7 +466,7 @@ func TestOutage(t *testing.T) {
 
 	late := visit(t, waiting("pay"))
 	late.setAway(true)
-	k := &kind{client: late.cluster, plural: "rollouts", list: func() client.ObjectList { return &v1alpha1.RolloutList{} }, one: func() client.Object { return &v1alpha1.Rollout{} }}
+	k := &kind{client: late.cluster, plural: "rollouts", Kind: explain.Kinds()[0]}
 	k.follow(t.Context())
 	await(t, "the outage", func() bool { return releases{k}.outage() != "" })
 	late.setAway(false)

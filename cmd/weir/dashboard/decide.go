@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // maxForm is how long a form may be. A reason has at most 1,024 characters.
@@ -24,7 +25,7 @@ func (d *dashboard) decide(w http.ResponseWriter, r *http.Request) {
 		d.answer(w, d.problem(http.StatusBadRequest, "Nothing was recorded: the form cannot be read: "+err.Error()))
 		return
 	}
-	k := d.releases.of(strings.ToLower(r.PostForm.Get("kind"))+"s", r.PostForm.Get("namespace"))
+	k := d.releases.of(explain.Resource(r.PostForm.Get("kind")), r.PostForm.Get("namespace"))
 	if k == nil {
 		d.answer(w, d.problem(http.StatusBadRequest, fmt.Sprintf("Nothing was recorded: there is no kind %q.", r.PostForm.Get("kind"))))
 		return
@@ -73,16 +74,19 @@ func decisionOf(form url.Values, s *subject) (v1alpha1.ApprovalSpec, error) {
 	if err != nil {
 		return v1alpha1.ApprovalSpec{}, fmt.Errorf("%q is not the number of a release", form.Get("release"))
 	}
-	if form.Get("uid") != string(s.object.GetUID()) || release != s.release.Number || form.Get("revision") != s.revision {
+	if form.Get("uid") != string(s.UID) || release != s.Release.Number || form.Get("revision") != s.Revision {
 		return v1alpha1.ApprovalSpec{}, fmt.Errorf("your page showed release %d (revision %s), and the newest is release %d (revision %s): look at it, and decide again",
-			release, form.Get("revision"), s.release.Number, s.revision)
+			release, form.Get("revision"), s.Release.Number, s.Revision)
 	}
 	action, gate := v1alpha1.ApprovalAction(form.Get("action")), form.Get("gate")
-	if err := s.applicable(action, gate); err != nil {
+	if occasion := s.Occasion(gate); occasion != 0 && form.Get("occasion") != strconv.FormatInt(occasion, 10) {
+		return v1alpha1.ApprovalSpec{}, fmt.Errorf("your page showed an earlier question of gate %s. Read the new one and decide again", gate)
+	}
+	if err := s.Applicable(action, gate); err != nil {
 		return v1alpha1.ApprovalSpec{}, err
 	}
 	return v1alpha1.ApprovalSpec{
-		TargetRef: v1alpha1.TargetOf(s.kind, s.object), Release: release, Revision: s.revision,
+		TargetRef: v1alpha1.TargetOf(s.Kind, s.object), Release: release, Revision: s.Revision,
 		Action: action, Gate: gate, Reason: strings.TrimSpace(form.Get("reason")),
 	}, nil
 }

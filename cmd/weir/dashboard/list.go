@@ -117,7 +117,7 @@ func (d *dashboard) fill(ctx context.Context, view *listView, subjects []*subjec
 		if len(members) == 0 || g.attention == explain.AtRest && !view.ShowsAtRest && view.Filter == "" {
 			continue
 		}
-		slices.SortFunc(members, func(a, b *subject) int { return cmp.Compare(a.name(), b.name()) })
+		slices.SortFunc(members, func(a, b *subject) int { return cmp.Or(cmp.Compare(a.name(), b.name()), cmp.Compare(a.Kind, b.Kind)) })
 		shown := members[:min(len(members), maxRows)]
 		if g.attention == explain.AtRest {
 			shown = members // Somebody has asked for all of them, and each is short.
@@ -138,7 +138,7 @@ func (d *dashboard) fill(ctx context.Context, view *listView, subjects []*subjec
 
 // rowOf is what a list says of one release.
 func rowOf(s *subject, now time.Time) row {
-	made := row{Path: s.path(), Name: s.name(), Summary: s.summary, Change: s.change}
+	made := row{Path: s.path(), Name: s.Title, Summary: s.summary, Change: s.change}
 	if s.attention == explain.AtRest {
 		return made
 	}
@@ -146,8 +146,8 @@ func rowOf(s *subject, now time.Time) row {
 	switch r := s.object.(type) {
 	case *v1alpha1.Rollout:
 		made.Evidence = explain.Evidence(r)
-		if s.release.Stage.UnderWay() {
-			made.Position, made.Share = s.release.Position, r.Status.Exposure.Configured
+		if s.Release.Stage.UnderWay() {
+			made.Position, made.Share = s.Release.Position, r.Status.Exposure.Configured
 		}
 	case *v1alpha1.CassandraRollout:
 		made.Position = strings.TrimSpace(r.Status.Datacenter + " " + r.Status.Updated)

@@ -91,9 +91,9 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	now := d.now()
 	s := subjectOf(o, now)
 	view := &releaseView{
-		Name: s.name(), Summary: s.summary, Class: class(s.attention), Since: s.ago(now), Change: s.change,
-		Number: s.release.Number, Choices: d.choices(ctx, s, s.decisions),
-		History: table{Title: "History", Header: explain.HistoryHeader(), Rows: explain.History(s.history, now)},
+		Name: s.Title, Summary: s.summary, Class: class(s.attention), Since: s.ago(now), Change: s.change,
+		Number: s.Release.Number, Choices: d.choices(ctx, s, s.Decisions()),
+		History: table{Title: "History", Header: explain.HistoryHeader(), Rows: explain.History(s.History, now)},
 	}
 	for _, c := range view.Choices {
 		if c.Refusal != "" && !slices.Contains(view.Refusals, c.Refusal) {

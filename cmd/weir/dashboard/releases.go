@@ -21,7 +21,7 @@ import (
 	"k8s.io/klog/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
 )
 
 // pulse is how often it is looked whether the API server answers.
@@ -40,13 +40,9 @@ const rolloutsPlural = "rollouts"
 func newReleases(c client.WithWatch, namespaces string, listedOnly bool) releases {
 	var all releases
 	for namespace := range strings.SplitSeq(namespaces, ",") {
-		all = append(all, &kind{
-			client: c, namespace: namespace, plural: rolloutsPlural, listedOnly: listedOnly,
-			list: func() client.ObjectList { return &v1alpha1.RolloutList{} }, one: func() client.Object { return &v1alpha1.Rollout{} },
-		}, &kind{
-			client: c, namespace: namespace, plural: "cassandrarollouts", listedOnly: listedOnly,
-			list: func() client.ObjectList { return &v1alpha1.CassandraRolloutList{} }, one: func() client.Object { return &v1alpha1.CassandraRollout{} },
-		})
+		for _, k := range explain.Kinds() {
+			all = append(all, &kind{Kind: k, client: c, namespace: namespace, plural: explain.Resource(k.Name), listedOnly: listedOnly})
+		}
 	}
 	return all
 }
@@ -87,15 +83,13 @@ func (r releases) outage() string {
 
 // kind follows the objects of one kind.
 type kind struct {
+	explain.Kind
 	client    client.WithWatch
 	namespace string
 	// plural is the name of the resource.
 	plural string
 	// listedOnly says that others than those which are followed are not read: the page is for anybody.
 	listedOnly bool
-
-	list func() client.ObjectList
-	one  func() client.Object
 
 	store *store
 
@@ -129,17 +123,17 @@ func (k *kind) follow(ctx context.Context) {
 	k.store = &store{Store: cache.NewStore(cache.MetaNamespaceKeyFunc)}
 	from := source{&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
-			list := k.list()
+			list := k.NewList()
 			err := k.client.List(ctx, list, &client.ListOptions{Namespace: k.namespace, Limit: options.Limit, Continue: options.Continue, Raw: &options})
 			k.note(err)
 			return list, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
-			return k.client.Watch(ctx, k.list(), &client.ListOptions{Namespace: k.namespace, Raw: &options})
+			return k.client.Watch(ctx, k.NewList(), &client.ListOptions{Namespace: k.namespace, Raw: &options})
 		},
 	}}
 	silent := logr.Discard() // The page says what there is to say.
-	reflector := cache.NewReflectorWithOptions(from, k.one(), k.store, cache.ReflectorOptions{
+	reflector := cache.NewReflectorWithOptions(from, k.New(), k.store, cache.ReflectorOptions{
 		Logger: &silent,
 		// Somebody looks at the page, and wants to know soon when the API server is back.
 		Backoff: &wait.Backoff{Duration: 500 * time.Millisecond, Factor: 2, Steps: 4, Cap: 4 * time.Second, Jitter: 0.1},
@@ -153,7 +147,7 @@ func (k *kind) follow(ctx context.Context) {
 func (k *kind) probe(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	k.note(k.client.List(ctx, k.list(), client.InNamespace(k.namespace), client.Limit(1)))
+	k.note(k.client.List(ctx, k.NewList(), client.InNamespace(k.namespace), client.Limit(1)))
 }
 
 // note remembers what the API server has answered.
@@ -219,7 +213,7 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey) (client.Object, er
 func (k *kind) read(ctx context.Context, key client.ObjectKey) (client.Object, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	o := k.one()
+	o := k.New()
 	err := k.client.Get(ctx, key, o)
 	if apierrors.IsNotFound(err) {
 		return nil, errNone

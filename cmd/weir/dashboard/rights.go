@@ -33,19 +33,19 @@ type answered struct {
 
 // refusal says why the user may not decide something; nothing if they may.
 func (r *rights) refusal(ctx context.Context, s *subject, d explain.Decision) string {
-	for _, right := range []explain.Right{explain.RightTo(s.kind, d.Action, d.Gate), explain.RightToRecord()} {
+	for _, right := range []explain.Right{explain.RightTo(s.Kind, d.Action, d.Gate), explain.RightToRecord()} {
 		asked := authorizationv1.ResourceAttributes{
-			Namespace: s.object.GetNamespace(), Verb: right.Verb, Group: v1alpha1.GroupVersion.Group, Resource: right.Resource, Subresource: right.Subresource,
+			Namespace: s.Namespace, Verb: right.Verb, Group: v1alpha1.GroupVersion.Group, Resource: right.Resource, Subresource: right.Subresource,
 		}
 		if right != explain.RightToRecord() {
-			asked.Name = s.object.GetName() // A Role may name Rollouts. An Approval has no name yet.
+			asked.Name = s.Name // A Role may name Rollouts. An Approval has no name yet.
 		}
 		may, err := r.may(ctx, asked)
 		if err != nil {
 			return err.Error()
 		}
 		if !may {
-			return explain.Refusal(s.kind, s.object.GetName(), d.Action, d.Gate, right)
+			return explain.Refusal(s.Kind, s.Name, d.Action, d.Gate, right)
 		}
 	}
 	return ""

@@ -16,63 +16,42 @@ import (
 
 // subject is a Rollout or a CassandraRollout, and what is said of it.
 type subject struct {
+	*explain.Subject
 	object client.Object
-	kind   string
-	// release is the newest one, revision what an Approval of it names.
-	release  *v1alpha1.ReleaseStatus
-	revision string
-	history  []v1alpha1.HistoryEntry
-	gates    []v1alpha1.GateStatus
-	// summary says after the name where it stands.
+	// summary says after the title where it stands.
 	summary   string
 	attention explain.Attention
 	change    string
-	decisions []explain.Decision
-	// applicable says why a decision would have no effect.
-	applicable func(action v1alpha1.ApprovalAction, gate string) error
 }
 
 // subjectOf reads an object of either kind.
 func subjectOf(o client.Object, now time.Time) *subject {
-	s := &subject{object: o}
-	switch r := o.(type) {
-	case *v1alpha1.Rollout:
-		s.kind, s.release, s.revision, s.history = v1alpha1.KindRollout, &r.Status.Release, explain.Revision(r), r.Status.History
-		s.gates, s.decisions = explain.Gates(r), explain.Decisions(r)
-		s.summary, s.attention = explain.Summary(r, now)
-		if s.release.Stage != v1alpha1.StageIdle {
-			s.change = explain.Change(r)
-		}
-		s.applicable = func(action v1alpha1.ApprovalAction, gate string) error { return explain.Applicable(r, action, gate) }
-	case *v1alpha1.CassandraRollout:
-		s.kind, s.release, s.revision, s.history = v1alpha1.KindCassandraRollout, &r.Status.Release.ReleaseStatus, r.Status.Release.Revision, r.Status.History
-		s.gates, s.decisions = explain.NewRing(r).Gates, explain.RingDecisions(r)
-		s.summary, s.attention = explain.RingSummary(r)
-		s.applicable = func(action v1alpha1.ApprovalAction, gate string) error {
-			return explain.RingApplicable(r, action, gate)
-		}
+	s := &subject{Subject: explain.SubjectOf(o), object: o}
+	s.summary, s.attention = s.Summary(now)
+	if s.Release.Stage != v1alpha1.StageIdle {
+		s.change = s.Change()
 	}
 	return s
 }
 
 // name as people know it.
-func (s *subject) name() string { return s.object.GetNamespace() + "/" + s.object.GetName() }
+func (s *subject) name() string { return s.Namespace + "/" + s.Name }
 
 // path of its page.
-func (s *subject) path() string { return "/" + strings.ToLower(s.kind) + "s/" + s.name() }
+func (s *subject) path() string { return "/" + explain.Resource(s.Kind) + "/" + s.name() }
 
 // since is when it came to where it stands, as far as that was recorded.
 func (s *subject) since() time.Time {
-	for i := range s.gates {
-		if g := &s.gates[i]; g.State == v1alpha1.GateWaiting && g.AskedAt != nil {
+	for i := range s.Gates {
+		if g := &s.Gates[i]; g.State == v1alpha1.GateWaiting && g.AskedAt != nil {
 			return g.AskedAt.Time
 		}
 	}
 	switch {
-	case !s.release.Stage.UnderWay() && len(s.history) > 0 && s.history[0].EndTime != nil:
-		return s.history[0].EndTime.Time
-	case s.release.Stage.UnderWay() && s.release.StartTime != nil:
-		return s.release.StartTime.Time
+	case !s.Release.Stage.UnderWay() && len(s.History) > 0 && s.History[0].EndTime != nil:
+		return s.History[0].EndTime.Time
+	case s.Release.Stage.UnderWay() && s.Release.StartTime != nil:
+		return s.Release.StartTime.Time
 	}
 	return time.Time{}
 }
@@ -91,7 +70,7 @@ func (s *subject) ago(now time.Time) string {
 	case now.Sub(since) < 2*time.Minute:
 		passed = "1m" // and not 60s
 	}
-	if s.release.Stage.UnderWay() {
+	if s.Release.Stage.UnderWay() {
 		return "for " + passed
 	}
 	return passed + " ago"
@@ -109,7 +88,7 @@ type choice struct {
 	AsksFirst, NeedsReason bool
 
 	ID, Kind, Namespace, Name, UID, Revision string
-	Release                                  int64
+	Release, Occasion                        int64
 }
 
 // choices are decisions as the page offers them. Where none can be recorded, it has no buttons.
@@ -122,9 +101,9 @@ func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain
 		all = append(all, choice{
 			Decision: decision, Refusal: d.rights.refusal(ctx, s, decision), Verb: string(decision.Action),
 			AsksFirst: decision.Action != v1alpha1.ActionApprove, NeedsReason: decision.Action == v1alpha1.ActionReject,
-			ID:   strings.ToLower(fmt.Sprintf("%s-%s-%s-%d-%s-%s", s.kind, s.object.GetNamespace(), s.object.GetName(), s.release.Number, decision.Action, decision.Gate)),
-			Kind: s.kind, Namespace: s.object.GetNamespace(), Name: s.object.GetName(), UID: string(s.object.GetUID()),
-			Release: s.release.Number, Revision: s.revision,
+			ID:   strings.ToLower(fmt.Sprintf("%s-%s-%s-%d-%s-%s", s.Kind, s.Namespace, s.Name, s.Release.Number, decision.Action, decision.Gate)),
+			Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID),
+			Release: s.Release.Number, Revision: s.Revision, Occasion: s.Occasion(decision.Gate),
 		})
 	}
 	return all
@@ -132,6 +111,6 @@ func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain
 
 // approvals are those that the user may take with one press.
 func (d *dashboard) approvals(ctx context.Context, s *subject) []choice {
-	decisions := slices.DeleteFunc(slices.Clone(s.decisions), func(one explain.Decision) bool { return one.Action != v1alpha1.ActionApprove })
+	decisions := slices.DeleteFunc(s.Decisions(), func(one explain.Decision) bool { return one.Action != v1alpha1.ActionApprove })
 	return slices.DeleteFunc(d.choices(ctx, s, decisions), func(c choice) bool { return c.Refusal != "" })
 }

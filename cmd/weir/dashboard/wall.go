@@ -38,7 +38,7 @@ func Wall(ctx context.Context, o Options, hosts []string) (http.Handler, error) 
 	if err != nil {
 		return nil, err
 	}
-	d.releases.follow(ctx)
+	d.follow(ctx)
 	return &wall{hosts: append([]string{"localhost"}, hosts...), seats: make(chan struct{}, maxVisitors), next: d.handler()}, nil
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/telemetry"
+	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/people"
 	"github.com/weir-dev/weir/rollout/people/slack"
 	"github.com/weir-dev/weir/rollout/people/webhook"
@@ -27,9 +28,10 @@ import (
 const channelsAtOnce, questionsAtOnce = 32, 64
 
 // addSender adds what tells Channels of releases.
-func addSender(mgr manager.Manager, open func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error), counts *telemetry.Server, options Options) error {
+func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error), counts *telemetry.Server, options Options) error {
 	sender := &people.Sender{
 		Cluster:   options.ClusterName,
+		Kinds:     kinds,
 		Cached:    mgr.GetCache(),
 		Live:      mgr.GetAPIReader(),
 		Writer:    mgr.GetClient(),
@@ -39,9 +41,12 @@ func addSender(mgr manager.Manager, open func(*v1alpha1.Channel, *corev1.Secret)
 		Now:       time.Now,
 	}
 	every := handler.EnqueueRequestsFromMapFunc(everyChannel(mgr.GetCache()))
-	err := builder.ControllerManagedBy(mgr).Named("channel").
+	b := builder.ControllerManagedBy(mgr).Named("channel")
+	for _, kind := range kinds {
+		b = b.Watches(kind.New(), every)
+	}
+	err := b.
 		For(&v1alpha1.Channel{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
-		Watches(&v1alpha1.Rollout{}, every).
 		WatchesMetadata(&corev1.Namespace{}, every, builder.WithPredicates(predicate.LabelChangedPredicate{})).
 		WithOptions(controller.Options{MaxConcurrentReconciles: channelsAtOnce}).
 		Complete(sender)
@@ -52,7 +57,7 @@ func addSender(mgr manager.Manager, open func(*v1alpha1.Channel, *corev1.Secret)
 }
 
 // addAsker adds what asks other systems about gates.
-func addAsker(mgr manager.Manager, systems *outside, counts *telemetry.Server, options Options) error {
+func addAsker(mgr manager.Manager, kinds []explain.Kind, systems *outside, counts *telemetry.Server, options Options) error {
 	asker := &people.Asker{
 		Cluster: options.ClusterName, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Namespace: options.Namespace,
 		Open:  func(secret *corev1.Secret) (people.System, error) { return webhook.New(secret.Data, systems.trusting) },
@@ -60,14 +65,13 @@ func addAsker(mgr manager.Manager, systems *outside, counts *telemetry.Server, o
 		Now:   time.Now,
 	}
 	gates := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, object client.Object) []people.GateKey {
-		if rollout, ok := object.(*v1alpha1.Rollout); ok {
-			return people.AskedGates(rollout)
-		}
-		return nil
+		return people.AskedGates(explain.SubjectOf(object))
 	})
-	err := builder.TypedControllerManagedBy[people.GateKey](mgr).Named("question").
-		Watches(&v1alpha1.Rollout{}, gates).
-		WithOptions(controller.TypedOptions[people.GateKey]{MaxConcurrentReconciles: questionsAtOnce}).
+	b := builder.TypedControllerManagedBy[people.GateKey](mgr).Named("question")
+	for _, kind := range kinds {
+		b = b.Watches(kind.New(), gates)
+	}
+	err := b.WithOptions(controller.TypedOptions[people.GateKey]{MaxConcurrentReconciles: questionsAtOnce}).
 		Complete(asker)
 	if err != nil {
 		return fmt.Errorf("cannot make the asker: %w", err)

@@ -24,7 +24,9 @@ func addPage(ctx context.Context, mgr manager.Manager, options Options) error {
 	if err != nil {
 		return fmt.Errorf("cannot make the client of the page: %w", err)
 	}
-	handler, err := dashboard.Wall(ctx, dashboard.Options{Cluster: options.ClusterName, Namespace: strings.Join(options.Namespaces, ","), Client: c}, options.PageHosts)
+	handler, err := dashboard.Wall(ctx, dashboard.Options{
+		Cluster: options.ClusterName, Namespace: strings.Join(options.Namespaces, ","), WeirNamespace: options.Namespace, Client: c,
+	}, options.PageHosts)
 	if err != nil {
 		return fmt.Errorf("cannot make the page: %w", err)
 	}

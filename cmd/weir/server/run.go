@@ -99,10 +99,14 @@ func live(ctx context.Context, config *rest.Config, counts *telemetry.Server, op
 	if err != nil {
 		return err
 	}
-	if err := addSender(mgr, opener(chats, apps), counts, options); err != nil {
+	kinds, err := followKinds(ctx, mgr, options.Namespaces)
+	if err != nil {
 		return err
 	}
-	if err := addAsker(mgr, chats, counts, options); err != nil {
+	if err := addSender(mgr, kinds, opener(chats, apps), counts, options); err != nil {
+		return err
+	}
+	if err := addAsker(mgr, kinds, chats, counts, options); err != nil {
 		return err
 	}
 	if err := addSockets(mgr, apps, counts, options); err != nil {

@@ -65,7 +65,7 @@ func prepare(ctx context.Context, s *harness.Sandbox) error {
 		return err
 	}
 	var err error
-	if world, err = stage.NewWorld(ctx, s, stage.Options{}); err != nil {
+	if world, err = stage.NewWorld(ctx, s, stage.Options{WithoutController: true}); err != nil {
 		return err
 	}
 	var values map[string]any
@@ -74,7 +74,12 @@ func prepare(ctx context.Context, s *harness.Sandbox) error {
 			return fmt.Errorf("cannot read the values of the documentation: %w", err)
 		}
 	}
+	// This keeps the controller away from CassandraRollouts: see reconcileRing.
+	values["cassandra"] = map[string]any{"enabled": false}
 	if err := chart.Install(ctx, world.Admin, chart.InstallOptions{WithoutController: true, Values: values}); err != nil {
+		return err
+	}
+	if err := world.StartController(ctx, stage.ControllerName); err != nil {
 		return err
 	}
 	if _, err := s.Run(ctx, "exec", "--", "ip", "route", "add", "local", appNetwork, "dev", "lo"); err != nil {

@@ -157,3 +157,29 @@ func channelSays(t *testing.T, want string) error {
 	}
 	return nil
 }
+
+// TestOneMessageForLetGo: the chat reports neither the rollback nor the promotion that the status
+// goes through when somebody takes a workload away from Weir during a release.
+func TestOneMessageForLetGo(t *testing.T) {
+	useChat(t)
+	s, err := world.NewNamespace(t.Context(), "glass")
+	must(t, err)
+	example, err := os.ReadFile("../../../docs/examples/13-ask-in-chat.yaml")
+	must(t, err)
+	release(t, s, "hello", string(example))
+	reads(t, "glass/hello waits for approval")
+	before := len(chat.Messages())
+	paste(t, harness.Admin, "kubectl weir letgo hello -n glass")
+	reads(t, "glass/hello is no longer managed by Weir")
+	awaitHello(t, s, "the end of the release", func(r *v1alpha1.Rollout) bool { return !r.Status.Release.Stage.UnderWay() })
+	// A new release is the least urgent news: whatever else there was to send comes before it.
+	after, err := world.NewNamespace(t.Context(), "after")
+	must(t, err)
+	release(t, after, "next", "{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: next}, spec: {workloadRef: {kind: Deployment, name: next}}}")
+	reads(t, "after/next has started release 1")
+	for _, m := range chat.Messages()[before:] {
+		if strings.Contains(m.Text, "glass/hello") && !strings.Contains(m.Text, "no longer managed") {
+			t.Errorf("the chat also shows:\n%s", m.Text)
+		}
+	}
+}

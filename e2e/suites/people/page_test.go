@@ -9,8 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weir-dev/weir/e2e/chart"
 	"github.com/weir-dev/weir/e2e/harness"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
+	"github.com/weir-dev/weir/e2e/stage"
 )
 
 // TestPage: a screen on the wall shows the releases of the cluster, and lets nobody decide.
@@ -46,4 +48,22 @@ func TestPage(t *testing.T) {
 	if status, text := read(t.Context(), "http://weir.example.org/"); status != http.StatusMisdirectedRequest {
 		t.Errorf("a foreign name is answered with %d:\n%s", status, text)
 	}
+
+	warns := func(want bool) {
+		t.Helper()
+		harness.Eventually(t, patience, fmt.Sprintf("a warning about the controller: %t", want), func(ctx context.Context) error {
+			if status, text := read(ctx, "http://weir.example.com/"); status != http.StatusOK || strings.Contains(text, "The controller has been down") != want {
+				return fmt.Errorf("it answers %d: %s", status, text)
+			}
+			return nil
+		})
+	}
+	_, err := world.Run(t.Context(), "stop", stage.ControllerName)
+	must(t, err)
+	// This saves the minute that the page allows for a change of leader.
+	kubectl(t, harness.Admin, "-n", chart.Namespace, "patch", "lease/weir", "--type=merge", "-p", `{"spec": {"renewTime": "2020-01-01T00:00:00.000000Z"}}`)
+	warns(true)
+	_, err = world.Run(t.Context(), "start", stage.ControllerName)
+	must(t, err)
+	warns(false)
 }

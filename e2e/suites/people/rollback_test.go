@@ -3,9 +3,12 @@ package people
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,7 +21,7 @@ import (
 )
 
 // TestRollbackDoesNotWaitForTheChat measures the time from an abort to weight 0, by turns
-// while the chat answers and while it hangs. WEIR_E2E_PAIRS is how often.
+// while the chat and a webhook answer and while both hang. WEIR_E2E_PAIRS is how often.
 func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 	pairs := 3
 	if n, err := strconv.Atoi(os.Getenv("WEIR_E2E_PAIRS")); err == nil {
@@ -26,7 +29,22 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 	}
 	shop, err := world.NewShop(t.Context(), "pairs", stage.ShopOptions{Replicas: 1})
 	must(t, err)
-	must(t, shop.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{stage.Hold(50, "1h")}}))
+	useChat(t)
+	var hang sync.RWMutex
+	serve(t, badIP+":8082", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		hang.RLock()
+		defer hang.RUnlock()
+		_, _ = io.WriteString(w, `{"answer": "wait"}`)
+	}))
+	system := v1alpha1.ChannelReference{Name: "slow"}
+	secretFor(t, system.Name, "http://"+badHost+":8082/")
+	apply(t, shop, systemChannel(system.Name))
+	step := stage.Weight(50)
+	step.Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "slow", ChannelRef: &system}}}
+	must(t, shop.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+		Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{step},
+		Notifications: []v1alpha1.Notification{{ChannelRef: system}, {ChannelRef: v1alpha1.ChannelReference{Name: "releases"}}},
+	}))
 	var answering, hanging []time.Duration
 	for i := range 2 * pairs {
 		version := fmt.Sprintf("v%d", i+2)
@@ -36,14 +54,16 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 			continue
 		}
 		end := chat.Hang()
+		hang.Lock()
 		hanging = append(hanging, abort(t, shop, version))
+		hang.Unlock()
 		end()
 	}
 	with, without := median(hanging), median(answering)
-	t.Logf("from the abort to weight 0, medians of %d: %s while the chat hangs, %s while it answers", pairs, with, without)
+	t.Logf("from the abort to weight 0, medians of %d: %s while chat and webhook hang, %s while they answer", pairs, with, without)
 	// A message that hangs lasts for 15 seconds. Less is what a busy machine does.
 	if with > 2*without+500*time.Millisecond {
-		t.Errorf("a rollback takes %s while the chat hangs, and %s while it answers", with, without)
+		t.Errorf("a rollback takes %s while chat and webhook hang, and %s while they answer", with, without)
 	}
 }
 

@@ -204,12 +204,18 @@ type badSystem struct {
 func newBadSystem(t *testing.T) *badSystem {
 	t.Helper()
 	bad := &badSystem{}
-	listener, err := control.NewClient(world.Dir).Listen(t.Context(), "tcp", badIP+":8080")
+	serve(t, badIP+":8080", bad)
+	return bad
+}
+
+// serve answers requests at an address in the sandbox until the test ends.
+func serve(t *testing.T, address string, handler http.Handler) {
+	t.Helper()
+	listener, err := control.NewClient(world.Dir).Listen(t.Context(), "tcp", address)
 	must(t, err)
-	server := &http.Server{Handler: bad, ReadHeaderTimeout: time.Minute}
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(listener) }() // It ends with the test.
 	t.Cleanup(func() { _ = server.Close() })
-	return bad
 }
 
 func (b *badSystem) ServeHTTP(w http.ResponseWriter, r *http.Request) {

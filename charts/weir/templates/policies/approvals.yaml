@@ -9,7 +9,7 @@
 #
 # The server alone may name somebody else: a person who has pressed a button in the chat,
 # and who may decide this by the same RBAC, which the server has asked the API server. It
-# asks about Rollouts alone. It alone also uses names that begin with "channel:": they are
+# alone also uses names that begin with "channel:": they are
 # those of other systems, which answer the gates that name their Channel, and decide nothing
 # else.
 apiVersion: admissionregistration.k8s.io/v1
@@ -24,7 +24,7 @@ spec:
       - {apiGroups: [weir.dev], apiVersions: ["*"], resources: [approvals], operations: [CREATE]}
   variables:
     - name: fromServer
-      expression: {{ if (.Values.server).enabled }}{{ printf "object.spec.targetRef.kind == 'Rollout' && request.userInfo.username == 'system:serviceaccount:%s:%s'" .Release.Namespace (include "weir.serverName" .) | quote }}{{ else }}"false"{{ end }}
+      expression: {{ if (.Values.server).enabled }}{{ printf "request.userInfo.username == 'system:serviceaccount:%s:%s'" .Release.Namespace (include "weir.serverName" .) | quote }}{{ else }}"false"{{ end }}
     - name: approver
       expression: object.spec.?approver.username.orValue('')
     - name: aboutGate

@@ -1,0 +1,44 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// ringsFail is a cluster that answers with an error when CassandraRollouts are listed.
+type ringsFail struct {
+	client.Reader
+	err error
+}
+
+func (r ringsFail) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
+	if _, ok := list.(*v1alpha1.CassandraRolloutList); ok {
+		return r.err
+	}
+	return nil
+}
+
+// Rollouts are reported in a cluster without CassandraRollouts. An outage is not taken for one.
+func TestReadableKinds(t *testing.T) {
+	for name, tc := range map[string]struct {
+		err  error
+		want int
+	}{
+		"Both":     {nil, 2},
+		"NoCRD":    {&meta.NoKindMatchError{}, 1},
+		"Disabled": {apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no")), 1},
+		"Outage":   {errors.New("connection refused"), 0},
+	} {
+		if kinds, err := readableKinds(t.Context(), ringsFail{err: tc.err}, nil); len(kinds) != tc.want || (err != nil) != (tc.want == 0) {
+			t.Errorf("%s: got %d kinds and %v, want %d kinds", name, len(kinds), err, tc.want)
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package people
+
+import (
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// ringIn is the CassandraRollout shop/pay, with release 7 running in a datacenter.
+func ringIn(datacenter, state string, change func(*v1alpha1.CassandraRolloutStatus)) *v1alpha1.CassandraRollout {
+	r := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "pay", UID: "ring"}}
+	st := &r.Status
+	st.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: state, Message: "Message."}}
+	st.Datacenter, st.Updated, st.Release.Revision = datacenter, "1/3", "of-"+datacenter
+	st.Release.Number, st.Release.Stage, st.Release.Change = 7, v1alpha1.StageProgressing, "cassandra 5.0.5 to 5.0.6"
+	change(st)
+	return r
+}
+
+// ringAsksItself waits at one of Weir's own gates.
+func ringAsksItself(gate string, at time.Time) *v1alpha1.CassandraRollout {
+	return ringIn("us-1", v1alpha1.ReasonWaitingForApproval, func(st *v1alpha1.CassandraRolloutStatus) {
+		st.Release.SafetyGates = []v1alpha1.GateStatus{{
+			Type: v1alpha1.GateApproval, Name: gate, State: v1alpha1.GateWaiting, AskedAt: &metav1.Time{Time: at}, Message: "Repair db-2.",
+		}}
+	})
+}
+
+// A ring asks the same gates several times in one release, beside a Rollout of the same name.
+func TestRingIsReported(t *testing.T) {
+	namesake := rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads"))
+	asks := func(st *v1alpha1.CassandraRolloutStatus) { st.Release.Gates = namesake.Status.Release.Gates }
+	o := newOffice(t, namesake, ringIn("eu-1", v1alpha1.ReasonWaitingForApproval, asks))
+	const ring = "prod-eu: CassandraRollout shop/pay "
+	expect(t, "Both ask.", []string{"prod-eu: shop/pay waits for approval leads", ring + "waits for approval leads in eu-1"}, o.work(time.Minute)[1:])
+	for _, step := range []struct {
+		ring *v1alpha1.CassandraRollout
+		want string
+	}{
+		{ringIn("us-1", v1alpha1.ReasonWaitingForApproval, asks), "waits for approval leads in us-1"},
+		{ringAsksItself(v1alpha1.GateRepaired, noon), "waits for approval repaired in us-1"},
+		{ringAsksItself(v1alpha1.GateRepaired, noon.Add(time.Hour)), "waits for approval repaired in us-1"},
+		{ringIn("us-1", v1alpha1.ReasonHeld, func(st *v1alpha1.CassandraRolloutStatus) { st.WaitingFor = "db-1 to be up" }), "is held in us-1"},
+		{ringIn("us-1", v1alpha1.ReasonHeld, func(st *v1alpha1.CassandraRolloutStatus) {
+			st.Release.Stage, st.Release.Cause = v1alpha1.StageAborted, v1alpha1.CauseFailed
+		}), "has stopped release 7"},
+		{ringIn("", v1alpha1.ReasonBlocked, func(st *v1alpha1.CassandraRolloutStatus) { st.Release.Stage = v1alpha1.StageIdle }), "cannot release: Blocked"},
+	} {
+		o.becomes(step.ring)
+		expect(t, "Each is reported once.", []string{ring + step.want}, o.work(time.Hour))
+	}
+}
+
+func TestOwnGateIsExplained(t *testing.T) {
+	r := explain.SubjectOf(ringAsksItself(v1alpha1.GateRepaired, noon))
+	expect(t, "The message says what to do first.", []string{"prod-eu: CassandraRollout shop/pay waits for approval repaired in us-1\n" +
+		"Release 7: cassandra 5.0.5 to 5.0.6. Nodes updated in us-1: 1/3.\nRepair db-2.\n" +
+		"To approve: `kubectl weir approve wcr/pay repaired -n shop`\nTo see more: `kubectl weir why wcr/pay -n shop`",
+	}, []string{message("prod-eu", r, newsOf(r)[0], noon)})
+}
+
+// When Weir asks one of its own gates again, the same person can answer, but not with the old button.
+func TestOwnGateIsAskedAgain(t *testing.T) {
+	first, second := ringAsksItself("sre", noon), ringAsksItself("sre", noon.Add(time.Hour))
+	c := reviewing(t)
+	a := &Answerer{Cluster: "prod", Cached: c, Live: c, Writer: c, Count: func(string) {}}
+	press := func(r *v1alpha1.CassandraRollout) string {
+		_, recorded, err := a.Answer(t.Context(), cardOf("prod", "releases", explain.SubjectOf(r)).Buttons[0].Press, Member{"UALICE", "app"}, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return recorded
+	}
+	if err := c.Create(t.Context(), first); err != nil {
+		t.Fatal(err)
+	}
+	before := press(first)
+	second.ResourceVersion = first.ResourceVersion
+	if err := c.Update(t.Context(), second); err != nil {
+		t.Fatal(err)
+	}
+	if old, again := press(first), press(second); before == "" || old != "" || again == "" || again == before {
+		t.Errorf("recorded %q at first, then %q for the old button and %q for the new one", before, old, again)
+	}
+}
