@@ -54,14 +54,14 @@ func TestPage(t *testing.T) {
 
 			b.goes("Reject sre-leads...")
 			b.presses(kb.Enter)
-			b.reads("Why? Those who made the change will read it.")
+			b.reads("Reason (required). The author of the change will see your reason.")
 			b.isSound()
 			b.presses(kb.Enter) // She thinks better of it.
 			b.do(chromedp.KeyEvent(kb.Tab, chromedp.KeyModifiers(chromedp.ModifierShift)))
 			// A button that has just appeared is not what was meant to be pressed.
 			b.asks(`changedAt = Infinity; ""`)
 			b.presses(kb.Enter)
-			b.reads("The page had just changed when you pressed.")
+			b.reads("The page changed just before you pressed the button.")
 			b.asks(`changedAt = -Infinity; ""`)
 			b.presses(kb.Enter)
 			b.reads("Approve of gate sre-leads of rollout shop, release 1", "by alice")

@@ -19,9 +19,9 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 			return nil
 		}
 		if stage == v1alpha1.StageRollingBack {
-			return fmt.Errorf("release %d of rollout %s is still being rolled back: retry when 'kubectl weir status %s --wait' is done", r.Status.Release.Number, r.Name, Reference(r))
+			return fmt.Errorf("release %d of rollout %s is still being rolled back. Run 'kubectl weir status %s --wait', then retry", r.Status.Release.Number, r.Name, Reference(r))
 		}
-		return fmt.Errorf("the newest release of rollout %s was not rolled back, so there is nothing to retry: a new template starts a release", r.Name)
+		return fmt.Errorf("the latest release of rollout %s was not rolled back, so there is nothing to retry. To start a release, change the pod template", r.Name)
 	case v1alpha1.ActionApprove, v1alpha1.ActionReject:
 		if !slices.Contains(SubjectOf(r).gateNames(), gate) {
 			return fmt.Errorf("rollout %s has no approval gate named %q: %s", r.Name, gate, gatesText(r))
@@ -39,16 +39,16 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
 	stage := r.Status.Release.Stage
 	if stage == v1alpha1.StageAdopting {
-		return fmt.Errorf("release %d of rollout %s has been promoted: to take it back, put the old template into the workload", r.Status.Release.Number, r.Name)
+		return fmt.Errorf("release %d of rollout %s has been promoted. To undo it, put the old template back in the workload", r.Status.Release.Number, r.Name)
 	}
 	if stage == v1alpha1.StageRollingBack {
-		return fmt.Errorf("release %d of rollout %s is being rolled back, so there is nothing to %s: a newer template is released after that; "+
-			"'kubectl weir pause %s' holds it, and another template takes its place", r.Status.Release.Number, r.Name, verb, Reference(r))
+		return fmt.Errorf("release %d of rollout %s is being rolled back, so there is nothing to %s. If there is a newer template, Weir releases it next. "+
+			"To prevent that, run 'kubectl weir pause %s' or push another template", r.Status.Release.Number, r.Name, verb, Reference(r))
 	}
 	if r.Spec.Paused {
-		return fmt.Errorf("rollout %s is paused with no release under way, so there is nothing to %s: a new template waits for 'kubectl weir resume %s'", r.Name, verb, Reference(r))
+		return fmt.Errorf("rollout %s is paused with no release under way, so there is nothing to %s. To allow releases again, run 'kubectl weir resume %s'", r.Name, verb, Reference(r))
 	}
-	return fmt.Errorf("rollout %s has no release under way, so there is nothing to %s: 'kubectl weir get %s' shows where it stands", r.Name, verb, Reference(r))
+	return fmt.Errorf("rollout %s has no release under way, so there is nothing to %s. To see its state, run 'kubectl weir get %s'", r.Name, verb, Reference(r))
 }
 
 // Reference is a Rollout as commands take it, from whatever namespace.

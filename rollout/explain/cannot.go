@@ -11,9 +11,9 @@ import (
 func Cannot(what string, err error) error {
 	switch {
 	case meta.IsNoMatchError(err):
-		return fmt.Errorf("cannot %s: this cluster has no Rollouts: install Weir's chart, or choose another cluster by --context or --kubeconfig", what)
+		return fmt.Errorf("cannot %s: Weir's CRDs are missing in this cluster: install Weir's chart, or choose another cluster with --context or --kubeconfig", what)
 	case apierrors.IsForbidden(err):
-		return fmt.Errorf("cannot %s: %w: ask whoever administers the namespace for that right", what, err)
+		return fmt.Errorf("cannot %s: %w: ask an administrator of the namespace for this permission", what, err)
 	}
 	return fmt.Errorf("cannot %s: %w", what, err)
 }

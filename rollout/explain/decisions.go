@@ -24,7 +24,7 @@ func (r rollout) Decisions() []Decision {
 	case v1alpha1.StageAborted:
 		return []Decision{{
 			Label: "Retry...", Action: v1alpha1.ActionRetry,
-			Consequence: "The version that was rolled back is released again, from the first step.",
+			Consequence: "Weir releases the same version again, starting at the first step.",
 		}}
 	case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
 	default:
@@ -34,7 +34,7 @@ func (r rollout) Decisions() []Decision {
 	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) {
 		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r.Rollout)})
 	}
-	return append(all, Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "The release is rolled back."})
+	return append(all, Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."})
 }
 
 // Decisions offers no promotion: it would skip the gates of all datacenters, and what holds a ring
@@ -42,10 +42,10 @@ func (r rollout) Decisions() []Decision {
 func (r ring) Decisions() []Decision {
 	switch r.Status.Release.Stage {
 	case v1alpha1.StageAborted:
-		return []Decision{{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "The templates that were taken back are released again."}}
+		return []Decision{{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "Weir releases the same templates again."}}
 	case v1alpha1.StageProgressing:
 		return append(answers(ringGatesNow(r.CassandraRollout)), Decision{
-			Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "The nodes of this datacenter that are new are taken back.",
+			Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls back the updated nodes of this datacenter, where their data allows it. Finished datacenters keep the new template.",
 		})
 	default:
 		return nil
@@ -80,7 +80,7 @@ func isAsking(g *v1alpha1.GateStatus) bool {
 
 // skipped says what a promotion leaves out.
 func skipped(r *v1alpha1.Rollout) string {
-	text := "This skips all steps that are left after " + r.Status.Release.Position
+	text := "This skips all steps after " + r.Status.Release.Position
 	var gates []string
 	for i := int(r.Status.Release.StepIndex); i < len(r.Spec.Steps); i++ {
 		for _, approval := range approvalsOf(r.Spec.Steps[i].Gates) {

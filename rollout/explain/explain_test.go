@@ -214,18 +214,18 @@ func TestDecisions(t *testing.T) {
 		"Waiting": {"each gate that waits for people is answered by itself", nil, []Decision{
 			{Label: "Approve sre-leads", Action: v1alpha1.ActionApprove, Gate: "sre-leads"},
 			{Label: "Reject sre-leads...", Action: v1alpha1.ActionReject, Gate: "sre-leads"},
-			{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "The release is rolled back."},
+			{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."},
 		}},
 		"Held": {"a promotion names the approvals that it skips", func(r *v1alpha1.Rollout) {
 			in(r, v1alpha1.ReasonHeld, "Held.")
 			r.Status.Release.Gates = nil
 		}, []Decision{
-			{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: "This skips all steps that are left after 3/5, and the approvals sre-leads."},
-			{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "The release is rolled back."},
+			{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: "This skips all steps after 3/5, and the approvals sre-leads."},
+			{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."},
 		}},
 		"RollingBack": {"nothing stops a rollback", func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageRollingBack }, nil},
 		"RolledBack": {"after it the version can be tried again", func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageAborted }, []Decision{
-			{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "The version that was rolled back is released again, from the first step."},
+			{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "Weir releases the same version again, starting at the first step."},
 		}},
 		"Promoted": {"a promoted release is over", func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageIdle }, nil},
 	}
@@ -241,7 +241,7 @@ func TestDecisions(t *testing.T) {
 // TestOverdue: people are told when nobody seems to go on with a release.
 func TestOverdue(t *testing.T) {
 	now := time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
-	for late, want := range map[time.Duration]string{-time.Minute: "The hold ends by itself", time.Second: "The hold ends by itself", time.Hour: "see whether Weir's controller runs"} {
+	for late, want := range map[time.Duration]string{-time.Minute: "The hold ends by itself", time.Second: "The hold ends by itself", time.Hour: "Check that Weir's controller is running"} {
 		r := &v1alpha1.Rollout{}
 		r.Status.Release.Stage = v1alpha1.StageProgressing
 		deadline := metav1.NewTime(now.Add(-late))

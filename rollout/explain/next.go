@@ -23,14 +23,14 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 	switch state {
 	case v1alpha1.ReasonStable:
 		if r.Spec.Paused {
-			return []string{fmt.Sprintf("It is paused: a new template of %s %s waits for %s.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, quoted(r, "resume"))}
+			return []string{fmt.Sprintf("The Rollout is paused. Weir releases no new template of %s %s until you run %s.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, quoted(r, "resume"))}
 		}
 		return []string{fmt.Sprintf("A new template of %s %s starts a release.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name)}
 	case v1alpha1.ReasonKnownBad:
-		return []string{"Push a fix, or the last version that was good: it is released in steps."}
+		return []string{"Push a fix or the last good version. Weir releases it in steps."}
 	case v1alpha1.ReasonPaused:
 		if !r.Spec.Paused && !r.Status.Release.Stage.UnderWay() {
-			return []string{"Somebody has paused the workload itself: what the message names ends that."}
+			return []string{"The workload itself is paused. The message above says how to resume it."}
 		}
 		if !r.Status.Release.Stage.UnderWay() {
 			return []string{
@@ -39,31 +39,31 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 			}
 		}
 		return []string{
-			quoted(r, "resume") + " lets it go on; what people say meanwhile, approve or promote, counts then.",
+			quoted(r, "resume") + " continues the release. Approvals and promotions given during the pause take effect then.",
 			abortHint(r),
 		}
 	case v1alpha1.ReasonRolledBack:
 		return []string{
-			"A template other than the one that failed ends this state: revert the change where it came from, or push a fix.",
+			"Revert the change at its source, or push a fix.",
 			revert + " writes the stable template back into the workload.",
-			quoted(r, "retry") + " releases the same version anew, from the first step.",
+			quoted(r, "retry") + " releases the same version again, from the first step.",
 		}
 	case v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported:
 		if _, message := State(r); strings.Contains(message, v1alpha1.RolloutLabel+"=") {
-			return []string{"Until then the Deployment rolls to each new template by itself, without steps."}
+			return []string{"While it has this label, the Deployment rolls out each new template without steps."}
 		}
-		return []string{"Correct what the message names. Until then what runs stays as it is, and new versions are held unless the message is about the workload itself."}
+		return []string{"Fix the problem described above. Running pods are not affected. Weir holds new versions until then, unless the problem is in the workload itself."}
 	case v1alpha1.ReasonHeld:
 		if r.Status.Release.Stage == v1alpha1.StageRollingBack {
 			return []string{
-				"The pods of the stable version have to start: 'kubectl get pods' and 'kubectl describe' say what keeps them from it.",
-				"Or push a fix, which takes over from the version that serves now.",
+				"The stable pods must start first. Use 'kubectl get pods' and 'kubectl describe' to see why they do not.",
+				"Or push a fix to replace the version that is serving now.",
 			}
 		}
 	case v1alpha1.ReasonPromoting:
-		return []string{"Nothing to do: the canary's pods are becoming the workload's own."}
+		return []string{"Nothing to do: the workload is taking over the canary's pods."}
 	case v1alpha1.ReasonRollingBack:
-		return []string{"Nothing to do: the canary's traffic is taken first, then its pods."}
+		return []string{"Nothing to do: Weir removes the canary's traffic first, then its pods."}
 	}
 	return nextOfGates(r, now)
 }
@@ -83,14 +83,14 @@ func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 		}
 	}
 	if len(lines) == 0 && r.Status.WaitingFor != "" {
-		line := "It goes on when this is over: " + r.Status.WaitingFor + "."
+		line := "The release is waiting for: " + r.Status.WaitingFor + "."
 		if at := r.Status.Release.Deadline; at != nil && r.Status.Release.Stage.GoesUp() {
-			line += " If that lasts until " + at.UTC().Format("15:04:05 MST") + ", the release fails."
+			line += " If it is still waiting at " + at.UTC().Format("15:04:05 MST") + ", the release fails."
 		}
 		lines = append(lines, line)
 	}
 	if helpsToPromote(r) {
-		lines = append(lines, quoted(r, "promote")+" skips the steps that are left.")
+		lines = append(lines, quoted(r, "promote")+" skips the remaining steps.")
 	}
 	if r.Status.Release.Stage.UnderWay() {
 		lines = append(lines, abortHint(r))
@@ -119,7 +119,7 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 	switch gate.Type {
 	case v1alpha1.GateHold:
 		if isOverdueHold(gate, now) {
-			return "The hold was over at " + gate.Deadline.UTC().Format("15:04:05 MST") + ", and the release has not gone on: see whether Weir's controller runs."
+			return "The hold ended at " + gate.Deadline.UTC().Format("15:04:05 MST") + ", but the release has not continued. Check that Weir's controller is running."
 		}
 		return "The hold ends by itself" + left + "."
 	case v1alpha1.GateAnalysis:
@@ -127,14 +127,14 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 		if when := expected(r, now); when != "" {
 			left = "; at this traffic it " + outlookOf(gate) + " " + when
 		}
-		return "The analysis " + gate.Message + left + "; canary pods that get no requests give no evidence."
+		return "The analysis " + gate.Message + left + ". The canary needs requests to produce evidence."
 	case v1alpha1.GateApproval:
 		return SubjectOf(r).approvalHint(gate.Name, left)
 	case v1alpha1.GateJob:
 		if gate.Deadline == nil {
 			return fmt.Sprintf("Job %s %s.", gate.Name, gate.Message)
 		}
-		return fmt.Sprintf("Job %s ends by itself%s: %s shows how far it is.", gate.Name, left, words.Kubectl("logs -f job/"+gate.Job, r.Namespace))
+		return fmt.Sprintf("Job %s is running%s. To follow it, run %s.", gate.Name, left, words.Kubectl("logs -f job/"+gate.Job, r.Namespace))
 	}
 	return ""
 }

@@ -56,10 +56,10 @@ func orNone(s string) string {
 // Parts are the rest of the explanation.
 func (e *Explanation) Parts() []Part {
 	return filled([]Part{
-		{Title: "What was seen", Lines: e.Evidence, IsProse: true},
-		{Title: "What is in the way", Lines: e.Obstacles},
-		{Title: "What you may not see", Lines: e.Unseen},
-		{Title: "What would change that", Lines: e.Next},
+		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
+		{Title: "Problems", Lines: e.Obstacles},
+		{Title: "Missing permissions", Lines: e.Unseen},
+		{Title: "Next steps", Lines: e.Next},
 	})
 }
 
@@ -78,9 +78,9 @@ func (e *Ring) Parts() []Part {
 		found[i] = strings.TrimSuffix(fmt.Sprintf("%s %s: %s", check.Result, check.Name, check.Message), ": ")
 	}
 	return filled([]Part{
-		{Title: "What was seen", Lines: e.Evidence, IsProse: true},
-		{Title: "What was found", Lines: found, IsProse: true},
-		{Title: "What would change that", Lines: e.Next},
+		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
+		{Title: "Checks", Lines: found, IsProse: true},
+		{Title: "Next steps", Lines: e.Next},
 	})
 }
 

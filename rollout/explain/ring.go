@@ -62,13 +62,13 @@ func NewRing(r *v1alpha1.CassandraRollout) Ring {
 			e.Next = append(e.Next, s.approvalHint(gate, ""))
 			continue
 		}
-		e.Next = append(e.Next, fmt.Sprintf("To let the release go on, run: kubectl weir approve %s %s", RingReference(r), gate))
+		e.Next = append(e.Next, fmt.Sprintf("To continue the release, run: kubectl weir approve %s %s", RingReference(r), gate))
 	}
 	switch {
 	case r.Spec.Paused:
 		e.Next = append(e.Next, "To let nodes restart again, run: kubectl weir resume "+RingReference(r))
 	case release.Stage == v1alpha1.StageProgressing:
-		e.Next = append(e.Next, "To take back the nodes of this datacenter that are new, run: kubectl weir abort "+RingReference(r))
+		e.Next = append(e.Next, "To roll back the updated nodes of this datacenter, run: kubectl weir abort "+RingReference(r))
 	case release.Stage == v1alpha1.StageAborted:
 		e.Next = append(e.Next, "Push another template, or try this one again: kubectl weir retry "+RingReference(r))
 	}
@@ -107,7 +107,7 @@ func RingGates(r *v1alpha1.CassandraRollout) []string { return SubjectOf(r).gate
 func RingApplicable(r *v1alpha1.CassandraRollout, action v1alpha1.ApprovalAction, gate string) error {
 	state, _ := RingState(r)
 	if r.Status.Release.Number == 0 {
-		return fmt.Errorf("CassandraRollout %s has had no release yet: a new template of its StatefulSets starts one, and so does 'kubectl weir restart %s'", r.Name, RingReference(r))
+		return fmt.Errorf("CassandraRollout %s has had no release yet. To start one, change the template of its StatefulSets or run 'kubectl weir restart %s'", r.Name, RingReference(r))
 	}
 	switch action {
 	case v1alpha1.ActionApprove, v1alpha1.ActionReject:
@@ -120,7 +120,7 @@ func RingApplicable(r *v1alpha1.CassandraRollout, action v1alpha1.ApprovalAction
 		}
 	case v1alpha1.ActionPromote:
 		if r.Status.Release.Stage != v1alpha1.StageProgressing {
-			return fmt.Errorf("CassandraRollout %s is %s, so there is nothing to promote: 'kubectl weir why %s' says more", r.Name, state, RingReference(r))
+			return fmt.Errorf("CassandraRollout %s is %s, so there is nothing to promote. For details, run 'kubectl weir why %s'", r.Name, state, RingReference(r))
 		}
 	case v1alpha1.ActionAbort, v1alpha1.ActionRetry:
 		if r.Status.Release.Stage == v1alpha1.StageIdle {

@@ -201,7 +201,7 @@ func (a *Approvals) Answers(release *v1alpha1.ReleaseStatus) []Answer {
 	var out []Answer
 	for _, one := range a.passedOver {
 		if len(one.Status.Conditions) == 0 {
-			out = append(out, Answer{Name: one.Name, UID: one.UID, Reason: v1alpha1.ReasonNotAsked, Message: "it came before anybody was asked: say it again when you are"})
+			out = append(out, Answer{Name: one.Name, UID: one.UID, Reason: v1alpha1.ReasonNotAsked, Message: "it was given before Weir asked: approve again when the gate is waiting"})
 		}
 	}
 	for _, one := range a.all {
@@ -251,10 +251,10 @@ func (a *Approvals) answer(one *v1alpha1.Approval, after *v1alpha1.ReleaseStatus
 		if after.Stage == v1alpha1.StageProgressing {
 			return Answer{}, false
 		}
-		return no(v1alpha1.ReasonNotAsked, "only a release that walks its steps can be promoted")
+		return no(v1alpha1.ReasonNotAsked, "only a release that has steps left can be promoted")
 	default:
 		if after.Stage == v1alpha1.StageAdopting {
-			return no(v1alpha1.ReasonNotAsked, "the release is past the point of return: revert the template instead")
+			return no(v1alpha1.ReasonNotAsked, "the release is past the point of no return: revert the template instead")
 		}
 		return no(v1alpha1.ReasonNotAsked, "the release is over already")
 	}
@@ -269,7 +269,7 @@ func (a *Approvals) answerGate(one *v1alpha1.Approval, after *v1alpha1.ReleaseSt
 	case g == nil:
 		return no(v1alpha1.ReasonNotAsked, "no step has a gate of this name")
 	case before.Stage != v1alpha1.StageProgressing:
-		return no(v1alpha1.ReasonNotAsked, "the release does not walk its steps any more")
+		return no(v1alpha1.ReasonNotAsked, "the release has no steps left")
 	case !isAsked(g, one.Spec.Approver.Username):
 		return no(v1alpha1.ReasonNotAsked, "the gate does not name this Channel")
 	case one.Spec.Action == v1alpha1.ActionReject && step < before.StepIndex:

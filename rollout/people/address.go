@@ -16,9 +16,9 @@ func ParseURL(address string) (*url.URL, error) {
 	parsed, err := url.Parse(strings.TrimSpace(address))
 	switch {
 	case err != nil || parsed.Host == "":
-		return nil, &Refusal{Reason: "InvalidURL", Message: "key " + URLKey + " of the Secret is no URL: copy that of the webhook, https://..."}
+		return nil, &Refusal{Reason: "InvalidURL", Message: "key " + URLKey + " of the Secret is not a URL: set it to the webhook's URL, https://..."}
 	case parsed.Scheme != "https" && (parsed.Scheme != "http" || !InCluster(parsed.Hostname())):
-		return nil, &Refusal{Reason: "InvalidURL", Message: fmt.Sprintf("the URL to %s must begin with https: http is for Services of the cluster, such as chat.tools.svc", parsed.Hostname())}
+		return nil, &Refusal{Reason: "InvalidURL", Message: fmt.Sprintf("the URL to %s must begin with https: http is allowed only for Services in the cluster, such as chat.tools.svc", parsed.Hostname())}
 	}
 	return parsed, nil
 }

@@ -121,7 +121,7 @@ func (a *Answerer) answer(ctx context.Context, press Press, by Member, why strin
 // whoIs finds who has pressed, or says why nobody.
 func (a *Answerer) whoIs(ctx context.Context, press Press, by Member) (user *v1alpha1.SlackUser, say string, err error) {
 	if press.Cluster != a.Cluster {
-		return nil, fmt.Sprintf("This message is about cluster %s, and the press came to cluster %s: two clusters share one Slack app. Give each its own.", press.Cluster, a.Cluster), nil
+		return nil, fmt.Sprintf("This message is about cluster %s, but Slack sent your press to cluster %s: two clusters share one Slack app. Create one app per cluster.", press.Cluster, a.Cluster), nil
 	}
 	channel := &v1alpha1.Channel{}
 	if err := a.Cached.Get(ctx, client.ObjectKey{Name: press.Channel}, channel); err != nil {
@@ -204,7 +204,7 @@ func create(ctx context.Context, writer client.Writer, live client.Reader, appro
 	same := there.Spec
 	same.Reason = approval.Spec.Reason
 	if !equality.Semantic.DeepEqual(same, approval.Spec) {
-		return fmt.Errorf("approval %s is there, and says something else: delete it", approval.Name)
+		return fmt.Errorf("approval %s already exists with a different decision: delete it", approval.Name)
 	}
 	return nil
 }
@@ -241,7 +241,7 @@ func ParsePress(value string) (Press, error) {
 	decoder.DisallowUnknownFields()
 	err := decoder.Decode(&press)
 	if _, known := explain.KindNamed(press.key().Kind); err != nil || !known || press.Channel == "" {
-		return Press{}, errors.New("this is no button of Weir")
+		return Press{}, errors.New("the button is not from Weir")
 	}
 	return press, nil
 }

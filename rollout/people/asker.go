@@ -194,7 +194,7 @@ func (a *Asker) open(ctx context.Context, name, namespace string) (System, error
 		return nil, fmt.Errorf("cannot read Channel %q: %w", name, err)
 	}
 	if channel.Spec.Type != v1alpha1.ChannelWebhook {
-		return nil, &Refusal{Reason: "NoSystem", Message: fmt.Sprintf("it is of type %s: name one of type %s in channelRef", channel.Spec.Type, v1alpha1.ChannelWebhook)}
+		return nil, &Refusal{Reason: "NoSystem", Message: fmt.Sprintf("it is of type %s: channelRef needs a Channel of type %s", channel.Spec.Type, v1alpha1.ChannelWebhook)}
 	}
 	admits, err := admission(ctx, a.Cached, channel)
 	if err != nil {
@@ -231,7 +231,7 @@ func (a *Asker) complain(ctx context.Context, state *asked, r *explain.Subject, 
 		state.since = a.Now()
 	}
 	log.FromContext(ctx).Info("A question has no clear answer", "channel", channel, "kind", r.Kind, "rollout", r.Namespace+"/"+r.Name, "gate", gate, "failures", state.failures)
-	note := fmt.Sprintf("Gate %s has had no clear answer of Channel %s%s: %s", gate, channel, words.Since(state.since), why)
+	note := fmt.Sprintf("Gate %s has had no clear answer from Channel %s%s: %s", gate, channel, words.Since(state.since), why)
 	return a.note(ctx, state, r, corev1.EventTypeWarning, "NoClearAnswer", note)
 }
 

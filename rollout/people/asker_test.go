@@ -187,7 +187,7 @@ func TestAskerComplains(t *testing.T) {
 			t.Errorf("question %d came after %s, want %s", i, h.board.asked[i], want[i]*time.Second)
 		}
 	}
-	note := "Gate cab has had no clear answer of Channel board since 2026-03-04T12:00:00Z: board.tools.svc answers 500"
+	note := "Gate cab has had no clear answer from Channel board since 2026-03-04T12:00:00Z: board.tools.svc answers 500"
 	expect(t, "One Event says it.", []string{note}, h.notes())
 	h.work(20 * time.Minute)
 	expect(t, "It is repeated before the API server forgets it.", []string{note, note}, h.notes())
@@ -205,7 +205,7 @@ func TestAskerComplains(t *testing.T) {
 func TestAskerCannotAsk(t *testing.T) {
 	for channel, want := range map[string]string{
 		"nobody":  "there is no such Channel: create it, or correct channelRef",
-		"chat":    "it is of type Slack: name one of type Webhook in channelRef",
+		"chat":    "it is of type Slack: channelRef needs a Channel of type Webhook",
 		"others":  "its namespaceSelector does not select namespace shop",
 		"keyless": `Secret "gone" does not exist in namespace "weir-system": create it, or correct spec.webhook.secretRef`,
 	} {

@@ -58,7 +58,7 @@ func TestCards(t *testing.T) {
 		o.work(time.Minute)
 		return slices.Clone(b.lines)
 	}
-	expect(t, "The greeting has a button to try.", []string{"new card 1: Weir in cluster prod-eu reports releases here. 0 of 1 Rollouts wait for a person. [Test]"}, work(nil))
+	expect(t, "The greeting has a button to try.", []string{"new card 1: Weir in cluster prod-eu reports releases here. 0 of 1 rollouts are waiting for a person. [Test]"}, work(nil))
 	expect(t, "A release has one card.", []string{"new card 2: prod-eu: shop/pay has started release 7 [Abort...]"},
 		work(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing)))
 	expect(t, "A question is a message of its own.", []string{

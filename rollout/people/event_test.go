@@ -27,7 +27,7 @@ func (f *feed) Tell(_ context.Context, event *Event) error {
 func TestFeed(t *testing.T) {
 	o := newOffice(t, rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle))
 	o.outlet = &feed{chat: o.chat, ids: map[string]string{}}
-	expect(t, "It is greeted by a text.", []string{"Weir in cluster prod-eu reports releases here. 0 of 1 Rollouts wait for a person."}, o.work(time.Minute))
+	expect(t, "It is greeted by a text.", []string{"Weir in cluster prod-eu reports releases here. 0 of 1 rollouts are waiting for a person."}, o.work(time.Minute))
 	o.becomes(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
 	o.chat.err = &Refusal{Reason: "Refused"}
 	expect(t, "What is refused is sent again.", []string{"release.started shop/pay ", "release.started shop/pay "}, o.work(minPause+time.Second))

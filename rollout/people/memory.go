@@ -35,7 +35,7 @@ func recall(ctx context.Context, live client.Reader, namespace string, channel *
 	stored := &corev1.ConfigMap{}
 	key := client.ObjectKey{Namespace: namespace, Name: "weir-channel-" + channel.Name}
 	if err := live.Get(ctx, key, stored); client.IgnoreNotFound(err) != nil {
-		return memory{}, fmt.Errorf("cannot read what Channel %q was told: %w", channel.Name, err)
+		return memory{}, fmt.Errorf("cannot read the message history of Channel %q: %w", channel.Name, err)
 	}
 	owner := metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Channel", Name: channel.Name, UID: channel.UID}
 	if len(stored.OwnerReferences) != 1 || stored.OwnerReferences[0] != owner {
@@ -75,7 +75,7 @@ func (m memory) keep(uid types.UID, t *told) error {
 	}
 	text, err := json.Marshal(t)
 	if err != nil {
-		return fmt.Errorf("cannot write what was told of Rollout %s: %w", uid, err)
+		return fmt.Errorf("cannot encode the message history of %s: %w", uid, err)
 	}
 	m.Data[string(uid)] = string(text)
 	return nil
@@ -103,7 +103,7 @@ func (m memory) store(ctx context.Context, writer client.Writer) error {
 		err = writer.Create(ctx, m.ConfigMap)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot store what was told in ConfigMap %q: %w", m.Name, err)
+		return fmt.Errorf("cannot store the message history in ConfigMap %q: %w", m.Name, err)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func message(cluster string, r *explain.Subject, n news, now time.Time) string {
 func greeting(cluster string, rollouts []reported) string {
 	text := fmt.Sprintf("Weir in cluster %s reports releases here.", cluster)
 	if len(rollouts) == 0 {
-		return text + " There is no Rollout to report yet."
+		return text + " There is nothing to report yet."
 	}
 	waiting := 0
 	for _, r := range rollouts {
@@ -44,7 +44,7 @@ func greeting(cluster string, rollouts []reported) string {
 			waiting++
 		}
 	}
-	return text + fmt.Sprintf(" %d of %d Rollouts wait for a person.", waiting, len(rollouts))
+	return text + fmt.Sprintf(" %d of %d rollouts are waiting for a person.", waiting, len(rollouts))
 }
 
 // waits says whether a release waits for somebody to act.

@@ -186,7 +186,7 @@ func (s *Sender) send(ctx context.Context, l *line, channel *v1alpha1.Channel, n
 	if channel.Spec.Type == v1alpha1.ChannelWebhook {
 		taker = "system"
 	}
-	return s.report(ctx, channel, metav1.ConditionTrue, "Sent", "The "+taker+" took the newest message.")
+	return s.report(ctx, channel, metav1.ConditionTrue, "Sent", "The "+taker+" accepted the last message.")
 }
 
 // open makes the outlet, or makes sure that the Secret still says the same.

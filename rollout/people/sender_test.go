@@ -130,7 +130,7 @@ func TestSender(t *testing.T) {
 		rolloutIn("old", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, failed),
 	)
 	expect(t, "A new Channel is greeted, and told what waits for people.", []string{
-		"Weir in cluster prod-eu reports releases here. 1 of 3 Rollouts wait for a person.",
+		"Weir in cluster prod-eu reports releases here. 1 of 3 rollouts are waiting for a person.",
 		"prod-eu: shop/cart waits for approval leads",
 	}, o.work(time.Hour))
 	if ready := o.ready(); ready == nil || ready.Status != metav1.ConditionTrue {
@@ -145,7 +145,7 @@ func TestSender(t *testing.T) {
 	expect(t, "It is promoted.", []string{"prod-eu: shop/pay has promoted release 7"}, o.work(time.Hour))
 
 	o.chat.url = "two"
-	expect(t, "Another chat is greeted.", []string{"Weir in cluster prod-eu reports releases here. 1 of 3 Rollouts wait for a person."}, o.work(2*time.Minute))
+	expect(t, "Another chat is greeted.", []string{"Weir in cluster prod-eu reports releases here. 1 of 3 rollouts are waiting for a person."}, o.work(2*time.Minute))
 }
 
 // TestSenderPace: people first read what needs them, and a chat gets a message a second.
@@ -206,7 +206,7 @@ func TestSenderWithoutSecret(t *testing.T) {
 	if err := o.Create(t.Context(), secret); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, "The chat is greeted.", []string{"Weir in cluster prod-eu reports releases here. There is no Rollout to report yet."}, o.work(2*time.Minute))
+	expect(t, "The chat is greeted.", []string{"Weir in cluster prod-eu reports releases here. There is nothing to report yet."}, o.work(2*time.Minute))
 }
 
 func TestReach(t *testing.T) {

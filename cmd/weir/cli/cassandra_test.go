@@ -60,12 +60,12 @@ c-r2-0 has received nothing from c-r1-0.
 Gates:
   Waiting  Approval next
 
-What was found:
+Checks:
   - Warn drain-hook: StatefulSet c has no preStop hook.
 
-What would change that:
-  - To let the release go on, run: kubectl weir approve wcr/shop -n shop next
-  - To take back the nodes of this datacenter that are new, run: kubectl weir abort wcr/shop -n shop
+Next steps:
+  - To continue the release, run: kubectl weir approve wcr/shop -n shop next
+  - To roll back the updated nodes of this datacenter, run: kubectl weir abort wcr/shop -n shop
 `
 	if diff := cmp.Diff(want, ringText(&e)); diff != "" {
 		t.Errorf("the explanation: -want, +got:\n%s", diff)

@@ -280,10 +280,10 @@ func TestList(t *testing.T) {
 	ring.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonBlocked}}
 	v := visit(t, bad, waiting("pay"), rolloutIn("search", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing), ring,
 		rolloutIn("web", v1alpha1.ReasonStable, v1alpha1.StageIdle))
-	inOrder(t, v.reads("/"), "(2) Weir prod-eu", "namespace shop", "alice", "2 of 5 need a person.", "Need a person", "shop/orders", "is Blocked",
+	inOrder(t, v.reads("/"), "(2) Weir prod-eu", "namespace shop", "alice", "2 of 5 need a person.", "Need a person", "shop/orders", "cannot release: Blocked",
 		"shop/pay", "waits for approval sre-leads, 0 of 1", "web 1.4.2 to 1.5.0", "Approve sre-leads",
 		"Rolled back", "shop/cart", "has rolled back release 7", "Under way", "shop/search", "Show 1 that is stable")
-	inOrder(t, v.reads("/?stable=show"), "shop/search", "Stable", "shop/web", "Hide those that are stable")
+	inOrder(t, v.reads("/?stable=show"), "shop/search", "Stable", "shop/web", "Hide stable releases")
 	if found := v.reads("/?filter=we"); !strings.Contains(found, "shop/web") || strings.Contains(found, "shop/pay") {
 		t.Errorf("the filter finds\n%s", found)
 	}
@@ -315,8 +315,8 @@ func TestRelease(t *testing.T) {
 	v := visit(t, r)
 	text := v.reads(payPage)
 	e := explain.New(r, time.Now())
-	want := []string{"Release 7: web 1.4.2 to 1.5.0", e.Standing(), e.Message, "Approve sre-leads", "Reject sre-leads...", "Abort...", "The release is rolled back."}
-	want = append(want, explain.SharesTitle, "accepted by the data plane", "nothing yet", explain.GatesTitle, "Waiting", "What would change that")
+	want := []string{"Release 7: web 1.4.2 to 1.5.0", e.Standing(), e.Message, "Approve sre-leads", "Reject sre-leads...", "Abort...", "Weir rolls the release back."}
+	want = append(want, explain.SharesTitle, "accepted by the data plane", "nothing yet", explain.GatesTitle, "Waiting", "Next steps")
 	want = append(want, e.Next...)
 	inOrder(t, text, append(want, "History", "Approved by", "Promoted", "bob")...)
 	// The policy of the page forbids these.
@@ -378,8 +378,8 @@ func TestDecide(t *testing.T) {
 		status int
 		want   string
 	}{
-		"OldPage":    {"a newer release is another one", approve, map[string]string{"release": "6", "revision": "w6"}, http.StatusConflict, "your page showed release 6 (revision w6), and the newest is release 7"},
-		"NewRollout": {"so is one of a Rollout that was made anew", approve, map[string]string{"uid": "other"}, http.StatusConflict, "look at it, and decide again"},
+		"OldPage":    {"a newer release is another one", approve, map[string]string{"release": "6", "revision": "w6"}, http.StatusConflict, "your page showed release 6 (revision w6), but the latest is release 7"},
+		"NewRollout": {"so is one of a Rollout that was made anew", approve, map[string]string{"uid": "other"}, http.StatusConflict, "Review it and decide again"},
 		"NoGate":     {"what would have no effect is not recorded", approve, map[string]string{"gate": "none"}, http.StatusConflict, "has no approval gate named"},
 		"NoRollout":  {"what is gone is said", approve, map[string]string{"name": "none"}, http.StatusNotFound, "there is no such release"},
 		"NoKind":     {"a kind that is none has no decisions", approve, map[string]string{"kind": "Pod"}, http.StatusBadRequest, "there is no kind"},

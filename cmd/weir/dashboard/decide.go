@@ -75,7 +75,7 @@ func decisionOf(form url.Values, s *subject) (v1alpha1.ApprovalSpec, error) {
 		return v1alpha1.ApprovalSpec{}, fmt.Errorf("%q is not the number of a release", form.Get("release"))
 	}
 	if form.Get("uid") != string(s.UID) || release != s.Release.Number || form.Get("revision") != s.Revision {
-		return v1alpha1.ApprovalSpec{}, fmt.Errorf("your page showed release %d (revision %s), and the newest is release %d (revision %s): look at it, and decide again",
+		return v1alpha1.ApprovalSpec{}, fmt.Errorf("your page showed release %d (revision %s), but the latest is release %d (revision %s). Review it and decide again",
 			release, form.Get("revision"), s.Release.Number, s.Revision)
 	}
 	action, gate := v1alpha1.ApprovalAction(form.Get("action")), form.Get("gate")

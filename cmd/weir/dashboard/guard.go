@@ -51,7 +51,7 @@ func secure(w http.ResponseWriter) {
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	secure(w)
 	if r.Host != g.host {
-		http.Error(w, "This page is at http://"+g.host+" and has no other address.", http.StatusMisdirectedRequest)
+		http.Error(w, "This page is available only at http://"+g.host+".", http.StatusMisdirectedRequest)
 		return
 	}
 	if key := r.URL.Query().Get("key"); key != "" && r.Method == http.MethodGet && g.fits(key) {
@@ -59,7 +59,7 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if cookie, err := r.Cookie(g.cookie()); err != nil || !g.fits(cookie.Value) {
-		http.Error(w, "Open the whole URL that 'kubectl weir dashboard' has printed: it contains the key to this page.", http.StatusForbidden)
+		http.Error(w, "Open the full URL that 'kubectl weir dashboard' printed. It contains the key to this page.", http.StatusForbidden)
 		return
 	}
 	g.next.ServeHTTP(w, r)

@@ -92,7 +92,7 @@ func sentence(waiting, all int) string {
 	case all == 0:
 		return "No releases to show."
 	case waiting == 0:
-		return "Nothing waits for a person."
+		return "No release needs a person."
 	case waiting == 1:
 		return fmt.Sprintf("1 of %d needs a person.", all)
 	}

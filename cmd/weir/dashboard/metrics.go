@@ -25,7 +25,7 @@ func (d *dashboard) metricsOf(ctx context.Context, r *v1alpha1.Rollout) *metrics
 	case !ok:
 		return nil
 	case len(known.Plots) == 0 && known.Problem == "":
-		return &metricsView{Note: "the metrics are being read"}
+		return &metricsView{Note: "loading metrics"}
 	}
 	return &metricsView{Plots: known.Plots, Note: known.Problem}
 }

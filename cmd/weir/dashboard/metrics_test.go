@@ -126,7 +126,7 @@ func TestPlots(t *testing.T) {
 		asked.Add(1)
 		samples(w, r)
 	}), measured("pay")...)
-	inOrder(t, v.reads(payPage), "Metrics since the release began", "The metrics are being read.", "What was seen", "8/742")
+	inOrder(t, v.reads(payPage), "Metrics since the release began", "Loading metrics.", "Evidence", "8/742")
 	await(t, "the plot", func() bool { return strings.Contains(v.reads(payPage), "<figure") })
 	before := asked.Load()
 	for range 50 {
@@ -161,7 +161,7 @@ func TestNoPlots(t *testing.T) {
 		lacks   string
 		want    []string
 	}{
-		"Slow":       {slow, measured("pay"), "", []string{"The metrics are being read."}},
+		"Slow":       {slow, measured("pay"), "", []string{"Loading metrics."}},
 		"Refuses":    {refuses, measured("pay"), "", []string{"503", advice}},
 		"NoRight":    {samples, measured("pay"), "get", []string{"You may not get services/proxy of prometheus:9090 in namespace monitoring", advice}},
 		"Elsewhere":  {samples, elsewhere, "", []string{"prometheus.example.com, which names no Service", advice}},
@@ -180,7 +180,7 @@ func TestNoPlots(t *testing.T) {
 				t.Errorf("the page took %s", took)
 			}
 			await(t, tc.want[0], func() bool { return strings.Contains(html.UnescapeString(v.reads(payPage)), tc.want[0]) })
-			inOrder(t, v.reads(payPage), append(tc.want, "What was seen", "8/742")...)
+			inOrder(t, v.reads(payPage), append(tc.want, "Evidence", "8/742")...)
 		})
 	}
 }

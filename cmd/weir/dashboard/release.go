@@ -158,7 +158,7 @@ func (d *dashboard) outcome(ctx context.Context, namespace, name string) string 
 	defer cancel()
 	a := &v1alpha1.Approval{}
 	if err := d.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, a); err != nil {
-		return "Your decision is recorded. What became of it cannot be read: " + err.Error()
+		return "Your decision is recorded, but the page cannot read its result: " + err.Error()
 	}
 	accepted := meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionAccepted)
 	return explain.Recorded(a) + ". " + explain.Outcome(accepted)

@@ -75,7 +75,7 @@ func (r releases) of(resource, namespace string) (found *kind) {
 func (r releases) outage() string {
 	for _, k := range r {
 		if since, err := k.trouble(); err != nil && !isRefusal(err) {
-			return fmt.Sprintf("Not up to date since %s: the API server does not answer as it should (%v).", since.Format(time.TimeOnly), err)
+			return fmt.Sprintf("Not up to date since %s: requests to the API server are failing (%v).", since.Format(time.TimeOnly), err)
 		}
 	}
 	return ""

@@ -54,7 +54,7 @@ func (p *wall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-p.seats }()
 		p.next.ServeHTTP(w, r)
 	default:
-		http.Error(w, "Too many people look at this page. Try again later.", http.StatusServiceUnavailable)
+		http.Error(w, "This page has too many visitors. Try again later.", http.StatusServiceUnavailable)
 	}
 }
 

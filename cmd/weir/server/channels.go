@@ -91,7 +91,7 @@ func opener(chats, apps *outside) func(*v1alpha1.Channel, *corev1.Secret) (peopl
 		}
 		address, ok := secret.Data[people.URLKey]
 		if !ok {
-			return nil, &people.Refusal{Reason: "NoURL", Message: fmt.Sprintf("Secret %q has neither a key %s with the URL of an incoming webhook nor a key %s with that of a Slack app", secret.Name, people.URLKey, slack.TokenKey)}
+			return nil, &people.Refusal{Reason: "NoURL", Message: fmt.Sprintf("Secret %q needs the key %s (for an incoming webhook) or the key %s (for a Slack app)", secret.Name, people.URLKey, slack.TokenKey)}
 		}
 		return slack.NewWebhook(chats.Client, string(address))
 	}

@@ -60,12 +60,12 @@ func Command() *cobra.Command {
 
 // bind declares the flags with their defaults.
 func (o *Options) bind(flags *pflag.FlagSet) {
-	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path of a kubeconfig; absent: $KUBECONFIG, else the cluster that it runs in")
-	flags.StringVar(&o.ClusterName, "cluster-name", "", "how messages call this cluster, such as prod-eu")
-	flags.StringSliceVar(&o.Namespaces, "namespace", nil, "namespaces whose Rollouts are reported, separated by commas; absent: all")
+	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path of a kubeconfig (default: $KUBECONFIG, or the in-cluster configuration)")
+	flags.StringVar(&o.ClusterName, "cluster-name", "", "name of this cluster in messages, such as prod-eu")
+	flags.StringSliceVar(&o.Namespaces, "namespace", nil, "namespaces whose Rollouts are reported, separated by commas (default: all)")
 	flags.StringVar(&o.Namespace, "own-namespace", cmp.Or(os.Getenv("POD_NAMESPACE"), "weir-system"),
-		"namespace of the lease, of the Secrets that Channels name, and of what they were told; absent: $POD_NAMESPACE")
-	flags.StringVar(&o.Proxy, "proxy", "", "URL of an HTTP proxy for what leaves the cluster, such as http://proxy.example.com:3128; absent: none")
+		"namespace of the server's Lease, Secrets and ConfigMaps; $POD_NAMESPACE sets the default")
+	flags.StringVar(&o.Proxy, "proxy", "", "URL of an HTTP proxy for requests that leave the cluster, such as http://proxy.example.com:3128")
 	flags.StringVar(&o.MetricsAddress, "metrics-bind-address", ":8080", "where the server's own metrics are served; 0 turns them off")
 	flags.StringVar(&o.HealthAddress, "health-probe-bind-address", ":8081", "where /healthz is served; 0 turns it off")
 	flags.StringVar(&o.PageAddress, "page-bind-address", "0", "where a web page shows releases to everybody who can reach it, such as :8082; 0 turns it off")
@@ -76,7 +76,7 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 // validate refuses values that cannot be meant.
 func (o *Options) validate() error {
 	if o.ClusterName == "" {
-		return errors.New("--cluster-name is empty: say how messages are to call this cluster")
+		return errors.New("--cluster-name is empty: set the name that messages use for this cluster")
 	}
 	if o.Namespace == "" {
 		return errors.New("--own-namespace is empty: name the namespace that the server runs in")

@@ -120,7 +120,7 @@ func (s *sockets) listen(ctx context.Context, name string) error {
 func keepListening(ctx context.Context, socket *slack.Socket) {
 	for pause := minListenPause; ctx.Err() == nil; pause = min(2*pause, maxListenPause) {
 		if err := socket.Listen(ctx); err != nil && ctx.Err() == nil {
-			log.FromContext(ctx).Info("Nobody hears the buttons of a Slack app", "secret", socket.Secret, "reason", err.Error(), "again", pause.String())
+			log.FromContext(ctx).Info("Cannot receive button presses from a Slack app", "secret", socket.Secret, "reason", err.Error(), "again", pause.String())
 		}
 		select {
 		case <-ctx.Done():

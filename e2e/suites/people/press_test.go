@@ -71,7 +71,7 @@ func useApp(t *testing.T) {
 		return nil
 	})
 	chat.Invite(room)
-	reads(t, "reports releases here. There is no Rollout to report yet.\n[Test]")
+	reads(t, "reports releases here. There is nothing to report yet.\n[Test]")
 	connected(t)
 }
 

@@ -54,7 +54,7 @@ func TestSystems(t *testing.T) {
 	frozen, err := world.NewNamespace(t.Context(), "shop")
 	must(t, err)
 	release(t, frozen, "pay", string(example))
-	explained(t, frozen, "Gate change-board has had no clear answer of Channel change-board since 20", "cannot reach "+boardHost)
+	explained(t, frozen, "Gate change-board has had no clear answer from Channel change-board since 20", "cannot reach "+boardHost)
 	startReceiver(t)
 	free, err := world.NewNamespace(t.Context(), "lab")
 	must(t, err)
@@ -67,7 +67,7 @@ func TestSystems(t *testing.T) {
 	reads(t, "Reason: gate change-board was rejected by channel:change-board: stocktaking until Monday")
 
 	explained(t, odd, "Gate hang", "bad.tools.svc does not answer in time")
-	explained(t, odd, "Gate redirect", "follows no redirects")
+	explained(t, odd, "Gate redirect", "does not follow redirects")
 	explained(t, odd, "Gate error", "answers 500 Internal Server Error")
 	explained(t, odd, "Gate huge", "more than 64 KiB")
 	explained(t, odd, "Gate assent", `an unknown "answer"`)

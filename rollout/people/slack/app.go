@@ -41,8 +41,8 @@ const (
 var appRemedies = map[string]string{ //nolint:gosec // words of Slack, and no tokens
 	"not_in_channel":    "invite the app: type /invite @weir in the channel",
 	"channel_not_found": "correct spec.slack.channel, and if the channel is private, invite the app: type /invite @weir there",
-	"is_archived":       "the channel is archived: bring it back, or name another in spec.slack.channel",
-	"invalid_auth":      "the key token of the Secret is not the app's: copy the token that begins with xoxb- anew",
+	"is_archived":       "the channel is archived: unarchive it, or set another channel in spec.slack.channel",
+	"invalid_auth":      "the token in the Secret is not valid: copy the app's bot token (xoxb-...) again",
 	"account_inactive":  "the app was removed from the workspace: install it again, and copy its token into the Secret",
 	"token_revoked":     "the token was revoked: install the app again, and copy its token into the Secret",
 	"token_expired":     "Weir does not support token rotation: turn it off in the settings of the app",
@@ -64,9 +64,9 @@ func NewApp(client *http.Client, token, appToken string, spec v1alpha1.SlackChan
 	token = strings.TrimSpace(token)
 	switch {
 	case !strings.HasPrefix(token, "xoxb-"):
-		return nil, &people.Refusal{Reason: "InvalidToken", Message: "key " + TokenKey + " of the Secret is no token of a bot: copy the one that begins with xoxb-"}
+		return nil, &people.Refusal{Reason: "InvalidToken", Message: "key " + TokenKey + " of the Secret is not a bot token: copy the token that begins with xoxb-"}
 	case spec.Channel == "":
-		return nil, &people.Refusal{Reason: "NoChannel", Message: "spec.slack.channel is absent: a Slack app needs the ID of its channel, such as C0123ABCDEF"}
+		return nil, &people.Refusal{Reason: "NoChannel", Message: "spec.slack.channel is missing: a Slack app needs the ID of its channel, such as C0123ABCDEF"}
 	}
 	return &App{client: slack.New(token, slack.OptionHTTPClient(client)), spec: spec, token: token, isSilent: appToken == ""}, nil
 }
@@ -172,7 +172,7 @@ func refusalOf(err error) error {
 		return nil
 	}
 	if limited, ok := errors.AsType[*slack.RateLimitedError](err); ok {
-		return &people.Refusal{Reason: "TooManyRequests", Message: "Slack takes no more messages for " + limited.RetryAfter.String(), RetryAfter: limited.RetryAfter}
+		return &people.Refusal{Reason: "TooManyRequests", Message: "Slack's rate limit blocks messages for " + limited.RetryAfter.String(), RetryAfter: limited.RetryAfter}
 	}
 	if answer, ok := errors.AsType[slack.SlackErrorResponse](err); ok {
 		return &people.Refusal{Reason: "Refused", Message: fmt.Sprintf("Slack answers %s: %s", answer.Err, cmp.Or(appRemedies[answer.Err], "see Slack's documentation of that error"))}

@@ -120,7 +120,7 @@ func (l *listener) press(ctx context.Context, envelope string, callback *slack.I
 	}
 	_, err = l.api.PostEphemeralContext(ctx, channel, callback.User.ID, slack.MsgOptionText(people.Plain(say), false))
 	if err != nil {
-		log.FromContext(ctx).Info("Cannot answer who has pressed", "member", callback.User.ID, "reason", refusalOf(err).Error())
+		log.FromContext(ctx).Info("Cannot reply to the member who pressed a button", "member", callback.User.ID, "reason", refusalOf(err).Error())
 	}
 }
 
@@ -139,7 +139,7 @@ func (l *listener) read(callback *slack.InteractionCallback) (press people.Press
 	switch callback.Type {
 	case slack.InteractionTypeBlockActions:
 		if len(callback.ActionCallback.BlockActions) != 1 {
-			return press, "", "", errors.New("it is no single button")
+			return press, "", "", errors.New("it does not contain exactly one action")
 		}
 		press, err = people.ParsePress(callback.ActionCallback.BlockActions[0].Value)
 		return press, "", callback.Container.ChannelID, err //nolint:wrapcheck // it says all there is to say
@@ -170,7 +170,7 @@ func (l *listener) askWhy(ctx context.Context, callback *slack.InteractionCallba
 		Type: slack.VTModal, Title: text("Reject", maxTitle), Submit: text("Reject", maxTitle), Close: text("Cancel", maxTitle),
 		PrivateMetadata: callback.Container.ChannelID + " " + string(value),
 		Blocks: slack.Blocks{BlockSet: []slack.Block{
-			slack.NewInputBlock(ReasonID, text("Why is gate "+press.Gate+" of "+press.Rollout+" rejected?", maxSection), text("Those who made the change will read it.", maxConfirm), field),
+			slack.NewInputBlock(ReasonID, text("Why are you rejecting gate "+press.Gate+" of "+press.Rollout+"?", maxSection), text("The author of the change will see your reason.", maxConfirm), field),
 		}},
 	}
 	if _, err := l.api.OpenViewContext(ctx, callback.TriggerID, view); err != nil {
@@ -187,7 +187,7 @@ func ownHosts(proxy func(*http.Request) (*url.URL, error)) func(*http.Request) (
 	return func(request *http.Request) (*url.URL, error) {
 		host := request.URL.Hostname()
 		if host != "slack.com" && host != "slack-gov.com" && !strings.HasSuffix(host, ".slack.com") && !strings.HasSuffix(host, ".slack-gov.com") {
-			return nil, fmt.Errorf("%s is no host of Slack", host)
+			return nil, fmt.Errorf("%s is not a Slack host", host)
 		}
 		if proxy == nil {
 			return nil, nil

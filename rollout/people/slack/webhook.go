@@ -31,9 +31,9 @@ var word = regexp.MustCompile(`^[a-z_]{3,64}$`)
 var remedies = map[string]string{ //nolint:gosec // words of Slack, and no tokens
 	"no_service":          "the webhook was removed or disabled: create another, and put its URL into the Secret",
 	"no_team":             "the workspace does not exist: create a webhook in one that does, and put its URL into the Secret",
-	"invalid_token":       "the URL is not that of a webhook: copy it anew into the Secret",
-	"channel_not_found":   "the channel of the webhook was deleted: create a webhook for another, and put its URL into the Secret",
-	"channel_is_archived": "the channel of the webhook is archived: bring it back, or create a webhook for another",
+	"invalid_token":       "the webhook URL is not valid: copy it into the Secret again",
+	"channel_not_found":   "the channel of the webhook was deleted: create a webhook for another channel, and put its URL into the Secret",
+	"channel_is_archived": "the channel of the webhook is archived: unarchive it, or create a webhook for another channel",
 	"action_prohibited":   "the workspace does not allow this webhook to post: ask its administrators",
 }
 
@@ -97,9 +97,9 @@ func (w *Webhook) refusal(response *http.Response, answer string) error {
 			refusal.RetryAfter = time.Duration(seconds) * time.Second
 		}
 	case response.StatusCode/100 == 3:
-		refusal.Message += ": the URL leads elsewhere, and Weir follows no redirects: put the final one into the Secret"
+		refusal.Message += ": Weir does not follow redirects: put the final URL into the Secret"
 	case response.StatusCode/100 == 4:
-		refusal.Message += ": " + cmp.Or(remedies[answer], "see whether the URL in the Secret is that of an incoming webhook which takes {\"text\": ...}")
+		refusal.Message += ": " + cmp.Or(remedies[answer], "check that the URL in the Secret is an incoming webhook that accepts {\"text\": ...}")
 	}
 	return refusal
 }

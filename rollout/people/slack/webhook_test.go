@@ -42,8 +42,8 @@ func TestSend(t *testing.T) {
 		"Taken":    {reason: "an answer of 2xx is success", status: 200, body: "ok"},
 		"Removed":  {reason: "Slack's word is told, with a remedy", status: 404, body: "no_service", want: "answers 404 no_service: the webhook was removed"},
 		"Archived": {reason: "each has its own", status: 410, body: "channel_is_archived", want: "answers 410 channel_is_archived: the channel of the webhook is archived"},
-		"Foreign":  {reason: "what an unknown server says is not repeated", status: 403, body: "<html>token=abc</html>", want: "answers 403 Forbidden: see whether the URL"},
-		"Redirect": {reason: "a redirect is not followed", status: 302, header: "Location: https://example.com/", want: "follows no redirects"},
+		"Foreign":  {reason: "what an unknown server says is not repeated", status: 403, body: "<html>token=abc</html>", want: "answers 403 Forbidden: check that the URL"},
+		"Redirect": {reason: "a redirect is not followed", status: 302, header: "Location: https://example.com/", want: "does not follow redirects"},
 		"Limit":    {reason: "Slack says how long to wait", status: 429, header: "Retry-After: 30", want: "answers 429 Too Many Requests", after: 30 * time.Second},
 		"Broken":   {reason: "a server may be broken", status: 500, body: "rollup_error", want: "answers 500 rollup_error"},
 	}
@@ -92,8 +92,8 @@ func TestNewWebhook(t *testing.T) {
 		"Service": {"a chat in the cluster may do without", "http://mattermost.chat.svc:8065/hooks/x", ""},
 		"Plain":   {"anybody between could read the password", "http://hooks.slack.com/services/T0/B0/x", "must begin with https"},
 		"Similar": {"a host outside may be called like a Service", "http://chat.svc.example.com/x", "must begin with https"},
-		"Empty":   {"an empty key is no URL", "", "is no URL"},
-		"Token":   {"nor is a token", "xoxb-1234", "is no URL"},
+		"Empty":   {"an empty key is no URL", "", "is not a URL"},
+		"Token":   {"nor is a token", "xoxb-1234", "is not a URL"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -43,7 +43,7 @@ func parseAnswer(body []byte) (people.Reply, error) {
 	reply := people.Reply{Action: action, Reason: printable(answer.Reason)}
 	if answer.RetryAfter != "" {
 		if reply.RetryAfter, err = time.ParseDuration(answer.RetryAfter); err != nil || reply.RetryAfter < 0 {
-			return people.Reply{}, unclear("a retryAfter that is no time such as 60s")
+			return people.Reply{}, unclear("a retryAfter that is not a duration such as 60s")
 		}
 	}
 	return reply, nil
@@ -51,7 +51,7 @@ func parseAnswer(body []byte) (people.Reply, error) {
 
 // unclear is the refusal of an answer. It does not repeat it, since that may be anything.
 func unclear(what string) error {
-	return &people.Refusal{Reason: "Unclear", Message: "it answers with " + what + `: expected is {"answer": "allow"}, "deny" or "wait"`}
+	return &people.Refusal{Reason: "Unclear", Message: "it answers with " + what + `: Weir expects {"answer": "allow"}, "deny" or "wait"`}
 }
 
 // printable is a text without what would move the cursor of a terminal.

@@ -33,8 +33,8 @@ func TestParseAnswer(t *testing.T) {
 		"Two":       {reason: "nor here", body: `{"answer": "allow"}{"answer": "deny"}`, err: "something else"},
 		"Page":      {reason: "a login page is no answer", body: `<html>allow</html>`, err: "something else"},
 		"Huge":      {reason: "nobody needs that much to say yes", body: `{"answer": "allow", "reason": "` + strings.Repeat("x", maxAnswer) + `"}`, err: "more than 64 KiB"},
-		"Later":     {reason: "a time has a unit", body: `{"answer": "wait", "retryAfter": "60"}`, err: "no time such as 60s"},
-		"Earlier":   {reason: "and is to come", body: `{"answer": "wait", "retryAfter": "-60s"}`, err: "no time such as 60s"},
+		"Later":     {reason: "a time has a unit", body: `{"answer": "wait", "retryAfter": "60"}`, err: "not a duration such as 60s"},
+		"Earlier":   {reason: "and is to come", body: `{"answer": "wait", "retryAfter": "-60s"}`, err: "not a duration such as 60s"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -63,7 +63,7 @@ func New(data map[string][]byte, clientFor func(roots *x509.CertPool) *http.Clie
 		}
 		signer, err := signerOf(string(data[key]))
 		if err != nil {
-			return nil, &people.Refusal{Reason: "InvalidSecret", Message: fmt.Sprintf("key %s of the Secret must be whsec_ and %d bytes or more in base64: make one by 'echo whsec_$(openssl rand -base64 32)'", key, minKey)}
+			return nil, &people.Refusal{Reason: "InvalidSecret", Message: fmt.Sprintf("key %s of the Secret must be whsec_ followed by at least %d bytes in base64: generate one with 'echo whsec_$(openssl rand -base64 32)'", key, minKey)}
 		}
 		h.keys = append(h.keys, signer)
 	}
@@ -175,9 +175,9 @@ func (h *Hook) refusal(response *http.Response) error {
 	message := fmt.Sprintf("%s answers %d %s", h.url.Hostname(), response.StatusCode, http.StatusText(response.StatusCode))
 	switch {
 	case response.StatusCode/100 == 3:
-		message += ": the URL leads elsewhere, and Weir follows no redirects: put the final one into the Secret"
+		message += ": Weir does not follow redirects: put the final URL into the Secret"
 	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:
-		message += ": see whether it has the same key as the Secret"
+		message += ": check that the receiver has the same key as the Secret"
 	}
 	return &people.Refusal{Reason: "Refused", Message: message}
 }

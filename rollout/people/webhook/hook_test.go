@@ -100,10 +100,10 @@ func TestAsk(t *testing.T) {
 		"Allow":   {"a clear answer", says(200, allow), ""},
 		"Created": {"another status may be that of a queue", says(201, allow), "answers 201 Created"},
 		"Error":   {"an error allows nothing, whatever it says", says(500, allow), "answers 500 Internal Server Error"},
-		"Key":     {"a wrong key is the usual mistake", says(401, ""), "see whether it has the same key"},
+		"Key":     {"a wrong key is the usual mistake", says(401, ""), "check that the receiver has the same key"},
 		"Redirect": {"a redirect is not followed", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/other", http.StatusTemporaryRedirect)
-		}, "follows no redirects"},
+		}, "does not follow redirects"},
 		"Huge":  {"2 MiB are no answer", says(200, strings.Repeat(" ", 2<<20)+allow), "more than 64 KiB"},
 		"Hangs": {"nobody waits for ever", func(http.ResponseWriter, *http.Request) { time.Sleep(2 * timeout) }, "does not answer in time"},
 		"HangsInAnswer": {"nor for the end of an answer", func(w http.ResponseWriter, _ *http.Request) {
@@ -178,7 +178,7 @@ func TestNew(t *testing.T) {
 		"Plain":    {"answers are not signed, so http is for the cluster", secret(map[string]string{people.URLKey: "http://board.example.com/"}), "must begin with https"},
 		"NoKey":    {"whoever asks has to sign", map[string][]byte{people.URLKey: []byte("https://board.example.com/")}, "key secret of the Secret must be whsec_"},
 		"Password": {"a word is no key", secret(map[string]string{SecretKey: "hunter2!"}), "key secret of the Secret must be whsec_"},
-		"Short":    {"a short key can be guessed", secret(map[string]string{SecretKey: "whsec_YWJj"}), "24 bytes or more"},
+		"Short":    {"a short key can be guessed", secret(map[string]string{SecretKey: "whsec_YWJj"}), "at least 24 bytes"},
 		"OldKey":   {"the old key is a key, too", secret(map[string]string{PreviousSecretKey: ""}), "key previousSecret of the Secret"},
 		"CA":       {"a certificate has a form", secret(map[string]string{CAKey: "MIIB"}), "-----BEGIN CERTIFICATE-----"},
 	}

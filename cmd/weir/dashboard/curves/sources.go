@@ -77,7 +77,7 @@ func (s *sources) advise(err error) error {
 	if s.Prometheus != nil {
 		return err
 	}
-	return fmt.Errorf("%w. If you reach Prometheus in another way, start the page with --prometheus URL", err)
+	return fmt.Errorf("%w. If you can reach Prometheus directly, start the page with --prometheus URL", err)
 }
 
 // service of the cluster, as the proxy of the API server names it.
@@ -124,7 +124,7 @@ func (s *sources) may(ctx context.Context, to service) error {
 		Namespace: to.namespace, Verb: "get", Version: "v1", Resource: "services", Subresource: "proxy", Name: to.name,
 	})
 	if err == nil && !may {
-		err = fmt.Errorf("you may not get services/proxy of %s in namespace %s, through which the page asks Prometheus", to.name, to.namespace)
+		err = fmt.Errorf("you may not get services/proxy of %s in namespace %s, which the page needs to query Prometheus", to.name, to.namespace)
 	}
 	return err
 }

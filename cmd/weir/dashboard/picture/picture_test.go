@@ -125,7 +125,7 @@ func TestPlot(t *testing.T) {
 	if got := p.Lines[2].Path; strings.Count(got, "L") != 1 {
 		t.Errorf("a limit that stays the same is the line %s", got)
 	}
-	if got := Of(curveOf(judge.Errors, 0.01, window(0, 0, 0, 0)), time.UTC); got.Missing != "nothing was counted yet" {
+	if got := Of(curveOf(judge.Errors, 0.01, window(0, 0, 0, 0)), time.UTC); got.Missing != "no data yet" {
 		t.Errorf("without events it says %q", got.Missing)
 	}
 	levels := Of(curveOf(judge.Levels, 5, window(3, 1, 0, 0)), time.UTC)

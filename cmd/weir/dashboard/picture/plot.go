@@ -51,7 +51,7 @@ func Of(c *evaluate.Curve, zone *time.Location) Plot {
 	points := pointsOf(c)
 	if len(points) == 0 {
 		if p.Missing == "" {
-			p.Missing = "nothing was counted yet"
+			p.Missing = "no data yet"
 		}
 		return p
 	}
