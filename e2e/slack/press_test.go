@@ -80,7 +80,7 @@ func TestPresses(t *testing.T) {
 	c := cluster(t)
 	socket := connect(t, s, &people.Answerer{Cluster: "prod", Cached: c, Live: c, Writer: c, Count: func(string) {}})
 	sender := &people.Sender{
-		Cluster: "prod", Kinds: explain.Kinds(), Cached: c, Live: c, Writer: c, Namespace: "weir-system", Count: func(string, string) {}, Now: time.Now,
+		Cluster: "prod", Kinds: explain.Kinds(), Buttons: socket.Faults, Cached: c, Live: c, Writer: c, Namespace: "weir-system", Count: func(string, string) {}, Now: time.Now,
 		Open: func(channel *v1alpha1.Channel, _ *corev1.Secret) (people.Outlet, error) {
 			return client.NewApp(socket.Client, BotToken, SocketToken, *channel.Spec.Slack)
 		},

@@ -47,7 +47,7 @@ func connect(t *testing.T, s *Slack, answerer *people.Answerer) *client.Socket {
 	trust := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	socket := &client.Socket{
 		Client: &http.Client{Transport: &http.Transport{DialContext: dial, TLSClientConfig: trust}}, Dial: dial, TLS: trust,
-		Token: BotToken, AppToken: SocketToken, Secret: "app", Answerer: answerer,
+		Token: BotToken, AppToken: SocketToken, Secret: "app", Faults: &people.ButtonFaults{}, Answerer: answerer,
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)

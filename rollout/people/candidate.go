@@ -84,6 +84,9 @@ func (c *candidate) send(ctx context.Context, outlet Outlet, now time.Time) (*to
 	case known.Card == "":
 		name, err := board.Post(ctx, *card)
 		known.Card, known.Shows = name, card.fingerprint()
+		if c.isMessage() {
+			return &known, err //nolint:wrapcheck // The reply follows, with the mentions and the command.
+		}
 		return c.after(known), err
 	case known.Shows != card.fingerprint():
 		// Before people are told: they find the buttons there.

@@ -84,3 +84,12 @@ func TestCardAfterRevert(t *testing.T) {
 	expect(t, "It names the failed version.", []string{"prod-eu: shop/pay has rolled back release 7", "Release 7: revision bad.", "Reason: errors"},
 		append([]string{card.Headline}, card.Lines...))
 }
+
+// A card that begins with a question still gets the reply that mentions people.
+func TestFirstCardAsks(t *testing.T) {
+	o := newOffice(t, rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")))
+	b := &board{chat: chat{url: "app"}}
+	o.outlet = b
+	o.work(time.Minute)
+	expect(t, "It follows the greeting and the card.", []string{"below card 2: prod-eu: shop/pay waits for approval leads"}, b.lines[2:])
+}

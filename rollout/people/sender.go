@@ -54,6 +54,8 @@ type Sender struct {
 	// Count counts messages by what became of them.
 	Count func(channel, result string)
 	Now   func() time.Time
+	// Buttons is written by those who listen for presses.
+	Buttons *ButtonFaults
 
 	mutex sync.Mutex
 	lines map[string]*line
@@ -168,7 +170,12 @@ func (s *Sender) pass(ctx context.Context, l *line, channel *v1alpha1.Channel) (
 			return next.keep(best.UID, t)
 		})
 	}
-	return later, s.keep(ctx, l, next)
+	// Buttons break and recover between messages. A message that failed stays in the status.
+	if ready := meta.FindStatusCondition(channel.Status.Conditions, v1alpha1.ConditionReady); ready != nil && l.failures == 0 &&
+		(ready.Status == metav1.ConditionTrue || ready.Reason == reasonButtonsFail) {
+		err = s.reportDelivery(ctx, channel)
+	}
+	return later, errors.Join(err, s.keep(ctx, l, next))
 }
 
 // send a message, and store that it was sent: in this order, since to hear twice of a
@@ -181,6 +188,14 @@ func (s *Sender) send(ctx context.Context, l *line, channel *v1alpha1.Channel, n
 	s.Count(channel.Name, "Sent")
 	if err := s.keep(ctx, l, next); err != nil {
 		return err
+	}
+	return s.reportDelivery(ctx, channel)
+}
+
+// reportDelivery writes the status of a Channel whose last message was delivered.
+func (s *Sender) reportDelivery(ctx context.Context, channel *v1alpha1.Channel) error {
+	if fault := s.Buttons.of(channel.Spec.SecretName()); fault != "" {
+		return s.report(ctx, channel, metav1.ConditionFalse, reasonButtonsFail, "Messages are delivered, but buttons do not work: "+fault)
 	}
 	taker := "chat"
 	if channel.Spec.Type == v1alpha1.ChannelWebhook {

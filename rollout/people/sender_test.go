@@ -71,7 +71,7 @@ func newOffice(t *testing.T, objects ...client.Object) *office {
 // restart makes a new sender, as after the death of the process.
 func (o *office) restart() {
 	o.sender = &Sender{
-		Cluster: "prod-eu", Kinds: explain.Kinds(), Cached: o, Live: o, Writer: o, Namespace: "weir-system",
+		Cluster: "prod-eu", Kinds: explain.Kinds(), Buttons: &ButtonFaults{}, Cached: o, Live: o, Writer: o, Namespace: "weir-system",
 		Open:  func(*v1alpha1.Channel, *corev1.Secret) (Outlet, error) { return o.outlet, nil },
 		Count: func(string, string) {},
 		Now:   func() time.Time { return o.now },
@@ -176,6 +176,18 @@ func TestSenderOutage(t *testing.T) {
 	expect(t, "The newest state is told soon.", []string{"prod-eu: shop/pay waits for approval leads"}, o.work(maxPause+messagePace))
 	if ready := o.ready(); ready.Status != metav1.ConditionTrue {
 		t.Errorf("the Channel does not say that messages arrive again: %v", ready)
+	}
+}
+
+// A Channel shows that its buttons have stopped working, and that they work again, without a message.
+func TestSenderShowsButtonFaults(t *testing.T) {
+	o := newOffice(t)
+	o.work(time.Minute)
+	for _, step := range [][2]string{{"invalid_auth", reasonButtonsFail}, {"", "Sent"}} {
+		o.sender.Buttons.Set("slack", step[0])
+		if o.work(time.Minute); o.ready().Reason != step[1] {
+			t.Errorf("with the fault %q the Channel says %v", step[0], o.ready())
+		}
 	}
 }
 

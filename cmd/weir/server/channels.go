@@ -28,7 +28,7 @@ import (
 const channelsAtOnce, questionsAtOnce = 32, 64
 
 // addSender adds what tells Channels of releases.
-func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error), counts *telemetry.Server, options Options) error {
+func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Channel, *corev1.Secret) (people.Outlet, error), faults *people.ButtonFaults, counts *telemetry.Server, options Options) error {
 	sender := &people.Sender{
 		Cluster:   options.ClusterName,
 		Kinds:     kinds,
@@ -37,6 +37,7 @@ func addSender(mgr manager.Manager, kinds []explain.Kind, open func(*v1alpha1.Ch
 		Writer:    mgr.GetClient(),
 		Namespace: options.Namespace,
 		Open:      open,
+		Buttons:   faults,
 		Count:     counts.Message,
 		Now:       time.Now,
 	}
@@ -98,10 +99,10 @@ func opener(chats, apps *outside) func(*v1alpha1.Channel, *corev1.Secret) (peopl
 }
 
 // addSockets adds what hears the presses of buttons.
-func addSockets(mgr manager.Manager, apps *outside, counts *telemetry.Server, options Options) error {
+func addSockets(mgr manager.Manager, apps *outside, faults *people.ButtonFaults, counts *telemetry.Server, options Options) error {
 	err := mgr.Add(&sockets{
 		cached: mgr.GetCache(), live: mgr.GetAPIReader(), namespace: options.Namespace, open: map[string]*openSocket{},
-		socket: slack.Socket{Client: apps.Client, Dial: apps.dial, Proxy: apps.proxy, Answerer: &people.Answerer{
+		socket: slack.Socket{Client: apps.Client, Dial: apps.dial, Proxy: apps.proxy, Faults: faults, Answerer: &people.Answerer{
 			Cluster: options.ClusterName, Cached: mgr.GetCache(), Live: mgr.GetAPIReader(), Writer: mgr.GetClient(),
 			Count: counts.Answer,
 		}},

@@ -27,6 +27,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/telemetry"
+	"github.com/weir-dev/weir/rollout/people"
 )
 
 const (
@@ -103,13 +104,14 @@ func live(ctx context.Context, config *rest.Config, counts *telemetry.Server, op
 	if err != nil {
 		return err
 	}
-	if err := addSender(mgr, kinds, opener(chats, apps), counts, options); err != nil {
+	faults := &people.ButtonFaults{}
+	if err := addSender(mgr, kinds, opener(chats, apps), faults, counts, options); err != nil {
 		return err
 	}
 	if err := addAsker(mgr, kinds, chats, counts, options); err != nil {
 		return err
 	}
-	if err := addSockets(mgr, apps, counts, options); err != nil {
+	if err := addSockets(mgr, apps, faults, counts, options); err != nil {
 		return err
 	}
 	if err := addPage(ctx, mgr, options); err != nil {

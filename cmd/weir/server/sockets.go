@@ -71,10 +71,9 @@ func (s *sockets) sync(ctx context.Context) error {
 			names = append(names, c.SecretRef.Name)
 		}
 	}
-	for name, open := range s.open {
+	for name := range s.open {
 		if !slices.Contains(names, name) {
-			open.end()
-			delete(s.open, name)
+			s.hangUp(name)
 		}
 	}
 	for _, name := range names {
@@ -101,8 +100,7 @@ func (s *sockets) listen(ctx context.Context, name string) error {
 		return nil
 	}
 	if open != nil {
-		open.end()
-		delete(s.open, name)
+		s.hangUp(name)
 	}
 	if token == "" || appToken == "" {
 		return nil // The sender says in the status what is missing.
@@ -113,6 +111,13 @@ func (s *sockets) listen(ctx context.Context, name string) error {
 	socket.Token, socket.AppToken, socket.Secret = token, appToken, name
 	go keepListening(ctx, &socket)
 	return nil
+}
+
+// hangUp ends the connection of a Secret, and forgets what was wrong with it.
+func (s *sockets) hangUp(name string) {
+	s.open[name].end()
+	delete(s.open, name)
+	s.socket.Faults.Set(name, "")
 }
 
 // keepListening opens the connection again whenever it has ended for good: the app may have

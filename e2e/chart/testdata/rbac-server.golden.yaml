@@ -75,6 +75,7 @@ rules:
   - weir.dev
   resources:
   - rollouts
+  - cassandrarollouts
   verbs:
   - list
   - watch

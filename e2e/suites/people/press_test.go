@@ -167,6 +167,28 @@ func TestButtons(t *testing.T) {
 	}
 }
 
+// TestBadAppToken: the greeting arrives, and the Channel says why its button will not work.
+func TestBadAppToken(t *testing.T) {
+	const other = "C0000002"
+	chat.Invite(other)
+	kubectl(t, harness.Admin, "-n", chart.Namespace, "create", "secret", "generic", "typo", "--from-literal=token="+slack.BotToken, "--from-literal=appToken=xapp-wrong")
+	channel := &v1alpha1.Channel{ObjectMeta: metav1.ObjectMeta{Name: "typo"}, Spec: v1alpha1.ChannelSpec{
+		Type: v1alpha1.ChannelSlack, Slack: &v1alpha1.SlackChannel{SecretRef: v1alpha1.SecretReference{Name: "typo"}, Channel: other},
+	}}
+	must(t, world.Admin.Create(t.Context(), channel))
+	harness.Eventually(t, patience, "the Channel to name the token", func(ctx context.Context) error {
+		// A new annotation saves the minute until the server's next look.
+		if err := harness.Edit(ctx, world.Admin, channel, func(c *v1alpha1.Channel) { c.Annotations = map[string]string{"at": time.Now().Format(time.TimeOnly)} }); err != nil {
+			return err
+		}
+		if ready := meta.FindStatusCondition(channel.Status.Conditions, v1alpha1.ConditionReady); ready == nil || !strings.Contains(ready.Message, "key appToken") {
+			return fmt.Errorf("it says %v", ready)
+		}
+		return nil
+	})
+	must(t, world.Admin.Delete(t.Context(), channel))
+}
+
 // offers waits until a message has a button, and gives what that sends.
 func offers(t *testing.T, message, label string) string {
 	t.Helper()

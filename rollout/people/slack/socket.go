@@ -40,6 +40,8 @@ type Socket struct {
 	// Token and AppToken are those of the app, and Secret is where they are from.
 	Token, AppToken, Secret string
 	Answerer                *people.Answerer
+	// Faults is told whether presses arrive.
+	Faults *people.ButtonFaults
 }
 
 // listener is one connection with what it knows of its app.
@@ -52,10 +54,24 @@ type listener struct {
 
 // Listen answers presses until the context ends or the tokens are of no use.
 func (s *Socket) Listen(ctx context.Context) error {
+	err := s.listen(ctx)
+	if err != nil && ctx.Err() == nil {
+		s.noteFailure(err)
+	}
+	return refusalOf(err)
+}
+
+// noteFailure records why there is no connection.
+func (s *Socket) noteFailure(err error) {
+	s.Faults.Set(s.Secret, fmt.Sprintf("cannot connect to Slack (%s). Check that key %s of the Secret is an app-level token (xapp-...) with the scope connections:write, and that the server can reach *.slack.com",
+		people.WithoutURL(err), AppTokenKey))
+}
+
+func (s *Socket) listen(ctx context.Context) error {
 	api := slack.New(strings.TrimSpace(s.Token), slack.OptionAppLevelToken(strings.TrimSpace(s.AppToken)), slack.OptionHTTPClient(s.Client))
 	self, err := api.AuthTestContext(ctx)
 	if err != nil {
-		return refusalOf(err)
+		return fmt.Errorf("cannot check the bot token: %w", err)
 	}
 	l := &listener{Socket: s, api: api, team: self.TeamID, socket: socketmode.New(api, socketmode.OptionDialer(&websocket.Dialer{
 		NetDialContext: s.Dial, TLSClientConfig: s.TLS, Proxy: ownHosts(s.Proxy), HandshakeTimeout: handshakeTimeout,
@@ -63,7 +79,7 @@ func (s *Socket) Listen(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go l.handle(ctx)
-	return refusalOf(l.socket.RunContext(ctx)) // It ends with an error only.
+	return l.socket.RunContext(ctx) //nolint:wrapcheck // Listen says what to do.
 }
 
 // handle takes presses from the socket, each in a goroutine: one that waits for the API
@@ -75,7 +91,11 @@ func (l *listener) handle(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case event := <-l.socket.Events:
+			if event.Type == socketmode.EventTypeConnected {
+				l.Faults.Set(l.Secret, "")
+			}
 			if failure, ok := event.Data.(*slack.ConnectionErrorEvent); ok {
+				l.noteFailure(failure.ErrorObj)
 				log.FromContext(ctx).Info("Cannot connect to Slack for presses", "reason", refusalOf(failure.ErrorObj).Error(), "again", failure.Backoff.String())
 			}
 			callback, ok := event.Data.(slack.InteractionCallback)
@@ -99,6 +119,9 @@ func (l *listener) press(ctx context.Context, envelope string, callback *slack.I
 		l.Answerer.Count(people.PressRefused)
 		log.FromContext(ctx).Info("A press was refused", "member", callback.User.ID, "reason", err.Error())
 		return // Slack says to who pressed that it did not work.
+	}
+	if press.Cluster != l.Answerer.Cluster {
+		l.Faults.Set(l.Secret, "another cluster uses the same Slack app, so presses get lost. Create one app per cluster, then restart the server")
 	}
 	if callback.Type == slack.InteractionTypeBlockActions && asksWhy(press) {
 		if err := l.askWhy(ctx, callback, press); err == nil {
