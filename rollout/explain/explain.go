@@ -92,10 +92,15 @@ func change(release *v1alpha1.ReleaseStatus) string {
 	if release.ChangeRef != "" {
 		parts = append(parts, "change "+release.ChangeRef)
 	}
-	if release.ChangeAuthor != "" {
-		parts = append(parts, "by "+release.ChangeAuthor)
+	if by := author(release); by != "" {
+		parts = append(parts, "by "+by)
 	}
 	return strings.Join(parts, ", ")
+}
+
+// author is the user who is named as the author, or else the one who wrote the template.
+func author(release *v1alpha1.ReleaseStatus) string {
+	return cmp.Or(release.ChangeAuthor, release.ChangedBy)
 }
 
 // Gates are those that the release waits at: in a rollback, none.

@@ -115,6 +115,9 @@ func SubjectOf(o runtime.Object) *Subject {
 // Change names what the latest release changes, and who made the change.
 func (s *Subject) Change() string { return change(s.Release) }
 
+// Author returns who made the change, if that is known.
+func (s *Subject) Author() string { return author(s.Release) }
+
 // Approval finds a gate in the spec. It returns nil for one that Weir has added by itself.
 func (s *Subject) Approval(gate string) *v1alpha1.ApprovalGate {
 	if i := slices.IndexFunc(s.Approvals, func(a *v1alpha1.ApprovalGate) bool { return a.Name == gate }); i >= 0 {

@@ -27,9 +27,10 @@ func (c *candidate) known() told {
 	return c.before.of(c.Release.Number)
 }
 
-// isReplaced says whether there is still the card of an older release.
+// isReplaced reports whether the card of an older release may still have buttons.
 func (c *candidate) isReplaced() bool {
-	return c.before != nil && c.before.Card != "" && c.before.Release != c.Release.Number
+	return c.before != nil && c.before.Card != "" && c.before.Release != c.Release.Number &&
+		!slices.Contains(c.before.Told, string(v1alpha1.EventPromoted))
 }
 
 // isDue says whether there is something to send.
@@ -117,7 +118,7 @@ func (c *candidate) edited(known told) *told {
 // audience of the news: who answers questions, and who made the change that has failed.
 func (c *candidate) audience() Audience {
 	if c.tell.event == v1alpha1.EventRolledBack {
-		return Audience{Username: c.Release.ChangeAuthor}
+		return Audience{Username: c.Author()}
 	}
 	return Audience{Asked: c.tell.asks()}
 }

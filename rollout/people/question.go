@@ -33,7 +33,7 @@ func factsOf(cluster string, r *explain.Subject) Facts {
 	release := r.Release
 	return Facts{
 		Cluster: cluster, Kind: r.Kind, Rollout: r.Namespace + "/" + r.Name, Release: release.Number,
-		Change: release.Change, ChangeRef: release.ChangeRef, ChangeAuthor: release.ChangeAuthor,
+		Change: release.Change, ChangeRef: release.ChangeRef, ChangeAuthor: r.Author(),
 		Step: release.Position, Weight: r.Weight, Datacenter: r.Datacenter, Updated: r.Updated,
 	}
 }

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 func TestImageChanges(t *testing.T) {
@@ -34,7 +35,7 @@ func TestImageChanges(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(tc.want, imageChanges(tc.from, tc.to)); diff != "" {
+			if diff := cmp.Diff(tc.want, template.ImageChanges(tc.from, tc.to)); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}
 		})

@@ -28,7 +28,8 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 )
 
-// datacenter is a StatefulSet with one pod, in which no Cassandra runs.
+// datacenter is a StatefulSet with one pod, in which no Cassandra runs. Like a node that drains,
+// it takes some seconds to stop: a rollback sets the revision of the next pod in that time.
 func datacenter(name string) string {
 	return fmt.Sprintf(`---
 apiVersion: apps/v1
@@ -39,8 +40,8 @@ spec:
   template:
     metadata: {labels: {dc: %[1]s}}
     spec:
-      terminationGracePeriodSeconds: 1
-      containers: [{name: cassandra, image: "cassandra:v1", command: [sleep, "3600"]}]
+      terminationGracePeriodSeconds: 5
+      containers: [{name: cassandra, image: "cassandra:v1", command: [sh, -c, "trap '' TERM; exec sleep 3600"]}]
 `, name)
 }
 

@@ -88,8 +88,7 @@ func TestRing(t *testing.T) {
 
 	offers(t, asks+"irreversible in us-1", "Approve irreversible")
 	reads(t, "big-oa")
-	must(t, chat.Forge(bob, first))
-	whispers(t, bob, "Your decision does not count: it names release 1")
+	must(t, chat.Forge(bob, first)) // The button of eu-1 must not count in us-1.
 	must(t, chat.Press(alice, asks, "Approve irreversible"))
 
 	harness.Eventually(t, patience, "the question in the chat without buttons", func(context.Context) error {

@@ -227,7 +227,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		Stamp: fence.StampOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
 		ChangedBy: set.Annotations[v1alpha1.ChangedByAnnotation], ChangeAuthor: set.Annotations[v1alpha1.ChangeAuthorAnnotation],
 		Major: taggedMajor(&set.Spec.Template.Spec), Unheld: unheld(&set.Spec.Template.Spec),
-		Change: v1alpha1.ReleaseChange{ChangeRef: set.Annotations[v1alpha1.ChangeRefAnnotation]},
+		Change: changeOf(set, pods),
 	}
 	for i := range pods {
 		pod := &pods[i]

@@ -1,0 +1,22 @@
+package sets
+
+import (
+	"strings"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// An injected sidecar is no change, and a long annotation must not make the status invalid.
+func TestChangeOf(t *testing.T) {
+	set := &appsv1.StatefulSet{Status: appsv1.StatefulSetStatus{UpdateRevision: "new"}}
+	set.Annotations = map[string]string{v1alpha1.ChangeRefAnnotation: strings.Repeat("x", 1000)}
+	set.Spec.Template.Spec.Containers = []corev1.Container{{Name: "db", Image: "cassandra:5.0.6"}}
+	pod := corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "db", Image: "cassandra:5.0.5"}, {Name: "mesh", Image: "proxy:1"}}}}
+	if got := changeOf(set, []corev1.Pod{pod}); got.Change != "db 5.0.5 to 5.0.6" || len(got.ChangeRef) != maxChangeRef {
+		t.Errorf("got %+v", got)
+	}
+}
