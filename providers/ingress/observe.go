@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -40,6 +41,16 @@ func (p *Provider) Observe(ctx context.Context, target providers.Target, live bo
 		}
 		if user := v.users[name]; user != nil {
 			v.addUser(&o, user)
+		}
+	}
+	mayBeTraefik := slices.ContainsFunc(reports, func(r Report) bool { return r.Verdict != Unchecked && r.Controller != NGINX })
+	if mayBeTraefik && o.Processed && !o.Exposes() && !target.Releasing {
+		terminating, err := hasTerminating(ctx, reader, target)
+		if err != nil {
+			return providers.Observation{}, err
+		}
+		if terminating {
+			o.Processed, o.Unannounced, o.Message = false, true, "canary pods are still terminating, and Traefik would use them"
 		}
 	}
 	o.LowestWeight = min(o.LowestWeight, o.Weight)

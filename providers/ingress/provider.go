@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	networkingv1 "k8s.io/api/networking/v1"
@@ -89,7 +90,8 @@ func (p *Provider) Raise(ctx context.Context, target providers.Target, weight in
 	})
 }
 
-// Restore implements providers.Router. It deletes the canary Ingresses.
+// Restore implements providers.Router. It deletes each canary Ingress once weight 0 is in force,
+// which may take another call: older versions of ingress-nginx keep the weight of a deleted one.
 func (p *Provider) Restore(ctx context.Context, target providers.Target, stamp int64, confirm providers.Confirm) error {
 	if p.Checker == nil {
 		return nil
@@ -98,7 +100,19 @@ func (p *Provider) Restore(ctx context.Context, target providers.Target, stamp i
 	if err != nil {
 		return err
 	}
-	return w.changeAll(ctx, func(string) (*networkingv1.Ingress, error) { return nil, nil })
+	return w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) {
+		canary := w.canaries[name]
+		if canary == nil {
+			return nil, nil
+		}
+		if closed := routing(0, nil); !maps.Equal(routingOf(canary), closed) {
+			return routed(canary, pathsOf(canary), closed, stamp), nil
+		}
+		if _, report := p.follow(ctx, &w.view, name); !report.InForce {
+			return canary, nil
+		}
+		return nil, nil
+	})
 }
 
 // Splits reports whether a Rollout, which may be gone, has a canary Ingress.

@@ -174,3 +174,15 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletedOnceWeightZeroIsInForce(t *testing.T) {
+	p, target := setUp(t)
+	must(t, p.Raise(t.Context(), target, v1alpha1.FullWeight, 1, nil))
+	for _, inForce := range []bool{false, true} {
+		p.Checker = fixedChecker{Verdict: Obeys, InForce: inForce}
+		must(t, p.Restore(t.Context(), target, 2, nil))
+		if o, err := p.Observe(t.Context(), target, true); err != nil || o.Exposes() || o.Split == inForce {
+			t.Errorf("in force %t: %+v, %v", inForce, o, err)
+		}
+	}
+}

@@ -46,7 +46,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(harness.Main(m, "ingress", []string{"--scrape-interval=1s", "--no-gateway"}, prepare)))
+	os.Exit(shown.Check(harness.Main(m, "ingress", []string{"--scrape-interval=1s"}, prepare)))
 }
 
 // values of the chart.

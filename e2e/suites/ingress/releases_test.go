@@ -55,7 +55,6 @@ func testWeights(t *testing.T) {
 	s.await("the promotion", stage.Promoted(1))
 	s.awaitNone(&networkingv1.IngressList{})
 	s.GivenBack(untyped(s.ingress()))
-	s.wantShare(users, 100, time.Now())
 	s.NoneFailed()
 }
 

@@ -45,10 +45,11 @@ type site struct {
 
 func open(t *testing.T, namespace, class string) *site {
 	t.Helper()
-	// On a busy machine Traefik takes many seconds to notice that a pod is terminating.
+	// This Traefik uses a terminating pod until it exits, and then loses requests, with or without
+	// Weir. So v1 drains for longer than a test lasts after a promotion.
 	options := stage.ShopOptions{Replicas: 1, Template: func(pod *corev1.PodTemplateSpec) {
-		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](30)
-		pod.Spec.Containers[0].Env = append(pod.Spec.Containers[0].Env, corev1.EnvVar{Name: "DRAIN", Value: "15s"})
+		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](90)
+		pod.Spec.Containers[0].Env = append(pod.Spec.Containers[0].Env, corev1.EnvVar{Name: "DRAIN", Value: "60s"})
 	}}
 	return &site{Scene: scene.Open(t, world, namespace, options), class: class, rate: 15, tolerance: 8}
 }
