@@ -27,8 +27,12 @@ watchNamespaces: []
 cassandra:
   enabled: true
   # Adds a ServiceAccount with which a Weir in another cluster can restart Cassandra nodes
-  # in this one (see docs/cassandra-regions.md). watchNamespaces limits its rights, too.
+  # in this one (see docs/cassandra-regions.md).
   remoteAccess: false
+  # The namespaces in which that ServiceAccount has rights. Required with remoteAccess.
+  remoteNamespaces: []
+  # Lets it connect to pods there, for a RemoteCluster with podAccess: PortForward.
+  remotePortForward: false
 
 # Set to true to allow smoke tests (see docs/smoke-tests.md). The controller can then
 # create Jobs, and so run pods as any ServiceAccount in its namespaces.

@@ -10,21 +10,23 @@ import (
 )
 
 // TestRemoteAccess: the ServiceAccount for another cluster is trusted only on request, and works
-// only in the watched namespaces.
+// only in the listed namespaces.
 func TestRemoteAccess(t *testing.T) {
+	if _, err := Render(map[string]any{"cassandra": map[string]any{"remoteAccess": true}}, modern); err == nil || !strings.Contains(err.Error(), "remoteNamespaces is empty") {
+		t.Errorf("without namespaces: %v", err)
+	}
 	for _, tc := range []struct {
 		enabled    bool
 		namespaces []any
 		want       []string
 	}{
 		{false, []any{}, nil},
-		{true, []any{}, []string{"ClusterRoleBinding /weir-remote", "ClusterRoleBinding /weir-remote-work"}},
 		{true, []any{"shop"}, []string{"ClusterRoleBinding /weir-remote", "RoleBinding shop/weir-remote-work"}},
 	} {
 		for _, cluster := range []Cluster{modern, {}} {
 			var bindings []string
 			trusted := false
-			for _, o := range mustRender(t, map[string]any{"cassandra": map[string]any{"remoteAccess": tc.enabled}, "watchNamespaces": tc.namespaces}, cluster) {
+			for _, o := range mustRender(t, map[string]any{"cassandra": map[string]any{"remoteAccess": tc.enabled, "remoteNamespaces": tc.namespaces}}, cluster) {
 				if strings.Contains(fmt.Sprint(o.Object["subjects"]), "weir-remote") {
 					bindings = append(bindings, o.GetKind()+" "+o.GetNamespace()+"/"+o.GetName())
 				}

@@ -87,3 +87,13 @@ func TestChecksReportProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestTwinInAnotherCluster(t *testing.T) {
+	w := newWorld(t, withRegion)
+	us := newWorld(t, func(r *v1alpha1.CassandraRollout) { r.UID, r.Finalizers = "twin", []string{v1alpha1.Finalizer} })
+	w.Sets.(*sets.Client).Regions = reachable{"us": us.api}
+	inputs, _ := w.pass(t, atRest)
+	if p := inputs[0].Problems; len(p) != 1 || !strings.Contains(p[0].Message, "Cluster us also has a CassandraRollout shop") {
+		t.Errorf("problems: %+v", p)
+	}
+}

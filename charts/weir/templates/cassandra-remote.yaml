@@ -32,12 +32,19 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
-  # For RemoteClusters with podAccess: PortForward.
+  # To notice a second owner of the same name.
+  - apiGroups: [weir.dev]
+    resources: [cassandrarollouts]
+    verbs: [get]
+  {{- if .Values.cassandra.remotePortForward }}
   - apiGroups: [""]
     resources: [pods/portforward]
     verbs: [get, create]
-{{- $everywhere := list "" }}
-{{- range $role, $namespaces := dict $name $everywhere (printf "%s-work" $name) (.Values.watchNamespaces | default $everywhere) }}
+  {{- end }}
+{{- if not .Values.cassandra.remoteNamespaces }}
+{{- fail "cassandra.remoteAccess is true, but cassandra.remoteNamespaces is empty: list the namespaces that run Cassandra" }}
+{{- end }}
+{{- range $role, $namespaces := dict $name (list "") (printf "%s-work" $name) .Values.cassandra.remoteNamespaces }}
 {{- range $namespaces }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

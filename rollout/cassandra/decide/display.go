@@ -88,6 +88,11 @@ func (d *decider) hasNews() bool {
 	if (d.waiting.Reason == WaitProblem || d.waiting.Reason == WaitNothing) && ready.Message != words.Clip(message, 4096) {
 		return true
 	}
+	// Network errors differ at each attempt, so a new cause counts only once a check has found it too.
+	if d.waiting.Reason == WaitRegion && ready.Message != words.Clip(message, 4096) &&
+		slices.ContainsFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Message == d.waiting.Message }) {
+		return true
+	}
 	return ready.Reason != reason || ready.Status != status || d.st.WaitingFor != words.Clip(d.waiting.Short, 128)
 }
 

@@ -179,6 +179,9 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 	}
 	st := d.permit()
 	st.Restarting = r
+	if updates(r) && len(st.Release.Formats) == 0 {
+		st.Release.Formats = d.in.Ring.Formats()
+	}
 	if updates(r) && st.Release.MajorVersion == 0 {
 		st.Release.MajorVersion, _ = d.in.Ring.Majors()
 	}

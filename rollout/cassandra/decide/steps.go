@@ -68,6 +68,13 @@ func (d *decider) pass(terms gate.Terms) bool {
 		d.awaitRing(o, o.Text())
 		return false
 	}
+	if v := d.verdict(); v != nil && v.Lone && v.Value == v1alpha1.VerdictFail && terms.Require != "" {
+		// A Rollout would try a second pod, but this step does not allow a second node.
+		d.await(WaitHeld, "a decision about the updated node", fmt.Sprintf(
+			"The only updated node is slightly worse than the others%s. It may just own busier data. Raise nodes in this step to compare a second node, or run %s or %s.",
+			words.Because(words.Headline(v.Message)), words.Command("promote", d.reference()), words.Command("abort", d.reference())))
+		return false
+	}
 	step := gate.Step{
 		Terms: terms, Now: d.in.Now, Since: d.st.Release.VerifiedAt.Time, Recorded: d.st.Release.Gates,
 		Rollout: d.reference(), Approvals: d.approvals, Verdict: d.verdict(),
@@ -128,21 +135,13 @@ func (d *decider) verdict() *gate.Verdict {
 	if v == nil || !IsAnalysed(&d.in.Rollout.Spec, d.st) || v.Release != r.Number || !v.StepStart.Equal(r.VerifiedAt.Time) {
 		return nil
 	}
-	if v.Lone {
-		// One node that is slightly worse may just own busier data. A Rollout would try a second
-		// pod, but the step does not allow a second node. So the step waits, and then people decide.
-		return &gate.Verdict{
-			Value: v1alpha1.VerdictInconclusive, Step: v1alpha1.VerdictInconclusive,
-			Reason: v.Reason, Message: v.Message, WindowEnd: v.WindowEnd, Metrics: v.Metrics,
-		}
-	}
 	return v
 }
 
 // heedVerdict stops a release whose analysis has failed, even while it is paused.
 func (d *decider) heedVerdict() {
 	v, spec := d.verdict(), &d.in.Rollout.Spec
-	if v == nil || v.Value != v1alpha1.VerdictFail || d.revision(d.st.Datacenter) != d.st.Release.Revision {
+	if v == nil || v.Value != v1alpha1.VerdictFail || v.Lone || d.revision(d.st.Datacenter) != d.st.Release.Revision {
 		return // With another revision, a newer template has arrived, which may be the fix.
 	}
 	message := "the analysis failed in " + d.st.Datacenter + words.Because(strings.TrimSuffix(v.Message, "."))

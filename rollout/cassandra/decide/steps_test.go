@@ -31,7 +31,11 @@ func TestWhichFailuresStopARelease(t *testing.T) {
 		in.Rollout.Status.Release.VerifiedAt = new(metav1.NewMicroTime(now))
 		in.Verdict = &gate.Verdict{Release: 1, StepStart: now, Value: v1alpha1.VerdictFail, Step: v1alpha1.VerdictFail}
 		tc.change(&in)
-		if r := cmp.Or(decide.Decide(in).Status, &in.Rollout.Status).Release; (r.Stage == v1alpha1.StageAborted) != tc.stops || (r.ReportedFailure != "") != tc.reported {
+		d := decide.Decide(in)
+		if held := d.Waiting.Reason == decide.WaitHeld; held != in.Verdict.Lone {
+			t.Errorf("%s: waits for %+v", name, d.Waiting)
+		}
+		if r := cmp.Or(d.Status, &in.Rollout.Status).Release; (r.Stage == v1alpha1.StageAborted) != tc.stops || (r.ReportedFailure != "") != tc.reported {
 			t.Errorf("%s: stage %s, reported %q", name, r.Stage, r.ReportedFailure)
 		}
 	}

@@ -205,7 +205,8 @@ func (d *decider) walk() {
 	for {
 		r := &d.st.Release
 		if r.StepIndex == atEntry {
-			if d.choose() == "" {
+			// A node without a pod is neither old nor new, so an earlier datacenter may not be done.
+			if d.choose() == "" || slices.ContainsFunc(d.nodes, func(n node) bool { return n.pod == nil && d.isEarlier(n.set.Datacenter) }) {
 				d.awaitPods()
 				return
 			}
@@ -282,9 +283,6 @@ func (d *decider) restartNext() {
 			}
 		}
 		d.permit()
-		if len(d.st.Release.Formats) == 0 {
-			d.st.Release.Formats = d.in.Ring.Formats()
-		}
 		d.remember(n.set).Partition = new(n.ordinal - n.set.First)
 		d.restart(n, v1alpha1.RestartUpdate, d.known(n.set).Revision, *gate.Second(d.in.Now))
 		return

@@ -14,7 +14,7 @@ import (
 )
 
 // grantAccess is the remedy for missing rights in another cluster.
-const grantAccess = "Install Weir's chart in that cluster with cassandra.remoteAccess=true, and use the token of the ServiceAccount that this adds."
+const grantAccess = "Install Weir's chart in that cluster with cassandra.remoteAccess=true and this namespace in cassandra.remoteNamespaces, and use the token of the ServiceAccount that this adds."
 
 // Inspection is what only the checks need to know.
 type Inspection struct {

@@ -13,6 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -124,8 +125,28 @@ func (c *Client) observeCluster(ctx context.Context, owner *v1alpha1.CassandraRo
 	if err := in.observeTasks(ctx, owner, &facts); err != nil {
 		return facts, err
 	}
+	if err := in.observeTwin(ctx, owner, &facts); err != nil {
+		return facts, err
+	}
 	err = in.observeLeft(ctx, owner, neighbour, &facts)
 	return facts, err
+}
+
+// observeTwin reports a CassandraRollout of the same name that another Weir runs in this cluster.
+// The label on a StatefulSet has only the name, so both would take it for their own.
+func (c *cluster) observeTwin(ctx context.Context, owner *v1alpha1.CassandraRollout, facts *Facts) error {
+	if c.remote == nil {
+		return nil
+	}
+	twin := &metav1.PartialObjectMetadata{}
+	twin.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(v1alpha1.KindCassandraRollout))
+	if err := c.live.Get(ctx, client.ObjectKeyFromObject(owner), twin); client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
+		return fmt.Errorf("cannot look for a CassandraRollout of the same name: %w", err)
+	}
+	if twin.UID != owner.UID && slices.Contains(twin.Finalizers, v1alpha1.Finalizer) {
+		facts.problem(v1alpha1.ReasonBlocked, "Cluster %s also has a CassandraRollout %s, and both could restart a node at once. Keep it in one cluster only.", c.name, owner.Name)
+	}
+	return nil
 }
 
 // locate adds how each pod is reached, and whether its machine is cordoned.

@@ -35,5 +35,6 @@
 // Kubernetes has no transaction over two objects, so a node may die, or a cut begin, between
 // the last poll and the write that takes another node down. What counts is what the nodes said.
 // Likewise, a pod that is lost while a neighbour gets its cure may return with the new template.
-// Both are counted, as "surprises" and "races".
+// Both are counted, as "surprises" and "races". K4, K6 and K7 do not cover a set whose
+// controller has forgotten the old template, until Weir has seen it held and with all its pods.
 package sim

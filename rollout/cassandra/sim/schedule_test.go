@@ -170,6 +170,9 @@ func TestSchedules(t *testing.T) {
 		r, w := run(total.Seed, None, true)
 		t.Fatalf("%s\nreproduce: WEIR_SIM_SEED=%d WEIR_SIM_SCHEDULES=1 go test ./rollout/cassandra/sim -run TestSchedules\n%s", r.Violations[0], r.Seed, w.Logged())
 	}
+	if races := total.Counts["races"]; races > 10+total.Counts["restarts"]/500 {
+		t.Errorf("%d held pods got a template by a race, which should be rare", races)
+	}
 	t.Logf("%d schedules in %s: %v", n, time.Since(begin).Round(time.Second), total.Counts)
 }
 
