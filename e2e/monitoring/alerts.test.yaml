@@ -64,7 +64,7 @@ tests:
             exp_annotations:
               summary: The release of shop/ring waits for approval.
               description: >-
-                It does not go on before somebody answers. To see who may do so and what the analysis found, run
+                It cannot continue until someone answers. To see who may do so and what the analysis found, run
                 `kubectl weir why wcr/ring -n shop`.
 
   - name: Nobody runs

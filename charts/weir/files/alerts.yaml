@@ -19,7 +19,7 @@ groups:
         annotations:
           summary: The release of {{ $labels.namespace }}/{{ $labels.rollout }} waits for approval.
           description: >-
-            It does not go on before somebody answers. To see who may do so and what the analysis found, run
+            It cannot continue until someone answers. To see who may do so and what the analysis found, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
 
       - alert: WeirReleaseRolledBack
@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: The release of {{ $labels.namespace }}/{{ $labels.rollout }} is held.
           description: >-
-            It does not go on by itself. To see what holds it and what would change that, run
+            It cannot continue by itself. To see what holds it and what would change that, run
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
 
       - alert: WeirCannotRelease
@@ -67,9 +67,9 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No controller of Weir works, or Prometheus does not scrape it.
+          summary: No Weir controller is active, or Prometheus does not scrape it.
           description: >-
-            Releases do not go on, and a bad version is not rolled back. Run
+            Releases do not advance, and a bad version is not rolled back. Run
             `kubectl get pods -A -l app.kubernetes.io/name=weir`. If the pods are ready, check that Prometheus scrapes them.
             To see where a release stands, run `kubectl weir why NAME -n NAMESPACE`.
 
@@ -82,9 +82,9 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Weir's controller {{ $labels.controller }} fails again and again.
+          summary: Weir's controller {{ $labels.controller }} keeps failing.
           description: >-
-            Some releases may not go on. The log names them:
+            Some releases may be stuck. The log names them:
             `kubectl logs -n {{ or $labels.namespace "weir-system" }} -l app.kubernetes.io/name=weir --since=15m --tail=-1 | grep ERROR`.
             To see where one of them stands, run `kubectl weir why NAME -n NAMESPACE`.
 
@@ -100,7 +100,7 @@ groups:
         annotations:
           summary: Weir's controller {{ $labels.controller }} does not keep up with its queue.
           description: >-
-            Releases go on late. Check whether the API server answers slowly, and whether the controller is at its CPU limit:
+            Releases are delayed. Check whether the API server answers slowly, and whether the controller is at its CPU limit:
             `kubectl top pods -n {{ or $labels.namespace "weir-system" }} -l app.kubernetes.io/name=weir`.
             To see where a release stands, run `kubectl weir why NAME -n NAMESPACE`.
 

@@ -14,12 +14,12 @@
     || self.spec.steps.all(s, duration(s.?gates.analysis.timeout.orValue('9999h')) > duration(self.spec.analysis.?warmUp.orValue('60s')))
   message: >-
     'metrics that compare versions cannot pass in a step whose gates.analysis.timeout is not longer than warmUp, which is '
-    + self.spec.analysis.?warmUp.orValue('60s') + ': new pods do not count until then, so give it some minutes more'
+    + self.spec.analysis.?warmUp.orValue('60s') + ': new pods do not count until then, so make the timeout a few minutes longer'
 - field: spec.steps
   rule: >-
     has(self.spec.analysis) || !has(self.spec.steps) || !self.spec.steps.exists(s, s.?gates.analysis.hasValue())
   message: >-
-    'gates.analysis has nothing to wait for: name metrics in spec.analysis, or leave it away'
+    'gates.analysis has nothing to wait for: name metrics in spec.analysis, or remove the gate'
 - field: spec.analysis.falseRollbackRate
   rule: >-
     !has(self.spec.analysis) || !has(self.spec.analysis.falseRollbackRate) || type(self.spec.analysis.falseRollbackRate) != string
