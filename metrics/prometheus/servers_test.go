@@ -158,3 +158,20 @@ func TestRateLimit(t *testing.T) {
 		})
 	}
 }
+
+// TestRateLimitOfOneNamespace: the others are still served.
+func TestRateLimitOfOneNamespace(t *testing.T) {
+	s := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.FormValue("query"), "greedy") {
+			w.WriteHeader(http.StatusTooManyRequests)
+			return
+		}
+		answers("matrix")(w, r)
+	})
+	for _, namespace := range []string{"greedy", "shop"} {
+		_, err := s.Values(t.Context(), namespace, "q", metrics.Looks{Start: noon, Step: time.Second, Count: 1})
+		if (err != nil) != (namespace == "greedy") {
+			t.Errorf("%s: got error %v", namespace, err)
+		}
+	}
+}

@@ -92,7 +92,7 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 			return nil, fmt.Errorf("spec.prometheus.httpConfigSecretRef: %w", err)
 		}
 	}
-	client, err := api.NewClient(api.Config{Address: spec.URL, RoundTripper: &backoff{next: &victoria{next: transport}}})
+	client, err := api.NewClient(api.Config{Address: spec.URL, RoundTripper: &backoff{next: &victoria{next: transport}, pauses: map[string]pause{}}})
 	if err != nil {
 		return nil, fmt.Errorf("spec.prometheus.url: %w", err)
 	}
@@ -368,7 +368,7 @@ func (s *Source) ask(ctx context.Context, namespace string, query func(context.C
 	defer s.gate.leave()
 	run, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	value, warnings, err := query(run)
+	value, warnings, err := query(context.WithValue(run, namespaceKey{}, namespace))
 	if err != nil {
 		return nil, s.translate(ctx, err)
 	}
