@@ -150,6 +150,8 @@ type Observation struct {
 	// Unannounced is true when no event will tell that this changes: what carries the
 	// routes was asked, and has to be asked again.
 	Unannounced bool
+	// NodePorts is true when the data plane may reach Services by their node ports.
+	NodePorts bool
 	// Processed is true when the data plane has taken note of every route as it
 	// is now, whatever it thinks of it, or is known to be gone: what a route sends
 	// nothing to any more gets nothing. Another rule's mistake leaves a route not accepted for as long

@@ -67,37 +67,44 @@ func (p policies) attached(ctx context.Context, target providers.Target, routes 
 	return nil
 }
 
-// check is an error when fewer of the policies apply to the canary's Service than to the stable one.
+// check is an error when a policy applies to a port of the stable Service, and none to that of the canary's.
 func (k policyKind) check(list []unstructured.Unstructured, pair providers.Pair) error {
-	var stableOnly []string
-	canaryOnly := 0
+	covered := map[string]bool{}
 	for _, policy := range list {
-		switch stable, canary := k.hasTarget(policy, pair.Stable), k.hasTarget(policy, pair.Canary); {
-		case stable && !canary:
-			stableOnly = append(stableOnly, policy.GetName())
-		case canary && !stable:
-			canaryOnly++
+		for _, port := range k.ports(policy, pair.Canary) {
+			covered[port] = true
 		}
 	}
-	if len(stableOnly) <= canaryOnly {
-		return nil
+	for _, policy := range list {
+		for _, port := range k.ports(policy, pair.Stable) {
+			if !covered[port] && !covered[allPorts] {
+				return &providers.UnsupportedError{
+					Object: k.kind + "/" + policy.GetName(), Field: "spec." + k.field,
+					Problem: fmt.Sprintf("is for Service %q and not for the canary's", pair.Stable),
+					Remedy:  fmt.Sprintf(k.remedy, pair.Canary),
+				}
+			}
+		}
 	}
-	return &providers.UnsupportedError{
-		Object: k.kind + "/" + stableOnly[0], Field: "spec." + k.field,
-		Problem: fmt.Sprintf("is for Service %q and not for the canary's", pair.Stable),
-		Remedy:  fmt.Sprintf(k.remedy, pair.Canary),
-	}
+	return nil
 }
 
-// hasTarget reports whether a policy applies to a Service, which is the default kind of a target.
-func (k policyKind) hasTarget(policy unstructured.Unstructured, service string) bool {
+// allPorts is the sectionName of a target that has none.
+const allPorts = ""
+
+// ports of a Service that a policy applies to. Service is the default kind of a target.
+func (k policyKind) ports(policy unstructured.Unstructured, service string) []string {
 	spec, _ := policy.Object["spec"].(map[string]any)
 	targets, isList := spec[k.field].([]any)
 	if !isList {
 		targets = []any{spec[k.field]}
 	}
-	return slices.ContainsFunc(targets, func(item any) bool {
-		target, _ := item.(map[string]any)
-		return readBackend(target, policy.GetNamespace()).Service == service
-	})
+	var ports []string
+	for _, item := range targets {
+		if target, _ := item.(map[string]any); readBackend(target, policy.GetNamespace()).Service == service {
+			port, _ := target["sectionName"].(string)
+			ports = append(ports, port)
+		}
+	}
+	return ports
 }

@@ -75,3 +75,16 @@ func TestAttachedPolicy(t *testing.T) {
 		})
 	}
 }
+
+// TestPolicyOfPort: a policy for another port of the canary does not stand in for a missing one.
+func TestPolicyOfPort(t *testing.T) {
+	policy := func(service, port string) *unstructured.Unstructured {
+		u := tlsPolicyFor("v1", service)
+		u.SetName(service)
+		u.Object["spec"].(map[string]any)["targetRefs"].([]any)[0].(map[string]any)["sectionName"] = port
+		return u
+	}
+	for port, refusal := range map[string]string{"https": "", allPorts: "", "admin": "BackendTLSPolicy/ledger:"} {
+		checkRaise(t, 500, refusal, simpleRoute("HTTPRoute", "ledger-http", "ledger"), policy("ledger", "https"), policy("ledger-canary", port))
+	}
+}

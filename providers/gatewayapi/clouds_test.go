@@ -60,3 +60,15 @@ func TestCloudPolicies(t *testing.T) {
 		})
 	}
 }
+
+// TestNodePorts: only the load balancers of AWS ask for node ports.
+func TestNodePorts(t *testing.T) {
+	target := ledger()
+	target.Routes = target.Routes[:1]
+	for controller, want := range map[string]bool{"gateway.k8s.aws/alb": true, "example.com/gateway": false} {
+		seen, err := alone(newCluster(t, servedBy(controller, 1))).Observe(t.Context(), target, true)
+		if err != nil || seen.NodePorts != want {
+			t.Errorf("%s: NodePorts is %t, error %v", controller, seen.NodePorts, err)
+		}
+	}
+}

@@ -136,5 +136,6 @@ func (d dialect) Status(ctx context.Context, object *unstructured.Unstructured, 
 	ok, message := r.accepted()
 	return split.Status{
 		Accepted: ok, Processed: r.processed() || r.unanswered() && d.parents.silence.over(object), Message: message, Carriers: r.carriers(),
+		NodePorts: isServedBy(object, awsController),
 	}
 }

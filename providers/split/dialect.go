@@ -127,7 +127,7 @@ type Refusal struct{ Field, Problem, Remedy string }
 
 // Status is what the data plane says of one route; see providers.Observation.
 type Status struct {
-	Accepted, Processed, Unannounced bool
+	Accepted, Processed, Unannounced, NodePorts bool
 	// Message says who has not accepted it and why, where that is so.
 	Message string
 	// Carriers are who carries the object; none while not all are known, or where the

@@ -22,6 +22,7 @@ type summary struct {
 func (s *summary) add(r *route, status Status) {
 	s.accept(status.Accepted, status.Message)
 	s.Unannounced = s.Unannounced || status.Unannounced
+	s.NodePorts = s.NodePorts || status.NodePorts
 	s.Processed = status.Processed && (s.routes == 0 || s.Processed)
 	s.stampOf(r.stamp())
 	s.routes++

@@ -146,7 +146,6 @@ func newPreview(users []*corev1.Service, rollout *v1alpha1.Rollout, name string)
 	service := newBackend(users[0], rollout, name, "")
 	service.Labels = map[string]string{v1alpha1.ManagedLabel: rollout.Name, v1alpha1.RolloutLabel: rollout.Name}
 	service.Annotations = nil
-	service.Spec.Type, service.Spec.ExternalTrafficPolicy = "", "" // It stays inside the cluster.
 	service.OwnerReferences = []metav1.OwnerReference{ownerOf(rollout)}
 	service.Spec.Ports = portsOf(users)
 	return service

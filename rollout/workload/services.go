@@ -174,6 +174,9 @@ func (c *Client) ensureBackend(ctx context.Context, basis Basis, effect decide.E
 		return err
 	}
 	want := newBackend(user, basis.Rollout, effect.Name, effect.Revision)
+	if err := openNodePorts(ctx, basis, user, want); err != nil {
+		return err
+	}
 	fit := s.fit(user, effect.Revision)
 	fit.put(want, fit)
 	basis.stamp(want)
@@ -202,6 +205,19 @@ func (c *Client) ensureBackend(ctx context.Context, basis Basis, effect decide.E
 	return c.patch(ctx, basis, before, have)
 }
 
+// openNodePorts makes the twin of a NodePort Service one as well, if the gateway needs that.
+// Otherwise an untested version must not be reachable from outside the cluster.
+func openNodePorts(ctx context.Context, basis Basis, user, twin *corev1.Service) error {
+	if user.Spec.Type != corev1.ServiceTypeNodePort || basis.Routes == nil {
+		return nil
+	}
+	routes, err := basis.Routes(ctx)
+	if routes.NodePorts {
+		twin.Spec.Type, twin.Spec.ExternalTrafficPolicy = user.Spec.Type, user.Spec.ExternalTrafficPolicy
+	}
+	return err
+}
+
 // userOf reads the user's Service of which name is the twin.
 func (c *Client) userOf(ctx context.Context, basis Basis, name string) (*corev1.Service, error) {
 	for _, user := range slices.Concat(basis.Services, basis.Beside) {
@@ -220,7 +236,7 @@ func (c *Client) userOf(ctx context.Context, basis Basis, name string) (*corev1.
 }
 
 // newBackend is the canary's twin of a user's Service: the same ports and ways
-// of delivery, never a load balancer, and of the pods those of one revision.
+// of delivery, inside the cluster only, and of the pods those of one revision.
 func newBackend(user *corev1.Service, rollout *v1alpha1.Rollout, name, revision string) *corev1.Service {
 	selector := withoutHash(user.Spec.Selector)
 	selector[HashLabel] = revision
@@ -256,9 +272,6 @@ func newBackend(user *corev1.Service, rollout *v1alpha1.Rollout, name, revision 
 	twin.Labels[v1alpha1.ManagedLabel] = rollout.Name
 	twin.Labels[v1alpha1.RolloutLabel] = rollout.Name
 	twin.Labels[v1alpha1.PinLabel] = revision
-	if user.Spec.Type == corev1.ServiceTypeNodePort { // Gateways outside the cluster reach it that way.
-		twin.Spec.Type, twin.Spec.ExternalTrafficPolicy = user.Spec.Type, user.Spec.ExternalTrafficPolicy
-	}
 	if user.Spec.ClusterIP == corev1.ClusterIPNone {
 		twin.Spec.ClusterIP = corev1.ClusterIPNone
 	}
