@@ -61,11 +61,13 @@ metadata:
     helm.sh/hook-weight: "1"
 spec:
   backoffLimit: 2
+  # Helm's default timeout. A pod that starts later must not apply CRDs after a failed upgrade.
+  activeDeadlineSeconds: 300
   template:
     metadata:
       # The sidecar of a mesh would keep the Job from completing.
       labels: {{- merge (dict "sidecar.istio.io/inject" "false") .Values.podLabels | toYaml | nindent 8 }}
-      annotations: {linkerd.io/inject: disabled}
+      annotations: {{- merge (dict "linkerd.io/inject" "disabled") .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ $name }}
       restartPolicy: Never
