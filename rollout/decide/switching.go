@@ -130,7 +130,7 @@ func (d *decider) switchedText() string {
 	switch weight, preview := AllowedWeight(d.st), d.st.Traffic.PreviewService; {
 	case weight == v1alpha1.FullWeight:
 		return "100% of the traffic (keeping " + words.Count(n, "old pod") + " for a rollback)"
-	case weight > 0:
+	case weight > 0 && slices.ContainsFunc(d.users, func(b Backend) bool { return !b.Beside && !b.Apart }):
 		return fmt.Sprintf("%d of %d pods", size, size+n)
 	case preview != "" && size > 0:
 		return "0% of the traffic (the new version answers at " + preview + ")"

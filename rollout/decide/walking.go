@@ -23,7 +23,9 @@ func (d *decider) planWalking() {
 		if d.st.Record.StandIn != "" {
 			d.watchStable()
 		}
-		d.ensurePinned()
+		if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.size() {
+			d.shrink(d.size()) // The step was edited to a lower weight, which the pods carry.
+		}
 		d.await(WaitPaused, "spec.paused to be false")
 		if len(d.in.Problems) > 0 {
 			d.await(WaitProblem, d.in.Problems[0].Message)

@@ -182,8 +182,11 @@ func (s *snapshot) pairs(names []string) []pair {
 		if user != nil && (s.made(user) || !s.inFront(user)) {
 			user = nil
 		}
+		// The status may still name a Service that has been removed from serviceRefs.
+		removed := switched(s.rollout) && !s.wanted(name)
+		gone = gone && !removed
 		if user != nil || gone || s.made(twin) {
-			out = append(out, pair{name: name, user: user, twin: twin, gone: gone})
+			out = append(out, pair{name: name, user: user, twin: twin, gone: gone, beside: removed})
 		}
 	}
 	return out

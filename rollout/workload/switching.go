@@ -67,6 +67,10 @@ func SwitchProblems(service *corev1.Service) []decide.Problem {
 		return []decide.Problem{slowBalancer(service.Name, "has externalTrafficPolicy Local")}
 	case service.Annotations[negStatus] != "":
 		return []decide.Problem{slowBalancer(service.Name, "has the annotation "+negStatus)}
+	case service.Spec.PublishNotReadyAddresses:
+		return []decide.Problem{unsupported(serviceRefsField,
+			"Service %q has publishNotReadyAddresses, so a switch would send traffic to pods that are not ready and hide peers from each other: name the Service that clients call instead",
+			service.Name)}
 	default:
 		return nil
 	}
