@@ -37,7 +37,7 @@ type appeal struct {
 	rest     *trial
 	required float64
 	charge   charge
-	// lone says that the canary had one pod when it failed.
+	// lone says that the canary was down to one pod while the appeal was pending.
 	lone   bool
 	buffer []Counts
 }
@@ -87,6 +87,8 @@ func (a *appeal) add(p Pair, whole *trial) {
 		a.ruling = upheld
 	case a.ruling == pending && a.charge.doubt >= acquittal:
 		a.ruling = cleared
+	case a.ruling == pending && len(a.serving) == 1:
+		a.lone = true
 	}
 }
 
@@ -101,7 +103,7 @@ func (a *appeal) accuse(whole *trial) {
 	if own.Bad <= worst.expected[q] {
 		return
 	}
-	a.ruling, a.lone = pending, len(a.serving) == 1
+	a.ruling = pending
 	// The stable version may have no bad events at all, and one of the other pods must not be fatal.
 	a.charge = charge{question: q, pod: own.Bad / own.Total, stable: max(worst.expected[q], own.Bad/farthest) / own.Total}
 	a.charge.weigh(a.others(q), whole.control)

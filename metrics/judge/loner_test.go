@@ -80,6 +80,20 @@ func TestAppeal(t *testing.T) {
 	}
 }
 
+// TestLastPodDuringAppeal: a failure stands when the pod that could have cleared it is gone.
+func TestLastPodDuringAppeal(t *testing.T) {
+	i, stable, worse := ordinary.Begin(), Counts{2, 2000}, Counts{4, 200}
+	for range 20 {
+		i.Add(ofPods(stable, worse, Counts{0, 1}))
+	}
+	if i.Verdict() != v1alpha1.VerdictNoFailure || !i.Suspected() {
+		t.Fatalf("beside a pod with few requests: got %s, suspected %t", i.Verdict(), i.Suspected())
+	}
+	if i.Add(ofPods(stable, worse)); !i.IsLone() {
+		t.Errorf("alone: got %s, want a lone failure", i.Verdict())
+	}
+}
+
 // TestRareErrorsOfAllPods: leaving out the worst pods does not hide errors that are so rare that
 // each window has them in few pods.
 func TestRareErrorsOfAllPods(t *testing.T) {

@@ -42,3 +42,14 @@ func (d *decider) awaitSecondPod() {
 		d.await(WaitAnalysis, "a second canary pod to clear the version by "+words.Clock(d.st.Release.SecondPodAt.Add(secondPodTime)))
 	}
 }
+
+// awaitVerdictOnPods is false while a release that has asked for a second pod has no verdict, after
+// a restart or without data. Its failure may still stand, though the gates passed before it. If stable is
+// down, users cannot wait for that.
+func (d *decider) awaitVerdictOnPods() bool {
+	a := d.in.Rollout.Spec.Analysis
+	if a == nil || a.Reports() || d.st.Release.StableDownSince != nil || d.verdict != nil && d.verdict.Value != v1alpha1.VerdictNoData {
+		return true
+	}
+	return d.await(WaitAnalysis, "metrics that show whether the second canary pod has cleared the version")
+}

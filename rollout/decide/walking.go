@@ -41,7 +41,7 @@ func (d *decider) planWalking() {
 	if !d.ensurePrepared() {
 		return
 	}
-	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && d.stage == v1alpha1.StageProgressing {
+	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && !d.deferred && d.stage == v1alpha1.StageProgressing {
 		d.promote("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
 	}
 	for d.stage.GoesUp() {
@@ -68,7 +68,7 @@ func (d *decider) planWalking() {
 			d.keepUp()
 			d.startJobs() // The API server may refuse them, and then the pass ends.
 			return
-		case !d.ensurePods() || !d.ensureSealed():
+		case d.st.Release.SecondPodAt != nil && !d.awaitVerdictOnPods(), !d.ensurePods() || !d.ensureSealed():
 			return
 		}
 		d.advance()

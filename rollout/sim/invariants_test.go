@@ -108,6 +108,12 @@ func (w *World) checkReported(p *process, old, now *v1alpha1.RolloutStatus) {
 // checkActs: H20, a failure that the core is shown ends the release in the same decision.
 func (w *World) checkActs(in *decide.Input, d *decide.Decision) {
 	v, st := in.Verdict, &in.Rollout.Status
+	advances := slices.ContainsFunc(d.Events, func(e decide.Event) bool { return e.Reason == "StepStarted" })
+	blind := v == nil || v.Value == v1alpha1.VerdictNoData
+	if advances && blind && walks(st) && enforced(&in.Rollout.Spec) && d.Status != nil && d.Status.Release.SecondPodAt != nil &&
+		st.Release.StableDownSince == nil && d.Status.Release.StableDownSince == nil {
+		w.violate("H20", "release %d advances without a verdict on its second pod", st.Release.Number)
+	}
 	if v == nil || v.Value != v1alpha1.VerdictFail || v.Release != st.Release.Number || v.Revision != st.Canary.Revision ||
 		!walks(st) || !enforced(&in.Rollout.Spec) || d.ReadLive || d.Waiting.Reason == decide.WaitNewerRead {
 		return
@@ -117,7 +123,7 @@ func (w *World) checkActs(in *decide.Input, d *decide.Decision) {
 		after = d.Status
 	}
 	if asked := after.Release.SecondPodAt; v.Lone && asked != nil && in.Now.Sub(asked.Time) < 10*time.Minute {
-		if slices.ContainsFunc(d.Events, func(e decide.Event) bool { return e.Reason == "StepStarted" }) {
+		if advances {
 			w.violate("H20", "release %d advances before a second pod has cleared it", st.Release.Number)
 		}
 		return

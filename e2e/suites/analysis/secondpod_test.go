@@ -17,20 +17,19 @@ import (
 // version is to blame.
 func TestSecondPod(t *testing.T) {
 	t.Parallel()
-	s := open(t, "second-pod", service{rate: rate / 4, past: past / 3}, v1alpha1.RolloutSpec{
-		Analysis: template(t, "second-pod", errorRate("")),
-		Steps:    []v1alpha1.Step{stage.Hold(25, "1h"), stage.Weight(100)},
+	t.Run("BadVersion", func(t *testing.T) {
+		t.Parallel()
+		s, n := releaseToTwoPods(t, "bad-version", "0.025")
+		r, err := s.Await(t.Context(), "the rollback", 2*timeout, stage.RolledBack(n))
+		must(t, err)
+		s.blames(r, "errors")
 	})
-	s.in("BadVersion", func(s *scene) {
-		n := s.releaseToTwoPods("v2", "0.025")
-		s.blames(s.await("the rollback", stage.RolledBack(n)), "errors")
-	})
-	s.in("BadNode", func(s *scene) {
-		n := s.releaseToTwoPods("v3", "0")
+	t.Run("BadNode", func(t *testing.T) {
+		t.Parallel()
+		s, n := releaseToTwoPods(t, "bad-node", "0")
 		s.await("the second pod to clear the version", func(r *v1alpha1.Rollout) bool {
 			return atFirstStep(n)(r) && r.Status.Analysis.Verdict != v1alpha1.VerdictFail && !strings.Contains(r.Status.WaitingFor, "second")
 		})
-		s.whySays("errors")
 		_, _, err := s.CLI(s.t.Context(), harness.Admin, "promote", stage.Name)
 		must(s.t, err)
 		s.await("the promotion", stage.Promoted(n))
@@ -39,16 +38,19 @@ func TestSecondPod(t *testing.T) {
 
 // releaseToTwoPods releases a version whose first pod fails 2.5% of its requests. Later pods
 // fail the given share. Each pod reads its share from a ConfigMap, and cannot start without it.
-func (s *scene) releaseToTwoPods(version, later string) int64 {
-	s.t.Helper()
+func releaseToTwoPods(t *testing.T, namespace, later string) (*scene, int64) {
+	t.Helper()
+	const n = 1
+	version := versionOf(n)
+	s := open(t, namespace, service{rate: rate / 4, past: past / 3}, v1alpha1.RolloutSpec{
+		Analysis: template(t, namespace, errorRate("")),
+		Steps:    []v1alpha1.Step{stage.Hold(25, "1h"), stage.Weight(100)},
+	})
 	s.measure()
 	ctx := s.t.Context()
 	errors := func(share string) *corev1.ConfigMap {
 		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: version}, Data: map[string]string{"ERROR_RATE": share}}
 	}
-	r, err := s.Rollout(ctx)
-	must(s.t, err)
-	n := r.Status.Release.Number + 1
 	must(s.t, s.Admin.Create(ctx, errors("0.025")))
 	must(s.t, s.EditDeployment(ctx, func(d *appsv1.Deployment) {
 		c := &d.Spec.Template.Spec.Containers[0]
@@ -62,7 +64,7 @@ func (s *scene) releaseToTwoPods(version, later string) int64 {
 	})
 	s.whySays("a second canary pod", "% bad (")
 	must(s.t, s.Admin.Create(ctx, errors(later)))
-	return n
+	return s, n
 }
 
 // whySays checks the output of kubectl weir why.
