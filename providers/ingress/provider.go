@@ -43,6 +43,11 @@ func (p *Provider) Lower(ctx context.Context, target providers.Target, weight in
 		return err
 	}
 	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) { return w.lowered(name, weight), nil })
+	var refusal apierrors.APIStatus
+	if weight == 0 && target.Extras == nil && errors.As(err, &refusal) {
+		// A rollback must not depend on the webhook of ingress-nginx, which sees no deletions.
+		err = w.changeAll(ctx, func(string) (*networkingv1.Ingress, error) { return nil, nil })
+	}
 	for _, ref := range target.Routes {
 		if w.users[canaryName(target.Owner, ref.Name)] == nil {
 			err = errors.Join(err, &providers.NotFoundError{Kind: Kind, Name: ref.Name})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	networkingv1 "k8s.io/api/networking/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -184,5 +185,22 @@ func TestDeletedOnceWeightZeroIsInForce(t *testing.T) {
 		if o, err := p.Observe(t.Context(), target, true); err != nil || o.Exposes() || o.Split == inForce {
 			t.Errorf("in force %t: %+v, %v", inForce, o, err)
 		}
+	}
+}
+
+// webhookDown refuses updates, as the API server does when it cannot reach a webhook.
+type webhookDown struct{ client.Client }
+
+func (webhookDown) Patch(context.Context, client.Object, client.Patch, ...client.PatchOption) error {
+	return apierrors.NewInternalError(errors.New("failed calling webhook"))
+}
+
+func TestRollbackWithoutWebhook(t *testing.T) {
+	p, target := setUp(t)
+	must(t, p.Raise(t.Context(), target, 2500, 1, nil))
+	p.Client = webhookDown{p.Client}
+	must(t, p.Lower(t.Context(), target, 0, 2))
+	if split, err := p.Splits(t.Context(), "shop", "web"); split || err != nil {
+		t.Errorf("split %t, %v", split, err)
 	}
 }

@@ -56,10 +56,16 @@ func TestPolicy(t *testing.T) {
 	}
 	adopted := canary.DeepCopy()
 	adopted.Name = user.Name
+	moved := canary.DeepCopy()
+	moved.Name = "weir-web-moved"
+	must(t, world.Admin.Create(t.Context(), moved))
+	moved.Spec.IngressClassName = ptr.To("alb")
 	must(t, create(func(*object) {}))
 	for name, err := range map[string]error{
 		"delete a user's": weir.Delete(t.Context(), user),
 		"adopt a user's":  weir.Patch(t.Context(), adopted, client.Merge),
+		"move its own":    weir.Patch(t.Context(), moved, client.Merge),
+		"TLS":             create(func(i *object) { i.Spec.TLS = []networkingv1.IngressTLS{{SecretName: "web"}} }),
 		"no label":        create(func(i *object) { i.Labels = nil }),
 		"no canary":       create(func(i *object) { delete(i.Annotations, canaryAnnotation) }),
 		"a weight":        create(func(i *object) { i.Annotations[canaryAnnotation+"-weight"] = "5" }),

@@ -91,9 +91,12 @@ func testWrongController(t *testing.T) {
 
 	started := replace(ignoring)
 	s.awaitUnsupported(advice)
-	first, _ := s.logUntil(users, time.Now().Add(time.Second)).First(started, func(r load.Response) bool { return r.Version != "" && r.DueAt().After(started) })
-	s.wantEnd("the first answer of Traefik 3.6", first.At, 10*time.Second)
 	s.awaitNone(&networkingv1.IngressList{})
+	deleted := time.Now()
+	first, _ := s.logUntil(users, time.Now().Add(time.Second)).First(started, func(r load.Response) bool { return r.Version != "" && r.DueAt().After(started) })
+	// Which of two Ingresses for one path this Traefik prefers differs from run to run.
+	t.Logf("the canary Ingress was gone %s after the first answer of Traefik 3.6", deleted.Sub(first.At).Round(time.Millisecond))
+	s.wantEnd("the first answer of Traefik 3.6", first.At, 10*time.Second)
 	s.Abort()
 }
 

@@ -72,8 +72,12 @@ func (c *Checker) Knows(class string) bool { return c.checks[class] != nil }
 
 // Follow implements ingress.Checker.
 func (c *Checker) Follow(ctx context.Context, class string, subject ingress.Subject) (report ingress.Report) {
-	for deadline := time.Now().Add(2 * patience); ; {
-		c.checks[class].update(func(l *ledger) { report = l.follow(subject, time.Now()) })
+	for {
+		var deadline time.Time
+		c.checks[class].update(func(l *ledger) {
+			report = l.follow(subject, time.Now())
+			deadline = l.since.Add(2 * patience)
+		})
 		// Without this wait every release would begin as Unsupported. A subject with a canary
 		// Ingress never waits, since its pass may have to lower the weight.
 		if report.Verdict != ingress.Unchecked || subject.State != "" || !subject.Releasing || time.Now().After(deadline) || !pause(ctx) {

@@ -237,3 +237,14 @@ func TestCheckDeletedAndCreatedAgain(t *testing.T) {
 		c.wantInForceAfter("75", settle)
 	})
 }
+
+// Behind one address, the answers of a good replica do not hide those of a bad one.
+func TestMixedReplicas(t *testing.T) {
+	s, now := standing{verdict: ingress.Obeys}, time.Now()
+	for i := range 10 {
+		s.judge(finding{outcome: []outcome{alwaysStable, current}[i%2]}, false, now.Add(time.Duration(i)*slowPace))
+	}
+	if s.verdict != ingress.Ignores {
+		t.Errorf("got verdict %d", s.verdict)
+	}
+}

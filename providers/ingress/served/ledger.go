@@ -44,6 +44,8 @@ type entry struct {
 type ledger struct {
 	entries map[subjectKey]*entry
 	changes int64
+	// since is when the first of the entries was added.
+	since time.Time
 	standing
 }
 
@@ -63,6 +65,9 @@ func (l *ledger) follow(subject ingress.Subject, now time.Time) ingress.Report {
 	if e == nil {
 		if subject.State == "" && !subject.Releasing {
 			return ingress.Report{InForce: true}
+		}
+		if len(l.entries) == 0 {
+			l.since = now
 		}
 		e = &entry{inForce: now}
 		l.entries[key] = e
@@ -102,7 +107,7 @@ func (s *standing) judge(f finding, repeated bool, now time.Time) {
 	}
 	switch f.outcome {
 	case current, lagging:
-		s.silentSince, s.stableSince = time.Time{}, time.Time{}
+		s.silentSince = time.Time{}
 		if repeated { // One good answer may come from the only good replica.
 			*s = standing{verdict: ingress.Obeys, controller: f.controller}
 		}

@@ -21,6 +21,8 @@ spec:
         && object.metadata.name in {{ include "weir.ingressChecks" . }} && object.spec == oldObject.spec
     - name: annotations
       expression: object.metadata.?annotations.orValue({})
+    - name: classAnnotation
+      expression: variables.annotations[?'kubernetes.io/ingress.class'].orValue('')
   validations:
     - expression: >-
         variables.check || [object, oldObject].all(o, o == null || 'weir.dev/managed-by' in o.metadata.?labels.orValue({}))
@@ -30,13 +32,17 @@ spec:
         && !variables.annotations.exists(key, key.endsWith('-snippet'))
       message: Weir may only write canary Ingresses, without snippets.
     - expression: >-
-        object == null || variables.check || !has(object.spec.defaultBackend)
+        object == null || variables.check || !has(object.spec.defaultBackend) && !has(object.spec.tls)
         && object.spec.rules.all(r, r.http.paths.all(p, p.backend.service.name.endsWith('-canary')))
-      message: Weir's Ingresses may only lead to canary Services.
+      message: Weir's Ingresses may only lead to canary Services, without a TLS section.
     - expression: >-
         request.operation != 'CREATE' || variables.annotations[?'nginx.ingress.kubernetes.io/canary-weight'].orValue('') == '0'
-        && object.spec.?ingressClassName.orValue(variables.annotations[?'kubernetes.io/ingress.class'].orValue('')) in {{ keys .Values.ingress | sortAlpha | toJson }}
+        && object.spec.?ingressClassName.orValue(variables.classAnnotation) in {{ keys .Values.ingress | sortAlpha | toJson }}
       message: Weir may only create Ingresses with weight 0, for the classes in the chart's value ingress.
+    - expression: >-
+        request.operation != 'UPDATE' || object.spec.?ingressClassName.orValue('') == oldObject.spec.?ingressClassName.orValue('')
+        && variables.classAnnotation == oldObject.metadata.?annotations[?'kubernetes.io/ingress.class'].orValue('')
+      message: Weir may only update an Ingress within its class.
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-ingress" "actions" (list "Deny")) }}
 {{- end }}
