@@ -38,6 +38,7 @@ func (r *root) newUp() *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&opts.Nodes, "nodes", 3, "Nodes whose pods run as real processes.")
 	f.IntVar(&opts.BulkNodes, "bulk-nodes", 0, "Nodes for 1000 pods each that only pretend to run (label weir.dev/bulk=true, taint weir.dev/bulk:NoSchedule).")
+	f.StringSliceVar(&opts.Regions, "regions", nil, "Names of further clusters in the same network, as us,ap.")
 	f.BoolVar(&opts.NoPrometheus, "no-prometheus", false, "Leave Prometheus out.")
 	f.DurationVar(&opts.ScrapeInterval, "scrape-interval", 2*time.Second, "How often Prometheus scrapes.")
 	f.BoolVar(&opts.NoGateway, "no-gateway", false, "Leave the gateway out. Its CRDs are installed all the same.")

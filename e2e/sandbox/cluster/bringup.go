@@ -33,20 +33,9 @@ type bringUp struct {
 // run starts everything and returns when it is ready. What depends on nothing
 // starts first and loads while others are waited for.
 func (b *bringUp) run(ctx context.Context) error {
-	c, opts := b.components, b.components.opts
-	// The API server waits for etcd itself.
-	if err := b.start(ctx, c.etcd(), c.apiServer()); err != nil {
-		return err
-	}
-	config, err := clientcmd.BuildConfigFromFlags("", b.info.Kubeconfig)
+	opts := b.components.opts
+	config, err := b.startControlPlane(ctx, b.components)
 	if err != nil {
-		return fmt.Errorf("cannot read kubeconfig: %w", err)
-	}
-	config.QPS = -1
-	if err := b.waitHTTP(ctx, config, b.info.APIServerURL+"/readyz"); err != nil {
-		return fmt.Errorf("the API server is not ready: %w", err)
-	}
-	if err := b.start(ctx, c.controllerManager(), c.scheduler(), c.kubelet()); err != nil {
 		return err
 	}
 	if err := b.startProxy(ctx); err != nil {
@@ -54,7 +43,7 @@ func (b *bringUp) run(ctx context.Context) error {
 	}
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.Go(func() error { return b.install(groupCtx, config) })
-	g.Go(func() error { return b.waitCluster(groupCtx, config) })
+	g.Go(func() error { return b.waitCluster(groupCtx, config, opts.Nodes+opts.BulkNodes) })
 	if opts.Linkerd {
 		g.Go(func() error { return b.waitLinkerd(groupCtx) })
 	}
@@ -67,7 +56,30 @@ func (b *bringUp) run(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
+	for i, l := range b.components.layout.regions(opts) {
+		if err := b.startRegion(ctx, l); err != nil {
+			return fmt.Errorf("region %s: %w", opts.Regions[i], err)
+		}
+	}
 	return b.info.write()
+}
+
+// startControlPlane starts what every cluster has, and returns the
+// administrator's configuration.
+func (b *bringUp) startControlPlane(ctx context.Context, c components) (*rest.Config, error) {
+	// The API server waits for etcd itself.
+	if err := b.start(ctx, c.etcd(), c.apiServer()); err != nil {
+		return nil, err
+	}
+	config, err := clientcmd.BuildConfigFromFlags("", Kubeconfig(c.layout.dir, "admin", true))
+	if err != nil {
+		return nil, fmt.Errorf("cannot read kubeconfig: %w", err)
+	}
+	config.QPS = -1
+	if err := b.waitHTTP(ctx, config, config.Host+"/readyz"); err != nil {
+		return nil, fmt.Errorf("the API server is not ready: %w", err)
+	}
+	return config, b.start(ctx, c.controllerManager(), c.scheduler(), c.kubelet())
 }
 
 func (b *bringUp) start(ctx context.Context, processes ...control.Process) error {
@@ -160,7 +172,7 @@ func (b *bringUp) installGateway(ctx context.Context, creator *creator) error {
 }
 
 // waitCluster waits until pods can be created and will be run.
-func (b *bringUp) waitCluster(ctx context.Context, config *rest.Config) error {
+func (b *bringUp) waitCluster(ctx context.Context, config *rest.Config, wantNodes int) error {
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return fmt.Errorf("cannot make a client: %w", err)
@@ -172,10 +184,9 @@ func (b *bringUp) waitCluster(ctx context.Context, config *rest.Config) error {
 	if err != nil {
 		return fmt.Errorf("the controller manager made no service account: %w", err)
 	}
-	want := b.components.opts.Nodes + b.components.opts.BulkNodes
 	err = b.until(ctx, func(ctx context.Context) (bool, error) {
 		nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{ResourceVersion: "0"})
-		return err == nil && countReady(nodes.Items) >= want, nil
+		return err == nil && countReady(nodes.Items) >= wantNodes, nil
 	})
 	if err != nil {
 		return fmt.Errorf("the nodes are not ready: %w", err)

@@ -52,7 +52,7 @@ func (c components) controlPlane(name string, args ...string) control.Process {
 }
 
 func (c components) process(name, path string, args ...string) control.Process {
-	return control.Process{Name: name, Path: path, Args: args, Env: componentEnv(), Dir: c.layout.dir, Component: true}
+	return control.Process{Name: c.layout.prefix + name, Path: path, Args: args, Env: componentEnv(), Dir: c.layout.dir, Component: true}
 }
 
 // componentEnv is the environment of components: what they need of the
@@ -66,16 +66,16 @@ func componentEnv() []string {
 func (c components) etcd() control.Process {
 	return c.controlPlane("etcd",
 		"--data-dir="+c.layout.path("etcd"),
-		"--listen-client-url="+etcdURL,
-		"--listen-peer-url="+etcdPeerURL,
+		"--listen-client-url="+c.layout.etcdURL(2379),
+		"--listen-peer-url="+c.layout.etcdURL(2380),
 	)
 }
 
 func (c components) apiServer() control.Process {
 	args := []string{
-		"--etcd-servers=" + etcdURL,
-		"--bind-address=" + apiServerIP,
-		"--advertise-address=" + apiServerIP,
+		"--etcd-servers=" + c.layout.etcdURL(2379),
+		"--bind-address=" + c.layout.apiServerIP(),
+		"--advertise-address=" + c.layout.apiServerIP(),
 		"--service-cluster-ip-range=" + serviceCIDR,
 		"--client-ca-file=" + c.layout.caCert(),
 		"--tls-cert-file=" + c.layout.serverCert(),
@@ -155,7 +155,7 @@ func (c components) controllerManager() control.Process {
 		"--service-account-private-key-file="+c.layout.tokenKey(),
 		"--root-ca-file="+c.layout.caCert(),
 		"--leader-elect=false",
-		"--bind-address="+apiServerIP,
+		"--bind-address="+c.layout.apiServerIP(),
 		// Fast enough that a controller under test is measured, not these.
 		"--kube-api-qps=2000",
 		"--kube-api-burst=4000",
@@ -169,7 +169,7 @@ func (c components) controllerManager() control.Process {
 }
 
 func (c components) scheduler() control.Process {
-	return c.controlPlane("kube-scheduler", "--config="+c.layout.config("scheduler.yaml"), "--bind-address="+apiServerIP, "--v=1")
+	return c.controlPlane("kube-scheduler", "--config="+c.layout.config("scheduler.yaml"), "--bind-address="+c.layout.apiServerIP(), "--v=1")
 }
 
 func (c components) kubeProxy() control.Process {
@@ -182,6 +182,7 @@ func (c components) kubelet() control.Process {
 		"--kubeconfig=" + Kubeconfig(c.layout.dir, "kubelet", false),
 		"--nodes=" + strconv.Itoa(c.opts.Nodes),
 		"--bulk-nodes=" + strconv.Itoa(c.opts.BulkNodes),
+		"--cluster=" + strconv.Itoa(c.layout.number),
 		"--dir=" + c.layout.path("pods"),
 	}
 	for image, program := range c.opts.Images {

@@ -18,7 +18,6 @@ const (
 	prometheusIP  = "10.0.0.2"
 	gatewayIP     = "10.0.0.3"
 	controllerIP  = "10.0.0.4" // where the controller under test serves its metrics
-	etcdIP        = "10.0.0.5"
 	istiodIP      = "10.0.0.6"
 	serviceCIDR   = "10.96.0.0/16"
 	kubernetesIP  = "10.96.0.1" // ClusterIP of the kubernetes Service
@@ -32,12 +31,20 @@ const (
 	GatewayURL    = "http://" + gatewayIP
 	IstiodURL     = "http://" + istiodIP + ":8080"
 	IstiodXDS     = istiodIP + ":15010" // where proxies connect, without http://
-	etcdURL       = "http://" + etcdIP + ":2379"
-	etcdPeerURL   = "http://" + etcdIP + ":2380"
 )
 
-// layout names the files of one sandbox.
-type layout struct{ dir string }
+// layout names the files, addresses and processes of one cluster.
+type layout struct {
+	dir string
+	// number is 0 for the first cluster of a sandbox. Regions count from 1.
+	number int
+	// prefix goes before the names of its processes.
+	prefix string
+}
+
+func (l layout) apiServerIP() string      { return fmt.Sprintf("10.%d.0.1", l.number) }
+func (l layout) apiServerAddress() string { return l.apiServerIP() + ":6443" }
+func (l layout) etcdURL(port int) string  { return fmt.Sprintf("http://10.%d.0.5:%d", l.number, port) }
 
 func (l layout) path(elem ...string) string {
 	return filepath.Join(append([]string{l.dir}, elem...)...)

@@ -12,6 +12,9 @@ type Options struct {
 	Nodes int
 	// BulkNodes take pods that only pretend to run, thousands of them.
 	BulkNodes int
+	// Regions names further clusters in the same network. Each has its own
+	// control plane, users and nodes.
+	Regions []string
 	// NoPrometheus and NoGateway leave these out.
 	NoPrometheus, NoGateway bool
 	// Istio adds Istio's control plane and its kinds.

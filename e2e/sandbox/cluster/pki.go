@@ -52,7 +52,7 @@ func writePKI(l layout) error {
 			"kubernetes.default.svc." + clusterDomain,
 		},
 		// 127.0.0.1 is how it is reached from outside.
-		IPAddresses: []net.IP{net.ParseIP(apiServerIP), net.ParseIP(kubernetesIP), net.IPv4(127, 0, 0, 1)},
+		IPAddresses: []net.IP{net.ParseIP(l.apiServerIP()), net.ParseIP(kubernetesIP), net.IPv4(127, 0, 0, 1)},
 	}
 	if err := writeCertificate(l.serverCert(), server, ca, &serverKey.PublicKey, caKey); err != nil {
 		return err

@@ -19,6 +19,9 @@ const infoFile = "info.json"
 // ends first, nothing is left of the sandbox but the error, which quotes the
 // log of a component that ended.
 func Up(ctx context.Context, opts Options) (*Info, error) {
+	if err := validateRegions(opts.Regions); err != nil {
+		return nil, err
+	}
 	binaries, err := FindBinaries()
 	if err != nil {
 		return nil, err
@@ -33,15 +36,17 @@ func Up(ctx context.Context, opts Options) (*Info, error) {
 	if err := claim(ctx, dir, opts.Name); err != nil {
 		return nil, err
 	}
-	l := layout{dir}
-	ports, err := openPorts(opts)
+	l := layout{dir: dir}
+	ports, err := openPorts(l, opts)
 	if err != nil {
 		return nil, err
 	}
 	defer ports.close()
 	info := newInfo(l, opts, ports)
-	if err := prepare(l, opts, info); err != nil {
-		return nil, errors.Join(err, os.RemoveAll(dir))
+	for cluster, port := range ports.apiServers {
+		if err := prepare(cluster, opts, "https://"+port.Addr().String()); err != nil {
+			return nil, errors.Join(err, os.RemoveAll(dir))
+		}
 	}
 	sup, err := launch(ctx, l, opts, binaries, ports)
 	if err != nil {
@@ -73,14 +78,14 @@ func claim(ctx context.Context, dir, name string) error {
 }
 
 // prepare writes all files the components need.
-func prepare(l layout, opts Options, info *Info) error {
+func prepare(l layout, opts Options, outsideURL string) error {
 	if err := l.make(); err != nil {
 		return err
 	}
 	if err := writePKI(l); err != nil {
 		return err
 	}
-	if err := writeUsers(l, info.APIServerURL); err != nil {
+	if err := writeUsers(l, outsideURL); err != nil {
 		return err
 	}
 	return writeConfigs(l, opts)
@@ -92,7 +97,7 @@ func newInfo(l layout, opts Options, p ports) *Info {
 		Dir:                l.dir,
 		Kubeconfig:         Kubeconfig(l.dir, "admin", true),
 		InsideKubeconfig:   Kubeconfig(l.dir, "admin", false),
-		APIServerURL:       "https://" + p.apiServer.Addr().String(),
+		APIServerURL:       "https://" + p.apiServers[l].Addr().String(),
 		InsideAPIServerURL: APIServerURL,
 	}
 	if p.gateway != nil {
@@ -149,9 +154,12 @@ func (i *Info) write() error {
 
 // ports are listeners outside the sandbox that lead into it. They are nil for
 // parts that were left out.
-type ports struct{ apiServer, gateway, prometheus, istiod *net.TCPListener }
+type ports struct {
+	apiServers                  map[layout]*net.TCPListener
+	gateway, prometheus, istiod *net.TCPListener
+}
 
-func openPorts(opts Options) (ports, error) {
+func openPorts(l layout, opts Options) (ports, error) {
 	var p ports
 	var err error
 	open := func(wanted bool) *net.TCPListener {
@@ -162,7 +170,10 @@ func openPorts(opts Options) (ports, error) {
 		l, err = net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		return l
 	}
-	p.apiServer = open(true)
+	p.apiServers = map[layout]*net.TCPListener{l: open(true)}
+	for _, region := range l.regions(opts) {
+		p.apiServers[region] = open(true)
+	}
 	p.gateway = open(!opts.NoGateway)
 	p.prometheus = open(!opts.NoPrometheus)
 	p.istiod = open(opts.Istio)
@@ -176,10 +187,12 @@ func openPorts(opts Options) (ports, error) {
 // forwards pairs the listeners with the addresses they lead to.
 func (p ports) forwards() map[string]*net.TCPListener {
 	all := map[string]*net.TCPListener{
-		apiServerIP + ":6443":  p.apiServer,
 		gatewayIP + ":80":      p.gateway,
 		prometheusIP + ":9090": p.prometheus,
 		istiodIP + ":8080":     p.istiod,
+	}
+	for cluster, l := range p.apiServers {
+		all[cluster.apiServerAddress()] = l
 	}
 	for address, l := range all {
 		if l == nil {

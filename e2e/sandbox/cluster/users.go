@@ -61,7 +61,7 @@ func writeUsers(l layout, outsideURL string) error {
 		// token,user,uid,"group1,group2"
 		fmt.Fprintf(&tokens, "%s,%s,%s,%q\n", token, u.name, u.name, strings.Join(u.groups, ","))
 		for _, outside := range []bool{false, true} {
-			url := APIServerURL
+			url := "https://" + l.apiServerAddress()
 			if outside {
 				url = outsideURL
 			}

@@ -75,7 +75,7 @@ func TestAddresses(t *testing.T) {
 }
 
 func TestMakeNodes(t *testing.T) {
-	nodes, err := makeNodes(200, maxBulkNodes)
+	nodes, err := makeNodes(0, 200, maxBulkNodes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +96,7 @@ func TestMakeNodes(t *testing.T) {
 		}
 	}
 	for _, invalid := range [][2]int{{0, 0}, {201, 0}, {1, -1}, {1, maxBulkNodes + 1}} {
-		if _, err := makeNodes(invalid[0], invalid[1]); err == nil {
+		if _, err := makeNodes(0, invalid[0], invalid[1]); err == nil {
 			t.Errorf("%d nodes and %d bulk nodes are accepted", invalid[0], invalid[1])
 		}
 	}

@@ -13,13 +13,14 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// apiPort is where the kubelet serves logs for the API server.
-const apiPort = 10250
+// apiPort is where the kubelet serves the API server. It listens on all
+// addresses, so each cluster needs its own port.
+func apiPort(cluster int) int { return 10250 + 100*cluster }
 
 // Command returns the `kubelet` command, which `sandbox up` starts.
 func Command() *cobra.Command {
 	var kubeconfig, dir string
-	var count, bulk int
+	var cluster, count, bulk int
 	var images map[string]string
 	cmd := &cobra.Command{
 		Use:    "kubelet",
@@ -29,7 +30,7 @@ func Command() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
-			nodes, err := makeNodes(count, bulk)
+			nodes, err := makeNodes(cluster, count, bulk)
 			if err != nil {
 				return err
 			}
@@ -51,13 +52,14 @@ func Command() *cobra.Command {
 			k := newKubelet(client, nodes, programs{sandbox: self, images: images}, dir)
 			g, ctx := errgroup.WithContext(ctx)
 			g.Go(func() error { return k.run(ctx) })
-			g.Go(func() error { return k.serveLogs(ctx) })
+			g.Go(func() error { return k.serve(ctx, apiPort(cluster)) })
 			return g.Wait()
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&kubeconfig, "kubeconfig", "", "Kubeconfig of the kubelet.")
 	f.StringVar(&dir, "dir", "", "Directory for the containers' logs.")
+	f.IntVar(&cluster, "cluster", 0, "Number of the cluster in its sandbox, which determines the addresses.")
 	f.IntVar(&count, "nodes", 3, "Nodes whose pods run as processes.")
 	f.IntVar(&bulk, "bulk-nodes", 0, "Nodes whose pods only pretend to run.")
 	f.StringToStringVar(&images, "image", nil, "Program that runs an image, as NAME=PATH.")

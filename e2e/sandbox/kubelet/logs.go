@@ -19,24 +19,25 @@ import (
 	"time"
 )
 
-// serveLogs serves `kubectl logs`: the API server asks the node's kubelet for
-// them. All nodes' addresses are local, so one listener is enough.
-func (k *kubelet) serveLogs(ctx context.Context) error {
+// serve answers the API server when it asks for logs or forwards a port.
+// All nodes' addresses are local, so one listener is enough.
+func (k *kubelet) serve(ctx context.Context, port int) error {
 	cert, err := selfSigned()
 	if err != nil {
 		return err
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /containerLogs/{namespace}/{pod}/{container}", k.handleLogs)
+	mux.HandleFunc("/portForward/{namespace}/{pod}", k.handlePortForward)
 	server := &http.Server{
-		Addr:              fmt.Sprintf(":%d", apiPort),
+		Addr:              fmt.Sprintf(":%d", port),
 		Handler:           mux,
 		TLSConfig:         &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12},
 		ReadHeaderTimeout: 10 * time.Second,
 	}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	if err := server.ListenAndServeTLS("", ""); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("cannot serve logs: %w", err)
+		return fmt.Errorf("cannot serve the API server: %w", err)
 	}
 	return nil
 }

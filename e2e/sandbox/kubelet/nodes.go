@@ -26,15 +26,17 @@ const (
 type node struct {
 	name string
 	bulk bool
-	// address is where the node's kubelet is reached.
+	// address and port are where the node's kubelet is reached.
 	address netip.Addr
+	port    int
 	// pods is the range of its pods' addresses.
 	pods netip.Prefix
 }
 
 // makeNodes lays out the nodes: node k has 10.0.1.k and pods in 10.244.k.0/24;
 // bulk node k has 10.0.64.k (going on in 10.0.65) and a /21 of 10.200.0.0/13.
-func makeNodes(count, bulk int) ([]node, error) {
+// In a region, the number of the cluster is added to the second byte.
+func makeNodes(cluster, count, bulk int) ([]node, error) {
 	if count < 1 || count > 200 {
 		return nil, fmt.Errorf("invalid --nodes %d: want 1 to 200", count)
 	}
@@ -45,14 +47,16 @@ func makeNodes(count, bulk int) ([]node, error) {
 	for k := 1; k <= count; k++ {
 		nodes = append(nodes, node{
 			name:    fmt.Sprintf("node-%d", k),
-			address: netip.AddrFrom4([4]byte{10, 0, 1, byte(k)}),
-			pods:    netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 244, byte(k), 0}), 24),
+			address: netip.AddrFrom4([4]byte{10, byte(cluster), 1, byte(k)}),
+			port:    apiPort(cluster),
+			pods:    netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(244 + cluster), byte(k), 0}), 24),
 		})
 	}
 	for k := range bulk {
 		nodes = append(nodes, node{
 			name:    fmt.Sprintf("bulk-%d", k+1),
 			bulk:    true,
+			port:    apiPort(cluster),
 			address: netip.AddrFrom4([4]byte{10, 0, byte(64 + (k+1)/256), byte((k + 1) % 256)}),
 			pods:    netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(200 + k/32), byte(k % 32 * 8), 0}), 21),
 		})
@@ -117,7 +121,7 @@ func (n node) object() *corev1.Node {
 			{Type: corev1.NodeInternalIP, Address: n.address.String()},
 			{Type: corev1.NodeHostName, Address: n.name},
 		},
-		DaemonEndpoints: corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: apiPort}},
+		DaemonEndpoints: corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: int32(n.port)}},
 		NodeInfo:        corev1.NodeSystemInfo{OperatingSystem: "linux", Architecture: "amd64", KubeletVersion: "v1.37.2-sandbox"},
 		Conditions: []corev1.NodeCondition{{
 			Type:               corev1.NodeReady,
