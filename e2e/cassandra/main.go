@@ -4,7 +4,7 @@
 // The tag of the image is the version. Its jars are in ../cassandra/VERSION beside
 // this program; `make cassandra` fetches them. The environment of the container says the rest:
 //
-//	DATA         directory shared by the nodes of one ring; each has its own below it, by pod
+//	DATA         directory shared by the nodes of one ring; each has DATACENTER/POD below it
 //	DATACENTER   name of the datacenter, "dc1" if absent
 //	RACK         name of the rack, "rack1" if absent
 //	HEAP         of the JVM, "320M" if absent
@@ -12,10 +12,15 @@
 //	JVM_OPTIONS  flags for the JVM, separated by spaces
 //	GROUP        number of the group that the node runs as, by which nftables can tell its
 //	             connections from those of others
-//	SLOW_START   how long to wait before the node starts, as 30s
+//	JMX_PORT     port on 127.0.0.1 for nodetool; if absent, the node has no JMX
+//
+// Two files in a node's directory make it differ from others with the same template. It does not
+// start while the file "wait" exists, and "jvm.options" has further flags for its JVM.
 //
 // A pod returns with another address, so no list of seeds would last. Each node
 // writes its own to a file, and takes those of the others that answer as seeds.
+//
+// With the arguments `nodetool VERSION ARGS...` it runs that version's nodetool instead.
 package main
 
 import (
@@ -29,12 +34,19 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
 
 func main() {
-	if err := run(os.Getenv); err != nil {
+	var err error
+	if len(os.Args) > 2 && os.Args[1] == "nodetool" {
+		err = nodetool(os.Args[2], os.Args[3:])
+	} else {
+		err = run(os.Getenv)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "cannot run Cassandra:", err)
 		os.Exit(1)
 	}
@@ -48,14 +60,15 @@ func run(getenv func(string) string) error {
 	if err != nil {
 		return err
 	}
-	if delay := getenv("SLOW_START"); delay != "" {
-		wait, err := time.ParseDuration(delay)
-		if err != nil {
-			return fmt.Errorf("SLOW_START: %w", err)
-		}
-		fmt.Println("starting in", wait)
+	var started atomic.Bool
+	if getenv("MGMT_API_EXPLICIT_START") != "true" { // cass-operator sets it.
+		started.Store(true)
+	} else if err := n.serveManagement(&started); err != nil {
+		return err
+	}
+	for !started.Load() || exists(filepath.Join(n.home(), "wait")) {
 		select {
-		case <-time.After(wait):
+		case <-time.After(200 * time.Millisecond):
 		case <-signals:
 			return nil
 		}
@@ -91,6 +104,7 @@ func run(getenv func(string) string) error {
 			}
 		case <-joined.C:
 			if answers(n.ip, cqlPort) {
+				n.shareClasses()
 				release()
 				joined.Stop()
 			}
@@ -106,16 +120,17 @@ const (
 // node is what the environment says about this one.
 type node struct {
 	ip, name, version, datacenter, rack, heap string
-	config, options                           string
+	config, options, jmxPort                  string
 	group                                     uint32
 	ring, jars                                string // directories
 }
 
 func newNode(getenv func(string) string) (*node, error) {
 	n := &node{
-		ip: getenv("POD_IP"), name: getenv("POD_NAMESPACE") + "." + getenv("POD_NAME"), version: getenv("VERSION"),
+		ip: getenv("POD_IP"), name: getenv("POD_NAME"), version: getenv("VERSION"),
 		datacenter: cmp.Or(getenv("DATACENTER"), "dc1"), rack: cmp.Or(getenv("RACK"), "rack1"),
 		heap: cmp.Or(getenv("HEAP"), "320M"), config: getenv("CONFIG"), options: getenv("JVM_OPTIONS"), ring: getenv("DATA"),
+		jmxPort: getenv("JMX_PORT"),
 	}
 	if n.ip == "" || n.version == "" || n.ring == "" {
 		return nil, errors.New("set POD_IP, POD_NAME, VERSION (the tag of the image) and DATA")
@@ -127,18 +142,14 @@ func newNode(getenv func(string) string) (*node, error) {
 		}
 		n.group = uint32(id)
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("cannot find own binary: %w", err)
-	}
-	n.jars = filepath.Join(filepath.Dir(self), "cassandra", n.version)
-	if _, err := os.Stat(n.jars); err != nil {
-		return nil, fmt.Errorf("cannot find the jars of Cassandra %s, run `make cassandra`: %w", n.version, err)
+	var err error
+	if n.jars, err = findJars(n.version); err != nil {
+		return nil, err
 	}
 	return n, os.MkdirAll(n.home(), 0o750)
 }
 
-func (n *node) home() string { return filepath.Join(n.ring, n.name) }
+func (n *node) home() string { return filepath.Join(n.ring, n.datacenter, n.name) }
 
 // turn makes one node the first if none answers, and has the others wait until that is up: when a
 // ring starts, and when all of it was down. Else all would begin rings of their own.
@@ -163,7 +174,7 @@ func (n *node) turn() (release func(), err error) {
 
 // others are the addresses of the nodes that answer now.
 func (n *node) others() ([]string, error) {
-	files, err := filepath.Glob(filepath.Join(n.ring, "*", "address"))
+	files, err := filepath.Glob(filepath.Join(n.ring, "*", "*", "address"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the nodes: %w", err)
 	}
@@ -192,6 +203,11 @@ func (n *node) seeds() (string, error) {
 	return strings.Join(found, ","), os.WriteFile(filepath.Join(n.home(), "address"), []byte(n.ip), 0o600)
 }
 
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
 // answers tells whether something listens.
 func answers(ip, port string) bool {
 	connection, err := net.DialTimeout("tcp", net.JoinHostPort(ip, port), time.Second)
@@ -201,96 +217,3 @@ func answers(ip, port string) bool {
 	_ = connection.Close()
 	return true
 }
-
-// command is the JVM with the node.
-func (n *node) command() (*exec.Cmd, error) {
-	seeds, err := n.seeds()
-	if err != nil {
-		return nil, err
-	}
-	conf := filepath.Join(n.home(), "conf")
-	if err := os.MkdirAll(conf, 0o750); err != nil {
-		return nil, fmt.Errorf("cannot make the directory of the configuration: %w", err)
-	}
-	for name, text := range map[string]string{
-		"cassandra.yaml":              n.yaml(seeds),
-		"cassandra-rackdc.properties": "dc=" + n.datacenter + "\nrack=" + n.rack + "\n",
-		"logback.xml":                 logback,
-	} {
-		if err := os.WriteFile(filepath.Join(conf, name), []byte(text), 0o600); err != nil {
-			return nil, fmt.Errorf("cannot write the configuration: %w", err)
-		}
-	}
-	jamm, err := filepath.Glob(filepath.Join(n.jars, "jamm-*.jar"))
-	if err != nil || len(jamm) != 1 {
-		return nil, fmt.Errorf("found %d jars of jamm in %s, want 1", len(jamm), n.jars)
-	}
-	args := []string{
-		// It measures sizes of objects; without it 4.1 does not start on Java 17.
-		"-javaagent:" + jamm[0],
-		// A node lives for minutes here: its code is not worth a second compilation.
-		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
-		"-Xms" + n.heap, "-Xmx" + n.heap, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:+ExitOnOutOfMemoryError",
-		"-Dcassandra.config=file://" + filepath.Join(conf, "cassandra.yaml"),
-		"-Dcassandra-rackdc.properties=file://" + filepath.Join(conf, "cassandra-rackdc.properties"),
-		"-Dcassandra.storagedir=" + filepath.Join(n.home(), "data"),
-		"-Dlogback.configurationFile=" + filepath.Join(conf, "logback.xml"),
-		"-Dcassandra-foreground=yes", "-Djava.security.manager=allow", "-Dcassandra.ring_delay_ms=5000",
-		"-Dcassandra.skip_wait_for_gossip_to_settle=1", "-Dio.netty.tryReflectionSetAccessible=true",
-		"-Djdk.attach.allowAttachSelf=true",
-	}
-	for _, of := range opened {
-		args = append(args, "--add-opens", of+"=ALL-UNNAMED", "--add-exports", of+"=ALL-UNNAMED")
-	}
-	args = append(args, strings.Fields(n.options)...)
-	args = append(args, "-cp", filepath.Join(n.jars, "*"), "org.apache.cassandra.service.CassandraDaemon")
-	command := exec.Command("java", args...) //nolint:gosec // the pod says how it runs
-	command.Stdout, command.Stderr, command.Dir = os.Stdout, os.Stderr, n.home()
-	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if n.group != 0 {
-		command.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(os.Getuid()), Gid: n.group, NoSetGroups: true}
-	}
-	return command, nil
-}
-
-// opened are the packages of Java that Cassandra looks into.
-var opened = []string{
-	"java.base/java.lang", "java.base/java.lang.module", "java.base/java.lang.reflect", "java.base/java.lang.ref",
-	"java.base/java.io", "java.base/java.math", "java.base/java.nio", "java.base/java.net", "java.base/java.util",
-	"java.base/java.util.concurrent", "java.base/java.util.concurrent.atomic", "java.base/sun.nio.ch",
-	"java.base/jdk.internal.loader", "java.base/jdk.internal.ref", "java.base/jdk.internal.reflect",
-	"java.base/jdk.internal.math", "java.base/jdk.internal.module", "java.base/jdk.internal.util.jar",
-	"java.base/jdk.internal.misc", "java.base/sun.security.ssl", "jdk.management/com.sun.management.internal",
-	"java.management.rmi/com.sun.jmx.remote.internal.rmi", "java.rmi/sun.rmi.registry", "java.rmi/sun.rmi.server",
-	"java.rmi/sun.rmi.transport", "java.rmi/sun.rmi.transport.tcp", "java.sql/java.sql",
-}
-
-// yaml is the configuration. Of a name that stands in it twice, the last value counts.
-func (n *node) yaml(seeds string) string {
-	return fmt.Sprintf(`cluster_name: weir
-num_tokens: 4
-auto_bootstrap: false
-partitioner: org.apache.cassandra.dht.Murmur3Partitioner
-endpoint_snitch: GossipingPropertyFileSnitch
-commitlog_sync: periodic
-commitlog_sync_period: 10000ms
-commitlog_segment_size: 8MiB
-memtable_heap_space: 48MiB
-memtable_offheap_space: 48MiB
-listen_address: %[1]s
-rpc_address: %[1]s
-start_native_transport: true
-seed_provider:
-- class_name: org.apache.cassandra.locator.SimpleSeedProvider
-  parameters: [{seeds: "%[2]s"}]
-%[3]s
-`, n.ip, seeds, n.config)
-}
-
-const logback = `<configuration>
-  <appender name="OUT" class="ch.qos.logback.core.ConsoleAppender">
-    <encoder><pattern>%d{HH:mm:ss} %-5level %logger{0} %msg%n</pattern></encoder>
-  </appender>
-  <root level="INFO"><appender-ref ref="OUT"/></root>
-</configuration>
-`

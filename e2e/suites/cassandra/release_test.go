@@ -1,147 +1,161 @@
 package cassandra
 
 import (
-	"context"
+	"crypto/sha256"
 	"fmt"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/intstr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/cassandra/testring"
+	"github.com/weir-dev/weir/e2e/stage"
 )
 
-// atOnce are steps without a hold to speak of.
-var atOnce = []v1alpha1.CassandraStep{{Nodes: intstr.FromString("100%"), Gates: &v1alpha1.Gates{Hold: "1s"}}}
+// mostPods is how many pods a node that cannot start may get: two with the new template and one
+// with the old. The StatefulSet controller may win the race for the last one, which costs another.
+const mostPods = 4
 
-// watchRestarts notes in which order nodes restart. It fails the test if more nodes are down at the
-// same time than the one that Weir restarts and those that the test has ended.
-func (w *ringWorld) watchRestarts(t *testing.T, ended int) (order func() []string) {
-	t.Helper()
-	first, err := w.pods(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	uids := map[string]types.UID{}
-	for i := range first {
-		uids[first[i].Name] = first[i].UID
-	}
-	var restarted []string
-	ctx, stop := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for ticker := time.Tick(200 * time.Millisecond); ; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-ticker:
-			}
-			pods, err := w.pods(ctx)
-			if err != nil {
-				continue
-			}
-			up := 0
-			for i := range pods {
-				if pods[i].UID != uids[pods[i].Name] {
-					uids[pods[i].Name] = pods[i].UID
-					restarted = append(restarted, pods[i].Name)
-				}
-				if ready(&pods[i]) {
-					up++
-				}
-			}
-			if up < len(uids)-1-ended {
-				t.Errorf("%d of %d nodes are up", up, len(uids))
-			}
-		}
-	}()
-	return func() []string { stop(); <-done; return restarted }
-}
-
-// TestRestartAll: every node restarts once, datacenter after datacenter, whatever happens to the
-// controller.
+// TestRestartAll: every node restarts once, datacenter after datacenter, although the controller
+// is killed whenever a node rejoins.
 func TestRestartAll(t *testing.T) {
-	w := world
-	r := w.newRing(t)
-	w.startLoad(t)
-	restarts := w.watchRestarts(t, 0)
-	if out, code := w.weir(t, harness.Carol, "restart", "wcr/shop"); code != 0 {
-		t.Fatalf("carol cannot restart the ring: %s", out)
+	s := shared(t)
+	s.begin()
+	s.weir("restart")
+	all := []string{eu1, eu2, eu3, us1, us2, us3}
+	for _, id := range all {
+		s.awaitRestart(id)
+		s.awaitReady(id)
+		s.sandbox("kill", stage.ControllerName)
+		s.sandbox("start", stage.ControllerName)
 	}
-	w.begun(t, r)
-	updated := ""
-	w.await(t, r, "the release to end", 12*time.Minute, func(r *v1alpha1.CassandraRollout) bool {
-		if now := r.Status.Datacenter + " " + r.Status.Updated; now != updated {
-			updated = now
-			t.Logf("%s %s", time.Now().Format(time.TimeOnly), now)
-			if _, err := w.Run(t.Context(), "kill", "weir"); err != nil {
-				t.Error(err)
-			}
-			if _, err := w.Run(t.Context(), "start", "weir"); err != nil {
-				t.Error(err)
-			}
-		}
-		state, _ := state(r)
-		return r.Status.Release.Number == 1 && state == v1alpha1.ReasonStable
-	})
-	order := restarts()
-	if len(order) != len(datacenters)*len(racks) {
-		t.Errorf("%d nodes restarted: %v", len(order), order)
+	s.awaitEnd()
+	s.expectRestarts(all...)
+}
+
+// TestBadConfiguration: one node tries it, and returns by itself with the old one.
+func TestBadConfiguration(t *testing.T) {
+	s := shared(t)
+	s.begin()
+	s.push(env("CONFIG", "no_such_setting: true"))
+	s.awaitReason(v1alpha1.ReasonRolledBack)
+	s.expectWhy(title(eu1), "cannot start with the new template")
+	if n := s.node(eu1); !n.IsReady() || n.Env("CONFIG") != "" {
+		t.Errorf("%s is not back with the old template", eu1)
 	}
-	last := slices.IndexFunc(order, func(name string) bool { return strings.Contains(name, datacenters[1]) })
-	if last < 0 || slices.ContainsFunc(order[last:], func(name string) bool { return strings.Contains(name, datacenters[0]) }) {
-		t.Errorf("the datacenters were mixed: %v", order)
+	restarts := s.expectOnly(eu1, mostPods)
+	s.push(env("CONFIG", ""))
+	s.awaitReason(v1alpha1.ReasonStable)
+	s.expectRestarts(restarts...)
+}
+
+// TestCut: gossip reports two nodes as up that cannot reach each other. The release names them and
+// waits, both before a node's turn and while it restarts.
+func TestCut(t *testing.T) {
+	s := shared(t)
+	s.begin()
+	s.weir("pause") // A cut takes a few polls to show.
+	s.must(s.Cut(t.Context(), s.nodes(eu1), s.nodes(us1)))
+	s.weir("restart", "--datacenter", "eu-1")
+	time.Sleep(aWhile)
+	s.weir("resume")
+	s.expectWhy("cannot restart yet", title(eu1), title(us1), "has received nothing")
+	s.expectStandstill()
+
+	proceed, second := s.delayStart(eu2), s.nodes(eu2)
+	s.must(s.Heal(t.Context()))
+	s.awaitRestart(eu2)
+	s.must(s.Cut(t.Context(), second, s.nodes(us2)))
+	proceed()
+	s.awaitReady(eu2)
+	s.expectWhy(title(eu2), title(us2), "has received nothing")
+	s.expectStandstill(eu1, eu2)
+	s.must(s.Heal(t.Context()))
+	s.awaitEnd()
+	s.expectRestarts(eu1, eu2, eu3)
+}
+
+// TestNodeDiesMeanwhile: while a node restarts, one in the other datacenter dies. Nothing else
+// restarts until it is back.
+func TestNodeDiesMeanwhile(t *testing.T) {
+	s := shared(t)
+	s.begin()
+	proceed, revive := s.delayStart(eu1), s.delayStart(us2)
+	s.weir("restart", "--datacenter", "eu-1")
+	s.awaitRestart(eu1)
+	s.kill(us2)
+	proceed()
+	s.await("the first node to rejoin", func() bool { return s.rollout.Status.Restarting == nil })
+	s.expectWhy(title(us2), "down")
+	s.expectStandstill(eu1)
+	revive()
+	s.awaitEnd()
+	s.expectRestarts(eu1, eu2, eu3)
+}
+
+// TestBrokenConfigMap: the bad configuration is in a ConfigMap of constant name, so the old
+// template does not help. One node stays down, and is left alone until the ConfigMap is mended.
+func TestBrokenConfigMap(t *testing.T) {
+	s := shared(t)
+	s.begin()
+	configure := func(text string) {
+		s.must(s.GitOps.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: testring.Named(testring.ConfigMap), Data: map[string]string{"CONFIG": text}}))
+		s.push(env("CHECKSUM", fmt.Sprintf("%x", sha256.Sum256([]byte(text)))), "eu-1")
+	}
+	configure("concurrent_compactor: 1")
+	s.awaitEvent("ConfigurationNotHeld", testring.ConfigMap)
+	s.awaitEvent("ChangeNotAtFault", title(eu1))
+	s.expectWhy(title(eu1), "has been down")
+	restarts, crashes := s.expectOnly(eu1, mostPods), s.node(eu1).Crashes()
+	s.await("the node to crash again", func() bool { return s.node(eu1).Crashes() > crashes })
+	s.expectStandstill(restarts...)
+
+	configure("concurrent_compactors: 1")
+	s.awaitEnd()
+	s.expectRestarts(append(restarts, eu1, eu2, eu3)...)
+}
+
+// TestSlowStart: a node needs three times the progress deadline. The release says so, and does not
+// end its process.
+func TestSlowStart(t *testing.T) {
+	const deadline = 10 * time.Second
+	s := shared(t)
+	s.rollout.Spec.ProgressDeadline = v1alpha1.Duration(deadline.String())
+	s.begin()
+	proceed := s.delayStart(eu1)
+	s.weir("restart", "--datacenter", "eu-1")
+	s.awaitRestart(eu1)
+	overdue := time.After(3 * deadline)
+	s.expectWhy(v1alpha1.ReasonHeld, title(eu1), "replaying its commit log")
+	<-overdue
+	s.expectRestarts(eu1)
+	proceed()
+	s.awaitEnd()
+	s.expectRestarts(eu1, eu2, eu3)
+	if crashes := s.node(eu1).Crashes(); crashes > 0 {
+		t.Errorf("the slow node's process started %d times, want once", crashes+1)
 	}
 }
 
-// newRing is a CassandraRollout at rest.
-func (w *ringWorld) newRing(t *testing.T) *v1alpha1.CassandraRollout {
-	t.Helper()
-	r := w.newRollout(t, atOnce...)
-	w.await(t, r, "the StatefulSets to be held", time.Minute, inState(v1alpha1.ReasonStable))
-	return r
-}
-
-// begun waits until a release has begun, and does not let it wait until templates have settled.
-func (w *ringWorld) begun(t *testing.T, r *v1alpha1.CassandraRollout) {
-	t.Helper()
-	w.await(t, r, "the release to begin", 2*time.Minute, func(r *v1alpha1.CassandraRollout) bool { return r.Status.Release.Number == 1 })
-	if out, code := w.weir(t, harness.Carol, "promote", "wcr/shop"); code != 0 {
-		t.Fatalf("carol cannot promote: %s", out)
-	}
-}
-
-func inState(reason string) func(*v1alpha1.CassandraRollout) bool {
-	return func(r *v1alpha1.CassandraRollout) bool { now, _ := state(r); return now == reason }
-}
-
-func state(r *v1alpha1.CassandraRollout) (reason, message string) {
-	for _, c := range r.Status.Conditions {
-		if c.Type == v1alpha1.ConditionReady {
-			return c.Reason, c.Message
-		}
-	}
-	return "", ""
-}
-
-// await a state of the CassandraRollout.
-func (w *ringWorld) await(t *testing.T, r *v1alpha1.CassandraRollout, what string, timeout time.Duration, is func(*v1alpha1.CassandraRollout) bool) {
-	t.Helper()
-	harness.Eventually(t, timeout, what, func(ctx context.Context) error {
-		time.Sleep(200 * time.Millisecond)
-		if err := w.admin.Get(ctx, client.ObjectKeyFromObject(r), r); err != nil {
-			return err
-		}
-		if is(r) {
-			return nil
-		}
-		reason, message := state(r)
-		return fmt.Errorf("%s, %s %s: %s", reason, r.Status.Datacenter, r.Status.Updated, message)
-	})
+// TestAbortInSecondDatacenter: an abort takes back the datacenter that is being updated. The
+// finished one stays new.
+func TestAbortInSecondDatacenter(t *testing.T) {
+	s := own(t, usual)
+	s.rollout.Spec.Between = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "next"}}}
+	s.begin()
+	s.push(version("5.0.6"))
+	s.awaitQuestion("next")
+	s.expectStandstill(eu1, eu2, eu3)
+	proceed := s.delayStart(us2)
+	s.approve("next")
+	s.awaitRestart(us2)
+	s.weir("abort")
+	s.awaitReason(v1alpha1.ReasonRollingBack)
+	proceed()
+	s.awaitAborted()
+	s.expectWhy("3 nodes of eu-1")
+	s.expectVersion("5.0.6", eu1, eu2, eu3)
+	s.expectVersion("5.0.4", us1, us2, us3)
+	s.expectOrder(eu1, eu2, eu3, us1, us2, us1)
 }

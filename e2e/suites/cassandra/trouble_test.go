@@ -2,139 +2,126 @@ package cassandra
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	rbacv1 "k8s.io/api/rbac/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/cassandra/testring"
 	"github.com/weir-dev/weir/e2e/harness"
 )
 
-// push changes the environment of all nodes, as a robot does.
-func (w *ringWorld) push(t *testing.T, name, value string) {
-	t.Helper()
-	gitops, err := w.Client(harness.GitOps, client.Options{})
-	if err != nil {
-		t.Fatal(err)
+// TestCure: two of three nodes crash on the heap of their template. After one approval they get
+// more heap first, one by one, and then the healthy node does.
+func TestCure(t *testing.T) {
+	const first, second, healthy = "eu-1/cassandra-0", "eu-1/cassandra-1", "eu-1/cassandra-2"
+	s := own(t, testring.Layout{Version: "5.0.6", Datacenters: oneDatacenter, Nodes: 3, OneSet: true})
+	s.create()
+	s.awaitReason(v1alpha1.ReasonStable)
+	for _, id := range []string{first, second} {
+		// The JVM refuses to start with a smaller maximum.
+		s.must(os.WriteFile(filepath.Join(s.Data(), id, "jvm.options"), []byte("-Xms400M"), 0o600))
+		s.kill(id)
 	}
-	for _, datacenter := range datacenters {
-		for _, rack := range racks {
-			set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "cassandra-" + datacenter + "-" + rack}}
-			err := harness.Edit(t.Context(), gitops, set, func(set *appsv1.StatefulSet) {
-				c := &set.Spec.Template.Spec.Containers[0]
-				c.Env = slices.DeleteFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == name })
-				if value != "" {
-					c.Env = append(c.Env, corev1.EnvVar{Name: name, Value: value})
-				}
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-}
-
-// TestBadConfiguration: one node tries it, and returns by itself with the old one.
-func TestBadConfiguration(t *testing.T) {
-	w := world
-	r := w.newRing(t)
-	w.startLoad(t)
-	restarts := w.watchRestarts(t, 0)
-	w.push(t, "CONFIG", "no_such_setting: true")
-	defer w.push(t, "CONFIG", "")
-	w.begun(t, r)
-	w.await(t, r, "the node to be back with the old template", 6*time.Minute, inState(v1alpha1.ReasonRolledBack))
-	order := restarts()
-	if len(order) == 0 || slices.ContainsFunc(order, func(name string) bool { return name != order[0] }) {
-		t.Errorf("these nodes restarted: %v", order)
-	}
-	if out, _ := w.weir(t, harness.Carol, "why", "wcr/shop"); !strings.Contains(out, order[0]) {
-		t.Errorf("why does not name %s:\n%s", order[0], out)
-	}
-}
-
-// TestNodeDiesMeanwhile: while a node restarts, one of the other datacenter dies. Nothing else
-// restarts before that is back.
-func TestNodeDiesMeanwhile(t *testing.T) {
-	w := world
-	r := w.newRing(t)
-	w.startLoad(t)
-	restarts := w.watchRestarts(t, 1)
-	if out, code := w.weir(t, harness.Carol, "restart", "wcr/shop", "--datacenter", datacenters[0]); code != 0 {
-		t.Fatal(out)
-	}
-	w.begun(t, r)
-	w.await(t, r, "a node to go down", 2*time.Minute, func(r *v1alpha1.CassandraRollout) bool { return r.Status.Restarting != nil })
-	victim := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "cassandra-" + datacenters[1] + "-r1-0"}}
-	if err := w.admin.Delete(t.Context(), victim, client.GracePeriodSeconds(0)); err != nil {
-		t.Fatal(err)
-	}
-	w.await(t, r, "the release to end", 8*time.Minute, inState(v1alpha1.ReasonStable))
-	if order := restarts(); len(order) != len(racks)+1 {
-		t.Errorf("these nodes restarted: %v", order)
-	}
-}
-
-// cut drops the messages between two nodes, both ways.
-func (w *ringWorld) cut(t *testing.T, a, b int) (heal func()) {
-	t.Helper()
-	rules := "add table inet cut; add chain inet cut out { type filter hook output priority 0; }; "
-	pods, err := w.pods(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := func(group int) string {
-		for i := range pods {
-			for _, e := range pods[i].Spec.Containers[0].Env {
-				if e.Name == "GROUP" && e.Value == fmt.Sprint(group) {
-					return pods[i].Status.PodIP
-				}
-			}
-		}
-		t.Fatalf("no node runs as group %d", group)
-		return ""
-	}
-	for _, pair := range [][2]int{{a, b}, {b, a}} {
-		rules += fmt.Sprintf("add rule inet cut out meta skgid %d ip daddr %s tcp dport 7000 drop; ", pair[0], address(pair[1]))
-	}
-	if _, err := w.Run(t.Context(), "exec", "--", "nft", rules); err != nil {
-		t.Fatal(err)
-	}
-	return func() {
-		if _, err := w.Run(t.Context(), "exec", "--", "nft", "delete table inet cut"); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-// TestCut: gossip reports two nodes as up that cannot reach each other. The release names them, and
-// waits.
-func TestCut(t *testing.T) {
-	w := world
-	r := w.newRing(t)
-	w.startLoad(t)
-	heal := w.cut(t, 20001, 20001+len(racks))
-	if out, code := w.weir(t, harness.Carol, "restart", "wcr/shop", "--datacenter", datacenters[0]); code != 0 {
-		t.Fatal(out)
-	}
-	restarts := w.watchRestarts(t, 0)
-	w.begun(t, r)
-	w.await(t, r, "the pair to be named", 2*time.Minute, func(r *v1alpha1.CassandraRollout) bool {
-		return strings.Contains(r.Status.WaitingFor, "r1-0") && strings.Contains(r.Status.WaitingFor, "to connect")
+	s.await("both nodes to crash", func() bool {
+		return len(slices.DeleteFunc(s.nodes(""), func(n testring.Node) bool { return n.Crashes() < 3 })) == 2
 	})
-	time.Sleep(20 * time.Second)
-	if r.Status.Restarting != nil {
-		t.Errorf("a node restarts: %+v", r.Status.Restarting)
+	s.push(env("HEAP", "448M"))
+	s.awaitQuestion(v1alpha1.GateUnhealthy, title(first), title(second))
+	s.expectStandstill()
+	proceed := s.delayStart(first)
+	s.approve(v1alpha1.GateUnhealthy)
+	s.awaitRestart(first)
+	time.Sleep(aWhile)
+	s.expectOnly(first, 2)
+	proceed()
+	s.awaitReady(second)
+	s.startLoad()
+	s.awaitEnd()
+	s.expectOrder(first, second, healthy)
+}
+
+// TestDayAfter: what maintenance leaves in the nodes' tables does not hold a release up. That is a
+// decommissioned node, finished streams, and hints for a host that is gone.
+func TestDayAfter(t *testing.T) {
+	const seventh = "eu-1/cassandra-eu-1-r4-0"
+	layout := usual
+	layout.JMX = true
+	s := own(t, layout)
+	s.create()
+	rack := s.NewRack("eu-1", "r4")
+	env("CONFIG", "auto_bootstrap: true")(rack)
+	env("JVM_OPTIONS", "-Dcassandra.ring_delay_ms=10000")(rack)
+	s.must(s.Admin.Create(t.Context(), rack))
+	s.awaitReady(seventh)
+	host := fmt.Sprint(s.cql(seventh, "SELECT host_id FROM system.local")[0]["host_id"])
+	s.startLoad()
+
+	// Nodes delete the hints for a host when they see it leave. Save some, as a backup would.
+	hints, saved := filepath.Join(s.Data(), eu3, "data", "hints"), t.TempDir()
+	hasHints := func() bool {
+		return len(s.cql(eu3, "SELECT files FROM system_views.pending_hints WHERE host_id = "+host)) > 0
 	}
-	heal()
-	w.await(t, r, "the release to end", 8*time.Minute, inState(v1alpha1.ReasonStable))
-	if order := restarts(); len(order) != len(racks) {
-		t.Errorf("these nodes restarted: %v", order)
+	proceed := s.delayStart(seventh)
+	s.kill(seventh)
+	s.await("hints for the seventh node", hasHints)
+	s.must(os.CopyFS(saved, os.DirFS(hints)))
+	hintsAreOld := time.After(hurried.Hints)
+	proceed()
+	s.awaitReady(seventh)
+	s.await("the hints to be delivered", func() bool { return !hasHints() })
+	s.nodetool(seventh, "decommission", "--force")
+	s.must(s.Admin.Delete(t.Context(), rack))
+
+	proceed = s.delayStart(eu3)
+	s.kill(eu3)
+	s.must(os.RemoveAll(hints))
+	s.must(os.CopyFS(hints, os.DirFS(saved)))
+	proceed()
+	s.awaitReady(eu3)
+	s.nodetool(eu1, "rebuild", "--keyspace", "shop", "us-1")
+	<-hintsAreOld
+	if !hasHints() {
+		t.Fatal("no hints are left for the node that is gone")
 	}
+	s.expectText(fmt.Sprint(s.cql(eu1, "SELECT status_with_port FROM system_views.gossip_info")), "LEFT")
+	s.expectText(fmt.Sprint(s.cql(eu1, "SELECT operation FROM system_views.streaming")), "Rebuild")
+
+	began := time.Now()
+	s.weir("restart")
+	s.awaitRestart(eu1)
+	if took := time.Since(began); took > 3*time.Minute {
+		t.Errorf("the first node restarted after %s", took)
+	}
+	s.awaitEnd()
+	s.expectRestarts(eu1, eu2, eu3, us1, us2, us3)
+}
+
+func (s *scene) nodetool(id string, args ...string) {
+	s.t.Helper()
+	program, err := harness.Binary("weir-cassandra")
+	s.must(err)
+	s.log("nodetool %s", args[0])
+	s.sandbox(append([]string{"exec", "--", program, "nodetool", s.Layout.Version, "--port", s.node(id).Env("JMX_PORT")}, args...)...)
+}
+
+// TestMissingGrant: Weir names the grant that its role lacks, and that grant is enough.
+func TestMissingGrant(t *testing.T) {
+	s := own(t, testring.Layout{Version: "5.0.6", Datacenters: oneDatacenter, Nodes: 1, Env: []corev1.EnvVar{
+		{Name: "CONFIG", Value: "authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\npermissions_validity: 0ms"},
+	}})
+	s.cql(eu1, "CREATE ROLE weir WITH LOGIN = true AND PASSWORD = 'test'")
+	s.must(s.Admin.Create(t.Context(), &corev1.Secret{ObjectMeta: testring.Named("login"), StringData: map[string]string{"username": "weir", "password": "test"}}))
+	s.grant("login", "system:serviceaccount:weir-system:weir", rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"secrets"}, ResourceNames: []string{"login"}, Verbs: []string{"get"}})
+	s.rollout.Spec.CQL = &v1alpha1.CassandraCQL{CredentialsSecretRef: &v1alpha1.LocalSecretReference{Name: "login"}}
+	s.rollout.Spec.AllowUnavailable = []string{"*"}
+	s.create()
+	s.expectRefusal(title(eu1), "GRANT SELECT ON KEYSPACE system_views")
+	s.cql(eu1, "GRANT SELECT ON KEYSPACE system_views TO weir")
+	s.weir("check")
 }

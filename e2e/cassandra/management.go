@@ -1,0 +1,60 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+)
+
+// serveManagement stands in for the management API of cass-operator's images, which is not on
+// Maven Central. It sets started when the operator asks for that.
+func (n *node) serveManagement(started *atomic.Bool) error {
+	listener, err := net.Listen("tcp", net.JoinHostPort(n.ip, "8080"))
+	if err != nil {
+		return fmt.Errorf("cannot serve the management API: %w", err)
+	}
+	ifUp := func(w http.ResponseWriter, _ *http.Request) {
+		if !answers(n.ip, cqlPort) {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /api/v0/probes/liveness", func(http.ResponseWriter, *http.Request) {})
+	mux.HandleFunc("GET /api/v0/probes/readiness", ifUp)
+	mux.HandleFunc("GET /api/v0/probes/cluster", ifUp) // The real one does not notice other nodes being down either.
+	mux.HandleFunc("POST /api/v0/ops/seeds/reload", ifUp)
+	mux.HandleFunc("POST /api/v0/lifecycle/start", func(w http.ResponseWriter, _ *http.Request) {
+		started.Store(true)
+		w.WriteHeader(http.StatusCreated)
+	})
+	mux.HandleFunc("GET /api/v0/metadata/endpoints", func(w http.ResponseWriter, _ *http.Request) {
+		rows, err := n.gossip()
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"entity": rows})
+	})
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	go func() { fmt.Println("the management API ended:", server.Serve(listener)) }()
+	return nil
+}
+
+// gossip returns the node's view of the ring, with the keys of the management API.
+func (n *node) gossip() ([]map[string]any, error) {
+	config := gocql.NewCluster(n.ip)
+	config.ProtoVersion, config.NumConns, config.DisableInitialHostLookup = 4, 1, true
+	config.Metadata.CacheMode = gocql.Disabled
+	session, err := config.CreateSession()
+	if err != nil {
+		return nil, fmt.Errorf("cannot connect to the node: %w", err)
+	}
+	defer session.Close()
+	return session.Query(`SELECT address AS "ENDPOINT_IP", address AS "RPC_ADDRESS", host_id AS "HOST_ID",
+		dc AS "DC", rack AS "RACK", status_with_port AS "STATUS_WITH_PORT" FROM system_views.gossip_info`).Iter().SliceMap()
+}

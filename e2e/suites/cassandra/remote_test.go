@@ -1,0 +1,90 @@
+package cassandra
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/yaml"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/cassandra/testring"
+	"github.com/weir-dev/weir/e2e/chart"
+	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/sandbox/cluster"
+)
+
+// The networks of the sandbox's first two regions.
+const usAPIServer, usPods, apPods = "10.1.0.1", "10.245.0.0/16", "10.246.0.0/16"
+
+// TestRegions runs the guide's example on three API servers, whose StatefulSets have the same
+// name. One region is cut off in the middle. Weir reaches the last one by port forwarding only.
+func TestRegions(t *testing.T) {
+	us, ap := testring.Datacenter{Name: "us-1", Region: "us"}, testring.Datacenter{Name: "ap-1", Region: "ap"}
+	s := own(t, testring.Layout{Version: "5.0.6", Datacenters: []testring.Datacenter{{Name: "eu-1"}, us, ap}, Nodes: 3, OneSet: true})
+	var order []string
+	for _, dc := range s.Layout.Datacenters {
+		order = append(order, dc.Name+"/cassandra-2", dc.Name+"/cassandra-1", dc.Name+"/cassandra-0")
+	}
+	s.register(us, v1alpha1.PodAccessDirect)
+	s.register(ap, v1alpha1.PodAccessPortForward)
+	s.must(s.CutController(t.Context(), apPods))
+	s.useExample("20-cassandra-regions.yaml")
+	s.begin()
+
+	s.push(env("CONFIG", "concurrent_compactors: 1"))
+	s.awaitQuestion("next-region", "us-1")
+	s.expectStandstill(order[:3]...)
+	proceed := s.delayStart(order[3])
+	s.approve("next-region")
+	s.awaitRestart(order[3])
+
+	s.must(s.CutController(t.Context(), usAPIServer, usPods))
+	s.must(s.Cut(t.Context(), s.nodes("us-1"), slices.Concat(s.nodes("eu-1"), s.nodes("ap-1"))))
+	proceed()
+	s.expectWhy("cannot reach datacenter us-1")
+	s.awaitReady(order[3])
+	s.expectStandstill(order[:4]...)
+	s.must(s.Heal(t.Context()))
+	s.must(s.CutController(t.Context(), apPods))
+
+	s.awaitQuestion("next-region", "ap-1")
+	s.expectStandstill(order[:6]...)
+	s.approve("next-region")
+	s.awaitEnd()
+	s.expectRestarts(order...)
+}
+
+// register creates a RemoteCluster with a token of the account that the chart makes there.
+func (s *scene) register(dc testring.Datacenter, access v1alpha1.PodAccess) {
+	s.t.Helper()
+	ctx, remote := s.t.Context(), s.Clusters[dc.Name]
+	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: "weir-remote"}}
+	token := &authenticationv1.TokenRequest{}
+	s.must(remote.Admin.SubResource("token").Create(ctx, account, token))
+	config, err := clientcmd.LoadFromFile(cluster.Kubeconfig(remote.Dir, string(harness.Weir), false))
+	s.must(err)
+	config.AuthInfos[string(harness.Weir)].Token = token.Status.Token
+	text, err := clientcmd.Write(*config)
+	s.must(err)
+	s.must(s.Admin.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: dc.Region}, Data: map[string][]byte{"kubeconfig": text}}))
+	s.must(s.Admin.Create(ctx, &v1alpha1.RemoteCluster{
+		ObjectMeta: metav1.ObjectMeta{Name: dc.Region},
+		Spec:       v1alpha1.RemoteClusterSpec{KubeconfigSecretRef: v1alpha1.SecretReference{Name: dc.Region}, AllowedNamespaces: &metav1.LabelSelector{}, PodAccess: access},
+	}))
+}
+
+// useExample takes the spec from an example of the guide, and shortens its holds.
+func (s *scene) useExample(name string) {
+	s.t.Helper()
+	text, err := os.ReadFile("../../../docs/examples/" + name)
+	s.must(err)
+	example := &v1alpha1.CassandraRollout{}
+	s.must(yaml.UnmarshalStrict(regexp.MustCompile(`hold: \w+`).ReplaceAll(text, []byte("hold: 1s")), example))
+	s.rollout.Spec = example.Spec
+}
