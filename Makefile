@@ -110,10 +110,10 @@ release: ## Make what is published of $VERSION, such as v0.2.0: plugins, images,
 
 .PHONY: demo demo-program
 demo: PARTS += build demo-program
-demo: sandbox $(if $(MESH),mesh-$(MESH)) ## Show a bad release rolled back and a good one promoted (KEEP=1 stays up; MESH=istio by istiod and Envoy)
+demo: sandbox $(if $(MESH),mesh-$(MESH)) $(if $(CASSANDRA),cassandra) ## Show a bad release rolled back and a good one promoted (KEEP=1 stays up; MESH=istio by istiod and Envoy; CASSANDRA=1 restarts a ring)
 	@mkdir -p .out
-	@$(BIN)/weir-demo --out .out/demo.json $(if $(KEEP),--keep) $(if $(MESH),--mesh=$(MESH))
-	@$(if $(MESH),:,echo "Through Istio's control plane and an Envoy: make demo MESH=istio, which needs Python 3 with pip.")
+	@$(BIN)/weir-demo --out .out/demo.json $(if $(KEEP),--keep) $(if $(MESH),--mesh=$(MESH)) $(if $(CASSANDRA),--cassandra)
+	@$(if $(MESH)$(CASSANDRA),:,echo "Through Istio's control plane and an Envoy: make demo MESH=istio, which needs Python 3 with pip.")
 
 demo-program:
 	@.tools/build.sh $(BIN)/weir-demo "1 minute" e2e ./demo go build -C e2e -o $(BIN)/weir-demo ./demo
@@ -197,22 +197,32 @@ test-page: sandbox build ## Use the dashboard by keys alone in a headless Chromi
 
 # Real Cassandra nodes, which run in the sandbox as they are: their jars come from Maven
 # Central, 66 MB a version.
-CASSANDRA_VERSIONS := 5.0.4 5.0.6
-MAVEN_COPY := org.apache.maven.plugins:maven-dependency-plugin:2.8:copy-dependencies
+CASSANDRA_VERSIONS := 5.0.4 $(if $(ALL),4.0.18 4.1.10 5.0.6)
+# e2e/cassandra/README.md lists the scenarios.
+SCENARIOS ?= $(if $(ALL),.*,Check|RestartAll|BadConfiguration|Cut|NodeDiesMeanwhile|BrokenConfigMap|SlowStart)
+MAVEN_PLUGIN := org.apache.maven.plugins:maven-dependency-plugin:2.8
 
 .PHONY: cassandra
 cassandra: $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%)
+	@command -v nft >/dev/null || { echo "Cutting the ring's network needs nft: install nftables" >&2; exit 1; }
 	@.tools/build.sh $(BIN)/weir-cassandra "1 minute" e2e ./cassandra go build -C e2e -o $(BIN)/weir-cassandra ./cassandra
 
 $(BIN)/cassandra/%: e2e/cassandra/pom.xml
 	@for p in java mvn; do command -v $$p >/dev/null || { echo "Cassandra needs Java 17 and Maven: install openjdk-17-jdk and maven" >&2; exit 1; }; done
 	@mkdir -p $(@D) && rm -rf $@.part
-	mvn -q -B -f $< $(MAVEN_COPY) -Dcassandra.version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
+	mvn -q -B -f $< $(MAVEN_PLUGIN):copy-dependencies -Dcassandra.version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
 	@rm -rf $@ && mv $@.part $@
 
+$(BIN)/jmx_prometheus_javaagent.jar:
+	mvn -q -B -f e2e/cassandra/pom.xml $(MAVEN_PLUGIN):copy -Dartifact=io.prometheus.jmx:jmx_prometheus_javaagent:0.20.0 -Dmdep.stripVersion -DoutputDirectory=$(@D)
+
+$(BIN)/cass-operator: e2e/cassandra/build-operator.sh
+	$< v1.30.0 $@
+
 .PHONY: test-cassandra
-test-cassandra: sandbox build cassandra ## Restart a real Cassandra ring under load (needs Java 17 and Maven)
-	cd e2e && $(GOTEST) -count=1 -timeout 40m ./suites/cassandra
+test-cassandra: sandbox build cassandra $(if $(ALL),$(BIN)/cass-operator $(BIN)/jmx_prometheus_javaagent.jar) ## Restart a real Cassandra ring under load (needs Java 17, Maven, nftables and root; ALL=1 for all scenarios)
+	@mkdir -p .out
+	cd e2e && $(GOTEST) -count=1 -timeout 2h -v -artifacts -outputdir $(CURDIR)/.out -run '^Test($(SCENARIOS))$$' ./suites/cassandra
 
 .PHONY: bench
 bench: sandbox build ## Measure 200 releases at once and 5,000 idle Rollouts

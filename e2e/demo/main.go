@@ -34,6 +34,7 @@ func main() {
 	out := flag.String("out", "", "file for the figures, as JSON")
 	keep := flag.Bool("keep", false, "stay up afterwards, until interrupted")
 	mesh := flag.String("mesh", "", "istio: split in a caller's sidecar, by Istio's control plane; default: in a gateway")
+	cassandra := flag.Bool("cassandra", false, "restart a real Cassandra ring instead; --mesh and --out have no effect")
 	flag.Parse()
 	at, known := map[string]func() edge{"": gateway, "istio": istio}[*mesh]
 	if !known {
@@ -42,7 +43,13 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, at(), *out, *keep); err != nil {
+	var err error
+	if *cassandra {
+		err = runCassandra(ctx, *keep)
+	} else {
+		err = run(ctx, at(), *out, *keep)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "demo:", err)
 		os.Exit(1)
 	}
