@@ -27,12 +27,14 @@ func TestSecondPod(t *testing.T) {
 	t.Run("BadNode", func(t *testing.T) {
 		t.Parallel()
 		s, n := releaseToTwoPods(t, "bad-node", "0")
-		s.await("the second pod to clear the version", func(r *v1alpha1.Rollout) bool {
+		_, err := s.Await(t.Context(), "the second pod to clear the version", 2*timeout, func(r *v1alpha1.Rollout) bool {
 			return atFirstStep(n)(r) && r.Status.Analysis.Verdict != v1alpha1.VerdictFail && !strings.Contains(r.Status.WaitingFor, "second")
 		})
-		_, _, err := s.CLI(s.t.Context(), harness.Admin, "promote", stage.Name)
-		must(s.t, err)
-		s.await("the promotion", stage.Promoted(n))
+		must(t, err)
+		_, _, err = s.CLI(t.Context(), harness.Admin, "promote", stage.Name)
+		must(t, err)
+		_, err = s.Await(t.Context(), "the promotion", 2*timeout, stage.Promoted(n))
+		must(t, err)
 	})
 }
 
