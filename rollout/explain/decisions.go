@@ -30,7 +30,7 @@ func (r rollout) Decisions() []Decision {
 	default:
 		return nil
 	}
-	all := answers(Gates(r.Rollout))
+	all := answers(Gates(r.Rollout), nil)
 	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) {
 		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r.Rollout)})
 	}
@@ -44,7 +44,7 @@ func (r ring) Decisions() []Decision {
 	case v1alpha1.StageAborted:
 		return []Decision{{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "Weir releases the same templates again."}}
 	case v1alpha1.StageProgressing:
-		return append(answers(ringGatesNow(r.CassandraRollout)), Decision{
+		return append(answers(ringGatesNow(r.CassandraRollout), safetyGateRisks), Decision{
 			Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls back the updated nodes of this datacenter, where their data allows it. Finished datacenters keep the new template.",
 		})
 	default:
@@ -52,12 +52,24 @@ func (r ring) Decisions() []Decision {
 	}
 }
 
-// answers are the decisions about gates that wait for people.
-func answers(gates []v1alpha1.GateStatus) []Decision {
+// safetyGateRisks say what approving one of Weir's own gates means. A stray click could cost data.
+var safetyGateRisks = map[string]string{
+	v1alpha1.GateUnhealthy:    "Weir replaces the pods of the nodes that are down, even one that is replaying its commit log.",
+	v1alpha1.GateIrreversible: "More nodes will write data that the old version cannot read. They cannot be rolled back.",
+	v1alpha1.GateRepaired:     "You confirm that the node that missed writes has been repaired.",
+	v1alpha1.GateSchemaFrozen: "You confirm that nobody changes the schema, runs repairs, or adds or removes nodes until the upgrade ends.",
+}
+
+// answers are the decisions about gates that wait for people. Approving a gate that has a risk
+// needs a confirmation.
+func answers(gates []v1alpha1.GateStatus, risks map[string]string) []Decision {
 	var all []Decision
 	for _, gate := range waitingApprovals(gates) {
-		all = append(all, Decision{Label: "Approve " + gate, Action: v1alpha1.ActionApprove, Gate: gate},
-			Decision{Label: "Reject " + gate + "...", Action: v1alpha1.ActionReject, Gate: gate})
+		approve := Decision{Label: "Approve " + gate, Action: v1alpha1.ActionApprove, Gate: gate, Consequence: risks[gate]}
+		if approve.Consequence != "" {
+			approve.Label += "..."
+		}
+		all = append(all, approve, Decision{Label: "Reject " + gate + "...", Action: v1alpha1.ActionReject, Gate: gate})
 	}
 	return all
 }

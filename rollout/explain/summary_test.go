@@ -82,7 +82,7 @@ func TestRing(t *testing.T) {
 			labels = append(labels, d.Label)
 		}
 	}
-	expectLines(t, []string{"Approve unhealthy", "Reject unhealthy...", "Abort...", "Retry..."}, labels)
+	expectLines(t, []string{"Approve unhealthy...", "Reject unhealthy...", "Abort...", "Retry..."}, labels)
 }
 
 // TestRights: a refusal has the words of the admission policy.

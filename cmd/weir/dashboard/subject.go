@@ -100,7 +100,7 @@ func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain
 	for _, decision := range decisions {
 		all = append(all, choice{
 			Decision: decision, Refusal: d.rights.refusal(ctx, s, decision), Verb: string(decision.Action),
-			AsksFirst: decision.Action != v1alpha1.ActionApprove, NeedsReason: decision.Action == v1alpha1.ActionReject,
+			AsksFirst: decision.Action != v1alpha1.ActionApprove || decision.Consequence != "", NeedsReason: decision.Action == v1alpha1.ActionReject,
 			ID:   strings.ToLower(fmt.Sprintf("%s-%s-%s-%d-%s-%s", s.Kind, s.Namespace, s.Name, s.Release.Number, decision.Action, decision.Gate)),
 			Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID),
 			Release: s.Release.Number, Revision: s.Revision, Occasion: s.Occasion(decision.Gate),
