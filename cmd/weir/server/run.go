@@ -133,7 +133,7 @@ func newManager(ctx context.Context, config *rest.Config, options Options) (mana
 		}
 	}
 	lock, err := resourcelock.NewFromKubeconfig(resourcelock.LeasesResourceLock, options.Namespace, name,
-		resourcelock.ResourceLockConfig{Identity: identity()}, rest.AddUserAgent(config, "leader-election"), renewDeadline)
+		resourcelock.ResourceLockConfig{Identity: identity()}, rest.AddUserAgent(rest.CopyConfig(config), "leader-election"), renewDeadline)
 	if err != nil {
 		return nil, fmt.Errorf("cannot make the lease: %w", err)
 	}
