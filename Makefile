@@ -25,17 +25,34 @@ SIM_TEST  := ^TestSchedules$$
 # What the release suite repeats on a cluster without MutatingAdmissionPolicy.
 PAUSED_TESTS := ^Test(Promote|RollbackByMetric|Abort|NewTemplateMidRelease|RevertToStable|FirstDeployment|Deletion|GitOpsWriters|ExtrasUnderGitOps|Native|ControllerKilled|BreakGlass|ServiceUnderGitOps)$$
 
-# Each suite is a target, and so is its second run on a cluster without
-# MutatingAdmissionPolicy. Those that send requests and measure have the machine for
-# themselves; of all others, which mostly wait, two run at a time, and so does a new
-# one. A suite that needs many libraries has a module of its own beside e2e/suites; its
-# second run begins when the first has compiled them.
-MEASURING     := release conformance analysis metrics
-OTHERS        := $(filter-out mesh ingress cassandra $(MEASURING),$(notdir $(wildcard e2e/suites/*)))
-SUITE_MODULES := $(filter-out sandbox page,$(patsubst e2e/%/go.mod,%,$(wildcard e2e/*/go.mod)))
+# Each suite is a target, and so is its second run on a cluster without MutatingAdmissionPolicy.
+# A suite that needs many libraries has a module of its own beside e2e/suites.
+EXTRAS        := mesh ingress page cassandra
+SUITE_MODULES := $(filter-out sandbox $(EXTRAS),$(patsubst e2e/%/go.mod,%,$(wildcard e2e/*/go.mod)))
 MESHES        := $(sort $(patsubst e2e/suites/mesh/%/,%,$(dir $(wildcard e2e/suites/mesh/*/*_test.go))))
-WAITING_TESTS   := $(SUITE_MODULES:%=module-%) paused-outages $(SUITE_MODULES:%=paused-%) $(OTHERS:%=suite-%) sandbox-tests
-MEASURING_TESTS := $(MEASURING:%=suite-%) paused-release
+GO_SUITES     := $(addprefix suite-,$(filter-out $(EXTRAS),$(notdir $(wildcard e2e/suites/*)))) \
+	$(SUITE_MODULES:%=module-%) $(SUITE_MODULES:%=paused-%) paused-release paused-outages sandbox-tests
+
+# The EXTRAS need more than Go. `make test WITH="mesh page"` includes them.
+WITH ?=
+mesh.suites      := $(MESHES:%=mesh-suite-%) sandbox-meshes
+mesh.programs    := meshes
+mesh.about       := the control planes of Istio and Linkerd (needs Python 3 with pip)
+ingress.suites   := suite-ingress
+ingress.programs := traefik
+ingress.about    := releases through Traefik (needs micromamba)
+page.suites      := module-page
+page.programs    := browser
+page.about       := the dashboard in a browser (needs Chromium)
+cassandra.suites   := suite-cassandra
+cassandra.programs := cassandra
+cassandra.about    := a real Cassandra ring (needs Java 17, Maven, nftables and root)
+$(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
+
+# Suites mostly wait, so LANES of them run at a time. The longest start first.
+LANES   ?= 3
+LONGEST := suite-release suite-analysis suite-people suite-cassandra suite-outages mesh-suite-istio suite-install paused-outages
+SUITES  := $(GO_SUITES) $(foreach w,$(WITH),$($(w).suites))
 
 export WEIR_CACHE := $(CACHE)
 # As in the image: no C compiler needed, and the same code whether one is there or not.
@@ -118,8 +135,12 @@ demo: sandbox $(if $(MESH),mesh-$(MESH)) $(if $(CASSANDRA),cassandra) ## Show a 
 demo-program:
 	@.tools/build.sh $(BIN)/weir-demo "1 minute" e2e ./demo go build -C e2e -o $(BIN)/weir-demo ./demo
 
+# BESIDE only computes, and does so while the suites wait.
+BESIDE ?= sim
+
 .PHONY: test
-test: unit sim e2e ## Run all tests: unit, simulation, end to end on the sandbox
+test: unit programs ## Run all tests: unit, simulation, end to end on the sandbox
+	@.tools/beside.sh '$(MAKE) suites' '$(MAKE) -k $(BESIDE)'
 
 # To compile is most of their work (see .tools/build.sh).
 unit lint: export GOGC := 400
@@ -131,18 +152,23 @@ unit: ## Run the unit tests of all modules
 	cd e2e/sandbox && $(GOTEST) ./...
 
 .PHONY: sim
-sim: ## Run SCHEDULES simulated schedules of the decision core, all invariants checked
-	WEIR_SIM_SCHEDULES=$(SCHEDULES) $(GOTEST) -count=1 -timeout 60m -run '$(SIM_TEST)' -v ./rollout/sim
+sim: ## Run SCHEDULES simulated schedules of each decision core, all invariants checked
+	WEIR_SIM_SCHEDULES=$(SCHEDULES) $(GOTEST) -count=1 -timeout 60m -run '$(SIM_TEST)' -v ./rollout/sim ./rollout/cassandra/sim
 
-.PHONY: e2e
-e2e: sandbox build ## Run the end-to-end suites on the sandbox
-	@failed=; $(MAKE) -k -O -j 2 $(WAITING_TESTS) || failed=1; $(MAKE) -k $(MEASURING_TESTS) && [ -z "$$failed" ]
-	@echo "Left out: the suites on Istio's and Linkerd's control planes. Run them by 'make test-mesh', which needs Python 3 with pip."
-	@echo "Left out: releases through Traefik. Run them by 'make test-ingress', which needs micromamba."
-	@echo "Left out: the dashboard in a browser. Run it by 'make test-page', which needs Chromium."
-	@echo "Left out: releases of a real Cassandra ring. Run them by 'make test-cassandra', which needs Java 17 and Maven."
+.PHONY: e2e programs suites
+e2e: programs ## Run the end-to-end suites on the sandbox
+	@$(MAKE) suites
 
-SUITE_TEST = $(GOTEST) -count=1 -parallel 4 -timeout 30m
+# Everything is compiled before the first suite starts, so that no compiler slows one down.
+programs: sandbox build $(foreach w,$(WITH),$($(w).programs))
+	@for m in . monitoring/operator $(SUITE_MODULES) $(filter page,$(WITH)); do GOGC=400 go list -C e2e/$$m -export -test ./... >/dev/null || exit 1; done
+
+suites:
+	@$(MAKE) -k -O -j $(LANES) $(filter $(SUITES),$(LONGEST)) $(filter-out $(LONGEST),$(SUITES))
+	@$(foreach w,$(filter-out $(WITH),$(EXTRAS)),echo "Left out: $($(w).about). Run 'make test-$(w)'.";)
+
+PARALLEL   = 4
+SUITE_TEST = $(GOTEST) -count=1 -parallel $(PARALLEL) -timeout 30m
 
 suite-%:
 	cd e2e && $(SUITE_TEST) ./suites/$*
@@ -169,7 +195,7 @@ sandbox-meshes:
 
 .PHONY: test-mesh
 test-mesh: meshes build ## Run the suites on Istio's and Linkerd's control planes (needs Python 3 with pip)
-	@$(MAKE) -k sandbox-meshes $(MESHES:%=mesh-suite-%)
+	@$(MAKE) -k -O -j $(LANES) $(mesh.suites)
 
 # Traefik as conda-forge builds it: 3.7 obeys canary annotations, and 3.6 does not.
 TRAEFIK_VERSIONS := 3.7.1 3.6.12
@@ -185,15 +211,19 @@ $(BIN)/traefik-%:
 
 .PHONY: test-ingress
 test-ingress: sandbox build traefik ## Run releases through Ingresses with Traefik (needs micromamba)
-	cd e2e && $(SUITE_TEST) -parallel 6 ./suites/ingress
+	@$(MAKE) $(ingress.suites)
+
+suite-ingress: PARALLEL = 6
 
 # The page of 'kubectl weir dashboard' in a browser. What it looks like is left in .out/pictures;
 # docs/pictures has copies for the manual.
-.PHONY: test-page
-test-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
-test-page: sandbox build ## Use the dashboard by keys alone in a headless Chromium (needs Chromium)
+.PHONY: test-page browser
+module-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
+test-page: sandbox build browser ## Use the dashboard by keys alone in a headless Chromium (needs Chromium)
+	@$(MAKE) $(page.suites)
+
+browser:
 	@command -v chromium chromium-browser google-chrome >/dev/null || { echo "The browser is missing: install the package chromium" >&2; exit 1; }
-	cd e2e/page && $(SUITE_TEST) ./...
 
 # Real Cassandra nodes, which run in the sandbox as they are: their jars come from Maven
 # Central, 66 MB a version.
@@ -203,7 +233,7 @@ SCENARIOS ?= $(if $(ALL),.*,Check|RestartAll|BadConfiguration|Cut|NodeDiesMeanwh
 MAVEN_PLUGIN := org.apache.maven.plugins:maven-dependency-plugin:2.8
 
 .PHONY: cassandra
-cassandra: $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%)
+cassandra: $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) $(if $(ALL),$(BIN)/cass-operator $(BIN)/jmx_prometheus_javaagent.jar)
 	@command -v nft >/dev/null || { echo "Cutting the ring's network needs nft: install nftables" >&2; exit 1; }
 	@.tools/build.sh $(BIN)/weir-cassandra "1 minute" e2e ./cassandra go build -C e2e -o $(BIN)/weir-cassandra ./cassandra
 
@@ -220,7 +250,10 @@ $(BIN)/cass-operator: e2e/cassandra/build-operator.sh
 	$< v1.30.0 $@
 
 .PHONY: test-cassandra
-test-cassandra: sandbox build cassandra $(if $(ALL),$(BIN)/cass-operator $(BIN)/jmx_prometheus_javaagent.jar) ## Restart a real Cassandra ring under load (needs Java 17, Maven, nftables and root; ALL=1 for all scenarios)
+test-cassandra: sandbox build cassandra ## Restart a real Cassandra ring under load (needs Java 17, Maven, nftables and root; ALL=1 for all scenarios)
+	@$(MAKE) $(cassandra.suites)
+
+suite-cassandra:
 	@mkdir -p .out
 	cd e2e && $(GOTEST) -count=1 -timeout 2h -v -artifacts -outputdir $(CURDIR)/.out -run '^Test($(SCENARIOS))$$' ./suites/cassandra
 
@@ -250,10 +283,9 @@ verify: ## Fail when generated files, module files or texts are not as they shou
 
 # The sandbox's control plane is left out: to lint its two files takes the types of
 # all of Kubernetes, and gigabytes.
-# In the control plane's module, which holds two files of ours, only those linters
-# run that need not analyse Kubernetes.
-.PHONY: lint
-lint: $(LINT) ## Run the linters, the import rule among them
+.PHONY: lint linter
+linter: $(LINT)
+lint: linter ## Run the linters, the import rule among them
 	$(LINT) run ./...
 	cd e2e && $(LINT) run --config ../.golangci.yml ./...
 	cd e2e/sandbox && $(LINT) run --config ../../.golangci.yml ./...

@@ -51,7 +51,9 @@ listed() { # listed MODULE PACKAGE FILTER: how many tests the filter finds
 	go test -C "$1" -vet=off -list "$3" "$2" | grep -c '^Test' || true
 }
 words() { tr '|' '\n' <<<"$1" | wc -l; }
-[ "$(listed . ./rollout/sim "$SIM_TEST")" = "$(words "$SIM_TEST")" ] || fail "SIM_TEST names a test that is not there"
+for sim in ./rollout/sim ./rollout/cassandra/sim; do
+	[ "$(listed . $sim "$SIM_TEST")" = "$(words "$SIM_TEST")" ] || fail "SIM_TEST names a test that is not in $sim"
+done
 [ "$(listed e2e ./suites/release "$PAUSED_TESTS")" = "$(words "$PAUSED_TESTS")" ] || fail "PAUSED_TESTS names a test that is not there"
 
 # The sources speak of the project alone: not of where somebody works on it, nor

@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Runs two commands at once, and fails if either fails. The second gets only the CPU time that
+# the first leaves, so it does not disturb suites that send requests. Its output comes last.
+#
+#   beside.sh 'COMMAND' 'COMMAND'
+set -uo pipefail
+log=$(mktemp)
+# Many kernels share the CPU among sessions first, and each sandbox is a session. There a nice
+# value counts only if a whole session has it.
+setsid nice -n 19 bash -c "{ echo 19 >/proc/self/autogroup; } 2>/dev/null; $2" >"$log" 2>&1 &
+second=$!
+trap 'kill -- -$second 2>/dev/null; rm -f "$log"' EXIT
+trap 'exit 130' INT # Ctrl-C does not reach another session.
+failed=0
+bash -c "$1" || failed=1
+wait $second || failed=1
+cat "$log"
+exit $failed
