@@ -15,10 +15,11 @@ import (
 // for them.
 func TestSlowShutdown(t *testing.T) {
 	t.Parallel()
+	slow := map[string]string{"DRAIN": "300s"}
 	s := openShop(t, "slow-shutdown", stage.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
 		p.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 		c := &p.Spec.Containers[0]
-		c.Env = append(c.Env, corev1.EnvVar{Name: "DRAIN", Value: "300s"})
+		c.Env = append(c.Env, corev1.EnvVar{Name: "DRAIN", Value: slow["DRAIN"]})
 	}})
 	s.manage(v1alpha1.RolloutSpec{
 		Steps:    []v1alpha1.Step{stage.Hold(34, "1h")},
@@ -27,13 +28,13 @@ func TestSlowShutdown(t *testing.T) {
 	at := func(release int64) stage.Condition {
 		return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == release && stage.AtStep(0)(r) }
 	}
-	s.release("v2", nil)
+	s.release("v2", slow)
 	s.await("v2 at its step", at(1))
-	s.release("v3", nil)
+	s.release("v3", slow)
 	s.await("the fix at its step", at(2))
 	_, _, err := s.CLI(t.Context(), harness.Admin, "promote", stage.Name)
 	must(t, err)
 	s.await("the promotion", stage.Promoted(2))
-	s.release("v1", nil)
+	s.release("v1", slow)
 	s.await("the way back at its step", at(3))
 }
