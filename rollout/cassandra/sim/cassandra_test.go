@@ -213,7 +213,7 @@ func (s *shell) ask() ring.Poll {
 			hints++
 		}
 	}
-	all, live := w.sets.Live(), w.pods.Live()
+	all, live := w.sets.At(s.View[kindSets]), w.pods.Live() // It asks the nodes of the sets that it has read.
 	count := 0
 	for i := range n {
 		at, c, p := &w.places[i], &w.nodes[i], &live[i]
