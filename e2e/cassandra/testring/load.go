@@ -11,7 +11,7 @@ import (
 )
 
 // requestInterval is the pace of each reader and writer.
-const requestInterval = 200 * time.Millisecond
+const requestInterval = 500 * time.Millisecond
 
 // Load is a reader and a writer at LOCAL_QUORUM in each datacenter. Like an application, it tries
 // another coordinator of the datacenter when one fails.

@@ -21,7 +21,7 @@ const (
 	explainWithin = time.Minute
 	// aWhile is enough polls for Weir to restart a node, if it were going to.
 	aWhile       = 12 * time.Second
-	lookInterval = 500 * time.Millisecond
+	lookInterval = time.Second
 )
 
 // await reads the CassandraRollout until a condition holds, and logs what it says meanwhile.

@@ -44,7 +44,7 @@ func TestAnalysis(t *testing.T) {
 	defer client.Close()
 	failed := 0
 	s.await("the analysis to fail", func() bool {
-		for range 6 {
+		for range 12 {
 			if client.Query("SELECT item FROM shop.queue WHERE id = 0").Consistency(gocql.One).RetryPolicy(nil).ExecContext(t.Context()) != nil {
 				failed++
 			}
