@@ -208,7 +208,8 @@ func (c *Client) drop() {
 // close the connection, if there is one.
 func (n *node) close() {
 	if n.connection != nil {
-		n.connection.close()
+		// The driver can block in this after a network cut, and callers hold the mutex of all rings.
+		go n.connection.close()
 		n.connection = nil
 	}
 }

@@ -19,6 +19,8 @@ type fake struct {
 	err    error
 	opened int
 	closed int
+	// closing is how long it takes to close the connection.
+	closing time.Duration
 }
 
 func (f *fake) ask(ctx context.Context) (*ring.Answer, error) {
@@ -30,7 +32,10 @@ func (f *fake) ask(ctx context.Context) (*ring.Answer, error) {
 	}
 }
 
-func (f *fake) close() { f.closed++ }
+func (f *fake) close() {
+	f.closed++
+	time.Sleep(f.closing)
+}
 
 // clientOf asks fakes by the address of the target.
 func clientOf(nodes map[string]*fake) *Client {
@@ -99,6 +104,20 @@ func TestManyAreSlow(t *testing.T) {
 	})
 }
 
+// TestCloseHangs: a connection that does not close holds up no poll.
+func TestCloseHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clientOf(map[string]*fake{"1": {closing: time.Hour}, "2": {}})
+		began := time.Now()
+		c.Ask(t.Context(), []Target{{Pod: "a", IP: "1"}})
+		c.Ask(t.Context(), []Target{{Pod: "a", IP: "2"}})
+		if took := time.Since(began); took > patience {
+			t.Errorf("the polls took %s", took)
+		}
+		time.Sleep(2 * time.Hour)
+	})
+}
+
 // TestAtRest: connections do not outlive the last question for long, though nobody asks another.
 func TestAtRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -122,6 +141,7 @@ func TestConnections(t *testing.T) {
 		target := Target{Pod: "a", IP: "1"}
 		expect := func(opened, closed int) {
 			t.Helper()
+			synctest.Wait()
 			if node.opened != opened || node.closed != closed {
 				t.Errorf("opened %d and closed %d, want %d and %d", node.opened, node.closed, opened, closed)
 			}
