@@ -354,6 +354,10 @@ func readiness(pod *corev1.Pod) *corev1.PodCondition {
 
 // ReadyChangedAt is since when the pod has been ready, or not; zero if that is not known.
 func ReadyChangedAt(pod *corev1.Pod) time.Time {
+	if end := pod.DeletionTimestamp; end != nil && IsReady(pod) {
+		// It counts as not ready since its deletion. The condition still says when it started.
+		return end.Add(-time.Duration(ptr.Deref(pod.DeletionGracePeriodSeconds, 0)) * time.Second)
+	}
 	if condition := readiness(pod); condition != nil {
 		return condition.LastTransitionTime.Time
 	}
