@@ -122,7 +122,7 @@ func (d *decider) assess() (status metav1.ConditionStatus, reason, message strin
 		// Whoever waits for Stable may then push a template, and must find the hold in place.
 		return metav1.ConditionTrue, v1alpha1.ReasonReleasing, "The StatefulSets are being held, so that no node restarts before its turn."
 	case stage == v1alpha1.StageIdle && d.waiting.Reason == WaitNothing:
-		if at := slices.IndexFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }); at >= 0 {
+		if at := slices.IndexFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }); at >= 0 && !d.hasStaleChecks() {
 			return metav1.ConditionFalse, v1alpha1.ReasonBlocked, "No release could begin now. " + d.st.Checks[at].Message
 		}
 		return metav1.ConditionTrue, v1alpha1.ReasonStable, d.waiting.Message + d.warnings()
@@ -161,6 +161,12 @@ func (d *decider) warnings() string {
 		return ""
 	}
 	return " There are warnings for " + words.List(names, 8) + ". To see them, run " + words.Command("check", d.reference()) + "."
+}
+
+// hasStaleChecks reports whether the checks ran before the last release ended. They may have found
+// its restarting node down. A failed check runs again within a minute.
+func (d *decider) hasStaleChecks() bool {
+	return len(d.st.History) > 0 && d.st.CheckedAt.Before(d.st.History[0].EndTime)
 }
 
 // isHeld reports whether no StatefulSet can restart a pod by itself.
