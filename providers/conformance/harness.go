@@ -9,7 +9,7 @@
 // last part GitOps tools work against the provider all the time.
 //
 // A provider brings a Harness. What it cannot do it says in its Capabilities, so
-// that nothing is skipped in silence.
+// that nothing is skipped in silence. A provider without weights brings a Switch.
 package conformance
 
 import (

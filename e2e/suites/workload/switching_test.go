@@ -2,74 +2,77 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// TestSwitchContract holds the selector of a Service without a route to the contract of all
-// providers: writes can be repeated, are fenced and confirmed, survive GitOps tools, and are
-// undone completely.
-func TestSwitchContract(t *testing.T) {
+// TestSwitchConformance runs the providers' suite on the selector of a Service without a route.
+func TestSwitchConformance(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 3)
+	const stablePods, canaryPods = 3, 2
+	w := newWorld(t, sandbox, stablePods)
 	w.rollout.Spec.Traffic = &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: "web"}}}
 	must(t, w.admin.Update(t.Context(), w.rollout))
-	read := func() *corev1.Service {
-		service := &corev1.Service{}
-		must(t, w.admin.Get(t.Context(), w.key("web"), service))
-		return service
-	}
-	pin := func(revision string, size int32) decide.Effect {
-		return decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: revision, Size: size, Raise: size > 0}
-	}
-	written, stable := read(), w.rollout.Status.Stable.Revision
+	service := w.newService()
+	service.Spec.Ports[0].TargetPort = intstr.FromInt32(80)
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(service)
+	must(t, err)
+	manifest := &unstructured.Unstructured{Object: content}
+	stored := manifest.DeepCopy()
+	must(t, w.admin.Get(t.Context(), w.key("web"), stored))
+
 	w.push(t, "v2")
-	canary := w.startRelease(t, 2)
-	w.refused(t, pin(v1alpha1.PinBoth, 1), "the canary has surplus pods")
-	w.refused(t, pin(v1alpha1.PinBoth, 3), "the canary lacks pods")
-
-	for _, move := range []struct {
-		effect    decide.Effect
+	canary := w.startRelease(t, canaryPods)
+	positions := map[conformance.Position]struct {
+		revision  string
 		endpoints int
-	}{{pin(v1alpha1.PinBoth, 2), 5}, {pin(canary, 2), 2}, {pin(v1alpha1.PinBoth, 0), 5}, {pin(stable, 0), 3}} {
-		to := move.effect.Revision
-		w.apply(t, move.effect)
-		before := read()
-		if w.apply(t, move.effect); read().ResourceVersion != before.ResourceVersion {
-			t.Errorf("repeating the move to %s wrote the Service", to)
-		}
-		w.resync(t)
-		harness.Eventually(t, patience, "the endpoints of "+to, func(context.Context) error {
-			if b, ready := w.observe(t).Backends[0], w.ready(t, "web"); b.Revision != to || b.Seen != to || b.Outdated || ready != move.endpoints {
-				return fmt.Errorf("%+v with %d endpoints", b, ready)
+	}{
+		conformance.Stable: {w.rollout.Status.Stable.Revision, stablePods},
+		conformance.Both:   {v1alpha1.PinBoth, stablePods + canaryPods},
+		conformance.Canary: {canary, canaryPods},
+	}
+	pin := func(to conformance.Position, size int32) decide.Effect {
+		return decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: positions[to].revision, Size: size, Raise: size > 0}
+	}
+	w.apply(t, pin(conformance.Both, canaryPods)) // This waits until the pods count as available.
+	w.apply(t, pin(conformance.Stable, 0))
+	w.refused(t, pin(conformance.Both, canaryPods-1), "the canary has surplus pods")
+	w.refused(t, pin(conformance.Both, canaryPods+1), "the canary lacks pods")
+
+	conformance.RunSwitch(t, conformance.Switch{
+		Weir: w.weir, User: w.watchClient(t, harness.GitOps), Manifest: manifest, Stored: stored, Restore: w.startAdopting,
+		Decide: func(t *testing.T) conformance.Move {
+			w.record(t, func(*v1alpha1.RolloutStatus) {})
+			basis := w.basis()
+			basis.Rollout = basis.Rollout.DeepCopy()
+			return func(c client.Client, from, to conformance.Position) error {
+				effect := pin(to, canaryPods)
+				if from == conformance.Canary || to == conformance.Stable {
+					effect = pin(to, 0)
+				}
+				return workload.New(c, c, c).Apply(t.Context(), basis, effect)
 			}
-			return nil
-		})
-	}
-
-	old := w.basis()
-	old.Rollout = old.Rollout.DeepCopy()
-	w.record(t, func(*v1alpha1.RolloutStatus) {})
-	if err := w.workload.Apply(t.Context(), old, pin(v1alpha1.PinBoth, 2)); !errors.Is(err, workload.ErrPrecondition) {
-		t.Errorf("a move that rests on an older record: got %v", err)
-	}
-	w.apply(t, pin(stable, 0))
-	if err := w.workload.Apply(t.Context(), old, pin(v1alpha1.PinBoth, 2)); !errors.Is(err, workload.ErrFenced) {
-		t.Errorf("a move after a newer stamp: got %v", err)
-	}
-
-	w.apply(t, pin(v1alpha1.PinBoth, 2))
-	w.startAdopting(t)
-	if now := read(); !cmp.Equal(written.Spec, now.Spec) || len(now.Labels) != len(written.Labels) || now.Annotations[v1alpha1.SeqAnnotation] != "" {
-		t.Errorf("the Service was not restored: %+v", now)
-	}
+		},
+		Await: func(t *testing.T, at conformance.Position) {
+			want := positions[at]
+			harness.Eventually(t, patience, "the endpoints of "+string(at), func(context.Context) error {
+				b, ready := w.observe(t).Backends[0], w.ready(t, "web")
+				if b.Revision != want.revision || b.Seen != want.revision || b.Outdated || ready != want.endpoints {
+					return fmt.Errorf("%+v with %d endpoints", b, ready)
+				}
+				return nil
+			})
+		},
+	})
 }
