@@ -114,16 +114,18 @@ func (r *Ring) install(ctx context.Context, sandbox *harness.Sandbox) (err error
 			if c.Admin, err = c.Client(harness.Admin, client.Options{Scheme: stage.Scheme()}); err != nil {
 				return err
 			}
-			values := map[string]any{"replicas": 0, "cassandra": map[string]any{"remoteAccess": true, "remoteNamespaces": []any{Namespace}, "remotePortForward": true}}
-			if err := chart.Install(ctx, c.Admin, chart.InstallOptions{Values: values}); err != nil {
-				return fmt.Errorf("cannot install the chart in region %s: %w", dc.Region, err)
-			}
 		}
 		for _, object := range []client.Object{
 			&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}}, &corev1.ConfigMap{ObjectMeta: Named(ConfigMap)},
 		} {
 			if err := c.Admin.Create(ctx, object); client.IgnoreAlreadyExists(err) != nil {
 				return fmt.Errorf("cannot create %T: %w", object, err)
+			}
+		}
+		if dc.Region != "" {
+			values := map[string]any{"replicas": 0, "cassandra": map[string]any{"remoteAccess": true, "remoteNamespaces": []any{Namespace}, "remotePortForward": true}}
+			if err := chart.Install(ctx, c.Admin, chart.InstallOptions{Values: values}); err != nil {
+				return fmt.Errorf("cannot install the chart in region %s: %w", dc.Region, err)
 			}
 		}
 		r.Clusters[dc.Name] = c
