@@ -56,7 +56,12 @@ const (
 // would create them. Values are merged over the chart's own and checked against
 // its schema.
 func Render(values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
-	files, err := render(values, cluster)
+	return RenderVersion("", values, cluster)
+}
+
+// RenderVersion is Render for the chart as it is published with a version of Weir, such as v0.2.0.
+func RenderVersion(published string, values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
+	files, err := render(published, values, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +89,7 @@ func Render(values map[string]any, cluster Cluster) ([]*unstructured.Unstructure
 
 // Notes gives the text that helm prints after an installation.
 func Notes(values map[string]any, cluster Cluster) (string, error) {
-	files, err := render(values, cluster)
+	files, err := render("", values, cluster)
 	if err != nil {
 		return "", err
 	}
@@ -114,10 +119,13 @@ func CRDs() ([]*unstructured.Unstructured, error) {
 }
 
 // render gives the text of every template by its path.
-func render(values map[string]any, cluster Cluster) (map[string]string, error) {
+func render(published string, values map[string]any, cluster Cluster) (map[string]string, error) {
 	loaded, err := load()
 	if err != nil {
 		return nil, err
+	}
+	if published != "" {
+		loaded.Metadata.Version, loaded.Metadata.AppVersion = strings.TrimPrefix(published, "v"), published
 	}
 	capabilities := common.DefaultCapabilities.Copy()
 	if cluster.Version == "" {

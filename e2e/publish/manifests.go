@@ -50,7 +50,7 @@ func (r *release) manifests() error {
 			return err
 		}
 		repository, tag := r.image, r.version
-		objects, err := chart.Render(map[string]any{
+		objects, err := chart.RenderVersion(r.version, map[string]any{
 			"image":                   map[string]any{"repository": repository, "tag": tag},
 			"mutatingAdmissionPolicy": map[string]any{"enabled": cluster.policies},
 		}, chart.Cluster{Version: cluster.version})

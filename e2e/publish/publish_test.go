@@ -75,6 +75,9 @@ func TestPublish(t *testing.T) {
 		if has := strings.Contains(string(text), "kind: MutatingAdmissionPolicy\n"); has != policies {
 			t.Errorf("%s has mutating policies: %t", name, has)
 		}
+		if !strings.Contains(string(text), "app.kubernetes.io/version: v0.2.0\n") {
+			t.Errorf("%s is not labelled with its version", name)
+		}
 		if !strings.Contains(string(text), "image: weir-dev/weir:v0.2.0\n") {
 			t.Errorf("%s does not run the image of its version", name)
 		}
