@@ -34,7 +34,7 @@ func TestRegions(t *testing.T) {
 	s.register(us, v1alpha1.PodAccessDirect)
 	s.register(ap, v1alpha1.PodAccessPortForward)
 	s.must(s.CutController(t.Context(), apPods))
-	s.useExample("20-cassandra-regions.yaml")
+	s.useExample("19-cassandra-regions.yaml")
 	s.begin()
 
 	s.push(env("CONFIG", "concurrent_compactors: 1"))

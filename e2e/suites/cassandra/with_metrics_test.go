@@ -30,7 +30,7 @@ func TestAnalysis(t *testing.T) {
 		deletions = append(deletions, fmt.Sprint("DELETE FROM shop.queue WHERE id = 0 AND item = ", item))
 	}
 	s.cql(eu1, deletions...)
-	s.useExample("21-cassandra-metrics.yaml")
+	s.useExample("20-cassandra-metrics.yaml")
 	s.rollout.Spec.Analysis.WarmUp = "10s"
 	s.rollout.Spec.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromInt32(1), Gates: &v1alpha1.Gates{
 		Hold: "30s", Analysis: &v1alpha1.AnalysisGate{Require: "NoFailure"}, Approvals: []v1alpha1.ApprovalGate{{Name: "rest"}},

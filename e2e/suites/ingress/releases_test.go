@@ -61,7 +61,7 @@ func testWeights(t *testing.T) {
 // Traefik's metrics fail a bad version, pass a good one, and give the measured share.
 func testExample(t *testing.T) {
 	s := open(t, "shop", "nginx")
-	example, err := os.ReadFile("../../../docs/examples/21-ingress.yaml")
+	example, err := os.ReadFile("../../../docs/examples/18-ingress.yaml")
 	s.Must(err)
 	s.kubectl(string(example), "apply", "-f", "-")
 	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Capacity = &v1alpha1.Capacity{ScaleDownDelay: "1s"} }))

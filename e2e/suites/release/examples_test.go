@@ -61,10 +61,10 @@ var elsewhere = []string{
 	"02-shared-virtualservice.yaml", // suites/mesh/istio
 	"13-ask-in-chat.yaml",           // suites/people
 	"14-cassandra.yaml",             // suites/cassandra
-	"20-cassandra-regions.yaml",     // suites/cassandra
-	"21-cassandra-metrics.yaml",     // suites/cassandra
+	"19-cassandra-regions.yaml",     // suites/cassandra
+	"20-cassandra-metrics.yaml",     // suites/cassandra
 	"15-change-board.yaml",          // suites/people
-	"21-ingress.yaml",               // suites/ingress
+	"18-ingress.yaml",               // suites/ingress
 }
 
 // exampleRun is a release by an example.
@@ -133,7 +133,7 @@ func TestExamples(t *testing.T) {
 			before:   resolvePreview,
 			promises: []string{"1/3 at 0%", "2/3 at 25%", "3/3 at 100%"},
 		},
-		"20-service-without-route.yaml": {
+		"17-service-without-route.yaml": {
 			workload: "stock", native: true, edit: []string{"hold: 15m", "hold: 2s"},
 			during:   approveSwitch,
 			promises: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},

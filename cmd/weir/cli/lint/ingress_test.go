@@ -8,7 +8,7 @@ import (
 )
 
 func TestIngressProblems(t *testing.T) {
-	example, err := os.ReadFile("../../../../docs/examples/21-ingress.yaml")
+	example, err := os.ReadFile("../../../../docs/examples/18-ingress.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
