@@ -136,11 +136,11 @@ const (
 
 // Metric is one check that the new version must pass.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.ratio) == (self.type == 'Ratio')",message="ratio goes with type Ratio, and type Ratio needs it"
-// +kubebuilder:validation:XValidation:rule="has(self.latency) == (self.type == 'Latency')",message="latency goes with type Latency, and type Latency needs it"
-// +kubebuilder:validation:XValidation:rule="has(self.count) == (self.type == 'Count')",message="count goes with type Count, and type Count needs it"
-// +kubebuilder:validation:XValidation:rule="has(self.gauge) == (self.type == 'Gauge')",message="gauge goes with type Gauge, and type Gauge needs it"
-// +kubebuilder:validation:XValidation:rule="has(self.condition) == (self.type == 'Condition')",message="condition goes with type Condition, and type Condition needs it"
+// +kubebuilder:validation:XValidation:rule="has(self.ratio) == (self.type == 'Ratio')",message="ratio is required for type Ratio and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="has(self.latency) == (self.type == 'Latency')",message="latency is required for type Latency and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="has(self.count) == (self.type == 'Count')",message="count is required for type Count and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="has(self.gauge) == (self.type == 'Gauge')",message="gauge is required for type Gauge and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="has(self.condition) == (self.type == 'Condition')",message="condition is required for type Condition and not allowed for other types"
 type Metric struct {
 	// name of the metric.
 	// +required

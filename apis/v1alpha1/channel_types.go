@@ -50,8 +50,8 @@ const (
 
 // ChannelSpec says where a chat or system is, and what is reported there.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.slack) == (self.type == 'Slack')",message="slack goes with type Slack, and type Slack needs it"
-// +kubebuilder:validation:XValidation:rule="has(self.webhook) == (self.type == 'Webhook')",message="webhook goes with type Webhook, and type Webhook needs it"
+// +kubebuilder:validation:XValidation:rule="has(self.slack) == (self.type == 'Slack')",message="slack is required for type Slack and not allowed for other types"
+// +kubebuilder:validation:XValidation:rule="has(self.webhook) == (self.type == 'Webhook')",message="webhook is required for type Webhook and not allowed for other types"
 type ChannelSpec struct {
 	// type is Slack for a chat, and Webhook for any other system.
 	// +required

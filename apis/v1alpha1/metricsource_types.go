@@ -42,7 +42,7 @@ type MetricSourceList struct {
 
 // MetricSourceSpec says where metrics are.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.prometheus) == (self.type == 'Prometheus')",message="prometheus goes with type Prometheus, and type Prometheus needs it"
+// +kubebuilder:validation:XValidation:rule="has(self.prometheus) == (self.type == 'Prometheus')",message="prometheus is required for type Prometheus and not allowed for other types"
 type MetricSourceSpec struct {
 	// type of the source.
 	// +required

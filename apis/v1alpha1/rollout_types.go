@@ -177,7 +177,7 @@ type Step struct {
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:Pattern=`^0[.](0[1-9]|[1-9][0-9]?)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) == string ? self.startsWith('0.') && self.endsWith('%') : self >= 0 && self <= 100",message="weight is in percent, from 0 to 100, as a number such as 25; below one percent write a string such as '0.1%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) == string ? self.startsWith('0.') && self.endsWith('%') : self >= 0 && self <= 100",message="weight is in percent, from 0 to 100, as a number such as 25, without quotes or a percent sign; below one percent, write a string such as '0.1%'"
 	Weight *intstr.IntOrString `json:"weight,omitempty"`
 	// replicas is the minimum size of the new version: a number of pods, or a percentage of the
 	// workload's replicas such as "50%". Weir adds pods if the weight needs more.

@@ -64,7 +64,7 @@ func TestPage(t *testing.T) {
 			b.reads("The page changed just before you pressed the button.")
 			b.asks(`changedAt = -Infinity; ""`)
 			b.presses(kb.Enter)
-			b.reads("Approve of gate sre-leads of rollout shop, release 1", "by alice")
+			b.reads("Approve gate sre-leads of rollout shop, release 1", "by alice")
 			_, err := good.Await(t.Context(), "the promotion", patience, stage.Promoted(1))
 			must(t, err)
 			b.reads("It counts.", "Is Stable", "History", "Promoted", "alice")

@@ -32,8 +32,8 @@ func refuse(ingress, field, problem, remedy string) error {
 // notEnabled is the problem of every Ingress where Weir has no rights on Ingresses.
 func notEnabled(target providers.Target) error {
 	return refuse(target.Routes[0].Name, classField, "Weir does not know the address of any Ingress controller",
-		"for ingress-nginx or Traefik, set ingress.CLASS in Weir's chart; otherwise "+useHTTPRoute+orByPods+
-			"; if that value was removed during a release, run: kubectl delete ingress -l "+v1alpha1.RolloutLabel+"="+target.Owner)
+		"for ingress-nginx or Traefik, set ingress.CLASS in Weir's chart to the controller's URL. Otherwise "+useHTTPRoute+orByPods+
+			". If that value was removed during a release, run: kubectl delete ingress -n "+target.Namespace+" -l "+v1alpha1.RolloutLabel+"="+target.Owner)
 }
 
 // problem is the first reason why a route cannot carry the split, or nil.

@@ -343,13 +343,18 @@ func TestEvidenceIsShown(t *testing.T) {
 
 // TestNumbersStayFresh: those of an analysis that a step waits for are at most a minute old.
 func TestNumbersStayFresh(t *testing.T) {
+	t.Run("ForEvidence", func(t *testing.T) { numbersStayFresh(t, v1alpha1.VerdictNoFailure) })
+	t.Run("ForASecondPod", func(t *testing.T) { numbersStayFresh(t, v1alpha1.VerdictFail) })
+}
+
+func numbersStayFresh(t *testing.T, value v1alpha1.VerdictValue) {
 	in := release(func(in *Input) {
 		in.Rollout.Spec.Analysis = &v1alpha1.Analysis{}
 		in.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Hold: "0s"}
 		in.Rollout.Status.Release.VerifiedAt = micro(now.Add(-time.Minute))
 		in.Verdict = &gate.Verdict{
 			Release: 3, Revision: "wc", StepStart: now.Add(-time.Minute), Reason: "NotProven", Message: "errors: 1 bad of 100",
-			Value: v1alpha1.VerdictNoFailure, Step: v1alpha1.VerdictNoFailure, WindowEnd: now,
+			Value: value, Step: value, Lone: value == v1alpha1.VerdictFail, WindowEnd: now,
 		}
 	})
 	begin, writes, seen := now, 0, ""

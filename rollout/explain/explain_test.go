@@ -251,3 +251,18 @@ func TestOverdue(t *testing.T) {
 		}
 	}
 }
+
+// A message may mention Weir's label without saying that the workload was taken out.
+func TestAdviceOnLabel(t *testing.T) {
+	for message, want := range map[string]string{
+		"the workload has the label weir.dev/rollout=off":     "without steps",
+		"run: kubectl delete ingress -l weir.dev/rollout=pay": "Weir holds new versions",
+	} {
+		r := pay(func(r *v1alpha1.Rollout) {
+			r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonUnsupported, Message: message}}
+		})
+		if next := strings.Join(New(r, noon).Next, "\n"); !strings.Contains(next, want) {
+			t.Errorf("%s: got %q, want %q", message, next, want)
+		}
+	}
+}

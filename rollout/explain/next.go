@@ -49,7 +49,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 			quoted(r, "retry") + " releases the same version again, from the first step.",
 		}
 	case v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported:
-		if _, message := State(r); strings.Contains(message, v1alpha1.RolloutLabel+"=") {
+		if _, message := State(r); strings.Contains(message, "has the label "+v1alpha1.RolloutLabel+"=") {
 			return []string{"While it has this label, the Deployment rolls out each new template without steps."}
 		}
 		return []string{"Fix the problem described above. Running pods are not affected. Weir holds new versions until then, unless the problem is in the workload itself."}

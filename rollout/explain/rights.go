@@ -50,7 +50,7 @@ func Recorded(a *v1alpha1.Approval) string {
 	if a.Spec.Approver != nil {
 		by = " by " + a.Spec.Approver.Username
 	}
-	return fmt.Sprintf("%s of %s, release %d (revision %s), recorded as approval %s%s", a.Spec.Action, about, a.Spec.Release, a.Spec.Revision, a.Name, by)
+	return fmt.Sprintf("%s %s, release %d (revision %s): recorded in Approval %s%s", a.Spec.Action, about, a.Spec.Release, a.Spec.Revision, a.Name, by)
 }
 
 // Outcome says whether a decision counts, by the condition Accepted of its Approval.

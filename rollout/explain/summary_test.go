@@ -98,7 +98,7 @@ func TestRights(t *testing.T) {
 		"you may not answer gate sre-leads of Rollout pay: it needs verb approve on rollouts/sre-leads in group weir.dev",
 		"you may not abort CassandraRollout pay: it needs verb abort on cassandrarollouts in group weir.dev",
 		"you may not retry Rollout pay: it needs verb create on approvals in group weir.dev",
-		"Reject of gate sre-leads of rollout pay, release 7 (revision w1), recorded as approval pay-x1 by alice",
+		"Reject gate sre-leads of rollout pay, release 7 (revision w1): recorded in Approval pay-x1 by alice",
 		"It does not count: you made the change",
 	}, []string{
 		refusal(v1alpha1.KindRollout, v1alpha1.ActionReject, "sre-leads"),

@@ -334,17 +334,20 @@ spec:
                   - type
                   type: object
                   x-kubernetes-validations:
-                  - message: ratio goes with type Ratio, and type Ratio needs it
+                  - message: ratio is required for type Ratio and not allowed for
+                      other types
                     rule: has(self.ratio) == (self.type == 'Ratio')
-                  - message: latency goes with type Latency, and type Latency needs
-                      it
+                  - message: latency is required for type Latency and not allowed
+                      for other types
                     rule: has(self.latency) == (self.type == 'Latency')
-                  - message: count goes with type Count, and type Count needs it
+                  - message: count is required for type Count and not allowed for
+                      other types
                     rule: has(self.count) == (self.type == 'Count')
-                  - message: gauge goes with type Gauge, and type Gauge needs it
+                  - message: gauge is required for type Gauge and not allowed for
+                      other types
                     rule: has(self.gauge) == (self.type == 'Gauge')
-                  - message: condition goes with type Condition, and type Condition
-                      needs it
+                  - message: condition is required for type Condition and not allowed
+                      for other types
                     rule: has(self.condition) == (self.type == 'Condition')
                 maxItems: 20
                 minItems: 1

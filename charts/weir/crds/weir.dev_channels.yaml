@@ -218,9 +218,11 @@ spec:
             - type
             type: object
             x-kubernetes-validations:
-            - message: slack goes with type Slack, and type Slack needs it
+            - message: slack is required for type Slack and not allowed for other
+                types
               rule: has(self.slack) == (self.type == 'Slack')
-            - message: webhook goes with type Webhook, and type Webhook needs it
+            - message: webhook is required for type Webhook and not allowed for other
+                types
               rule: has(self.webhook) == (self.type == 'Webhook')
           status:
             description: status says whether messages arrive.

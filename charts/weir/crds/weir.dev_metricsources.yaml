@@ -123,8 +123,8 @@ spec:
             - type
             type: object
             x-kubernetes-validations:
-            - message: prometheus goes with type Prometheus, and type Prometheus needs
-                it
+            - message: prometheus is required for type Prometheus and not allowed
+                for other types
               rule: has(self.prometheus) == (self.type == 'Prometheus')
           status:
             description: status says whether the source answers.

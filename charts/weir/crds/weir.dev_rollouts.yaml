@@ -729,7 +729,8 @@ spec:
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                       - message: weight is in percent, from 0 to 100, as a number
-                          such as 25; below one percent write a string such as '0.1%'
+                          such as 25, without quotes or a percent sign; below one
+                          percent, write a string such as '0.1%'
                         rule: 'type(self) == string ? self.startsWith(''0.'') && self.endsWith(''%'')
                           : self >= 0 && self <= 100'
                   type: object

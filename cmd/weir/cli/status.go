@@ -120,11 +120,14 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 	case err != nil:
 		return answer, fmt.Errorf("cannot tell whether rollout %s has seen the newest %s %s: %w", r.Name, ref.Kind, ref.Name, err)
 	case seen.UID != workload.UID || seen.ObservedGeneration < workload.Generation:
+		if answer.outcome == outcomeFailed {
+			// The controller records a generation only when it acts on it, so this is no sign of trouble.
+			answer.behind = fmt.Sprintf("waiting to see whether generation %d of %s %s starts a release", workload.Generation, ref.Kind, ref.Name)
+			break
+		}
+		answer.outcome = outcomeWaiting
 		answer.behind = fmt.Sprintf("the controller has not looked at generation %d of %s %s yet: if this persists, check that it is running",
 			workload.Generation, ref.Kind, ref.Name)
-		if answer.outcome == outcomeDone {
-			answer.outcome = outcomeWaiting
-		}
 	}
 	return answer, nil
 }

@@ -177,3 +177,12 @@ func TestStandingOfNamesTheGeneration(t *testing.T) {
 		t.Errorf("a status that is behind is no success, and says of what: got %v, %q", answer.outcome, answer.behind)
 	}
 }
+
+// Weir's own last write of a rollback raises the generation, and is not recorded.
+func TestRolledBackBlamesNoController(t *testing.T) {
+	k := cluster{generation: 3}
+	answer, err := standingOf(t.Context(), k.client(), seen(v1alpha1.ReasonRolledBack, 2))
+	if err != nil || answer.outcome != outcomeFailed || strings.Contains(answer.behind, "controller") {
+		t.Errorf("got %v, %q, %v", answer.outcome, answer.behind, err)
+	}
+}

@@ -39,7 +39,7 @@ func (s *session) whyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if answer.behind != "" { // What the status says is of before.
+			if answer.behind != "" && answer.outcome != outcomeFailed {
 				e.Message = "This may be outdated: " + answer.behind + ". " + e.Message
 			}
 			if done, err := printObject(s.out, out, e); done {

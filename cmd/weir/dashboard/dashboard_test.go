@@ -369,7 +369,7 @@ func TestDecide(t *testing.T) {
 		if all := v.recorded(); len(all) != 1 || all[0].Spec != want {
 			t.Errorf("recorded %+v, want %+v", all, want)
 		}
-		inOrder(t, v.reads(answer.Header.Get("Location")), "Approve of gate sre-leads of rollout pay, release 7", "The controller has not looked at it yet.")
+		inOrder(t, v.reads(answer.Header.Get("Location")), "Approve gate sre-leads of rollout pay, release 7", "The controller has not looked at it yet.")
 	})
 	cases := map[string]struct {
 		reason string

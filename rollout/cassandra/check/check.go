@@ -63,10 +63,12 @@ func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 		obstacles, settled = nodesMayRestart(&in)
 		checks = slices.Concat(checks, failures(NodesMayRestart, obstacles), ringWarnings(in.Ring))
 	}
-	checks = append(checks, perSet(&in, DrainHook, drainHook), perSet(&in, GracePeriod, gracePeriod),
-		perSet(&in, LivenessProbe, func(set *appsv1.StatefulSet) string { return livenessProbe(set, longestStart(in.Pods, set)) }),
-		perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbours(set)) }),
-		perSet(&in, OldTemplates, oldTemplates))
+	if len(in.Sets) > 0 { // Otherwise they would pass without having seen anything.
+		checks = append(checks, perSet(&in, DrainHook, drainHook), perSet(&in, GracePeriod, gracePeriod),
+			perSet(&in, LivenessProbe, func(set *appsv1.StatefulSet) string { return livenessProbe(set, longestStart(in.Pods, set)) }),
+			perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbours(set)) }),
+			perSet(&in, OldTemplates, oldTemplates))
+	}
 	return checks, settled || len(in.Problems) > 0
 }
 

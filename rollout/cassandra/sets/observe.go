@@ -90,7 +90,7 @@ func (c *Client) Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) 
 
 // unreachable reports every datacenter of a cluster that cannot be read.
 func unreachable(spec *v1alpha1.CassandraRolloutSpec, cluster string, err error) []decide.Problem {
-	remedy := "See 'kubectl get remotecluster " + cluster + "'."
+	remedy := "See 'kubectl get remoteclusters' and docs/cassandra-regions.md."
 	if apierrors.IsForbidden(err) {
 		remedy = grantAccess
 	}

@@ -147,15 +147,15 @@ spec:
     - expression: object.metadata.?annotations['weir.dev/resume-refused'].orValue('') != request.userInfo.username
       messageExpression: >-
         'still paused: Rollout ' + variables.rollout + ' releases this Deployment in steps, and Weir alone un-pauses it.'
-        + ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert.'
-        + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + '.'
+        + ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert -n ' + request.namespace + '.'
+        + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + ' -n ' + request.namespace + '.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then resume.'
     - expression: >-
         !(variables.imperative && object.spec.?paused.orValue(false) && object.spec.template != oldObject.spec.template)
       messageExpression: >-
         'held: Rollout ' + variables.rollout + ' releases the new template in steps, as it does for a rollout undo or restart.'
-        + ' To watch it, run: kubectl weir watch ' + variables.rollout + '.'
-        + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + '.'
+        + ' To watch it, run: kubectl weir watch ' + variables.rollout + ' -n ' + request.namespace + '.'
+        + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + ' -n ' + request.namespace + '.'
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold-warning" "actions" (list "Warn")) }}
 {{- else }}
@@ -186,7 +186,7 @@ spec:
       messageExpression: >-
         'spec.paused must stay true: Rollout ' + variables.rollout + ' releases this Deployment in steps, and Weir alone'
         + ' un-pauses it. Leave spec.paused out of what you apply, or set it to true.'
-        + ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert.'
+        + ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert -n ' + request.namespace + '.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then resume.'
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold" "actions" (list "Deny")) }}

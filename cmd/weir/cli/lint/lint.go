@@ -130,10 +130,13 @@ func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Findin
 // object checks one object of Weir's group.
 func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) []Finding {
 	name := object.GetKind() + "/" + object.GetName()
+	if want := v1alpha1.GroupVersion.String(); object.GetAPIVersion() != want {
+		return []Finding{{Object: name, Field: "apiVersion", Message: fmt.Sprintf("%q does not exist: write %s", object.GetAPIVersion(), want)}}
+	}
 	k, ok := l.kinds[object.GroupVersionKind()]
 	if !ok {
 		return []Finding{{Object: name, Field: "kind", Message: fmt.Sprintf("%q is not a kind of %s: use one of %s",
-			object.GetKind(), object.GetAPIVersion(), strings.Join(l.kindsOf(object.GetAPIVersion()), ", "))}}
+			object.GetKind(), object.GetAPIVersion(), strings.Join(l.kindNames(), ", "))}}
 	}
 	findings := nameless(object)
 	meant := corrected(object.Object, k.structural)
@@ -200,17 +203,11 @@ func misshapen(e *field.Error) bool {
 	}
 }
 
-// kindsOf are the kinds of a version, or of all versions when it has none.
-func (l *Linter) kindsOf(apiVersion string) []string {
-	var names, all []string
+// kindNames lists the kinds in alphabetical order.
+func (l *Linter) kindNames() []string {
+	var names []string
 	for gvk := range l.kinds {
-		if gvk.GroupVersion().String() == apiVersion {
-			names = append(names, gvk.Kind)
-		}
-		all = append(all, gvk.Kind+" of "+gvk.GroupVersion().String())
-	}
-	if len(names) == 0 {
-		names = all
+		names = append(names, gvk.Kind)
 	}
 	slices.Sort(names)
 	return names
