@@ -43,13 +43,27 @@ func (d *decider) awaitSecondPod() {
 	}
 }
 
-// awaitVerdictOnPods is false while a release that has asked for a second pod has no verdict, after
-// a restart or without data. Its failure may still stand, though the gates passed before it. If stable is
-// down, users cannot wait for that.
-func (d *decider) awaitVerdictOnPods() bool {
+// needsVerdictOnPods reports whether a release has asked for a second pod, so that its failure may
+// still stand even if the gates passed before it. If stable is down, users cannot wait for a verdict.
+func (d *decider) needsVerdictOnPods() bool {
 	a := d.in.Rollout.Spec.Analysis
-	if a == nil || a.Reports() || d.st.Release.StableDownSince != nil || d.verdict != nil && d.verdict.Value != v1alpha1.VerdictNoData {
-		return true
+	return d.st.Release.SecondPodAt != nil && a != nil && !a.Reports() && d.st.Release.StableDownSince == nil
+}
+
+// mayPromote is false while a failure is deferred, or may be: a restart forgets the verdict.
+func (d *decider) mayPromote() bool {
+	return !d.deferred && (d.verdict != nil || !d.needsVerdictOnPods())
+}
+
+// awaitVerdictOnPods is false while such a release has no verdict, after a restart or without data.
+func (d *decider) awaitVerdictOnPods() bool {
+	const what = "metrics that show whether the second canary pod has cleared the version"
+	switch {
+	case !d.needsVerdictOnPods():
+	case d.verdict == nil:
+		return d.await(WaitAnalysis, what)
+	case d.verdict.Value == v1alpha1.VerdictNoData:
+		return d.await(WaitMissingData, what)
 	}
-	return d.await(WaitAnalysis, "metrics that show whether the second canary pod has cleared the version")
+	return true
 }

@@ -41,7 +41,7 @@ func (d *decider) planWalking() {
 	if !d.ensurePrepared() {
 		return
 	}
-	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && !d.deferred && d.stage == v1alpha1.StageProgressing {
+	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && d.mayPromote() && d.stage == v1alpha1.StageProgressing {
 		d.promote("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
 	}
 	for d.stage.GoesUp() {

@@ -69,6 +69,9 @@ func (d *decider) pass(terms gate.Terms) bool {
 		return false
 	}
 	if v := d.verdict(); v != nil && v.Lone && v.Value == v1alpha1.VerdictFail && terms.Require != "" {
+		if len(d.st.Release.Gates) > 0 {
+			d.edit().Release.Gates = nil // A restart forgets this verdict, and would trust an earlier pass.
+		}
 		// A Rollout would try a second pod, but this step does not allow a second node.
 		d.await(WaitHeld, "a decision about the updated node", fmt.Sprintf(
 			"The only updated node is slightly worse than the others%s. It may just own busier data. Raise nodes in this step to compare a second node, or run %s or %s.",

@@ -30,10 +30,14 @@ func TestWhichFailuresStopARelease(t *testing.T) {
 		in.Rollout.Status = *decide.Decide(in).Status
 		in.Rollout.Status.Release.VerifiedAt = new(metav1.NewMicroTime(now))
 		in.Verdict = &gate.Verdict{Release: 1, StepStart: now, Value: v1alpha1.VerdictFail, Step: v1alpha1.VerdictFail}
+		in.Rollout.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GatePassed}}
 		tc.change(&in)
 		d := decide.Decide(in)
 		if held := d.Waiting.Reason == decide.WaitHeld; held != in.Verdict.Lone {
 			t.Errorf("%s: waits for %+v", name, d.Waiting)
+		}
+		if in.Verdict.Lone && (d.Status == nil || len(d.Status.Release.Gates) > 0) {
+			t.Errorf("%s: an earlier pass stays on record, and would count after a restart", name)
 		}
 		if r := cmp.Or(d.Status, &in.Rollout.Status).Release; (r.Stage == v1alpha1.StageAborted) != tc.stops || (r.ReportedFailure != "") != tc.reported {
 			t.Errorf("%s: stage %s, reported %q", name, r.Stage, r.ReportedFailure)
