@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -43,10 +44,8 @@ func (p *Provider) Lower(ctx context.Context, target providers.Target, weight in
 		return err
 	}
 	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) { return w.lowered(name, weight), nil })
-	var refusal apierrors.APIStatus
-	if weight == 0 && target.Extras == nil && errors.As(err, &refusal) {
-		// A rollback must not depend on the webhook of ingress-nginx, which sees no deletions.
-		err = w.changeAll(ctx, func(string) (*networkingv1.Ingress, error) { return nil, nil })
+	if weight == 0 && target.Extras == nil && isFromWebhook(err) {
+		err = w.changeAll(ctx, deleted)
 	}
 	for _, ref := range target.Routes {
 		if w.users[canaryName(target.Owner, ref.Name)] == nil {
@@ -105,7 +104,7 @@ func (p *Provider) Restore(ctx context.Context, target providers.Target, stamp i
 	if err != nil {
 		return err
 	}
-	return w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) {
+	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) {
 		canary := w.canaries[name]
 		if canary == nil {
 			return nil, nil
@@ -118,7 +117,22 @@ func (p *Provider) Restore(ctx context.Context, target providers.Target, stamp i
 		}
 		return nil, nil
 	})
+	if isFromWebhook(err) {
+		return w.changeAll(ctx, deleted)
+	}
+	return err
 }
+
+// isFromWebhook reports whether an admission webhook refused a write or could not be called. The
+// end of a release must not depend on that of ingress-nginx, which sees no deletions. Only the
+// message tells such an error from one that a retry cures.
+func isFromWebhook(err error) bool {
+	var refusal apierrors.APIStatus
+	return errors.As(err, &refusal) && strings.Contains(refusal.Status().Message, `webhook "`)
+}
+
+// deleted is the change that deletes a canary Ingress.
+func deleted(string) (*networkingv1.Ingress, error) { return nil, nil }
 
 // Splits reports whether a Rollout, which may be gone, has a canary Ingress.
 func (p *Provider) Splits(ctx context.Context, namespace, rollout string) (bool, error) {

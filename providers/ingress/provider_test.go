@@ -188,19 +188,34 @@ func TestDeletedOnceWeightZeroIsInForce(t *testing.T) {
 	}
 }
 
-// webhookDown refuses updates, as the API server does when it cannot reach a webhook.
-type webhookDown struct{ client.Client }
-
-func (webhookDown) Patch(context.Context, client.Object, client.Patch, ...client.PatchOption) error {
-	return apierrors.NewInternalError(errors.New("failed calling webhook"))
+// failing refuses updates, as the API server does when it cannot reach a webhook or etcd.
+type failing struct {
+	client.Client
+	cause string
 }
 
-func TestRollbackWithoutWebhook(t *testing.T) {
-	p, target := setUp(t)
-	must(t, p.Raise(t.Context(), target, 2500, 1, nil))
-	p.Client = webhookDown{p.Client}
-	must(t, p.Lower(t.Context(), target, 0, 2))
-	if split, err := p.Splits(t.Context(), "shop", "web"); split || err != nil {
-		t.Errorf("split %t, %v", split, err)
+func (f failing) Patch(context.Context, client.Object, client.Patch, ...client.PatchOption) error {
+	return apierrors.NewInternalError(errors.New(f.cause))
+}
+
+// A broken webhook blocks neither a rollback nor a promotion. Other errors are left to a retry.
+func TestEndWithoutWebhook(t *testing.T) {
+	for cause, stays := range map[string]bool{`failed calling webhook "nginx"`: false, "etcdserver: request timed out": true} {
+		for _, rollback := range []bool{true, false} {
+			p, target := setUp(t)
+			must(t, p.Raise(t.Context(), target, 2500, 1, nil))
+			p.Client = failing{p.Client, cause}
+			var ended error
+			if rollback {
+				ended = p.Lower(t.Context(), target, 0, 2)
+			} else {
+				ended = p.Restore(t.Context(), target, 2, nil)
+			}
+			split, err := p.Splits(t.Context(), "shop", "web")
+			must(t, err)
+			if split != stays || (ended != nil) != stays {
+				t.Errorf("%s, rollback %t: split %t, %v", cause, rollback, split, ended)
+			}
+		}
 	}
 }
