@@ -2,7 +2,6 @@
 # may import whom) is the depguard section: it is the architecture, as code.
 version: "2"
 run:
-  timeout: 30m
   build-tags: [e2e]
   allow-parallel-runners: true
 linters:

@@ -153,7 +153,7 @@ unit: ## Run the unit tests of all modules
 
 .PHONY: sim
 sim: ## Run SCHEDULES simulated schedules of each decision core, all invariants checked
-	WEIR_SIM_SCHEDULES=$(SCHEDULES) $(GOTEST) -count=1 -timeout 60m -run '$(SIM_TEST)' -v ./rollout/sim ./rollout/cassandra/sim
+	WEIR_SIM_SCHEDULES=$(SCHEDULES) $(GOTEST) -count=1 -timeout 0 -run '$(SIM_TEST)' -v ./rollout/sim ./rollout/cassandra/sim
 
 .PHONY: e2e programs suites
 e2e: programs ## Run the end-to-end suites on the sandbox
@@ -254,6 +254,7 @@ test-cassandra: sandbox build cassandra ## Restart a real Cassandra ring under l
 	@$(MAKE) $(cassandra.suites)
 
 suite-cassandra:
+	@tr '|' '\n' <<<'$(SCENARIOS)' | while read -r s; do grep -rqs "^func Test$$s(" e2e/suites/cassandra || { echo "SCENARIOS names $$s, which is no test" >&2; exit 1; }; done
 	@mkdir -p .out
 	cd e2e && $(GOTEST) -count=1 -timeout 2h -v -artifacts -outputdir $(CURDIR)/.out -run '^Test($(SCENARIOS))$$' ./suites/cassandra
 

@@ -180,7 +180,10 @@ func TestServiceUnderGitOps(t *testing.T) {
 	service := strings.Split(s.manifests("v1", false), "---\n")[1]
 	s.release("v2", nil)
 	for i, share := range []float64{0, 0.2, 1} {
-		s.await("the step", stage.AtStep(int32(i)))
+		status := s.await("the step", stage.AtStep(int32(i))).Status
+		if canary, stable := len(s.pods(status.Canary.Revision)), len(s.pods(status.Stable.Revision)); share == 0.2 && (canary != 1 || stable != 4) {
+			t.Errorf("at 20%% there are %d canary pods and %d stable ones, want 1 and 4", canary, stable)
+		}
 		s.awaitShare(s.beside, "v2", share)
 		from := time.Now()
 		must(t, s.apply(t.Context(), "server-side", service))
