@@ -3,6 +3,8 @@ package testring
 import (
 	"context"
 	"fmt"
+	"net"
+	"syscall"
 	"time"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
@@ -10,10 +12,24 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
+// dialer leads into the sandbox.
+type dialer struct{ sandbox *control.Client }
+
+// DialContext refuses a connection that was reset while the sandbox handed it over. It has no
+// remote address, and the driver would panic.
+func (d dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := d.sandbox.DialContext(ctx, network, address)
+	if err == nil && conn.RemoteAddr() == nil {
+		_ = conn.Close()
+		return nil, syscall.ECONNRESET
+	}
+	return conn, err
+}
+
 // driver configures a client that reaches a node from outside the sandbox.
 func (r *Ring) driver(n Node) *gocql.ClusterConfig {
 	config := gocql.NewCluster(n.Status.PodIP)
-	config.Dialer = control.NewClient(r.Dir)
+	config.Dialer = dialer{control.NewClient(r.Dir)}
 	config.Authenticator = gocql.PasswordAuthenticator{Username: "cassandra", Password: "cassandra"} // The default, if a node asks.
 	config.ProtoVersion, config.NumConns = 4, 1
 	config.Timeout, config.ConnectTimeout = 30*time.Second, 10*time.Second
