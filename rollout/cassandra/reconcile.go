@@ -157,6 +157,9 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 		return min(r.Poll, recheckRevision), nil
 	case underWay(o.owner) || !k.checking.IsZero() || o.input.Fresh && d.Waiting.Reason != decide.WaitNothing:
 		return r.until(d.WakeAt, r.Poll), nil
+	case slices.ContainsFunc(o.input.Sets, func(s decide.Set) bool { return !s.Observed }):
+		// A new template shows only in the status of its StatefulSet, which is not watched.
+		return r.until(d.WakeAt, r.Poll), nil
 	case len(sets.RemoteClusters(&owner.Spec)) > 0: // No watch reports a new template there.
 		return r.until(d.WakeAt, min(r.nextCheck(o.owner, k), 3*r.Poll)), nil
 	default:

@@ -16,6 +16,7 @@ func (s *scene) expectRefusal(phrases ...string) {
 	s.log("%s", out)
 	s.expectText(out, phrases...)
 	s.push(env("REFUSED", "true"), "eu-1")
+	s.await("Weir to see the template", func() bool { return s.rollout.Status.Release.Number > 0 })
 	s.expectStandstill()
 	s.expectWhy(phrases...)
 	s.push(env("REFUSED", ""), "eu-1")
