@@ -6,7 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// DefaultChannelAnnotation, set to "true", makes a Channel the default for Rollouts that
+// DefaultChannelAnnotation with the value "true" makes a Channel the default for Rollouts that
 // do not name one.
 const DefaultChannelAnnotation = "channel.weir.dev/is-default"
 

@@ -4,7 +4,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// DefaultMetricSourceAnnotation, set to "true", makes a MetricSource the default for
+// DefaultMetricSourceAnnotation with the value "true" makes a MetricSource the default for
 // templates that do not name one.
 const DefaultMetricSourceAnnotation = "metricsource.weir.dev/is-default"
 

@@ -246,7 +246,7 @@ func testCrashAnywhere(t *testing.T, f *fixture) {
 	target := f.target("first", "second")
 	for _, c := range calls {
 		for n := 1; ; n++ {
-			weir, writes := crashing(f.Weir, 1)
+			weir, writes := crashing(f.Weir)
 			err := c.call(f.New(weir), target)
 			if err == nil {
 				if *writes > 0 || n == 1 {

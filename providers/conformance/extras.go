@@ -124,7 +124,7 @@ func testExtras(t *testing.T, f *fixture) {
 func (f *fixture) throughCrashes(t *testing.T, number int, call func(providers.Router) error) {
 	t.Helper()
 	for n := 0; ; n++ {
-		weir, _ := crashing(f.Weir, 1)
+		weir, _ := crashing(f.Weir)
 		err := call(f.New(weir))
 		if err == nil {
 			return

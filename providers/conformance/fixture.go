@@ -204,24 +204,22 @@ func overtaken(c client.WithWatch, by func()) client.Client {
 // errCrash is what a provider meets whose process ends.
 var errCrash = errors.New("the process ended")
 
-// crashing makes a client that ends with its n-th write: that write is done, and
+// crashing makes a client that ends with its first write: that write is done, and
 // nothing after it. Its writes are counted.
-func crashing(c client.WithWatch, n int) (client.Client, *int) {
+func crashing(c client.WithWatch) (client.Client, *int) {
 	var lock sync.Mutex
 	writes := 0
 	count := func(write func() error) error {
 		lock.Lock()
 		defer lock.Unlock()
-		if writes >= n {
+		if writes > 0 {
 			return errCrash
 		}
 		if err := write(); err != nil {
 			return err
 		}
-		if writes++; writes >= n {
-			return fmt.Errorf("after write %d: %w", writes, errCrash)
-		}
-		return nil
+		writes++
+		return fmt.Errorf("after a write: %w", errCrash)
 	}
 	return aroundWrites(c, count), &writes
 }

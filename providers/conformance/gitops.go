@@ -143,7 +143,7 @@ func testTakesBackUnderGitOps(t *testing.T, f *fixture) {
 	target := f.target("shop")
 	insist(t, "raise", func(ctx context.Context) error { return f.provider.Raise(ctx, target, 2500, 1, nil) })
 	for n := 0; ; n++ {
-		weir, _ := crashing(f.Weir, 1)
+		weir, _ := crashing(f.Weir)
 		err := f.New(weir).Restore(t.Context(), target, 2, nil)
 		if err == nil {
 			break

@@ -65,12 +65,12 @@ var roundTrip = []struct{ from, to Position }{{Stable, Both}, {Both, Canary}, {C
 func (s Switch) testCrashAnywhere(t *testing.T) {
 	for _, step := range roundTrip {
 		move := s.Decide(t)
-		weir, _ := crashing(s.Weir, 1)
+		weir, _ := crashing(s.Weir)
 		if err := move(weir, step.from, step.to); !errors.Is(err, errCrash) {
 			t.Fatalf("%v: error is %v, want a crash after the write", step, err)
 		}
 		s.Await(t, step.to)
-		weir, writes := crashing(s.Weir, 1)
+		weir, writes := crashing(s.Weir)
 		if err := move(weir, step.from, step.to); err != nil || *writes > 0 {
 			t.Errorf("%v again: %d writes, error %v", step, *writes, err)
 		}

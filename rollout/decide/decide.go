@@ -192,10 +192,15 @@ func (d *decider) findSets() {
 		d.replacement = busiest(d.in.Sets)
 	}
 	d.outage = d.stableAvailable == 0 || d.st.Record.StandIn != "" || d.st.Release.StableDownSince != nil
-	d.verdict = d.in.Verdict
-	if v := d.verdict; v != nil && (v.Release != d.st.Release.Number || v.Revision != canary) {
-		d.verdict = nil
+	d.verdict = verdictOn(d.st, d.in.Verdict)
+}
+
+// verdictOn is the verdict if it is about the recorded release and canary, and nil otherwise.
+func verdictOn(st *v1alpha1.RolloutStatus, v *gate.Verdict) *gate.Verdict {
+	if v == nil || v.Release != st.Release.Number || v.Revision != st.Canary.Revision {
+		return nil
 	}
+	return v
 }
 
 // busiest is the workload's set with the most available pods; nil if none has any.

@@ -41,27 +41,28 @@ func (d *decider) planRollingBack() {
 // nothing to lower, so that raises in flight fail.
 func (d *decider) closeTraffic() bool {
 	t, r, c, seq := &d.in.Target, d.in.Route, d.canary, d.st.Record.ExposureSeq
+	ownsCanary := c != nil && c.Owner == OwnerWeir
 	if r != nil {
 		// The user's own routes are stamped, too, so that no older write can raise them: there can
 		// be such a write only if the finalizer is there, which comes before anything else. Once
 		// they are stamped, only what could get traffic is a reason to do it again.
-		open := d.st.Release.DrainUntil == nil && d.finalizer || r.Split || c != nil && c.Owner == OwnerWeir
+		open := d.st.Release.DrainUntil == nil && d.finalizer || r.Split || ownsCanary
 		if r.exposes() || open && r.Stamp < seq {
 			d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "the release is rolled back"})
 		}
 	}
 	// Without spec.traffic the pods go at once, and nothing can reach a set that is gone.
-	if d.shielded && c != nil && c.Owner == OwnerWeir && c.Stamp < seq {
+	if d.shielded && ownsCanary && c.Stamp < seq {
 		d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "outdated writes must not reach it"})
 	}
 	if d.lowered && !d.in.Fresh && len(d.effects) > 0 {
 		return d.await(WaitExposure, awaitsNoTraffic) // The rest needs live reads.
 	}
-	if !d.takenOut && (c != nil && c.Owner == OwnerWeir || slices.ContainsFunc(d.users, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
+	if !d.takenOut && (ownsCanary || slices.ContainsFunc(d.users, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
 		// From the adoption the canary serves by the user's Services.
 		d.ensurePinned()
 	}
-	if d.switched && c != nil && c.Owner == OwnerWeir && d.takenOut {
+	if d.switched && ownsCanary && d.takenOut {
 		d.ensureDeselected(c)
 	}
 	d.turnPreview()

@@ -18,21 +18,7 @@ func (d *decider) planWalking() {
 		return
 	}
 	if d.in.Rollout.Spec.Paused || len(d.in.Problems) > 0 {
-		// Somebody may turn a Service or make it anew, whatever the release waits for, and stable
-		// may have its pods again.
-		if d.st.Record.StandIn != "" {
-			d.watchStable()
-		}
-		if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.size() {
-			d.shrink(d.size()) // The step was edited to a lower weight, which the pods carry.
-		}
-		d.await(WaitPaused, "spec.paused to be false")
-		if len(d.in.Problems) > 0 {
-			d.await(WaitProblem, d.in.Problems[0].Message)
-		}
-		if d.st.Release.Deadline != nil {
-			d.edit().Release.Deadline = nil // It does not run meanwhile.
-		}
+		d.awaitResume()
 		return
 	}
 	if d.outage {
@@ -72,6 +58,25 @@ func (d *decider) planWalking() {
 			return
 		}
 		d.advance()
+	}
+}
+
+// awaitResume keeps a release where it is while it is paused or has a problem.
+func (d *decider) awaitResume() {
+	// Somebody may turn a Service or make it anew, whatever the release waits for, and stable
+	// may have its pods again.
+	if d.st.Record.StandIn != "" {
+		d.watchStable()
+	}
+	if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.size() {
+		d.shrink(d.size()) // The step was edited to a lower weight, which the pods carry.
+	}
+	d.await(WaitPaused, "spec.paused to be false")
+	if len(d.in.Problems) > 0 {
+		d.await(WaitProblem, d.in.Problems[0].Message)
+	}
+	if d.st.Release.Deadline != nil {
+		d.edit().Release.Deadline = nil // It does not run meanwhile.
 	}
 }
 
