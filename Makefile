@@ -49,9 +49,12 @@ cassandra.programs := cassandra
 cassandra.about    := a real Cassandra ring (needs Java 17, Maven, nftables and root)
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
-# Suites mostly wait, so LANES of them run at a time. The longest start first.
-LANES   ?= 3
-LONGEST := suite-release suite-analysis suite-people suite-cassandra suite-outages mesh-suite-istio suite-install paused-outages
+# Most suites mainly wait, so LANES of them run at a time. Each of the HEAVY ones needs a core for
+# its requests or nodes. Both lists begin with the longest.
+LANES       ?= 3
+HEAVY_LANES ?= 2
+HEAVY   := suite-release suite-analysis suite-cassandra mesh-suite-istio suite-conformance suite-ingress paused-release
+LONGEST := suite-people suite-outages suite-install paused-outages module-gitops paused-gitops
 SUITES  := $(GO_SUITES) $(foreach w,$(WITH),$($(w).suites))
 
 export WEIR_CACHE := $(CACHE)
@@ -164,7 +167,8 @@ programs: sandbox build $(foreach w,$(WITH),$($(w).programs))
 	@for m in . monitoring/operator $(SUITE_MODULES) $(filter page,$(WITH)); do GOGC=400 go list -C e2e/$$m -export -test ./... >/dev/null || exit 1; done
 
 suites:
-	@$(MAKE) -k -O -j $(LANES) $(filter $(SUITES),$(LONGEST)) $(filter-out $(LONGEST),$(SUITES))
+	@failed=; $(MAKE) -k -O -j $(HEAVY_LANES) $(filter $(SUITES),$(HEAVY)) || failed=1; \
+		$(MAKE) -k -O -j $(LANES) $(LONGEST) $(filter-out $(HEAVY) $(LONGEST),$(SUITES)) && [ -z "$$failed" ]
 	@$(foreach w,$(filter-out $(WITH),$(EXTRAS)),echo "Left out: $($(w).about). Run 'make test-$(w)'.";)
 
 PARALLEL   = 4
@@ -195,7 +199,7 @@ sandbox-meshes:
 
 .PHONY: test-mesh
 test-mesh: meshes build ## Run the suites on Istio's and Linkerd's control planes (needs Python 3 with pip)
-	@$(MAKE) -k -O -j $(LANES) $(mesh.suites)
+	@$(MAKE) -k -O -j $(HEAVY_LANES) $(mesh.suites)
 
 # Traefik as conda-forge builds it: 3.7 obeys canary annotations, and 3.6 does not.
 TRAEFIK_VERSIONS := 3.7.1 3.6.12

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
 )
 
@@ -49,6 +51,7 @@ func newClient(cfg Config) (*client, error) {
 			return nil, fmt.Errorf("invalid bind %q: %w", cfg.Bind, err)
 		}
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(addr, 0))
+		dialer.Control = choosePortOnConnect
 	}
 	dial := dialer.DialContext
 	if cfg.Pick != nil {
@@ -72,6 +75,16 @@ func newClient(cfg Config) (*client, error) {
 		MaxIdleConnsPerHost: cfg.MaxInFlight,
 	}}
 	return c, c.makeJars()
+}
+
+// choosePortOnConnect keeps bind from searching for a port that no other socket has. With thousands
+// of recent connections, that search takes more CPU time than the requests.
+func choosePortOnConnect(_, _ string, socket syscall.RawConn) error {
+	var refused error
+	err := socket.Control(func(fd uintptr) {
+		refused = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
+	})
+	return errors.Join(err, refused)
 }
 
 // makeJars makes a cookie jar for each session.
