@@ -49,12 +49,11 @@ cassandra.programs := cassandra
 cassandra.about    := a real Cassandra ring (needs Java 17, Maven, nftables and root)
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
-# Most suites mainly wait, so LANES of them run at a time. Each of the HEAVY ones needs a core for
-# its requests or nodes. Both lists begin with the longest.
-LANES       ?= 3
-HEAVY_LANES ?= 2
-HEAVY   := suite-release suite-analysis suite-cassandra mesh-suite-istio suite-conformance suite-ingress paused-release
-LONGEST := suite-people suite-outages suite-install paused-outages module-gitops paused-gitops
+# LANES suites run at a time, the longest first. Those that send many requests or measure run
+# ALONE: with less than a core, their requests time out.
+LANES   ?= 2
+ALONE   := suite-release suite-analysis suite-metrics suite-ingress suite-conformance paused-release $(mesh.suites)
+LONGEST := suite-cassandra suite-people suite-outages suite-install paused-outages module-gitops paused-gitops
 SUITES  := $(GO_SUITES) $(foreach w,$(WITH),$($(w).suites))
 
 export WEIR_CACHE := $(CACHE)
@@ -167,8 +166,8 @@ programs: sandbox build $(foreach w,$(WITH),$($(w).programs))
 	@for m in . monitoring/operator $(SUITE_MODULES) $(filter page,$(WITH)); do GOGC=400 go list -C e2e/$$m -export -test ./... >/dev/null || exit 1; done
 
 suites:
-	@failed=; $(MAKE) -k -O -j $(HEAVY_LANES) $(filter $(SUITES),$(HEAVY)) || failed=1; \
-		$(MAKE) -k -O -j $(LANES) $(LONGEST) $(filter-out $(HEAVY) $(LONGEST),$(SUITES)) && [ -z "$$failed" ]
+	@failed=; $(MAKE) -k $(filter $(SUITES),$(ALONE)) || failed=1; \
+		$(MAKE) -k -O -j $(LANES) $(filter $(SUITES),$(LONGEST)) $(filter-out $(ALONE) $(LONGEST),$(SUITES)) && [ -z "$$failed" ]
 	@$(foreach w,$(filter-out $(WITH),$(EXTRAS)),echo "Left out: $($(w).about). Run 'make test-$(w)'.";)
 
 PARALLEL   = 4
@@ -199,7 +198,7 @@ sandbox-meshes:
 
 .PHONY: test-mesh
 test-mesh: meshes build ## Run the suites on Istio's and Linkerd's control planes (needs Python 3 with pip)
-	@$(MAKE) -k -O -j $(HEAVY_LANES) $(mesh.suites)
+	@$(MAKE) -k $(mesh.suites)
 
 # Traefik as conda-forge builds it: 3.7 obeys canary annotations, and 3.6 does not.
 TRAEFIK_VERSIONS := 3.7.1 3.6.12

@@ -86,7 +86,7 @@ func TestBadObjectsAreRefused(t *testing.T) {
 		"WeightNegative": {"less than nothing", "Rollout",
 			steps("[{weight: -1}]"), "weight is in percent, from 0 to 100"},
 		"WeightString": {"whole percents are numbers, so that no unit can be misread", "Rollout",
-			steps("[{weight: 25%}]"), "below one percent write a string such as '0.1%'"},
+			steps("[{weight: 25%}]"), "below one percent, write a string such as '0.1%'"},
 		"WeightZeroString": {"0.00 % is 0", "Rollout",
 			steps("[{weight: 0.00%}]"), "spec.steps[0].weight in body should match"},
 		"WeightFraction": {"a fraction has no unit", "Rollout",
