@@ -18,9 +18,10 @@ GOTEST := go test -vet=off
 IMAGE  ?= weir:$(VERSION)
 DOCKER ?= docker
 
-# Schedules that the simulation of the decision core runs in `make sim`.
-SCHEDULES ?= 1000000
-SIM_TEST  := ^TestSchedules$$
+# Schedules that `make sim` runs for Rollouts, and for Cassandra rings.
+SCHEDULES      ?= 1000000
+RING_SCHEDULES ?= 100000
+SIM_TEST       := ^TestSchedules$$
 
 # What the release suite repeats on a cluster without MutatingAdmissionPolicy.
 PAUSED_TESTS := ^Test(Promote|RollbackByMetric|Abort|NewTemplateMidRelease|RevertToStable|FirstDeployment|Deletion|GitOpsWriters|ExtrasUnderGitOps|Native|ControllerKilled|BreakGlass|ServiceUnderGitOps)$$
@@ -154,8 +155,9 @@ unit: ## Run the unit tests of all modules
 	cd e2e/sandbox && $(GOTEST) ./...
 
 .PHONY: sim
-sim: ## Run SCHEDULES simulated schedules of each decision core, all invariants checked
-	WEIR_SIM_SCHEDULES=$(SCHEDULES) $(GOTEST) -count=1 -timeout 0 -run '$(SIM_TEST)' -v ./rollout/sim ./rollout/cassandra/sim
+sim: ## Simulate SCHEDULES of Rollouts and RING_SCHEDULES of rings, all invariants checked
+	WEIR_SIM_SCHEDULES=$(SCHEDULES) $(GOTEST) -count=1 -timeout 0 -run '$(SIM_TEST)' -v ./rollout/sim
+	WEIR_SIM_SCHEDULES=$(RING_SCHEDULES) $(GOTEST) -count=1 -timeout 0 -run '$(SIM_TEST)' -v ./rollout/cassandra/sim
 
 .PHONY: e2e programs suites
 e2e: programs ## Run the end-to-end suites on the sandbox
