@@ -53,8 +53,8 @@ $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any o
 # LANES suites run at a time, the longest first. Those that send many requests or measure run
 # ALONE: with less than a core, their requests time out.
 LANES   ?= 2
-ALONE   := suite-release suite-analysis suite-metrics suite-ingress suite-conformance paused-release $(mesh.suites)
-LONGEST := suite-cassandra suite-people suite-outages suite-install paused-outages module-gitops paused-gitops
+ALONE   := suite-release suite-analysis suite-metrics suite-ingress paused-release $(mesh.suites)
+LONGEST := suite-conformance suite-cassandra suite-people suite-outages suite-install paused-outages module-gitops paused-gitops
 SUITES  := $(GO_SUITES) $(foreach w,$(WITH),$($(w).suites))
 
 export WEIR_CACHE := $(CACHE)
