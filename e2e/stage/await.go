@@ -11,10 +11,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// awaitChanges asks until the answer is true: soon after an object of a kind has changed in the
-// shop's namespace, and once a second in case the watch has ended. Tests wait most of the time,
-// and plain polling would keep the API server busy.
-func (s *Shop) awaitChanges(ctx context.Context, kind client.ObjectList, timeout time.Duration, ask wait.ConditionWithContextFunc) error {
+// awaitChanges waits until ok is true of what read has read. Plain polling would keep the API server
+// busy, so it reads after an object of a kind has changed in the shop's namespace, and once a second
+// in case the watch has ended. It asks ok in between, too, because that may depend on the clock.
+func (s *Shop) awaitChanges(ctx context.Context, kind client.ObjectList, timeout time.Duration, read func(context.Context) error, ok func() bool) error {
 	fromCache := &client.ListOptions{Namespace: s.Namespace, Raw: &metav1.ListOptions{ResourceVersion: "0"}}
 	events, err := s.Admin.Watch(ctx, kind, fromCache)
 	if err != nil {
@@ -27,12 +27,14 @@ func (s *Shop) awaitChanges(ctx context.Context, kind client.ObjectList, timeout
 			changed.Store(true)
 		}
 	}()
-	var asked time.Time
+	var readAt time.Time
 	return wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
-		if !changed.Swap(false) && time.Since(asked) < time.Second {
-			return false, nil
+		if changed.Swap(false) || time.Since(readAt) > time.Second {
+			readAt = time.Now()
+			if err := read(ctx); err != nil {
+				return false, err
+			}
 		}
-		asked = time.Now()
-		return ask(ctx)
+		return ok(), nil
 	})
 }

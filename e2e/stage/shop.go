@@ -228,14 +228,13 @@ func (s *Shop) Deployment(ctx context.Context) (*appsv1.Deployment, error) {
 // AwaitDeployment waits until the Deployment is as asked.
 func (s *Shop) AwaitDeployment(ctx context.Context, what string, ok func(*appsv1.Deployment) bool) error {
 	last := &appsv1.Deployment{}
-	err := s.awaitChanges(ctx, &appsv1.DeploymentList{}, time.Minute, func(ctx context.Context) (bool, error) {
+	err := s.awaitChanges(ctx, &appsv1.DeploymentList{}, time.Minute, func(ctx context.Context) error {
 		d, err := s.Deployment(ctx)
-		if err != nil {
-			return false, err
+		if err == nil {
+			last = d
 		}
-		last = d
-		return ok(d), nil
-	})
+		return err
+	}, func() bool { return ok(last) })
 	if err != nil {
 		return fmt.Errorf("cannot wait for %s: %w; the Deployment's status is %+v", what, err, last.Status)
 	}
@@ -306,14 +305,13 @@ func endedAs(n int64, result v1alpha1.ReleaseResult, state string) Condition {
 // then.
 func (s *Shop) Await(ctx context.Context, what string, timeout time.Duration, ok Condition) (*v1alpha1.Rollout, error) {
 	var last *v1alpha1.Rollout
-	err := s.awaitChanges(ctx, &v1alpha1.RolloutList{}, timeout, func(ctx context.Context) (bool, error) {
+	err := s.awaitChanges(ctx, &v1alpha1.RolloutList{}, timeout, func(ctx context.Context) error {
 		r, err := s.Rollout(ctx)
-		if err != nil {
-			return false, err
+		if err == nil {
+			last = r
 		}
-		last = r
-		return ok(r), nil
-	})
+		return err
+	}, func() bool { return ok(last) })
 	if err != nil {
 		return last, fmt.Errorf("cannot wait for %s: %w; %s", what, err, Describe(last))
 	}
