@@ -10,6 +10,7 @@ import (
 	"github.com/weir-dev/weir/e2e/judge/rival"
 	"github.com/weir-dev/weir/e2e/judge/world"
 	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // engine is the judge of this repository. It asks metrics/judge as metrics/evaluate does,
@@ -36,8 +37,6 @@ const (
 	pastPods, stablePods = 10, 20
 	// A step whose pass cannot be expected within its timeout goes on after the exposure.
 	timeout, exposure = 30 * time.Minute, 5 * time.Minute
-	// secondPodTime is how long a second pod has to clear the version.
-	secondPodTime = 10 * time.Minute
 )
 
 // weir has the defaults of a Rollout.
@@ -89,7 +88,7 @@ func (s *engineSession) Look(at time.Duration, metrics []world.Scrape) rival.Ver
 		if m.add(at, &metrics[i]); !m.inquiry.HasFailed() {
 			continue
 		}
-		if !m.inquiry.IsLone() || s.engine.onePod || s.asked > 0 && at-s.asked >= secondPodTime {
+		if !m.inquiry.IsLone() || s.engine.onePod || s.asked > 0 && at-s.asked >= decide.SecondPodTime {
 			return rival.Rollback
 		}
 		lone = true

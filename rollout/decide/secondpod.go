@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// secondPodTime is how long a second pod has to start, warm up and clear the version.
-const secondPodTime = 10 * time.Minute
+// SecondPodTime is how long a second pod has to start, warm up and clear the version.
+const SecondPodTime = 10 * time.Minute
 
 // mayClear reports whether a second pod may still clear a version whose only pod looks worse.
 // That needs a route: without one, another pod would mean more traffic.
@@ -18,7 +18,7 @@ func (d *decider) mayClear() bool {
 		return false
 	}
 	asked := d.st.Release.SecondPodAt
-	return asked == nil || d.in.Now.Before(asked.Add(secondPodTime))
+	return asked == nil || d.in.Now.Before(asked.Add(SecondPodTime))
 }
 
 // askSecondPod records that the canary needs at least two pods from now on.
@@ -32,14 +32,14 @@ func (d *decider) askSecondPod() {
 			"The only canary pod looks worse than stable. Weir starts a second pod to rule out a bad node. "+d.verdict.Message)
 	}
 	d.deferred = d.verdict.Value == v1alpha1.VerdictFail
-	d.wake(d.st.Release.SecondPodAt.Add(secondPodTime))
+	d.wake(d.st.Release.SecondPodAt.Add(SecondPodTime))
 }
 
 // awaitSecondPod says what a step waits for while its failure is deferred.
 func (d *decider) awaitSecondPod() {
 	if d.stage == v1alpha1.StageProgressing { // A gate may have just ended the release.
 		d.wake(d.in.Now.Add(freshFor))
-		d.await(WaitAnalysis, "a second canary pod to clear the version by "+words.Clock(d.st.Release.SecondPodAt.Add(secondPodTime)))
+		d.await(WaitAnalysis, "a second canary pod to clear the version by "+words.Clock(d.st.Release.SecondPodAt.Add(SecondPodTime)))
 	}
 }
 
