@@ -84,9 +84,9 @@ image: ## Build the container image $IMAGE with $DOCKER (docker, podman, ...)
 
 # PARTS are built at the same time, each by a target of its own. What they share,
 # which is most of the sandbox's own program, is compiled before, and only once.
-PARTS := controlplane prometheus
+PARTS := controlplane prometheus kubectl
 
-.PHONY: sandbox runner controlplane prometheus
+.PHONY: sandbox runner controlplane kubectl prometheus
 sandbox: runner ## Build the sandbox: a real control plane, Prometheus, a gateway
 	@$(MAKE) -j 2 $(PARTS)
 
@@ -95,6 +95,9 @@ runner:
 
 controlplane:
 	@.tools/build.sh $(BIN)/sandbox-controlplane "5 minutes" e2e/sandbox/controlplane . $(MAKE) -s -C e2e/sandbox BIN=$(BIN) controlplane
+
+kubectl:
+	@.tools/build.sh $(BIN)/sandbox-kubectl "1 minute" e2e/sandbox/controlplane ./kubectl $(MAKE) -s -C e2e/sandbox BIN=$(BIN) kubectl
 
 prometheus:
 	@.tools/build.sh $(BIN)/sandbox-prometheus "2 minutes" e2e/sandbox/prometheus github.com/prometheus/prometheus/cmd/prometheus $(MAKE) -s -C e2e/sandbox BIN=$(BIN) prometheus
@@ -129,7 +132,7 @@ release: ## Make what is published of $VERSION, such as v0.2.0: plugins, images,
 	@cat $(RELEASE)/checksums.txt
 
 .PHONY: demo demo-program
-demo: PARTS += build demo-program
+demo: PARTS := controlplane prometheus build demo-program $(if $(KEEP),kubectl)
 demo: sandbox $(if $(MESH),mesh-$(MESH)) $(if $(CASSANDRA),cassandra) ## Show a bad release rolled back and a good one promoted (KEEP=1 stays up; MESH=istio by istiod and Envoy; CASSANDRA=1 restarts a ring)
 	@mkdir -p .out
 	@$(BIN)/weir-demo --out .out/demo.json $(if $(KEEP),--keep) $(if $(MESH),--mesh=$(MESH)) $(if $(CASSANDRA),--cassandra)

@@ -108,7 +108,7 @@ func (s *Sandbox) Client(u User, options client.Options) (client.Client, error) 
 // Kubectl runs the real kubectl as a user, with stdin as its input, and returns
 // what it printed: on stderr it prints warnings, too. An error holds stderr.
 func (s *Sandbox) Kubectl(ctx context.Context, u User, stdin string, args ...string) (stdout, stderr string, err error) {
-	cmd, err := command(ctx, "sandbox-controlplane", append([]string{"kubectl", "--kubeconfig", s.Kubeconfig(u)}, args...)...)
+	cmd, err := command(ctx, "sandbox-kubectl", append([]string{"--kubeconfig", s.Kubeconfig(u)}, args...)...)
 	if err != nil {
 		return "", "", err
 	}

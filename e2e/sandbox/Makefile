@@ -1,4 +1,4 @@
-# Builds the sandbox's three binaries into $(BIN). The first build compiles a
+# Builds the sandbox's four binaries into $(BIN). The first build compiles a
 # whole Kubernetes control plane and takes minutes; later ones take seconds.
 # `make istiod envoy` adds what `sandbox up --istio` needs.
 BIN ?= $(or $(WEIR_CACHE),$(HOME)/.cache/weir)/bin
@@ -11,8 +11,8 @@ VERSION_FLAGS := -X $(VERSION_PKG).gitVersion=$(KUBERNETES_VERSION) \
 	-X $(VERSION_PKG).gitMajor=$(word 1,$(subst ., ,$(KUBERNETES_VERSION:v%=%))) \
 	-X $(VERSION_PKG).gitMinor=$(word 2,$(subst ., ,$(KUBERNETES_VERSION)))
 
-.PHONY: all sandbox controlplane prometheus
-all: sandbox controlplane prometheus
+.PHONY: all sandbox controlplane kubectl prometheus
+all: sandbox controlplane kubectl prometheus
 
 sandbox:
 	$(GO) build -o $(BIN)/sandbox ./cmd/sandbox
@@ -29,6 +29,9 @@ test-linkerd:
 
 controlplane:
 	cd controlplane && $(GO) build -ldflags '-s $(VERSION_FLAGS)' -o $(BIN)/sandbox-controlplane .
+
+kubectl:
+	cd controlplane && $(GO) build -ldflags '-s $(VERSION_FLAGS)' -o $(BIN)/sandbox-kubectl ./kubectl
 
 # Of Prometheus' service discoveries only the one used is compiled.
 prometheus:

@@ -74,7 +74,7 @@ func (r *root) newKubectl() *cobra.Command {
 				return err
 			}
 			env := append(os.Environ(), "KUBECONFIG="+info.Kubeconfig)
-			return replace(binaries.ControlPlane, append([]string{"kubectl"}, args...), env)
+			return replace(binaries.Kubectl, args, env)
 		},
 	}
 }

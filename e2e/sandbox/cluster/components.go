@@ -16,11 +16,12 @@ type Binaries struct {
 	Sandbox      string
 	ControlPlane string
 	Prometheus   string
+	Kubectl      string
 	// Istiod is not built by default.
 	Istiod string
 }
 
-// FindBinaries looks for the two others beside the running one.
+// FindBinaries looks for the others beside the running one.
 func FindBinaries() (Binaries, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -31,6 +32,7 @@ func FindBinaries() (Binaries, error) {
 		Sandbox:      self,
 		ControlPlane: filepath.Join(dir, "sandbox-controlplane"),
 		Prometheus:   filepath.Join(dir, "sandbox-prometheus"),
+		Kubectl:      filepath.Join(dir, "sandbox-kubectl"),
 		Istiod:       filepath.Join(dir, "sandbox-istiod"),
 	}
 	if _, err := os.Stat(b.ControlPlane); err != nil {

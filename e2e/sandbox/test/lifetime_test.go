@@ -253,7 +253,7 @@ func publish(t *testing.T, binary string) string {
 	if err := os.Chmod(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"sandbox", "sandbox-controlplane"} {
+	for _, name := range []string{"sandbox", "sandbox-controlplane", "sandbox-kubectl"} {
 		from := filepath.Join(filepath.Dir(binary), name)
 		if _, err := testbox.Output(exec.CommandContext(t.Context(), "cp", "--reflink=auto", from, dir)); err != nil {
 			t.Fatal(err)

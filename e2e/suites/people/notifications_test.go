@@ -135,12 +135,12 @@ func kubectl(t *testing.T, user harness.User, args ...string) string {
 // paste runs a command in a shell that has kubectl and its plugin, as a user.
 func paste(t *testing.T, user harness.User, command string) {
 	t.Helper()
-	controlPlane, err := harness.Binary("sandbox-controlplane")
+	kubectl, err := harness.Binary("sandbox-kubectl")
 	must(t, err)
 	plugin, err := harness.Binary("kubectl-weir")
 	must(t, err)
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "kubectl"), []byte("#!/bin/sh\nexec "+controlPlane+" kubectl \"$@\"\n"), 0o700))
+	must(t, os.Symlink(kubectl, filepath.Join(dir, "kubectl")))
 	shell := exec.CommandContext(t.Context(), "sh", "-c", command)
 	shell.Env = append(os.Environ(), "KUBECONFIG="+world.Kubeconfig(user), "PATH="+dir+":"+filepath.Dir(plugin)+":"+os.Getenv("PATH"))
 	if out, err := shell.CombinedOutput(); err != nil {
