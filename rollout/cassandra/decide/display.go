@@ -20,6 +20,8 @@ const (
 	shortWait = 3 * time.Minute
 	// blink is how long the ring may be ill before that is.
 	blink = 20 * time.Second
+	// maxWaitingFor is the length of status.waitingFor that the API allows.
+	maxWaitingFor = 128
 	// stateUnknown is shown for a node that may be up or down.
 	stateUnknown = "?N"
 )
@@ -31,7 +33,7 @@ func (d *decider) display() {
 		return
 	}
 	st := d.edit()
-	st.ObservedGeneration, st.WaitingFor = d.in.Rollout.Generation, words.Clip(d.waiting.Short, 128)
+	st.ObservedGeneration, st.WaitingFor = d.in.Rollout.Generation, words.Clip(d.waiting.Short, maxWaitingFor)
 	if d.stage() == v1alpha1.StageIdle {
 		st.Datacenter, st.Updated = "", ""
 	} else if !d.isLost(st.Datacenter) {
@@ -64,19 +66,8 @@ func (d *decider) hasNews() bool {
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewApprovers() || d.hasNewVerdict() {
 		return true
 	}
-	if d.waiting.Reason == WaitBack || d.waiting.Reason == WaitWorkload {
-		r := d.st.Restarting
-		if r == nil {
-			return false
-		}
-		shown := r.DownSince.Add(shortWait)
-		if up := d.waiting.Since.Add(shortWait); up.After(shown) {
-			shown = up
-		}
-		d.wake(shown)
-		if d.in.Now.Before(shown) {
-			return false
-		}
+	if (d.waiting.Reason == WaitBack || d.waiting.Reason == WaitWorkload) && !d.awaitRestartNews() {
+		return false
 	}
 	if since := d.waiting.Since; d.waiting.Reason == WaitRing && d.in.Now.Before(since.Add(blink)) {
 		d.wake(since.Add(blink))
@@ -93,7 +84,25 @@ func (d *decider) hasNews() bool {
 		slices.ContainsFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Message == d.waiting.Message }) {
 		return true
 	}
-	return ready.Reason != reason || ready.Status != status || d.st.WaitingFor != words.Clip(d.waiting.Short, 128)
+	return ready.Reason != reason || ready.Status != status || d.st.WaitingFor != words.Clip(d.waiting.Short, maxWaitingFor)
+}
+
+// awaitRestartNews is true once the steps of a restart are worth showing: when it takes long, or
+// when the status still names trouble that is over, such as a cut or a lost region.
+func (d *decider) awaitRestartNews() bool {
+	r := d.st.Restarting
+	if r == nil {
+		return false
+	}
+	if d.waiting.Reason == WaitBack && !strings.HasPrefix(d.st.WaitingFor, words.Clip(r.Pod+" ("+r.Datacenter+") to ", maxWaitingFor)) {
+		return true
+	}
+	shown := r.DownSince.Add(shortWait)
+	if up := d.waiting.Since.Add(shortWait); up.After(shown) {
+		shown = up
+	}
+	d.wake(shown)
+	return !d.in.Now.Before(shown)
 }
 
 // hasNewApprovers reports whether people have been asked or have answered since the last record.
