@@ -48,9 +48,15 @@ type components struct {
 	binaries Binaries
 }
 
+// controlPlaneNice lets pods, proxies and load generators go first. In a real cluster they have
+// machines of their own, and a busy API server does not make their requests time out.
+const controlPlaneNice = 7
+
 // controlPlane is a process of the large binary.
 func (c components) controlPlane(name string, args ...string) control.Process {
-	return c.process(name, c.binaries.ControlPlane, append([]string{name}, args...)...)
+	p := c.process(name, c.binaries.ControlPlane, append([]string{name}, args...)...)
+	p.Nice = controlPlaneNice
+	return p
 }
 
 func (c components) process(name, path string, args ...string) control.Process {
@@ -175,7 +181,9 @@ func (c components) scheduler() control.Process {
 }
 
 func (c components) kubeProxy() control.Process {
-	return c.controlPlane("kube-proxy", "--config="+c.layout.config("kube-proxy.yaml"), "--v=1")
+	p := c.controlPlane("kube-proxy", "--config="+c.layout.config("kube-proxy.yaml"), "--v=1")
+	p.Nice = 0 // It belongs to the nodes.
+	return p
 }
 
 func (c components) kubelet() control.Process {

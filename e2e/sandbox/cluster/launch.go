@@ -51,6 +51,9 @@ func launchIn(ctx context.Context, withPID bool, l layout, opts Options, b Binar
 	cmd.Env = componentEnv()
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = supervisor.NamespaceAttr(withPID)
+	// Either keeps Ctrl-C in the caller's terminal from the sandbox. Many kernels share the CPU among
+	// sessions first, so nice values count across the sandboxes of a test run only within one session.
+	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = opts.OwnerPID != 0, opts.OwnerPID == 0
 	inherit := func(flag string, f *os.File) {
 		// The first extra file is descriptor 3 in the child.
 		fd := 3 + len(cmd.ExtraFiles)

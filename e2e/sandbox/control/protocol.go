@@ -74,6 +74,8 @@ type Process struct {
 	// Component marks the sandbox's own processes. They hold nothing worth
 	// saving, so a shutdown kills them without asking.
 	Component bool `json:"component,omitempty"`
+	// Nice lowers the priority of a supervised process, as nice(1) does.
+	Nice int `json:"nice,omitempty"`
 }
 
 // State is where a supervised process stands.

@@ -21,10 +21,7 @@ var errNoProcMount = errors.New("cannot mount /proc in the sandbox's process nam
 // namespaces. withPID asks for a process namespace too. A caller that is not
 // root gets a user namespace in which it is root; nothing else is needed.
 func NamespaceAttr(withPID bool) *syscall.SysProcAttr {
-	attr := &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNET,
-		Setsid:     true, // Ctrl-C in the caller's terminal is not for the sandbox
-	}
+	attr := &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	if withPID {
 		attr.Cloneflags |= syscall.CLONE_NEWPID | syscall.CLONE_NEWNS
 	}

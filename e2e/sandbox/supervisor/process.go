@@ -55,6 +55,10 @@ func (p *process) start(children *children) error {
 	if err := children.start(cmd); err != nil {
 		return fmt.Errorf("cannot start: %w", err)
 	}
+	if p.spec.Nice != 0 {
+		// By group, because each thread has its own value. It fails only if the process has ended.
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, p.spec.Nice)
+	}
 	done := make(chan struct{})
 	p.cmd, p.done, p.started, p.paused = cmd, done, time.Now(), false
 	p.starts++
