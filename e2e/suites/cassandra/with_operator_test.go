@@ -64,7 +64,7 @@ func (s *scene) startOperator() {
 	dir, err := harness.Binary("cass-operator")
 	s.must(err)
 	s.kubectl("", "create", "-f", filepath.Join(dir, "crds"))
-	s.kubectl("", "wait", "--for=condition=Established", "--timeout=2m", "-f", filepath.Join(dir, "crds"))
+	s.AwaitCRDs(s.t, "-f", filepath.Join(dir, "crds"))
 	s.kubectl("", "create", "configmap", "images", "--from-file", filepath.Join(dir, "image_config.yaml"))
 	s.kubectl("", "label", "configmap", "images", "k8ssandra.io/config=image")
 	s.sandbox("start", "cass-operator", "--user", string(harness.Admin), "--env", "WATCH_NAMESPACE="+testring.Namespace,

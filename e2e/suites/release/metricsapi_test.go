@@ -47,9 +47,7 @@ spec:
 	}
 	_, _, err := world.Kubectl(t.Context(), harness.Admin, manifest.String(), "apply", "-f", "-")
 	must(t, err)
-	_, _, err = world.Kubectl(t.Context(), harness.Admin, "", "wait", "--for=condition=Established", "--timeout=30s",
-		"crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
-	must(t, err)
+	world.AwaitCRDs(t, "crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
 }
 
 // eachUses has every pod of the shop, whatever it does, use so much memory.
