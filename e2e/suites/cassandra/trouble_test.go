@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,6 +76,12 @@ func TestDayAfter(t *testing.T) {
 	proceed()
 	s.awaitReady(seventh)
 	s.await("the hints to be delivered", func() bool { return !hasHints() })
+	// If it left now, a node that restarts would take its former address for a member that is down.
+	s.await("gossip to forget the former address", func() bool {
+		return !slices.ContainsFunc(s.nodes(""), func(n testring.Node) bool {
+			return strings.Count(fmt.Sprint(s.cql(n.ID(), "SELECT host_id FROM system_views.gossip_info")), host) > 1
+		})
+	})
 	s.nodetool(seventh, "decommission", "--force")
 	s.must(s.Admin.Delete(t.Context(), rack))
 
