@@ -17,8 +17,8 @@ import (
 const (
 	// patience is how long a scenario waits for the next node to restart.
 	patience = 8 * time.Minute
-	// explainWithin is twice the 30 s in which Weir has to explain a wait on a quiet machine.
-	explainWithin = time.Minute
+	// explainWithin is the time in which Weir has to explain a wait.
+	explainWithin = 30 * time.Second
 	// aWhile is enough polls for Weir to restart a node, if it were going to.
 	aWhile       = 12 * time.Second
 	lookInterval = time.Second
