@@ -71,12 +71,18 @@ func componentEnv() []string {
 	return []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + os.TempDir(), "GOGC=200"}
 }
 
+// onOneCore saves the CPU time that a mostly idle Go program spends on waking up other threads.
+func onOneCore(p control.Process) control.Process {
+	p.Env = append(p.Env, "GOMAXPROCS=1")
+	return p
+}
+
 func (c components) etcd() control.Process {
-	return c.controlPlane("etcd",
+	return onOneCore(c.controlPlane("etcd",
 		"--data-dir="+c.layout.path("etcd"),
 		"--listen-client-url="+c.layout.etcdURL(2379),
 		"--listen-peer-url="+c.layout.etcdURL(2380),
-	)
+	))
 }
 
 func (c components) apiServer() control.Process {
@@ -183,7 +189,7 @@ func (c components) scheduler() control.Process {
 func (c components) kubeProxy() control.Process {
 	p := c.controlPlane("kube-proxy", "--config="+c.layout.config("kube-proxy.yaml"), "--v=1")
 	p.Nice = 0 // It belongs to the nodes.
-	return p
+	return onOneCore(p)
 }
 
 func (c components) kubelet() control.Process {
@@ -207,12 +213,12 @@ func (c components) gateway() control.Process {
 }
 
 func (c components) prometheus() control.Process {
-	return c.process("prometheus", c.binaries.Prometheus,
+	return onOneCore(c.process("prometheus", c.binaries.Prometheus,
 		"--config.file="+c.layout.config("prometheus.yaml"),
 		"--storage.tsdb.path="+c.layout.path("prometheus"),
 		"--storage.tsdb.retention.time=6h",
 		"--web.listen-address="+strings.TrimPrefix(PrometheusURL, "http://"),
 		"--web.enable-lifecycle",
 		"--log.level=warn",
-	)
+	))
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 
 	"github.com/weir-dev/weir/e2e/sandbox/cli"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
@@ -18,6 +19,9 @@ import (
 )
 
 func main() {
+	// Dozens of these processes run at once, and mostly wait. With a second thread, each request
+	// would wake it up in vain.
+	runtime.GOMAXPROCS(1)
 	err := cli.New(envoy.Command(), gateway.Command(), kubelet.Command(), load.Command(), outbound.Command(cluster.LinkerdAddress), shop.Command()).Execute()
 	os.Exit(exitCode(err))
 }
