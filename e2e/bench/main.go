@@ -76,7 +76,7 @@ func main() {
 	flag.IntVar(&o.releases, "releases", 200, "releases at once")
 	flag.IntVar(&o.replicas, "replicas", 10, "replicas of each Deployment")
 	flag.IntVar(&o.idle, "idle", 5000, "idle Rollouts")
-	flag.StringVar(&o.profile, "profile", "", "folder for profiles of the controller, taken during the releases at once: cpu.pprof and heap.pprof")
+	flag.StringVar(&o.profile, "profile", "", "folder for profiles taken during the releases at once: cpu.pprof and heap.pprof of the controller, and apiserver.pprof")
 	flag.Func("controller-arg", "further flag of the controller during the releases at once, such as --concurrency=32; may be repeated", func(arg string) error {
 		o.args = append(o.args, arg)
 		return nil

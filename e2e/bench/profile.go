@@ -8,13 +8,15 @@ import (
 	"path/filepath"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weir-dev/weir/e2e/harness"
 )
 
 // profilingAddress is where the controller serves profiles, inside the sandbox.
 const profilingAddress = "10.0.0.4:8082"
 
-// profiler takes profiles of the controller into a folder; with none it takes none.
+// profiler takes profiles of the controller and the API server into a folder; with none it takes none.
 type profiler struct {
 	sandbox *harness.Sandbox
 	folder  string
@@ -28,23 +30,26 @@ func (p profiler) args() []string {
 	return []string{"--pprof-bind-address=" + profilingAddress}
 }
 
-// start to take a profile of the CPU for a time. wait ends with the profile written.
+// start to take profiles of the CPU for a time. wait ends with the profiles written.
 func (p profiler) start(ctx context.Context, during time.Duration) (wait func() error) {
-	done := make(chan error, 1)
-	go func() {
-		done <- p.take(ctx, "cpu.pprof", fmt.Sprintf("profile?seconds=%d", max(1, int(during.Seconds()))))
-	}()
+	controller := func(path string) []string {
+		return []string{"exec", "--", "curl", "-fsS", "http://" + profilingAddress + path}
+	}
+	cpu := fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, int(during.Seconds())))
+	var taking errgroup.Group
+	taking.Go(func() error { return p.take(ctx, "cpu.pprof", controller(cpu)...) })
+	taking.Go(func() error { return p.take(ctx, "apiserver.pprof", "kubectl", "get", "--raw", cpu) })
 	return func() error {
-		return errors.Join(<-done, p.take(ctx, "heap.pprof", "heap"))
+		return errors.Join(taking.Wait(), p.take(ctx, "heap.pprof", controller("/debug/pprof/heap")...))
 	}
 }
 
-// take one profile.
-func (p profiler) take(ctx context.Context, file, what string) error {
+// take saves the profile that a command of the sandbox prints.
+func (p profiler) take(ctx context.Context, file string, command ...string) error {
 	if p.folder == "" {
 		return nil
 	}
-	profile, err := p.sandbox.Run(ctx, "exec", "--", "curl", "-fsS", "http://"+profilingAddress+"/debug/pprof/"+what)
+	profile, err := p.sandbox.Run(ctx, command...)
 	if err != nil {
 		return fmt.Errorf("cannot take a profile: %w", err)
 	}
