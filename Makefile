@@ -20,7 +20,7 @@ DOCKER ?= docker
 
 # Schedules that `make sim` runs for Rollouts, and for Cassandra rings.
 SCHEDULES      ?= 1000000
-RING_SCHEDULES ?= 100000
+RING_SCHEDULES ?= $(SCHEDULES)
 SIM_TEST       := ^TestSchedules$$
 
 # What the release suite repeats on a cluster without MutatingAdmissionPolicy.
@@ -50,11 +50,12 @@ cassandra.programs := cassandra
 cassandra.about    := a real Cassandra ring (needs Java 17, Maven, nftables and root)
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
-# LANES suites run at a time, the longest first. Those that send many requests or measure run
-# ALONE: with less than a core, their requests time out.
-LANES   ?= 2
-ALONE   := suite-release suite-analysis suite-metrics suite-ingress paused-release $(mesh.suites)
-LONGEST := suite-conformance suite-cassandra suite-people suite-outages suite-install paused-outages module-gitops paused-gitops
+# LANES suites run at a time, the longest first. Cassandra runs ALONE after them, because starting
+# JVMs would starve the control planes of other suites.
+LANES   ?= 3
+ALONE   := suite-cassandra
+LONGEST := suite-release suite-analysis suite-conformance mesh-suite-istio suite-outages suite-people paused-release \
+	suite-install paused-outages module-gitops paused-gitops suite-ingress
 SUITES  := $(GO_SUITES) $(foreach w,$(WITH),$($(w).suites))
 
 export WEIR_CACHE := $(CACHE)
@@ -171,8 +172,8 @@ programs: sandbox build $(foreach w,$(WITH),$($(w).programs))
 	@for m in . monitoring/operator $(SUITE_MODULES) $(filter page,$(WITH)); do GOGC=400 go list -C e2e/$$m -export -test ./... >/dev/null || exit 1; done
 
 suites:
-	@failed=; $(MAKE) -k $(filter $(SUITES),$(ALONE)) || failed=1; \
-		$(MAKE) -k -O -j $(LANES) $(filter $(SUITES),$(LONGEST)) $(filter-out $(ALONE) $(LONGEST),$(SUITES)) && [ -z "$$failed" ]
+	@failed=; $(MAKE) -k -O -j $(LANES) $(filter $(SUITES),$(LONGEST)) $(filter-out $(ALONE) $(LONGEST),$(SUITES)) || failed=1; \
+		$(foreach s,$(filter $(SUITES),$(ALONE)),$(MAKE) $(s) || failed=1;) [ -z "$$failed" ]
 	@$(foreach w,$(filter-out $(WITH),$(EXTRAS)),echo "Left out: $($(w).about). Run 'make test-$(w)'.";)
 
 PARALLEL   = 4
