@@ -155,6 +155,10 @@ func (d *decider) cure(n *node) {
 	if !d.acceptVersion(n) {
 		return
 	}
+	if g := d.asked(v1alpha1.GateUnhealthy); g != nil && g.AskedAt.Before(&d.illness(n).Since) {
+		d.forget(v1alpha1.GateUnhealthy) // People were asked about other nodes. This one may be replaying its commit log.
+		d.listen()
+	}
 	story := d.sayIll(n)
 	all := story
 	for i := range d.nodes {

@@ -173,8 +173,8 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 			l.curedIn, l.reached = r.Datacenter, [maxTemplates + 1][maxNodes]bool{}
 		}
 		// What was approved before a retry counts for the same templates.
-		if !l.retried && !w.hasApproval(v1alpha1.GateUnhealthy, now) {
-			w.Violate("K10", "%s gets its cure without an approval", r.Pod)
+		if !l.retried && !w.hasApproval(v1alpha1.GateUnhealthy, now, r.DownSince.Add(-clockSkew)) {
+			w.Violate("K10", "%s gets its cure without an approval from after it went down", r.Pod)
 		}
 		return
 	case v1alpha1.RestartUpdate:
@@ -232,10 +232,14 @@ func (w *World) checkPoll(s *shell, node int) {
 	}
 }
 
-// hasApproval says whether somebody has approved a gate of the release in its datacenter.
-func (w *World) hasApproval(name string, st *v1alpha1.CassandraRolloutStatus) bool {
+// clockSkew is more than the clocks of two processes differ.
+const clockSkew = 10 * time.Second
+
+// hasApproval says whether somebody has approved a gate of the release in its datacenter, since a time.
+func (w *World) hasApproval(name string, st *v1alpha1.CassandraRolloutStatus, since time.Time) bool {
 	for _, a := range *w.approvals.Live() {
-		if a.Spec.Action == v1alpha1.ActionApprove && a.Spec.Gate == name && a.Spec.Release == st.Release.Number && a.Spec.Revision == st.Release.Revision {
+		if a.Spec.Action == v1alpha1.ActionApprove && a.Spec.Gate == name && a.Spec.Release == st.Release.Number && a.Spec.Revision == st.Release.Revision &&
+			!a.CreationTimestamp.Time.Before(since) {
 			return true
 		}
 	}
@@ -272,10 +276,10 @@ func (w *World) checkGates(s *shell, node int, st *v1alpha1.CassandraRolloutStat
 	if reverting {
 		return
 	}
-	if len(w.cfg.Steps) > 0 && w.cfg.Steps[0].Gates != nil && len(w.cfg.Steps[0].Gates.Approvals) > 0 && updated > 0 && !w.hasApproval("first", st) {
+	if len(w.cfg.Steps) > 0 && w.cfg.Steps[0].Gates != nil && len(w.cfg.Steps[0].Gates.Approvals) > 0 && updated > 0 && !w.hasApproval("first", st, time.Time{}) {
 		w.Violate("K10", "%s goes on without the approval first", w.podName(node))
 	}
-	if w.cfg.Between != nil && updated == 0 && finished && !w.hasApproval(w.cfg.Between.Approvals[0].Name, st) {
+	if w.cfg.Between != nil && updated == 0 && finished && !w.hasApproval(w.cfg.Between.Approvals[0].Name, st, time.Time{}) {
 		w.Violate("K10", "%s begins its datacenter without the approval between datacenters", w.podName(node))
 	}
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
@@ -68,7 +69,7 @@ func (w *World) checkFreeze(old, now *v1alpha1.CassandraRolloutStatus) {
 		return
 	}
 	w.ledger.freezes++
-	if !w.hasApproval(v1alpha1.GateSchemaFrozen, now) && !w.hasApproval(v1alpha1.GateSchemaFrozen, old) {
+	if !w.hasApproval(v1alpha1.GateSchemaFrozen, now, time.Time{}) && !w.hasApproval(v1alpha1.GateSchemaFrozen, old, time.Time{}) {
 		w.Violate("K10", "the schema counts as frozen without an approval")
 	}
 }
