@@ -146,7 +146,7 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 		return &ring.Obstacle{Short: n.title() + " to be back", Message: n.title() + " has recovered without a restart."}
 	case !n.pod.Ready && (r.Purpose == v1alpha1.RestartCure || d.isDown(n)):
 		return nil // It serves nothing.
-	case r.Purpose == v1alpha1.RestartUpdate && d.in.Rollout.Spec.Paused:
+	case (r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRequest) && d.in.Rollout.Spec.Paused:
 		return &ring.Obstacle{Short: "spec.paused to be false", Message: "The release is paused."}
 	case len(d.problems) > 0:
 		return &ring.Obstacle{Short: "a problem to be fixed", Message: d.problems[0].Message}
@@ -157,12 +157,12 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 		}
 	}
 	// A node whose pod is not ready may serve all the same. It may be ill itself, but no other.
-	return d.obstacle(n, r.Purpose == v1alpha1.RestartRequest || !n.pod.Ready)
+	return d.whyWait(n, r.Purpose == v1alpha1.RestartRequest || !n.pod.Ready)
 }
 
-// whyWait is why no restart of a node may begin now, nil if it may.
+// whyWait is why the ring does not allow a node to go down now, nil if it does.
 func (d *decider) whyWait(n *node, asked bool) *ring.Obstacle {
-	if o := d.obstacle(n, asked); o != nil {
+	if o := d.in.Ring.Obstacle(n.set.Datacenter, n.name, ring.Terms{AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: asked}); o != nil {
 		return o
 	}
 	return d.in.Ring.Late(n.set.Datacenter, n.name)
@@ -172,11 +172,6 @@ func (d *decider) whyWait(n *node, asked bool) *ring.Obstacle {
 func (d *decider) isDown(n *node) bool {
 	f := d.fact(n)
 	return f != nil && f.State == ring.Down
-}
-
-// obstacle is why the ring forbids the restart of a node, nil if it does not.
-func (d *decider) obstacle(n *node, asked bool) *ring.Obstacle {
-	return d.in.Ring.Obstacle(n.set.Datacenter, n.name, ring.Terms{AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: asked})
 }
 
 // bringBack follows a node whose pod has gone, until it is back.

@@ -45,7 +45,7 @@ func TestServesThoughNotReady(t *testing.T) {
 		}
 		in.Ring.Hear(poll)
 		d := decide.Decide(in)
-		if deleted := slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectDeletePod }); deleted != want {
+		if deleted := deletesPod(d); deleted != want {
 			t.Errorf("a pod that is not ready and answers (%t) is deleted: %t, while another node is down. %+v", answers, deleted, d.Effects)
 		}
 	}
@@ -91,7 +91,7 @@ func TestNodeIsLostAtRest(t *testing.T) {
 			in.Ring.Hear(ring.Poll{At: now, Nodes: []ring.Node{lost}})
 			d := decide.Decide(in)
 			accepted := d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.HostID == ""
-			deleted := slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectDeletePod })
+			deleted := deletesPod(d)
 			if accepted != asked || deleted == ready {
 				t.Errorf("ready %t, asked %t: accepted %t, deleted %t", ready, asked, accepted, deleted)
 			}
@@ -143,5 +143,59 @@ func TestTakeBackIsBounded(t *testing.T) {
 	}
 	if restarts != 4 || st.Release.Stage != v1alpha1.StageAborted {
 		t.Errorf("%d restarts, then stage %s", restarts, st.Release.Stage)
+	}
+}
+
+// hearBoth polls the pair until it is connected. In the last poll cassandra-0 may not answer,
+// although its pod is still ready.
+func hearBoth(in *decide.Input, silent bool) {
+	gossip := []ring.Gossip{{Address: "0", HostID: "0", Status: "NORMAL"}, {Address: "1", HostID: "1", Status: "NORMAL"}}
+	nodes := make([]ring.Node, 2)
+	for poll := range 3 {
+		in.Now = in.Now.Add(10 * time.Second)
+		for i, pod := range in.Sets[0].Pods {
+			if silent && poll == 2 && i == 0 {
+				continue
+			}
+			nodes[i] = ring.Node{Datacenter: "eu-1", Pod: pod.Name, UID: pod.UID, Ready: true, AnsweredAt: in.Now, Answer: &ring.Answer{
+				HostID: gossip[i].HostID, Datacenter: "eu-1", Version: "5.0.6", Gossip: gossip,
+				Inbound: []ring.Inbound{{Address: gossip[1-i].Address, Received: int64(poll)}},
+			}}
+		}
+		in.Ring.Hear(ring.Poll{At: in.Now, Nodes: nodes})
+	}
+}
+
+func deletesPod(d decide.Decision) bool {
+	return slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectDeletePod })
+}
+
+// TestTakeBackWaitsForSilentNode: the pod of a machine that has just died is still ready. A healthy
+// node does not go back to its old template meanwhile.
+func TestTakeBackWaitsForSilentNode(t *testing.T) {
+	for _, silent := range []bool{false, true} {
+		in := pair()
+		in.Sets[0].Pods[1].Revision = "b"
+		st := &in.Rollout.Status
+		st.Release.Stage, st.Release.Cause, st.Datacenter = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, "eu-1"
+		st.Datacenters[0].StatefulSets[0].FailedRevision = "b"
+		st.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartTakeBack, Revision: "a"}
+		hearBoth(&in, silent)
+		if d := decide.Decide(in); deletesPod(d) == silent {
+			t.Errorf("the other node is silent: %t; got %+v, waiting for %q", silent, d.Effects, d.Waiting.Short)
+		}
+	}
+}
+
+// TestPauseHoldsRequest: a pause also stops a restart that a person asked for earlier.
+func TestPauseHoldsRequest(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		in := pair()
+		in.Rollout.Spec.Paused, in.Sets[0].UpdateRevision, in.Sets[0].Pods[1].RestartRequested = paused, "a", true
+		in.Rollout.Status.Datacenters[0].StatefulSets[0] = v1alpha1.StatefulSetStatus{Name: "cassandra", Revision: "a"}
+		hearBoth(&in, false)
+		if d := decide.Decide(in); deletesPod(d) == paused || strings.Contains(d.Waiting.Message, "kubectl weir resume") != paused {
+			t.Errorf("paused: %t; got %+v and %q", paused, d.Effects, d.Waiting.Message)
+		}
 	}
 }

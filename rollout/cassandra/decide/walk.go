@@ -326,6 +326,10 @@ func (d *decider) serveRequest() bool {
 			d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 			return false
 		}
+		if d.in.Rollout.Spec.Paused && (n.pod.Ready || !d.isDown(n)) {
+			d.await(WaitPaused, "spec.paused to be false", fmt.Sprintf("The requested restart of %s waits for %s.", n.title(), words.Command("resume", d.reference())))
+			continue
+		}
 		if why := d.whyWait(n, true); why != nil {
 			d.awaitRing(why, fmt.Sprintf("The requested restart of %s has to wait. %s", n.title(), why.Text()))
 			continue
