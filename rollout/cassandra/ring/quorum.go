@@ -16,6 +16,8 @@ type Loss struct {
 	// has the strategy.
 	Factor int
 	Class  string
+	// Nodes is how many nodes there are to hold the replicas.
+	Nodes int
 }
 
 // Losses are the keyspaces that lose LOCAL_QUORUM in a datacenter while one node there
@@ -53,7 +55,7 @@ func (r *Ring) Losses(datacenter string, allowed []string) []Loss {
 		case err != nil:
 			losses = append(losses, Loss{Keyspace: k.Name, Class: class})
 		case n > 0 && min(n, among)-1 < n/2+1:
-			losses = append(losses, Loss{Keyspace: k.Name, Factor: n, Class: class})
+			losses = append(losses, Loss{Keyspace: k.Name, Factor: n, Class: class, Nodes: among})
 		}
 	}
 	return losses
@@ -89,14 +91,21 @@ func (r *Ring) whyQuorumSuffers(at int, allowed []string) *Obstacle {
 		names[i] = losses[i].Keyspace
 	}
 	o := &Obstacle{Kind: QuorumLost, Lasting: true, Short: "replicas of keyspace " + words.List(names, 2)}
-	if l := &losses[0]; l.Factor == 0 {
+	l := &losses[0]
+	lost := fmt.Sprintf("Without %s, keyspace %s has no quorum in %s: its replication factor there is %d", f.Name(), l.Keyspace, f.Datacenter, l.Factor)
+	switch {
+	case l.Factor == 0:
 		o.Message = fmt.Sprintf("Keyspace %s has the replication strategy %s, so Weir cannot tell whether a restart is safe.", l.Keyspace, l.Class)
-	} else {
-		o.Message = fmt.Sprintf("Without %s, keyspace %s has no quorum in %s: its replication factor there is %d.", f.Name(), l.Keyspace, f.Datacenter, l.Factor)
+		o.Remedy = "If it is, name the keyspace in spec.allowUnavailable."
+	case l.Factor >= 3:
+		o.Message = lost + ", with only " + words.Count(int32(l.Nodes), "node") + "."
+		o.Remedy = "Add nodes, or name the keyspace in spec.allowUnavailable."
+	default:
+		o.Message = lost + "."
+		o.Remedy = "Raise the replication factor to 3 and run a repair, or name the keyspace in spec.allowUnavailable."
 	}
 	if len(losses) > 1 {
 		o.Message += " The same is true of " + words.List(names[1:], 5) + "."
 	}
-	o.Remedy = "Raise the replication factor to 3 and run a repair, or name the keyspace in spec.allowUnavailable."
 	return o
 }

@@ -167,6 +167,9 @@ func (f *Fact) hear(n *Node, now time.Time, patience time.Duration) {
 			f.Since = n.ChangedAt
 		}
 	}
+	if state != Up || n.UID != f.UID {
+		f.back, f.wasBack = false, false // At once: Hear judges this only after a gap.
+	}
 	f.Node = *n
 	if a := n.Answer; a != nil {
 		f.HostID, f.Generation = a.HostID, a.Generation

@@ -329,9 +329,9 @@ func TestQuorum(t *testing.T) {
 		want        string
 	}{
 		"Three":      {"two of three are a quorum", "shop", "NetworkTopologyStrategy eu=3", "", nil, ""},
-		"Two":        {"one of two is none", "shop", "NetworkTopologyStrategy eu=2", "", nil, "its replication factor there is 2"},
+		"Two":        {"one of two is none", "shop", "NetworkTopologyStrategy eu=2", "", nil, "its replication factor there is 2. Raise"},
 		"One":        {"none of one is none", "shop", "NetworkTopologyStrategy eu=1", "", nil, "keyspace shop has no quorum in eu"},
-		"Five":       {"there are three nodes for five replicas", "shop", "NetworkTopologyStrategy eu=5", "", nil, "its replication factor there is 5"},
+		"Five":       {"there are three nodes for five replicas", "shop", "NetworkTopologyStrategy eu=5", "", nil, "its replication factor there is 5, with only 3 nodes. Add nodes"},
 		"Elsewhere":  {"it has no data here", "shop", "NetworkTopologyStrategy us=1", "", nil, ""},
 		"Allowed":    {"the operator has settled that", "shop", "NetworkTopologyStrategy eu=1", "", []string{"shop"}, ""},
 		"All":        {"a ring of one node", "shop", "NetworkTopologyStrategy eu=1", "", []string{"*"}, ""},
@@ -385,6 +385,11 @@ func TestBack(t *testing.T) {
 		}
 	}
 	expect("before", "")
+
+	replaced := slices.Clone(c.nodes)
+	replaced[0].UID, replaced[0].Ready, replaced[0].Answer = "next", false, nil
+	c.ring.Hear(ring.Poll{At: c.now.Add(time.Second), Nodes: replaced})
+	expect("a second after the last poll", "is not up yet")
 
 	c.nodes[0].Ready, c.nodes[0].ChangedAt, c.nodes[0].Answer = false, c.now.Add(time.Second), &ring.Answer{}
 	c.poll(1)
