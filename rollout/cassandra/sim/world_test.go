@@ -20,7 +20,7 @@ import (
 // Bounds of a world.
 const (
 	maxDatacenters = 3
-	maxSets        = 6
+	maxSets        = 9
 	maxNodes       = 9
 	maxTemplates   = 6
 )
