@@ -72,6 +72,11 @@ func (r *Reconciler) check(ctx context.Context, o *observation, k *known) (bool,
 	for _, set := range o.facts.StatefulSets {
 		in.Sets, in.Datacenters = append(in.Sets, *set.StatefulSet), append(in.Datacenters, set.Datacenter)
 	}
+	for _, dc := range o.owner.Spec.Datacenters {
+		if r.Hold == v1alpha1.HoldPaused && dc.ClusterRef == nil {
+			in.Uncorrected = append(in.Uncorrected, dc.Name)
+		}
+	}
 	checks, settled := check.Run(in)
 	if !settled && r.Now().Sub(k.checking) < r.Quiet {
 		return false, nil

@@ -79,6 +79,8 @@ type Reconciler struct {
 	// Templates and Analyses are used only for CassandraRollouts with spec.analysis.
 	Templates Templates
 	Analyses  Analyses
+	// Hold says whether this cluster has MutatingAdmissionPolicy.
+	Hold v1alpha1.HoldMode
 	// Now is the clock.
 	Now func() time.Time
 	Pace

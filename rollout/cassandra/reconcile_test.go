@@ -190,6 +190,22 @@ func TestRecordComesFirst(t *testing.T) {
 	}
 }
 
+// TestLabelAdded: the owner of a StatefulSet learns that its manifest lacks the label.
+func TestLabelAdded(t *testing.T) {
+	for _, label := range []string{"", "shop"} {
+		w := newWorld(t, nil)
+		recorder := events.NewFakeRecorder(10)
+		w.Events = recorder
+		w.pass(t, func(in decide.Input) decide.Decision {
+			in.Sets[0].Label = label
+			return decide.Decision{Effects: []decide.Effect{{Kind: decide.EffectHold, Datacenter: "eu-1", Set: "cassandra", Partition: decide.Held}}}
+		})
+		if said := len(recorder.Events) == 1 && strings.Contains(<-recorder.Events, "Add it to the manifest"); said != (label == "") {
+			t.Errorf("with the label %q the owner is told: %t", label, said)
+		}
+	}
+}
+
 // TestGivenBack: a StatefulSet whose nodes have an older template stays held, and its owner is told
 // how to go on.
 func TestGivenBack(t *testing.T) {

@@ -81,23 +81,26 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	}
 	log.FromContext(ctx).Info("Performed", "effect", effect.Kind, "datacenter", effect.Datacenter, "set", effect.Set, "pod", effect.Pod,
 		"partition", effect.Partition, "revision", effect.Revision, "raise", effect.Raise, "why", effect.Why)
-	if effect.Kind == decide.EffectFree {
-		r.sayHeld(o, effect.Datacenter, effect.Set)
-	}
+	r.warnAfter(o, effect)
 	return nil
 }
 
-// sayHeld says how to go on with a StatefulSet that was given back and stays held: all nodes with
-// an older template would restart at once.
-func (r *Reconciler) sayHeld(o *observation, datacenter, name string) {
-	at := slices.IndexFunc(o.input.Sets, func(s decide.Set) bool { return s.Datacenter == datacenter && s.Name == name })
+// warnAfter tells people what is left for them to do when Weir has taken a StatefulSet over, or
+// has given it back.
+func (r *Reconciler) warnAfter(o *observation, effect decide.Effect) {
+	at := slices.IndexFunc(o.input.Sets, func(s decide.Set) bool { return s.Datacenter == effect.Datacenter && s.Name == effect.Set })
 	if at < 0 {
 		return
 	}
-	set := &o.input.Sets[at]
-	if slices.ContainsFunc(set.Pods, func(p decide.Pod) bool { return p.Revision != set.UpdateRevision }) {
+	switch set := &o.input.Sets[at]; {
+	case effect.Kind == decide.EffectHold && set.Label == "":
+		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "LabelAdded", "Hold",
+			"Weir has added the label %s=%s to StatefulSet %s (%s). Add it to the manifest too: otherwise nothing holds the StatefulSet if it is deleted and created again",
+			v1alpha1.RolloutLabel, o.owner.Name, set.Name, set.Datacenter)
+	case effect.Kind == decide.EffectFree && slices.ContainsFunc(set.Pods, func(p decide.Pod) bool { return p.Revision != set.UpdateRevision }):
 		r.Events.Eventf(o.owner, nil, string(decide.EventWarning), "StillHeld", "Free",
-			"StatefulSet %s (%s) has nodes with an older template and stays held. To let Kubernetes restart them, set spec.updateStrategy.rollingUpdate.partition to 0, in one StatefulSet after the other", name, datacenter)
+			"StatefulSet %s (%s) keeps its partition, so that its nodes with an older template do not restart. To let Kubernetes restart them, set spec.updateStrategy.rollingUpdate.partition to 0, in one StatefulSet after the other",
+			set.Name, set.Datacenter)
 	}
 }
 

@@ -120,6 +120,7 @@ func watchCassandra(mgr manager.Manager, counts *telemetry.Telemetry, metrics ev
 		Nodes:     nodes.New(&net.Dialer{}),
 		Events:    mgr.GetEventRecorder(name),
 		Telemetry: counts,
+		Hold:      self.hold,
 		Now:       time.Now,
 		Pace:      options.Cassandra,
 	}

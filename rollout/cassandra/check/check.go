@@ -32,6 +32,7 @@ const (
 	LivenessProbe    = "liveness-probe"
 	DisruptionBudget = "disruption-budget"
 	OldTemplates     = "old-templates"
+	OperatorWrites   = "operator-writes"
 )
 
 // leastGrace is what a node may need to write its memory to the disk when it ends.
@@ -52,6 +53,8 @@ type Input struct {
 	Problems []string
 	// Partial is true if a datacenter could not be read. Its nodes would look like strangers.
 	Partial bool
+	// Uncorrected lists the datacenters whose cluster is known to lack MutatingAdmissionPolicy.
+	Uncorrected []string
 }
 
 // Run all checks. settled is false as long as one of them may still turn out better, since
@@ -69,6 +72,7 @@ func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 			perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbours(set)) }),
 			perSet(&in, OldTemplates, oldTemplates))
 	}
+	checks = append(checks, operatorWrites(&in)...)
 	return checks, settled || len(in.Problems) > 0
 }
 
@@ -126,6 +130,18 @@ func perSet(in *Input, name string, amiss func(*appsv1.StatefulSet) string) v1al
 		}
 	}
 	return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckPass}
+}
+
+// operatorWrites warns of an operator whose updates the hold refuses, since it cannot correct them.
+func operatorWrites(in *Input) []v1alpha1.CassandraCheck {
+	for i := range in.Sets {
+		if owner := metav1.GetControllerOfNoCopy(&in.Sets[i]); owner != nil && slices.Contains(in.Uncorrected, in.Datacenters[i]) {
+			return []v1alpha1.CassandraCheck{{Name: OperatorWrites, Result: v1alpha1.CheckWarn, Message: fmt.Sprintf(
+				"StatefulSet %s (%s) belongs to %s %s. Without MutatingAdmissionPolicy, Weir refuses an operator's updates that drop the partition: enable it, or upgrade to Kubernetes 1.36.",
+				in.Sets[i].Name, in.Datacenters[i], owner.Kind, owner.Name)}}
+		}
+	}
+	return nil
 }
 
 func drainHook(set *appsv1.StatefulSet) string {

@@ -41,6 +41,7 @@ func good() check.Input {
 
 func TestManifests(t *testing.T) {
 	two := intstr.FromInt32(2)
+	operator := []metav1.OwnerReference{{Kind: "CassandraDatacenter", Name: "eu-1", Controller: new(true)}}
 	cases := map[string]struct {
 		change     func(*check.Input)
 		name, want string
@@ -63,6 +64,11 @@ func TestManifests(t *testing.T) {
 			in.Sets, in.Datacenters = append(in.Sets, rack), []string{"eu-1", "eu-1"}
 		}, check.DisruptionBudget, "in the whole datacenter"},
 		"NoOldTemplates": {func(in *check.Input) { in.Sets[0].Spec.RevisionHistoryLimit = ptr.To[int32](0) }, check.OldTemplates, "cannot get its old one back"},
+		"Operator":       {func(in *check.Input) { in.Sets[0].OwnerReferences = operator }, "", ""},
+		"OperatorWithoutPolicy": {func(in *check.Input) {
+			in.Sets[0].OwnerReferences, in.Uncorrected = operator, in.Datacenters
+		}, check.OperatorWrites, "CassandraDatacenter eu-1. Without MutatingAdmissionPolicy"},
+		"NoPolicy": {func(in *check.Input) { in.Uncorrected = in.Datacenters }, "", ""},
 		"MinAvailable": {func(in *check.Input) {
 			in.Budgets["eu-1"][0].Spec.MaxUnavailable, in.Budgets["eu-1"][0].Spec.MinAvailable = nil, &two
 		}, "", ""},
