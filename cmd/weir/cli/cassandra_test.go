@@ -84,6 +84,8 @@ func TestRingPlan(t *testing.T) {
 It also waits for people: next.
 Only the holds can be shortened. Nodes restart one at a time to keep the quorum, and each
 needs about 30s after its start to show that it is connected to all the others.
+Add the time that each node takes to drain. In a large ring with little traffic, showing the
+connections can take minutes.
 `
 	if diff := cmp.Diff(want, p.text()); diff != "" {
 		t.Errorf("the plan: -want, +got:\n%s", diff)
