@@ -5,8 +5,8 @@
 #   beside.sh 'COMMAND' 'COMMAND'
 set -uo pipefail
 log=$(mktemp)
-# Many kernels share the CPU among sessions first, and each sandbox is a session. There a nice
-# value counts only if a whole session has it.
+# Many kernels share the CPU among sessions first. A session of its own, with a nice value,
+# yields to all others, including sandboxes that have their own.
 setsid nice -n 19 bash -c "{ echo 19 >/proc/self/autogroup; } 2>/dev/null; $2" >"$log" 2>&1 &
 second=$!
 trap 'kill -- -$second 2>/dev/null; rm -f "$log"' EXIT
