@@ -46,7 +46,8 @@ func evidence(t *testing.T, log *load.Log, start time.Time) time.Time {
 // found within three scrapes of the moment at which the clients had seen enough;
 // another evaluator finds the same at the same time.
 func TestBadVersionFails(t *testing.T) {
-	address := runPod(t, "bad", map[string]string{"ERROR_RATE": "0.05"})
+	// With random errors, the evidence can be enough between two scrapes and fade before the next.
+	address := runPod(t, "bad", map[string]string{"ERROR_RATE": "0.05", "EVEN": "true"})
 	r := request([]string{"bad"}, errorRate("1%"))
 	log := startLoad(t, "bad", "http://"+address+":8080/", 50)
 	verdict, found := watch(t, newEvaluator(t), r, "a failure", is(v1alpha1.VerdictFail))
