@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -59,6 +60,18 @@ func (s *Set) next(ordinal int32) string {
 		return s.CurrentRevision
 	}
 	return s.UpdateRevision
+}
+
+// oldRevision is the template that a set is leaving, empty if there is none.
+func (s *Set) oldRevision() string {
+	if s.CurrentRevision != s.UpdateRevision {
+		return s.CurrentRevision
+	}
+	// The controller of a set that was made anew over its pods knows only the newest template.
+	if at := slices.IndexFunc(s.Pods, func(p Pod) bool { return p.Revision != s.UpdateRevision }); at >= 0 {
+		return s.Pods[at].Revision
+	}
+	return ""
 }
 
 // isComplete reports whether every pod is ready and has the newest template. The controller
@@ -205,11 +218,7 @@ func (d *decider) observe() {
 		}
 		d.permit()
 		k = d.remember(s)
-		if k.From == "" {
-			if k.From = k.Revision; k.From == "" && s.CurrentRevision != s.UpdateRevision {
-				k.From = s.CurrentRevision
-			}
-		}
+		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
 		if k.FailedRevision == s.UpdateRevision {
 			k.FailedRevision = "" // Somebody has pushed it again.
 		}

@@ -199,3 +199,13 @@ func TestPauseHoldsRequest(t *testing.T) {
 		}
 	}
 }
+
+// TestFirstSeenAfterRemake: a StatefulSet that was made anew over old pods is in a release like any
+// other. Without its old template on record, gates and aborts would not hold it.
+func TestFirstSeenAfterRemake(t *testing.T) {
+	in := pair()
+	in.Rollout.Status.Datacenters, in.Sets[0].CurrentRevision = nil, "b"
+	if k := decide.Decide(in).Status.Datacenters[0].StatefulSets[0]; k.From != "a" || k.Revision != "b" {
+		t.Errorf("got %+v, want a release from a to b", k)
+	}
+}
