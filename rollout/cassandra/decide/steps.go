@@ -53,7 +53,7 @@ func (d *decider) next(steps []v1alpha1.CassandraStep, index int32) {
 
 // pass is true when all gates of a step have passed.
 func (d *decider) pass(terms gate.Terms) bool {
-	if d.isPromoted() || d.isReverting(d.st.Datacenter) {
+	if d.isPromoted() || !d.hasTemplateToTry() {
 		return true
 	}
 	if d.st.Release.VerifiedAt == nil {
@@ -101,6 +101,15 @@ func (d *decider) pass(terms gate.Terms) bool {
 		d.event(EventWarning, "StepUnproven", "Release", "The step in "+d.st.Datacenter+" "+g.Message)
 	}
 	return true
+}
+
+// hasTemplateToTry is false if all that is left to do in the datacenter is to go back to old
+// templates. That needs no gates, and must not wait for the metrics of a template that has failed.
+func (d *decider) hasTemplateToTry() bool {
+	return slices.ContainsFunc(d.in.Sets, func(s Set) bool {
+		k := d.known(&s)
+		return s.Datacenter == d.st.Datacenter && k != nil && k.From != "" && k.From != k.Revision && k.FailedRevision != k.Revision
+	})
 }
 
 // sayGate says what a gate waits for.

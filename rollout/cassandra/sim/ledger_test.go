@@ -254,7 +254,7 @@ func (w *World) checkGates(s *shell, node int, st *v1alpha1.CassandraRolloutStat
 	all, pods := w.sets.At(s.View[kindSets]), w.pods.At(s.View[kindPods])
 	updated, reverting, finished := 0, true, false
 	for dc := range w.cfg.Datacenters {
-		nodes, fresh, changed := 0, 0, false
+		nodes, fresh, changed, untried := 0, 0, false, false
 		for i := range w.places {
 			at := &w.places[i]
 			if at.datacenter != dc || at.ordinal >= int32(all[at.set].replicas) {
@@ -265,10 +265,12 @@ func (w *World) checkGates(s *shell, node int, st *v1alpha1.CassandraRolloutStat
 				fresh++
 			}
 			k := w.known(at.set)
-			changed = changed || !w.ledger.tainted[at.set] && k != nil && k.From != "" && k.From != k.Revision
+			if !w.ledger.tainted[at.set] && k != nil && k.From != "" && k.From != k.Revision {
+				changed, untried = true, untried || k.FailedRevision != k.Revision
+			}
 		}
 		if dc == w.places[node].datacenter {
-			updated, reverting = fresh, !changed
+			updated, reverting = fresh, !untried
 		} else if changed && nodes > 0 && nodes == fresh {
 			finished = true
 		}
