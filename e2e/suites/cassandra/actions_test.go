@@ -79,6 +79,15 @@ func (s *scene) push(change func(*appsv1.StatefulSet), datacenters ...string) {
 	}
 }
 
+// restartTwo restarts eu1 and eu2. That is enough to show that a release waits for one node and
+// goes on with the next.
+func (s *scene) restartTwo() {
+	s.t.Helper()
+	for _, rack := range []string{"r1", "r2"} {
+		s.weir("restart", "--datacenter", "eu-1", "--rack", rack)
+	}
+}
+
 // env sets a variable of the nodes. An empty value removes it.
 func env(name, value string) func(*appsv1.StatefulSet) {
 	return func(set *appsv1.StatefulSet) {

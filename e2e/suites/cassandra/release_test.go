@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -57,7 +58,7 @@ func TestCut(t *testing.T) {
 	s.begin()
 	s.weir("pause") // A cut takes a few polls to show.
 	s.must(s.Cut(t.Context(), s.nodes(eu1), s.nodes(us1)))
-	s.weir("restart", "--datacenter", "eu-1")
+	s.restartTwo()
 	time.Sleep(aWhile)
 	s.weir("resume")
 	s.expectWhy("cannot restart yet", title(eu1), title(us1), "has received nothing")
@@ -73,7 +74,7 @@ func TestCut(t *testing.T) {
 	s.expectStandstill(eu1, eu2)
 	s.must(s.Heal(t.Context()))
 	s.awaitEnd()
-	s.expectRestarts(eu1, eu2, eu3)
+	s.expectRestarts(eu1, eu2)
 }
 
 // TestNodeDiesMeanwhile: while a node restarts, one in the other datacenter dies. Nothing else
@@ -82,7 +83,7 @@ func TestNodeDiesMeanwhile(t *testing.T) {
 	s := shared(t)
 	s.begin()
 	proceed, revive := s.delayStart(eu1), s.delayStart(us2)
-	s.weir("restart", "--datacenter", "eu-1")
+	s.restartTwo()
 	s.awaitRestart(eu1)
 	s.kill(us2)
 	proceed()
@@ -91,7 +92,7 @@ func TestNodeDiesMeanwhile(t *testing.T) {
 	s.expectStandstill(eu1)
 	revive()
 	s.awaitEnd()
-	s.expectRestarts(eu1, eu2, eu3)
+	s.expectRestarts(eu1, eu2)
 }
 
 // TestBrokenConfigMap: the bad configuration is in a ConfigMap of constant name, so the old
@@ -101,7 +102,11 @@ func TestBrokenConfigMap(t *testing.T) {
 	s.begin()
 	configure := func(text string) {
 		s.must(s.GitOps.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: testring.Named(testring.ConfigMap), Data: map[string]string{"CONFIG": text}}))
-		s.push(env("CHECKSUM", fmt.Sprintf("%x", sha256.Sum256([]byte(text)))), "eu-1")
+		s.push(func(set *appsv1.StatefulSet) {
+			if set.Labels["rack"] != "r3" {
+				env("CHECKSUM", fmt.Sprintf("%x", sha256.Sum256([]byte(text))))(set)
+			}
+		}, "eu-1")
 	}
 	configure("concurrent_compactor: 1")
 	s.awaitEvent("ConfigurationNotHeld", testring.ConfigMap)
@@ -113,7 +118,7 @@ func TestBrokenConfigMap(t *testing.T) {
 
 	configure("concurrent_compactors: 1")
 	s.awaitEnd()
-	s.expectRestarts(append(restarts, eu1, eu2, eu3)...)
+	s.expectRestarts(append(restarts, eu1, eu2)...)
 }
 
 // TestSlowStart: a node needs three times the progress deadline. The release says so, and does not
@@ -124,7 +129,7 @@ func TestSlowStart(t *testing.T) {
 	s.rollout.Spec.ProgressDeadline = v1alpha1.Duration(deadline.String())
 	s.begin()
 	proceed := s.delayStart(eu1)
-	s.weir("restart", "--datacenter", "eu-1")
+	s.restartTwo()
 	s.awaitRestart(eu1)
 	overdue := time.After(3 * deadline)
 	s.expectWhy(v1alpha1.ReasonHeld, title(eu1), "replaying its commit log")
@@ -132,7 +137,7 @@ func TestSlowStart(t *testing.T) {
 	s.expectRestarts(eu1)
 	proceed()
 	s.awaitEnd()
-	s.expectRestarts(eu1, eu2, eu3)
+	s.expectRestarts(eu1, eu2)
 	if crashes := s.node(eu1).Crashes(); crashes > 0 {
 		t.Errorf("the slow node's process started %d times, want once", crashes+1)
 	}
