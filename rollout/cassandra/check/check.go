@@ -137,7 +137,7 @@ func operatorWrites(in *Input) []v1alpha1.CassandraCheck {
 	for i := range in.Sets {
 		if owner := metav1.GetControllerOfNoCopy(&in.Sets[i]); owner != nil && slices.Contains(in.Uncorrected, in.Datacenters[i]) {
 			return []v1alpha1.CassandraCheck{{Name: OperatorWrites, Result: v1alpha1.CheckWarn, Message: fmt.Sprintf(
-				"StatefulSet %s (%s) belongs to %s %s. Without MutatingAdmissionPolicy, Weir refuses an operator's updates that drop the partition: enable it, or upgrade to Kubernetes 1.36.",
+				"StatefulSet %s (%s) belongs to %s %s. Without MutatingAdmissionPolicy, Weir refuses an operator's updates that drop the partition: enable it or upgrade to Kubernetes 1.36, then upgrade the chart and restart Weir.",
 				in.Sets[i].Name, in.Datacenters[i], owner.Kind, owner.Name)}}
 		}
 	}

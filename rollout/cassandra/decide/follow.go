@@ -88,6 +88,10 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 		d.cancel(n, r)
 		return false
 	}
+	if late := d.in.Ring.Late(n.set.Datacenter, n.name); late != nil && n.pod.Ready {
+		d.awaitRing(late, late.Text()) // It may only be slow, which is no reason to cancel.
+		return false
+	}
 	d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
 	if r.Purpose == v1alpha1.RestartUpdate {
 		if n.set.Partition > d.allowed(n.set) {
@@ -157,12 +161,12 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 		}
 	}
 	// A node whose pod is not ready may serve all the same. It may be ill itself, but no other.
-	return d.whyWait(n, r.Purpose == v1alpha1.RestartRequest || !n.pod.Ready)
+	return d.obstacle(n, r.Purpose == v1alpha1.RestartRequest || !n.pod.Ready)
 }
 
-// whyWait is why the ring does not allow a node to go down now, nil if it does.
+// whyWait is why no restart of a node may begin now, nil if it may.
 func (d *decider) whyWait(n *node, asked bool) *ring.Obstacle {
-	if o := d.in.Ring.Obstacle(n.set.Datacenter, n.name, ring.Terms{AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: asked}); o != nil {
+	if o := d.obstacle(n, asked); o != nil {
 		return o
 	}
 	return d.in.Ring.Late(n.set.Datacenter, n.name)
@@ -172,6 +176,11 @@ func (d *decider) whyWait(n *node, asked bool) *ring.Obstacle {
 func (d *decider) isDown(n *node) bool {
 	f := d.fact(n)
 	return f != nil && f.State == ring.Down
+}
+
+// obstacle is why the ring forbids the restart of a node, nil if it does not.
+func (d *decider) obstacle(n *node, asked bool) *ring.Obstacle {
+	return d.in.Ring.Obstacle(n.set.Datacenter, n.name, ring.Terms{AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: asked})
 }
 
 // bringBack follows a node whose pod has gone, until it is back.

@@ -14,6 +14,9 @@ func (d *decider) planIdle() {
 	if !d.follow() {
 		return
 	}
+	if d.isWhole() && slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool { return d.hasChanged(dc.Name) }) {
+		d.rest() // A template has arrived without a release. The next abort must not go back beyond it.
+	}
 	switch {
 	case d.hasOld():
 		d.begin()
@@ -63,12 +66,12 @@ func (d *decider) warnUnheld() {
 func (d *decider) finish(result v1alpha1.ReleaseResult, message string) {
 	d.record(result, message)
 	d.event(EventNormal, "ReleaseFinished", "Hold", fmt.Sprintf("Release %d has reached all nodes", d.st.Release.Number))
-	if d.isWhole() {
+	if d.isAtRest() {
 		d.rest()
 		return
 	}
-	// Elsewhere a template waits that has failed.
-	d.edit().Release.Stage = v1alpha1.StageAborted
+	r := &d.edit().Release
+	r.Stage, r.Cause, r.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "other StatefulSets still have a template that failed earlier"
 }
 
 // rest forgets what only a release needs.

@@ -155,22 +155,32 @@ func (d *decider) cure(n *node) {
 	if !d.acceptVersion(n) {
 		return
 	}
-	if g := d.asked(v1alpha1.GateUnhealthy); g != nil && g.AskedAt.Before(&d.illness(n).Since) {
-		d.forget(v1alpha1.GateUnhealthy) // People were asked about other nodes. This one may be replaying its commit log.
-		d.listen()
-	}
 	story := d.sayIll(n)
-	all := story
+	all, unasked := story, d.isUnasked(n)
 	for i := range d.nodes {
 		if other := &d.nodes[i]; other != n && other.set.Datacenter == n.set.Datacenter && d.illness(other) != nil && d.canCure(other) {
-			all += " " + d.sayIll(other)
+			all, unasked = all+" "+d.sayIll(other), unasked || d.isUnasked(other)
 		}
+	}
+	if unasked {
+		d.forget(v1alpha1.GateUnhealthy) // People did not hear of that node, which may be replaying its commit log.
+		d.listen()
 	}
 	if !d.ask(v1alpha1.GateUnhealthy, all+" The StatefulSet has a newer template. With your approval Weir gives it to the nodes that are down, one by one.") {
 		return
 	}
 	d.restart(n, v1alpha1.RestartCure, d.known(n.set).Revision, d.illness(n).Since)
 	d.event(EventNormal, "CureStarted", "Restart", story+" It gets the newest template")
+}
+
+// isUnasked reports whether a node fell ill after people were asked about a cure.
+func (d *decider) isUnasked(n *node) bool {
+	since := d.illness(n).Since.Time
+	if ill := since.Add(d.waits.Ill); !d.in.Now.Before(ill) { // A node that Weir gave up on is ill sooner.
+		since = ill
+	}
+	g := d.asked(v1alpha1.GateUnhealthy)
+	return g != nil && g.AskedAt != nil && g.AskedAt.Time.Before(since)
 }
 
 // restart records which node goes down next, and lets it.

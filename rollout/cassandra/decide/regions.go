@@ -72,7 +72,7 @@ func (d *decider) awaitFix() bool {
 	here := d.st.Datacenter
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
-		if k := d.known(s); k != nil && k.FailedRevision == k.Revision && d.isEarlier(s.Datacenter) && !d.isReverting(here) && !d.isPromoted() {
+		if k := d.known(s); k != nil && k.FailedRevision == k.Revision && d.isEarlier(s.Datacenter) && d.hasTemplateToTry() && !d.isPromoted() {
 			d.await(WaitHeld, "a fix in "+s.Datacenter, fmt.Sprintf(
 				"%s still has a template that failed, and the new template of %s may be the same change. Revert or fix it in %[2]s first, then in %[1]s. To update %[2]s anyway, without gates, run %[3]s.",
 				s.Datacenter, here, words.Command("promote", d.reference())))

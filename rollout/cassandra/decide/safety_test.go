@@ -209,3 +209,12 @@ func TestFirstSeenAfterRemake(t *testing.T) {
 		t.Errorf("got %+v, want a release from a to b", k)
 	}
 }
+
+// TestNoStaleWayBack: a template that all nodes got without a release is the one to go back to.
+func TestNoStaleWayBack(t *testing.T) {
+	in := pair()
+	in.Sets[0].Pods[0].Revision, in.Sets[0].Pods[1].Revision = "b", "b"
+	if k := decide.Decide(in).Status.Datacenters[0].StatefulSets[0]; k.From != "" {
+		t.Errorf("an abort of the next release would go back to %q", k.From)
+	}
+}

@@ -95,7 +95,7 @@ func (d *decider) planAborted() {
 		d.begin()
 		return
 	}
-	if d.isWhole() && d.nextBack() == nil { // A template can fail after it has reached every node.
+	if d.isAtRest() {
 		d.rest()
 		return
 	}
@@ -109,8 +109,16 @@ func (d *decider) abortedText() string {
 	text := fmt.Sprintf("Release %d has ended: %s. Weir does not retry its template automatically.", d.st.Release.Number, d.st.Release.Message)
 	var left []string
 	for _, dc := range d.datacenters() {
-		if _, updated, _ := d.count(dc.Name); updated > 0 && d.hasChanged(dc.Name) {
-			left = append(left, fmt.Sprintf("%s of %s", words.Count(int32(updated), "node"), dc.Name))
+		var failed int32
+		for i := range d.nodes {
+			if n := &d.nodes[i]; n.set.Datacenter == dc.Name && n.isNew() {
+				if k := d.known(n.set); k != nil && k.FailedRevision == n.pod.Revision {
+					failed++
+				}
+			}
+		}
+		if failed > 0 {
+			left = append(left, fmt.Sprintf("%s of %s", words.Count(failed, "node"), dc.Name))
 		}
 	}
 	if len(left) > 0 {
@@ -129,6 +137,10 @@ func (d *decider) abortedText() string {
 func (d *decider) hasOld() bool {
 	return slices.ContainsFunc(d.nodes, func(n node) bool { return d.isOld(&n) })
 }
+
+// isAtRest reports whether nothing is left of a release. A template can fail after it has reached
+// every node.
+func (d *decider) isAtRest() bool { return d.isWhole() && d.nextBack() == nil }
 
 // isWhole reports whether every node has the newest template of its set.
 func (d *decider) isWhole() bool {
