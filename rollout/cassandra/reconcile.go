@@ -152,6 +152,9 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 	if err != nil {
 		return 0, err
 	}
+	if err := r.showNodes(ctx, o); err != nil {
+		return 0, err
+	}
 	switch {
 	case d.Status != nil || checked:
 		return round.MinWake, nil // The next pass finds what there is to wait for.

@@ -53,6 +53,21 @@ func (r *Reconciler) update(ctx context.Context, o *observation, status v1alpha1
 	return err
 }
 
+// showNodes writes the table of nodes when one has gone down or come up. Decisions are recorded too
+// seldom for that, and people must not take a node for up that is restarting.
+func (r *Reconciler) showNodes(ctx context.Context, o *observation) error {
+	if !o.input.Fresh || o.owner.DeletionTimestamp != nil {
+		return nil
+	}
+	nodes := decide.NodeTable(o.input)
+	if slices.EqualFunc(nodes, o.owner.Status.Nodes, func(a, b v1alpha1.CassandraNodeStatus) bool { return a.State == b.State }) {
+		return nil
+	}
+	status := *o.owner.Status.DeepCopy()
+	status.Nodes = nodes
+	return r.update(ctx, o, status)
+}
+
 // act performs the effects in order. Those after one that cannot be performed rest on it, but for
 // those that hold a StatefulSet: one that cannot be written must not leave all others free.
 func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.Effect) error {

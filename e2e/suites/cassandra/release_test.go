@@ -85,6 +85,7 @@ func TestNodeDiesMeanwhile(t *testing.T) {
 	proceed, revive := s.delayStart(eu1), s.delayStart(us2)
 	s.restartTwo()
 	s.awaitRestart(eu1)
+	s.await("the status to show the node as down", func() bool { return s.rollout.Status.Nodes[0].State == "DN" })
 	s.kill(us2)
 	proceed()
 	s.await("the first node to rejoin", func() bool { return s.rollout.Status.Restarting == nil })
