@@ -246,10 +246,11 @@ cassandra: $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) $(if $(ALL),$(BIN)/cass-op
 	@command -v nft >/dev/null || { echo "Cutting the ring's network needs nft: install nftables" >&2; exit 1; }
 	@.tools/build.sh $(BIN)/weir-cassandra "1 minute" e2e ./cassandra go build -C e2e -o $(BIN)/weir-cassandra ./cassandra
 
-$(BIN)/cassandra/%: e2e/cassandra/pom.xml
+# Fetched once: a new clone must not replace the jars under a running ring.
+$(BIN)/cassandra/%:
 	@for p in java mvn; do command -v $$p >/dev/null || { echo "Cassandra needs Java 17 and Maven: install openjdk-17-jdk and maven" >&2; exit 1; }; done
 	@mkdir -p $(@D) && rm -rf $@.part
-	mvn -q -B -f $< $(MAVEN_PLUGIN):copy-dependencies -Dcassandra.version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
+	mvn -q -B -f e2e/cassandra/pom.xml $(MAVEN_PLUGIN):copy-dependencies -Dcassandra.version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
 	@rm -rf $@ && mv $@.part $@
 
 $(BIN)/jmx_prometheus_javaagent.jar:
