@@ -82,8 +82,8 @@ func TestRingPlan(t *testing.T) {
   us-1: 1 node, one after another: 2m (a guess: their start times are unknown); holds of 10m
   between datacenters: 1h
 It also waits for people: next.
-Only the holds can be shortened. Nodes restart one at a time to keep the quorum, and each
-needs about 30s after its start to show that it is connected to all the others.
+Only waits can be shortened or skipped. Nodes restart one at a time to keep the quorum, and
+each needs about 30s after its start to show that it is connected to all the others.
 Add the time that each node takes to drain. In a large ring with little traffic, showing the
 connections can take minutes.
 `

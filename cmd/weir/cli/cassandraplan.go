@@ -167,7 +167,7 @@ func (p *ringPlan) text() string {
 	if p.Analysed {
 		b.WriteString("A step takes longer than its hold if the analysis has no verdict by then.\n")
 	}
-	fmt.Fprintf(&b, "Only the holds can be shortened. Nodes restart one at a time to keep the quorum, and each\nneeds about %s after its start to show that it is connected to all the others.\n", words.Span(rejoin))
+	fmt.Fprintf(&b, "Only waits can be shortened or skipped. Nodes restart one at a time to keep the quorum, and\neach needs about %s after its start to show that it is connected to all the others.\n", words.Span(rejoin))
 	b.WriteString("Add the time that each node takes to drain. In a large ring with little traffic, showing the\nconnections can take minutes.\n")
 	return b.String()
 }

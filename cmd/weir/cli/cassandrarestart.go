@@ -202,7 +202,7 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 		return err
 	}
 	if r.Spec.Paused {
-		return s.say("the CassandraRollout is paused: unless %s is down, it restarts only after: kubectl weir resume %s\n", node, wording.RingReference(r))
+		return s.say("requested a restart of %s. The CassandraRollout is paused, so a healthy node waits for: kubectl weir resume %s\n", node, wording.RingReference(r))
 	}
 	return s.say("%s restarts when all other nodes are up and connected. To see what it waits for, run: kubectl weir why %s\n", node, wording.RingReference(r))
 }

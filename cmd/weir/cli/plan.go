@@ -35,7 +35,10 @@ func (s *session) planCommand() *cobra.Command {
 		Short: "Estimate how long a release takes and which faults it can detect",
 		Long: `Estimate how long each step takes for a good version, and the smallest fault that it can
 detect. The command runs the real analysis on a simulated service with the given request
-rate. It sends nothing to the workload and changes nothing.`,
+rate. It sends nothing to the workload and changes nothing.
+
+For a CassandraRollout, run 'kubectl weir plan wcr/NAME', without --rate. It adds up the
+holds and the time that the nodes last took to start.`,
 		Example: `  kubectl weir plan -f rollout.yaml -f template.yaml --rate 100
   kubectl weir plan web --rate 5 --baseline 0.5%`,
 		RunE: func(cmd *cobra.Command, names []string) error {
