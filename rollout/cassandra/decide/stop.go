@@ -109,15 +109,7 @@ func (d *decider) abortedText() string {
 	text := fmt.Sprintf("Release %d has ended: %s. Weir does not retry its template automatically.", d.st.Release.Number, d.st.Release.Message)
 	var left []string
 	for _, dc := range d.datacenters() {
-		var failed int32
-		for i := range d.nodes {
-			if n := &d.nodes[i]; n.set.Datacenter == dc.Name && n.isNew() {
-				if k := d.known(n.set); k != nil && k.FailedRevision == n.pod.Revision {
-					failed++
-				}
-			}
-		}
-		if failed > 0 {
+		if failed := d.countFailed(dc.Name); failed > 0 {
 			left = append(left, fmt.Sprintf("%s of %s", words.Count(failed, "node"), dc.Name))
 		}
 	}
@@ -131,6 +123,17 @@ func (d *decider) abortedText() string {
 		}
 	}
 	return text + " Revert the template, push a fix, or run " + words.Command("retry", d.reference()) + "."
+}
+
+// countFailed gives the nodes of a datacenter whose newest template has failed, and still runs.
+func (d *decider) countFailed(datacenter string) (failed int32) {
+	for i := range d.nodes {
+		n := &d.nodes[i]
+		if k := d.known(n.set); n.set.Datacenter == datacenter && n.isNew() && k != nil && k.FailedRevision == n.pod.Revision {
+			failed++
+		}
+	}
+	return failed
 }
 
 // hasOld reports whether a node waits for a template that has not failed.
