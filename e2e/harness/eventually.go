@@ -27,9 +27,9 @@ func Eventually(t testing.TB, timeout time.Duration, what string, ask func(conte
 
 // AwaitCRDs waits until the CRDs that kubectl finds with these arguments are served. It retries,
 // because kubectl wait fails on a CRD that has no conditions yet.
-func (s *Sandbox) AwaitCRDs(t testing.TB, args ...string) {
+func (s *Sandbox) AwaitCRDs(t testing.TB, timeout time.Duration, args ...string) {
 	t.Helper()
-	Eventually(t, 2*time.Minute, "CRDs to be served", func(ctx context.Context) error {
+	Eventually(t, timeout, "CRDs to be served", func(ctx context.Context) error {
 		_, _, err := s.Kubectl(ctx, Admin, "", append([]string{"wait", "--for=condition=Established"}, args...)...)
 		return err
 	})

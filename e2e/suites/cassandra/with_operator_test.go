@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -64,7 +65,7 @@ func (s *scene) startOperator() {
 	dir, err := harness.Binary("cass-operator")
 	s.must(err)
 	s.kubectl("", "create", "-f", filepath.Join(dir, "crds"))
-	s.AwaitCRDs(s.t, "-f", filepath.Join(dir, "crds"))
+	s.AwaitCRDs(s.t, 2*time.Minute, "-f", filepath.Join(dir, "crds"))
 	s.kubectl("", "create", "configmap", "images", "--from-file", filepath.Join(dir, "image_config.yaml"))
 	s.kubectl("", "label", "configmap", "images", "k8ssandra.io/config=image")
 	s.sandbox("start", "cass-operator", "--user", string(harness.Admin), "--env", "WATCH_NAMESPACE="+testring.Namespace,

@@ -47,7 +47,7 @@ spec:
 	}
 	_, _, err := world.Kubectl(t.Context(), harness.Admin, manifest.String(), "apply", "-f", "-")
 	must(t, err)
-	world.AwaitCRDs(t, "crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
+	world.AwaitCRDs(t, 30*time.Second, "crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
 }
 
 // eachUses has every pod of the shop, whatever it does, use so much memory.
