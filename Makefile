@@ -50,13 +50,14 @@ cassandra.programs := cassandra
 cassandra.about    := a real Cassandra ring (needs Java 17, Maven, nftables and root)
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
-# LANES suites run at a time, the longest first. Cassandra runs ALONE after them, because starting
-# JVMs would starve the control planes of other suites.
-LANES   ?= 3
-ALONE   := suite-cassandra
-LONGEST := suite-release suite-analysis suite-conformance mesh-suite-istio suite-outages suite-people paused-release \
-	suite-install paused-outages module-gitops paused-gitops suite-ingress
-SUITES  := $(GO_SUITES) $(foreach w,$(WITH),$($(w).suites))
+# Suites run in lanes, one after the other. Each suite of the busy lane can use two cores by itself,
+# and two of them at once starve their control planes. Those of the calm lane mostly wait, so the two
+# lanes run side by side unless LANES is 1. Cassandra comes last: starting JVMs leave room for nothing.
+LANES     ?= 2
+SUITES    := $(GO_SUITES) $(foreach w,$(WITH),$($(w).suites))
+busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release suite-ingress mesh-suite-%,$(SUITES))
+last.lane := $(filter suite-cassandra,$(SUITES))
+calm.lane := $(filter-out $(busy.lane) $(last.lane),$(SUITES))
 
 export WEIR_CACHE := $(CACHE)
 # As in the image: no C compiler needed, and the same code whether one is there or not.
@@ -172,9 +173,11 @@ programs: sandbox build $(foreach w,$(WITH),$($(w).programs))
 	@for m in . monitoring/operator $(SUITE_MODULES) $(filter page,$(WITH)); do GOGC=400 go list -C e2e/$$m -export -test ./... >/dev/null || exit 1; done
 
 suites:
-	@failed=; $(MAKE) -k -O -j $(LANES) $(filter $(SUITES),$(LONGEST)) $(filter-out $(ALONE) $(LONGEST),$(SUITES)) || failed=1; \
-		$(foreach s,$(filter $(SUITES),$(ALONE)),$(MAKE) $(s) || failed=1;) [ -z "$$failed" ]
+	@$(MAKE) -k -O -j $(LANES) lane-busy lane-calm; failed=$$?; $(MAKE) lane-last && exit $$failed
 	@$(foreach w,$(filter-out $(WITH),$(EXTRAS)),echo "Left out: $($(w).about). Run 'make test-$(w)'.";)
+
+lane-%:
+	@failed=0; for suite in $($*.lane); do $(MAKE) $$suite || failed=1; done; exit $$failed
 
 PARALLEL   = 4
 SUITE_TEST = $(GOTEST) -count=1 -parallel $(PARALLEL) -timeout 30m
