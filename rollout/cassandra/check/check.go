@@ -72,7 +72,10 @@ func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 			perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbours(set)) }),
 			perSet(&in, OldTemplates, oldTemplates))
 	}
-	checks = append(checks, operatorWrites(&in)...)
+	// Most rings have no operator, so this check is listed only when it warns.
+	if c := perSet(&in, OperatorWrites, in.operatorWrites); c.Result != v1alpha1.CheckPass {
+		checks = append(checks, c)
+	}
 	return checks, settled || len(in.Problems) > 0
 }
 
@@ -122,26 +125,37 @@ func nodesMayRestart(in *Input) (messages []string, settled bool) {
 	return messages, settled
 }
 
-// perSet warns of the first StatefulSet in which something is amiss.
+// perSet says what is amiss in the first StatefulSet where something is, and names the other such sets.
 func perSet(in *Input, name string, amiss func(*appsv1.StatefulSet) string) v1alpha1.CassandraCheck {
+	var message string
+	var others []string
 	for i := range in.Sets {
-		if why := amiss(&in.Sets[i]); why != "" {
-			return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckWarn, Message: words.Clip("StatefulSet "+in.Sets[i].Name+" ("+in.Datacenters[i]+") "+why, 1024)}
+		title := in.Sets[i].Name + " (" + in.Datacenters[i] + ")"
+		switch why := amiss(&in.Sets[i]); {
+		case why == "":
+		case message == "":
+			message = "StatefulSet " + title + " " + why
+		default:
+			others = append(others, title)
 		}
 	}
-	return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckPass}
+	if message == "" {
+		return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckPass}
+	}
+	if len(others) > 0 {
+		message += " This also applies to " + words.List(others, 5) + "."
+	}
+	return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckWarn, Message: words.Clip(message, 1024)}
 }
 
-// operatorWrites warns of an operator whose updates the hold refuses, since it cannot correct them.
-func operatorWrites(in *Input) []v1alpha1.CassandraCheck {
-	for i := range in.Sets {
-		if owner := metav1.GetControllerOfNoCopy(&in.Sets[i]); owner != nil && slices.Contains(in.Uncorrected, in.Datacenters[i]) {
-			return []v1alpha1.CassandraCheck{{Name: OperatorWrites, Result: v1alpha1.CheckWarn, Message: fmt.Sprintf(
-				"StatefulSet %s (%s) belongs to %s %s. Without MutatingAdmissionPolicy, Weir refuses an operator's updates that drop the partition: enable it or upgrade to Kubernetes 1.36, then upgrade the chart and restart Weir.",
-				in.Sets[i].Name, in.Datacenters[i], owner.Kind, owner.Name)}}
-		}
+// operatorWrites finds an operator whose updates the hold refuses, since it cannot correct them.
+func (in *Input) operatorWrites(set *appsv1.StatefulSet) string {
+	owner := metav1.GetControllerOfNoCopy(set)
+	if owner == nil || !slices.Contains(in.Uncorrected, in.datacenterOf(set)) {
+		return ""
 	}
-	return nil
+	return fmt.Sprintf("belongs to %s %s. Without MutatingAdmissionPolicy, Weir refuses an operator's updates that drop the partition: enable it or upgrade to Kubernetes 1.36, then upgrade the chart and restart Weir.",
+		owner.Kind, owner.Name)
 }
 
 func drainHook(set *appsv1.StatefulSet) string {
@@ -206,17 +220,25 @@ func oldTemplates(set *appsv1.StatefulSet) string {
 	return "keeps no old templates, so a node that cannot start with a new one cannot get its old one back: set revisionHistoryLimit to 1 or more."
 }
 
-// neighbours returns the sets and budgets of the datacenter of set, which points into in.Sets.
-// Names would not do: they can repeat across clusters.
-func (in *Input) neighbours(set *appsv1.StatefulSet) ([]*appsv1.StatefulSet, []policyv1.PodDisruptionBudget) {
-	sets, here := map[string][]*appsv1.StatefulSet{}, ""
-	for i, datacenter := range in.Datacenters {
-		sets[datacenter] = append(sets[datacenter], &in.Sets[i])
+// datacenterOf takes a pointer into in.Sets. A name would not do: it can repeat across clusters.
+func (in *Input) datacenterOf(set *appsv1.StatefulSet) string {
+	for i := range in.Sets {
 		if &in.Sets[i] == set {
-			here = datacenter
+			return in.Datacenters[i]
 		}
 	}
-	return sets[here], in.Budgets[here]
+	return ""
+}
+
+// neighbours returns the sets and budgets of the datacenter of a set.
+func (in *Input) neighbours(set *appsv1.StatefulSet) (sets []*appsv1.StatefulSet, budgets []policyv1.PodDisruptionBudget) {
+	here := in.datacenterOf(set)
+	for i, datacenter := range in.Datacenters {
+		if datacenter == here {
+			sets = append(sets, &in.Sets[i])
+		}
+	}
+	return sets, in.Budgets[here]
 }
 
 // disruptionBudget looks for one that lets a drain of machines take no more than one node of a
