@@ -76,7 +76,7 @@ func (d *decider) hasNews() bool {
 	status, reason, message := d.assess()
 	ready := d.recorded(v1alpha1.ConditionReady)
 	// One problem can give way to another under the same reason. Other messages have running counts.
-	if (d.waiting.Reason == WaitProblem || d.waiting.Reason == WaitNothing) && ready.Message != words.Clip(message, 4096) {
+	if slices.Contains([]WaitReason{WaitProblem, WaitNothing, WaitPaused}, d.waiting.Reason) && ready.Message != words.Clip(message, 4096) {
 		return true
 	}
 	// Network errors differ at each attempt, so a new cause counts only once a check has found it too.

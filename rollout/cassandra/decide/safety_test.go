@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
@@ -197,6 +199,22 @@ func TestPauseHoldsRequest(t *testing.T) {
 		if d := decide.Decide(in); deletesPod(d) == paused || strings.Contains(d.Waiting.Message, "kubectl weir resume") != paused {
 			t.Errorf("paused: %t; got %+v and %q", paused, d.Effects, d.Waiting.Message)
 		}
+	}
+}
+
+// TestPausedReleaseNamesRequest: people who ask for a restart in a paused release learn why it waits.
+func TestPausedReleaseNamesRequest(t *testing.T) {
+	in := pair()
+	in.Rollout.Spec.Paused = true
+	hearBoth(&in, false)
+	in.Rollout.Status = *decide.Decide(in).Status
+	in.Sets[0].Pods[1].RestartRequested = true
+	d := decide.Decide(in)
+	if d.Status == nil || deletesPod(d) {
+		t.Fatalf("got the effects %+v and the status %+v, want only a new status", d.Effects, d.Status)
+	}
+	if ready := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionReady); !strings.Contains(ready.Message, "restart of cassandra-1") {
+		t.Errorf("the status says %q", ready.Message)
 	}
 }
 

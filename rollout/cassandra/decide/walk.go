@@ -39,6 +39,7 @@ func (d *decider) planProgressing() {
 	case len(d.problems) > 0:
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 	case d.serveRequest():
+	case d.waiting.Reason == WaitPaused: // The message already names a requested restart that the pause holds.
 	case d.in.Rollout.Spec.Paused:
 		d.await(WaitPaused, "spec.paused to be false", "The release is paused.")
 	case d.st.Release.StepIndex == atEntry && !d.isSettled():
