@@ -40,6 +40,8 @@ type decider struct {
 	gates   []gate.Gate
 	// problems are those of the input, and those found here.
 	problems []Problem
+	// missing are the sets of the release that were not read, although their cluster was.
+	missing []setName
 }
 
 func newDecider(in *Input) *decider {
@@ -60,10 +62,11 @@ func (d *decider) run() {
 	}
 	d.ensureFinalizer()
 	d.observe()
+	d.watchMissing()
 	d.guard()
 	d.watchIll()
-	if p := d.lost(); p != nil {
-		d.planLost(p)
+	if d.lost() != nil || len(d.missing) > 0 {
+		d.planPartial()
 	} else {
 		d.plan()
 	}

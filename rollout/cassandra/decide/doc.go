@@ -32,6 +32,7 @@
 //	walk.go     datacenters: who restarts next
 //	steps.go    the steps of a datacenter, their gates and their analysis
 //	regions.go  datacenters that cannot be reached
+//	missing.go  StatefulSets that are gone, for a while or for good
 //	upgrade.go  major versions and the schema freeze
 //	ill.go      nodes that are down for long, and their cure
 //	stop.go     after an abort or a failure

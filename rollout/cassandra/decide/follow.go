@@ -3,7 +3,6 @@ package decide
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -63,16 +62,10 @@ func (d *decider) let(n *node) bool {
 
 // letVanish forgets a node that somebody has scaled away, or whose set is gone.
 func (d *decider) letVanish(r *v1alpha1.RestartingNode) bool {
-	for i := range d.in.Sets {
-		s := &d.in.Sets[i]
-		if s.Datacenter != r.Datacenter || s.Name != r.Pod[:max(0, strings.LastIndexByte(r.Pod, '-'))] {
-			continue
-		}
-		if !s.Observed || s.Stamp < d.st.Record.ExposureSeq {
-			d.hold(s, "what was allowed before must not happen any more")
-			d.awaitController(s)
-			return false
-		}
+	if s := d.set(setOf(r.Datacenter, r.Pod)); s != nil && (!s.Observed || s.Stamp < d.st.Record.ExposureSeq) {
+		d.hold(s, "what was allowed before must not happen any more")
+		d.awaitController(s)
+		return false
 	}
 	d.edit().Restarting = nil
 	return true

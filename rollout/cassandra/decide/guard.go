@@ -210,8 +210,8 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 func (d *decider) turnBack() bool {
 	r := d.st.Restarting
 	n := d.find(r.Datacenter, r.Pod)
-	if updates(r) && d.isLost(r.Datacenter) {
-		d.permit().Restarting.Cancelled = true // When the region returns, follow sees whether it went down.
+	if updates(r) && d.isUnseen(r.Datacenter, r.Pod) {
+		d.permit().Restarting.Cancelled = true // When its set is read again, follow sees whether it went down.
 	}
 	if n == nil || !updates(r) {
 		return true

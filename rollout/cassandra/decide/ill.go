@@ -54,7 +54,7 @@ func (d *decider) watchIll() {
 	}
 	for i := len(d.st.Ill) - 1; i >= 0; i-- {
 		one := &d.st.Ill[i]
-		if one.MissedWrites || d.isLost(one.Datacenter) {
+		if one.MissedWrites || d.isUnseen(one.Datacenter, one.Pod) {
 			continue
 		}
 		switch n := d.find(one.Datacenter, one.Pod); {

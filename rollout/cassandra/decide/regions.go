@@ -29,16 +29,6 @@ func (d *decider) isLost(datacenter string) bool {
 	return datacenter != "" && slices.ContainsFunc(d.problems, func(p Problem) bool { return p.Lost == datacenter })
 }
 
-// planLost replaces the planner while a datacenter cannot be reached. Its sets are missing from
-// the input, so nothing may be concluded about the whole ring. A restart elsewhere is cancelled
-// if the node is still up, and completed otherwise.
-func (d *decider) planLost(p *Problem) {
-	if r := d.st.Restarting; r != nil && !d.isLost(r.Datacenter) {
-		d.follow()
-	}
-	d.awaitRegion(p)
-}
-
 func (d *decider) awaitRegion(p *Problem) {
 	d.await(WaitRegion, "datacenter "+p.Lost+" to be reachable", p.Message)
 }

@@ -228,6 +228,25 @@ func TestFirstSeenAfterRemake(t *testing.T) {
 	}
 }
 
+// TestSetGoneForGood: a rack that is removed during a release holds it only while the ring has its nodes.
+func TestSetGoneForGood(t *testing.T) {
+	for _, decommissioned := range []bool{false, true} {
+		in := pair()
+		dc := &in.Rollout.Status.Datacenters[0]
+		dc.StatefulSets = append(dc.StatefulSets, v1alpha1.StatefulSetStatus{Name: "rack", Revision: "b", From: "a"})
+		hearBoth(&in, false)
+		if !decommissioned {
+			answer := in.Ring.Find("eu-1", "cassandra-0").Answer
+			answer.Gossip = append(answer.Gossip, ring.Gossip{Address: "2", HostID: "2", Status: "NORMAL"})
+		}
+		d := decide.Decide(in)
+		forgotten, named := len(d.Status.Datacenters[0].StatefulSets) == 1, strings.Contains(d.Waiting.Message, "StatefulSet rack (eu-1) is missing")
+		if forgotten != decommissioned || named == decommissioned {
+			t.Errorf("decommissioned: %t; got %+v and %q", decommissioned, d.Status.Datacenters, d.Waiting.Message)
+		}
+	}
+}
+
 // TestNoStaleWayBack: a template that all nodes got without a release is the one to go back to.
 func TestNoStaleWayBack(t *testing.T) {
 	in := pair()

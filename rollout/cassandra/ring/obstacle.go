@@ -198,11 +198,16 @@ func (r *Ring) whyMisnamed(int) *Obstacle {
 	}
 }
 
+// IsAccountedFor reports whether the ring is known to have no members but the pods that were polled.
+func (r *Ring) IsAccountedFor() bool {
+	return r.first(-1, (*Fact).IsUp) != nil && r.whyGossip(-1) == nil
+}
+
 // whyGossip finds nodes that join, leave or move, and those outside of the StatefulSets.
 func (r *Ring) whyGossip(except int) *Obstacle {
 	for i := range r.facts {
 		f := &r.facts[i]
-		if i == except || f.State != Up {
+		if i == except && len(r.facts) > 1 || f.State != Up { // A lone node is the only witness.
 			continue
 		}
 		for j := range f.Answer.Gossip {

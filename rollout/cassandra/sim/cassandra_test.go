@@ -217,7 +217,7 @@ func (s *shell) ask() ring.Poll {
 	count := 0
 	for i := range n {
 		at, c, p := &w.places[i], &w.nodes[i], &live[i]
-		if at.ordinal >= int32(all[at.set].replicas) || w.lost[at.datacenter] {
+		if all[at.set].uid == 0 || at.ordinal >= int32(all[at.set].replicas) || w.lost[at.datacenter] {
 			continue
 		}
 		out := &a.nodes[count]

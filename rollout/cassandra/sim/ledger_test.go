@@ -152,6 +152,7 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 	if old.Release.Cause == v1alpha1.CauseFailed && stageOf(old) == v1alpha1.StageRollingBack && stageOf(now) == v1alpha1.StageProgressing {
 		l.acquits++
 	}
+	w.checkMissing(s, old)
 	w.checkFreeze(old, now)
 	w.checkVerdict(s, old, now)
 	r, was := now.Restarting, old.Restarting
@@ -181,6 +182,18 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 		w.checkGates(s, node, now)
 		w.checkVersion(s, node, now)
 	default:
+	}
+}
+
+// checkMissing checks that a record keeps the way back of the sets that were deleted without their pods.
+func (w *World) checkMissing(s *shell, old *v1alpha1.CassandraRolloutStatus) {
+	for i := range w.nsets {
+		if w.sets.At(s.View[kindSets])[i].uid != 0 {
+			continue
+		}
+		if was, is := w.knownIn(old, i), w.known(i); was != nil && was.From != "" && (is == nil || is.From != was.From) {
+			w.Violate("K15", "the old template of %s is forgotten, although its nodes are in the ring", w.setName(i))
+		}
 	}
 }
 
@@ -359,7 +372,7 @@ func (w *World) CheckRest() {
 	}
 	for i := range w.places {
 		s, p := &all[w.places[i].set], &pods[i]
-		if p.uid == 0 || p.ready || p.template == s.update || !w.starts(i, s.update) || w.nodes[i].cordoned || p.terminating || why.Short == "a supported version" {
+		if s.uid == 0 || p.uid == 0 || p.ready || p.template == s.update || !w.starts(i, s.update) || w.nodes[i].cordoned || p.terminating || why.Short == "a supported version" {
 			continue
 		}
 		k := w.known(w.places[i].set)
@@ -369,10 +382,10 @@ func (w *World) CheckRest() {
 	}
 }
 
-// isStopped says whether a set has no pods, and a template that was not released.
+// isStopped says whether a set is gone, or has no pods.
 func (w *World) isStopped() bool {
 	for i := range w.nsets {
-		if s := &w.sets.Live()[i]; s.replicas == 0 {
+		if s := &w.sets.Live()[i]; s.replicas == 0 || s.uid == 0 {
 			return true
 		}
 	}

@@ -128,6 +128,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"cut":    func(arg func(int) string) { w.setCut(w.nodeNamed(arg(0)), w.nodeNamed(arg(1)), true) },
 		"heal":   func(func(int) string) { w.heal() },
 		"scale":  func(arg func(int) string) { w.scale(w.setNamed(arg(0)), int8(atoi(arg(1)))) },
+		"orphan": func(arg func(int) string) { w.orphan(w.setNamed(arg(0))) },
 		"remake": func(arg func(int) string) { w.recreate(w.setNamed(arg(0))) },
 		"template": func(arg func(int) string) {
 			for q := good; q < qualities; q++ {

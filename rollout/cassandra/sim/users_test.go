@@ -78,6 +78,7 @@ func (w *World) act() {
 		{we.mend, func() { w.quality[1+w.Rand.IntN(maxTemplates)] = good }},
 		{we.scale, func() { w.scale(w.places[node].set, int8(w.Rand.IntN(2)*w.cfg.Nodes)) }},
 		{we.recreate, func() { w.recreate(w.places[node].set) }},
+		{we.recreate, func() { w.orphan(w.places[node].set) }},
 		{we.remove, w.remove},
 		{we.loosen, func() { w.loosen(w.places[node].set) }},
 		{we.drain, func() { w.drain(node) }},
@@ -264,6 +265,7 @@ func (w *World) setCut(a, b int, cut bool) {
 // heal mends what is broken around the nodes.
 func (w *World) heal() {
 	w.blind = false
+	w.restoreSets()
 	for i := range w.places {
 		c := &w.nodes[i]
 		c.deaf, c.cordoned, c.stuck, c.bare, c.repairing = false, false, false, false, false
@@ -292,11 +294,32 @@ func (w *World) scale(i int, replicas int8) {
 	w.scaled(i)
 }
 
-// recreate deletes a set without its pods, and makes it anew. Its controller knows only the
-// newest template then; the policy holds it.
+// mayRecreate reports whether a set that is made anew would be held.
+func (w *World) mayRecreate(i int) bool {
+	return w.sets.Live()[i].labelled && w.cfg.Policy && w.owner.Live().exists && w.owner.Live().DeletionTimestamp == nil
+}
+
+// orphan deletes a set without its pods, and leaves it to a later event to make it anew.
+func (w *World) orphan(i int) {
+	if w.sets.Live()[i].uid != 0 && w.mayRecreate(i) {
+		w.sets.Next()[i].uid = 0
+		w.Log("user: deletes %s without its pods", w.setName(i))
+	}
+}
+
+// restoreSets makes the sets anew that were deleted.
+func (w *World) restoreSets() {
+	for i := range w.nsets {
+		if w.sets.Live()[i].uid == 0 {
+			w.recreate(i)
+		}
+	}
+}
+
+// recreate makes a set anew over its pods. Its controller knows only the newest template then; the
+// policy holds it.
 func (w *World) recreate(i int) {
-	one := &w.sets.Live()[i]
-	if one.uid == 0 || !one.labelled || !w.cfg.Policy || !w.owner.Live().exists || w.owner.Live().DeletionTimestamp != nil {
+	if !w.mayRecreate(i) {
 		return
 	}
 	w.lastUID++
@@ -336,6 +359,7 @@ func (w *World) remove() {
 	if o.DeletionTimestamp != nil {
 		return
 	}
+	w.restoreSets() // Later, their label would hold them for nobody.
 	n := w.owner.Next()
 	now := metav1.NewTime(w.Now)
 	n.DeletionTimestamp, n.exists = &now, len(n.Finalizers) > 0

@@ -251,8 +251,9 @@ func (w *World) allowed(i int) int32 {
 }
 
 // known is what the newest record says of a set.
-func (w *World) known(i int) *v1alpha1.StatefulSetStatus {
-	st := w.status()
+func (w *World) known(i int) *v1alpha1.StatefulSetStatus { return w.knownIn(w.status(), i) }
+
+func (w *World) knownIn(st *v1alpha1.CassandraRolloutStatus, i int) *v1alpha1.StatefulSetStatus {
 	for d := range st.Datacenters {
 		for s := range st.Datacenters[d].StatefulSets {
 			if k := &st.Datacenters[d].StatefulSets[s]; w.setOf(st.Datacenters[d].Name, k.Name) == i {

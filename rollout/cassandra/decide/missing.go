@@ -1,0 +1,71 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// setName tells a StatefulSet from one of the same name in another cluster.
+type setName struct{ datacenter, name string }
+
+// setOf is the StatefulSet to which a pod belongs.
+func setOf(datacenter, pod string) setName {
+	return setName{datacenter, pod[:max(0, strings.LastIndexByte(pod, '-'))]}
+}
+
+// watchMissing finds the sets of a release that were not read. People delete a set to create it
+// again with larger volumes, or mistype a selector. Without its record it would return with no old
+// template to go back to, and pass every gate. So it is forgotten only when its nodes have left the ring.
+func (d *decider) watchMissing() {
+	gone := d.in.Fresh && len(d.problems) == 0
+	for i := range d.st.Datacenters {
+		datacenter := d.st.Datacenters[i].Name
+		for j := len(d.st.Datacenters[i].StatefulSets) - 1; j >= 0; j-- {
+			k := &d.st.Datacenters[i].StatefulSets[j]
+			switch name := (setName{datacenter, k.Name}); {
+			case k.From == "" || d.set(name) != nil || d.isLost(datacenter):
+			case gone && d.in.Ring.IsAccountedFor():
+				dc := &d.permit().Datacenters[i]
+				dc.StatefulSets = slices.Delete(dc.StatefulSets, j, j+1)
+			default:
+				d.missing = append(d.missing, name)
+				d.problems = append(slices.Clip(d.problems), Problem{Reason: v1alpha1.ReasonWorkloadNotFound, Message: fmt.Sprintf(
+					"StatefulSet %s (%s) is missing, and its release has not finished. Create it again, or correct its labels. If it is gone for good, remove its nodes from the ring.",
+					k.Name, datacenter)})
+			}
+		}
+	}
+}
+
+// set gives a StatefulSet that was read, or nil.
+func (d *decider) set(name setName) *Set {
+	for i := range d.in.Sets {
+		if s := &d.in.Sets[i]; s.Name == name.name && s.Datacenter == name.datacenter {
+			return s
+		}
+	}
+	return nil
+}
+
+// isUnseen reports whether a pod may exist although it was not read: its region is lost, or its set
+// is missing.
+func (d *decider) isUnseen(datacenter, pod string) bool {
+	return d.isLost(datacenter) || len(d.missing) > 0 && slices.Contains(d.missing, setOf(datacenter, pod))
+}
+
+// planPartial replaces the planner while sets are missing from the input, so that nothing is
+// concluded about the whole ring. A restart elsewhere is cancelled if the node is still up, and
+// completed otherwise.
+func (d *decider) planPartial() {
+	if r := d.st.Restarting; r != nil && !d.isUnseen(r.Datacenter, r.Pod) {
+		d.follow()
+	}
+	if p := d.lost(); p != nil {
+		d.awaitRegion(p)
+		return
+	}
+	d.await(WaitProblem, "StatefulSet "+d.missing[0].name+" to be back", d.problems[0].Message)
+}
