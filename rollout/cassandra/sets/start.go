@@ -19,10 +19,12 @@ const (
 )
 
 // cannotStart says why the containers of a pod will not start without help; empty while
-// they still may. A container that runs may take as long as it likes: it may be replaying
-// its commit log.
+// they still may. While Cassandra runs it may take as long as it likes, whatever its sidecars do:
+// it may be replaying its commit log, and they may fail only because it is not up yet.
 func cannotStart(pod *corev1.Pod, now time.Time) string {
-	if IsReady(pod) || pod.DeletionTimestamp != nil {
+	name := cassandraOf(&pod.Spec).Name
+	running := slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Name == name && s.State.Running != nil })
+	if running || IsReady(pod) || pod.DeletionTimestamp != nil {
 		return ""
 	}
 	for _, c := range pod.Status.Conditions {
@@ -30,7 +32,10 @@ func cannotStart(pod *corev1.Pod, now time.Time) string {
 			return "its pod cannot be scheduled: " + c.Message
 		}
 	}
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+	unfinished := slices.DeleteFunc(slices.Clone(pod.Status.InitContainerStatuses), func(s corev1.ContainerStatus) bool {
+		return s.State.Terminated != nil && s.State.Terminated.ExitCode == 0
+	})
+	for _, status := range slices.Concat(unfinished, pod.Status.ContainerStatuses) {
 		if why := neverStarts(&status, now.Sub(pod.CreationTimestamp.Time)); why != "" {
 			return "container " + status.Name + " " + why
 		}

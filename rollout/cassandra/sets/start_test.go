@@ -42,3 +42,33 @@ func TestCannotStart(t *testing.T) {
 		})
 	}
 }
+
+// TestOtherContainers: what they do is no reason to end a Cassandra that runs, or is about to.
+func TestOtherContainers(t *testing.T) {
+	type statuses = []corev1.ContainerStatus
+	runs := corev1.ContainerStatus{Name: "cassandra", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
+	waits := corev1.ContainerStatus{Name: "cassandra", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "PodInitializing"}}}
+	ended := func(name string, code int32) corev1.ContainerStatus {
+		return corev1.ContainerStatus{Name: name, RestartCount: 2, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: code}}}
+	}
+	exporter := runs
+	exporter.Name = "exporter"
+	cases := map[string]struct {
+		init, containers statuses
+		want             string
+	}{
+		"InitSucceedsAtLast": {statuses{ended("config", 0)}, statuses{waits}, ""},
+		"InitFails":          {statuses{ended("config", 1)}, statuses{waits}, "container config has ended 3 times"},
+		"SidecarCrashes":     {nil, statuses{ended("exporter", 1), runs}, ""},
+		"OnlySidecarRuns":    {nil, statuses{exporter, ended("cassandra", 0)}, "container cassandra has ended 3 times"},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "exporter"}, {Name: "cassandra"}}}}
+			pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses = tc.init, tc.containers
+			if got := cannotStart(pod, time.Now()); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
+				t.Errorf("got %q, want %q", got, tc.want)
+			}
+		})
+	}
+}
