@@ -87,7 +87,8 @@ func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port in
 		}
 		if m.Pod != nil {
 			answer := answers[m.Pod.UID]
-			n.UID, n.Ready, n.ChangedAt = m.Pod.UID, sets.IsReady(m.Pod) && m.Pod.DeletionTimestamp == nil, sets.ReadyChangedAt(m.Pod)
+			n.UID, n.Terminating = m.Pod.UID, m.Pod.DeletionTimestamp != nil
+			n.Ready, n.ChangedAt = sets.IsReady(m.Pod) && !n.Terminating, sets.ReadyChangedAt(m.Pod)
 			n.Answer, n.AnsweredAt, n.Silence = answer.Answer, answer.At, nodes.Silence(answer.Err)
 			if errors.Is(answer.Err, nodes.ErrRefused) && k.refused == nil {
 				k.refused = refusal(o.owner, m, answer.Err)

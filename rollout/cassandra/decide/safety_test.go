@@ -228,6 +228,30 @@ func TestFirstSeenAfterRemake(t *testing.T) {
 	}
 }
 
+// TestNoNewPod: a node whose pod does not end, or whose next pod is refused, is reported after the deadline.
+func TestNoNewPod(t *testing.T) {
+	for terminating, want := range map[bool]string{true: "has been terminating since", false: "see the events of StatefulSet cassandra"} {
+		in := pair()
+		st := &in.Rollout.Status
+		st.Release.Stage, st.Datacenter = v1alpha1.StageProgressing, "eu-1"
+		st.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartUpdate, Revision: "b"}
+		node := ring.Node{Datacenter: "eu-1", Pod: "cassandra-1"}
+		if terminating {
+			in.Sets[0].Pods[1].Terminating, node.UID, node.Terminating = true, "1", true
+		} else {
+			in.Sets[0].Pods = in.Sets[0].Pods[:1]
+		}
+		for _, minutes := range []time.Duration{0, 29, 30} {
+			in.Now = now.Add(minutes * time.Minute)
+			in.Ring.Hear(ring.Poll{At: in.Now, Nodes: []ring.Node{node}})
+			d := decide.Decide(in)
+			if held := d.Waiting.Reason == decide.WaitHeld && strings.Contains(d.Waiting.Message, want); held != (minutes == 30) || deletesPod(d) {
+				t.Errorf("terminating: %t; after %d minutes got %+v and %+v", terminating, minutes, d.Waiting, d.Effects)
+			}
+		}
+	}
+}
+
 // TestSetGoneForGood: a rack that is removed during a release holds it only while the ring has its nodes.
 func TestSetGoneForGood(t *testing.T) {
 	for _, decommissioned := range []bool{false, true} {

@@ -19,6 +19,8 @@ type Node struct {
 	Datacenter, Pod string
 	// UID of the pod, empty while there is none.
 	UID types.UID
+	// Terminating says that the pod is being deleted.
+	Terminating bool
 	// Ready is the condition of the pod, and ChangedAt since when it has been so; zero if that
 	// is not known.
 	Ready     bool

@@ -44,6 +44,8 @@ type Fact struct {
 	State State
 	// Since when it has been in this state, as far as that is known.
 	Since time.Time
+	// GoneSince is the first poll at which its pod was terminating or missing; zero if it is neither.
+	GoneSince time.Time
 	// HostID, Address and Generation that it had last, also of a node that is down.
 	HostID, Address string
 	Generation      int64
@@ -169,6 +171,11 @@ func (f *Fact) hear(n *Node, now time.Time, patience time.Duration) {
 	}
 	if state != Up || n.UID != f.UID {
 		f.back, f.wasBack = false, false // At once: Hear judges this only after a gap.
+	}
+	if n.UID != "" && !n.Terminating {
+		f.GoneSince = time.Time{}
+	} else if f.GoneSince.IsZero() {
+		f.GoneSince = now
 	}
 	f.Node = *n
 	if a := n.Answer; a != nil {

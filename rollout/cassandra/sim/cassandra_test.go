@@ -222,7 +222,10 @@ func (s *shell) ask() ring.Poll {
 		}
 		out := &a.nodes[count]
 		count++
-		*out = ring.Node{Datacenter: datacenterNames[at.datacenter], Pod: w.podName(i), UID: podUID(p.uid), Ready: p.ready && !p.terminating, ChangedAt: p.changedAt, Cordoned: c.cordoned}
+		*out = ring.Node{
+			Datacenter: datacenterNames[at.datacenter], Pod: w.podName(i), UID: podUID(p.uid), Terminating: p.terminating,
+			Ready: p.ready && !p.terminating, ChangedAt: p.changedAt, Cordoned: c.cordoned,
+		}
 		if c.up && !c.deaf && p.uid != 0 {
 			s.answer(i, a.hints[:hints])
 		}
