@@ -377,6 +377,7 @@ func (d *decider) giveUp(n *node, trouble string) bool {
 		return false
 	}
 	d.markIll(ill)
+	d.askAgain()
 	d.event(EventWarning, "NodeLeftDown", "Wait", fmt.Sprintf("%s stays down: %s", n.title(), trouble))
 	return true
 }

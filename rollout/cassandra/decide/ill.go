@@ -46,6 +46,7 @@ func (d *decider) watchIll() {
 			continue
 		}
 		st := d.edit()
+		d.askAgain()
 		if again := d.illness(n); again != nil {
 			again.MissedWrites = false // It had been back, and has still to be repaired when it is once more.
 			continue
@@ -66,6 +67,15 @@ func (d *decider) watchIll() {
 		}
 		st := d.edit()
 		st.Ill = slices.Delete(st.Ill, i, i+1)
+	}
+}
+
+// askAgain ends the approval of a cure when another node falls ill. People did not hear of that
+// node, which may be replaying its commit log.
+func (d *decider) askAgain() {
+	if d.asked(v1alpha1.GateUnhealthy) != nil {
+		d.forget(v1alpha1.GateUnhealthy)
+		d.listen()
 	}
 }
 
@@ -156,31 +166,18 @@ func (d *decider) cure(n *node) {
 		return
 	}
 	story := d.sayIll(n)
-	all, unasked := story, d.isUnasked(n)
-	for i := range d.nodes {
-		if other := &d.nodes[i]; other != n && other.set.Datacenter == n.set.Datacenter && d.illness(other) != nil && d.canCure(other) {
-			all, unasked = all+" "+d.sayIll(other), unasked || d.isUnasked(other)
+	all := story
+	for i := range d.nodes { // The approval covers them all, also those that have no pod yet.
+		other := &d.nodes[i]
+		if ill := d.illness(other); other != n && other.set.Datacenter == n.set.Datacenter && ill != nil && !ill.MissedWrites {
+			all += " " + d.sayIll(other)
 		}
-	}
-	if unasked {
-		d.forget(v1alpha1.GateUnhealthy) // People did not hear of that node, which may be replaying its commit log.
-		d.listen()
 	}
 	if !d.ask(v1alpha1.GateUnhealthy, all+" The StatefulSet has a newer template. With your approval Weir gives it to the nodes that are down, one by one.") {
 		return
 	}
 	d.restart(n, v1alpha1.RestartCure, d.known(n.set).Revision, d.illness(n).Since)
 	d.event(EventNormal, "CureStarted", "Restart", story+" It gets the newest template")
-}
-
-// isUnasked reports whether a node fell ill after people were asked about a cure.
-func (d *decider) isUnasked(n *node) bool {
-	since := d.illness(n).Since.Time
-	if ill := since.Add(d.waits.Ill); !d.in.Now.Before(ill) { // A node that Weir gave up on is ill sooner.
-		since = ill
-	}
-	g := d.asked(v1alpha1.GateUnhealthy)
-	return g != nil && g.AskedAt != nil && g.AskedAt.Time.Before(since)
 }
 
 // restart records which node goes down next, and lets it.

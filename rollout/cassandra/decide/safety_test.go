@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
@@ -249,6 +250,21 @@ func TestNoNewPod(t *testing.T) {
 				t.Errorf("terminating: %t; after %d minutes got %+v and %+v", terminating, minutes, d.Waiting, d.Effects)
 			}
 		}
+	}
+}
+
+// TestRelapse: a node that came back, and goes down again before it was repaired, is not covered by
+// an approval that people gave for another node in between.
+func TestRelapse(t *testing.T) {
+	in := pair()
+	in.Rollout.Status = *decide.Decide(in).Status
+	st, asked := &in.Rollout.Status, metav1.NewTime(now)
+	st.Ill = []v1alpha1.IllNode{{Datacenter: "eu-1", Pod: "cassandra-1", Since: metav1.NewTime(now.Add(-5 * time.Hour)), MissedWrites: true}}
+	st.Release.SafetyGates = []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: v1alpha1.GateUnhealthy, State: v1alpha1.GatePassed, AskedAt: &asked}}
+	in.Now, in.Sets[0].Pods[1].Ready = now.Add(time.Hour), false
+	in.Ring.Hear(ring.Poll{At: in.Now, Nodes: []ring.Node{{Datacenter: "eu-1", Pod: "cassandra-1", UID: "1", ChangedAt: in.Now.Add(-6 * time.Minute)}}})
+	if d := decide.Decide(in); d.Status.Restarting != nil || d.Waiting.Short != "approval unhealthy" {
+		t.Errorf("restarts %+v, and waits for %q", d.Status.Restarting, d.Waiting.Short)
 	}
 }
 
