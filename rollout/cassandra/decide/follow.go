@@ -56,7 +56,7 @@ func (d *decider) let(n *node) bool {
 		d.await(WaitWorkload, "StatefulSet "+n.set.Name, fmt.Sprintf("Weir is making sure that no earlier write can restart %s.", n.title()))
 		return false
 	}
-	d.edit().Restarting = nil
+	d.edit().Restarting, d.waiting = nil, Waiting{}
 	return true
 }
 

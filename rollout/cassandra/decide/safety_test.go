@@ -203,19 +203,25 @@ func TestPauseHoldsRequest(t *testing.T) {
 	}
 }
 
-// TestPausedReleaseNamesRequest: people who ask for a restart in a paused release learn why it waits.
-func TestPausedReleaseNamesRequest(t *testing.T) {
-	in := pair()
-	in.Rollout.Spec.Paused = true
-	hearBoth(&in, false)
-	in.Rollout.Status = *decide.Decide(in).Status
-	in.Sets[0].Pods[1].RestartRequested = true
-	d := decide.Decide(in)
-	if d.Status == nil || deletesPod(d) {
-		t.Fatalf("got the effects %+v and the status %+v, want only a new status", d.Effects, d.Status)
-	}
-	if ready := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionReady); !strings.Contains(ready.Message, "restart of cassandra-1") {
-		t.Errorf("the status says %q", ready.Message)
+// TestStatusNamesRequest: people who ask for a restart in a paused release, or after an abort, learn
+// why it waits.
+func TestStatusNamesRequest(t *testing.T) {
+	for _, aborted := range []bool{false, true} {
+		in := pair()
+		in.Rollout.Spec.Paused = true
+		if st := &in.Rollout.Status; aborted {
+			st.Release.Stage, st.Datacenter, st.Datacenters[0].StatefulSets[0].FailedRevision = v1alpha1.StageAborted, "eu-1", "b"
+		}
+		hearBoth(&in, false)
+		in.Rollout.Status = *decide.Decide(in).Status
+		in.Sets[0].Pods[1].RestartRequested = true
+		d := decide.Decide(in)
+		if d.Status == nil || deletesPod(d) {
+			t.Fatalf("aborted: %t; got the effects %+v and the status %+v, want only a new status", aborted, d.Effects, d.Status)
+		}
+		if ready := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionReady); !strings.Contains(ready.Message, "restart of cassandra-1") {
+			t.Errorf("aborted: %t; the status says %q", aborted, ready.Message)
+		}
 	}
 }
 

@@ -99,7 +99,7 @@ func (d *decider) planAborted() {
 		d.rest()
 		return
 	}
-	if !d.serveRequest() {
+	if !d.serveRequest() && d.waiting.Reason == "" {
 		d.await(WaitRevert, "", d.abortedText())
 	}
 }
