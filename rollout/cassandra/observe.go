@@ -13,6 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/round"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // observation is everything that one pass read.
@@ -56,6 +57,9 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 	}
 	// The time is read last: nothing above is younger than it.
 	o.input.Now = r.Now()
+	if k.failure != nil && o.input.Now.Sub(k.failingSince) >= failingFor {
+		o.input.Failure = words.Clip(k.failure.Error(), 1024)
+	}
 	return o, nil
 }
 

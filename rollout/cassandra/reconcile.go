@@ -1,6 +1,7 @@
 package cassandra
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -62,6 +63,9 @@ type Pace struct {
 // may overwrite it, and may create the next pod at any moment.
 const recheckRevision = 500 * time.Millisecond
 
+// failingFor is how long effects have to keep failing before the status says so. Conflicts are common.
+const failingFor = time.Minute
+
 // Normal is the pace outside of tests.
 var Normal = Pace{Timing: ring.Normal, Poll: 10 * time.Second}
 
@@ -96,6 +100,9 @@ type known struct {
 	ring *ring.Ring
 	// refused says that a node would not tell, when it was asked last; nil if all did.
 	refused *decide.Problem
+	// failure is why the effects of the last pass failed, and failingSince when they first did.
+	failure      error
+	failingSince time.Time
 	// checking is since when the checks that are due have waited for the ring, zero if none is
 	// due.
 	checking time.Time
@@ -143,16 +150,16 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 		return 0, err
 	}
 	r.analyse(o, k)
-	err = r.act(ctx, o, d.Effects)
+	if k.failure == nil {
+		k.failingSince = r.Now()
+	}
+	k.failure = r.act(ctx, o, d.Effects)
 	r.tell(ctx, o, d)
-	if err != nil {
-		return 0, err
+	checked, err := r.check(ctx, o, k) // Also after a failure: that is when people look.
+	if err == nil {
+		err = r.showNodes(ctx, o)
 	}
-	checked, err := r.check(ctx, o, k)
-	if err != nil {
-		return 0, err
-	}
-	if err := r.showNodes(ctx, o); err != nil {
+	if err := cmp.Or(k.failure, err); err != nil {
 		return 0, err
 	}
 	switch {

@@ -442,3 +442,34 @@ func TestOneCannotBeHeld(t *testing.T) {
 		t.Errorf("a pod went down: %v", err)
 	}
 }
+
+// refusing is a cluster in which a webhook denies every write.
+type refusing struct{ Sets }
+
+func (refusing) Apply(context.Context, *v1alpha1.CassandraRollout, decide.Effect) error {
+	return errors.New("the webhook denies it")
+}
+
+// TestWritesKeepFailing: the status says so after a minute, checks go on, and the message goes when
+// the write succeeds.
+func TestWritesKeepFailing(t *testing.T) {
+	w := newWorld(t, func(r *v1alpha1.CassandraRollout) { r.Status.CheckedAt = nil })
+	working := w.Sets
+	w.Sets, w.Decide = refusing{working}, decide.Decide
+	for i, want := range []bool{false, false, true} {
+		if _, err := w.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}}); err == nil {
+			t.Fatal("the pass is not repeated")
+		}
+		status := w.owner(t).Status
+		if ready := status.Conditions[0]; status.CheckedAt == nil || want != (ready.Reason == v1alpha1.ReasonHeld && strings.Contains(ready.Message, "the webhook denies it")) {
+			t.Errorf("pass %d: checked at %s, and people read %s: %s", i, status.CheckedAt, ready.Reason, ready.Message)
+		}
+		w.clock = w.clock.Add(failingFor / 2)
+	}
+	w.Sets = working
+	w.pass(t, decide.Decide)
+	w.pass(t, decide.Decide)
+	if ready := w.owner(t).Status.Conditions[0]; ready.Reason == v1alpha1.ReasonHeld {
+		t.Errorf("people still read: %s", ready.Message)
+	}
+}

@@ -70,6 +70,9 @@ func (d *decider) run() {
 	} else {
 		d.plan()
 	}
+	if d.in.Failure != "" && len(d.effects) > 0 {
+		d.await(WaitHeld, "a write to succeed", "A write keeps failing, and Weir keeps trying it: "+d.in.Failure+".")
+	}
 	d.display()
 }
 

@@ -129,7 +129,7 @@ func (d *decider) assess() (status metav1.ConditionStatus, reason, message strin
 		if d.waiting.Reason == WaitRevert {
 			return metav1.ConditionFalse, reason, d.waiting.Message
 		}
-		return metav1.ConditionFalse, reason, d.abortedText() + " " + d.waiting.Message // It is about a requested restart.
+		return metav1.ConditionFalse, reason, d.abortedText() + " " + d.waiting.Message // Such as a requested restart.
 	case stage == v1alpha1.StageIdle && d.waiting.Reason == WaitNothing && !d.isHeld():
 		// Whoever waits for Stable may then push a template, and must find the hold in place.
 		return metav1.ConditionTrue, v1alpha1.ReasonReleasing, "The StatefulSets are being held, so that no node restarts before its turn."

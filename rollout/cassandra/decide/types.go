@@ -30,6 +30,8 @@ type Input struct {
 	Approvals []v1alpha1.Approval
 	// Problems that keep nodes from restarting. The guard goes on working.
 	Problems []Problem
+	// Failure is the last error of effects that have kept failing; empty if they succeed.
+	Failure string
 	// Verdict is the latest of the analysis, or nil. It may be about an earlier step.
 	Verdict *gate.Verdict
 	// Waits are others than usual, in tests.
