@@ -140,7 +140,9 @@ func TestInRack(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			got, err := inRack(shopRing(), tc.sets, tc.rack)
+			r := shopRing()
+			r.Status.Nodes = append(r.Status.Nodes, v1alpha1.CassandraNodeStatus{Name: "d-2", Datacenter: "eu-1"}) // It does not answer.
+			got, err := inRack(r, tc.sets, tc.rack)
 			if tc.want != "" {
 				if err == nil || !strings.Contains(err.Error(), tc.want) {
 					t.Errorf("got %v, want an error with %q", err, tc.want)
@@ -167,6 +169,20 @@ func TestCassandraArguments(t *testing.T) {
 	} {
 		if _, err := run(t, strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", args, err, want)
+		}
+	}
+}
+
+// TestRestartAfterFailure: an annotation on top of a failed template would make it a new one.
+func TestRestartAfterFailure(t *testing.T) {
+	r := shopRing()
+	for revision, refused := range map[string]bool{"failed": true, "fix": false} {
+		r.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "eu-1", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "d", Revision: revision, FailedRevision: "failed"}}}}
+		set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "d", Labels: map[string]string{v1alpha1.RolloutLabel: "shop"}}}
+		api := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(set).Build()
+		err := (&session{out: io.Discard}).restartSets(t.Context(), r, []ringSet{{set, "eu-1", api}})
+		if changed := set.Spec.Template.Annotations[restartedAt] != ""; changed == refused || refused && (err == nil || !strings.Contains(err.Error(), "--revert")) {
+			t.Errorf("with the revision %q, changed: %t, error: %v", revision, changed, err)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -88,6 +89,10 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 		if err := inHandsOf(r, sets[i].StatefulSet); err != nil && sets[i].api != nil {
 			return err
 		}
+		if hasFailed(r, sets[i]) {
+			return fmt.Errorf("StatefulSet %s (%s) has a template that failed or was aborted, and a restart would release it again: nothing was changed. "+
+				"To restart one node as it is, add --node. To restore the old template, run: kubectl weir abort %s --revert", sets[i].Name, sets[i].datacenter, wording.RingReference(r))
+		}
 	}
 	// The hold is in the same write, should anybody have taken it away.
 	patch, err := json.Marshal(map[string]any{"spec": map[string]any{
@@ -116,6 +121,15 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 	return s.say("Weir restarts the nodes one by one. To watch it, run: kubectl weir watch %s\n", wording.RingReference(r))
 }
 
+// hasFailed reports whether the newest template of a StatefulSet is one that Weir does not release.
+func hasFailed(r *v1alpha1.CassandraRollout, set ringSet) bool {
+	return slices.ContainsFunc(r.Status.Datacenters, func(dc v1alpha1.CassandraDatacenterStatus) bool {
+		return dc.Name == set.datacenter && slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool {
+			return k.Name == set.Name && k.FailedRevision != "" && k.FailedRevision == k.Revision
+		})
+	})
+}
+
 // inHandsOf makes sure that Weir restarts the nodes of a StatefulSet. Its controller knows only its
 // own nodes, and would restart one in each rack at the same time.
 func inHandsOf(r *v1alpha1.CassandraRollout, set client.Object) error {
@@ -137,7 +151,7 @@ func inRack(r *v1alpha1.CassandraRollout, sets []ringSet, rack string) ([]ringSe
 	for i := range sets {
 		in, others := false, ""
 		for _, n := range r.Status.Nodes {
-			if n.Datacenter != sets[i].datacenter || !sets[i].has(n.Name) {
+			if n.Datacenter != sets[i].datacenter || !sets[i].has(n.Name) || n.Rack == "" { // A node that does not answer has no rack.
 				continue
 			}
 			if !slices.Contains(racks, n.Rack) {
@@ -263,6 +277,11 @@ func revertStatefulSet(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 		return fmt.Errorf("cannot find a template in ControllerRevision %s: %w", revision, err)
 	}
 	delete(template, "$patch") // It tells how the rest is to be merged.
+	// Weir and the StatefulSet controller write the set as soon as the release is aborted.
+	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return replaceTemplate(ctx, c, r, name, template) })
+}
+
+func replaceTemplate(ctx context.Context, c client.Client, r *v1alpha1.CassandraRollout, name string, template map[string]any) error {
 	set := &unstructured.Unstructured{}
 	set.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("StatefulSet"))
 	if err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: name}, set); err != nil {
@@ -272,10 +291,15 @@ func revertStatefulSet(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 		return err
 	}
 	managed := set.GetManagedFields()
-	patch, err := json.Marshal([]map[string]any{
-		{"op": "test", "path": "/metadata/resourceVersion", "value": set.GetResourceVersion()},
+	changes := []map[string]any{
+		{"op": "replace", "path": "/metadata/resourceVersion", "value": set.GetResourceVersion()},
 		{"op": "replace", "path": "/spec/template", "value": template},
-	})
+	}
+	// Without MutatingAdmissionPolicy, a new template is refused unless the same write holds the set.
+	if partition, found, _ := unstructured.NestedInt64(set.Object, "spec", "updateStrategy", "rollingUpdate", "partition"); found && partition < int64(decide.Held) {
+		changes = append(changes, map[string]any{"op": "replace", "path": "/spec/updateStrategy/rollingUpdate/partition", "value": decide.Held})
+	}
+	patch, err := json.Marshal(changes)
 	if err != nil {
 		return fmt.Errorf("cannot write the patch: %w", err)
 	}

@@ -206,6 +206,9 @@ func (s *session) rollout(ctx context.Context, name string) (client.Client, *v1a
 	var r v1alpha1.Rollout
 	if err := c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &r); err != nil {
 		if apierrors.IsNotFound(err) {
+			if c.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &v1alpha1.CassandraRollout{}) == nil {
+				return nil, nil, fmt.Errorf("rollout %[1]q does not exist in namespace %[2]q, but a CassandraRollout of that name does: write wcr/%[1]s", name, namespace)
+			}
 			return nil, nil, fmt.Errorf("rollout %q does not exist in namespace %q: 'kubectl weir get -A' lists all", name, namespace)
 		}
 		return nil, nil, wording.Cannot(fmt.Sprintf("read rollout %s/%s", namespace, name), err)

@@ -36,6 +36,7 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 	t.Run("Label", func(t *testing.T) { testLabelOffEndsThePause(t, old) })
 	t.Run("Approver", func(t *testing.T) { testApproverMustBeGiven(t, old) })
 	t.Run("StatefulSet", func(t *testing.T) { testStatefulSetIsRefused(t, old) })
+	t.Run("RevertRing", func(t *testing.T) { testRevertRing(t, old) })
 }
 
 // newPaused makes the Deployment web, labelled and paused by Weir.

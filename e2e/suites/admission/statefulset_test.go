@@ -13,7 +13,9 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/stage"
 )
 
 // held is the partition at which no pod of a StatefulSet takes a new template.
@@ -224,4 +226,36 @@ func testStatefulSetIsRefused(t *testing.T, s *harness.Sandbox) {
 	must(t, apply(ring("v3", partitioned(held)), "apply"))
 	c.kubectl(t, harness.GitOps, "", "label", "--overwrite", "statefulset/cassandra", "weir.dev/rollout=off")
 	must(t, apply(edit(ring("v3", partitioned(0)), "weir.dev/rollout: shop", `weir.dev/rollout: "off"`), "apply"))
+}
+
+func TestRevertRing(t *testing.T) { testRevertRing(t, sandbox) }
+
+// testRevertRing: abort --revert restores the template of a StatefulSet whose partition Weir has
+// lowered and not raised yet.
+func testRevertRing(t *testing.T, s *harness.Sandbox) {
+	c := newNamespaceOf(t, s)
+	push := func(version string) string {
+		c.kubectl(t, harness.GitOps, ring(version, partitioned(held)), "apply", "-f", "-")
+		c.awaitObserved(t)
+		return c.statefulSet(t).Status.UpdateRevision
+	}
+	recorded := v1alpha1.StatefulSetStatus{Name: "cassandra", From: push("v1"), Revision: push("v2")}
+	c.setPartition(t, 2)
+	owner := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "shop"}}
+	owner.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu-1", Selector: metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.RolloutLabel: "shop"}}}}
+	must(t, c.client(t, harness.GitOps).Create(t.Context(), owner))
+	owner.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "eu-1", StatefulSets: []v1alpha1.StatefulSetStatus{recorded}}}
+	must(t, c.client(t, harness.Weir).Status().Update(t.Context(), owner))
+
+	shop := &stage.Shop{World: &stage.World{Sandbox: s}, Namespace: c.namespace}
+	out, _, err := shop.CLI(t.Context(), harness.Carol, "abort", "shop", "--revert")
+	if err != nil || !strings.Contains(out, "write wcr/shop") {
+		t.Errorf("without the kind: %v: %s", err, out)
+	}
+	out, code, err := shop.CLI(t.Context(), harness.Carol, "abort", "wcr/shop", "--revert")
+	must(t, err)
+	set := c.statefulSet(t)
+	if image := set.Spec.Template.Spec.Containers[0].Image; code != 0 || image != "example/cassandra:v1" || partition(set) != held {
+		t.Errorf("exit code %d, image %s, partition %d: %s", code, image, partition(set), out)
+	}
 }

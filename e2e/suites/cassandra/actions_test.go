@@ -1,14 +1,18 @@
 package cassandra
 
 import (
+	"context"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/e2e/cassandra/testring"
@@ -126,6 +130,22 @@ func (s *scene) kill(id string) {
 	n := s.node(id)
 	s.witness.Ignore(n)
 	s.must(s.Clusters[n.Datacenter()].Admin.Delete(s.t.Context(), n.Pod, client.GracePeriodSeconds(0)))
+}
+
+// orphan deletes the StatefulSet of a node without its pods, as people do to resize volumes.
+func (s *scene) orphan(id string) (remake func()) {
+	s.t.Helper()
+	name := path.Base(id)
+	set := &appsv1.StatefulSet{ObjectMeta: testring.Named(name[:strings.LastIndexByte(name, '-')])}
+	s.must(s.Admin.Get(s.t.Context(), client.ObjectKeyFromObject(set), set))
+	s.must(s.Admin.Delete(s.t.Context(), set, client.PropagationPolicy(metav1.DeletePropagationOrphan)))
+	return func() {
+		harness.Eventually(s.t, time.Minute, "the old StatefulSet to go", func(ctx context.Context) error {
+			again := &appsv1.StatefulSet{ObjectMeta: testring.Named(set.Name), Spec: set.Spec}
+			again.Labels = set.Labels
+			return s.Admin.Create(ctx, again)
+		})
+	}
 }
 
 // delayStart makes the next start of a node last until proceed is called.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/cassandra/testring"
+	"github.com/weir-dev/weir/e2e/harness"
 	"github.com/weir-dev/weir/e2e/stage"
 )
 
@@ -145,7 +146,7 @@ func TestSlowStart(t *testing.T) {
 }
 
 // TestAbortInSecondDatacenter: an abort takes back the datacenter that is being updated. The
-// finished one stays new.
+// finished one stays new until the templates are reverted. Nothing else starts the aborted template.
 func TestAbortInSecondDatacenter(t *testing.T) {
 	s := own(t, usual)
 	s.rollout.Spec.Between = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "next"}}}
@@ -164,4 +165,18 @@ func TestAbortInSecondDatacenter(t *testing.T) {
 	s.expectVersion("5.0.6", eu1, eu2, eu3)
 	s.expectVersion("5.0.4", us1, us2, us3)
 	s.expectOrder(eu1, eu2, eu3, us1, us2, us1)
+
+	s.expectText(s.weirAs(harness.Carol, 1, "restart", "--datacenter", "us-1"), "would release it again", "--revert")
+	restarts := s.witness.Restarts()
+	for _, remake := range []func(){s.orphan(us1), s.orphan(us2), s.orphan(us3)} {
+		s.awaitReason(v1alpha1.ReasonWorkloadNotFound)
+		remake()
+	}
+	s.awaitReason(v1alpha1.ReasonRolledBack)
+	s.expectStandstill(restarts...)
+
+	s.weir("abort", "--revert")
+	s.awaitEnd()
+	s.expectVersion("5.0.4", eu1, eu2, eu3, us1, us2, us3)
+	s.expectRestarts(append(restarts, eu1, eu2, eu3)...)
 }
