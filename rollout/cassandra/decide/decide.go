@@ -40,7 +40,7 @@ type decider struct {
 	gates   []gate.Gate
 	// problems are those of the input, and those found here.
 	problems []Problem
-	// missing are the sets of the release that were not read, although their cluster was.
+	// missing are the sets on record that are gone, or stopped with an unreleased template.
 	missing []setName
 }
 

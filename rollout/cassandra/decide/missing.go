@@ -16,28 +16,34 @@ func setOf(datacenter, pod string) setName {
 	return setName{datacenter, pod[:max(0, strings.LastIndexByte(pod, '-'))]}
 }
 
-// watchMissing finds the sets of a release that were not read. People delete a set to create it
+// watchMissing finds the sets on record that were not read. People delete a set to create it
 // again with larger volumes, or mistype a selector. Without its record it would return with no old
 // template to go back to, and pass every gate. So it is forgotten only when its nodes have left the ring.
 func (d *decider) watchMissing() {
 	gone := d.in.Fresh && len(d.problems) == 0
-	for i := range d.st.Datacenters {
+	for i := len(d.st.Datacenters) - 1; i >= 0; i-- {
 		datacenter := d.st.Datacenters[i].Name
 		for j := len(d.st.Datacenters[i].StatefulSets) - 1; j >= 0; j-- {
-			k := &d.st.Datacenters[i].StatefulSets[j]
-			switch name := (setName{datacenter, k.Name}); {
-			case k.From == "" || d.set(name) != nil || d.isLost(datacenter):
+			switch name := (setName{datacenter, d.st.Datacenters[i].StatefulSets[j].Name}); {
+			case d.set(name) != nil || d.isLost(datacenter):
 			case gone && d.in.Ring.IsAccountedFor():
 				dc := &d.permit().Datacenters[i]
 				dc.StatefulSets = slices.Delete(dc.StatefulSets, j, j+1)
 			default:
-				d.missing = append(d.missing, name)
-				d.problems = append(slices.Clip(d.problems), Problem{Reason: v1alpha1.ReasonWorkloadNotFound, Message: fmt.Sprintf(
-					"StatefulSet %s (%s) is missing, and its release has not finished. Create it again, or correct its labels. If it is gone for good, remove its nodes from the ring.",
-					k.Name, datacenter)})
+				d.miss(name, v1alpha1.ReasonWorkloadNotFound, "is missing. Create it again, or correct its labels. If it is gone for good, remove its nodes from the ring.")
 			}
 		}
+		if len(d.st.Datacenters[i].StatefulSets) == 0 {
+			st := d.edit()
+			st.Datacenters = slices.Delete(st.Datacenters, i, i+1)
+		}
 	}
+}
+
+// miss notes a set whose nodes cannot be seen, and why.
+func (d *decider) miss(name setName, reason, why string) {
+	d.missing = append(d.missing, name)
+	d.problems = append(slices.Clip(d.problems), Problem{Reason: reason, Message: fmt.Sprintf("StatefulSet %s (%s) %s", name.name, name.datacenter, why)})
 }
 
 // set gives a StatefulSet that was read, or nil.
@@ -50,8 +56,7 @@ func (d *decider) set(name setName) *Set {
 	return nil
 }
 
-// isUnseen reports whether a pod may exist although it was not read: its region is lost, or its set
-// is missing.
+// isUnseen reports whether nothing is known of a node: its region is lost, or its set is missing.
 func (d *decider) isUnseen(datacenter, pod string) bool {
 	return d.isLost(datacenter) || len(d.missing) > 0 && slices.Contains(d.missing, setOf(datacenter, pod))
 }
@@ -60,12 +65,16 @@ func (d *decider) isUnseen(datacenter, pod string) bool {
 // concluded about the whole ring. A restart elsewhere is cancelled if the node is still up, and
 // completed otherwise.
 func (d *decider) planPartial() {
-	if r := d.st.Restarting; r != nil && !d.isUnseen(r.Datacenter, r.Pod) {
-		d.follow()
-	}
+	r := d.st.Restarting
+	followed := r == nil || d.isUnseen(r.Datacenter, r.Pod) || d.follow()
 	if p := d.lost(); p != nil {
 		d.awaitRegion(p)
 		return
+	}
+	if followed && d.stage() == v1alpha1.StageRollingBack && len(d.in.Problems) > 0 {
+		// The remedy may be in spec.datacenters, which cannot change until the release has ended.
+		d.endRollback()
+		d.st.Release.Cause = v1alpha1.CauseFailed // So that another abort rolls back the rest.
 	}
 	d.await(WaitProblem, "StatefulSet "+d.missing[0].name+" to be back", d.problems[0].Message)
 }

@@ -2,7 +2,6 @@ package decide
 
 import (
 	"cmp"
-	"fmt"
 	"hash/fnv"
 	"slices"
 	"strconv"
@@ -207,13 +206,13 @@ func (d *decider) observe() {
 		}
 		d.rename(s)
 		k := d.known(s)
-		if k != nil && k.Revision == s.UpdateRevision {
+		if k != nil && s.Replicas == 0 && s.UpdateRevision != cmp.Or(k.From, k.Revision) {
+			// Its controller forgets the old template with the last pod.
+			d.miss(setName{s.Datacenter, s.Name}, v1alpha1.ReasonBlocked,
+				"has no pods and an unreleased template, which all its nodes would get at once. Unless they all ran it before, put the old template back before you scale it up.")
 			continue
 		}
-		if k != nil && s.Replicas == 0 && len(s.Pods) == 0 {
-			// Its controller has forgotten the old template.
-			d.problems = append(slices.Clip(d.problems), Problem{Reason: v1alpha1.ReasonBlocked, Message: fmt.Sprintf(
-				"StatefulSet %s has no pods and an unreleased template, which all its nodes would get at once. Put the old template back before you scale it up.", s.Name)})
+		if k != nil && k.Revision == s.UpdateRevision {
 			continue
 		}
 		d.permit()

@@ -301,3 +301,15 @@ func TestNoStaleWayBack(t *testing.T) {
 		t.Errorf("an abort of the next release would go back to %q", k.From)
 	}
 }
+
+// TestAbortWithoutSets: spec.datacenters is locked during a release, so an abort ends it even if a
+// selector matches nothing.
+func TestAbortWithoutSets(t *testing.T) {
+	in := pair()
+	st := &in.Rollout.Status
+	st.Release.Stage, st.Release.Cause, st.Datacenter = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, "eu-1"
+	in.Sets, in.Problems = nil, []decide.Problem{{Reason: v1alpha1.ReasonWorkloadNotFound, Message: "No StatefulSet has the labels."}}
+	if after := decide.Decide(in).Status; after.Release.Stage != v1alpha1.StageAborted || after.Datacenters[0].StatefulSets[0].From != "a" {
+		t.Errorf("got %+v", after)
+	}
+}

@@ -25,7 +25,7 @@
 //	K12 W  a major version changes only from 4 to 5, and only with the schema frozen
 //	K13 W  no node restarts that has reported a table without columns
 //	K14 W  an analysed step ends only on a verdict about that step
-//	K15 W  the old template of a set stays on record while the set is gone and its nodes are not
+//	K15 W  the old template of a set stays on record while the set is deleted or has no pods
 //	L1     in calm everything comes to rest, with a true reason: every set is held, and a node
 //	       that its new template would cure is cured, or waits for people
 //

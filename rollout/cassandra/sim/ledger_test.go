@@ -185,13 +185,15 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 	}
 }
 
-// checkMissing checks that a record keeps the way back of the sets that were deleted without their pods.
+// checkMissing checks that a record keeps the way back of the sets that are deleted or scaled to zero.
 func (w *World) checkMissing(s *shell, old *v1alpha1.CassandraRolloutStatus) {
 	for i := range w.nsets {
-		if w.sets.At(s.View[kindSets])[i].uid != 0 {
+		seen := &w.sets.At(s.View[kindSets])[i]
+		if seen.uid != 0 && seen.replicas > 0 {
 			continue
 		}
-		if was, is := w.knownIn(old, i), w.known(i); was != nil && was.From != "" && (is == nil || is.From != was.From) {
+		was, is := w.knownIn(old, i), w.known(i)
+		if was != nil && was.From != "" && templateNamed(was.From) != seen.update && (is == nil || is.From != was.From) {
 			w.Violate("K15", "the old template of %s is forgotten, although its nodes are in the ring", w.setName(i))
 		}
 	}

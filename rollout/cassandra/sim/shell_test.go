@@ -171,7 +171,7 @@ func (s *shell) observe(o *owner, fresh bool) decide.Input {
 	}
 	return decide.Input{
 		Now: s.Clock(), Fresh: fresh, Rollout: &o.CassandraRollout, Sets: s.sets[:count], Ring: s.ring,
-		Approvals: *w.approvals.At(s.View[kindApprovals]), Problems: w.unreachable(), Verdict: s.analyse(o),
+		Approvals: *w.approvals.At(s.View[kindApprovals]), Problems: w.problems(s.sets[:count]), Verdict: s.analyse(o),
 	}
 }
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -243,11 +244,13 @@ func (w *World) lose(datacenter int, lost bool) {
 	}
 }
 
-// unreachable reports the lost regions as the shell does.
-func (w *World) unreachable() (problems []decide.Problem) {
-	for i, lost := range w.lost {
-		if lost {
-			problems = append(problems, decide.Unreachable(datacenterNames[i], "no answer."))
+// problems reports lost regions and datacenters without a set, as the shell does.
+func (w *World) problems(read []decide.Set) (problems []decide.Problem) {
+	for i, name := range datacenterNames[:w.cfg.Datacenters] {
+		if w.lost[i] {
+			problems = append(problems, decide.Unreachable(name, "no answer."))
+		} else if len(read) < w.nsets && !slices.ContainsFunc(read, func(s decide.Set) bool { return s.Datacenter == name }) {
+			problems = append(problems, decide.Problem{Reason: v1alpha1.ReasonWorkloadNotFound, Message: "No StatefulSet has the labels of datacenter " + name + "."})
 		}
 	}
 	return problems
@@ -276,14 +279,10 @@ func (w *World) heal() {
 	}
 }
 
-// scale changes the size of a set: to nothing, or back.
+// scale changes the size of a set: to nothing, or back. Admission does not see kubectl scale.
 func (w *World) scale(i int, replicas int8) {
 	one := &w.sets.Live()[i]
 	if one.uid == 0 || one.replicas == replicas {
-		return
-	}
-	if replicas == 0 && one.current != one.template && one.labelled {
-		w.Log("admission refuses to scale %s to 0 with a template that was not released", w.setName(i))
 		return
 	}
 	n := &w.sets.Next()[i]
