@@ -40,7 +40,7 @@ func (d *decider) follow() bool {
 		return d.let(n)
 	case n.pod.Ready && n.pod.Revision == r.Revision && (r.Purpose != v1alpha1.RestartRequest || r.Attempt > 1):
 		return d.bringBack(n, r) // It has started after all, and need not go down once more.
-	case r.Attempt > 1 && n.pod.Revision == r.Revision && n.pod.CannotStart == "":
+	case r.Attempt > 1 && n.pod.Revision == r.Revision && !d.cannotStart(n):
 		return d.bringBack(n, r) // Its process runs again, and may start this time.
 	default:
 		return d.bringDown(n, r)
@@ -207,7 +207,7 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 		d.await(WaitBack, n.title()+" to get its template", n.title()+" got the new template before the release stopped, and will be rolled back.")
 		return false
 	}
-	if n.pod.CannotStart != "" && !n.pod.Ready {
+	if d.cannotStart(n) && !n.pod.Ready {
 		return d.tryAgain(n, r)
 	}
 	why := d.in.Ring.WhyNotBack(r.Datacenter, r.Pod, r.HostID)
@@ -259,6 +259,9 @@ func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obs
 		begun = f.ChangedAt // It was down before Weir restarted it.
 	}
 	d.wake(d.deadline(begun))
+	if n.pod.CannotStart != "" {
+		why.Message += " In its pod, " + n.pod.CannotStart + "."
+	}
 	switch {
 	case why.Lasting:
 		d.await(WaitHeld, why.Short, why.Text()+" Then run "+retry+".")
@@ -367,7 +370,7 @@ func (d *decider) giveUp(n *node, trouble string) bool {
 	r := *d.st.Restarting
 	ill := v1alpha1.IllNode{Datacenter: r.Datacenter, Pod: r.Pod, Since: r.DownSince}
 	switch {
-	case n.pod == nil || n.pod.CannotStart == "":
+	case !d.cannotStart(n):
 	case r.Purpose == v1alpha1.RestartTakeBack:
 		ill.TriedRevision = d.known(n.set).FailedRevision
 	case r.Purpose != v1alpha1.RestartRequest && n.pod.Revision == r.Revision:

@@ -143,6 +143,10 @@ func (d *decider) retryNode(asked time.Time) bool {
 		if f == nil || asked.Before(f.ChangedAt) || n.pod.Ready && f.HostID == old.HostID {
 			return false
 		}
+		superseded := old.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == old.Revision && d.known(n.set).Revision != old.Revision
+		if superseded && !n.pod.Ready && d.turnBack() {
+			return true // Its template is not worth another pod. It gets the newest one in its turn.
+		}
 		r := d.permit().Restarting
 		r.HostID, r.Attempt = "", 1
 		if !n.pod.Ready {

@@ -151,7 +151,7 @@ func (d *decider) sayIll(n *node) string {
 	switch {
 	case n.pod == nil:
 		return text + ": it has no pod."
-	case n.pod.CannotStart != "":
+	case d.cannotStart(n):
 		return text + ": " + n.pod.CannotStart + "."
 	}
 	return text + ". Its process is running and may be replaying its commit log."

@@ -96,6 +96,20 @@ func (n *node) isGone(r *v1alpha1.RestartingNode) bool {
 	return n.pod == nil || n.pod.UID != r.PodUID || n.pod.Terminating
 }
 
+// sidecarWait is longer than the kubelet ever waits before it starts a container again.
+const sidecarWait = 6 * time.Minute
+
+// cannotStart reports whether the pod of a node will not get ready without help. A Cassandra that runs
+// may be replaying its commit log, and its sidecars may fail only because it is not up yet. So they
+// count only once it has been answering for a while.
+func (d *decider) cannotStart(n *node) bool {
+	if n.pod == nil || n.pod.CannotStart == "" {
+		return false
+	}
+	f := d.fact(n)
+	return !n.pod.Running || f != nil && f.UID == n.pod.UID && f.IsServingUnready() && d.in.Now.Sub(f.Since) >= sidecarWait
+}
+
 // fact is what is known of the node, nil for nothing.
 func (d *decider) fact(n *node) *ring.Fact { return d.in.Ring.Find(n.set.Datacenter, n.name) }
 

@@ -109,6 +109,8 @@ type Pod struct {
 	// be pulled for 2 minutes, no machine takes the pod for 5, or a container has ended three times.
 	// Empty while it may still start, however long that takes.
 	CannotStart string
+	// Running says that Cassandra's own container has a process. CannotStart is then about a sidecar.
+	Running bool
 	// RestartRequested says that a person has asked for a restart of this very pod.
 	RestartRequested bool
 }

@@ -64,6 +64,9 @@ type Fact struct {
 // IsUp reports whether the node is known to be up.
 func (f *Fact) IsUp() bool { return f != nil && f.State == Up }
 
+// IsServingUnready reports whether the node answers although its pod is not ready.
+func (f *Fact) IsServingUnready() bool { return f.State == Unknown && !f.Ready }
+
 // Name is how people tell the node from those of other datacenters.
 func (f *Fact) Name() string { return f.Pod + " (" + f.Datacenter + ")" }
 

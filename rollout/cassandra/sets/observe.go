@@ -239,6 +239,7 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 // add a StatefulSet with its pods.
 func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *appsv1.StatefulSet, pods []corev1.Pod) {
 	f.StatefulSets = append(f.StatefulSets, StatefulSet{datacenter, set})
+	template := cassandraOf(&set.Spec.Template.Spec, "cassandra")
 	s := decide.Set{
 		Datacenter: datacenter, Name: set.Name, UID: set.UID,
 		First: firstOf(set), Replicas: ptr.Deref(set.Spec.Replicas, 1), Partition: partitionOf(set),
@@ -247,15 +248,17 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		CurrentRevision: set.Status.CurrentRevision, UpdateRevision: set.Status.UpdateRevision,
 		Stamp: fence.StampOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
 		ChangedBy: set.Annotations[v1alpha1.ChangedByAnnotation], ChangeAuthor: set.Annotations[v1alpha1.ChangeAuthorAnnotation],
-		Major: taggedMajor(&set.Spec.Template.Spec), Unheld: unheld(&set.Spec.Template.Spec),
+		Major: taggedMajor(template), Unheld: unheld(&set.Spec.Template.Spec),
 		Change: changeOf(set, pods),
 	}
 	for i := range pods {
 		pod := &pods[i]
+		cassandra := cassandraOf(&pod.Spec, template.Name) // The first container of a pod may be an injected proxy.
 		s.Pods = append(s.Pods, decide.Pod{
 			Name: pod.Name, UID: pod.UID, Ordinal: ordinalOf(pod), Revision: pod.Labels[appsv1.StatefulSetRevisionLabel],
-			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.StampOf(pod), CannotStart: cannotStart(pod, time.Now()),
-			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(&pod.Spec),
+			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.StampOf(pod),
+			CannotStart: cannotStart(pod, time.Now()), Running: isRunning(pod, cassandra.Name),
+			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(cassandra),
 		})
 	}
 	f.Sets = append(f.Sets, s)

@@ -18,13 +18,15 @@ const (
 	endings = 3
 )
 
-// cannotStart says why the containers of a pod will not start without help; empty while
-// they still may. While Cassandra runs it may take as long as it likes, whatever its sidecars do:
-// it may be replaying its commit log, and they may fail only because it is not up yet.
+// isRunning reports whether a container of a pod has a process.
+func isRunning(pod *corev1.Pod, container string) bool {
+	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Name == container && s.State.Running != nil })
+}
+
+// cannotStart says why a container of a pod will not start without help; empty while they all
+// still may. A container that runs may take as long as it likes: it may be replaying its commit log.
 func cannotStart(pod *corev1.Pod, now time.Time) string {
-	name := cassandraOf(&pod.Spec).Name
-	running := slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Name == name && s.State.Running != nil })
-	if running || IsReady(pod) || pod.DeletionTimestamp != nil {
+	if IsReady(pod) || pod.DeletionTimestamp != nil {
 		return ""
 	}
 	for _, c := range pod.Status.Conditions {

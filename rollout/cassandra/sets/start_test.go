@@ -5,8 +5,11 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
 // TestCannotStart: a pod is given up only if its containers will not start without help.
@@ -43,31 +46,37 @@ func TestCannotStart(t *testing.T) {
 	}
 }
 
-// TestOtherContainers: what they do is no reason to end a Cassandra that runs, or is about to.
+// TestOtherContainers: their troubles are told from those of Cassandra, whose container has another
+// name here, and comes after a proxy that is not in the template.
 func TestOtherContainers(t *testing.T) {
 	type statuses = []corev1.ContainerStatus
-	runs := corev1.ContainerStatus{Name: "cassandra", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
-	waits := corev1.ContainerStatus{Name: "cassandra", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "PodInitializing"}}}
+	runs := corev1.ContainerStatus{Name: "db", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}
+	waits := corev1.ContainerStatus{Name: "db", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "PodInitializing"}}}
 	ended := func(name string, code int32) corev1.ContainerStatus {
 		return corev1.ContainerStatus{Name: name, RestartCount: 2, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: code}}}
 	}
-	exporter := runs
-	exporter.Name = "exporter"
+	proxy := runs
+	proxy.Name = "proxy"
 	cases := map[string]struct {
 		init, containers statuses
 		want             string
+		running          bool
 	}{
-		"InitSucceedsAtLast": {statuses{ended("config", 0)}, statuses{waits}, ""},
-		"InitFails":          {statuses{ended("config", 1)}, statuses{waits}, "container config has ended 3 times"},
-		"SidecarCrashes":     {nil, statuses{ended("exporter", 1), runs}, ""},
-		"OnlySidecarRuns":    {nil, statuses{exporter, ended("cassandra", 0)}, "container cassandra has ended 3 times"},
+		"InitSucceedsAtLast": {statuses{ended("config", 0)}, statuses{waits}, "", false},
+		"InitFails":          {statuses{ended("config", 1)}, statuses{waits}, "container config has ended 3 times", false},
+		"SidecarCrashes":     {nil, statuses{ended("proxy", 1), runs}, "container proxy has ended 3 times", true},
+		"OnlySidecarRuns":    {nil, statuses{proxy, ended("db", 0)}, "container db has ended 3 times", false},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "exporter"}, {Name: "cassandra"}}}}
+			set := &appsv1.StatefulSet{}
+			set.Spec.Template.Spec.Containers = []corev1.Container{{Name: "db"}}
+			pod := corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "proxy"}, {Name: "db"}}}}
 			pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses = tc.init, tc.containers
-			if got := cannotStart(pod, time.Now()); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
-				t.Errorf("got %q, want %q", got, tc.want)
+			var facts Facts
+			facts.add(&v1alpha1.CassandraRollout{}, "eu-1", set, []corev1.Pod{pod})
+			if got := facts.Sets[0].Pods[0]; (got.CannotStart == "") != (tc.want == "") || !strings.Contains(got.CannotStart, tc.want) || got.Running != tc.running {
+				t.Errorf("got %+v, want %q and running: %t", got, tc.want, tc.running)
 			}
 		})
 	}

@@ -14,17 +14,17 @@ var (
 	hashSuffix = regexp.MustCompile(`-([245-9bcdfghkmt]{10}|[0-9a-f]{8,})$`)
 )
 
-// cassandraOf returns the container that runs Cassandra: the one with that name, or else the first.
-func cassandraOf(pod *corev1.PodSpec) *corev1.Container {
+// cassandraOf returns the container with Cassandra: the one with a name, or else the first.
+func cassandraOf(pod *corev1.PodSpec, name string) *corev1.Container {
 	if len(pod.Containers) == 0 {
 		return &corev1.Container{}
 	}
-	return &pod.Containers[max(0, slices.IndexFunc(pod.Containers, func(c corev1.Container) bool { return c.Name == "cassandra" }))]
+	return &pod.Containers[max(0, slices.IndexFunc(pod.Containers, func(c corev1.Container) bool { return c.Name == name }))]
 }
 
 // taggedMajor returns the major version in the tag of the Cassandra image, or 0 if it shows none.
-func taggedMajor(pod *corev1.PodSpec) int32 {
-	if match := versionTag.FindStringSubmatch(cassandraOf(pod).Image); match != nil {
+func taggedMajor(c *corev1.Container) int32 {
+	if match := versionTag.FindStringSubmatch(c.Image); match != nil {
 		return int32(match[1][0] - '0')
 	}
 	return 0

@@ -22,7 +22,7 @@ func TestTaggedMajor(t *testing.T) {
 		"cassandra": 0, "cassandra:latest": 0, "registry:5000/cassandra": 0, "cassandra@sha256:4a": 0, "db:2026.1": 0, "db:5f3a9c1": 0,
 	} {
 		pod := &corev1.PodSpec{Containers: []corev1.Container{{Name: "backup", Image: "backup:3.1"}, {Name: "cassandra", Image: image}}}
-		if got := taggedMajor(pod); got != want {
+		if got := taggedMajor(cassandraOf(pod, "cassandra")); got != want {
 			t.Errorf("%s: got %d, want %d", image, got, want)
 		}
 	}

@@ -1,0 +1,73 @@
+package decide_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
+)
+
+// starting is the pair after cassandra-1 has got a pod with the new template, in which Cassandra runs.
+func starting() decide.Input {
+	in := pair()
+	in.Sets[0].Pods[1] = decide.Pod{Name: "cassandra-1", UID: "new", Ordinal: 1, Revision: "b", Running: true}
+	st := &in.Rollout.Status
+	st.Release.Stage, st.Release.Number, st.Release.Revision, st.Datacenter = v1alpha1.StageProgressing, 1, "r", "eu-1"
+	st.Restarting = &v1alpha1.RestartingNode{
+		Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartUpdate, Revision: "b", Attempt: 1, DownSince: metav1.NewTime(now),
+	}
+	return in
+}
+
+// hearStarting polls the pair some minutes after that pod was created.
+func hearStarting(in *decide.Input, minutes time.Duration, answers bool) {
+	in.Now = now.Add(minutes * time.Minute)
+	node := ring.Node{Datacenter: "eu-1", Pod: "cassandra-1", UID: "new", ChangedAt: now}
+	if answers {
+		node.Answer, node.AnsweredAt = &ring.Answer{HostID: "1"}, in.Now
+	}
+	healthy := ring.Node{
+		Datacenter: "eu-1", Pod: "cassandra-0", UID: "0", Ready: true, AnsweredAt: in.Now, Answer: &ring.Answer{HostID: "0", Datacenter: "eu-1", Version: "5.0.6"},
+	}
+	in.Ring.Hear(ring.Poll{At: in.Now, Nodes: []ring.Node{healthy, node}})
+}
+
+// TestFailingSidecar: it is named at once, but costs the node its pod only when Cassandra has been
+// answering for longer than the sidecar needs to recover.
+func TestFailingSidecar(t *testing.T) {
+	in := starting()
+	in.Sets[0].Pods[1].CannotStart = "container exporter has ended 3 times"
+	for _, poll := range []struct {
+		minutes           time.Duration
+		answers, replaced bool
+	}{{1, false, false}, {60, false, false}, {61, true, false}, {66, true, false}, {67, true, true}} {
+		hearStarting(&in, poll.minutes, poll.answers)
+		d := decide.Decide(in)
+		if replaced := d.Status != nil && d.Status.Restarting.Attempt > 1; replaced != poll.replaced || !strings.Contains(d.Waiting.Message, "exporter") {
+			t.Errorf("after %d minutes, replaced: %t; people read: %s", poll.minutes, replaced, d.Waiting.Message)
+		}
+	}
+}
+
+// TestRetryAfterRevert: a node that never gets ready with a template that was reverted since gets its
+// old one when a person asks for a new pod.
+func TestRetryAfterRevert(t *testing.T) {
+	in := starting()
+	in.Sets[0].UpdateRevision = "a"
+	hearStarting(&in, 40, true)
+	retry := v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{Name: "retry", UID: "retry", CreationTimestamp: metav1.NewTime(in.Now)}}
+	retry.Spec = v1alpha1.ApprovalSpec{
+		TargetRef: v1alpha1.TargetOf(v1alpha1.KindCassandraRollout, in.Rollout), Release: 1, Revision: "r",
+		Action: v1alpha1.ActionRetry, Approver: &v1alpha1.Approver{Username: "alice"},
+	}
+	in.Approvals = []v1alpha1.Approval{retry}
+	d := decide.Decide(in)
+	if r := d.Status.Restarting; r == nil || r.Purpose != v1alpha1.RestartTakeBack || r.Revision != "a" || r.Cancelled {
+		t.Errorf("got %+v, waiting for %q", r, d.Waiting.Message)
+	}
+}
