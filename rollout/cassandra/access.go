@@ -57,6 +57,9 @@ func (r *Reconciler) access(ctx context.Context, o *observation) (port int32, ac
 		if err := read("spec.cql.tls.secretRef", cql.TLS.SecretRef.Name, access.ReadTLS); err != nil {
 			return port, nil, err
 		}
+		if access.TLS == nil {
+			access.Username, access.Password = "", "" // They would be sent in plain text.
+		}
 	}
 	return port, access, nil
 }

@@ -315,6 +315,19 @@ func TestAccess(t *testing.T) {
 	}
 }
 
+// TestNoPasswordWithoutTLS: where the spec asks for TLS, a missing certificate does not expose the password.
+func TestNoPasswordWithoutTLS(t *testing.T) {
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "weir"}, Data: map[string][]byte{"username": []byte("weir"), "password": []byte("x")}}
+	w := newWorld(t, func(r *v1alpha1.CassandraRollout) {
+		r.Spec.CQL = &v1alpha1.CassandraCQL{CredentialsSecretRef: &v1alpha1.LocalSecretReference{Name: "weir"}, TLS: &v1alpha1.CassandraTLS{}}
+		r.Spec.CQL.TLS.SecretRef.Name = "gone"
+	}, secret)
+	w.pass(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
+	if access := w.targets[0].Access; access.Username+access.Password != "" {
+		t.Errorf("the node is asked with %+v", access)
+	}
+}
+
 // manual is a StatefulSet of the ring with a strategy by which its controller restarts no pod.
 func manual() *appsv1.StatefulSet {
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "a-manual", UID: "manual", Labels: map[string]string{"app": "cassandra"}}}

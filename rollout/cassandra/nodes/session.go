@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"strconv"
@@ -21,10 +22,19 @@ type Dialer interface {
 type pinned struct {
 	dialer  Dialer
 	address string
+	// tls is nil for plain text.
+	tls *tls.Config
 }
 
-func (p pinned) DialContext(ctx context.Context, network, _ string) (net.Conn, error) {
-	return p.dialer.DialContext(ctx, network, p.address) //nolint:wrapcheck // the driver says what it was for
+// DialHost has its own time limit. The driver sets none for a foreign dialer, or for a TLS handshake.
+func (p *pinned) DialHost(ctx context.Context, _ *gocql.HostInfo) (*gocql.DialedHost, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := p.dialer.DialContext(ctx, "tcp", p.address)
+	if err != nil {
+		return nil, err //nolint:wrapcheck // the driver says what it was for
+	}
+	return gocql.WrapTLS(ctx, conn, p.address, p.tls) //nolint:wrapcheck // likewise
 }
 
 // connect to one node. A driver is made to find all nodes of a ring and to move between
@@ -35,7 +45,8 @@ func connect(dialer Dialer, target Target) (connection, error) {
 	}
 	config := gocql.NewCluster(target.IP)
 	config.Port = int(target.Port)
-	config.Dialer = pinned{dialer: dialer, address: net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))}
+	host := &pinned{dialer: dialer, address: net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))}
+	config.HostDialer = host
 	config.HostFilter = gocql.WhiteListHostFilter(target.IP)
 	config.DisableInitialHostLookup = true
 	config.Events.DisableNodeStatusEvents = true
@@ -53,9 +64,7 @@ func connect(dialer Dialer, target Target) (connection, error) {
 		if c.Username != "" {
 			config.Authenticator = gocql.PasswordAuthenticator{Username: c.Username, Password: c.Password}
 		}
-		if c.TLS != nil {
-			config.SslOpts = &gocql.SslOptions{Config: c.TLS.Clone()}
-		}
+		host.tls = c.TLS
 	}
 	session, err := config.CreateSession()
 	if err != nil {
@@ -103,7 +112,9 @@ func (c *conversation) close() { c.session.Close() }
 const (
 	// tablesLast is how long a healthy schema with an unchanged version is not read again.
 	tablesLast = 5 * time.Minute
-	// connectTimeout of a connection.
+	// dialTimeout covers TCP, a tunnel to another region and TLS.
+	dialTimeout = 10 * time.Second
+	// connectTimeout covers the greeting in CQL.
 	connectTimeout = 3 * time.Second
 	// slowest is how long a node may take for one answer before the connection is given
 	// up. Right after its start it looks up a name for each address that it knows.

@@ -1,0 +1,32 @@
+package nodes
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+type dialFunc func(context.Context) (net.Conn, error)
+
+func (f dialFunc) DialContext(ctx context.Context, _, _ string) (net.Conn, error) { return f(ctx) }
+
+// TestDialEnds: neither dropped packets nor a peer that never finishes TLS hold up the next question.
+func TestDialEnds(t *testing.T) {
+	for name, dial := range map[string]dialFunc{
+		"Dropped":     func(ctx context.Context) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() },
+		"NoHandshake": func(context.Context) (net.Conn, error) { near, _ := net.Pipe(); return near, nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				_, err := connect(dial, Target{IP: "192.0.2.1", Port: 9042, Access: &Access{TLS: &tls.Config{MinVersion: tls.VersionTLS12}}})
+				if took := time.Since(began); Silence(err) != "no answer" || took > dialTimeout {
+					t.Errorf("after %s: %v", took, err)
+				}
+			})
+		})
+	}
+}
