@@ -63,6 +63,10 @@ type CassandraRolloutStatus struct {
 	// checkedAt is when Weir last checked whether a release could start.
 	// +optional
 	CheckedAt *metav1.Time `json:"checkedAt,omitempty"`
+	// checkRequest is the value that the annotation weir.dev/check-requested-at had at that check.
+	// Any other value makes Weir check again.
+	// +optional
+	CheckRequest string `json:"checkRequest,omitempty"`
 	// checks lists the results of that check.
 	// +optional
 	// +listType=map

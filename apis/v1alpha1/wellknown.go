@@ -63,7 +63,7 @@ const (
 	// Weir to restart it, and not its successor.
 	RestartAnnotation = "weir.dev/restart"
 	// CheckAnnotation, on a CassandraRollout, is when a person has asked Weir to look for what
-	// would keep a release from starting.
+	// would keep a release from starting. Clocks differ, so only a change of the value counts.
 	CheckAnnotation = "weir.dev/check-requested-at"
 	// GateLabel, on a CronJob, says with the value GateAllowed that gates may run it.
 	GateLabel   = "weir.dev/gate"

@@ -29,9 +29,8 @@ func (r *Reconciler) checksDue(owner *v1alpha1.CassandraRollout, k *known) bool 
 	last := owner.Status.CheckedAt
 	due := last == nil || r.nextCheck(owner, k) <= round.MinWake
 	if last != nil && !due {
-		asked, err := time.Parse(time.RFC3339, owner.Annotations[v1alpha1.CheckAnnotation])
 		start := owner.Status.Release.StartTime
-		due = err == nil && asked.After(last.Time) || start != nil && start.After(last.Time)
+		due = owner.Annotations[v1alpha1.CheckAnnotation] != owner.Status.CheckRequest || start != nil && start.After(last.Time)
 	}
 	switch {
 	case !due:
@@ -84,6 +83,7 @@ func (r *Reconciler) check(ctx context.Context, o *observation, k *known) (bool,
 	status := *o.owner.Status.DeepCopy()
 	now := metav1.NewTime(r.Now())
 	status.Checks, status.CheckedAt, status.Nodes = checks, &now, decide.NodeTable(o.input)
+	status.CheckRequest = o.owner.Annotations[v1alpha1.CheckAnnotation]
 	if err := r.update(ctx, o, status); err != nil {
 		return false, err
 	}

@@ -26,14 +26,18 @@ type observation struct {
 	templates map[string][]metrics.Template
 }
 
-// observe reads everything that a decision may rest on. With poll it asks the nodes, too. An
-// error is never an observation: an object that cannot be read is not one that is not there.
+// observe reads everything that a decision may rest on. With poll, or while a requested restart
+// waits, it asks the nodes, too. An error is never an observation: an object that cannot be read is not
+// one that is not there.
 func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, k *known, poll bool) (*observation, error) {
 	facts, err := r.Sets.Observe(ctx, owner)
 	if err != nil {
 		return nil, err //nolint:wrapcheck // it says what could not be read
 	}
 	k.incomplete = slices.ContainsFunc(facts.Members, func(m sets.Member) bool { return m.Pod == nil || !sets.IsReady(m.Pod) })
+	poll = poll || slices.ContainsFunc(facts.Sets, func(s decide.Set) bool {
+		return slices.ContainsFunc(s.Pods, func(p decide.Pod) bool { return p.RestartRequested })
+	})
 	o := &observation{owner: owner, facts: facts}
 	o.input = decide.Input{Fresh: poll, Rollout: owner, Sets: facts.Sets, Ring: k.ring, Problems: facts.Problems, Waits: r.Waits}
 	if o.input.Approvals, err = round.Approvals(ctx, r.Live, v1alpha1.KindCassandraRollout, owner); err != nil {

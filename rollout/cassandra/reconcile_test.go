@@ -151,6 +151,21 @@ func TestNodesAreAskedWhenItMatters(t *testing.T) {
 	}
 }
 
+// TestRequestIsWatched: a requested restart does not wait on old facts, although no release is under way.
+func TestRequestIsWatched(t *testing.T) {
+	w := newWorld(t, nil)
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "cassandra-0"}}
+	if err := w.api.Patch(t.Context(), pod, client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"annotations": {"weir.dev/restart": "pod"}}}`))); err != nil {
+		t.Fatal(err)
+	}
+	_, next := w.pass(t, func(decide.Input) decide.Decision {
+		return decide.Decision{Waiting: decide.Waiting{Reason: decide.WaitRing}}
+	})
+	if w.polled != 1 || next != Normal.Poll {
+		t.Errorf("%d polls, the next in %s", w.polled, next)
+	}
+}
+
 // TestRecordComesFirst: an effect rests on the record, and is not performed without it.
 func TestRecordComesFirst(t *testing.T) {
 	w := newWorld(t, nil)
@@ -239,7 +254,7 @@ func TestChecks(t *testing.T) {
 		t.Fatalf("at the creation: %d polls, %+v", w.polled, r.Status.Checks)
 	}
 	w.clock = w.clock.Add(time.Minute)
-	r.Annotations = map[string]string{v1alpha1.CheckAnnotation: w.clock.Format(time.RFC3339Nano)}
+	r.Annotations = map[string]string{v1alpha1.CheckAnnotation: w.clock.Add(-time.Hour).Format(time.RFC3339Nano)} // Their clock is slow.
 	if err := w.api.Update(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}
@@ -464,7 +479,7 @@ func (refusing) Apply(context.Context, *v1alpha1.CassandraRollout, decide.Effect
 }
 
 // TestWritesKeepFailing: the status says so after a minute, checks go on, and the message goes when
-// the write succeeds.
+// the write succeeds. A deletion that hangs says so, too.
 func TestWritesKeepFailing(t *testing.T) {
 	w := newWorld(t, func(r *v1alpha1.CassandraRollout) { r.Status.CheckedAt = nil })
 	working := w.Sets
@@ -474,7 +489,7 @@ func TestWritesKeepFailing(t *testing.T) {
 			t.Fatal("the pass is not repeated")
 		}
 		status := w.owner(t).Status
-		if ready := status.Conditions[0]; status.CheckedAt == nil || want != (ready.Reason == v1alpha1.ReasonHeld && strings.Contains(ready.Message, "the webhook denies it")) {
+		if ready := status.Conditions[0]; status.CheckedAt == nil || want != (ready.Reason == v1alpha1.ReasonBlocked && strings.Contains(ready.Message, "the webhook denies it")) {
 			t.Errorf("pass %d: checked at %s, and people read %s: %s", i, status.CheckedAt, ready.Reason, ready.Message)
 		}
 		w.clock = w.clock.Add(failingFor / 2)
@@ -482,7 +497,18 @@ func TestWritesKeepFailing(t *testing.T) {
 	w.Sets = working
 	w.pass(t, decide.Decide)
 	w.pass(t, decide.Decide)
-	if ready := w.owner(t).Status.Conditions[0]; ready.Reason == v1alpha1.ReasonHeld {
+	if ready := w.owner(t).Status.Conditions[0]; strings.Contains(ready.Message, "webhook") {
 		t.Errorf("people still read: %s", ready.Message)
+	}
+	w.Sets = refusing{working}
+	if err := w.api.Delete(t.Context(), w.owner(t)); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		_, _ = w.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}})
+		w.clock = w.clock.Add(failingFor)
+	}
+	if ready := w.owner(t).Status.Conditions[0]; !strings.Contains(ready.Message, "webhook") {
+		t.Errorf("the deletion hangs, and people read: %s", ready.Message)
 	}
 }

@@ -1175,6 +1175,10 @@ spec:
                     format: date-time
                     type: string
                 type: object
+              checkRequest:
+                description: |-
+                  checkRequest is the value that the annotation weir.dev/check-requested-at had at that check. Any other value makes Weir check again.
+                type: string
               checkedAt:
                 description: checkedAt is when Weir last checked whether a release
                   could start.

@@ -65,13 +65,9 @@ func (s *session) check(ctx context.Context, name string, timeout time.Duration,
 	if err := requestCheck(ctx, c, r); err != nil {
 		return err
 	}
-	asked, err := time.Parse(time.RFC3339, r.Annotations[v1alpha1.CheckAnnotation])
-	if err != nil {
-		return fmt.Errorf("cannot read the annotation %s: %w", v1alpha1.CheckAnnotation, err)
-	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for ticker := time.Tick(watchInterval); r.Status.CheckedAt == nil || !r.Status.CheckedAt.After(asked); {
+	for ticker := time.Tick(watchInterval); r.Status.CheckRequest != r.Annotations[v1alpha1.CheckAnnotation]; {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("the controller has not checked CassandraRollout %s within %s: see whether it runs, and works in this namespace", name, timeout)

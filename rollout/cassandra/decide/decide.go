@@ -58,6 +58,9 @@ func (d *decider) run() {
 	d.adoptStamps()
 	if d.deleting {
 		d.planLeaving()
+		if d.awaitWrites() || d.lost() != nil {
+			d.display()
+		}
 		return
 	}
 	d.ensureFinalizer()
@@ -70,10 +73,19 @@ func (d *decider) run() {
 	} else {
 		d.plan()
 	}
-	if d.in.Failure != "" && len(d.effects) > 0 {
-		d.await(WaitHeld, "a write to succeed", "A write keeps failing, and Weir keeps trying it: "+d.in.Failure+".")
-	}
+	d.awaitWrites()
 	d.display()
+}
+
+// awaitWrites says so, and is true, if the effects keep failing. It comes after the planner, so that
+// they are tried again.
+func (d *decider) awaitWrites() bool {
+	if d.in.Failure == "" || len(d.effects) == 0 {
+		return false
+	}
+	d.await(WaitHeld, "a write to succeed", "A write keeps failing, and Weir keeps trying it: "+d.in.Failure+".")
+	d.problems = append([]Problem{{Reason: v1alpha1.ReasonBlocked, Message: d.waiting.Message}}, d.problems...)
+	return true
 }
 
 // plan needs the sets of all datacenters.

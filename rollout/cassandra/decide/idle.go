@@ -121,7 +121,6 @@ func (d *decider) planLeaving() {
 	}
 	if p := d.lost(); p != nil { // Its sets would stay held forever.
 		d.awaitRegion(p)
-		d.display()
 		return
 	}
 	if len(d.effects) == 0 && slices.Contains(d.in.Rollout.Finalizers, v1alpha1.Finalizer) {
