@@ -207,7 +207,7 @@ func (r *Ring) IsAccountedFor() bool {
 func (r *Ring) whyGossip(except int) *Obstacle {
 	for i := range r.facts {
 		f := &r.facts[i]
-		if i == except || f.State != Up {
+		if i == except && len(r.facts) > 1 || f.State != Up { // A lone node is the only witness.
 			continue
 		}
 		for j := range f.Answer.Gossip {
