@@ -27,8 +27,8 @@ type observation struct {
 }
 
 // observe reads everything that a decision may rest on. With poll, or while a requested restart
-// waits, it asks the nodes, too. An error is never an observation: an object that cannot be read is not
-// one that is not there.
+// waits, it asks the nodes, too. An error is never an observation: an object that cannot be read
+// is not one that is not there.
 func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, k *known, poll bool) (*observation, error) {
 	facts, err := r.Sets.Observe(ctx, owner)
 	if err != nil {

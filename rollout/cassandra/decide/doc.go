@@ -28,6 +28,7 @@
 //	nodes.go    what is known of sets and nodes; new templates
 //	guard.go    first in every pass: what holds pods, and what ends a release
 //	follow.go   the restarting node, down and back
+//	overdue.go  what it waits for, and when that has taken too long
 //	idle.go     between releases; where one starts, and where Weir lets go
 //	walk.go     datacenters: who restarts next
 //	steps.go    the steps of a datacenter, their gates and their analysis
