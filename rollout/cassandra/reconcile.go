@@ -1,7 +1,6 @@
 package cassandra
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -159,7 +158,7 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 	if err == nil {
 		err = r.showNodes(ctx, o)
 	}
-	if err := cmp.Or(k.failure, err); err != nil {
+	if err := errors.Join(k.failure, err); err != nil {
 		return 0, err
 	}
 	switch {

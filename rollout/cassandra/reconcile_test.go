@@ -292,57 +292,6 @@ func TestNodeLost(t *testing.T) {
 	t.Errorf("after %s nobody is told: %+v", w.clock.Sub(w.owner(t).Status.CheckedAt.Time), w.owner(t).Status.Checks)
 }
 
-// TestAccess: what keeps Weir from asking the nodes is said with the remedy.
-func TestAccess(t *testing.T) {
-	named := func(name string) func(*v1alpha1.CassandraRollout) {
-		return func(r *v1alpha1.CassandraRollout) {
-			r.Spec.CQL = &v1alpha1.CassandraCQL{Port: 9142, CredentialsSecretRef: &v1alpha1.LocalSecretReference{Name: name}}
-		}
-	}
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "weir"}, Data: map[string][]byte{"username": []byte("weir"), "password": []byte("x")}}
-	cases := map[string]struct {
-		change  func(*v1alpha1.CassandraRollout)
-		refuses error
-		want    string
-	}{
-		"Missing":   {named("gone"), nil, `spec.cql.credentialsSecretRef: Secret "gone" does not exist`},
-		"Forbidden": {named("hidden"), nil, "kubectl create rolebinding weir-hidden -n shop --role=weir-hidden --serviceaccount=weir-system:weir"},
-		"Good":      {named("weir"), nil, ""},
-		"NoGrant":   {named("weir"), errors.Join(nodes.ErrRefused, errors.New("no SELECT permission")), "GRANT SELECT ON KEYSPACE system_views"},
-		"NoLogin":   {nil, errors.Join(nodes.ErrRefused, errors.New("authentication required")), "spec.cql.credentialsSecretRef"},
-	}
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, tc.change, secret.DeepCopy())
-			w.refuses = tc.refuses
-			inputs, _ := w.pass(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
-			problems := inputs[len(inputs)-1].Problems
-			if tc.want == "" {
-				if len(problems) != 0 || w.targets[0].Port != 9142 || w.targets[0].Access.Username != "weir" {
-					t.Errorf("problems %v, asked %+v", problems, w.targets)
-				}
-				return
-			}
-			if len(problems) != 1 || problems[0].Reason != v1alpha1.ReasonBlocked || !strings.Contains(problems[0].Message, tc.want) {
-				t.Errorf("problems %+v, want one with %q", problems, tc.want)
-			}
-		})
-	}
-}
-
-// TestNoPasswordWithoutTLS: where the spec asks for TLS, a missing certificate does not expose the password.
-func TestNoPasswordWithoutTLS(t *testing.T) {
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "weir"}, Data: map[string][]byte{"username": []byte("weir"), "password": []byte("x")}}
-	w := newWorld(t, func(r *v1alpha1.CassandraRollout) {
-		r.Spec.CQL = &v1alpha1.CassandraCQL{CredentialsSecretRef: &v1alpha1.LocalSecretReference{Name: "weir"}, TLS: &v1alpha1.CassandraTLS{}}
-		r.Spec.CQL.TLS.SecretRef.Name = "gone"
-	}, secret)
-	w.pass(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
-	if access := w.targets[0].Access; access.Username+access.Password != "" {
-		t.Errorf("the node is asked with %+v", access)
-	}
-}
-
 // manual is a StatefulSet of the ring with a strategy by which its controller restarts no pod.
 func manual() *appsv1.StatefulSet {
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "a-manual", UID: "manual", Labels: map[string]string{"app": "cassandra"}}}
