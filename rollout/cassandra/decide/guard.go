@@ -222,6 +222,10 @@ func (d *decider) turnBack() bool {
 	}
 	if n.pod != nil && !n.pod.Terminating && n.pod.Revision != r.Revision {
 		if !r.Cancelled {
+			if steers(r) && n.set.CurrentRevision == r.Revision {
+				// Not in the next pass: the pod may be lost by then, and nothing would tell what it had.
+				d.setRevision(n.set, n.pod.Revision, "the cure is cancelled")
+			}
 			d.permit().Restarting.Cancelled = true
 			d.seal(n, r)
 		}
