@@ -187,7 +187,7 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 	if err != nil {
 		return err
 	}
-	stranger := fmt.Errorf("--node %q: this pod belongs to no StatefulSet of CassandraRollout %s", node, r.Name)
+	stranger := fmt.Errorf("--node %q: this pod belongs to no StatefulSet of CassandraRollout %s. To list the nodes, run: kubectl weir status %s", node, r.Name, wording.RingReference(r))
 	switch sets = slices.DeleteFunc(sets, func(set ringSet) bool { return !set.has(node) }); {
 	case len(sets) == 0:
 		return stranger

@@ -24,6 +24,9 @@ func (d *decider) planIdle() {
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 	case !d.serveRequest() && d.waiting.Reason == "":
 		d.await(WaitNothing, "", "All nodes have the newest template.")
+		if d.in.Rollout.Spec.Paused {
+			d.waiting.Message += " The next release will wait, because spec.paused is true."
+		}
 	}
 }
 

@@ -313,3 +313,12 @@ func TestAbortWithoutSets(t *testing.T) {
 		t.Errorf("got %+v", after)
 	}
 }
+
+// TestIdlePause: a pause that somebody forgot is named before the next release runs into it.
+func TestIdlePause(t *testing.T) {
+	in := pair()
+	in.Rollout.Spec.Paused, in.Sets[0].UpdateRevision = true, "a"
+	if d := decide.Decide(in); d.Waiting.Reason != decide.WaitNothing || !strings.Contains(d.Waiting.Message, "spec.paused") {
+		t.Errorf("got %+v", d.Waiting)
+	}
+}

@@ -122,7 +122,8 @@ func (d *decider) abortedText() string {
 			break
 		}
 	}
-	return text + " Revert the template, push a fix, or run " + words.Command("retry", d.reference()) + "."
+	return fmt.Sprintf("%s Push a fix, restore the old template in Git or with %s, or run %s.", text,
+		words.Command("abort", d.reference()+" --revert"), words.Command("retry", d.reference()))
 }
 
 // countFailed gives the nodes of a datacenter whose newest template has failed, and still runs.
