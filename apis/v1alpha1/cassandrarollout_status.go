@@ -84,6 +84,20 @@ type CassandraRolloutStatus struct {
 	History []HistoryEntry `json:"history,omitempty"`
 }
 
+// StatefulSet returns the record of a StatefulSet, or nil.
+func (s *CassandraRolloutStatus) StatefulSet(datacenter, name string) *StatefulSetStatus {
+	for i := range s.Datacenters {
+		if dc := &s.Datacenters[i]; dc.Name == datacenter {
+			for j := range dc.StatefulSets {
+				if dc.StatefulSets[j].Name == name {
+					return &dc.StatefulSets[j]
+				}
+			}
+		}
+	}
+	return nil
+}
+
 // CassandraReleaseStatus is one attempt to bring a change to all nodes. Its stage is
 // Idle, Progressing, RollingBack or Aborted.
 type CassandraReleaseStatus struct {
@@ -166,6 +180,11 @@ type StatefulSetStatus struct {
 	// every pod.
 	// +optional
 	Partition *int32 `json:"partition,omitempty"`
+}
+
+// HasFailed reports whether the latest template failed or was aborted. It is false for nil.
+func (s *StatefulSetStatus) HasFailed() bool {
+	return s != nil && s.FailedRevision != "" && s.FailedRevision == s.Revision
 }
 
 // RestartPurpose says why Weir restarts a node.

@@ -89,7 +89,7 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 		if err := inHandsOf(r, sets[i].StatefulSet); err != nil && sets[i].api != nil {
 			return err
 		}
-		if hasFailed(r, sets[i]) {
+		if r.Status.StatefulSet(sets[i].datacenter, sets[i].Name).HasFailed() {
 			return fmt.Errorf("StatefulSet %s (%s) has a template that failed or was aborted, and a restart would release it again: nothing was changed. "+
 				"To restart one node as it is, add --node. To restore the old template, run: kubectl weir abort %s --revert", sets[i].Name, sets[i].datacenter, wording.RingReference(r))
 		}
@@ -119,15 +119,6 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 		return left
 	}
 	return s.say("Weir restarts the nodes one by one. To watch it, run: kubectl weir watch %s\n", wording.RingReference(r))
-}
-
-// hasFailed reports whether the newest template of a StatefulSet is one that Weir does not release.
-func hasFailed(r *v1alpha1.CassandraRollout, set ringSet) bool {
-	return slices.ContainsFunc(r.Status.Datacenters, func(dc v1alpha1.CassandraDatacenterStatus) bool {
-		return dc.Name == set.datacenter && slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool {
-			return k.Name == set.Name && k.FailedRevision != "" && k.FailedRevision == k.Revision
-		})
-	})
 }
 
 // inHandsOf makes sure that Weir restarts the nodes of a StatefulSet. Its controller knows only its

@@ -125,16 +125,7 @@ func (d *decider) find(datacenter, pod string) *node {
 
 // known is what was recorded of a set, nil for nothing. It may be changed after edit alone.
 func (d *decider) known(s *Set) *v1alpha1.StatefulSetStatus {
-	for i := range d.st.Datacenters {
-		if dc := &d.st.Datacenters[i]; dc.Name == s.Datacenter {
-			for j := range dc.StatefulSets {
-				if dc.StatefulSets[j].Name == s.Name {
-					return &dc.StatefulSets[j]
-				}
-			}
-		}
-	}
-	return nil
+	return d.st.StatefulSet(s.Datacenter, s.Name)
 }
 
 // allowed is the lowest partition that a set may have.
@@ -159,13 +150,12 @@ func (d *decider) count(datacenter string) (all, updated, old int) {
 		if n.set.Datacenter != datacenter {
 			continue
 		}
-		k := d.known(n.set)
 		switch {
 		case n.isNew():
 			updated++
 		case d.isOld(n):
 			old++
-		case k != nil && k.FailedRevision != "" && k.FailedRevision == k.Revision:
+		case d.known(n.set).HasFailed():
 			continue
 		}
 		all++

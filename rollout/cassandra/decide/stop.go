@@ -63,7 +63,7 @@ func (d *decider) nextBack() *node {
 	for i := range d.nodes {
 		n := &d.nodes[i]
 		k := d.known(n.set)
-		if n.set.Datacenter == d.st.Datacenter && n.pod != nil && !n.pod.Terminating && k != nil && k.FailedRevision != "" && k.FailedRevision == k.Revision &&
+		if n.set.Datacenter == d.st.Datacenter && n.pod != nil && !n.pod.Terminating && k.HasFailed() &&
 			n.pod.Revision != k.From && n.set.Observed && d.canGoBack(n) {
 			return n
 		}
