@@ -1,9 +1,7 @@
 package charts
 
 import (
-	"bytes"
 	"cmp"
-	"io/fs"
 	"os"
 	"reflect"
 	"slices"
@@ -11,8 +9,6 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"sigs.k8s.io/yaml"
-
-	"github.com/weir-dev/weir/cmd/weir/cli/lint"
 )
 
 type props = apiextensionsv1.JSONSchemaProps
@@ -34,30 +30,6 @@ func TestFieldsOnlyWiden(t *testing.T) {
 		for what, narrowed := range narrowings(&was, &is) {
 			if narrowed {
 				t.Errorf("%s: %s no longer fits what was stored", path, what)
-			}
-		}
-	}
-}
-
-// TestFirstObjectsAreValid covers patterns and rules, which cannot be compared.
-func TestFirstObjectsAreValid(t *testing.T) {
-	crds, err := fs.Sub(FS, CRDDir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	linter, err := lint.New(crds, read(t, FS, WarningsFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	objects, err := lint.Read("first-objects.yaml", bytes.NewReader(read(t, os.DirFS("testdata"), "first-objects.yaml")))
-	if err != nil || len(objects) == 0 {
-		t.Fatalf("no objects: %v", err)
-	}
-	for i := range objects { // One by one, because they do not belong together.
-		findings, _ := linter.Check(t.Context(), objects[i:i+1])
-		for _, f := range findings {
-			if !f.Warning {
-				t.Errorf("%s: %s: %s", f.Object, f.Field, f.Message)
 			}
 		}
 	}

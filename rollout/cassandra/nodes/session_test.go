@@ -7,17 +7,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/weir-dev/weir/rollout/region"
 )
-
-type dialFunc func(context.Context) (net.Conn, error)
-
-func (f dialFunc) DialContext(ctx context.Context, _, _ string) (net.Conn, error) { return f(ctx) }
 
 // TestDialEnds: neither dropped packets nor a peer that never finishes TLS hold up the next question.
 func TestDialEnds(t *testing.T) {
-	for name, dial := range map[string]dialFunc{
-		"Dropped":     func(ctx context.Context) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() },
-		"NoHandshake": func(context.Context) (net.Conn, error) { near, _ := net.Pipe(); return near, nil },
+	for name, dial := range map[string]region.DialFunc{
+		"Dropped":     func(ctx context.Context, _, _ string) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() },
+		"NoHandshake": func(context.Context, string, string) (net.Conn, error) { near, _ := net.Pipe(); return near, nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
