@@ -42,6 +42,9 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	switch {
 	case effect.Kind == decide.EffectSetWeight && effect.Raise:
 		err = o.provider.Raise(ctx, target, effect.Weight, seq(o.rollout), r.confirmRaise(basis, effect))
+		if err == nil {
+			r.raises.remember(o.rollout)
+		}
 	case effect.Kind == decide.EffectSetWeight:
 		err = o.provider.Lower(ctx, target, effect.Weight, seq(o.rollout))
 	case effect.Kind == decide.EffectRestoreRoute:

@@ -106,6 +106,7 @@ type Reconciler struct {
 	Now func() time.Time
 
 	owners round.Owners[*v1alpha1.Rollout]
+	raises raises
 }
 
 // Reconcile makes a pass over one Rollout, and further ones at once while

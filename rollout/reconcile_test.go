@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -295,6 +296,39 @@ func TestWeights(t *testing.T) {
 			}
 			if diff := cmp.Diff(tc.want, writes); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
+			}
+		})
+	}
+}
+
+// TestRaiseIsRemembered: the next pass learns of a raise that was written, and only of one
+// for the same Rollout.
+func TestRaiseIsRemembered(t *testing.T) {
+	cases := map[string]struct {
+		refusal error
+		nextUID types.UID
+		want    int64
+	}{
+		"Written":   {nextUID: "web-uid", want: 38},
+		"Refused":   {nextUID: "web-uid", refusal: errors.New("denied")},
+		"MadeAgain": {nextUID: "another"},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			s := newShell(t, newRollout(progressing, routed("web"), func(r *v1alpha1.Rollout) { r.Status.Record.ExposureSeq = 38 }))
+			s.routes = func(providers.Target, bool) (providers.Observation, error) { return providers.Observation{}, nil }
+			s.decisions = []decide.Decision{{Effects: []decide.Effect{{Kind: decide.EffectSetWeight, Weight: 2500, Raise: true}}}, {}}
+			s.fail["raise"] = tc.refusal
+			if _, err := s.reconcile(); !errors.Is(err, tc.refusal) {
+				t.Fatalf("the pass ends with %v, want %v", err, tc.refusal)
+			}
+			s.outdated = s.rollout()
+			s.outdated.UID = tc.nextUID
+			if _, err := s.reconcile(); err != nil {
+				t.Fatal(err)
+			}
+			if got := s.inputs[len(s.inputs)-1].RaisedFor; got != tc.want {
+				t.Errorf("the core is told of a raise for %d, want %d", got, tc.want)
 			}
 		})
 	}

@@ -6,7 +6,7 @@ type Record struct {
 	// with the current seq, and never overwrites an object that has a higher stamp.
 	// +optional
 	Seq int64 `json:"seq,omitempty"`
-	// exposureSeq is the seq at which the allowed exposure last changed.
+	// exposureSeq is the seq at which the allowed exposure last changed, or was found overwritten.
 	// +optional
 	ExposureSeq int64 `json:"exposureSeq,omitempty"`
 	// releaseSeq is the seq at which the release started.

@@ -219,3 +219,37 @@ func TestLeaveTaken(t *testing.T) {
 		}
 	}
 }
+
+// TestRewrites: what counts as a rewrite of the routes, in a step with a mirror.
+func TestRewrites(t *testing.T) {
+	cases := map[string]struct {
+		change func(*Input)
+		want   int32
+	}{
+		"Intact":            {func(*Input) {}, 0},
+		"WeightGone":        {func(in *Input) { in.Route.LowestWeight = 0 }, 1},
+		"MirrorGone":        {func(in *Input) { in.Route.Extras, in.Route.Whole = "", false }, 1},
+		"MirrorGoneFromOne": {func(in *Input) { in.Route.Whole = false }, 1},
+		"NotRaisedYet":      {func(in *Input) { in.Route.LowestWeight, in.RaisedFor = 0, 0 }, 0},
+		"RaisedForLastStep": {func(in *Input) { in.Route.LowestWeight = 0; in.RaisedFor-- }, 0},
+		"OnCaches":          {func(in *Input) { in.Route.LowestWeight, in.Fresh, in.Rollout.Status.Record.Lowerings = 0, false, 2 }, 0},
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			d := Decide(release(func(in *Input) {
+				st, step := &in.Rollout.Status, &in.Rollout.Spec.Steps[0]
+				step.Mirror = &v1alpha1.Mirror{Weight: 50}
+				st.Record.DesiredExtras, st.Release.VerifiedAt = step.ID(), nil
+				in.Route.Extras, in.Route.Whole, in.RaisedFor = step.ID(), true, st.Record.ExposureSeq
+				c.change(in)
+			}))
+			var got int32
+			if d.Status != nil {
+				got = d.Status.Record.Lowerings
+			}
+			if got != c.want {
+				t.Errorf("%d rewrites are recorded, want %d", got, c.want)
+			}
+		})
+	}
+}

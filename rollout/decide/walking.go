@@ -96,8 +96,15 @@ func (d *decider) followBypass() {
 // regain brings the exposure into force, after it was changed or lost. The clock of the step
 // stops until it is.
 func (d *decider) regain() {
+	rewritten := d.isRewritten()
+	if rewritten && !d.in.Fresh {
+		d.needLive = true // The cache may have the route from before the raise.
+		return
+	}
 	if d.st.Release.VerifiedAt != nil {
 		d.forgetClock()
+	}
+	if rewritten {
 		d.countRewrite()
 	}
 	d.ensureDeadline()
@@ -134,16 +141,23 @@ func (d *decider) exposedSeconds() int64 {
 	return int64(d.in.Now.Sub(r.VerifiedAt.Time).Seconds())
 }
 
+// isRewritten reports whether the routes had the allowed exposure, and lack some of it now. They
+// need not have been verified: a tool may be faster than the data plane every time.
+func (d *decider) isRewritten() bool {
+	r := d.in.Route
+	weight, extras := d.allowed()
+	had := d.st.Release.VerifiedAt != nil || d.in.RaisedFor == d.st.Record.ExposureSeq
+	return had && r != nil && (r.LowestWeight < weight || extras != "" && !r.Whole)
+}
+
 // countRewrite counts an exposure that somebody else took away by writing the
 // route. The third time fails the release, rather than to fight for ever.
 func (d *decider) countRewrite() {
 	r := d.in.Route
-	if weight, extras := d.allowed(); r == nil || r.LowestWeight >= weight && r.Extras == extras {
-		return
-	}
 	writer, routes := cmp.Or(r.ForeignWriter, "another writer"), cmp.Or(strings.Join(r.Routes, " and "), "the route")
 	st := d.edit()
 	st.Record.Lowerings++
+	st.Record.ExposureSeq = st.Record.Seq // So that it counts once, however long the next raise takes.
 	if st.Record.Lowerings < maxLowerings {
 		d.event(EventWarning, "RouteRewritten", "RestoreExposure", fmt.Sprintf(
 			"%s has rewritten the split of %s, so the step restarts", writer, routes))

@@ -74,7 +74,7 @@ func (w *World) checkFailure(p *process, old *v1alpha1.RolloutStatus) {
 		return
 	}
 	lost := old.Record.Lowerings >= 2
-	if lost && (l.faltered || l.rewritten) {
+	if lost && (l.faltered || l.rewrites >= 3) {
 		return
 	}
 	spec := &w.rollout.live().Spec

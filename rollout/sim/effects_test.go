@@ -67,6 +67,9 @@ func (p *process) Write() bool {
 			return true
 		}
 		p.route = 0
+		if ro := w.rollout.at(p.rv); e.Raise {
+			p.raisedFor, p.raisedUID = ro.Status.Record.ExposureSeq, ro.UID
+		}
 	}
 	p.effect++
 	return true

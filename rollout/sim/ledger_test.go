@@ -66,7 +66,9 @@ type ledger struct {
 	// blessed are the templates that may run at full size.
 	blessed [maxTemplates + 1]bool
 	// What users and others did, that excuses some states.
-	bypassed, stripped, rewritten, vandalised, recreated, wasZero, inFlight bool
+	bypassed, stripped, vandalised, recreated, wasZero, inFlight bool
+	// rewrites counts how often a tool took exposure from the routes in this release.
+	rewrites int
 	// scaledInRoll and changedInRoll say that somebody scaled the workload, or changed its
 	// template or paused it, after it was handed the canary and before it ran that alone.
 	scaledInRoll, changedInRoll bool
@@ -293,7 +295,8 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	}
 	l.changesAtStart = w.target.at(p.View[kindTarget]).changes
 	l.verdicts = l.verdicts[:0]
-	l.served, l.firstWrite, l.inFlight, l.rewritten, l.vandalised, l.sawCrash, l.faltered, l.two = false, false, false, false, false, false, false, false
+	l.served, l.firstWrite, l.inFlight, l.vandalised, l.sawCrash, l.faltered, l.two = false, false, false, false, false, false, false
+	l.rewrites = 0
 	l.opened, l.podsUp, l.turnedBack, l.testFailed = false, false, false, false
 	l.exposedSince = time.Time{}
 	l.wasZero = w.target.live().replicas == 0

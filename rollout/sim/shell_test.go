@@ -40,6 +40,9 @@ type process struct {
 	decidedOn  *basis
 	acted      bool
 	recordedAt time.Time
+	// raisedFor is the exposureSeq of the last raise, and raisedUID its Rollout.
+	raisedFor int64
+	raisedUID types.UID
 
 	verdict  gate.Verdict
 	looked   bool
@@ -228,6 +231,9 @@ func (p *process) observe(fresh bool) decide.Input {
 		Now: p.Clock(), Term: p.Term, Fresh: fresh,
 		Rollout: &ro.Rollout, Provider: w.provider(),
 		Approvals: *w.approvals.at(p.View[kindApprovals]),
+	}
+	if ro.UID == p.raisedUID {
+		in.RaisedFor = p.raisedFor
 	}
 	names := namer{status: &ro.Status, all: all, uid: t.uid}
 	if t.uid != 0 {

@@ -235,7 +235,7 @@ func (w *World) applyRoutes(replace bool) {
 	if !w.routed() {
 		return
 	}
-	rs := w.routes.next()
+	rs, rewritten := w.routes.next(), false
 	for i := range rs.n {
 		r := &rs.list[i]
 		r.generation++
@@ -244,10 +244,10 @@ func (w *World) applyRoutes(replace bool) {
 		case !r.split:
 		case !w.cfg.SplitPolicy:
 			r.split, r.weight, r.extras, r.session, r.foreign = false, 0, "", 0, true
-			w.ledger.rewritten = true
+			rewritten = true
 		case r.extras != "" && w.chance(1, 2): // The policy leaves them out where the rules in Git have changed.
 			r.extras, r.foreign = "", true
-			w.ledger.rewritten = true
+			rewritten = true
 		}
 		if r.session > 0 && w.chance(1, 2) {
 			r.session = 0
@@ -255,6 +255,9 @@ func (w *World) applyRoutes(replace bool) {
 		if replace && !w.cfg.SplitPolicy {
 			r.stamp = 0
 		}
+	}
+	if rewritten {
+		w.ledger.rewrites++
 	}
 	w.touched = true
 	w.log("gitops: applies the routes")

@@ -1492,7 +1492,7 @@ spec:
                     type: integer
                   exposureSeq:
                     description: exposureSeq is the seq at which the allowed exposure
-                      last changed.
+                      last changed, or was found overwritten.
                     format: int64
                     type: integer
                   jobs:

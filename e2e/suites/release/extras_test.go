@@ -1,6 +1,7 @@
 package release
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -146,7 +147,10 @@ func TestExtrasUnderGitOps(t *testing.T) {
 			}))
 			s.release("v2", nil)
 			if withoutMutatingPolicies {
-				s.await("the rollback", stage.RolledBack(1))
+				r := s.await("the rollback", stage.RolledBack(1))
+				if got, want := r.Status.Release.Message, "HTTPRoute/shop was rewritten 3 times"; !strings.Contains(got, want) {
+					t.Errorf("the rollback says %q, without %q", got, want)
+				}
 				return
 			}
 			if extras.Mirror == nil {
