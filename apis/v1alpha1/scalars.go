@@ -34,6 +34,9 @@ func (d Duration) Parse() (time.Duration, error) {
 // parses, so a value that does not can only come from before a downgrade; it
 // counts as def.
 func (d Duration) Or(def time.Duration) time.Duration {
+	if d == "" {
+		return def // The usual case, for which Parse would write an error.
+	}
 	v, err := d.Parse()
 	if err != nil {
 		return def

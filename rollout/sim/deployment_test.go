@@ -17,6 +17,8 @@ type deploymentController struct {
 	retry bool
 	// seen are the versions of its last pass.
 	seenTarget, seenSets version
+	// pass is used again each time: allocating it would slow the simulation.
+	pass dcPass
 }
 
 // pending says whether it has anything to look at.
@@ -36,21 +38,22 @@ type dcPass struct {
 // syncDeployment is one pass over the Deployment.
 func (w *World) syncDeployment() {
 	w.dc.seenTarget, w.dc.seenSets, w.dc.retry = w.dc.target, w.dc.sets, false
-	p := dcPass{w: w, d: *w.target.at(w.dc.target)}
+	p := &w.dc.pass
+	p.w, p.d, p.n, p.fail = w, *w.target.at(w.dc.target), 0, false
 	if p.d.uid == 0 || w.target.live().uid != p.d.uid {
 		return
 	}
 	cached := w.sets.at(w.dc.sets)
 	for i := range cached.n {
-		s := cached.list[i]
+		s := &p.all[p.n]
+		*s = cached.list[i]
 		if !s.labelled || s.owner != decide.OwnerTarget && s.owner != decide.OwnerWeir || s.ownerUID != p.d.uid {
 			continue
 		}
-		if s.owner != decide.OwnerTarget && !p.write(&s, "adopts", func(s *set) { s.owner = decide.OwnerTarget }) {
+		if s.owner != decide.OwnerTarget && !p.write(s, "adopts", func(s *set) { s.owner = decide.OwnerTarget }) {
 			w.dc.retry = true
 			return
 		}
-		p.all[p.n] = s
 		p.n++
 	}
 	p.sync()

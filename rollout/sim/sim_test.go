@@ -28,7 +28,7 @@ func number(t testing.TB, name string, def uint64) uint64 {
 func TestSchedules(t *testing.T) {
 	n := number(t, "WEIR_SIM_SCHEDULES", 50000)
 	first := number(t, "WEIR_SIM_SEED", 1)
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	defer debug.SetGCPercent(debug.SetGCPercent(1000))
 	total := search(first, n, None)
 	if len(total.Violations) > 0 {
 		skip := faults.Shrink(events, func(skip map[int]bool) []string { return run(total.Seed, None, skip, false).Violations })
