@@ -55,7 +55,7 @@ $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any o
 # lanes run side by side unless LANES is 1. Cassandra comes last: starting JVMs leave room for nothing.
 LANES     ?= 2
 SUITES    := $(GO_SUITES) $(foreach w,$(WITH),$($(w).suites))
-busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release suite-ingress mesh-suite-%,$(SUITES))
+busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio,$(SUITES))
 last.lane := $(filter suite-cassandra,$(SUITES))
 calm.lane := $(filter-out $(busy.lane) $(last.lane),$(SUITES))
 
