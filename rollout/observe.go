@@ -51,7 +51,7 @@ type observation struct {
 func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, live bool) (*observation, error) {
 	o := &observation{rollout: rollout}
 	o.input = decide.Input{
-		Term: r.Term, Fresh: live, Rollout: rollout, Provider: rollout.Spec.Provider(), RaisedFor: r.raises.last(rollout),
+		Term: r.Term, Fresh: live, Rollout: rollout, Provider: rollout.Spec.Provider(), RaisedExposureSeq: r.raises.last(rollout),
 	}
 	reads, readCtx := errgroup.WithContext(ctx)
 	reads.Go(func() error { return r.observeTraffic(readCtx, o, live) })

@@ -327,7 +327,7 @@ func TestRaiseIsRemembered(t *testing.T) {
 			if _, err := s.reconcile(); err != nil {
 				t.Fatal(err)
 			}
-			if got := s.inputs[len(s.inputs)-1].RaisedFor; got != tc.want {
+			if got := s.inputs[len(s.inputs)-1].RaisedExposureSeq; got != tc.want {
 				t.Errorf("the core is told of a raise for %d, want %d", got, tc.want)
 			}
 		})

@@ -31,6 +31,7 @@
 //	walking.go      the steps, and the way to all pods: Progressing, Promoting
 //	  prepare.go    what has to be there before a canary has pods
 //	  exposure.go   its pods and its weight, and whether they are in force
+//	  rewrites.go   what happens when a tool takes the weight away
 //	  switching.go  the weight of a Service without a route
 //	adopting.go     its pods become the workload's own
 //	rollingback.go  its traffic and its pods go; what failed stays held

@@ -229,10 +229,14 @@ func TestRewrites(t *testing.T) {
 		"Intact":            {func(*Input) {}, 0},
 		"WeightGone":        {func(in *Input) { in.Route.LowestWeight = 0 }, 1},
 		"MirrorGone":        {func(in *Input) { in.Route.Extras, in.Route.Whole = "", false }, 1},
-		"MirrorGoneFromOne": {func(in *Input) { in.Route.Whole = false }, 1},
-		"NotRaisedYet":      {func(in *Input) { in.Route.LowestWeight, in.RaisedFor = 0, 0 }, 0},
-		"RaisedForLastStep": {func(in *Input) { in.Route.LowestWeight = 0; in.RaisedFor-- }, 0},
-		"OnCaches":          {func(in *Input) { in.Route.LowestWeight, in.Fresh, in.Rollout.Status.Record.Lowerings = 0, false, 2 }, 0},
+		"MirrorGoneFromOne": {func(in *Input) { in.Route.Whole, in.Route.ForeignWriter = false, "flux" }, 1},
+		"RuleEdited":        {func(in *Input) { in.Route.Whole = false }, 0},
+		"SameSync": {func(in *Input) {
+			in.Route.LowestWeight, in.Rollout.Status.Release.Deadline = 0, micro(now.Add(defaultProgressDeadline-time.Second))
+		}, 0},
+		"NotRaisedYet":              {func(in *Input) { in.Route.LowestWeight, in.RaisedExposureSeq = 0, 0 }, 0},
+		"RaisedExposureSeqLastStep": {func(in *Input) { in.Route.LowestWeight = 0; in.RaisedExposureSeq-- }, 0},
+		"OnCaches":                  {func(in *Input) { in.Route.LowestWeight, in.Fresh, in.Rollout.Status.Record.Lowerings = 0, false, 2 }, 0},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -240,7 +244,7 @@ func TestRewrites(t *testing.T) {
 				st, step := &in.Rollout.Status, &in.Rollout.Spec.Steps[0]
 				step.Mirror = &v1alpha1.Mirror{Weight: 50}
 				st.Record.DesiredExtras, st.Release.VerifiedAt = step.ID(), nil
-				in.Route.Extras, in.Route.Whole, in.RaisedFor = step.ID(), true, st.Record.ExposureSeq
+				in.Route.Extras, in.Route.Whole, in.RaisedExposureSeq = step.ID(), true, st.Record.ExposureSeq
 				c.change(in)
 			}))
 			var got int32

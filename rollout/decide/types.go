@@ -34,9 +34,9 @@ type Input struct {
 	// routes. While a release or its remains are there, it covers the routes of
 	// status.traffic as well as those of the spec.
 	Route *Route
-	// RaisedFor is the record's exposureSeq for which this process last raised all routes, or 0.
-	// A route that somebody replaces keeps no trace of that.
-	RaisedFor int64
+	// RaisedExposureSeq is the record's exposureSeq for which this process last raised all routes,
+	// or 0. The routes cannot tell: a tool that replaces one removes the stamp with the split.
+	RaisedExposureSeq int64
 	// Backends are the user's Services that select the workload's pods and, with routes,
 	// the canary's twin of each, whether it exists or not, sorted by name, user's first.
 	Backends []Backend

@@ -3,7 +3,6 @@ package decide
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -139,33 +138,6 @@ func (d *decider) exposedSeconds() int64 {
 		return 0
 	}
 	return int64(d.in.Now.Sub(r.VerifiedAt.Time).Seconds())
-}
-
-// isRewritten reports whether the routes had the allowed exposure, and lack some of it now. They
-// need not have been verified: a tool may be faster than the data plane every time.
-func (d *decider) isRewritten() bool {
-	r := d.in.Route
-	weight, extras := d.allowed()
-	had := d.st.Release.VerifiedAt != nil || d.in.RaisedFor == d.st.Record.ExposureSeq
-	return had && r != nil && (r.LowestWeight < weight || extras != "" && !r.Whole)
-}
-
-// countRewrite counts an exposure that somebody else took away by writing the
-// route. The third time fails the release, rather than to fight for ever.
-func (d *decider) countRewrite() {
-	r := d.in.Route
-	writer, routes := cmp.Or(r.ForeignWriter, "another writer"), cmp.Or(strings.Join(r.Routes, " and "), "the route")
-	st := d.edit()
-	st.Record.Lowerings++
-	st.Record.ExposureSeq = st.Record.Seq // So that it counts once, however long the next raise takes.
-	if st.Record.Lowerings < maxLowerings {
-		d.event(EventWarning, "RouteRewritten", "RestoreExposure", fmt.Sprintf(
-			"%s has rewritten the split of %s, so the step restarts", writer, routes))
-		return
-	}
-	d.rollBack(ending{cause: v1alpha1.CauseFailed, message: fmt.Sprintf(
-		"the split of %s was rewritten %d times, the last time by %s: configure that tool to ignore weights and rules named weir-*",
-		routes, maxLowerings, writer)})
 }
 
 // ensureDeadline sees that the deadline runs while the release waits for pods or

@@ -68,7 +68,7 @@ func (p *process) Write() bool {
 		}
 		p.route = 0
 		if ro := w.rollout.at(p.rv); e.Raise {
-			p.raisedFor, p.raisedUID = ro.Status.Record.ExposureSeq, ro.UID
+			p.raisedSeq, p.raisedUID = ro.Status.Record.ExposureSeq, ro.UID
 		}
 	}
 	p.effect++

@@ -40,8 +40,8 @@ type process struct {
 	decidedOn  *basis
 	acted      bool
 	recordedAt time.Time
-	// raisedFor is the exposureSeq of the last raise, and raisedUID its Rollout.
-	raisedFor int64
+	// raisedSeq is the exposureSeq of the last raise, and raisedUID its Rollout.
+	raisedSeq int64
 	raisedUID types.UID
 
 	verdict  gate.Verdict
@@ -233,7 +233,7 @@ func (p *process) observe(fresh bool) decide.Input {
 		Approvals: *w.approvals.at(p.View[kindApprovals]),
 	}
 	if ro.UID == p.raisedUID {
-		in.RaisedFor = p.raisedFor
+		in.RaisedExposureSeq = p.raisedSeq
 	}
 	names := namer{status: &ro.Status, all: all, uid: t.uid}
 	if t.uid != 0 {
