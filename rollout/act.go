@@ -13,6 +13,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/round"
+	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
@@ -24,6 +26,9 @@ func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.E
 		o.done = o.done || workload.Handles(effect.Kind)
 		r.Telemetry.Effect(string(effect.Kind), err)
 		if err != nil {
+			if !round.IsRace(err) { // The status shows only what the effect would have brought about.
+				r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", string(effect.Kind), "%s", words.Clip(err.Error(), decide.MaxNote))
+			}
 			return err
 		}
 		log.FromContext(ctx).Info("Performed", "effect", effect.Kind, "name", effect.Name, "revision", effect.Revision,

@@ -123,11 +123,13 @@ func TestPass(t *testing.T) {
 				append([]string{"decide live"}, watching...)...),
 		},
 		"EffectError": {
-			reason:    "an error of another kind is left to the queue's back-off",
+			reason:    "an error of another kind is told, and left to the queue's back-off",
 			setUp:     func(s *shell) { s.fail["SealCanary"] = errors.New("no answer") },
 			decisions: []decide.Decision{{Effects: act.Effects}},
-			want:      append([]string{"decide on caches", "SealCanary web-w1 at seq 40"}, watching...),
-			err:       "cannot perform SealCanary web-w1: no answer",
+			want: append([]string{
+				"decide on caches", "SealCanary web-w1 at seq 40", "event Warning WriteFailed SealCanary: cannot perform SealCanary web-w1: no answer",
+			}, watching...),
+			err: "cannot perform SealCanary web-w1: no answer",
 		},
 		"ReadError": {
 			reason:    "what cannot be read is not what is not there: no decision rests on it",
@@ -290,7 +292,7 @@ func TestWeights(t *testing.T) {
 			_, _ = s.reconcile() // The log tells.
 			var writes []string
 			for _, line := range s.log {
-				if !strings.HasPrefix(line, "decide") && !strings.HasPrefix(line, "watch") && !strings.HasPrefix(line, "look") {
+				if !strings.HasPrefix(line, "decide") && !strings.HasPrefix(line, "watch") && !strings.HasPrefix(line, "look") && !strings.HasPrefix(line, "event") {
 					writes = append(writes, line)
 				}
 			}

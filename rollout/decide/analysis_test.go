@@ -329,7 +329,7 @@ func TestWholeMessage(t *testing.T) {
 			t.Errorf("the message of %s is cut: %d characters", where, len(text))
 		}
 	}
-	if n := len(d.Events[0].Message); n > maxNote {
+	if n := len(d.Events[0].Message); n > MaxNote {
 		t.Errorf("the event has %d characters, and would be refused", n)
 	}
 	in := release(rollingBack(0, func(in *Input) { in.Rollout.Status.Release.Message = "errors 8/742. Both canary pods." }))

@@ -30,16 +30,16 @@ const (
 func Repeat(ctx context.Context, pass func(again bool) error) error {
 	for attempt := 1; ; attempt++ {
 		err := pass(attempt > 1)
-		if !movedOn(err) || attempt == MaxAttempts {
+		if !IsRace(err) || attempt == MaxAttempts {
 			return err
 		}
 		log.FromContext(ctx).V(1).Info("Somebody else wrote first, reading again", "cause", err.Error())
 	}
 }
 
-// movedOn says whether an error means that the world moved on since it was read, so that
+// IsRace reports whether an error means that the world moved on since it was read, so that
 // reading and deciding again is the answer.
-func movedOn(err error) bool {
+func IsRace(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) ||
 		errors.Is(err, fence.ErrPrecondition) || errors.Is(err, fence.ErrFenced)
 }

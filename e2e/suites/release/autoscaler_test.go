@@ -11,11 +11,9 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
-	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
@@ -156,7 +154,7 @@ func TestAutoscalerCountsCanary(t *testing.T) {
 			if got := len(s.pods(r.Status.Stable.Revision)); got != tc.grown {
 				t.Errorf("the new version has %d pods after the promotion, not %d", got, tc.grown)
 			}
-			if warnings := s.warnings(); len(warnings) > 0 {
+			if warnings := s.notes("LessSafe"); len(warnings) > 0 {
 				t.Errorf("the release warned, and nothing came of it: %q", warnings)
 			}
 		})
@@ -193,20 +191,7 @@ func (s *scene) keepsSize() {
 func (s *scene) warned(want string) {
 	s.t.Helper()
 	harness.Eventually(s.t, timeout, "a warning", func(context.Context) error {
-		got := s.warnings()
+		got := s.notes("LessSafe")
 		return errorUnless(slices.Contains(got, want), "want %q, got %q", want, got)
 	})
-}
-
-// warnings of what made releases less safe than they looked.
-func (s *scene) warnings() (notes []string) {
-	s.t.Helper()
-	var events eventsv1.EventList
-	must(s.t, s.Admin.List(s.t.Context(), &events, client.InNamespace(s.Namespace)))
-	for i := range events.Items {
-		if e := &events.Items[i]; e.Reason == "LessSafe" {
-			notes = append(notes, e.Note)
-		}
-	}
-	return notes
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -39,4 +40,17 @@ func errorUnless(ok bool, text string, args ...any) error {
 // errorOf joins what was seen and why it could not be.
 func errorOf(seen string, err error) error {
 	return errors.Join(errors.New(seen), err)
+}
+
+// notes are the texts of the shop's events with a reason.
+func (s *scene) notes(reason string) (notes []string) {
+	s.t.Helper()
+	var events eventsv1.EventList
+	must(s.t, s.Admin.List(s.t.Context(), &events, client.InNamespace(s.Namespace)))
+	for i := range events.Items {
+		if e := &events.Items[i]; e.Reason == reason {
+			notes = append(notes, e.Note)
+		}
+	}
+	return notes
 }

@@ -1,11 +1,15 @@
 package release
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -168,4 +172,45 @@ func (s *scene) shares(loads map[string]*stage.Load, version string, weight floa
 			s.t.Errorf("through %s %.3f of %d requests met %s, not %.3f to %.3f", name, share, of, version, low, high)
 		}
 	}
+}
+
+// freeze denies every change of a route in the namespace frozen.
+const freeze = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: freeze}
+spec:
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: frozen}}
+    resourceRules:
+    - {apiGroups: [gateway.networking.k8s.io], apiVersions: ["*"], operations: [UPDATE], resources: [httproutes]}
+  validations:
+  - {expression: "false", message: routes are frozen}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: freeze}
+spec: {policyName: freeze, validationActions: [Deny]}
+`
+
+// TestRefusedWrite: an event quotes the policy that keeps Weir from a route, and the
+// release goes on when the policy is gone.
+func TestRefusedWrite(t *testing.T) {
+	t.Parallel()
+	s := open(t, "frozen", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
+	must(t, s.apply(t.Context(), "apply", freeze))
+	harness.Eventually(t, timeout, "the freeze", func(ctx context.Context) error {
+		route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}
+		err := s.Admin.Patch(ctx, route, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
+		return errorUnless(apierrors.IsInvalid(err), "a write ends with %v", err)
+	})
+	s.release("v2", nil)
+	harness.Eventually(t, timeout, "the event", func(context.Context) error {
+		notes := strings.Join(s.notes("WriteFailed"), "\n")
+		return errorUnless(strings.Contains(notes, "routes are frozen"), "the events say %q", notes)
+	})
+	_, _, err := s.Kubectl(t.Context(), harness.Admin, freeze, "delete", "-f", "-")
+	must(t, err)
+	s.await("the step", stage.AtStep(0))
+	s.noneFailed()
 }
