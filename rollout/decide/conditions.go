@@ -46,14 +46,17 @@ func (d *decider) assess() conditions {
 	c.reason, c.message = v1alpha1.ReasonReleasing, "Waiting for "+d.waiting.Message
 	switch d.waiting.Reason {
 	case WaitNothing:
-		c.message = "The workload is being labelled, so that its new templates are held"
-		if d.in.Target.Label == d.in.Rollout.Name {
-			// Stable is said only at rest: whoever waits for it may then rely on the hold, and finds
-			// nothing of the last release left.
+		// Stable is said only at rest: whoever waits for it may then rely on the hold, and finds
+		// nothing of the last release left.
+		switch t := &d.in.Target; {
+		case t.Label != d.in.Rollout.Name:
+			c.message = "The workload is being labelled, so that its new templates are held"
+		case t.Hold == v1alpha1.HoldPaused && !t.Paused:
+			c.message = "The workload is being paused, so that its new templates are held"
+		case d.st.Stable.FailedBefore:
+			c.ready, c.reason, c.message = metav1.ConditionFalse, v1alpha1.ReasonKnownBad, d.knownBadText()
+		default:
 			c.reason, c.message = v1alpha1.ReasonStable, "Revision "+d.st.Stable.Revision+" is stable"
-			if d.st.Stable.FailedBefore {
-				c.ready, c.reason, c.message = metav1.ConditionFalse, v1alpha1.ReasonKnownBad, d.knownBadText()
-			}
 		}
 	case WaitHoldBypassed:
 		c.message = "The hold was bypassed: the workload is rolling out its template without Weir"
