@@ -46,6 +46,9 @@ func (d *decider) assess() conditions {
 	c.reason, c.message = v1alpha1.ReasonReleasing, "Waiting for "+d.waiting.Message
 	switch d.waiting.Reason {
 	case WaitNothing:
+		if d.st.Stable.FailedBefore {
+			c.ready = metav1.ConditionFalse
+		}
 		// Stable is said only at rest: whoever waits for it may then rely on the hold, and finds
 		// nothing of the last release left.
 		switch t := &d.in.Target; {
@@ -54,7 +57,7 @@ func (d *decider) assess() conditions {
 		case t.Hold == v1alpha1.HoldPaused && !t.Paused:
 			c.message = "The workload is being paused, so that its new templates are held"
 		case d.st.Stable.FailedBefore:
-			c.ready, c.reason, c.message = metav1.ConditionFalse, v1alpha1.ReasonKnownBad, d.knownBadText()
+			c.reason, c.message = v1alpha1.ReasonKnownBad, d.knownBadText()
 		default:
 			c.reason, c.message = v1alpha1.ReasonStable, "Revision "+d.st.Stable.Revision+" is stable"
 		}
