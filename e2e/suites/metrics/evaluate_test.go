@@ -48,14 +48,18 @@ func evidence(t *testing.T, log *load.Log, start time.Time) time.Time {
 func TestBadVersionFails(t *testing.T) {
 	// With random errors, the evidence can be enough between two scrapes and fade before the next.
 	address := runPod(t, "bad", map[string]string{"ERROR_RATE": "0.05", "EVEN": "true"})
+	// Requests before the first scrape would all fall into one window, which counts only so much.
+	watch(t, newEvaluator(t), request([]string{"bad"}, errorRate("1%")), "the first scrape",
+		func(v metrics.Verdict) bool { return v.Reason == evaluate.ReasonNoRequests })
 	r := request([]string{"bad"}, errorRate("1%"))
 	log := startLoad(t, "bad", "http://"+address+":8080/", 50)
 	verdict, found := watch(t, newEvaluator(t), r, "a failure", is(v1alpha1.VerdictFail))
 
-	must(t, log.WaitCovered(t.Context(), found))
+	// Scrapes cut the requests into other windows than the clients do, so either may be first.
+	must(t, log.WaitCovered(t.Context(), found.Add(3*scrape)))
 	enough := evidence(t, log, r.Start)
 	t.Logf("evidence %s after the exposure, failure %s later: %s", enough.Sub(r.Start), found.Sub(enough), verdict.Message)
-	if late := found.Sub(enough); late > 3*scrape {
+	if late := found.Sub(enough); late.Abs() > 3*scrape {
 		t.Errorf("found %s after the evidence was there, want at most three scrapes, %s", late, 3*scrape)
 	}
 	if verdict.Reason != evaluate.ReasonLimitExceeded || !strings.Contains(verdict.Message, "limit 1%") {
