@@ -27,7 +27,7 @@ func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.E
 		r.Telemetry.Effect(string(effect.Kind), err)
 		if err != nil {
 			if !round.IsRace(err) { // The status shows only what the effect would have brought about.
-				r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", string(effect.Kind), "%s", words.Clip(err.Error(), decide.MaxNote))
+				r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", string(effect.Kind), "%s", words.Clip(err.Error(), words.MaxNote))
 			}
 			return err
 		}

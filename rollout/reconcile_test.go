@@ -266,7 +266,9 @@ func TestWeights(t *testing.T) {
 			reason: "a check that fails leaves the route alone",
 			effect: decide.Effect{Kind: decide.EffectSetWeight, Weight: 2500, Raise: true},
 			setUp:  func(s *shell) { s.fail["check"] = errors.New("no answer") },
-			want:   []string{"check pods and Services", "check the record and the template"},
+			want: []string{
+				"check pods and Services", "check the record and the template", "event Warning WriteFailed SetWeight: cannot perform SetWeight: no answer",
+			},
 		},
 		"NoPods": {
 			reason: "so does a canary without the pods for it",
@@ -292,7 +294,7 @@ func TestWeights(t *testing.T) {
 			_, _ = s.reconcile() // The log tells.
 			var writes []string
 			for _, line := range s.log {
-				if !strings.HasPrefix(line, "decide") && !strings.HasPrefix(line, "watch") && !strings.HasPrefix(line, "look") && !strings.HasPrefix(line, "event") {
+				if !strings.HasPrefix(line, "decide") && !strings.HasPrefix(line, "watch") && !strings.HasPrefix(line, "look") {
 					writes = append(writes, line)
 				}
 			}

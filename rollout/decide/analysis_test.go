@@ -11,6 +11,7 @@ import (
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // analysed is a release whose step waits for its analysis alone, verified some time ago.
@@ -329,7 +330,7 @@ func TestWholeMessage(t *testing.T) {
 			t.Errorf("the message of %s is cut: %d characters", where, len(text))
 		}
 	}
-	if n := len(d.Events[0].Message); n > MaxNote {
+	if n := len(d.Events[0].Message); n > words.MaxNote {
 		t.Errorf("the event has %d characters, and would be refused", n)
 	}
 	in := release(rollingBack(0, func(in *Input) { in.Rollout.Status.Release.Message = "errors 8/742. Both canary pods." }))

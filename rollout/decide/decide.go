@@ -417,12 +417,9 @@ func (d *decider) wake(t time.Time) {
 	}
 }
 
-// MaxNote is how long the API server lets an event be.
-const MaxNote = 1024
-
 // event adds an event, which is sent only if the pass also records something.
 func (d *decider) event(kind EventType, reason, action, message string) {
-	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(message, MaxNote)})
+	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(message, words.MaxNote)})
 }
 
 // tellWorkload adds an event about the workload, for those who do not know of a Rollout.

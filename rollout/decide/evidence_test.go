@@ -234,9 +234,9 @@ func TestRewrites(t *testing.T) {
 		"SameSync": {func(in *Input) {
 			in.Route.LowestWeight, in.Rollout.Status.Release.Deadline = 0, micro(now.Add(defaultProgressDeadline-time.Second))
 		}, 0},
-		"NotRaisedYet":              {func(in *Input) { in.Route.LowestWeight, in.RaisedExposureSeq = 0, 0 }, 0},
-		"RaisedExposureSeqLastStep": {func(in *Input) { in.Route.LowestWeight = 0; in.RaisedExposureSeq-- }, 0},
-		"OnCaches":                  {func(in *Input) { in.Route.LowestWeight, in.Fresh, in.Rollout.Status.Record.Lowerings = 0, false, 2 }, 0},
+		"NotRaisedYet":      {func(in *Input) { in.Route.LowestWeight, in.RaisedExposureSeq = 0, 0 }, 0},
+		"RaisedForLastStep": {func(in *Input) { in.Route.LowestWeight = 0; in.RaisedExposureSeq-- }, 0},
+		"OnCaches":          {func(in *Input) { in.Route.LowestWeight, in.Fresh, in.Rollout.Status.Record.Lowerings = 0, false, 2 }, 0},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -293,7 +293,7 @@ func (d *decider) knownBadText() string {
 	why := ""
 	for i := range d.st.History {
 		if h := &d.st.History[i]; h.Revision == d.st.Release.FailedRevision {
-			why = fmt.Sprintf(" (release %d: %s)", h.Number, words.Clip(h.Message, MaxNote/2))
+			why = fmt.Sprintf(" (release %d: %s)", h.Number, words.Clip(h.Message, words.MaxNote/2))
 			break
 		}
 	}

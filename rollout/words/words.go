@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// MaxNote is how long the API server lets an event be.
+const MaxNote = 1024
+
 // Clip shortens a text to what its field may hold, in whole characters.
 func Clip(s string, n int) string {
 	if len(s) <= n {

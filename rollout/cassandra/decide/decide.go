@@ -211,12 +211,9 @@ func (d *decider) wake(t time.Time) {
 	}
 }
 
-// maxNote is how long the API server lets an event be.
-const maxNote = 1024
-
 // event adds an event, which is sent only if the pass also records something.
 func (d *decider) event(kind EventType, reason, action, message string) {
-	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(message, maxNote)})
+	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(message, words.MaxNote)})
 }
 
 // reference is the CassandraRollout as commands take it.
