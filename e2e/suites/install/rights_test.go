@@ -13,6 +13,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -276,14 +277,20 @@ func strangerStory(t *testing.T, s *stage.Shop) {
 	must(t, err)
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stranger, Labels: stage.Labels()}, Spec: d.Spec.Template.Spec}
 	must(t, s.Admin.Create(t.Context(), pod))
+	// Weir finds strangers in the EndpointSlices, and between releases it does not watch those.
 	harness.Eventually(t, patience, "the stranger to serve", func(ctx context.Context) error {
-		if err := s.Admin.Get(ctx, client.ObjectKeyFromObject(pod), pod); err != nil {
+		var list discoveryv1.EndpointSliceList
+		if err := s.Admin.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
 			return err
 		}
-		if len(pod.Status.ContainerStatuses) == 0 || !pod.Status.ContainerStatuses[0].Ready {
-			return fmt.Errorf("it is %s", pod.Status.Phase)
+		for i := range list.Items {
+			for _, e := range list.Items[i].Endpoints {
+				if e.TargetRef != nil && e.TargetRef.Name == stranger && ptr.Deref(e.Conditions.Ready, false) {
+					return nil
+				}
+			}
 		}
-		return nil
+		return errors.New("no EndpointSlice lists it as ready")
 	})
 	route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}
 	must(t, harness.Edit(t.Context(), s.Admin, route, func(r *gatewayv1.HTTPRoute) {
