@@ -3,6 +3,7 @@ package cassandra
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -130,10 +131,14 @@ func TestSlowStart(t *testing.T) {
 	s := shared(t)
 	s.rollout.Spec.ProgressDeadline = v1alpha1.Duration(deadline.String())
 	s.begin()
-	proceed := s.delayStart(eu1)
+	proceed, old := s.delayStart(eu1), s.node(eu1).UID
 	s.restartTwo()
 	s.awaitRestart(eu1)
 	overdue := time.After(3 * deadline)
+	// While the old pod ends, Weir gives that as the reason.
+	s.await("the new pod", func() bool {
+		return slices.ContainsFunc(s.nodes(eu1), func(n testring.Node) bool { return n.UID != old })
+	})
 	s.expectWhy(v1alpha1.ReasonHeld, title(eu1), "replaying its commit log")
 	<-overdue
 	s.expectRestarts(eu1)

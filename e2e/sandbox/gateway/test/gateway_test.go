@@ -5,6 +5,7 @@ package test
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -39,8 +40,8 @@ func TestSharesFollowTheWeights(t *testing.T) {
 	}
 	// Between two extremes not one request may be of the other version.
 	for range 10 {
-		testbox.ShareIs(t, testbox.Count(t, log, s.shift(share{"v2", 1}), 300*time.Millisecond), "v2", 1)
-		testbox.ShareIs(t, testbox.Count(t, log, s.shift(share{"v1", 1}), 300*time.Millisecond), "v2", 0)
+		testbox.ShareIs(t, countBrief(t, log, s.shift(share{"v2", 1}), 300*time.Millisecond), "v2", 1)
+		testbox.ShareIs(t, countBrief(t, log, s.shift(share{"v1", 1}), 300*time.Millisecond), "v2", 0)
 	}
 	testbox.NoneBad(t, log)
 }
@@ -92,7 +93,7 @@ func TestNoEndpointsAndNoService(t *testing.T) {
 	s.deploy("v1", 0)
 	s.route(gwv1.HTTPRouteRule{BackendRefs: backendRefs([]share{{"v1", 1}})})
 	log := s.load(50)
-	if c := testbox.Count(t, log, time.Now(), time.Second); c.Total() == 0 || c.Total() != c.Bad().Total() || c.Bad().Total() != c.Where(code(503)).Total() {
+	if c := countBrief(t, log, time.Now(), time.Second); c.Total() == 0 || c.Total() != c.Bad().Total() || c.Bad().Total() != c.Where(code(503)).Total() {
 		t.Errorf("responses without endpoints: %v, want 503 only", c)
 	}
 	if err := box.Kube.CoreV1().Services(s.name).Delete(t.Context(), "v1", metav1.DeleteOptions{}); err != nil {
@@ -110,7 +111,7 @@ func TestNoEndpointsAndNoService(t *testing.T) {
 		}
 		return fmt.Errorf("conditions %+v", r.Status.Parents[0].Conditions)
 	})
-	if c := testbox.Count(t, log, time.Now(), time.Second); c.Total() == 0 || c.Total() != c.Where(code(500)).Total() {
+	if c := countBrief(t, log, time.Now(), time.Second); c.Total() == 0 || c.Total() != c.Where(code(500)).Total() {
 		t.Errorf("responses without a Service: %v, want 500 only", c)
 	}
 }
@@ -142,7 +143,7 @@ func TestMirror(t *testing.T) {
 // counted sums a counter of the gateway's over a namespace.
 func counted(t *testing.T, name, namespace string) (sum float64) {
 	t.Helper()
-	response := metrics(t)
+	response := admin(t, "/metrics")
 	defer response.Body.Close() //nolint:errcheck // it is only read
 	line := regexp.MustCompile(`^` + name + `\{.*namespace="` + namespace + `".*\} ([0-9.e+]+)$`)
 	for in := bufio.NewScanner(response.Body); in.Scan(); {
@@ -179,6 +180,7 @@ func TestGRPCRoute(t *testing.T) {
 		}
 		return inForce(r.Generation, r.Status.Parents)
 	})
+	s.endpointsKnown()
 	log := s.load(100, "--protocol=grpc")
 	start := time.Now()
 	box.Restart(t, s.name, "v1")
@@ -197,6 +199,14 @@ func TestGatewayRestart(t *testing.T) {
 	if err := box.Control.Kill(t.Context(), "gateway"); err != nil {
 		t.Fatal(err)
 	}
+	// A load that lags could miss the whole outage.
+	testbox.Eventually(t, "a request without an answer", func(context.Context) error {
+		err := log.Refresh()
+		if err == nil && log.All().Lost().Total() == 0 {
+			err = errors.New("none yet")
+		}
+		return err
+	})
 	if err := box.Control.StartAgain(t.Context(), "gateway"); err != nil {
 		t.Fatal(err)
 	}

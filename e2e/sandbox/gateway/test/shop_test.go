@@ -5,8 +5,10 @@ package test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"k8s.io/utils/ptr"
 	gwv1 "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 	"github.com/weir-dev/weir/e2e/sandbox/internal/testbox"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
@@ -26,11 +29,13 @@ import (
 type shop struct {
 	t    *testing.T
 	name string
+	// replicas of each version, as deployed.
+	replicas map[string]int
 }
 
 func newShop(t *testing.T) *shop {
 	t.Helper()
-	s := &shop{t: t, name: box.Namespace(t, "shop-")}
+	s := &shop{t: t, name: box.Namespace(t, "shop-"), replicas: map[string]int{}}
 	t.Cleanup(func() {
 		// Without their pods the namespaces hold nothing that costs the next
 		// test time.
@@ -49,6 +54,7 @@ func (s *shop) deploy(version string, replicas int32, env ...corev1.EnvVar) {
 	box.Expose(s.t, s.name, version, version)
 	box.Deploy(s.t, s.name, version, replicas, testbox.Shop(version, env...))
 	box.RolledOut(s.t, s.name, version)
+	s.replicas[version] = int(replicas)
 }
 
 // share is a version and its weight.
@@ -86,6 +92,31 @@ func (s *shop) route(rule gwv1.HTTPRouteRule) {
 		s.t.Fatal(err)
 	}
 	s.inForce()
+	s.endpointsKnown()
+}
+
+// endpointsKnown waits until the gateway has all pods of the route's backends.
+// Neither the status of a route nor that of a Deployment says so.
+func (s *shop) endpointsKnown() {
+	s.t.Helper()
+	testbox.Eventually(s.t, "endpoints in the gateway", func(context.Context) error {
+		response := admin(s.t, "/debug/config")
+		defer response.Body.Close() //nolint:errcheck // it is only read
+		var rules []proxy.Description
+		if err := json.NewDecoder(response.Body).Decode(&rules); err != nil {
+			return fmt.Errorf("gateway: %w", err)
+		}
+		at := slices.IndexFunc(rules, func(d proxy.Description) bool { return d.Route == s.name+"/shop" })
+		if at < 0 {
+			return errors.New("the gateway has no rule of the route")
+		}
+		for _, b := range slices.Concat(rules[at].Backends, rules[at].Mirrors) {
+			if want := s.replicas[b.Service]; len(b.Endpoints) != want {
+				return fmt.Errorf("%s has the endpoints %v, want %d", b.Service, b.Endpoints, want)
+			}
+		}
+		return nil
+	})
 }
 
 // shift changes the weights and returns the time at which the route's status
@@ -137,11 +168,25 @@ func (s *shop) load(rate int, flags ...string) *load.Log {
 	}, flags...)...)
 }
 
-// metrics returns the gateway's metrics.
-func metrics(t *testing.T) *http.Response {
+// countBrief is testbox.Count for a time so short that a slow gateway may answer
+// none of its requests until well after it.
+func countBrief(t *testing.T, log *load.Log, from time.Time, over time.Duration) load.Counts {
+	t.Helper()
+	testbox.Eventually(t, "a response", func(context.Context) error {
+		err := log.Refresh()
+		if err == nil && log.DueBetween(from, from.Add(over)).Total() == 0 {
+			err = errors.New("none yet")
+		}
+		return err
+	})
+	return testbox.Count(t, log, from, over)
+}
+
+// admin gets a path of the gateway's admin port.
+func admin(t *testing.T, path string) *http.Response {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{DialContext: box.Control.DialContext, DisableKeepAlives: true}}
-	response, err := client.Get("http://10.0.0.3:9100/metrics")
+	response, err := client.Get("http://10.0.0.3:9100" + path)
 	if err != nil {
 		t.Fatal(err)
 	}

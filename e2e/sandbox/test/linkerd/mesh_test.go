@@ -133,10 +133,11 @@ func (m *mesh) arrives(streamed, inForce []destination.Target) time.Time {
 	return time.Now()
 }
 
-// load starts a load on web through the proxy and returns its log.
+// load starts a load on web through the proxy and returns its log. It counts from
+// the first good answer, since the proxy hears of ready pods some time later.
 func (m *mesh) load(protocol load.Protocol, rate int) *load.Log {
 	m.t.Helper()
-	return box.Load(m.t, string(protocol)+"-"+m.namespace, "--protocol="+string(protocol),
+	return box.Load(m.t, string(protocol)+"-"+m.namespace, "--protocol="+string(protocol), "--await=30s",
 		"--target=http://"+m.proxyIP+":4140/shop.Shop/Buy", "--host=web."+m.namespace+".svc.cluster.local", "--rate="+strconv.Itoa(rate))
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/weir-dev/weir/e2e/sandbox/internal/testbox"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
@@ -38,6 +40,11 @@ func newMesh(t *testing.T) *mesh {
 			t.Error(err)
 		}
 	})
+	// The API server refuses pods until their service account exists.
+	testbox.Eventually(t, "service account", func(ctx context.Context) error {
+		_, err := box.Kube.CoreV1().ServiceAccounts(m.name).Get(ctx, "default", metav1.GetOptions{})
+		return err
+	})
 	services := service("web", "app: web")
 	for _, version := range []string{"stable", "canary"} {
 		services += service(version, "version: "+version) + shopPod(version)
@@ -56,7 +63,18 @@ spec:
 `)
 	m.podsReady()
 	m.sidecar = m.podIP("client")
+	m.reaches("stable")
+	m.reaches("canary")
 	return m
+}
+
+// reaches waits until the sidecar has the endpoint of a version's own Service,
+// which comes some time after the pod is ready.
+func (m *mesh) reaches(version string) {
+	m.t.Helper()
+	r := m.web("/")
+	r.host = version
+	m.answered(r, load.Key{Version: version, Code: 200})
 }
 
 // newClient makes a client inside the sandbox's network.

@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"regexp"
@@ -31,6 +30,7 @@ func TestVirtualService(t *testing.T) {
 	m.apply(service("shadow", "version: shadow") + shopPod("shadow"))
 	box.Run(t, "kubectl", "-n", m.name, "label", "--overwrite", "pod/shadow", "app=shadow")
 	m.podsReady()
+	m.reaches("shadow")
 	m.apply(`
 apiVersion: networking.istio.io/v1
 kind: VirtualService
@@ -229,8 +229,9 @@ spec:
 		}
 		before := m.connections(9443)
 		m.handshake("web." + m.name + ".svc.cluster.local")
-		if after := m.connections(9443); maps.Equal(before, after) {
-			return fmt.Errorf("a connection for TLS led to none of %v", after)
+		// Until the VirtualService is in force, the listeners lead to web itself.
+		if after := m.connections(9443); after["stable"]+after["canary"] == before["stable"]+before["canary"] {
+			return fmt.Errorf("a connection for TLS led to neither version: %v", after)
 		}
 		return nil
 	})
