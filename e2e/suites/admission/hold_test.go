@@ -71,6 +71,18 @@ func (c cluster) awaitRolled(t *testing.T) {
 	})
 }
 
+// awaitSeen waits until the Deployment's controller has written the status of its
+// newest generation. kubectl replace reads and then writes, and fails if that comes between.
+func (c cluster) awaitSeen(t *testing.T) {
+	t.Helper()
+	harness.Eventually(t, patience, "the Deployment's controller", func(context.Context) error {
+		if d := c.deployment(t); d.Status.ObservedGeneration != d.Generation {
+			return fmt.Errorf("has seen generation %d of %d", d.Status.ObservedGeneration, d.Generation)
+		}
+		return nil
+	})
+}
+
 func image(d *appsv1.Deployment) string { return d.Spec.Template.Spec.Containers[0].Image }
 
 // hasSetOf asks whether there is a ReplicaSet with the Deployment's image.
@@ -236,6 +248,7 @@ func TestHoldIsKept(t *testing.T) {
 				"apply", "--server-side", "--force-conflicts", "-f", "-")
 		}},
 		"Replace": {"a manifest that says nothing of it", func(t *testing.T, c cluster) {
+			c.awaitSeen(t)
 			c.kubectl(t, harness.GitOps, manifest("v2"), "replace", "-f", "-")
 		}},
 		"MergePatch": {"a script", func(t *testing.T, c cluster) {
@@ -269,6 +282,7 @@ func TestRepeatedUnpauseWritesNothing(t *testing.T) {
 	var versions []string
 	for range 3 {
 		c.kubectl(t, harness.GitOps, text, "apply", "--server-side", "--force-conflicts", "-f", "-")
+		c.awaitSeen(t) // A new status changes the resourceVersion, too.
 		versions = append(versions, c.deployment(t).ResourceVersion)
 	}
 	if versions[1] != versions[2] {

@@ -45,6 +45,7 @@ func newPaused(t *testing.T, s *harness.Sandbox) cluster {
 	c := newNamespaceOf(t, s)
 	c.deploy(t)
 	c.edit(t, harness.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = true })
+	c.awaitSeen(t)
 	return c
 }
 

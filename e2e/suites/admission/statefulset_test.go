@@ -107,9 +107,11 @@ func TestStatefulSetIsHeld(t *testing.T) {
 			c.kubectl(t, harness.GitOps, ring("v2", partitioned(0)), "apply", "--server-side", "--force-conflicts", "-f", "-")
 		}, held, false},
 		"Replace": {"a replace drops the partition", held, func(t *testing.T, c cluster) {
+			c.awaitObserved(t)
 			c.kubectl(t, harness.GitOps, ring("v2"), "replace", "-f", "-")
 		}, held, false},
 		"ReplaceWithoutLabel": {"and the label, if the manifest lacks it", held, func(t *testing.T, c cluster) {
+			c.awaitObserved(t)
 			c.kubectl(t, harness.GitOps, edit(ring("v2"), "  labels: {weir.dev/rollout: shop}\n", ""), "replace", "-f", "-")
 		}, held, false},
 		"Operator":          {"an operator writes the object as it makes it", held, func(t *testing.T, c cluster) { c.editSet(t, harness.GitOps, whole("v2")) }, held, false},
@@ -190,7 +192,8 @@ func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
 	}
 }
 
-// awaitObserved waits until the controller of the StatefulSet has seen it.
+// awaitObserved waits until the controller of the StatefulSet has seen it. kubectl replace
+// needs that: it reads and then writes, and fails if a new status comes between.
 func (c cluster) awaitObserved(t *testing.T) {
 	t.Helper()
 	harness.Eventually(t, patience, "the StatefulSet's controller", func(context.Context) error {
@@ -220,6 +223,7 @@ func testStatefulSetIsRefused(t *testing.T, s *harness.Sandbox) {
 	must(t, apply(ring("v1", partitioned(held)), "apply"))
 	must(t, apply(ring("v2", partitioned(held)), "apply"))
 	refused("a lower partition", apply(ring("v2", partitioned(0)), "apply"))
+	c.awaitObserved(t)
 	refused("a replace that drops it", apply(ring("v2"), "replace"))
 	c.setPartition(t, 2)
 	refused("a new template while pods are free", apply(ring("v3", partitioned(2)), "apply"))

@@ -90,7 +90,8 @@ func TestTakenBack(t *testing.T) {
 			}
 			w.record(t)
 			w.apply(t, hold)
-			set = w.await(t, "the old revision to be forgotten", revisions(to, to, to))
+			w.await(t, "the old revision to be forgotten", revisions(to, to, to))
+			w.counted(t)
 			if set = w.observed(t); set.CurrentRevision != to {
 				t.Fatalf("the controller names revision %s", set.CurrentRevision)
 			}
@@ -99,7 +100,7 @@ func TestTakenBack(t *testing.T) {
 			ending := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "cassandra-1"}}
 			must(t, harness.Edit(t.Context(), w.admin, ending, func(p *corev1.Pod) { p.Finalizers = []string{"weir.dev/drains"} }))
 			w.apply(t, remove(set.Pods[1], ""))
-			w.apply(t, decide.Effect{Kind: decide.EffectSetRevision, Revision: from})
+			w.setRevision(t, from, false)
 			must(t, harness.Edit(t.Context(), w.admin, ending, func(p *corev1.Pod) { p.Finalizers = nil }))
 			w.await(t, "one pod to be old", revisions(to, from, to))
 		})
@@ -117,11 +118,11 @@ func TestCure(t *testing.T) {
 			set := w.observed(t)
 			from, to := set.CurrentRevision, set.UpdateRevision
 			w.record(t)
-			w.apply(t, decide.Effect{Kind: decide.EffectSetRevision, Revision: to, Raise: true})
+			w.setRevision(t, to, true)
 			w.apply(t, remove(set.Pods[0], to))
 			w.await(t, "the lowest pod to be new", revisions(to, from, from))
 			w.record(t)
-			w.apply(t, decide.Effect{Kind: decide.EffectSetRevision, Revision: from})
+			w.setRevision(t, from, false)
 			if set := w.observed(t); set.CurrentRevision != from || !revisions(to, from, from)(set.Pods) {
 				t.Errorf("after the cure: %+v", set)
 			}

@@ -144,6 +144,43 @@ func (w *world) observed(t *testing.T) decide.Set {
 	return set
 }
 
+// counted waits until the controller's status counts the pods as they are, by the revisions
+// that it names. Then the controller has nothing more to write.
+func (w *world) counted(t *testing.T) {
+	t.Helper()
+	harness.Eventually(t, patience, "the StatefulSet's controller to count its pods", func(ctx context.Context) error {
+		facts, err := w.sets.Observe(ctx, w.owner)
+		if err != nil || len(facts.Sets) != 1 {
+			return errors.Join(err, fmt.Errorf("observed %+v", facts))
+		}
+		set, status := facts.Sets[0], facts.StatefulSets[0].Status
+		var ready int32
+		staying := map[string]int32{}
+		for _, p := range set.Pods {
+			if p.Ready {
+				ready++
+			}
+			if !p.Terminating {
+				staying[p.Revision]++
+			}
+		}
+		if !set.Observed || status.ReadyReplicas != ready ||
+			status.CurrentReplicas != staying[set.CurrentRevision] || status.UpdatedReplicas != staying[set.UpdateRevision] {
+			return fmt.Errorf("its status is %+v, the pods are %+v", status, set.Pods)
+		}
+		return nil
+	})
+}
+
+// setRevision gives held pods a revision, and waits until the controller goes by it. It writes
+// when the controller is at rest: a status that is on its way would overwrite the revision.
+func (w *world) setRevision(t *testing.T, revision string, raise bool) {
+	t.Helper()
+	w.counted(t)
+	w.apply(t, decide.Effect{Kind: decide.EffectSetRevision, Revision: revision, Raise: raise})
+	w.counted(t)
+}
+
 func (w *world) observe(t *testing.T) decide.Set {
 	t.Helper()
 	facts, err := w.sets.Observe(t.Context(), w.owner)
