@@ -101,7 +101,9 @@ func open(t *testing.T, namespace string, service service, spec v1alpha1.Rollout
 		}
 	})
 	spec.Traffic = stage.RouteRefs()
-	must(t, s.CreateRollout(t.Context(), spec))
+	must(t, s.CreateRolloutOnly(t.Context(), spec))
+	// Another test may have killed the controller, which is then away for about a minute.
+	s.await("the Rollout to be stable", stage.InState(v1alpha1.ReasonStable))
 	must(t, s.load.Until(t.Context(), began.Add(service.past)))
 	return s
 }

@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/harness"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
@@ -42,6 +44,36 @@ func evidence(t *testing.T, log *load.Log, start time.Time) time.Time {
 	return time.Time{}
 }
 
+// firstFailure repeats the looks up to a time, each exactly when the one before asks for it,
+// and gives the time of the first that fails. A stall of the test does not move that time.
+func firstFailure(t *testing.T, r metrics.Request, until time.Time) time.Time {
+	t.Helper()
+	for r.Now = r.Start; r.Now.Before(until); {
+		verdict, err := newEvaluator(t).Evaluate(t.Context(), r)
+		must(t, err)
+		if verdict.Value == v1alpha1.VerdictFail {
+			return r.Now
+		}
+		r.Now = r.Now.Add(max(verdict.NextLook.Sub(r.Now), 100*time.Millisecond))
+	}
+	return until
+}
+
+// scrapesBetween counts the successful scrapes of a pod between two times, in either order.
+func scrapesBetween(t *testing.T, pod string, from, to time.Time) int {
+	t.Helper()
+	if to.Before(from) {
+		from, to = to, from
+	}
+	owners := metrics.Owners{Namespace: namespace, Names: []string{pod}}
+	series, err := newSource(t, timeout).Counters(t.Context(), `http_requests_total{code="200"}`, owners, from, to)
+	must(t, err)
+	if len(series) == 0 {
+		return 0
+	}
+	return len(series[0].Samples)
+}
+
 // TestBadVersionFails: five percent of errors against a limit of one percent are
 // found within three scrapes of the moment at which the clients had seen enough;
 // another evaluator finds the same at the same time.
@@ -51,15 +83,17 @@ func TestBadVersionFails(t *testing.T) {
 	// Requests before the first scrape would all fall into one window, which counts only so much.
 	watch(t, newEvaluator(t), request([]string{"bad"}, errorRate("1%")), "the first scrape",
 		func(v metrics.Verdict) bool { return v.Reason == evaluate.ReasonNoRequests })
-	r := request([]string{"bad"}, errorRate("1%"))
 	log := startLoad(t, "bad", "http://"+address+":8080/", 50)
+	r := request([]string{"bad"}, errorRate("1%"))
 	verdict, found := watch(t, newEvaluator(t), r, "a failure", is(v1alpha1.VerdictFail))
 
 	// Scrapes cut the requests into other windows than the clients do, so either may be first.
 	must(t, log.WaitCovered(t.Context(), found.Add(3*scrape)))
 	enough := evidence(t, log, r.Start)
+	found = firstFailure(t, r, found)
 	t.Logf("evidence %s after the exposure, failure %s later: %s", enough.Sub(r.Start), found.Sub(enough), verdict.Message)
-	if late := found.Sub(enough); late.Abs() > 3*scrape {
+	// A busy Prometheus misses scrapes, and those do not count.
+	if late := found.Sub(enough); late.Abs() > 3*scrape && scrapesBetween(t, "bad", enough, found) >= 3 {
 		t.Errorf("found %s after the evidence was there, want at most three scrapes, %s", late, 3*scrape)
 	}
 	if verdict.Reason != evaluate.ReasonLimitExceeded || !strings.Contains(verdict.Message, "limit 1%") {
@@ -98,22 +132,37 @@ func TestGoodVersionPasses(t *testing.T) {
 	}
 	watch(t, e, r, "the next step to pass", func(v metrics.Verdict) bool { return v.Step == v1alpha1.VerdictPass })
 
-	// Up to the last scrape, the counter has what the clients got.
-	r.StepStart = r.Start
-	last, at := watch(t, e, r, "the counts", is(v1alpha1.VerdictPass))
-	must(t, log.WaitCovered(t.Context(), at))
-	var sent, early int
-	for _, response := range log.Responses() {
-		if response.At.Before(at) {
-			sent++
+	// With the counter as the only metric, the window ends at its last scrape.
+	r.StepStart, r.Templates = r.Start, request(nil, errorRate("1%")).Templates
+	last, at := watch(t, e, r, "the counts of a recent scrape", func(v metrics.Verdict) bool {
+		return v.Value == v1alpha1.VerdictPass && time.Since(v.WindowEnd) < 2*scrape
+	})
+	clientsAgree(t, log, totalOf(t, last), last.WindowEnd, at)
+}
+
+// clientsAgree checks that a total has all answers from before its scrape, and no request from
+// after it was read. A client may log an answer well after the pod has counted it.
+func clientsAgree(t *testing.T, log *load.Log, total int, scraped, read time.Time) {
+	t.Helper()
+	must(t, log.WaitCovered(t.Context(), read))
+	harness.Eventually(t, timeout, "the clients to have what was counted", func(context.Context) error {
+		if err := log.Refresh(); err != nil {
+			return err
 		}
-		if response.At.Before(at.Add(-2 * scrape)) {
-			early++
+		var sent, early int
+		for _, response := range log.Responses() {
+			if response.DueAt().Before(read) {
+				sent++
+			}
+			if response.At.Before(scraped) && !response.Lost() {
+				early++
+			}
 		}
-	}
-	if total := totalOf(t, last); total > sent || total < early {
-		t.Errorf("counted %d requests, the clients had %d answers then and %d two scrapes before", total, sent, early)
-	}
+		if total > sent || total < early {
+			return fmt.Errorf("counted %d requests, the clients had sent %d then and had %d answers at the scrape", total, sent, early)
+		}
+		return nil
+	})
 }
 
 // totalOf is the number of requests of the first metric.
@@ -194,7 +243,7 @@ func TestConditions(t *testing.T) {
 func TestPrometheusGoesAway(t *testing.T) {
 	address := runPod(t, "lasting", nil)
 	startLoad(t, "lasting", "http://"+address+":8080/", 50)
-	e := newEvaluator(t)
+	e := evaluatorOf(newSource(t, 2*time.Second))
 	r := request([]string{"lasting"}, errorRate("1%"))
 	before, _ := watch(t, e, r, "a pass", is(v1alpha1.VerdictPass))
 
@@ -253,12 +302,13 @@ func TestMeasuredShare(t *testing.T) {
 	}
 	must(t, admin.Create(t.Context(), route))
 	t.Cleanup(func() { _ = admin.Delete(context.WithoutCancel(t.Context()), route) })
-	log := startLoad(t, "share", "http://10.0.0.3/", 100, "--host", "share.example.com")
-	source := newSource(t)
+	log := startLoad(t, "share", "http://10.0.0.3/", 200, "--host", "share.example.com")
+	source := newSource(t, timeout)
 
 	begin := time.Now()
 	var share evaluate.Share
-	for deadline := begin.Add(timeout); share.Total < 1000; {
+	// With 2,000 requests, chance fails this test about once in 10,000 runs.
+	for deadline := begin.Add(timeout); share.Total < 2000; {
 		if time.Now().After(deadline) {
 			t.Fatalf("only %v requests counted within %s", share.Total, timeout)
 		}
@@ -274,7 +324,7 @@ func TestMeasuredShare(t *testing.T) {
 	if !share.Consistent(1000) || share.Consistent(2000) || share.Consistent(500) {
 		t.Errorf("%v of %v requests: plausible at 10 %%, not at 20 %% nor at 5 %%", share.Canary, share.Total)
 	}
-	must(t, log.Refresh())
+	must(t, log.WaitCovered(t.Context(), time.Now()))
 	if answers := log.All().Total(); share.Total > float64(answers) {
 		t.Errorf("counted %v requests, the clients had %d answers", share.Total, answers)
 	}

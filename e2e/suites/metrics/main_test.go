@@ -64,25 +64,28 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// newSource is a client of the sandbox's Prometheus.
-func newSource(t *testing.T) *prometheus.Source {
+// newSource is a client of the sandbox's Prometheus, which waits so long for an answer.
+func newSource(t *testing.T, patience time.Duration) *prometheus.Source {
 	t.Helper()
 	source, err := prometheus.New(v1alpha1.PrometheusSource{
 		URL: sandbox.PrometheusURL,
 		RequestsByService: &v1alpha1.ServiceRequests{
 			Total: "sandbox_gateway_requests_total", ServiceLabel: "service", NamespaceLabel: "namespace",
 		},
-	}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext, Timeout: 2 * time.Second})
+	}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext, Timeout: patience})
 	must(t, err)
 	t.Cleanup(source.Close)
 	return source
 }
 
 // newEvaluator evaluates with a client of its own, as a restarted controller
-// does.
+// does. It outwaits the stalls of a busy machine.
 func newEvaluator(t *testing.T) *evaluate.Evaluator {
 	t.Helper()
-	source := newSource(t)
+	return evaluatorOf(newSource(t, timeout))
+}
+
+func evaluatorOf(source metrics.Source) *evaluate.Evaluator {
 	return evaluate.New(func(context.Context, string) (metrics.Source, error) { return source, nil })
 }
 
