@@ -12,6 +12,7 @@ import (
 	"helm.sh/helm/v4/pkg/action"
 	release "helm.sh/helm/v4/pkg/release/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -69,8 +70,7 @@ func (h *helm) sync(objects []*unstructured.Unstructured, patience time.Duration
 		context, cleanup, err := sync.NewSyncContext("1", seen, config, config, kubectl, h.shop.Namespace,
 			sync.WithLogr(logr.Discard()), sync.WithHealthOverride(readArgoSettings(h.t)),
 			sync.WithInitialState(phase, message, results, began),
-			// As long as Argo CD waits, so that controllers can look at what has changed.
-			sync.WithSyncWaveHook(func(common.SyncPhase, int, bool) error { time.Sleep(2 * time.Second); return nil }))
+			sync.WithSyncWaveHook(h.afterWave))
 		must(h.t, err)
 		context.Sync()
 		phase, message, results = context.GetState()
@@ -78,6 +78,16 @@ func (h *helm) sync(objects []*unstructured.Unstructured, patience time.Duration
 		time.Sleep(200 * time.Millisecond)
 	}
 	return phase, message
+}
+
+// afterWave waits as long as Argo CD does, so that controllers can look at what has changed. On a
+// busy machine Weir takes longer, and until then the Rollout is degraded for what the wave has mended.
+func (h *helm) afterWave(common.SyncPhase, int, bool) error {
+	time.Sleep(2 * time.Second)
+	_, err := h.shop.Await(h.t.Context(), "Weir to see the wave", timeout, func(r *v1alpha1.Rollout) bool {
+		return !meta.IsStatusConditionFalse(r.Status.Conditions, v1alpha1.ConditionReady)
+	})
+	return err
 }
 
 // TestArgoCDWaves: a sync with several waves ends while the release is under way, and also

@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,7 +28,7 @@ const (
 	internal = "shop-internal"
 	// callerRate of each load, in requests a second.
 	callerRate = 20
-	// blink is how long it takes from the write of a Service until its callers are where it
+	// blink is how long it takes from the write of an EndpointSlice until callers are where it
 	// leads, on a machine that has much to do.
 	blink = 3 * time.Second
 )
@@ -71,7 +72,21 @@ func openToCallers(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, te
 		}
 	})
 	must(t, s.CreateRollout(t.Context(), spec))
+	must(t, awaitRecorded(t.Context(), shop))
 	return s
+}
+
+// awaitRecorded waits until the Rollout has the Deployment's generation on record. That may come
+// after Stable, and Weir takes the ports that Services have then for those of the stable version.
+func awaitRecorded(ctx context.Context, s *stage.Shop) error {
+	d, err := s.Deployment(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = s.Await(ctx, "the Deployment's generation to be on record", reached, func(r *v1alpha1.Rollout) bool {
+		return r.Status.Workload.ObservedGeneration >= d.Generation
+	})
+	return err
 }
 
 func (s *callers) service(name string) *corev1.Service {
@@ -90,19 +105,44 @@ func (s *callers) reach(what string, ok stage.Condition) *v1alpha1.Rollout {
 }
 
 // held waits until both Services are narrowed, and gives the time from which their callers
-// must not notice anything.
-func (s *callers) held(since time.Time) time.Time {
+// must not notice anything. Services that a push has turned must also be turned back.
+func (s *callers) held(since time.Time, turned bool) time.Time {
 	s.t.Helper()
 	for _, name := range []string{stage.Name, internal} {
-		harness.Eventually(s.t, 30*time.Second, "Service "+name+" to be narrowed", func(context.Context) error {
-			if got := s.service(name); got.Labels[v1alpha1.PinLabel] == "" || got.Spec.Selector[appsv1.DefaultDeploymentUniqueLabelKey] == "" {
+		harness.Eventually(s.t, 30*time.Second, "Service "+name+" to be narrowed", func(ctx context.Context) error {
+			got := s.service(name)
+			if got.Labels[v1alpha1.PinLabel] == "" || got.Spec.Selector[appsv1.DefaultDeploymentUniqueLabelKey] == "" {
 				return fmt.Errorf("it selects %v", got.Spec.Selector)
 			}
-			return nil
+			if turned && got.Annotations[v1alpha1.HeldAnnotation] == "" {
+				return errors.New("it is as the push has turned it")
+			}
+			return s.slicesFollow(ctx, got)
 		})
 		s.t.Logf("Service %s is narrowed after %s", name, time.Since(since).Round(10*time.Millisecond))
 	}
 	return time.Now().Add(blink)
+}
+
+// slicesFollow returns an error until the EndpointSlices of a Service have its pin and its port.
+func (s *callers) slicesFollow(ctx context.Context, service *corev1.Service) error {
+	var list discoveryv1.EndpointSliceList
+	if err := s.Admin.List(ctx, &list, client.InNamespace(s.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: service.Name}); err != nil {
+		return fmt.Errorf("cannot list its EndpointSlices: %w", err)
+	}
+	own := false // Those of a deleted Service of the same name may still be there.
+	for i := range list.Items {
+		slice := &list.Items[i]
+		if slice.Labels[v1alpha1.PinLabel] != service.Labels[v1alpha1.PinLabel] {
+			return fmt.Errorf("EndpointSlice %s has the labels %v", slice.Name, slice.Labels)
+		}
+		leads := len(slice.Ports) > 0 && ptr.Deref(slice.Ports[0].Port, 0) == service.Spec.Ports[0].TargetPort.IntVal
+		own = own || leads && metav1.IsControlledBy(slice, service)
+	}
+	if !own {
+		return errors.New("no EndpointSlice of its own has its port")
+	}
+	return nil
 }
 
 // noneFailed checks that no request of any caller has failed since a time.
@@ -186,10 +226,13 @@ func TestServiceTurnedByPush(t *testing.T) {
 			if tc.native {
 				spec = v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Hold: "8s"}}}}
 			}
+			if tc.abort {
+				spec.Steps[0] = stage.Hold(34, "1h") // However late the abort comes, the release is still there.
+			}
 			s := openToCallers(t, "turned-"+name, spec, tc.before)
 			pushed := time.Now()
 			s.push(tc.servicesFirst, tc.template, tc.service)
-			since := s.held(pushed)
+			since := s.held(pushed, true)
 			s.reach("the first step", stage.AtStep(0))
 			if tc.abort {
 				_, _, err := s.Kubectl(t.Context(), harness.Admin, approval(s.Namespace, s.reach("the step", stage.AtStep(0)), v1alpha1.ActionAbort), "create", "-f", "-")
@@ -243,7 +286,7 @@ func TestServiceMadeAnew(t *testing.T) {
 			Spec:       corev1.ServiceSpec{Selector: stage.Labels(), Ports: old.Spec.Ports, ClusterIP: old.Spec.ClusterIP},
 		}))
 	}
-	since := s.held(made)
+	since := s.held(made, false)
 	time.Sleep(blink + 2*time.Second)
 	for _, by := range []string{"the Service", "the other Service"} {
 		log, err := s.loads[by].Log(t.Context())
@@ -263,7 +306,7 @@ func TestServicePruned(t *testing.T) {
 	t.Parallel()
 	s := openToCallers(t, "pruned", v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{stage.Hold(34, "5s"), stage.Hold(100, "1s")}}, nil)
 	must(t, s.Release(t.Context(), "v2", nil))
-	s.held(time.Now())
+	s.held(time.Now(), false)
 	must(t, s.Admin.Delete(t.Context(), s.service(internal)))
 	s.reach("the promotion", stage.Promoted(1))
 	err := s.Admin.Get(t.Context(), client.ObjectKey{Namespace: s.Namespace, Name: internal + "-canary"}, &corev1.Service{})
@@ -361,8 +404,7 @@ func TestOverlappingSelectors(t *testing.T) {
 		{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Hold: "2s"}},
 	}}))
 	must(t, s.Release(t.Context(), "v2", nil))
-	canary := s.reach("the first step", stage.AtStep(0)).Status.Canary.Revision
-	s.reach("the promotion", stage.Promoted(1))
+	canary := s.reach("the promotion", stage.Promoted(1)).Status.History[0].Revision
 	must(t, s.Admin.Get(t.Context(), client.ObjectKeyFromObject(front), front))
 	pods, err := s.Pods(t.Context(), canary)
 	must(t, err)

@@ -43,6 +43,8 @@ type trouble struct {
 	analysis bool
 	// beside sends requests to the Service as well, and not only through the gateway.
 	beside bool
+	// gap says that both shops are cut off for a moment, which may fall between two requests.
+	gap bool
 	// play lets things happen, on both sides by both, push and reach.
 	play func(context.Context, *pair) error
 }
@@ -79,15 +81,18 @@ func (p *pair) both(ctx context.Context, what func(context.Context, *side) error
 // reach waits until Weir's release is where the next thing happens, and the plain
 // Deployment has rolled out what it was given.
 func (p *pair) reach(ctx context.Context, what string, ok stage.Condition) error {
-	return p.both(ctx, func(ctx context.Context, s *side) error {
-		if s.weir {
-			_, err := s.Await(ctx, what, reached, ok)
-			return err
-		}
-		return s.AwaitDeployment(ctx, "the plain roll", func(d *appsv1.Deployment) bool {
-			return d.Status.ObservedGeneration == d.Generation && d.Status.UpdatedReplicas == besideReplicas &&
-				d.Status.Replicas == besideReplicas && d.Status.AvailableReplicas == besideReplicas
-		})
+	return p.both(ctx, func(ctx context.Context, s *side) error { return s.reach(ctx, what, ok) })
+}
+
+// reach is that wait for one of the shops.
+func (s *side) reach(ctx context.Context, what string, ok stage.Condition) error {
+	if s.weir {
+		_, err := s.Await(ctx, what, reached, ok)
+		return err
+	}
+	return s.AwaitDeployment(ctx, "the plain roll", func(d *appsv1.Deployment) bool {
+		return d.Status.ObservedGeneration == d.Generation && d.Status.UpdatedReplicas == besideReplicas &&
+			d.Status.Replicas == besideReplicas && d.Status.AvailableReplicas == besideReplicas
 	})
 }
 
@@ -132,23 +137,46 @@ func (tr *trouble) open(ctx context.Context, namespace string, weir bool) (*side
 		return nil, err
 	}
 	if weir {
-		spec := v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: tr.steps}
-		if tr.analysis {
-			if spec.Analysis, err = s.ErrorsTemplate(ctx); err != nil {
-				return nil, err
-			}
-		}
-		if err := s.CreateRollout(ctx, spec); err != nil {
+		if err := tr.manage(ctx, s); err != nil {
 			return nil, err
 		}
 	}
+	return s, tr.startLoads(ctx, s)
+}
+
+// manage gives a shop its Rollout, and waits until that is at rest.
+func (tr *trouble) manage(ctx context.Context, s *side) (err error) {
+	spec := v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: tr.steps}
+	if tr.analysis {
+		if spec.Analysis, err = s.ErrorsTemplate(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.CreateRollout(ctx, spec); err != nil {
+		return err
+	}
+	return awaitRecorded(ctx, s.Shop)
+}
+
+// startLoads starts the loads of a shop, and waits until they count: a load logs nothing before
+// its first good answer, and would miss an outage that begins earlier.
+func (tr *trouble) startLoads(ctx context.Context, s *side) (err error) {
 	if s.loads["through the gateway"], err = s.LoadThroughGateway(ctx, throughGateway); err != nil {
-		return nil, err
+		return err
 	}
 	if tr.beside {
-		s.loads["to the Service"], err = s.LoadBesideRoute(ctx, throughService)
+		if s.loads["to the Service"], err = s.LoadBesideRoute(ctx, throughService); err != nil {
+			return err
+		}
 	}
-	return s, err
+	ctx, cancel := context.WithTimeout(ctx, reached)
+	defer cancel()
+	for _, l := range s.loads {
+		if err := l.Until(ctx, time.Now()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // failed counts the requests that ended badly, by the way that they took.
@@ -182,7 +210,7 @@ func (tr *trouble) run(t *testing.T, name string) {
 		case <-time.After(settling):
 		}
 	}
-	problems, err := p.compare(ctx, t.Logf)
+	problems, err := p.compare(ctx, tr.gap, t.Logf)
 	must(t, err)
 	if played != nil {
 		problems = append(problems, played.Error())
@@ -201,7 +229,7 @@ func (tr *trouble) openBoth(ctx context.Context, name string, p *pair) error {
 }
 
 // compare says where Weir has failed more requests than the plain Deployment.
-func (p *pair) compare(ctx context.Context, log func(string, ...any)) (problems []string, err error) {
+func (p *pair) compare(ctx context.Context, gap bool, log func(string, ...any)) (problems []string, err error) {
 	weir, err := p.weir.failed(ctx)
 	if err != nil {
 		return nil, err
@@ -210,7 +238,7 @@ func (p *pair) compare(ctx context.Context, log func(string, ...any)) (problems 
 	if err != nil {
 		return nil, err
 	}
-	outage := false // An outage that both have may meet the requests of one way only.
+	outage := gap // An outage that both have may meet the requests of one way only.
 	for _, counts := range plain {
 		outage = outage || counts.Total() > 0
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -102,10 +103,11 @@ func rollbackToNothing() *trouble {
 			if err := p.pushWithConfig(ctx, even, corev1.EnvVar{Name: "ERROR_RATE", Value: "0.06"}); err != nil {
 				return err
 			}
-			if err := p.reach(ctx, "v2 to have all of the traffic", stage.AtStep(0)); err != nil {
-				return err
-			}
+			// Neither shop waits for the other: Weir would roll back during a slow plain roll.
 			return p.both(ctx, func(ctx context.Context, s *side) error {
+				if err := s.reach(ctx, "v2 to have all of the traffic", stage.AtStep(0)); err != nil {
+					return err
+				}
 				pods, err := s.podsOf(ctx, "v1")
 				if err != nil {
 					return err
@@ -140,7 +142,7 @@ func nodesUpgraded() *trouble {
 }
 
 // movePods deletes all pods one after the other, as the drain of nodes does. It waits for the
-// next one of each for some seconds at most, as those who drain do.
+// next one of each for a limited time, as those who drain do.
 func movePods(ctx context.Context, s *side) error {
 	var pods []corev1.Pod
 	for _, version := range []string{"v1", "v2"} {
@@ -154,7 +156,7 @@ func movePods(ctx context.Context, s *side) error {
 		if err := s.Admin.Delete(ctx, &pods[i]); err != nil {
 			return fmt.Errorf("cannot delete a pod: %w", err)
 		}
-		for until := time.Now().Add(8 * time.Second); time.Now().Before(until); time.Sleep(200 * time.Millisecond) {
+		for until := time.Now().Add(reached); time.Now().Before(until); time.Sleep(200 * time.Millisecond) {
 			if ready, err := s.ready(ctx); err != nil || ready >= len(pods) {
 				break
 			}
@@ -222,16 +224,13 @@ func (p *pair) rotate(ctx context.Context, dir string) error {
 		if err := harness.Edit(ctx, s.Admin, secret, func(o *corev1.Secret) { o.Data["password"] = []byte("two") }); err != nil {
 			return err
 		}
-		// The pods have to find out that their password is wrong.
-		for until := time.Now().Add(reached); time.Now().Before(until); time.Sleep(200 * time.Millisecond) {
-			if ready, err := s.ready(ctx); err != nil {
-				return err
-			} else if ready == 0 {
-				_, _, err := s.Kubectl(ctx, harness.GitOps, "", "set", "env", "-n", s.Namespace, "deployment/"+stage.Name, "STAKATER_DB_SECRET=5d41402a")
-				return err
-			}
+		// Weir goes by the status of the ReplicaSet, which follows that of the pods.
+		down := func(d *appsv1.Deployment) bool { return d.Status.AvailableReplicas == 0 }
+		if err := s.AwaitDeployment(ctx, "pods with the old password to serve no more", down); err != nil {
+			return err
 		}
-		return fmt.Errorf("pods with the old password still serve")
+		_, _, err := s.Kubectl(ctx, harness.GitOps, "", "set", "env", "-n", s.Namespace, "deployment/"+stage.Name, "STAKATER_DB_SECRET=5d41402a")
+		return err
 	})
 }
 
@@ -300,7 +299,10 @@ func oldAtTheEnd() *trouble {
 			if err := p.push(ctx, func(_ *side, c *corev1.Container) { version(c, "v2") }); err != nil {
 				return err
 			}
-			if err := p.reach(ctx, "v2 to have all of the traffic", stage.AtStep(1)); err != nil {
+			full := func(r *v1alpha1.Rollout) bool { // The last step is short enough to be missed.
+				return stage.AtStep(1)(r) || stage.InStage(v1alpha1.StageAdopting)(r) || stage.Promoted(1)(r)
+			}
+			if err := p.reach(ctx, "v2 to have all of the traffic", full); err != nil {
 				return err
 			}
 			p.leave("v1")
@@ -339,7 +341,7 @@ func serviceFollows() *trouble {
 // field that cannot change.
 func serviceMadeAnew() *trouble {
 	return &trouble{
-		steps: []v1alpha1.Step{stage.Hold(1, "1h")}, beside: true,
+		steps: []v1alpha1.Step{stage.Hold(1, "1h")}, beside: true, gap: true,
 		play: func(ctx context.Context, p *pair) error {
 			if err := p.push(ctx, func(_ *side, c *corev1.Container) { version(c, "v2") }); err != nil {
 				return err

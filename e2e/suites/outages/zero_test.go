@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/stage"
 )
 
@@ -23,7 +24,16 @@ func TestPushedAtZero(t *testing.T) {
 	})
 	s.scale(3)
 	s.await("the approval to be asked for", stage.InState(v1alpha1.ReasonWaitingForApproval))
-	if got := s.watchFor(5 * time.Second); got.Of("v1").Total() < 10*got.Of("v2").Total() {
+	// The gateway draws a version for each request, so it takes many to tell 5% from 9%.
+	more, err := s.LoadOfHost(t.Context(), "more", s.Host(), load.HTTP, 2*rate)
+	must(t, err)
+	got := s.watchFor(5 * time.Second)
+	log, err := more.Stop(t.Context())
+	must(t, err)
+	for key, n := range log.All() {
+		got[key] += n
+	}
+	if got.Of("v1").Total() < 10*got.Of("v2").Total() {
 		t.Errorf("v2, which nobody has approved, has more than its 5%% of the traffic: %v", got)
 	}
 }
