@@ -37,7 +37,7 @@ func TestControllerKilled(t *testing.T) {
 	for range kills {
 		r, err := s.Rollout(t.Context())
 		must(t, err)
-		if stage.State(r) == v1alpha1.ReasonStable {
+		if s.hasSettled(r) {
 			version++
 			released++
 			s.release("v"+string(rune('0'+version%10)), map[string]string{"N": r.ResourceVersion})
@@ -46,10 +46,7 @@ func TestControllerKilled(t *testing.T) {
 		s.sandbox("kill", stage.ControllerName)
 		s.sandbox("start", stage.ControllerName)
 	}
-	r := s.await("the last promotion", func(r *v1alpha1.Rollout) bool {
-		d, err := s.Deployment(t.Context())
-		return err == nil && stage.State(r) == v1alpha1.ReasonStable && r.Status.Workload.ObservedGeneration == d.Generation
-	})
+	r := s.await("the last promotion", s.hasSettled)
 	if r.Status.Release.Number < 1 {
 		t.Error("nothing was released")
 	}
@@ -61,6 +58,13 @@ func TestControllerKilled(t *testing.T) {
 	t.Logf("%d releases through %d kills", r.Status.Release.Number, kills)
 	s.atRest()
 	s.noneFailed()
+}
+
+// hasSettled reports whether the Rollout is stable and has seen the newest template. Stable alone
+// may be from before a template whose release is about to start.
+func (s *scene) hasSettled(r *v1alpha1.Rollout) bool {
+	d, err := s.Deployment(s.t.Context())
+	return err == nil && stage.State(r) == v1alpha1.ReasonStable && r.Status.Workload.ObservedGeneration == d.Generation
 }
 
 func sleep(t *testing.T, d time.Duration) {
@@ -81,8 +85,9 @@ func (s *scene) sandbox(args ...string) {
 
 func TestAPIServerRestart(t *testing.T) {
 	s := open(t, "apiserver", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
+	next := s.follow()
 	s.release("v2", nil)
-	s.await("the first step", stage.AtStep(0))
+	next("the first step", stage.AtStep(0))
 	s.sandbox("kill", "kube-apiserver")
 	sleep(t, 5*time.Second)
 	s.sandbox("start", "kube-apiserver")
@@ -124,33 +129,39 @@ func TestPrometheusOutage(t *testing.T) {
 func TestDeletion(t *testing.T) {
 	t.Parallel()
 	phases := map[string]struct {
-		command  string
-		ready    stage.Condition
-		promoted bool
+		command string
+		ready   stage.Condition
 	}{
 		"idle":         {},
 		"progressing":  {ready: stage.AtStep(0)},
 		"rolling-back": {command: "abort", ready: stage.InStage(v1alpha1.StageRollingBack)},
 		"aborted":      {command: "abort", ready: stage.InStage(v1alpha1.StageAborted)},
 		"promoting":    {command: "promote", ready: stage.InStage(v1alpha1.StagePromoting)},
-		"adopting":     {command: "promote", ready: stage.InStage(v1alpha1.StageAdopting), promoted: true},
+		"adopting":     {command: "promote", ready: stage.InStage(v1alpha1.StageAdopting)},
 	}
 	for name, phase := range phases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := open(t, "delete-"+name, stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(25)})
+			next := s.follow()
 			if phase.ready != nil {
-				// Pods that start slowly make each stage last long enough to be seen.
+				// Pods that start slowly make each stage last long enough for the deletion to fall into it.
 				s.release("v2", map[string]string{"START_DELAY": "2s"})
 			}
 			if phase.command != "" {
 				s.await("the first step", stage.AtStep(0))
 				s.cli(0, harness.Admin, phase.command, stage.Name)
 			}
+			var seen *v1alpha1.Rollout
 			if phase.ready != nil {
-				s.await(name, phase.ready)
+				seen = next(name, phase.ready)
 			}
 			must(t, s.Admin.Delete(t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}))
+			adopting := stage.InStage(v1alpha1.StageAdopting)
+			if name == "promoting" { // The handover may have begun before the deletion arrived.
+				seen = next("the deletion or the handover", func(r *v1alpha1.Rollout) bool { return r.DeletionTimestamp != nil || adopting(r) })
+			}
+			promoted := phase.command == "promote" && adopting(seen)
 			harness.Eventually(t, timeout, "the Rollout to be gone", func(ctx context.Context) error {
 				r, err := s.Rollout(ctx)
 				if apierrors.IsNotFound(err) {
@@ -166,7 +177,7 @@ func TestDeletion(t *testing.T) {
 			d, err := s.Deployment(t.Context())
 			must(t, err)
 			version := strings.TrimPrefix(d.Spec.Template.Spec.Containers[0].Image, "weir.dev/shop:")
-			if version != "v1" && !phase.promoted {
+			if version != "v1" && !promoted {
 				t.Errorf("the Deployment runs %s, which was never promoted", version)
 			}
 			s.noneFailed()
@@ -328,8 +339,7 @@ func TestQuota(t *testing.T) {
 	if got := len(s.pods(r.Status.Stable.Revision)); got != 4 {
 		t.Errorf("stable has %d pods, not 4", got)
 	}
-	quota.Spec.Hard[corev1.ResourcePods] = resource.MustParse("20")
-	must(t, s.Admin.Update(t.Context(), quota))
+	must(t, harness.Edit(t.Context(), s.Admin, quota, func(q *corev1.ResourceQuota) { q.Spec.Hard[corev1.ResourcePods] = resource.MustParse("20") }))
 	s.await("the promotion", stage.Promoted(1))
 	s.atRest()
 	s.noneFailed()
@@ -355,7 +365,7 @@ func TestNative(t *testing.T) {
 		t.Log("kube-proxy cannot run here: the load goes straight over the endpoints")
 	}
 	s := open(t, "native", stage.ShopOptions{Native: true, Replicas: 3}, v1alpha1.RolloutSpec{
-		Steps: []v1alpha1.Step{{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Hold: "5s"}}, {Replicas: ptr.To(intstr.FromString("100%")), Gates: &v1alpha1.Gates{Hold: "2s"}}},
+		Steps: []v1alpha1.Step{{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Hold: "1h"}}, {Replicas: ptr.To(intstr.FromString("100%")), Gates: &v1alpha1.Gates{Hold: "2s"}}},
 	})
 	s.release("v2", nil)
 	r := s.await("one pod of four", stage.AtStep(0))
@@ -366,6 +376,8 @@ func TestNative(t *testing.T) {
 		out := s.cli(0, harness.Admin, "why", stage.Name)
 		return errorUnless(strings.Contains(out, "Behind Service shop the canary has 25% of the ready pods.\n"), "why says:\n%s", out)
 	})
+	// The step has waited for these checks, and may end now.
+	must(t, s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[0].Gates.Hold = "5s" }))
 	canary := r.Status.Canary.Revision
 	r = s.await("the promotion", stage.Promoted(1))
 	s.survived(s.pods(canary), r.Status.Stable.Revision)

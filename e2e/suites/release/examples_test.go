@@ -112,7 +112,7 @@ func TestExamples(t *testing.T) {
 			promises: []string{"1/3 at 10%", "2/3 at 50%", "3/3 at 100%"},
 		},
 		"10-sticky-sessions.yaml": {
-			workload: "cart", rate: gatewayRate, edit: []string{"hold: 1h", "hold: 3s", "hold: 10m", "hold: 2s"},
+			workload: "cart", rate: gatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
 			during:   seeCookies,
 			promises: []string{"1/4 at 5%", "2/4 at 25%", "3/4 at 50%", "4/4 at 100%"},
 		},
@@ -183,6 +183,8 @@ func (e example) run(t *testing.T, file string) {
 	run.apply(run.manifests("v1"))
 	run.kubectl("", "rollout", "status", "deployment/"+e.workload, "--timeout=60s")
 	run.apply(e.shortened(t, string(content)))
+	// A Rollout that comes before its template in the file is invalid until Weir has seen both.
+	run.await("the Rollout to be stable", stage.InState(v1alpha1.ReasonStable))
 	run.cli(0, harness.Admin, "status", e.workload, "--wait", "--timeout=60s")
 	if e.before != nil {
 		e.before(run)
@@ -368,7 +370,7 @@ func shortenDefaultSteps(r *exampleRun) {
 }
 
 // seeCookies checks that answers to those who come without a cookie set one that names
-// the version that answered.
+// the version that answered. Then it shortens the holds of an hour.
 func seeCookies(r *exampleRun) {
 	r.t.Helper()
 	r.await("the first step", stage.AtStep(0))
@@ -385,6 +387,13 @@ func seeCookies(r *exampleRun) {
 			return errors.Join(err, broken, errorUnless(strings.Contains(string(text), cookie), "the rules are %s", text))
 		})
 	}
+	must(r.t, harness.Edit(r.t.Context(), r.Admin, rollout, func(rollout *v1alpha1.Rollout) {
+		for i := range rollout.Spec.Steps {
+			if gates := rollout.Spec.Steps[i].Gates; gates.Hold == "1h" {
+				gates.Hold = "3s"
+			}
+		}
+	}))
 }
 
 // resolvePreview tells curl the address of the preview Service: the sandbox has no DNS.

@@ -47,17 +47,14 @@ func (s *scene) onlyServed(what string, l *stage.Load, version string, from, to 
 	}
 }
 
-// during gives the time from now on for which a step is at its exposure, less what
-// was on its way at its ends.
+// during waits until a step has been at its exposure for a length within its hold, and gives
+// that time, less what was on its way at its ends. It goes by the step's own clock, since
+// the test may see the step late.
 func (s *scene) during(index int32, length time.Duration) (from, to time.Time) {
 	s.t.Helper()
-	s.await("the step", stage.AtStep(index))
-	from = time.Now().Add(settle)
-	s.await("the end of the step", func(r *v1alpha1.Rollout) bool {
-		held := r.Status.Release.VerifiedAt
-		return r.Status.Release.StepIndex == index && held != nil && time.Since(held.Time) > length
-	})
-	return from, time.Now().Add(-settle)
+	began := s.await("the step", stage.AtStep(index)).Status.Release.VerifiedAt.Time
+	s.await("time to pass", func(*v1alpha1.Rollout) bool { return time.Since(began) > length })
+	return began.Add(settle), began.Add(length - settle)
 }
 
 // TestExperiment: in a step with matches those who match meet the new version, and
@@ -77,16 +74,14 @@ func TestExperiment(t *testing.T) {
 	other := s.loadWith("other", "X-Cohort=c")
 
 	s.release("v2", nil)
+	if got := s.await("the experiment", stage.AtStep(0)).Status.Exposure.Accepted; got != "0% + match" {
+		t.Errorf("the exposure is shown as %q", got)
+	}
 	from, to := s.during(0, 4*time.Second)
 	s.onlyServed("who matches by header", byHeader, "v2", from, to)
 	s.onlyServed("who matches by cookie", byCookie, "v2", from, to)
 	s.onlyServed("who has another header", other, "v1", from, to)
 	s.onlyServed("who has none", s.gateway, "v1", from, to)
-	r, err := s.Rollout(t.Context())
-	must(t, err)
-	if got := r.Status.Exposure.Accepted; got != "0% + match" {
-		t.Errorf("the exposure is shown as %q", got)
-	}
 
 	from, to = s.during(1, 4*time.Second)
 	s.onlyServed("who matches beside a weight", byHeader, "v2", from, to)
@@ -96,9 +91,8 @@ func TestExperiment(t *testing.T) {
 	s.await("the step without matches", func(r *v1alpha1.Rollout) bool {
 		return stage.AtStep(1)(r) && r.Status.Exposure.Accepted == "40%" && r.Status.ObservedGeneration == r.Generation
 	})
-	from = time.Now().Add(settle)
-	s.during(1, 3*time.Second)
-	s.shares(map[string]*stage.Load{"who matched before": byHeader}, "v2", 0.4, from, time.Now().Add(-settle))
+	from, to = s.during(1, 3*time.Second)
+	s.shares(map[string]*stage.Load{"who matched before": byHeader}, "v2", 0.4, from, to)
 
 	s.cli(0, harness.Admin, "abort", stage.Name)
 	s.await("the rollback", func(r *v1alpha1.Rollout) bool { return stage.State(r) == v1alpha1.ReasonRolledBack })

@@ -3,13 +3,40 @@ package release
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/stage"
 )
+
+// follow watches the Rollout from now on. The function that it gives is like await, but looks at
+// every version in turn, so it finds a state that is over by the time the test asks for it.
+func (s *scene) follow() (next func(what string, ok stage.Condition) *v1alpha1.Rollout) {
+	s.t.Helper()
+	fromCache := &client.ListOptions{Namespace: s.Namespace, Raw: &metav1.ListOptions{ResourceVersion: "0"}}
+	events, err := s.Admin.Watch(s.t.Context(), &v1alpha1.RolloutList{}, fromCache)
+	must(s.t, err)
+	s.t.Cleanup(events.Stop)
+	var last *v1alpha1.Rollout
+	return func(what string, ok stage.Condition) *v1alpha1.Rollout {
+		s.t.Helper()
+		defer time.AfterFunc(timeout, events.Stop).Stop()
+		for event := range events.ResultChan() {
+			if r, is := event.Object.(*v1alpha1.Rollout); is {
+				if last = r; ok(r) {
+					return r
+				}
+			}
+		}
+		s.t.Fatalf("the watch ended or %s passed before %s: %s", timeout, what, stage.Describe(last))
+		return nil
+	}
+}
 
 // withBody is the body of a subresource's update.
 func withBody(body client.Object) client.SubResourceUpdateOption {

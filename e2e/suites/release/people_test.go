@@ -137,14 +137,15 @@ func (s *scene) scale(replicas int32) {
 func TestScaleMidRelease(t *testing.T) {
 	t.Parallel()
 	s := open(t, "scale", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{stage.Hold(50, "5s"), stage.Hold(100, "3s")}})
+	next := s.follow()
 	s.release("v2", nil)
-	r := s.await("the first step", stage.AtStep(0))
+	r := next("the first step", stage.AtStep(0))
 	canary := r.Status.Canary.Revision
 	s.scale(8)
 	s.await("the canary to follow", func(*v1alpha1.Rollout) bool { return len(s.pods(canary)) >= 4 })
 	s.scale(6)
 	// And again at the handover, where it hurts most.
-	s.await("the handover", stage.InStage(v1alpha1.StageAdopting))
+	next("the handover", stage.InStage(v1alpha1.StageAdopting))
 	s.scale(7)
 	r = s.await("the promotion", stage.Promoted(1))
 	must(t, s.AwaitDeployment(t.Context(), "seven pods", func(d *appsv1.Deployment) bool { return d.Status.AvailableReplicas == 7 && d.Status.Replicas == 7 }))
@@ -183,7 +184,9 @@ func TestCrashLoop(t *testing.T) {
 // by hand.
 func TestBreakGlass(t *testing.T) {
 	t.Parallel()
-	s := open(t, "glass", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(25)})
+	// The first step starts a rollback. The long drain keeps it from ending before the last step:
+	// Weir would then call the version that rolls out known bad.
+	s := open(t, "glass", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(25), Capacity: &v1alpha1.Capacity{ScaleDownDelay: "1h"}})
 	s.release("v2", nil)
 	s.await("the first step", stage.AtStep(0))
 	letgo := func(args ...string) string {

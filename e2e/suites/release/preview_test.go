@@ -2,19 +2,23 @@ package release
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/stage"
 )
 
@@ -61,6 +65,38 @@ func (s *scene) showed(look *stage.Load, version string, from, to time.Time) {
 	}
 }
 
+// reached waits until a request that was due after a time has met a version, and gives the time
+// by which it had. A load follows a Service only as fast as its EndpointSlices and the proxy do.
+func (s *scene) reached(l *stage.Load, version string, since time.Time) time.Time {
+	s.t.Helper()
+	var first load.Response
+	harness.Eventually(s.t, timeout, "an answer of "+version, func(ctx context.Context) error {
+		log, err := l.Log(ctx)
+		if err != nil {
+			return err
+		}
+		var found bool
+		first, found = log.First(since, func(r load.Response) bool { return r.Version == version && r.DueAt().After(since) })
+		return errorUnless(found, "there is none")
+	})
+	return first.At
+}
+
+// previewLists checks that the preview's EndpointSlices have one of these pods ready.
+func (s *scene) previewLists(pods []corev1.Pod) {
+	s.t.Helper()
+	var list discoveryv1.EndpointSliceList
+	must(s.t, s.Admin.List(s.t.Context(), &list, client.InNamespace(s.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: preview}))
+	for i := range list.Items {
+		for _, e := range list.Items[i].Endpoints {
+			if ptr.Deref(e.Conditions.Ready, true) && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == e.TargetRef.Name }) {
+				return
+			}
+		}
+	}
+	s.t.Errorf("the preview has no ready endpoint of the canary: %+v", list.Items)
+}
+
 // previewSelects checks what the preview Service selects, and that it goes with the
 // Rollout.
 func (s *scene) previewSelects(revision string) {
@@ -90,6 +126,7 @@ func TestBlueGreen(t *testing.T) {
 	look, err := s.LoadOfService(t.Context(), preview, 20)
 	must(t, err)
 	t.Cleanup(func() { s.end(look) })
+	s.reached(look, "v1", time.Now())
 	from, to := s.lasts(time.Second)
 	s.showed(look, "v1", from, to)
 	s.previewSelects("")
@@ -98,10 +135,12 @@ func TestBlueGreen(t *testing.T) {
 	canary := s.asked(1).Status.Canary.Revision
 	asked := time.Now()
 	pods := s.pods(canary)
+	s.previewLists(pods)
 	if len(pods) != 4 {
 		t.Errorf("the canary has %d pods, not the full size of 4", len(pods))
 	}
 	s.previewSelects(canary)
+	showing := s.reached(look, "v2", asked)
 	from, to = s.lasts(2 * time.Second)
 	s.onlyServed("users before the switch", s.gateway, "v1", from, to)
 	s.cli(0, harness.Admin, "approve", stage.Name, "switch")
@@ -109,12 +148,15 @@ func TestBlueGreen(t *testing.T) {
 	s.onlyServed("users after the switch", s.gateway, "v2", from, to)
 	s.await("the promotion", stage.Promoted(1))
 	_, to = s.lasts(time.Second)
-	s.showed(look, "v2", asked, to)
+	s.showed(look, "v2", showing, to)
 	s.survived(pods, canary)
 	s.previewSelects("")
 
+	// The last step must not end before the abort arrives.
+	must(t, s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[1].Gates.Hold = "1h" }))
 	s.release("v3", nil)
 	s.asked(2)
+	s.reached(look, "v3", time.Now())
 	from, to = s.lasts(time.Second)
 	s.showed(look, "v3", from, to)
 	s.cli(0, harness.Admin, "approve", stage.Name, "switch")
@@ -125,10 +167,11 @@ func TestBlueGreen(t *testing.T) {
 	t.Logf("the way back took %s", time.Since(aborted).Round(time.Millisecond))
 	s.previewSelects(canary)
 	from = time.Now().Add(settle)
+	turned := s.reached(look, "v2", from)
 	s.await("the rollback", stage.InStage(v1alpha1.StageAborted))
 	_, to = s.lasts(time.Second)
 	s.onlyServed("users after the abort", s.gateway, "v2", from, to)
-	s.showed(look, "v2", from, to)
+	s.showed(look, "v2", turned, to)
 	s.previewSelects("")
 	s.neverBeside("v3")
 	s.noneFailed()

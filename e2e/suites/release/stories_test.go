@@ -28,9 +28,10 @@ func waiting(weight int) []v1alpha1.Step {
 func TestPromote(t *testing.T) {
 	t.Parallel()
 	s := open(t, "promote", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
+	next := s.follow()
 	s.release("v2", nil)
-	s.await("the first step", stage.AtStep(0))
-	adopting := s.await("the handover", stage.InStage(v1alpha1.StageAdopting))
+	next("the first step", stage.AtStep(0))
+	adopting := next("the handover", stage.InStage(v1alpha1.StageAdopting))
 	canary := s.pods(adopting.Status.Canary.Revision)
 	r := s.await("the promotion", stage.Promoted(1))
 	if len(canary) != 4 {
@@ -54,9 +55,10 @@ func (s *scene) atRest() {
 	if d.Spec.Paused != withoutMutatingPolicies {
 		s.t.Errorf("paused at rest: %t", d.Spec.Paused)
 	}
-	if d.Status.UpdatedReplicas != *d.Spec.Replicas || d.Status.Replicas != *d.Spec.Replicas {
-		s.t.Errorf("the Deployment has %d pods, %d of them of its template, and wants %d", d.Status.Replicas, d.Status.UpdatedReplicas, *d.Spec.Replicas)
-	}
+	// Weir goes by the ReplicaSets. The Deployment's status follows them later.
+	must(s.t, s.AwaitDeployment(s.t.Context(), "the Deployment to count only pods of its template", func(d *appsv1.Deployment) bool {
+		return d.Status.UpdatedReplicas == *d.Spec.Replicas && d.Status.Replicas == *d.Spec.Replicas
+	}))
 	s.await("the finalizer to go", func(r *v1alpha1.Rollout) bool { return len(r.Finalizers) == 0 || withoutMutatingPolicies })
 	s.plain()
 }
@@ -222,8 +224,9 @@ func TestRollbackToHistory(t *testing.T) {
 	s := open(t, "history", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
 	s.release("v2", nil)
 	s.await("the promotion of v2", stage.Promoted(1))
+	next := s.follow()
 	s.release("v1", nil)
-	adopting := s.await("the handover of v1", func(r *v1alpha1.Rollout) bool {
+	adopting := next("the handover of v1", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.Number == 2 && r.Status.Release.Stage == v1alpha1.StageAdopting
 	})
 	canary := s.pods(adopting.Status.Canary.Revision)
