@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -13,7 +14,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/stage"
 )
 
@@ -54,6 +54,8 @@ func testRefusals(t *testing.T) {
 			s.Must(s.Admin.Create(t.Context(), own))
 			s.Must(s.CreateRolloutOnly(t.Context(), spec(25, 100)))
 			s.await("a stable version", func(r *v1alpha1.Rollout) bool { return r.Status.Stable.Revision != "" })
+			// Weir records the stable version before it writes the label that holds new templates.
+			s.Must(s.AwaitDeployment(t.Context(), "Weir's label", func(d *appsv1.Deployment) bool { return d.Labels[v1alpha1.RolloutLabel] == stage.Name }))
 			s.Must(s.Release(t.Context(), "v2", nil))
 			s.wantRefused(tc.want)
 		})
@@ -93,7 +95,7 @@ func testWrongController(t *testing.T) {
 	s.awaitUnsupported(advice)
 	s.awaitNone(&networkingv1.IngressList{})
 	deleted := time.Now()
-	first, _ := s.logUntil(users, time.Now().Add(time.Second)).First(started, func(r load.Response) bool { return r.Version != "" && r.DueAt().After(started) })
+	first := s.firstAnswer(started)
 	// Which of two Ingresses for one path this Traefik prefers differs from run to run.
 	t.Logf("the canary Ingress was gone %s after the first answer of Traefik 3.6", deleted.Sub(first.At).Round(time.Millisecond))
 	s.wantEnd("the first answer of Traefik 3.6", first.At, 10*time.Second)

@@ -29,12 +29,13 @@ func TestGitOpsWriters(t *testing.T) {
 	tools := conformance.StartGitOps(t, m.Admin, service)
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
-		Steps:   []v1alpha1.Step{stage.Hold(10, "6s"), stage.Hold(50, "6s"), stage.Hold(100, "3s")},
+		Steps:   append(scene.HeldSteps(10, 50), stage.Hold(100, "3s")),
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.1, 0.5} {
 		from, to := m.During(int32(i), 4*time.Second)
 		m.ShareIs("http", "v2", weight, from, to)
+		m.EndStep(i)
 	}
 	r := m.AwaitState("the promotion", stage.Promoted(1))
 	if n := r.Status.Record.Lowerings; n > 0 {
@@ -70,7 +71,7 @@ func TestUndone(t *testing.T) {
 	m := open(t, "undone", virtualService)
 	written := m.Live(m.object(virtualService))
 	m.call("http")
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: []v1alpha1.Step{stage.Hold(50, "6s")}}))
+	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: scene.HeldSteps(50)}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	m.AwaitState("the step", stage.AtStep(0))
 
@@ -89,6 +90,7 @@ func TestUndone(t *testing.T) {
 	}
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("http", "v2", 0.5, from, to)
+	m.EndStep(0)
 	m.AwaitState("the promotion", stage.Promoted(1))
 	m.GivenBack(written)
 	m.NoneFailed()
@@ -132,12 +134,14 @@ func TestGateway(t *testing.T) {
 	m.Load("edge", l, err)
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
-		Steps:   []v1alpha1.Step{stage.Hold(10, "6s"), stage.Hold(50, "6s"), stage.Hold(100, "3s")},
+		Steps:   append(scene.HeldSteps(10, 50), stage.Hold(100, "3s")),
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.1, 0.5} {
+		m.awaitWeight(edge, int32(i), weight, 80)
 		from, to := m.During(int32(i), 4*time.Second)
 		m.ShareIs("edge", "v2", weight, from, to)
+		m.EndStep(i)
 	}
 	m.AwaitState("the promotion", stage.Promoted(1))
 	m.GivenBack(written)

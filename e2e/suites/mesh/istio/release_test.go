@@ -12,6 +12,7 @@ import (
 	"github.com/weir-dev/weir/e2e/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
@@ -27,17 +28,20 @@ func TestVirtualService(t *testing.T) {
 	m.callGRPC("grpc")
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
-		Steps:   []v1alpha1.Step{stage.Hold(1, "6s"), stage.Hold(10, "6s"), stage.Hold(50, "6s"), stage.Hold(100, "4s")},
+		Steps:   scene.HeldSteps(1, 10, 50, 100),
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.01, 0.1, 0.5, 1} {
+		m.awaitWeight(m.sidecar, int32(i), weight, 80, 9000)
 		from, to := m.During(int32(i), 3500*time.Millisecond)
 		m.ShareIs("http", "v2", weight, from, to)
 		m.ShareIs("grpc", "v2", weight, from, to)
+		m.EndStep(i)
 	}
 	m.AwaitState("the promotion", stage.Promoted(1))
 	m.GivenBack(written)
 
+	m.HoldStep(2)
 	m.Must(m.Release(t.Context(), "v3", nil))
 	m.AwaitState("v3 at its third step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && stage.AtStep(2)(r) })
 	m.Abort()
@@ -67,16 +71,18 @@ func TestExperiment(t *testing.T) {
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
 		Steps: []v1alpha1.Step{
-			{Name: "experiment", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort()}, Gates: &v1alpha1.Gates{Hold: "6s"}},
-			{Name: "fault", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort(), Fault: fault}, Gates: &v1alpha1.Gates{Hold: "6s"}},
+			{Name: "experiment", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort()}, Gates: &v1alpha1.Gates{Hold: "1h"}},
+			{Name: "fault", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort(), Fault: fault}, Gates: &v1alpha1.Gates{Hold: "1h"}},
 			stage.Hold(100, "2s"),
 		},
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
+	m.awaitWeight(m.sidecar, 0, 1, 80)
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("others", "v2", 0, from, to)
 	m.ShareIs("header", "v2", 1, from, to)
 	m.ShareIs("cookie", "v2", 1, from, to)
+	m.EndStep(0)
 	from, to = m.During(1, 4*time.Second)
 	m.ShareIs("others", "v1", 1, from, to)
 	for _, name := range []string{"header", "cookie"} {
@@ -89,6 +95,7 @@ func TestExperiment(t *testing.T) {
 			t.Errorf("%s: %d of %d requests met the fault, not %.3f to %.3f of them", name, failed, of, low, high)
 		}
 	}
+	m.EndStep(1)
 	m.AwaitState("the promotion", stage.Promoted(1))
 	m.GivenBack(written)
 	m.NoneFailed("header", "cookie")
@@ -164,13 +171,15 @@ func TestRoutesOfAService(t *testing.T) {
 	m.callGRPC("grpc")
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: byRoutesOfService(),
-		Steps:   []v1alpha1.Step{stage.Hold(10, "6s"), stage.Hold(50, "6s"), stage.Hold(100, "4s")},
+		Steps:   scene.HeldSteps(10, 50, 100),
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.1, 0.5, 1} {
+		m.awaitWeight(m.sidecar, int32(i), weight, 80, 9000)
 		from, to := m.During(int32(i), 3500*time.Millisecond)
 		m.ShareIs("http", "v2", weight, from, to)
 		m.ShareIs("grpc", "v2", weight, from, to)
+		m.EndStep(i)
 	}
 	m.AwaitState("the promotion", stage.Promoted(1))
 	for _, route := range written {

@@ -16,6 +16,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
 	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
 // example of a Rollout that shares a VirtualService.
@@ -75,7 +76,7 @@ func TestSharedVirtualService(t *testing.T) {
 	m.call("cart-admin", "x-area=cart-admin")
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "VirtualService", Name: stage.Name, RuleNames: shopRules}}},
-		Steps:   []v1alpha1.Step{stage.Hold(20, "6s"), stage.Hold(100, "3s")},
+		Steps:   append(scene.HeldSteps(20), stage.Hold(100, "3s")),
 	}))
 	text, err := os.ReadFile(filepath.Clean(example))
 	m.Must(err)
@@ -87,6 +88,7 @@ func TestSharedVirtualService(t *testing.T) {
 	m.Must(m.Release(t.Context(), "v2", nil))
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("shop", "v2", 0.2, from, to)
+	m.EndStep(0)
 	m.AwaitState("the promotion", stage.Promoted(1))
 	m.status("cart")
 	m.GivenBack(written)

@@ -7,6 +7,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
 // users who keep cookies, and the rate of their requests: each has a turn every three
@@ -27,10 +28,11 @@ func TestSticky(t *testing.T) {
 	traffic.SessionAffinity = &v1alpha1.SessionAffinity{CookieName: "shop-version", MaxAge: "1h"}
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: traffic,
-		Steps:   []v1alpha1.Step{stage.Hold(20, "9s"), stage.Hold(60, "1h")},
+		Steps:   scene.HeldSteps(20, 60),
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.2, 0.6} {
+		m.awaitWeight(m.sidecar, int32(i), weight, 80)
 		from, to := m.During(int32(i), 7500*time.Millisecond)
 		met, err := visitors.Users(t.Context(), "v2", from, to)
 		m.Must(err)
@@ -40,6 +42,9 @@ func TestSticky(t *testing.T) {
 			t.Errorf("of %d users %d met v2, not %.3f to %.3f of them, and %d met both versions", met.Of, met.With, low, high, met.Both)
 		}
 		m.ShareIs("others", "v2", weight, from, to)
+		if i == 0 { // The second step lasts until the abort.
+			m.EndStep(i)
+		}
 	}
 	back, err := visitors.Returned(t.Context(), "v2", time.Now())
 	m.Must(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
 	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
 // byHTTPRoute refers to the route of Gateway API whose parent is the Service.
@@ -53,7 +54,7 @@ func TestSwitchProvider(t *testing.T) {
 	m := open(t, "switch", httpRoute)
 	route := m.Live(m.object(httpRoute))
 	m.call("http")
-	steps := []v1alpha1.Step{stage.Hold(30, "5s"), stage.Hold(100, "2s")}
+	steps := append(scene.HeldSteps(30), stage.Hold(100, "2s"))
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byHTTPRoute(), Steps: steps}))
 
 	m.Must(m.Release(t.Context(), "v2", nil))
@@ -69,22 +70,28 @@ func TestSwitchProvider(t *testing.T) {
 	m.retry()
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("http", "v2", 0.3, from, to)
+	m.EndStep(0)
 	m.AwaitState("the promotion", stage.Promoted(2))
 	m.GivenBack(written)
 
+	m.HoldStep(0)
 	m.Must(m.Release(t.Context(), "v3", nil))
 	m.atStep(3, 0)
 	m.refusesSwitch(byHTTPRoute())
+	m.EndStep(0)
 	m.AwaitState("the promotion", stage.Promoted(3))
 	m.GivenBack(written)
 	m.Must(m.Admin.Create(t.Context(), m.object(httpRoute)))
 	route = m.Live(m.object(httpRoute))
 	m.Must(m.switchTo(byHTTPRoute()))
 	m.Must(m.Admin.Delete(t.Context(), written))
+	m.HoldStep(0)
 	m.Must(m.Release(t.Context(), "v4", nil))
 	m.atStep(4, 0)
+	m.awaitWeight(m.sidecar, 0, 0.3, 80)
 	from, to = m.During(0, 4*time.Second)
 	m.ShareIs("http", "v4", 0.3, from, to)
+	m.EndStep(0)
 	m.AwaitState("the promotion", stage.Promoted(4))
 	m.GivenBack(route)
 	m.NoneFailed()

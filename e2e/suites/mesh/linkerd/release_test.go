@@ -23,7 +23,7 @@ func TestRelease(t *testing.T) {
 	written := m.Live(m.profile(routes))
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "ServiceProfile", Name: m.authority}}},
-		Steps:   []v1alpha1.Step{stage.Hold(1, "4s"), stage.Hold(10, "5s"), stage.Hold(50, "5s"), stage.Hold(100, "4s")},
+		Steps:   scene.HeldSteps(1, 10, 50, 100),
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.01, 0.1, 0.5, 1} {
@@ -31,11 +31,13 @@ func TestRelease(t *testing.T) {
 		m.streamed(weight)
 		from, to := m.During(int32(i), 3*time.Second)
 		m.ShareIs("mesh", "v2", weight, from, to)
+		m.EndStep(i)
 	}
 	m.AwaitState("the promotion", stage.Promoted(1))
 	m.streamed(0)
 	m.GivenBack(written)
 
+	m.HoldStep(1)
 	m.Must(m.Release(t.Context(), "v3", nil))
 	m.AwaitState("v3 at its second step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && stage.AtStep(1)(r) })
 	m.streamed(0.1)

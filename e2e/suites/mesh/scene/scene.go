@@ -4,6 +4,7 @@ package scene
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,8 @@ const (
 	settle = 500 * time.Millisecond
 	// deviations is how many standard deviations a share may be off its weight.
 	deviations = 4
+	// untilEnded is a hold that outlasts any test.
+	untilEnded = "1h"
 )
 
 // Scene is a shop with loads by way of proxies.
@@ -96,17 +99,52 @@ func (s *Scene) AwaitState(what string, ok stage.Condition) *v1alpha1.Rollout {
 	return r
 }
 
-// During gives the time from now on for which a step is at its exposure, less what
+// HeldSteps are steps at these weights. Each lasts until EndStep, so a slow test cannot miss it.
+func HeldSteps(weights ...int) []v1alpha1.Step {
+	steps := make([]v1alpha1.Step, 0, len(weights))
+	for _, weight := range weights {
+		steps = append(steps, stage.Hold(weight, untilEnded))
+	}
+	return steps
+}
+
+// EndStep lets a held step end, in this release and in later ones.
+func (s *Scene) EndStep(index int) {
+	s.T.Helper()
+	s.setHold(index, "1s")
+}
+
+// HoldStep makes a step last until EndStep again.
+func (s *Scene) HoldStep(index int) {
+	s.T.Helper()
+	s.setHold(index, untilEnded)
+}
+
+func (s *Scene) setHold(index int, hold v1alpha1.Duration) {
+	s.T.Helper()
+	s.Must(s.EditRollout(s.T.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[index].Gates.Hold = hold }))
+}
+
+// During waits for a held step and then for a length of time. It gives that time, less what
 // was on its way at its ends.
 func (s *Scene) During(index int32, length time.Duration) (from, to time.Time) {
 	s.T.Helper()
 	s.AwaitState("the step", stage.AtStep(index))
-	from = time.Now().Add(settle)
-	s.AwaitState("the end of the step", func(r *v1alpha1.Rollout) bool {
-		held := r.Status.Release.VerifiedAt
-		return r.Status.Release.StepIndex == index && held != nil && time.Since(held.Time) > length
+	began := time.Now()
+	s.AwaitState("the step to last", func(r *v1alpha1.Rollout) bool { return stage.AtStep(index)(r) && time.Since(began) > length })
+	return began.Add(settle), time.Now().Add(-settle)
+}
+
+// awaitAnswer waits until a version has answered a request of a load.
+func (s *Scene) awaitAnswer(name, version string) {
+	s.T.Helper()
+	harness.Eventually(s.T, timeout, "an answer of "+version, func(ctx context.Context) error {
+		log, err := s.Loads[name].Log(ctx)
+		if err == nil && log.All().Of(version).Total() == 0 {
+			return errors.New("there is none")
+		}
+		return err
 	})
-	return from, time.Now().Add(-settle)
 }
 
 // ShareIs checks the share of a version among the requests of a load due in a time.
@@ -193,7 +231,9 @@ func (s *Scene) ThroughOutage(controlPlane, load string) {
 	})
 	s.Must(s.Release(s.T.Context(), "v2", nil))
 	s.AwaitState("the first step", stage.AtStep(0))
+	s.awaitAnswer(load, "v2") // The proxy may get the weight later than Weir.
 	command("kill")
+	s.setHold(0, "3s") // Weir has this long to notice the outage.
 	held := func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.StepIndex == 1 && r.Status.Exposure.Configured == "20%" && r.Status.Release.VerifiedAt == nil
 	}
@@ -204,8 +244,10 @@ func (s *Scene) ThroughOutage(controlPlane, load string) {
 	command("start")
 	s.AwaitState("the promotion", stage.Promoted(1))
 
+	s.HoldStep(0)
 	s.Must(s.Release(s.T.Context(), "v3", nil))
 	s.AwaitState("v3 at its first step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && stage.AtStep(0)(r) })
+	s.awaitAnswer(load, "v3")
 	command("kill")
 	out, code, err := s.CLI(s.T.Context(), harness.Admin, "abort", stage.Name)
 	s.Must(err)
@@ -231,5 +273,5 @@ func (s *Scene) ThroughOutage(controlPlane, load string) {
 
 // OutageSteps are those of ThroughOutage.
 func OutageSteps() []v1alpha1.Step {
-	return []v1alpha1.Step{stage.Hold(20, "3s"), stage.Hold(60, "2s"), stage.Hold(100, "2s")}
+	return []v1alpha1.Step{stage.Hold(20, untilEnded), stage.Hold(60, "2s"), stage.Hold(100, "2s")}
 }
