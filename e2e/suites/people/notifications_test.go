@@ -33,7 +33,9 @@ func TestNotifications(t *testing.T) {
 	if took := time.Since(began); took > 75*time.Second {
 		t.Errorf("the greeting came after %s, and the manual says within a minute", took)
 	}
-	must(t, channelSays(t, "The chat accepted the last message."))
+	harness.Eventually(t, patience, "the Channel to say that the greeting has arrived", func(context.Context) error {
+		return channelSays(t, "The chat accepted the last message.")
+	})
 
 	hello := newHello(t)
 	question := reads(t, "prod-eu: hello/hello waits for approval sre-leads, 0 of 1")

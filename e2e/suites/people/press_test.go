@@ -120,17 +120,17 @@ func asked(t *testing.T, namespace string, gates []string, perStep int) *stage.S
 // others alone read why they do not.
 func TestButtons(t *testing.T) {
 	useApp(t)
-	must(t, chat.Press(stranger, "reports releases here", "Test"))
+	presses(t, stranger, "reports releases here", "Test")
 	whispers(t, stranger, "Nobody in this cluster is linked to your Slack account. Add this to spec.slack.users of Channel buttons: {id: U00OTHER,")
-	must(t, chat.Press(alice, "reports releases here", "Test"))
+	presses(t, alice, "reports releases here", "Test")
 	whispers(t, alice, "you are alice, with the groups sre-leads")
 
 	const question = "press/shop waits for approval leads, 0 of 1"
 	shop := asked(t, "press", []string{"leads"}, 1)
 	value := offers(t, question, "Approve leads")
-	must(t, chat.Press(stranger, question, "Approve leads"))
-	must(t, chat.Press(carol, question, "Approve leads"))
-	must(t, chat.Press(bob, question, "Approve leads"))
+	presses(t, stranger, question, "Approve leads")
+	presses(t, carol, question, "Approve leads")
+	presses(t, bob, question, "Approve leads")
 	whispers(t, carol, "you may not answer gate leads of Rollout shop: it needs verb approve on rollouts/leads in group weir.dev")
 	whispers(t, bob, "Your decision does not count: the author of the change may not approve it")
 	for name, forged := range map[string]string{
@@ -146,19 +146,19 @@ func TestButtons(t *testing.T) {
 	if r, err := shop.Rollout(t.Context()); err != nil || r.Status.WaitingFor != "approval leads 0/1" {
 		t.Errorf("after presses that do not count the release waits for %q, %v", r.Status.WaitingFor, err)
 	}
-	must(t, chat.Press(alice, question, "Approve leads"))
-	must(t, chat.Forge(alice, value)) // It may come twice.
+	presses(t, alice, question, "Approve leads")
+	acknowledged(t, func() error { return chat.Forge(alice, value) }) // It may come twice.
 	reads(t, "press/shop has promoted release 1")
 	counts(t, "press", map[string]bool{"alice": true, "bob": false})
 
 	must(t, shop.Release(t.Context(), "v3", nil))
 	offers(t, question, "Reject leads")
-	must(t, chat.Forge(alice, value))
+	acknowledged(t, func() error { return chat.Forge(alice, value) })
 	if r, err := shop.Await(t.Context(), "the second question", patience, stage.InState(v1alpha1.ReasonWaitingForApproval)); err != nil || r.Status.Release.Number != 2 {
 		t.Errorf("an old button affects a newer release: %v", err)
 	}
-	must(t, chat.Press(alice, question, "Reject leads..."))
-	must(t, chat.Submit(alice, "not on a <!channel> Friday"))
+	presses(t, alice, question, "Reject leads...")
+	acknowledged(t, func() error { return chat.Submit(alice, "not on a <!channel> Friday") })
 	reads(t, "gate leads was rejected by alice: not on a <!channel> Friday")
 	for _, m := range chat.Messages() {
 		if m.Only == "" && (strings.Contains(m.Text, "may not") || strings.Contains(m.Text, "does not count")) {
@@ -201,6 +201,25 @@ func offers(t *testing.T, message, label string) string {
 		return nil
 	})
 	return value
+}
+
+// presses presses a button of a message until that is acknowledged.
+func presses(t *testing.T, by slack.Member, message, label string) {
+	t.Helper()
+	value := offers(t, message, label)
+	acknowledged(t, func() error {
+		if chat.Value(message, label) != value { // An earlier press has counted, and the card has moved on.
+			return chat.Forge(by, value)
+		}
+		return chat.Press(by, message, label)
+	})
+}
+
+// acknowledged repeats a press that Slack shows as failed, as a person does. The server gives one
+// up when the API server takes two seconds.
+func acknowledged(t *testing.T, send func() error) {
+	t.Helper()
+	harness.Eventually(t, patience, "the press to be acknowledged", func(context.Context) error { return send() })
 }
 
 // whispers waits until a member alone reads a text.

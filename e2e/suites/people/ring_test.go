@@ -74,9 +74,9 @@ func TestRing(t *testing.T) {
 
 	const asks = "prod-eu: CassandraRollout data/orders waits for approval "
 	first := offers(t, asks+"dba in eu-1, 0 of 1\nRelease 1: cassandra v1 to v2", "Approve dba")
-	must(t, chat.Press(carol, asks, "Approve dba"))
+	presses(t, carol, asks, "Approve dba")
 	whispers(t, carol, "you may not answer gate dba of CassandraRollout orders: it needs verb approve on cassandrarollouts/dba")
-	must(t, chat.Press(alice, asks, "Approve dba"))
+	presses(t, alice, asks, "Approve dba")
 
 	harness.Eventually(t, patience, "an Event on the CassandraRollout", func(context.Context) error {
 		if events := here("events", "--for", "cassandrarollout/orders"); !strings.Contains(events, "no window yet") {
@@ -88,8 +88,8 @@ func TestRing(t *testing.T) {
 
 	offers(t, asks+"irreversible in us-1", "Approve irreversible")
 	reads(t, "big-oa")
-	must(t, chat.Forge(bob, first)) // The button of eu-1 must not count in us-1.
-	must(t, chat.Press(alice, asks, "Approve irreversible"))
+	acknowledged(t, func() error { return chat.Forge(bob, first) }) // The button of eu-1 must not count in us-1.
+	presses(t, alice, asks, "Approve irreversible")
 
 	harness.Eventually(t, patience, "the question in the chat without buttons", func(context.Context) error {
 		for _, m := range chat.Messages() {
@@ -105,14 +105,14 @@ func TestRing(t *testing.T) {
 
 	here("set", "image", "statefulset/eu-1", "statefulset/us-1", "cassandra=cassandra:v3")
 	offers(t, asks+"dba in eu-1, 0 of 1\nRelease 2", "Reject dba")
-	must(t, chat.Press(alice, asks, "Reject dba"))
-	must(t, chat.Submit(alice, "compactions pile up"))
+	presses(t, alice, asks, "Reject dba")
+	acknowledged(t, func() error { return chat.Submit(alice, "compactions pile up") })
 	offers(t, "CassandraRollout data/orders has stopped release 2", "Retry")
 	reads(t, "rejected by alice: compactions pile up")
 
 	const other = "prod-eu: data/orders waits for approval "
 	offers(t, other+"dba, 0 of 1", "Approve dba")
-	must(t, chat.Press(carol, other, "Approve dba"))
+	presses(t, carol, other, "Approve dba")
 	offers(t, other+"calendar, 0 of 1", "Approve calendar")
 }
 

@@ -34,6 +34,7 @@ func TestCanaryStaysApart(t *testing.T) {
 	}
 	revision := w.startRelease(t, 1)
 	w.grow(t, revision, 3)
+	w.awaitAvailable(t, revision, 3)
 
 	for _, size := range []int32{6, 4} {
 		must(t, w.scale(t.Context(), size))
@@ -107,12 +108,7 @@ func TestSlowPods(t *testing.T) {
 		return gone(w.admin.Get(ctx, w.key(canary.Name), &appsv1.ReplicaSet{}))
 	})
 	w.apply(t, decide.Effect{Kind: decide.EffectCreateCanary, Revision: revision, Size: 1})
-	harness.Eventually(t, patience, "a pod of the next canary", func(context.Context) error {
-		if set := w.canary(t, revision); set.Available != 1 {
-			return fmt.Errorf("set %+v", set)
-		}
-		return nil
-	})
+	w.awaitAvailable(t, revision, 1)
 	must(t, w.admin.Get(t.Context(), w.key(slow), &corev1.Pod{}))
 	w.letGo(t, slow)
 }
@@ -146,6 +142,7 @@ func TestOwner(t *testing.T) {
 	w := newWorld(t, sandbox, 2)
 	w.push(t, "v2")
 	revision := w.startRelease(t, 2)
+	w.awaitAvailable(t, revision, 2)
 	must(t, w.admin.Delete(t.Context(), w.rollout, client.PropagationPolicy(metav1.DeletePropagationForeground)))
 	// In the foreground what it owns would go before it.
 	harness.Eventually(t, patience, "the Rollout to be gone", func(ctx context.Context) error {

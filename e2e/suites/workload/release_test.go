@@ -61,6 +61,18 @@ func (w *world) canary(t *testing.T, revision string) decide.Set {
 	return decide.Set{}
 }
 
+// awaitAvailable waits until the set of a revision has size available pods. Its controller counts
+// them some time after they are ready.
+func (w *world) awaitAvailable(t *testing.T, revision string, size int32) {
+	t.Helper()
+	harness.Eventually(t, patience, fmt.Sprintf("%d available pods of %s", size, revision), func(context.Context) error {
+		if set := w.canary(t, revision); set.Available != size {
+			return fmt.Errorf("set %+v", set)
+		}
+		return nil
+	})
+}
+
 // grow scales the canary up to size and waits for its pods.
 func (w *world) grow(t *testing.T, revision string, size int32) []string {
 	t.Helper()

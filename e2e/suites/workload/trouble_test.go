@@ -61,6 +61,8 @@ func TestTrouble(t *testing.T) {
 			edit: func(spec *corev1.PodSpec) {
 				spec.NodeSelector, spec.Tolerations = nil, nil
 				spec.Containers[0].Command = []string{"sh", "-c", "exit 3"}
+				// Without a probe the pod is ready until its exit is noticed, and may count as having served.
+				spec.Containers[0].ReadinessProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"false"}}}}
 			},
 			want: func(s decide.Set) bool {
 				return s.Crash == nil && strings.HasSuffix(s.Stuck, "does not stay up (exit code 3)")
