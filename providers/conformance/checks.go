@@ -145,7 +145,7 @@ func testDeposedLeader(t *testing.T, f *fixture) {
 			}
 		})
 	}
-	f.lower(t, target, 0, 100)
+	insist(t, "lower to 0", func(ctx context.Context) error { return f.provider.Lower(ctx, target, 0, 100) })
 	f.witness.atMost(0, number(f.get(t, "shop")))
 	leaders.Wait()
 	if o := f.observe(t, target); o.Weight != 0 || o.Stamp != 100 {

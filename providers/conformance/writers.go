@@ -31,7 +31,7 @@ type GitOps struct {
 	client   client.Client
 	lock     sync.Mutex
 	manifest *unstructured.Unstructured
-	written  map[string]int // by manager, since the manifest was last set
+	written  map[string]int // by manager, in this round
 }
 
 // StartGitOps starts the tools on an object that is there, as the client's user. They stop when the test is over.
@@ -62,7 +62,8 @@ func (g *GitOps) everySecond(ctx context.Context, t *testing.T, delay time.Durat
 		}
 		next.Reset(time.Second)
 		g.lock.Lock()
-		manifest := g.manifest.DeepCopy()
+		// A write counts for the round in which it began: it has the manifest of that time.
+		manifest, written := g.manifest.DeepCopy(), g.written
 		g.lock.Unlock()
 		err := tool.write(ctx, manifest)
 		switch {
@@ -71,7 +72,7 @@ func (g *GitOps) everySecond(ctx context.Context, t *testing.T, delay time.Durat
 			t.Errorf("%s: %v", tool.manager, err)
 		default:
 			g.lock.Lock()
-			g.written[tool.manager]++
+			written[tool.manager]++
 			g.lock.Unlock()
 		}
 	}
@@ -90,7 +91,7 @@ func (g *GitOps) commit(change func(*unstructured.Unstructured)) *unstructured.U
 func (g *GitOps) Round(t *testing.T) {
 	t.Helper()
 	g.lock.Lock()
-	clear(g.written)
+	g.written = map[string]int{}
 	g.lock.Unlock()
 	eventually(t, "each GitOps tool to write once", func(context.Context) error {
 		g.lock.Lock()
