@@ -2,20 +2,22 @@ package stage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/e2e/harness"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// coveredTimeout bounds the wait for a load's log to reach the present.
-const coveredTimeout = 10 * time.Second
+// logTimeout bounds the waits for a load's log to begin, and to reach the present.
+const logTimeout = 30 * time.Second
 
 // trafficDuration is the longest that a load may run.
 const trafficDuration = "24h"
@@ -119,22 +121,20 @@ func (s *Shop) startLoad(ctx context.Context, via string, rate int, flags ...str
 	if _, err := s.Run(ctx, args...); err != nil {
 		return nil, fmt.Errorf("cannot start load %s: %w", l.name, err)
 	}
-	for range 100 { // the process needs a moment to write the log's header
-		if l.log, err = load.Open(path); err == nil {
-			return l, nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(50 * time.Millisecond):
-		}
+	// The process needs a moment to write the log's header.
+	ended := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, logTimeout, true, func(context.Context) (bool, error) {
+		l.log, err = load.Open(path)
+		return err == nil, nil
+	})
+	if ended != nil {
+		return nil, fmt.Errorf("cannot read the log of load %s: %w", l.name, errors.Join(err, ended))
 	}
-	return nil, fmt.Errorf("cannot read the log of load %s: %w", l.name, err)
+	return l, nil
 }
 
 // Log gives all responses up to now.
 func (l *Load) Log(ctx context.Context) (*load.Log, error) {
-	ctx, cancel := context.WithTimeout(ctx, coveredTimeout)
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	if err := l.log.WaitCovered(ctx, time.Now()); err != nil {
 		return nil, fmt.Errorf("cannot read the log of load %s: %w", l.name, err)

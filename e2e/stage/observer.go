@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -72,6 +73,7 @@ func (o *Observer) follow(ctx context.Context, s *Shop, kind client.ObjectList, 
 			if events, err = s.Admin.Watch(ctx, kind, client.InNamespace(s.Namespace)); err == nil {
 				break
 			}
+			time.Sleep(100 * time.Millisecond) // The API server is away, and needs the CPU to come back.
 		}
 	}
 }

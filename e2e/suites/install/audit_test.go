@@ -58,16 +58,16 @@ func asked(t *testing.T, s *harness.Sandbox) (used, refused map[audit.Right]bool
 
 // compare checks that the rights are those that are used, but for those that are
 // argued for by name.
-func compare(t *testing.T, granted, used, refused map[audit.Right]bool, unused map[audit.Right]string) {
+func compare(t *testing.T, granted, used, refused map[audit.Right]bool) {
 	t.Helper()
+	unused, occasional := unused(), occasional()
 	for _, r := range slices.Sorted(maps.Keys(refused)) {
 		if !granted[r] {
 			t.Errorf("the controller asks for %q and is refused: grant it, or do not ask", r)
 		}
 	}
 	for _, r := range slices.Sorted(maps.Keys(granted)) {
-		_, argued := unused[r]
-		if !used[r] && !argued {
+		if !used[r] && unused[r] == "" && occasional[r] == "" {
 			t.Errorf("the chart grants %q, which nothing used: take it away, or say here why it is needed", r)
 		}
 	}

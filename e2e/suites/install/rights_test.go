@@ -40,18 +40,11 @@ func namespaces() []string { return []string{routed, grpc, native, volume, stran
 // unused rights, with the reason why they are granted all the same.
 func unused() map[audit.Right]string {
 	const (
-		informer = "informers of an API server older than 1.34 list before they watch"
-		linkerd  = "asked for where the cluster serves Linkerd's kinds, which it does not here"
-		istio    = "asked for where the cluster serves Istio's kinds, which it does not here"
-		ring     = "asked for where there is a CassandraRollout: suites/cassandra restarts a ring with these roles"
-		series   = "an event that comes again is written as a series, after minutes"
+		linkerd = "asked for where the cluster serves Linkerd's kinds, which it does not here"
+		istio   = "asked for where the cluster serves Istio's kinds, which it does not here"
+		ring    = "asked for where there is a CassandraRollout: suites/cassandra restarts a ring with these roles"
 	)
 	return map[audit.Right]string{
-		"list weir.dev/rollouts":                            informer,
-		"list weir.dev/analysistemplates":                   informer,
-		"list weir.dev/clusteranalysistemplates":            informer,
-		"list weir.dev/metricsources":                       informer,
-		"patch events.k8s.io/events":                        series,
 		"update weir.dev/rollouts/finalizers":               "asked for by the plugin OwnerReferencesPermissionEnforcement, which is off here",
 		"list gateway.networking.k8s.io/backendtlspolicies": "asked for where the cluster serves that kind, which it does not here",
 		"list elbv2.k8s.aws/targetgroupbindings":            "asked for where the cluster serves that kind: suites/release does so with these roles",
@@ -85,6 +78,18 @@ func unused() map[audit.Right]string {
 	}
 }
 
+// occasional are the rights that one run uses and another does not.
+func occasional() map[audit.Right]string {
+	const informer = "an informer lists where it cannot stream: before Kubernetes 1.34, and after an error"
+	return map[audit.Right]string{
+		"list weir.dev/rollouts":                 informer,
+		"list weir.dev/analysistemplates":        informer,
+		"list weir.dev/clusteranalysistemplates": informer,
+		"list weir.dev/metricsources":            informer,
+		"patch events.k8s.io/events":             "an event that comes again is written as a series",
+	}
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -103,7 +108,7 @@ func TestEverywhere(t *testing.T) {
 	}
 	stories(t, w)
 	used, refused := asked(t, s)
-	compare(t, granted(t, nil), used, refused, unused())
+	compare(t, granted(t, nil), used, refused)
 }
 
 // TestNamespaces is the chart for some namespaces, in which everything works with
@@ -118,7 +123,7 @@ func TestNamespaces(t *testing.T) {
 	smokeStory(t, &stage.Shop{World: w, Namespace: smoke})
 	stories(t, w)
 	used, refused := asked(t, s)
-	compare(t, granted(t, map[string]any{"watchNamespaces": []any{routed}, "jobGates": map[string]any{"enabled": true}}), used, refused, unused())
+	compare(t, granted(t, map[string]any{"watchNamespaces": []any{routed}, "jobGates": map[string]any{"enabled": true}}), used, refused)
 
 	r, err := outside.Rollout(t.Context())
 	must(t, err)

@@ -65,6 +65,8 @@ func TestUninstall(t *testing.T) {
 		return nil
 	})
 	// The Deployment's controller has seen all there is once it has rolled this one.
+	before, err := idle.Rollout(t.Context())
+	must(t, err)
 	must(t, idle.Release(t.Context(), "v2", nil))
 	must(t, idle.AwaitDeployment(t.Context(), "the native roll of an idle workload", func(d *appsv1.Deployment) bool {
 		return d.Status.ObservedGeneration == d.Generation && d.Status.UpdatedReplicas == 4 && d.Status.Replicas == 4 && d.Status.AvailableReplicas == 4
@@ -82,7 +84,7 @@ func TestUninstall(t *testing.T) {
 	run(t, releasing, "promote", stage.Name)
 	await(t, releasing, "the promotion of the release that was under way", stage.Promoted(1))
 	await(t, idle, "the version that rolled meanwhile to be stable", func(r *v1alpha1.Rollout) bool {
-		return stage.State(r) == v1alpha1.ReasonStable && r.Status.Release.Number == 0
+		return stage.State(r) == v1alpha1.ReasonStable && r.Status.Release.Number == 0 && r.Status.Stable.Revision != before.Status.Stable.Revision
 	})
 	// As the documentation says: Rollouts go first, then the chart.
 	for name, shop := range shops {
