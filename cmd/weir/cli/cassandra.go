@@ -215,7 +215,7 @@ func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 			}
 		}
 	}
-	return answer, "", nil
+	return answer, othersBehind(r.Status.Conditions), nil
 }
 
 // cassandraOutcome is what a script wants to know.

@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -122,6 +123,19 @@ func TestRestartAcrossClusters(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestRingRefusedForAMoment: a CassandraRollout may come before its RemoteCluster in a file.
+func TestRingRefusedForAMoment(t *testing.T) {
+	r := shopRing()
+	r.Status.Conditions[0].Reason = v1alpha1.ReasonStable
+	clusters := ringClusters{"": fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(r.DeepCopy()).Build()}
+	r.Status.Conditions[0].Reason = v1alpha1.ReasonInvalidSpec
+	synctest.Test(t, func(t *testing.T) {
+		if got, _, err := awaitCassandra(t.Context(), clusters, r, time.Minute, io.Discard); got != outcomeDone || err != nil {
+			t.Errorf("the wait ends with outcome %d, %v", got, err)
+		}
+	})
 }
 
 func TestInRack(t *testing.T) {

@@ -10,16 +10,18 @@ import (
 	"github.com/spf13/cobra"
 	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	wording "github.com/weir-dev/weir/rollout/explain"
 )
 
-// failureGrace is how long a wait gives the controller to look at a workload
-// that is newer than a failure. The failure is believed after that: a rolled
-// back workload that was only scaled is answered so, and a failure told late
-// costs a retry, while a success told early would cost an outage.
+// failureGrace is how long a wait gives the controller to look at a workload or
+// another object that may be newer than a failure. The failure is believed after
+// that: a rolled back workload that was only scaled is answered so, and a failure
+// told late costs a retry, while a success told early would cost an outage.
 const failureGrace = 10 * time.Second
 
 // statusCommand tells a script, by its exit code, how the newest release went.
@@ -101,7 +103,7 @@ func (s *session) printStatus(answer standing, out format) error {
 type standing struct {
 	rollout *v1alpha1.Rollout
 	outcome outcome
-	// behind says which workload the status does not answer for yet.
+	// behind says what the status does not answer for yet.
 	behind string
 }
 
@@ -112,6 +114,7 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 	if answer.outcome == outcomeWaiting {
 		return answer, nil
 	}
+	answer.behind = othersBehind(r.Status.Conditions)
 	ref := r.Spec.WorkloadRef
 	var workload appsv1.Deployment
 	err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: ref.Name}, &workload)
@@ -130,6 +133,17 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 			workload.Generation, ref.Kind, ref.Name)
 	}
 	return answer, nil
+}
+
+// othersBehind says so if a refusal may be older than the object that is to blame, such as a
+// template that comes later in the same file. Only a Stalled refusal depends on the spec alone.
+func othersBehind(conditions []metav1.Condition) string {
+	ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady)
+	refused := ready != nil && (ready.Reason == v1alpha1.ReasonInvalidSpec || ready.Reason == v1alpha1.ReasonUnsupported)
+	if !refused || meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) {
+		return ""
+	}
+	return ready.Reason + ", waiting to see whether that lasts"
 }
 
 // patience decides when an outcome is one. It starts anew with every state that is

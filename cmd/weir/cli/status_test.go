@@ -70,6 +70,8 @@ func seen(reason string, generation int64) *v1alpha1.Rollout {
 
 func TestAwaitOutcome(t *testing.T) {
 	const timeout = 10 * time.Minute
+	stalled := seen(v1alpha1.ReasonInvalidSpec, 2)
+	stalled.Status.Conditions = append(stalled.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionStalled, Status: metav1.ConditionTrue})
 	cases := map[string]struct {
 		reason  string
 		cluster cluster
@@ -112,6 +114,18 @@ func TestAwaitOutcome(t *testing.T) {
 				{9 * time.Second, seen(v1alpha1.ReasonReleasing, 2)},
 				{20 * time.Second, seen(v1alpha1.ReasonRolledBack, 2)},
 			}}, outcomeFailed, 20*time.Second + failureGrace,
+		},
+		"TemplateComesLater": {
+			"a Rollout that stands before its template in a file is invalid only for a moment",
+			cluster{2, []stateAt{{0, seen(v1alpha1.ReasonInvalidSpec, 2)}, {time.Second, seen(v1alpha1.ReasonStable, 2)}}}, outcomeDone, time.Second,
+		},
+		"TemplateNeverComes": {
+			"what another object is to blame for is a failure if it lasts",
+			cluster{2, []stateAt{{0, seen(v1alpha1.ReasonInvalidSpec, 2)}}}, outcomeFailed, failureGrace,
+		},
+		"Stalled": {
+			"what only another spec can mend is a failure at once",
+			cluster{2, []stateAt{{0, stalled}}}, outcomeFailed, 0,
 		},
 		"NoWorkload": {
 			"without a workload there is nothing newer to see",

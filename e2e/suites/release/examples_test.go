@@ -183,8 +183,6 @@ func (e example) run(t *testing.T, file string) {
 	run.apply(run.manifests("v1"))
 	run.kubectl("", "rollout", "status", "deployment/"+e.workload, "--timeout=60s")
 	run.apply(e.shortened(t, string(content)))
-	// A Rollout that comes before its template in the file is invalid until Weir has seen both.
-	run.await("the Rollout to be stable", stage.InState(v1alpha1.ReasonStable))
 	run.cli(0, harness.Admin, "status", e.workload, "--wait", "--timeout=60s")
 	if e.before != nil {
 		e.before(run)
