@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -24,7 +25,7 @@ const (
 	replacer   = "kubectl-replace"
 )
 
-// GitOps is three tools that put one manifest back, each once a second, each in
+// GitOps is three tools that put one manifest back, each about once a second, each in
 // a way of its own: client-side apply as kubectl does, forced server-side apply,
 // and replace.
 type GitOps struct {
@@ -60,7 +61,9 @@ func (g *GitOps) everySecond(ctx context.Context, t *testing.T, delay time.Durat
 			return
 		case <-next.C:
 		}
-		next.Reset(time.Second)
+		// Tools do not keep in step. If these did, no gap between their writes would be longer than a
+		// third of a second, and a slow API server would never take one of Weir's.
+		next.Reset(wait.Jitter(time.Second/2, 2))
 		g.lock.Lock()
 		// A write counts for the round in which it began: it has the manifest of that time.
 		manifest, written := g.manifest.DeepCopy(), g.written

@@ -124,7 +124,7 @@ func TestAbortExperiment(t *testing.T) {
 	s.noneFailed()
 }
 
-// TestExtrasUnderGitOps: three tools put the route back, each once a second and each in
+// TestExtrasUnderGitOps: three tools put the route back, each about once a second and in
 // a way of its own. An experiment and a shadow last for all that. Where no policy keeps
 // what Weir made, the third time that it is gone ends the release.
 func TestExtrasUnderGitOps(t *testing.T) {
