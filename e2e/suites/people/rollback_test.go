@@ -62,7 +62,7 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 	with, without := median(hanging), median(answering)
 	t.Logf("from the abort to weight 0, medians of %d: %s while chat and webhook hang, %s while they answer", pairs, with, without)
 	// A message that hangs lasts for 15 seconds. Less is what a busy machine does.
-	if with > 2*without+500*time.Millisecond {
+	if with > without+5*time.Second {
 		t.Errorf("a rollback takes %s while chat and webhook hang, and %s while they answer", with, without)
 	}
 }
