@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -53,7 +54,9 @@ func newWitness(t *testing.T, f *fixture) *witness {
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(f.route("any").GroupVersionKind())
 	list.SetKind(f.kind + "List")
-	stream, err := f.User.Watch(t.Context(), list, client.InNamespace(f.namespace))
+	// Without a version the API server ends the watch if its cache is some seconds behind.
+	fromCache := &client.ListOptions{Namespace: f.namespace, Raw: &metav1.ListOptions{ResourceVersion: "0"}}
+	stream, err := f.User.Watch(t.Context(), list, fromCache)
 	if err != nil {
 		t.Fatalf("cannot watch %s: %v", f.kind, err)
 	}
