@@ -191,6 +191,7 @@ func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 	if answer == outcomeWaiting {
 		return answer, "", nil
 	}
+	late := othersBehind(r.Status.Conditions, v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonUnsupported, v1alpha1.ReasonWorkloadNotFound)
 	for i := range r.Status.Datacenters {
 		datacenter := r.Status.Datacenters[i].Name
 		c := clusters.of(r, datacenter)
@@ -203,7 +204,7 @@ func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 			switch {
 			case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // The status is all that there is to go by.
 			case err != nil && answer == outcomeFailed: // The status already reports a region that is lost.
-				return answer, "", nil
+				return answer, late, nil
 			case err != nil:
 				return answer, "", fmt.Errorf("cannot read StatefulSet %s: %w", recorded.Name, err)
 			case set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision != recorded.Revision:
@@ -215,7 +216,7 @@ func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 			}
 		}
 	}
-	return answer, othersBehind(r.Status.Conditions), nil
+	return answer, late, nil
 }
 
 // cassandraOutcome is what a script wants to know.

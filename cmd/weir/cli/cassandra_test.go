@@ -125,17 +125,22 @@ func TestRestartAcrossClusters(t *testing.T) {
 	}
 }
 
-// TestRingRefusedForAMoment: a CassandraRollout may come before its RemoteCluster in a file.
-func TestRingRefusedForAMoment(t *testing.T) {
-	r := shopRing()
-	r.Status.Conditions[0].Reason = v1alpha1.ReasonStable
-	clusters := ringClusters{"": fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(r.DeepCopy()).Build()}
-	r.Status.Conditions[0].Reason = v1alpha1.ReasonInvalidSpec
-	synctest.Test(t, func(t *testing.T) {
-		if got, _, err := awaitCassandra(t.Context(), clusters, r, time.Minute, io.Discard); got != outcomeDone || err != nil {
-			t.Errorf("the wait ends with outcome %d, %v", got, err)
+// TestAwaitRefusedRing: a CassandraRollout may come before its RemoteCluster or its StatefulSets in a
+// file. A refusal that lasts is a failure, however short the wait.
+func TestAwaitRefusedRing(t *testing.T) {
+	for _, refusal := range []string{v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound} {
+		for later, want := range map[string]outcome{v1alpha1.ReasonStable: outcomeDone, refusal: outcomeFailed} {
+			r := shopRing()
+			r.Status.Conditions[0].Reason = later
+			clusters := ringClusters{"": fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(r.DeepCopy()).Build()}
+			r.Status.Conditions[0].Reason = refusal
+			synctest.Test(t, func(t *testing.T) {
+				if got, _, err := awaitCassandra(t.Context(), clusters, r, failureGrace/2, io.Discard); got != want || err != nil {
+					t.Errorf("%s and then %s: the outcome is %d, not %d: %v", refusal, later, got, want, err)
+				}
+			})
 		}
-	})
+	}
 }
 
 func TestInRack(t *testing.T) {

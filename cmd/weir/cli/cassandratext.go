@@ -82,7 +82,9 @@ func awaitCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRo
 	var said string
 	for {
 		answer, behind, err := cassandraStanding(ctx, c, r)
-		if err == nil && patience.over(standing{outcome: answer, behind: behind}, time.Now()) {
+		if err != nil {
+			answer = outcomeWaiting
+		} else if patience.over(standing{outcome: answer, behind: behind}, time.Now()) {
 			return answer, behind, nil
 		}
 		state, _ := wording.RingState(r)
@@ -96,7 +98,7 @@ func awaitCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRo
 		select {
 		case <-ctx.Done():
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return outcomeWaiting, behind, nil
+				return answer, behind, nil
 			}
 			return outcomeWaiting, behind, fmt.Errorf("cannot wait for CassandraRollout %s: %w", r.Name, ctx.Err())
 		case <-ticker.C:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -114,7 +115,7 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 	if answer.outcome == outcomeWaiting {
 		return answer, nil
 	}
-	answer.behind = othersBehind(r.Status.Conditions)
+	answer.behind = othersBehind(r.Status.Conditions, v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonUnsupported)
 	ref := r.Spec.WorkloadRef
 	var workload appsv1.Deployment
 	err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: ref.Name}, &workload)
@@ -137,10 +138,9 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 
 // othersBehind says so if a refusal may be older than the object that is to blame, such as a
 // template that comes later in the same file. Only a Stalled refusal depends on the spec alone.
-func othersBehind(conditions []metav1.Condition) string {
+func othersBehind(conditions []metav1.Condition, refusals ...string) string {
 	ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady)
-	refused := ready != nil && (ready.Reason == v1alpha1.ReasonInvalidSpec || ready.Reason == v1alpha1.ReasonUnsupported)
-	if !refused || meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) {
+	if ready == nil || !slices.Contains(refusals, ready.Reason) || meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) {
 		return ""
 	}
 	return ready.Reason + ", waiting to see whether that lasts"
