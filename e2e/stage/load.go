@@ -25,6 +25,9 @@ const trafficDuration = "24h"
 // firstAnswer bounds the wait of a load for its first good answer.
 const firstAnswer = "10s"
 
+// AnyVersion stands for all versions of the shop.
+const AnyVersion = "*"
+
 // Load is one that runs, with its log.
 type Load struct {
 	shop *Shop
@@ -148,6 +151,21 @@ func (l *Load) Until(ctx context.Context, at time.Time) error {
 		return fmt.Errorf("cannot wait for load %s: %w", l.name, err)
 	}
 	return nil
+}
+
+// AwaitAnswer waits for the first answer of a version to a request that was due after a time.
+func (l *Load) AwaitAnswer(ctx context.Context, version string, since time.Time, timeout time.Duration) (first load.Response, err error) {
+	err = wait.PollUntilContextTimeout(ctx, load.BucketSize, timeout, true, func(context.Context) (found bool, err error) {
+		err = l.log.Refresh()
+		first, found = l.log.First(since, func(r load.Response) bool {
+			return r.Version != "" && (version == AnyVersion || r.Version == version) && r.DueAt().After(since)
+		})
+		return found, err
+	})
+	if err != nil {
+		return first, fmt.Errorf("cannot wait for an answer of version %s to load %s: %w", version, l.name, err)
+	}
+	return first, nil
 }
 
 // Stop ends the load and gives its whole log.

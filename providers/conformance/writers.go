@@ -42,7 +42,7 @@ func StartGitOps(t *testing.T, c client.Client, manifest *unstructured.Unstructu
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	for i, tool := range toolsOf(c) {
-		running.Go(func() { g.everySecond(ctx, t, time.Duration(i)*time.Second/3, tool) })
+		running.Go(func() { g.keepWriting(ctx, t, time.Duration(i)*time.Second/3, tool) })
 	}
 	t.Cleanup(func() {
 		stop()
@@ -51,8 +51,8 @@ func StartGitOps(t *testing.T, c client.Client, manifest *unstructured.Unstructu
 	return g
 }
 
-// everySecond puts the manifest back, first after a delay.
-func (g *GitOps) everySecond(ctx context.Context, t *testing.T, delay time.Duration, tool tool) {
+// keepWriting puts the manifest back again and again, first after a delay.
+func (g *GitOps) keepWriting(ctx context.Context, t *testing.T, delay time.Duration, tool tool) {
 	next := time.NewTimer(delay)
 	defer next.Stop()
 	for {

@@ -8,9 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -120,29 +118,12 @@ func openCanary(t *testing.T, shop *stage.Shop) {
 		}
 	}
 	harness.Eventually(t, patience, "the canary to serve", func(ctx context.Context) error {
-		return serving(ctx, shop.Admin, d)
-	})
-}
-
-// serving is an error until all pods of the Deployment are ready endpoints of the Service
-// of its name. The gateway reads those, and they may come after the Deployment's status.
-func serving(ctx context.Context, c client.Client, d *appsv1.Deployment) error {
-	var list discoveryv1.EndpointSliceList
-	if err := c.List(ctx, &list, client.InNamespace(d.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: d.Name}); err != nil {
-		return err
-	}
-	var ready int32
-	for _, slice := range list.Items {
-		for _, e := range slice.Endpoints {
-			if ptr.Deref(e.Conditions.Ready, true) {
-				ready++
-			}
+		pods, err := shop.ReadyEndpoints(ctx, d.Name)
+		if err == nil && len(pods) < int(*d.Spec.Replicas) {
+			err = errNotYet
 		}
-	}
-	if ready < *d.Spec.Replicas {
-		return errNotYet
-	}
-	return nil
+		return err
+	})
 }
 
 // manifestOf the shop's route, as a user keeps it in Git.

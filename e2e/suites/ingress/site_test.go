@@ -2,7 +2,6 @@ package ingress
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -160,20 +159,6 @@ func (s *site) logUntil(name string, until time.Time) *load.Log {
 	log, err := s.Loads[name].Log(s.T.Context())
 	s.Must(err)
 	return log
-}
-
-// firstAnswer waits for the shop's first answer to a request of the users that was due after a time.
-func (s *site) firstAnswer(after time.Time) (first load.Response) {
-	s.T.Helper()
-	harness.Eventually(s.T, patience, "an answer of the shop", func(context.Context) error {
-		var found bool
-		first, found = s.logUntil(users, time.Now()).First(after, func(r load.Response) bool { return r.Version != "" && r.DueAt().After(after) })
-		if !found {
-			return errors.New("there is none")
-		}
-		return nil
-	})
-	return first
 }
 
 // inForce waits for a step, and returns the time since which Weir says that its weight is in force.

@@ -95,7 +95,8 @@ func testWrongController(t *testing.T) {
 	s.awaitUnsupported(advice)
 	s.awaitNone(&networkingv1.IngressList{})
 	deleted := time.Now()
-	first := s.firstAnswer(started)
+	first, err := s.Loads[users].AwaitAnswer(t.Context(), stage.AnyVersion, started, patience)
+	s.Must(err)
 	// Which of two Ingresses for one path this Traefik prefers differs from run to run.
 	t.Logf("the canary Ingress was gone %s after the first answer of Traefik 3.6", deleted.Sub(first.At).Round(time.Millisecond))
 	s.wantEnd("the first answer of Traefik 3.6", first.At, 10*time.Second)

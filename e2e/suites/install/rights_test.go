@@ -7,13 +7,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -284,18 +284,11 @@ func strangerStory(t *testing.T, s *stage.Shop) {
 	must(t, s.Admin.Create(t.Context(), pod))
 	// Weir finds strangers in the EndpointSlices, and between releases it does not watch those.
 	harness.Eventually(t, patience, "the stranger to serve", func(ctx context.Context) error {
-		var list discoveryv1.EndpointSliceList
-		if err := s.Admin.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
-			return err
+		pods, err := s.ReadyEndpoints(ctx, stage.Name)
+		if err == nil && !slices.Contains(pods, stranger) {
+			err = fmt.Errorf("the Service has %v", pods)
 		}
-		for i := range list.Items {
-			for _, e := range list.Items[i].Endpoints {
-				if e.TargetRef != nil && e.TargetRef.Name == stranger && ptr.Deref(e.Conditions.Ready, false) {
-					return nil
-				}
-			}
-		}
-		return errors.New("no EndpointSlice lists it as ready")
+		return err
 	})
 	route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}
 	must(t, harness.Edit(t.Context(), s.Admin, route, func(r *gatewayv1.HTTPRoute) {

@@ -139,6 +139,7 @@ func TestExtrasUnderGitOps(t *testing.T) {
 			must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 				Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{step, stage.Hold(100, "2s")},
 			}))
+			matching := s.loadWith("header", "X-Cohort=b")
 			s.release("v2", nil)
 			if withoutMutatingPolicies {
 				r := s.await("the rollback", stage.RolledBack(1))
@@ -148,7 +149,6 @@ func TestExtrasUnderGitOps(t *testing.T) {
 				return
 			}
 			if extras.Mirror == nil {
-				matching := s.loadWith("header", "X-Cohort=b")
 				from, to := s.during(0, 6*time.Second)
 				s.onlyServed("who matches", matching, "v2", from, to)
 				s.onlyServed("who does not", s.gateway, "v1", from, to)

@@ -9,16 +9,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/stage"
 )
 
@@ -69,32 +66,19 @@ func (s *scene) showed(look *stage.Load, version string, from, to time.Time) {
 // by which it had. A load follows a Service only as fast as its EndpointSlices and the proxy do.
 func (s *scene) reached(l *stage.Load, version string, since time.Time) time.Time {
 	s.t.Helper()
-	var first load.Response
-	harness.Eventually(s.t, timeout, "an answer of "+version, func(ctx context.Context) error {
-		log, err := l.Log(ctx)
-		if err != nil {
-			return err
-		}
-		var found bool
-		first, found = log.First(since, func(r load.Response) bool { return r.Version == version && r.DueAt().After(since) })
-		return errorUnless(found, "there is none")
-	})
+	first, err := l.AwaitAnswer(s.t.Context(), version, since, timeout)
+	must(s.t, err)
 	return first.At
 }
 
 // previewLists checks that the preview's EndpointSlices have one of these pods ready.
 func (s *scene) previewLists(pods []corev1.Pod) {
 	s.t.Helper()
-	var list discoveryv1.EndpointSliceList
-	must(s.t, s.Admin.List(s.t.Context(), &list, client.InNamespace(s.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: preview}))
-	for i := range list.Items {
-		for _, e := range list.Items[i].Endpoints {
-			if ptr.Deref(e.Conditions.Ready, true) && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Name == e.TargetRef.Name }) {
-				return
-			}
-		}
+	ready, err := s.ReadyEndpoints(s.t.Context(), preview)
+	must(s.t, err)
+	if !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return slices.Contains(ready, p.Name) }) {
+		s.t.Errorf("the preview has no ready endpoint of the canary: %v", ready)
 	}
-	s.t.Errorf("the preview has no ready endpoint of the canary: %+v", list.Items)
 }
 
 // previewSelects checks what the preview Service selects, and that it goes with the
@@ -172,6 +156,11 @@ func TestBlueGreen(t *testing.T) {
 	_, to = s.lasts(time.Second)
 	s.onlyServed("users after the abort", s.gateway, "v2", from, to)
 	s.showed(look, "v2", turned, to)
+	log, err := look.Log(t.Context())
+	must(t, err)
+	if bad := log.DueBetween(from, to).Bad(); bad.Total() > 0 {
+		t.Errorf("the preview did not turn back while the canary's pods were there: %+v", bad)
+	}
 	s.previewSelects("")
 	s.neverBeside("v3")
 	s.noneFailed()

@@ -18,8 +18,8 @@ import (
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
-// TestGitOpsWriters: three tools put the VirtualService and the Service back, each once a
-// second and each in a way of its own. The weights hold, and nothing fails.
+// TestGitOpsWriters: three tools put the VirtualService and the Service back, each about once
+// a second and in a way of its own. The weights hold, and nothing fails.
 func TestGitOpsWriters(t *testing.T) {
 	t.Parallel()
 	m := open(t, "gitops", virtualService)
@@ -33,6 +33,7 @@ func TestGitOpsWriters(t *testing.T) {
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.1, 0.5} {
+		m.awaitWeight(m.sidecar, int32(i), weight, 80)
 		from, to := m.During(int32(i), 4*time.Second)
 		m.ShareIs("http", "v2", weight, from, to)
 		m.EndStep(i)
@@ -88,6 +89,7 @@ func TestUndone(t *testing.T) {
 	}); err != nil {
 		t.Errorf("no event says %q: %v", want, err)
 	}
+	m.awaitWeight(m.sidecar, 0, 0.5, 80)
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("http", "v2", 0.5, from, to)
 	m.EndStep(0)

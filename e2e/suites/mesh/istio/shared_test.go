@@ -86,6 +86,7 @@ func TestSharedVirtualService(t *testing.T) {
 
 	m.apply(m.cart("v2"))
 	m.Must(m.Release(t.Context(), "v2", nil))
+	m.awaitWeight(m.sidecar, 0, 0.2, 80)
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("shop", "v2", 0.2, from, to)
 	m.EndStep(0)

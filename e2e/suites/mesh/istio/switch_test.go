@@ -68,6 +68,7 @@ func TestSwitchProvider(t *testing.T) {
 	m.Must(m.switchTo(byVirtualService()))
 	m.Must(m.Admin.Delete(t.Context(), route))
 	m.retry()
+	m.awaitWeight(m.sidecar, 0, 0.3, 80)
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("http", "v2", 0.3, from, to)
 	m.EndStep(0)

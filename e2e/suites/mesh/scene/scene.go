@@ -4,7 +4,7 @@ package scene
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -138,13 +138,8 @@ func (s *Scene) During(index int32, length time.Duration) (from, to time.Time) {
 // awaitAnswer waits until a version has answered a request of a load.
 func (s *Scene) awaitAnswer(name, version string) {
 	s.T.Helper()
-	harness.Eventually(s.T, timeout, "an answer of "+version, func(ctx context.Context) error {
-		log, err := s.Loads[name].Log(ctx)
-		if err == nil && log.All().Of(version).Total() == 0 {
-			return errors.New("there is none")
-		}
-		return err
-	})
+	_, err := s.Loads[name].AwaitAnswer(s.T.Context(), version, time.Time{}, timeout)
+	s.Must(err)
 }
 
 // ShareIs checks the share of a version among the requests of a load due in a time.
@@ -230,10 +225,11 @@ func (s *Scene) ThroughOutage(controlPlane, load string) {
 		}
 	})
 	s.Must(s.Release(s.T.Context(), "v2", nil))
-	s.AwaitState("the first step", stage.AtStep(0))
+	began := s.AwaitState("the first step", stage.AtStep(0)).Status.Release.VerifiedAt.Time
 	s.awaitAnswer(load, "v2") // The proxy may get the weight later than Weir.
 	command("kill")
-	s.setHold(0, "3s") // Weir has this long to notice the outage.
+	// The hold counts from the step's beginning. Weir gets three more seconds to notice the outage.
+	s.setHold(0, v1alpha1.Duration(fmt.Sprintf("%.0fs", time.Since(began).Seconds()+3)))
 	held := func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.StepIndex == 1 && r.Status.Exposure.Configured == "20%" && r.Status.Release.VerifiedAt == nil
 	}
