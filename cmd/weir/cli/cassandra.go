@@ -191,7 +191,7 @@ func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 	if answer == outcomeWaiting {
 		return answer, "", nil
 	}
-	late := othersBehind(r.Status.Conditions, v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonUnsupported, v1alpha1.ReasonWorkloadNotFound)
+	late := othersBehind(r.Status.Conditions)
 	for i := range r.Status.Datacenters {
 		datacenter := r.Status.Datacenters[i].Name
 		c := clusters.of(r, datacenter)

@@ -115,7 +115,7 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 	if answer.outcome == outcomeWaiting {
 		return answer, nil
 	}
-	answer.behind = othersBehind(r.Status.Conditions, v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonUnsupported)
+	answer.behind = othersBehind(r.Status.Conditions)
 	ref := r.Spec.WorkloadRef
 	var workload appsv1.Deployment
 	err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: ref.Name}, &workload)
@@ -138,7 +138,8 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 
 // othersBehind says so if a refusal may be older than the object that is to blame, such as a
 // template that comes later in the same file. Only a Stalled refusal depends on the spec alone.
-func othersBehind(conditions []metav1.Condition, refusals ...string) string {
+func othersBehind(conditions []metav1.Condition) string {
+	refusals := []string{v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonUnsupported, v1alpha1.ReasonWorkloadNotFound}
 	ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady)
 	if ready == nil || !slices.Contains(refusals, ready.Reason) || meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) {
 		return ""

@@ -128,8 +128,8 @@ func TestAwaitOutcome(t *testing.T) {
 			cluster{2, []stateAt{{0, stalled}}}, outcomeFailed, 0,
 		},
 		"NoWorkload": {
-			"without a workload there is nothing newer to see",
-			cluster{0, []stateAt{{0, seen(v1alpha1.ReasonWorkloadNotFound, 0)}}}, outcomeFailed, 0,
+			"a workload that is missing may be applied a moment later",
+			cluster{0, []stateAt{{0, seen(v1alpha1.ReasonWorkloadNotFound, 0)}}}, outcomeFailed, failureGrace,
 		},
 		"Away": {
 			"an API server that is away is waited for",
