@@ -71,6 +71,11 @@ func State(r *v1alpha1.Rollout) (reason, message string) {
 	return stateOf(v1alpha1.KindRollout, r.Status.Conditions)
 }
 
+// IsRefusal is true for a state in which Weir cannot work with a spec or with what it names.
+func IsRefusal(state string) bool {
+	return state == v1alpha1.ReasonInvalidSpec || state == v1alpha1.ReasonWorkloadNotFound || state == v1alpha1.ReasonUnsupported
+}
+
 // unknown is the state of an object that has no status yet.
 const unknown = "Unknown"
 

@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -85,7 +84,7 @@ func named(step string) string {
 
 // Unable reports whether no release can start in a state.
 func Unable(state string) bool {
-	return slices.Contains([]string{v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported, v1alpha1.ReasonBlocked}, state)
+	return IsRefusal(state) || state == v1alpha1.ReasonBlocked
 }
 
 // counted says how many people have approved a gate, and how many must.

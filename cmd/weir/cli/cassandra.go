@@ -227,10 +227,10 @@ func cassandraOutcome(r *v1alpha1.CassandraRollout) outcome {
 	if r.Status.Release.Stage == v1alpha1.StageAborted {
 		return outcomeFailed // Also if it is Held, with nodes that stay updated.
 	}
-	switch state, _ := wording.RingState(r); state {
-	case v1alpha1.ReasonStable:
+	switch state, _ := wording.RingState(r); {
+	case state == v1alpha1.ReasonStable:
 		return outcomeDone
-	case v1alpha1.ReasonRolledBack, v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported, v1alpha1.ReasonBlocked:
+	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonBlocked, wording.IsRefusal(state):
 		return outcomeFailed
 	default:
 		return outcomeWaiting

@@ -107,10 +107,10 @@ func outcomeOf(r *v1alpha1.Rollout) outcome {
 	if r.Status.ObservedGeneration != r.Generation {
 		return outcomeWaiting
 	}
-	switch state, _ := wording.State(r); state {
-	case v1alpha1.ReasonStable:
+	switch state, _ := wording.State(r); {
+	case state == v1alpha1.ReasonStable:
 		return outcomeDone
-	case v1alpha1.ReasonRolledBack, v1alpha1.ReasonKnownBad, v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported:
+	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonKnownBad, wording.IsRefusal(state):
 		return outcomeFailed
 	default:
 		return outcomeWaiting

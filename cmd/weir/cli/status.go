@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -139,9 +138,8 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 // othersBehind says so if a refusal may be older than the object that is to blame, such as a
 // template that comes later in the same file. Only a Stalled refusal depends on the spec alone.
 func othersBehind(conditions []metav1.Condition) string {
-	refusals := []string{v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonUnsupported, v1alpha1.ReasonWorkloadNotFound}
 	ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady)
-	if ready == nil || !slices.Contains(refusals, ready.Reason) || meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) {
+	if ready == nil || !wording.IsRefusal(ready.Reason) || meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) {
 		return ""
 	}
 	return ready.Reason + ", waiting to see whether that lasts"
