@@ -41,17 +41,7 @@ func Log(ctx context.Context, s *harness.Sandbox, user string) error {
 	if _, err := s.Run(ctx, "restart", "kube-apiserver"); err != nil {
 		return fmt.Errorf("cannot restart the API server: %w", err)
 	}
-	for {
-		_, _, err := s.Kubectl(ctx, harness.Admin, "", "get", "--raw", "/readyz")
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the API server is not back: %w", err)
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
+	return s.AwaitAPIServer(ctx)
 }
 
 // Right is a verb on a resource, such as "patch apps/deployments".

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -33,4 +34,20 @@ func (s *Sandbox) AwaitCRDs(t testing.TB, timeout time.Duration, args ...string)
 		_, _, err := s.Kubectl(ctx, Admin, "", append([]string{"wait", "--for=condition=Established"}, args...)...)
 		return err
 	})
+}
+
+// AwaitAPIServer waits until an API server that has started again is ready. It answers some
+// requests before that, while it cannot give a Service an address yet, for example.
+func (s *Sandbox) AwaitAPIServer(ctx context.Context) error {
+	for {
+		_, _, err := s.Kubectl(ctx, Admin, "", "get", "--raw", "/readyz")
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the API server is not back: %w", err)
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
 }

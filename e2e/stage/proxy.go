@@ -3,6 +3,7 @@ package stage
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
 // Proxy is a proxy of a mesh, as a pod of a shop.
@@ -70,4 +73,9 @@ func (s *Shop) StartProxy(ctx context.Context, p Proxy) (address string, err err
 		return "", fmt.Errorf("cannot wait for proxy %s: %w; its status is %+v", p.Name, err, pod.Status.ContainerStatuses)
 	}
 	return pod.Status.PodIP, nil
+}
+
+// Transport reaches addresses inside the sandbox, with a new connection for each request.
+func (w *World) Transport() *http.Transport {
+	return &http.Transport{DialContext: control.NewClient(w.Dir).DialContext, DisableKeepAlives: true}
 }

@@ -61,8 +61,8 @@ func (c cluster) awaitRolled(t *testing.T) {
 	t.Helper()
 	harness.Eventually(t, patience, "the Deployment's controller", func(context.Context) error {
 		d := c.deployment(t)
-		if d.Status.ObservedGeneration != d.Generation {
-			return fmt.Errorf("has seen generation %d of %d", d.Status.ObservedGeneration, d.Generation)
+		if err := unseen(d); err != nil {
+			return err
 		}
 		if !c.hasSetOf(t, d) {
 			return fmt.Errorf("has made no ReplicaSet of %s", image(d))
@@ -75,12 +75,15 @@ func (c cluster) awaitRolled(t *testing.T) {
 // newest generation. kubectl replace reads and then writes, and fails if that comes between.
 func (c cluster) awaitSeen(t *testing.T) {
 	t.Helper()
-	harness.Eventually(t, patience, "the Deployment's controller", func(context.Context) error {
-		if d := c.deployment(t); d.Status.ObservedGeneration != d.Generation {
-			return fmt.Errorf("has seen generation %d of %d", d.Status.ObservedGeneration, d.Generation)
-		}
-		return nil
-	})
+	harness.Eventually(t, patience, "the Deployment's controller", func(context.Context) error { return unseen(c.deployment(t)) })
+}
+
+// unseen is an error until the Deployment's status is of its newest generation.
+func unseen(d *appsv1.Deployment) error {
+	if d.Status.ObservedGeneration != d.Generation {
+		return fmt.Errorf("has seen generation %d of %d", d.Status.ObservedGeneration, d.Generation)
+	}
+	return nil
 }
 
 func image(d *appsv1.Deployment) string { return d.Spec.Template.Spec.Containers[0].Image }

@@ -9,7 +9,6 @@ import (
 
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/client-go/discovery"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -38,23 +37,6 @@ func awaitRights(t *testing.T, s *harness.Sandbox, namespace string) {
 			return errors.New("not in force")
 		}
 		return nil
-	})
-}
-
-// awaitAPIServer waits until the API server is ready. It answers some requests before
-// that, while it cannot give a Service an address yet, for example.
-func awaitAPIServer(t *testing.T, s *harness.Sandbox) {
-	t.Helper()
-	config, err := s.Config(harness.Admin)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := discovery.NewDiscoveryClientForConfig(config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	harness.Eventually(t, patience, "the API server to be ready", func(ctx context.Context) error {
-		return c.RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()
 	})
 }
 

@@ -153,5 +153,5 @@ func TestPolicySparesWeir(t *testing.T) {
 		return err
 	})
 	t.Logf("writes of others were refused meanwhile: %t", others)
-	awaitAPIServer(t, sandbox) // The next test shares it.
+	harness.Eventually(t, patience, "the API server, which the next test shares", sandbox.AwaitAPIServer)
 }

@@ -19,7 +19,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/sandbox/control"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
@@ -127,7 +126,7 @@ func (s *site) next() {
 // awaitServing waits until the controller serves the site.
 func (s *site) awaitServing() {
 	s.T.Helper()
-	inside := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: control.NewClient(world.Dir).DialContext, DisableKeepAlives: true}}
+	inside := &http.Client{Timeout: 5 * time.Second, Transport: world.Transport()}
 	harness.Eventually(s.T, patience, "Traefik to serve the site", func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addresses[s.class], nil)
 		s.Must(err)

@@ -10,7 +10,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -126,13 +125,13 @@ func (s *callers) held(since time.Time, turned bool) time.Time {
 
 // slicesFollow returns an error until the EndpointSlices of a Service have its pin and its port.
 func (s *callers) slicesFollow(ctx context.Context, service *corev1.Service) error {
-	var list discoveryv1.EndpointSliceList
-	if err := s.Admin.List(ctx, &list, client.InNamespace(s.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: service.Name}); err != nil {
-		return fmt.Errorf("cannot list its EndpointSlices: %w", err)
+	list, err := s.EndpointSlices(ctx, service.Name)
+	if err != nil {
+		return err
 	}
 	own := false // Those of a deleted Service of the same name may still be there.
-	for i := range list.Items {
-		slice := &list.Items[i]
+	for i := range list {
+		slice := &list[i]
 		if slice.Labels[v1alpha1.PinLabel] != service.Labels[v1alpha1.PinLabel] {
 			return fmt.Errorf("EndpointSlice %s has the labels %v", slice.Name, slice.Labels)
 		}

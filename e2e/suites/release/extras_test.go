@@ -53,7 +53,7 @@ func (s *scene) onlyServed(what string, l *stage.Load, version string, from, to 
 func (s *scene) during(index int32, length time.Duration) (from, to time.Time) {
 	s.t.Helper()
 	began := s.await("the step", stage.AtStep(index)).Status.Release.VerifiedAt.Time
-	s.await("time to pass", func(*v1alpha1.Rollout) bool { return time.Since(began) > length })
+	sleep(s.t, time.Until(began.Add(length)))
 	return began.Add(settle), began.Add(length - settle)
 }
 

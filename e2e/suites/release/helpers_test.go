@@ -7,7 +7,6 @@ import (
 
 	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -18,8 +17,7 @@ import (
 // every version in turn, so it finds a state that is over by the time the test asks for it.
 func (s *scene) follow() (next func(what string, ok stage.Condition) *v1alpha1.Rollout) {
 	s.t.Helper()
-	fromCache := &client.ListOptions{Namespace: s.Namespace, Raw: &metav1.ListOptions{ResourceVersion: "0"}}
-	events, err := s.Admin.Watch(s.t.Context(), &v1alpha1.RolloutList{}, fromCache)
+	events, err := s.Watch(s.t.Context(), &v1alpha1.RolloutList{})
 	must(s.t, err)
 	s.t.Cleanup(events.Stop)
 	var last *v1alpha1.Rollout

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/sandbox/control"
 	"github.com/weir-dev/weir/e2e/stage"
 )
 
@@ -99,7 +98,7 @@ func dumpRoutes(ctx context.Context, proxy string) (dump routeDump, err error) {
 	if err != nil {
 		return dump, err
 	}
-	inside := &http.Client{Transport: &http.Transport{DialContext: control.NewClient(world.Dir).DialContext, DisableKeepAlives: true}}
+	inside := &http.Client{Transport: world.Transport()}
 	response, err := inside.Do(request)
 	if err != nil {
 		return dump, err
