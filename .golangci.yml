@@ -203,7 +203,7 @@ linters:
     rules:
       - {path: _test\.go, linters: [funlen, gocyclo, gosec, bodyclose, unparam], text: ""}
       # What the demo and the benchmark say goes to the terminal.
-      - {path: e2e/(demo|bench|judge)/, linters: [errcheck], text: fmt.Fprint}
+      - {path: e2e/cmd/(demo|bench|judge)/, linters: [errcheck], text: fmt.Fprint}
       # What fails must say at which object, query or request.
       - {path-except: ^(metrics|providers|rollout|e2e/sandbox/(gateway|internal|load|outbound|shop))/, linters: [wrapcheck], text: ""}
       # The conformance suite is test code that providers share, and the faults are some

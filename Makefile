@@ -29,9 +29,9 @@ PAUSED_TESTS := ^Test(Promote|RollbackByMetric|Abort|NewTemplateMidRelease|Rever
 # Each suite is a target, and so is its second run on a cluster without MutatingAdmissionPolicy.
 # A suite that needs many libraries has a module of its own beside e2e/suites.
 EXTRAS        := mesh ingress page cassandra
-SUITE_MODULES := $(filter-out sandbox $(EXTRAS),$(patsubst e2e/%/go.mod,%,$(wildcard e2e/*/go.mod)))
+SUITE_MODULES := $(filter-out $(EXTRAS),$(patsubst e2e/suites/%/go.mod,%,$(wildcard e2e/suites/*/go.mod)))
 MESHES        := $(sort $(patsubst e2e/suites/mesh/%/,%,$(dir $(wildcard e2e/suites/mesh/*/*_test.go))))
-GO_SUITES     := $(addprefix suite-,$(filter-out $(EXTRAS),$(notdir $(wildcard e2e/suites/*)))) \
+GO_SUITES     := $(addprefix suite-,$(filter-out $(EXTRAS) $(SUITE_MODULES),$(notdir $(wildcard e2e/suites/*)))) \
 	$(SUITE_MODULES:%=module-%) $(SUITE_MODULES:%=paused-%) paused-release paused-outages sandbox-tests
 
 # The EXTRAS need more than Go. `make test WITH="mesh page"` includes them.
@@ -129,7 +129,7 @@ release: ## Make what is published of $VERSION, such as v0.2.0: plugins, images,
 		echo "building weir for $$p"; \
 		GOOS=$${p%_*} GOARCH=$${p#*_} go build -ldflags '$(LDFLAGS)' -o .out/binaries/$$p/weir ./cmd/weir || exit 1; \
 	done
-	@go run -C e2e ./publish --version '$(VERSION)' --image '$(RELEASE_IMAGE)' --time $$(git log -1 --format=%ct) \
+	@go run -C e2e ./cmd/publish --version '$(VERSION)' --image '$(RELEASE_IMAGE)' --time $$(git log -1 --format=%ct) \
 		--binaries $(CURDIR)/.out/binaries --licence $(CURDIR)/LICENSE --out $(CURDIR)/$(RELEASE)
 	@cat $(RELEASE)/checksums.txt
 
@@ -141,7 +141,7 @@ demo: sandbox $(if $(MESH),mesh-$(MESH)) $(if $(CASSANDRA),cassandra) ## Show a 
 	@$(if $(MESH)$(CASSANDRA),:,echo "Through Istio's control plane and an Envoy: make demo MESH=istio, which needs Python 3 with pip.")
 
 demo-program:
-	@.tools/build.sh $(BIN)/weir-demo "1 minute" e2e ./demo go build -C e2e -o $(BIN)/weir-demo ./demo
+	@.tools/build.sh $(BIN)/weir-demo "1 minute" e2e ./cmd/demo go build -C e2e -o $(BIN)/weir-demo ./cmd/demo
 
 # BESIDE only computes, and does so while the suites wait.
 BESIDE ?= sim
@@ -170,7 +170,7 @@ e2e: programs ## Run the end-to-end suites on the sandbox
 
 # Everything is compiled before the first suite starts, so that no compiler slows one down.
 programs: sandbox build $(foreach w,$(WITH),$($(w).programs))
-	@for m in . monitoring/operator $(SUITE_MODULES) $(filter page,$(WITH)); do GOGC=400 go list -C e2e/$$m -export -test ./... >/dev/null || exit 1; done
+	@for m in . framework/monitoring/operator $(addprefix suites/,$(SUITE_MODULES) $(filter page,$(WITH))); do GOGC=400 go list -C e2e/$$m -export -test ./... >/dev/null || exit 1; done
 
 suites:
 	@$(MAKE) -k -O -j $(LANES) lane-busy lane-calm; failed=$$?; $(MAKE) lane-last && exit $$failed
@@ -189,7 +189,7 @@ mesh-suite-%:
 	cd e2e && $(SUITE_TEST) ./suites/mesh/$*
 
 module-%:
-	cd e2e/$* && $(SUITE_TEST) ./...
+	cd e2e/suites/$* && $(SUITE_TEST) ./...
 
 paused-%: export WEIR_E2E_HOLD := Paused
 paused-release:
@@ -197,7 +197,7 @@ paused-release:
 paused-outages:
 	cd e2e && $(SUITE_TEST) ./suites/outages
 paused-%:
-	cd e2e/$* && $(SUITE_TEST) ./...
+	cd e2e/suites/$* && $(SUITE_TEST) ./...
 
 .PHONY: sandbox-tests sandbox-meshes
 sandbox-tests:
@@ -240,26 +240,26 @@ browser:
 # Real Cassandra nodes, which run in the sandbox as they are: their jars come from Maven
 # Central, 66 MB a version.
 CASSANDRA_VERSIONS := 5.0.4 $(if $(ALL),4.0.18 4.1.10 5.0.6)
-# e2e/cassandra/README.md lists the scenarios.
+# e2e/cmd/cassandra/README.md lists the scenarios.
 SCENARIOS ?= $(if $(ALL),.*,Check|RestartAll|BadConfiguration|Cut|NodeDiesMeanwhile|BrokenConfigMap|SlowStart)
 MAVEN_PLUGIN := org.apache.maven.plugins:maven-dependency-plugin:2.8
 
 .PHONY: cassandra
 cassandra: $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) $(if $(ALL),$(BIN)/cass-operator $(BIN)/jmx_prometheus_javaagent.jar)
 	@command -v nft >/dev/null || { echo "Cutting the ring's network needs nft: install nftables" >&2; exit 1; }
-	@.tools/build.sh $(BIN)/weir-cassandra "1 minute" e2e ./cassandra go build -C e2e -o $(BIN)/weir-cassandra ./cassandra
+	@.tools/build.sh $(BIN)/weir-cassandra "1 minute" e2e ./cmd/cassandra go build -C e2e -o $(BIN)/weir-cassandra ./cmd/cassandra
 
 # Fetched once: a new clone must not replace the jars under a running ring.
 $(BIN)/cassandra/%:
 	@for p in java mvn; do command -v $$p >/dev/null || { echo "Cassandra needs Java 17 and Maven: install openjdk-17-jdk and maven" >&2; exit 1; }; done
 	@mkdir -p $(@D) && rm -rf $@.part
-	mvn -q -B -f e2e/cassandra/pom.xml $(MAVEN_PLUGIN):copy-dependencies -Dcassandra.version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
+	mvn -q -B -f e2e/cmd/cassandra/pom.xml $(MAVEN_PLUGIN):copy-dependencies -Dcassandra.version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
 	@rm -rf $@ && mv $@.part $@
 
 $(BIN)/jmx_prometheus_javaagent.jar:
-	mvn -q -B -f e2e/cassandra/pom.xml $(MAVEN_PLUGIN):copy -Dartifact=io.prometheus.jmx:jmx_prometheus_javaagent:0.20.0 -Dmdep.stripVersion -DoutputDirectory=$(@D)
+	mvn -q -B -f e2e/cmd/cassandra/pom.xml $(MAVEN_PLUGIN):copy -Dartifact=io.prometheus.jmx:jmx_prometheus_javaagent:0.20.0 -Dmdep.stripVersion -DoutputDirectory=$(@D)
 
-$(BIN)/cass-operator: e2e/cassandra/build-operator.sh
+$(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh
 	$< v1.30.0 $@
 
 .PHONY: test-cassandra
@@ -273,13 +273,13 @@ suite-cassandra:
 
 .PHONY: bench
 bench: sandbox build ## Measure 200 releases at once and 5,000 idle Rollouts
-	@.tools/build.sh $(BIN)/weir-bench "1 minute" e2e ./bench go build -C e2e -o $(BIN)/weir-bench ./bench
+	@.tools/build.sh $(BIN)/weir-bench "1 minute" e2e ./cmd/bench go build -C e2e -o $(BIN)/weir-bench ./cmd/bench
 	@mkdir -p .out
 	@$(BIN)/weir-bench --out .out/bench.json
 
 .PHONY: bench-judge
 bench-judge: ## Compare the analysis with other judges of canaries, on simulated releases
-	@.tools/build.sh $(BIN)/weir-bench-judge "1 minute" e2e ./judge go build -C e2e -ldflags "-s -X main.version=$(VERSION)" -o $(BIN)/weir-bench-judge ./judge
+	@.tools/build.sh $(BIN)/weir-bench-judge "1 minute" e2e ./cmd/judge go build -C e2e -ldflags "-s -X main.version=$(VERSION)" -o $(BIN)/weir-bench-judge ./cmd/judge
 	@mkdir -p .out
 	@$(BIN)/weir-bench-judge --out .out/judge.json --plots .out
 
@@ -303,7 +303,7 @@ lint: linter ## Run the linters, the import rule among them
 	$(LINT) run ./...
 	cd e2e && $(LINT) run --config ../.golangci.yml ./...
 	cd e2e/sandbox && $(LINT) run --config ../../.golangci.yml ./...
-	@$(foreach m,$(SUITE_MODULES) page,(cd e2e/$(m) && $(LINT) run --config ../../.golangci.yml ./...) &&) true
+	@$(foreach m,$(SUITE_MODULES) page,(cd e2e/suites/$(m) && $(LINT) run --config ../../../.golangci.yml ./...) &&) true
 	@.tools/import-rule.sh $(LINT)
 
 $(LINT):

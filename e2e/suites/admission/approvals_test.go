@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 var (
@@ -26,12 +26,12 @@ func newPay(t *testing.T) (cluster, *v1alpha1.Rollout) {
 	c := newNamespace(t)
 	example, err := os.ReadFile("../../../docs/examples/03-analysis-and-approval.yaml")
 	must(t, err)
-	c.kubectl(t, harness.Admin, string(example), "apply", "-f", "-")
-	c.awaitRight(t, harness.Alice, approveGate)
-	c.awaitRight(t, harness.Alice, create)
-	c.awaitRight(t, harness.Carol, create)
+	c.kubectl(t, framework.Admin, string(example), "apply", "-f", "-")
+	c.awaitRight(t, framework.Alice, approveGate)
+	c.awaitRight(t, framework.Alice, create)
+	c.awaitRight(t, framework.Carol, create)
 	r := &v1alpha1.Rollout{}
-	must(t, c.client(t, harness.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "pay"}, r))
+	must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "pay"}, r))
 	return c, r
 }
 
@@ -69,42 +69,42 @@ func TestWhoMayDecide(t *testing.T) {
 
 	cases := map[string]struct {
 		reason   string
-		user     harness.User
+		user     framework.User
 		approval *v1alpha1.Approval
 		// want is part of the error; empty: it is accepted, by the user's name.
 		want string
 	}{
-		"Alice": {"she has the verb on the gate", harness.Alice,
+		"Alice": {"she has the verb on the gate", framework.Alice,
 			approval(pay, v1alpha1.ActionApprove, gate, "alice"), ""},
-		"AliceRejects": {"the same verb answers either way", harness.Alice,
+		"AliceRejects": {"the same verb answers either way", framework.Alice,
 			approval(pay, v1alpha1.ActionReject, gate, "alice"), ""},
-		"CarolWithoutTheVerb": {"a developer may create Approvals, but not answer this gate", harness.Carol,
+		"CarolWithoutTheVerb": {"a developer may create Approvals, but not answer this gate", framework.Carol,
 			approval(pay, v1alpha1.ActionApprove, gate, "carol"), "you may not answer gate sre-leads of Rollout pay: it needs verb approve on rollouts/sre-leads"},
-		"CarolRejects": {"nor reject it", harness.Carol,
+		"CarolRejects": {"nor reject it", framework.Carol,
 			approval(pay, v1alpha1.ActionReject, gate, "carol"), "it needs verb approve on rollouts/sre-leads"},
-		"CarolAsAlice": {"nobody decides in another's name", harness.Carol,
+		"CarolAsAlice": {"nobody decides in another's name", framework.Carol,
 			approval(pay, v1alpha1.ActionApprove, gate, "alice"), "spec.approver.username must be you: carol"},
-		"AliceAsCarol": {"not even in that of somebody with fewer rights", harness.Alice,
+		"AliceAsCarol": {"not even in that of somebody with fewer rights", framework.Alice,
 			approval(pay, v1alpha1.ActionApprove, gate, "carol"), "spec.approver.username must be you: alice"},
-		"AliceElsewhere": {"her right is about one Rollout", harness.Alice,
+		"AliceElsewhere": {"her right is about one Rollout", framework.Alice,
 			approval(other, v1alpha1.ActionApprove, gate, "alice"), "you may not answer gate sre-leads of Rollout other"},
-		"AliceOtherGate": {"and about one gate", harness.Alice,
+		"AliceOtherGate": {"and about one gate", framework.Alice,
 			approval(pay, v1alpha1.ActionApprove, "product", "alice"), "it needs verb approve on rollouts/product"},
-		"AliceAborts": {"whoever approves does not thereby command the release", harness.Alice,
+		"AliceAborts": {"whoever approves does not thereby command the release", framework.Alice,
 			approval(pay, v1alpha1.ActionAbort, "", "alice"), "you may not abort Rollout pay: it needs verb abort on rollouts"},
-		"AlicePromotes": {"nor skip its steps", harness.Alice,
+		"AlicePromotes": {"nor skip its steps", framework.Alice,
 			approval(pay, v1alpha1.ActionPromote, "", "alice"), "it needs verb promote on rollouts"},
-		"CarolAborts": {"whoever may change the workload may abort its release", harness.Carol,
+		"CarolAborts": {"whoever may change the workload may abort its release", framework.Carol,
 			approval(pay, v1alpha1.ActionAbort, "", "carol"), ""},
-		"CarolPromotes": {"or promote it", harness.Carol,
+		"CarolPromotes": {"or promote it", framework.Carol,
 			approval(pay, v1alpha1.ActionPromote, "", "carol"), ""},
-		"CarolRetries": {"or try it again", harness.Carol,
+		"CarolRetries": {"or try it again", framework.Carol,
 			approval(pay, v1alpha1.ActionRetry, "", "carol"), ""},
-		"AliceOtherKind": {"a CassandraRollout of the same name has rights of its own", harness.Alice,
+		"AliceOtherKind": {"a CassandraRollout of the same name has rights of its own", framework.Alice,
 			ofCassandra(approval(pay, v1alpha1.ActionApprove, gate, "alice")), "it needs verb approve on cassandrarollouts/sre-leads"},
-		"AliceAbortsOtherKind": {"for commands, too", harness.Alice,
+		"AliceAbortsOtherKind": {"for commands, too", framework.Alice,
 			ofCassandra(approval(pay, v1alpha1.ActionAbort, "", "alice")), "you may not abort CassandraRollout pay: it needs verb abort on cassandrarollouts"},
-		"CarolAbortsOtherKind": {"whoever may change the StatefulSets may", harness.Carol,
+		"CarolAbortsOtherKind": {"whoever may change the StatefulSets may", framework.Carol,
 			ofCassandra(approval(pay, v1alpha1.ActionAbort, "", "carol")), ""},
 	}
 	for name, tc := range cases {
@@ -124,17 +124,17 @@ func TestWhoMayDecide(t *testing.T) {
 func TestCanI(t *testing.T) {
 	c, _ := newPay(t)
 	args := []string{"auth", "can-i", "approve", "rollouts/pay", "--subresource=sre-leads"}
-	if out, _ := c.kubectl(t, harness.Alice, "", args...); strings.TrimSpace(out) != "yes" {
+	if out, _ := c.kubectl(t, framework.Alice, "", args...); strings.TrimSpace(out) != "yes" {
 		t.Errorf("alice is told %q, want yes", out)
 	}
-	if may(t, c.client(t, harness.Carol), c.namespace, approveGate) {
+	if may(t, c.client(t, framework.Carol), c.namespace, approveGate) {
 		t.Error("carol is told that she may approve")
 	}
 }
 
 func TestImpersonationIsRefused(t *testing.T) {
 	c, pay := newPay(t)
-	_, _, err := c.Kubectl(t.Context(), harness.Carol, "", "--as", "alice", "--namespace", c.namespace, "get", "rollout", pay.Name)
+	_, _, err := c.Kubectl(t.Context(), framework.Carol, "", "--as", "alice", "--namespace", c.namespace, "get", "rollout", pay.Name)
 	if err == nil || !strings.Contains(err.Error(), `User "carol" cannot impersonate`) {
 		t.Errorf("carol acts as alice: want the API server to refuse that, got %v", err)
 	}
@@ -143,18 +143,18 @@ func TestImpersonationIsRefused(t *testing.T) {
 // Whoever decides by kubectl need not say who they are.
 func TestApproverIsFilledIn(t *testing.T) {
 	c, pay := newPay(t)
-	alice := c.client(t, harness.Alice)
+	alice := c.client(t, framework.Alice)
 	var a *v1alpha1.Approval
 	// The API server needs some seconds to learn the schemas of new CRDs; until
 	// then it refuses what the policy is to fill in.
-	harness.Eventually(t, patience, "an Approval without approver", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "an Approval without approver", func(ctx context.Context) error {
 		a = approval(pay, v1alpha1.ActionApprove, "sre-leads", "")
 		return alice.Create(ctx, a)
 	})
 	if a.Spec.Approver == nil || a.Spec.Approver.Username != "alice" {
 		t.Errorf("the approver is %v, want alice", a.Spec.Approver)
 	}
-	if err := c.client(t, harness.Carol).Create(t.Context(), approval(pay, v1alpha1.ActionApprove, "sre-leads", "")); !apierrors.IsForbidden(err) {
+	if err := c.client(t, framework.Carol).Create(t.Context(), approval(pay, v1alpha1.ActionApprove, "sre-leads", "")); !apierrors.IsForbidden(err) {
 		t.Errorf("carol without a name: want her refused as with it, got %v", err)
 	}
 }
@@ -164,7 +164,7 @@ func TestApproverIsFilledIn(t *testing.T) {
 func TestApprovalIsImmutable(t *testing.T) {
 	c, pay := newPay(t)
 	a := approval(pay, v1alpha1.ActionApprove, "sre-leads", "alice")
-	must(t, c.client(t, harness.Alice).Create(t.Context(), a))
+	must(t, c.client(t, framework.Alice).Create(t.Context(), a))
 	changes := map[string]func(*v1alpha1.Approval){
 		"Release":  func(a *v1alpha1.Approval) { a.Spec.Release = 2 },
 		"Gate":     func(a *v1alpha1.Approval) { a.Spec.Gate = "product" },
@@ -175,13 +175,13 @@ func TestApprovalIsImmutable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			changed := a.DeepCopy()
 			change(changed)
-			err := c.client(t, harness.Admin).Update(t.Context(), changed)
+			err := c.client(t, framework.Admin).Update(t.Context(), changed)
 			if !apierrors.IsInvalid(err) || !strings.Contains(err.Error(), "an Approval cannot be changed: create another") {
 				t.Errorf("want it refused as immutable, got %v", err)
 			}
 		})
 	}
-	for _, user := range []harness.User{harness.Alice, harness.Carol} {
+	for _, user := range []framework.User{framework.Alice, framework.Carol} {
 		if err := c.client(t, user).Delete(t.Context(), a.DeepCopy()); !apierrors.IsForbidden(err) {
 			t.Errorf("%s deletes a decision: want that refused, since it is the log of who decided what, got %v", user, err)
 		}

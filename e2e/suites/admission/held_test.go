@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // turned is the Service web as a push has turned it to a version that is still held.
@@ -61,12 +61,12 @@ func TestHeldIsKept(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newNamespace(t)
-			c.kubectl(t, harness.GitOps, turned, "apply", "--server-side", "-f", "-")
+			c.kubectl(t, framework.GitOps, turned, "apply", "--server-side", "-f", "-")
 			c.patchService(t, hold)
 			if diff := cmp.Diff(kept, leadingOf(c.service(t))); diff != "" {
 				t.Fatalf("Weir's own write: -want, +got:\n%s", diff)
 			}
-			c.kubectl(t, harness.GitOps, tc.input, tc.args...)
+			c.kubectl(t, framework.GitOps, tc.input, tc.args...)
 			if diff := cmp.Diff(tc.want, leadingOf(c.service(t))); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
@@ -77,9 +77,9 @@ func TestHeldIsKept(t *testing.T) {
 // No drift: a tool that compares by the API server finds nothing to do.
 func TestHeldIsNoDrift(t *testing.T) {
 	c := newNamespace(t)
-	c.kubectl(t, harness.GitOps, turned, "apply", "--server-side", "-f", "-")
+	c.kubectl(t, framework.GitOps, turned, "apply", "--server-side", "-f", "-")
 	c.patchService(t, hold)
-	if out, _ := c.kubectl(t, harness.GitOps, turned, "diff", "--server-side", "-f", "-"); out != "" {
+	if out, _ := c.kubectl(t, framework.GitOps, turned, "diff", "--server-side", "-f", "-"); out != "" {
 		t.Errorf("what is held shows as a drift:\n%s", out)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // manifest is the Deployment web as it stands in Git, at a version. It has no
@@ -48,18 +48,18 @@ func newDeployment(t *testing.T, before ...string) cluster {
 func (c cluster) deploy(t *testing.T, before ...string) {
 	t.Helper()
 	for _, version := range append(before, "v1") {
-		c.kubectl(t, harness.GitOps, manifest(version), "apply", "-f", "-")
+		c.kubectl(t, framework.GitOps, manifest(version), "apply", "-f", "-")
 		c.awaitRolled(t)
 	}
 	patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"weir.dev/rollout":"web"}}}`))
-	must(t, c.client(t, harness.Weir).Patch(t.Context(), c.deployment(t), patch))
+	must(t, c.client(t, framework.Weir).Patch(t.Context(), c.deployment(t), patch))
 }
 
 // awaitRolled waits until the Deployment's controller has made a ReplicaSet of
 // its template.
 func (c cluster) awaitRolled(t *testing.T) {
 	t.Helper()
-	harness.Eventually(t, patience, "the Deployment's controller", func(context.Context) error {
+	framework.Eventually(t, patience, "the Deployment's controller", func(context.Context) error {
 		d := c.deployment(t)
 		if err := unseen(d); err != nil {
 			return err
@@ -75,7 +75,7 @@ func (c cluster) awaitRolled(t *testing.T) {
 // newest generation. kubectl replace reads and then writes, and fails if that comes between.
 func (c cluster) awaitSeen(t *testing.T) {
 	t.Helper()
-	harness.Eventually(t, patience, "the Deployment's controller", func(context.Context) error { return unseen(c.deployment(t)) })
+	framework.Eventually(t, patience, "the Deployment's controller", func(context.Context) error { return unseen(c.deployment(t)) })
 }
 
 // unseen is an error until the Deployment's status is of its newest generation.
@@ -92,7 +92,7 @@ func image(d *appsv1.Deployment) string { return d.Spec.Template.Spec.Containers
 func (c cluster) hasSetOf(t *testing.T, d *appsv1.Deployment) bool {
 	t.Helper()
 	var sets appsv1.ReplicaSetList
-	must(t, c.client(t, harness.Admin).List(t.Context(), &sets, client.InNamespace(c.namespace)))
+	must(t, c.client(t, framework.Admin).List(t.Context(), &sets, client.InNamespace(c.namespace)))
 	for _, set := range sets.Items {
 		if set.Spec.Template.Spec.Containers[0].Image == image(d) {
 			return true
@@ -104,7 +104,7 @@ func (c cluster) hasSetOf(t *testing.T, d *appsv1.Deployment) bool {
 // hold pauses the Deployment as a change to v2 does.
 func (c cluster) hold(t *testing.T) {
 	t.Helper()
-	c.kubectl(t, harness.GitOps, manifest("v2"), "apply", "-f", "-")
+	c.kubectl(t, framework.GitOps, manifest("v2"), "apply", "-f", "-")
 	if d := c.deployment(t); !d.Spec.Paused {
 		t.Fatal("a new template is not held")
 	}
@@ -113,7 +113,7 @@ func (c cluster) hold(t *testing.T) {
 // versions gives every version of the Deployment after one and up to another.
 func (c cluster) versions(t *testing.T, after, upTo *appsv1.Deployment) []*appsv1.Deployment {
 	t.Helper()
-	config, err := c.Config(harness.Admin)
+	config, err := c.Config(framework.Admin)
 	must(t, err)
 	watcher, err := client.NewWithWatch(config, client.Options{Scheme: scheme})
 	must(t, err)
@@ -151,46 +151,46 @@ func TestNewTemplateIsHeld(t *testing.T) {
 	}{
 		"ClientSideApply": {"GitOps in the manner of kubectl apply", nil,
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, manifest("v2"), "apply", "-f", "-")
+				c.kubectl(t, framework.GitOps, manifest("v2"), "apply", "-f", "-")
 			}},
 		"ServerSideApply": {"GitOps in the manner of Flux", nil,
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, manifest("v2"), "apply", "--server-side", "--force-conflicts", "-f", "-")
+				c.kubectl(t, framework.GitOps, manifest("v2"), "apply", "--server-side", "--force-conflicts", "-f", "-")
 			}},
 		"ServerSideApplyUnpaused": {"a manifest that says paused: false", nil,
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, edit(manifest("v2"), "spec:\n  replicas", unpaused+"  replicas"), "apply", "--server-side", "--force-conflicts", "-f", "-")
+				c.kubectl(t, framework.GitOps, edit(manifest("v2"), "spec:\n  replicas", unpaused+"  replicas"), "apply", "--server-side", "--force-conflicts", "-f", "-")
 			}},
 		"Replace": {"GitOps in the manner of Argo CD's Replace=true, which drops the label in the same write", nil,
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, manifest("v2"), "replace", "-f", "-")
+				c.kubectl(t, framework.GitOps, manifest("v2"), "replace", "-f", "-")
 			}},
 		"SetImage": {"a person in a hurry", nil,
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, "", "set", "image", "deployment/web", "app=example/web:v2")
+				c.kubectl(t, framework.GitOps, "", "set", "image", "deployment/web", "app=example/web:v2")
 			}},
 		"StrategicPatch": {"a script", nil,
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, "", "patch", "deployment/web", "-p", `{"spec":{"template":{"spec":{"containers":[{"name":"app","image":"example/web:v2"}]}}}}`)
+				c.kubectl(t, framework.GitOps, "", "patch", "deployment/web", "-p", `{"spec":{"template":{"spec":{"containers":[{"name":"app","image":"example/web:v2"}]}}}}`)
 			}},
 		"JSONPatchWithoutLabel": {"a write that tries to leave and to roll at once", nil,
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, "", "patch", "deployment/web", "--type=json", "-p",
+				c.kubectl(t, framework.GitOps, "", "patch", "deployment/web", "--type=json", "-p",
 					`[{"op":"replace","path":"/spec/template/spec/containers/0/image","value":"example/web:v2"},{"op":"remove","path":"/metadata/labels/weir.dev~1rollout"}]`)
 			}},
 		"Update": {"a program of another kind", nil,
 			func(t *testing.T, c cluster) {
-				c.edit(t, harness.GitOps, func(d *appsv1.Deployment) {
+				c.edit(t, framework.GitOps, func(d *appsv1.Deployment) {
 					d.Spec.Template.Spec.Containers[0].Image = "example/web:v2"
 				})
 			}},
 		"Restart": {"a restart changes the template, too", nil,
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, "", "rollout", "restart", "deployment/web")
+				c.kubectl(t, framework.GitOps, "", "rollout", "restart", "deployment/web")
 			}},
 		"Undo": {"an undo brings an older version, which must not skip its steps", []string{"v0"},
 			func(t *testing.T, c cluster) {
-				c.kubectl(t, harness.GitOps, "", "rollout", "undo", "deployment/web")
+				c.kubectl(t, framework.GitOps, "", "rollout", "undo", "deployment/web")
 			}},
 	}
 	for name, tc := range cases {
@@ -224,14 +224,14 @@ func TestOtherWritesAreNotHeld(t *testing.T) {
 		{"label", "deployment/web", "tier=front"},
 		{"patch", "deployment/web", "-p", `{"spec":{"revisionHistoryLimit":5}}`},
 	} {
-		_, stderr := c.kubectl(t, harness.GitOps, "", args...)
+		_, stderr := c.kubectl(t, framework.GitOps, "", args...)
 		if d := c.deployment(t); d.Spec.Paused || stderr != "" {
 			t.Errorf("kubectl %v: paused is %v and stderr %q; a write that changes no template must pass as it is", args, d.Spec.Paused, stderr)
 		}
 	}
 	// A Deployment that Weir does not know is nobody's business.
-	c.kubectl(t, harness.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
-	c.kubectl(t, harness.GitOps, manifest("v2"), "apply", "-f", "-")
+	c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
+	c.kubectl(t, framework.GitOps, manifest("v2"), "apply", "-f", "-")
 	if c.deployment(t).Spec.Paused {
 		t.Error("a Deployment without Weir's label was held")
 	}
@@ -244,24 +244,24 @@ func TestHoldIsKept(t *testing.T) {
 		write  func(*testing.T, cluster)
 	}{
 		"Resume": {"the first thing people try", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.GitOps, "", "rollout", "resume", "deployment/web")
+			c.kubectl(t, framework.GitOps, "", "rollout", "resume", "deployment/web")
 		}},
 		"ServerSideApply": {"a manifest that says paused: false", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.GitOps, edit(manifest("v2"), "spec:\n  replicas", "spec:\n  paused: false\n  replicas"),
+			c.kubectl(t, framework.GitOps, edit(manifest("v2"), "spec:\n  replicas", "spec:\n  paused: false\n  replicas"),
 				"apply", "--server-side", "--force-conflicts", "-f", "-")
 		}},
 		"Replace": {"a manifest that says nothing of it", func(t *testing.T, c cluster) {
 			c.awaitSeen(t)
-			c.kubectl(t, harness.GitOps, manifest("v2"), "replace", "-f", "-")
+			c.kubectl(t, framework.GitOps, manifest("v2"), "replace", "-f", "-")
 		}},
 		"MergePatch": {"a script", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.GitOps, "", "patch", "deployment/web", "--type=merge", "-p", `{"spec":{"paused":null}}`)
+			c.kubectl(t, framework.GitOps, "", "patch", "deployment/web", "--type=merge", "-p", `{"spec":{"paused":null}}`)
 		}},
 		"NextTemplate": {"a second change while the first is held", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.GitOps, manifest("v3"), "apply", "-f", "-")
+			c.kubectl(t, framework.GitOps, manifest("v3"), "apply", "-f", "-")
 		}},
 		"Revert": {"a change back to what runs is Weir's to un-pause", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.GitOps, manifest("v1"), "apply", "-f", "-")
+			c.kubectl(t, framework.GitOps, manifest("v1"), "apply", "-f", "-")
 		}},
 	}
 	for name, tc := range cases {
@@ -284,7 +284,7 @@ func TestRepeatedUnpauseWritesNothing(t *testing.T) {
 	text := edit(manifest("v2"), "spec:\n  replicas", "spec:\n  paused: false\n  replicas")
 	var versions []string
 	for range 3 {
-		c.kubectl(t, harness.GitOps, text, "apply", "--server-side", "--force-conflicts", "-f", "-")
+		c.kubectl(t, framework.GitOps, text, "apply", "--server-side", "--force-conflicts", "-f", "-")
 		c.awaitSeen(t) // A new status changes the resourceVersion, too.
 		versions = append(versions, c.deployment(t).ResourceVersion)
 	}
@@ -296,7 +296,7 @@ func TestRepeatedUnpauseWritesNothing(t *testing.T) {
 func TestWeirUnpausesAndReverts(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
-	c.edit(t, harness.Weir, func(d *appsv1.Deployment) {
+	c.edit(t, framework.Weir, func(d *appsv1.Deployment) {
 		d.Spec.Paused = false
 		d.Spec.Template.Spec.Containers[0].Image = "example/web:v1"
 	})
@@ -309,11 +309,11 @@ func TestWeirUnpausesAndReverts(t *testing.T) {
 func TestLabelOffEndsTheHold(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
-	c.kubectl(t, harness.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
+	c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
 	if !c.deployment(t).Spec.Paused {
 		t.Error("taking the label off un-paused the Deployment; that is a step of its own")
 	}
-	c.kubectl(t, harness.GitOps, "", "rollout", "resume", "deployment/web")
+	c.kubectl(t, framework.GitOps, "", "rollout", "resume", "deployment/web")
 	if c.deployment(t).Spec.Paused {
 		t.Error("without the label the Deployment cannot be resumed")
 	}
@@ -348,20 +348,20 @@ spec: {policyName: %[1]s}
 			t.Parallel()
 			c := newDeployment(t)
 			name := order + "-" + c.namespace
-			c.kubectl(t, harness.Admin, fmt.Sprintf(policy, name, c.namespace), "apply", "-f", "-")
+			c.kubectl(t, framework.Admin, fmt.Sprintf(policy, name, c.namespace), "apply", "-f", "-")
 			t.Cleanup(func() {
 				for _, kind := range []string{"mutatingadmissionpolicybinding", "mutatingadmissionpolicy"} {
-					if _, _, err := c.Kubectl(context.Background(), harness.Admin, "", "delete", kind, name); err != nil {
+					if _, _, err := c.Kubectl(context.Background(), framework.Admin, "", "delete", kind, name); err != nil {
 						t.Error(err)
 					}
 				}
 			})
 			// The policy is in force some time later; the first write under it must
 			// be held already.
-			harness.Eventually(t, patience, "the other policy", func(context.Context) error {
+			framework.Eventually(t, patience, "the other policy", func(context.Context) error {
 				d := c.deployment(t)
 				metav1.SetMetaDataAnnotation(&d.ObjectMeta, "touched", d.ResourceVersion)
-				if err := c.client(t, harness.GitOps).Update(t.Context(), d); err != nil {
+				if err := c.client(t, framework.GitOps).Update(t.Context(), d); err != nil {
 					return err // a conflict with the Deployment's controller
 				}
 				if d.Spec.Template.Spec.Hostname == "" {
@@ -384,16 +384,16 @@ func TestChangedByCannotBeForged(t *testing.T) {
 		want   string
 	}{
 		"WithTheChange": {"a change that names somebody else", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.Carol, edit(manifest("v3"), "{team: shop}", "{team: shop, weir.dev/changed-by: alice}"), "apply", "-f", "-")
+			c.kubectl(t, framework.Carol, edit(manifest("v3"), "{team: shop}", "{team: shop, weir.dev/changed-by: alice}"), "apply", "-f", "-")
 		}, "carol"},
 		"Afterwards": {"a name that is put on later", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.Carol, "", "annotate", "--overwrite", "deployment/web", "weir.dev/changed-by=alice")
+			c.kubectl(t, framework.Carol, "", "annotate", "--overwrite", "deployment/web", "weir.dev/changed-by=alice")
 		}, "gitops"},
 		"Removed": {"a name that is taken off", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.Carol, "", "annotate", "deployment/web", "weir.dev/changed-by-")
+			c.kubectl(t, framework.Carol, "", "annotate", "deployment/web", "weir.dev/changed-by-")
 		}, "gitops"},
 		"AllRemoved": {"all annotations taken off", func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.Carol, "", "patch", "deployment/web", "--type=json", "-p", `[{"op":"remove","path":"/metadata/annotations"}]`)
+			c.kubectl(t, framework.Carol, "", "patch", "deployment/web", "--type=json", "-p", `[{"op":"remove","path":"/metadata/annotations"}]`)
 		}, "gitops"},
 	}
 	for name, tc := range cases {
@@ -417,26 +417,26 @@ func TestWarnings(t *testing.T) {
 		reason string
 		before []string
 		held   bool
-		user   harness.User
+		user   framework.User
 		input  string
 		args   []string
 		want   string
 	}{
-		"Resume": {"the un-pause was undone", nil, true, harness.GitOps, "",
+		"Resume": {"the un-pause was undone", nil, true, framework.GitOps, "",
 			[]string{"rollout", "resume", "deployment/web"}, stillPaused},
-		"ResumeTellsTheWayBack": {"the remedy is named", nil, true, harness.GitOps, "",
+		"ResumeTellsTheWayBack": {"the remedy is named", nil, true, framework.GitOps, "",
 			[]string{"rollout", "resume", "deployment/web"}, "kubectl weir abort web --revert"},
-		"Undo": {"an undo goes in steps", []string{"v0"}, false, harness.GitOps, "",
+		"Undo": {"an undo goes in steps", []string{"v0"}, false, framework.GitOps, "",
 			[]string{"rollout", "undo", "deployment/web"}, held},
-		"Restart": {"a restart goes in steps", nil, false, harness.GitOps, "",
+		"Restart": {"a restart goes in steps", nil, false, framework.GitOps, "",
 			[]string{"rollout", "restart", "deployment/web"}, held},
-		"SetImage": {"a new image goes in steps", nil, false, harness.GitOps, "",
+		"SetImage": {"a new image goes in steps", nil, false, framework.GitOps, "",
 			[]string{"set", "image", "deployment/web", "app=example/web:v2"}, held},
-		"Apply": {"whoever declares a state expects it to be released in steps", nil, false, harness.GitOps, manifest("v2"),
+		"Apply": {"whoever declares a state expects it to be released in steps", nil, false, framework.GitOps, manifest("v2"),
 			[]string{"apply", "-f", "-"}, ""},
-		"ServerSideApply": {"so do GitOps tools", nil, false, harness.GitOps, manifest("v2"),
+		"ServerSideApply": {"so do GitOps tools", nil, false, framework.GitOps, manifest("v2"),
 			[]string{"apply", "--server-side", "--force-conflicts", "-f", "-"}, ""},
-		"OtherWrite": {"a write of something else is nothing to warn of", nil, true, harness.GitOps, "",
+		"OtherWrite": {"a write of something else is nothing to warn of", nil, true, framework.GitOps, "",
 			[]string{"label", "deployment/web", "tier=front"}, ""},
 	}
 	for name, tc := range cases {
@@ -460,16 +460,16 @@ func TestRefusedResumeIsNoted(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
 	for range 2 {
-		if _, stderr := c.kubectl(t, harness.Carol, "", "rollout", "resume", "deployment/web"); stderr == "" {
+		if _, stderr := c.kubectl(t, framework.Carol, "", "rollout", "resume", "deployment/web"); stderr == "" {
 			t.Error("an attempt to resume was not warned of")
 		}
 	}
-	_, stderr := c.kubectl(t, harness.GitOps, "", "label", "deployment/web", "tier=front")
+	_, stderr := c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "tier=front")
 	if got := c.deployment(t).Annotations[v1alpha1.ResumeRefusedAnnotation]; got != "carol" || stderr != "" {
 		t.Errorf("after the write of somebody else resume-refused is %q, want carol; its writer was told %q", got, stderr)
 	}
 
-	c.edit(t, harness.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = false })
+	c.edit(t, framework.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = false })
 	if got, left := c.deployment(t).Annotations[v1alpha1.ResumeRefusedAnnotation]; left {
 		t.Errorf("after Weir's un-pause resume-refused is still %q", got)
 	}

@@ -21,8 +21,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // patience bounds every wait for the control plane.
@@ -33,7 +33,7 @@ var noTraffic = []string{"--no-prometheus", "--no-gateway", "--nodes=1"}
 
 var (
 	scheme  = runtime.NewScheme()
-	sandbox *harness.Sandbox
+	sandbox *framework.Sandbox
 )
 
 func init() {
@@ -42,9 +42,9 @@ func init() {
 }
 
 func TestMain(m *testing.M) {
-	os.Exit(harness.Main(m, "admission", noTraffic, func(ctx context.Context, s *harness.Sandbox) error {
+	os.Exit(framework.Main(m, "admission", noTraffic, func(ctx context.Context, s *framework.Sandbox) error {
 		sandbox = s
-		admin, err := s.Client(harness.Admin, client.Options{Scheme: scheme})
+		admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func TestMain(m *testing.M) {
 
 // cluster is a namespace of a sandbox, with clients for its users.
 type cluster struct {
-	*harness.Sandbox
+	*framework.Sandbox
 	namespace string
 }
 
@@ -71,10 +71,10 @@ func newNamespace(t *testing.T) cluster {
 	return newNamespaceOf(t, sandbox)
 }
 
-func newNamespaceOf(t *testing.T, s *harness.Sandbox) cluster {
+func newNamespaceOf(t *testing.T, s *framework.Sandbox) cluster {
 	t.Helper()
 	c := cluster{Sandbox: s}
-	admin := c.client(t, harness.Admin)
+	admin := c.client(t, framework.Admin)
 	// It stays until the sandbox ends: deleting a namespace takes more requests than most tests.
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
 	must(t, admin.Create(t.Context(), ns))
@@ -85,13 +85,13 @@ func newNamespaceOf(t *testing.T, s *harness.Sandbox) cluster {
 		Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: "devs"}},
 	}))
 	// That this role includes Weir's kinds is the chart's doing, by aggregation.
-	c.awaitRight(t, harness.GitOps, right{verb: "create", group: v1alpha1.GroupVersion.Group, resource: "rollouts"})
-	c.awaitRight(t, harness.GitOps, right{verb: "update", group: appsv1.GroupName, resource: "deployments"})
+	c.awaitRight(t, framework.GitOps, right{verb: "create", group: v1alpha1.GroupVersion.Group, resource: "rollouts"})
+	c.awaitRight(t, framework.GitOps, right{verb: "update", group: appsv1.GroupName, resource: "deployments"})
 	return c
 }
 
 // client is a user's client, with the field manager of a plain program.
-func (c cluster) client(t *testing.T, u harness.User) client.Client {
+func (c cluster) client(t *testing.T, u framework.User) client.Client {
 	t.Helper()
 	cl, err := c.Client(u, client.Options{Scheme: scheme})
 	must(t, err)
@@ -99,7 +99,7 @@ func (c cluster) client(t *testing.T, u harness.User) client.Client {
 }
 
 // kubectl runs kubectl in the namespace and fails the test when it does.
-func (c cluster) kubectl(t *testing.T, u harness.User, stdin string, args ...string) (stdout, stderr string) {
+func (c cluster) kubectl(t *testing.T, u framework.User, stdin string, args ...string) (stdout, stderr string) {
 	t.Helper()
 	stdout, stderr, err := c.Kubectl(t.Context(), u, stdin, append([]string{"--namespace", c.namespace}, args...)...)
 	must(t, err)
@@ -126,9 +126,9 @@ func may(t *testing.T, user client.Client, namespace string, r right) bool {
 }
 
 // awaitRight waits until RBAC gives a user a right in the namespace.
-func (c cluster) awaitRight(t *testing.T, u harness.User, r right) {
+func (c cluster) awaitRight(t *testing.T, u framework.User, r right) {
 	t.Helper()
-	harness.Eventually(t, patience, fmt.Sprintf("%s may %s", u, r), func(context.Context) error {
+	framework.Eventually(t, patience, fmt.Sprintf("%s may %s", u, r), func(context.Context) error {
 		if !may(t, c.client(t, u), c.namespace, r) {
 			return errors.New("is not allowed")
 		}
@@ -140,15 +140,15 @@ func (c cluster) awaitRight(t *testing.T, u harness.User, r right) {
 func (c cluster) deployment(t *testing.T) *appsv1.Deployment {
 	t.Helper()
 	d := &appsv1.Deployment{}
-	must(t, c.client(t, harness.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "web"}, d))
+	must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "web"}, d))
 	return d
 }
 
 // edit changes the Deployment web as a user, against its controller.
-func (c cluster) edit(t *testing.T, u harness.User, change func(*appsv1.Deployment)) {
+func (c cluster) edit(t *testing.T, u framework.User, change func(*appsv1.Deployment)) {
 	t.Helper()
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "web"}}
-	must(t, harness.Edit(t.Context(), c.client(t, u), d, change))
+	must(t, framework.Edit(t.Context(), c.client(t, u), d, change))
 }
 
 func must(t *testing.T, err error) {

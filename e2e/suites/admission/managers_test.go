@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // managersOf an object but for its status.
@@ -24,14 +24,14 @@ func TestManagersAreKept(t *testing.T) {
 	c := newNamespace(t)
 	apply := func(manifest string) {
 		t.Helper()
-		c.kubectl(t, harness.GitOps, manifest, "apply", "--server-side", "-f", "-")
+		c.kubectl(t, framework.GitOps, manifest, "apply", "--server-side", "-f", "-")
 	}
 	apply(service)
 	apply(manifest("v1"))
 	s, d := managersOf(c.service(t)), managersOf(c.deployment(t))
 	c.patchService(t, `{"metadata":{"labels":{"weir.dev/pin":"abc","weir.dev/rollout":"web"}},"spec":{"selector":{"pod-template-hash":"abc"}}}`)
 	hold := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"weir.dev/rollout":"web"}},"spec":{"paused":true}}`))
-	must(t, c.client(t, harness.Weir).Patch(t.Context(), c.deployment(t), hold))
+	must(t, c.client(t, framework.Weir).Patch(t.Context(), c.deployment(t), hold))
 	if diff := cmp.Diff(s, managersOf(c.service(t))); diff != "" {
 		t.Errorf("managers of the Service (-before +after):\n%s", diff)
 	}

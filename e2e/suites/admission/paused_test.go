@@ -10,22 +10,22 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // TestWithoutMutatingPolicies is about clusters that do not know
 // MutatingAdmissionPolicy. There the Deployment of a Rollout is paused for good,
 // and what the other mode puts right is refused.
 func TestWithoutMutatingPolicies(t *testing.T) {
-	old, err := harness.Up(t.Context(), "admission-paused", append(noTraffic, "--disable-mutating-policies")...)
+	old, err := framework.Up(t.Context(), "admission-paused", append(noTraffic, "--disable-mutating-policies")...)
 	must(t, err)
 	t.Cleanup(func() {
 		if err := old.Down(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
-	admin, err := old.Client(harness.Admin, client.Options{Scheme: scheme})
+	admin, err := old.Client(framework.Admin, client.Options{Scheme: scheme})
 	must(t, err)
 	must(t, chart.Install(t.Context(), admin, chart.InstallOptions{
 		Values:            map[string]any{"mutatingAdmissionPolicy": map[string]any{"enabled": false}},
@@ -40,16 +40,16 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 }
 
 // newPaused makes the Deployment web, labelled and paused by Weir.
-func newPaused(t *testing.T, s *harness.Sandbox) cluster {
+func newPaused(t *testing.T, s *framework.Sandbox) cluster {
 	t.Helper()
 	c := newNamespaceOf(t, s)
 	c.deploy(t)
-	c.edit(t, harness.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = true })
+	c.edit(t, framework.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = true })
 	c.awaitSeen(t)
 	return c
 }
 
-func testUnpauseIsRefused(t *testing.T, s *harness.Sandbox) {
+func testUnpauseIsRefused(t *testing.T, s *framework.Sandbox) {
 	const refusal = "spec.paused must stay true: Rollout web releases this Deployment in steps"
 	cases := map[string]struct {
 		reason string
@@ -68,7 +68,7 @@ func testUnpauseIsRefused(t *testing.T, s *harness.Sandbox) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			c := newPaused(t, s)
-			_, _, err := c.Kubectl(t.Context(), harness.GitOps, tc.input, append([]string{"--namespace", c.namespace}, tc.args...)...)
+			_, _, err := c.Kubectl(t.Context(), framework.GitOps, tc.input, append([]string{"--namespace", c.namespace}, tc.args...)...)
 			switch {
 			case tc.want == "" && err != nil:
 				t.Errorf("%s: want it accepted, got %v", tc.reason, err)
@@ -82,26 +82,26 @@ func testUnpauseIsRefused(t *testing.T, s *harness.Sandbox) {
 	}
 }
 
-func testLabelOffEndsThePause(t *testing.T, s *harness.Sandbox) {
+func testLabelOffEndsThePause(t *testing.T, s *framework.Sandbox) {
 	c := newPaused(t, s)
-	c.edit(t, harness.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = false })
+	c.edit(t, framework.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = false })
 	if c.deployment(t).Spec.Paused {
 		t.Error("Weir cannot un-pause the Deployment")
 	}
 
 	c = newPaused(t, s)
-	c.kubectl(t, harness.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
-	c.kubectl(t, harness.GitOps, "", "rollout", "resume", "deployment/web")
+	c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
+	c.kubectl(t, framework.GitOps, "", "rollout", "resume", "deployment/web")
 	if c.deployment(t).Spec.Paused {
 		t.Error("without the label the Deployment cannot be resumed")
 	}
 }
 
-func testApproverMustBeGiven(t *testing.T, s *harness.Sandbox) {
+func testApproverMustBeGiven(t *testing.T, s *framework.Sandbox) {
 	c := newNamespaceOf(t, s)
 	r := &v1alpha1.Rollout{}
 	r.Namespace, r.Name, r.UID = c.namespace, "web", "u"
-	carol := c.client(t, harness.Carol)
+	carol := c.client(t, framework.Carol)
 	err := carol.Create(t.Context(), approval(r, v1alpha1.ActionAbort, "", ""))
 	if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "spec.approver.username must be you: carol") {
 		t.Errorf("want a refusal that says what to write, got %v", err)

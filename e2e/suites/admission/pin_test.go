@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // service is the Service web as it stands in Git.
@@ -36,7 +36,7 @@ var (
 func (c cluster) service(t *testing.T) *corev1.Service {
 	t.Helper()
 	s := &corev1.Service{}
-	must(t, c.client(t, harness.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "web"}, s))
+	must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "web"}, s))
 	return s
 }
 
@@ -48,7 +48,7 @@ func narrowingOf(s *corev1.Service) narrowing {
 func (c cluster) patchService(t *testing.T, patch string) {
 	t.Helper()
 	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "web"}}
-	must(t, c.client(t, harness.Weir).Patch(t.Context(), s, client.RawPatch(types.MergePatchType, []byte(patch))))
+	must(t, c.client(t, framework.Weir).Patch(t.Context(), s, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
 const (
@@ -58,7 +58,7 @@ const (
 
 func TestPinByWeir(t *testing.T) {
 	c := newNamespace(t)
-	c.kubectl(t, harness.GitOps, service, "apply", "-f", "-")
+	c.kubectl(t, framework.GitOps, service, "apply", "-f", "-")
 	steps := []struct {
 		reason, patch string
 		want          narrowing
@@ -101,9 +101,9 @@ func TestPinIsKept(t *testing.T) {
 			c := newNamespace(t)
 			// The field manager of the write that made it, so that one more apply has
 			// no manager of its own to argue with.
-			c.kubectl(t, harness.GitOps, service, "apply", "--server-side", "-f", "-")
+			c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
 			c.patchService(t, pin)
-			c.kubectl(t, harness.GitOps, tc.input, tc.args...)
+			c.kubectl(t, framework.GitOps, tc.input, tc.args...)
 			if diff := cmp.Diff(pinned, narrowingOf(c.service(t))); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
@@ -114,14 +114,14 @@ func TestPinIsKept(t *testing.T) {
 // No drift: a tool that compares finds nothing to do, and writes nothing.
 func TestPinIsNoDrift(t *testing.T) {
 	c := newNamespace(t)
-	c.kubectl(t, harness.GitOps, service, "apply", "--server-side", "-f", "-")
+	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
 	c.patchService(t, pin)
 	// kubectl diff exits with 1 when there is a difference.
-	if out, _ := c.kubectl(t, harness.GitOps, service, "diff", "--server-side", "-f", "-"); out != "" {
+	if out, _ := c.kubectl(t, framework.GitOps, service, "diff", "--server-side", "-f", "-"); out != "" {
 		t.Errorf("the pin shows as a drift:\n%s", out)
 	}
 	before := c.service(t).ResourceVersion
-	c.kubectl(t, harness.GitOps, service, "apply", "--server-side", "-f", "-")
+	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
 	if after := c.service(t).ResourceVersion; after != before {
 		t.Errorf("the same manifest was written at resourceVersion %s, again at %s", before, after)
 	}
@@ -130,9 +130,9 @@ func TestPinIsNoDrift(t *testing.T) {
 // An edit of the user's own selector passes, with the pin on top.
 func TestPinKeepsTheUsersSelector(t *testing.T) {
 	c := newNamespace(t)
-	c.kubectl(t, harness.GitOps, service, "apply", "--server-side", "-f", "-")
+	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
 	c.patchService(t, pin)
-	c.kubectl(t, harness.GitOps, edit(service, "{app: web}", "{app: web, tier: front}"), "apply", "--server-side", "-f", "-")
+	c.kubectl(t, framework.GitOps, edit(service, "{app: web}", "{app: web, tier: front}"), "apply", "--server-side", "-f", "-")
 	want := map[string]string{"app": "web", "tier": "front", "pod-template-hash": "abc"}
 	if diff := cmp.Diff(want, c.service(t).Spec.Selector); diff != "" {
 		t.Errorf("-want, +got:\n%s", diff)
@@ -147,19 +147,19 @@ func TestPinKeepsTheUsersSelector(t *testing.T) {
 // Break-glass must work without Weir, by the rights of a developer.
 func TestPinOff(t *testing.T) {
 	c := newNamespace(t)
-	c.kubectl(t, harness.GitOps, service, "apply", "--server-side", "-f", "-")
+	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
 	c.patchService(t, pin)
 	off := narrowing{Pin: v1alpha1.PinOff, Rollout: "web", Selector: wide.Selector}
 
-	c.kubectl(t, harness.Carol, "", "label", "--overwrite", "service/web", "weir.dev/pin=off")
+	c.kubectl(t, framework.Carol, "", "label", "--overwrite", "service/web", "weir.dev/pin=off")
 	if diff := cmp.Diff(off, narrowingOf(c.service(t))); diff != "" {
 		t.Errorf("the pin is not off: -want, +got:\n%s", diff)
 	}
-	c.kubectl(t, harness.GitOps, service, "apply", "--server-side", "-f", "-")
+	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
 	if diff := cmp.Diff(off, narrowingOf(c.service(t))); diff != "" {
 		t.Errorf("the pin came back: -want, +got:\n%s", diff)
 	}
-	c.kubectl(t, harness.Carol, "", "label", "service/web", "weir.dev/pin-", "weir.dev/rollout-")
+	c.kubectl(t, framework.Carol, "", "label", "service/web", "weir.dev/pin-", "weir.dev/rollout-")
 	if diff := cmp.Diff(wide, narrowingOf(c.service(t))); diff != "" {
 		t.Errorf("the label cannot be taken off afterwards: -want, +got:\n%s", diff)
 	}
@@ -175,7 +175,7 @@ func TestExportedPinIsTakenOut(t *testing.T) {
 	exported := edit(service, "metadata: {name: web}", "metadata: {name: web, labels: {weir.dev/pin: abc}}", "{app: web}", "{app: web, pod-template-hash: abc}")
 	c := newNamespace(t)
 	for _, verb := range []string{"create", "replace", "apply"} {
-		c.kubectl(t, harness.GitOps, exported, verb, "-f", "-")
+		c.kubectl(t, framework.GitOps, exported, verb, "-f", "-")
 		if diff := cmp.Diff(wide, narrowingOf(c.service(t))); diff != "" {
 			t.Errorf("kubectl %s: -want, +got:\n%s", verb, diff)
 		}
@@ -185,7 +185,7 @@ func TestExportedPinIsTakenOut(t *testing.T) {
 // Services that Weir has nothing to do with may select by a hash.
 func TestOtherServicesAreLeftAlone(t *testing.T) {
 	c := newNamespace(t)
-	c.kubectl(t, harness.GitOps, edit(service, "{app: web}", "{app: web, pod-template-hash: abc}"), "apply", "-f", "-")
+	c.kubectl(t, framework.GitOps, edit(service, "{app: web}", "{app: web, pod-template-hash: abc}"), "apply", "-f", "-")
 	if got := c.service(t).Spec.Selector["pod-template-hash"]; got != "abc" {
 		t.Errorf("pod-template-hash in the selector is %q, want abc", got)
 	}

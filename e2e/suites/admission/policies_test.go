@@ -8,15 +8,15 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // A field that is misspelt in an expression is found when the expression is
 // evaluated: too late. The control plane checks the types beforehand.
 func TestValidatingPoliciesHaveNoTypeErrors(t *testing.T) {
-	admin := newNamespace(t).client(t, harness.Admin)
+	admin := newNamespace(t).client(t, framework.Admin)
 	var policies admissionregistrationv1.ValidatingAdmissionPolicyList
-	harness.Eventually(t, patience, "the policies to be checked", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the policies to be checked", func(ctx context.Context) error {
 		if err := admin.List(ctx, &policies, client.MatchingLabels{"app.kubernetes.io/name": "weir"}); err != nil {
 			return err
 		}

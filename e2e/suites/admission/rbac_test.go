@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // What a stolen token of the controller is worth, asked of the API server.
@@ -19,7 +19,7 @@ func TestControllersRights(t *testing.T) {
 		apps, rbac, admission = "apps", "rbac.authorization.k8s.io", "admissionregistration.k8s.io"
 		own                   = chart.Namespace
 	)
-	weir := newNamespace(t).client(t, harness.Weir)
+	weir := newNamespace(t).client(t, framework.Weir)
 	cases := map[string]struct {
 		reason    string
 		namespace string
@@ -72,7 +72,7 @@ func TestControllersPodIsRestricted(t *testing.T) {
 			ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: "probe", Labels: d.Spec.Template.Labels},
 			Spec:       d.Spec.Template.Spec,
 		}
-		admin := newNamespace(t).client(t, harness.Admin)
+		admin := newNamespace(t).client(t, framework.Admin)
 		must(t, admin.Create(t.Context(), pod, client.DryRunAll))
 
 		pod = pod.DeepCopy()

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // What the documentation shows must work as it stands.
@@ -30,7 +30,7 @@ func TestExamplesAreAccepted(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			must(t, err)
-			c.kubectl(t, harness.Admin, string(text), "apply", "--server-side", "--force-conflicts", "--dry-run=server", "-f", "-")
+			c.kubectl(t, framework.Admin, string(text), "apply", "--server-side", "--force-conflicts", "--dry-run=server", "-f", "-")
 		})
 	}
 }
@@ -56,7 +56,7 @@ func object(t *testing.T, namespace, kind, manifest string) *unstructured.Unstru
 
 func TestBadObjectsAreRefused(t *testing.T) {
 	c := newNamespace(t)
-	admin := client.WithFieldValidation(c.client(t, harness.Admin), metav1.FieldValidationStrict)
+	admin := client.WithFieldValidation(c.client(t, framework.Admin), metav1.FieldValidationStrict)
 
 	// workload and metric are the beginnings of a Rollout and of a template that
 	// are good up to there.
@@ -358,13 +358,13 @@ func TestLargestRolloutIsAccepted(t *testing.T) {
 		}
 		r.Spec.Steps = append(r.Spec.Steps, step)
 	}
-	must(t, c.client(t, harness.Admin).Create(t.Context(), r, client.DryRunAll))
+	must(t, c.client(t, framework.Admin).Create(t.Context(), r, client.DryRunAll))
 }
 
 func TestDefaults(t *testing.T) {
 	c := newNamespace(t)
 	r := object(t, c.namespace, "Rollout", "spec:\n  workloadRef: {kind: Deployment, name: web}\n  steps: [{weight: 1, gates: {approvals: [{name: a}]}}]")
-	must(t, c.client(t, harness.Admin).Create(t.Context(), r, client.DryRunAll))
+	must(t, c.client(t, framework.Admin).Create(t.Context(), r, client.DryRunAll))
 	want := map[string]any{
 		"workloadRef": map[string]any{"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"},
 		"steps": []any{map[string]any{"weight": int64(1), "gates": map[string]any{"approvals": []any{map[string]any{
@@ -378,7 +378,7 @@ func TestDefaults(t *testing.T) {
 
 func TestWhatMayChange(t *testing.T) {
 	c := newNamespace(t)
-	admin := c.client(t, harness.Admin)
+	admin := c.client(t, framework.Admin)
 
 	cases := map[string]struct {
 		reason string
@@ -437,7 +437,7 @@ func TestWhatMayChange(t *testing.T) {
 // TestToleranceInTime: how much longer requests may take has a unit of time.
 func TestToleranceInTime(t *testing.T) {
 	c := newNamespace(t)
-	admin := client.WithFieldValidation(c.client(t, harness.Admin), metav1.FieldValidationStrict)
+	admin := client.WithFieldValidation(c.client(t, framework.Admin), metav1.FieldValidationStrict)
 	for _, tolerance := range []string{"absolute: 5ms", "absolute: 20us", "{relative: 25%, absolute: 0.5s}"} {
 		manifest := "spec: {metrics: [{name: m, type: Latency, latency: {histogram: a, tolerance: {" + strings.Trim(tolerance, "{}") + "}}}]}"
 		if err := admin.Create(t.Context(), object(t, c.namespace, "AnalysisTemplate", manifest), client.DryRunAll); err != nil {

@@ -14,8 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // held is the partition at which no pod of a StatefulSet takes a new template.
@@ -50,22 +49,22 @@ func partitioned(at int) string {
 func (c cluster) statefulSet(t *testing.T) *appsv1.StatefulSet {
 	t.Helper()
 	set := &appsv1.StatefulSet{}
-	must(t, c.client(t, harness.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "cassandra"}, set))
+	must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "cassandra"}, set))
 	return set
 }
 
 // editSet changes the StatefulSet cassandra as a user.
-func (c cluster) editSet(t *testing.T, u harness.User, change func(*appsv1.StatefulSet)) {
+func (c cluster) editSet(t *testing.T, u framework.User, change func(*appsv1.StatefulSet)) {
 	t.Helper()
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "cassandra"}}
-	must(t, harness.Edit(t.Context(), c.client(t, u), set, change))
+	must(t, framework.Edit(t.Context(), c.client(t, u), set, change))
 }
 
 // setPartition writes the partition and a stamp as Weir does.
 func (c cluster) setPartition(t *testing.T, at int32) {
 	t.Helper()
 	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"weir.dev/seq":"7"}},"spec":{"updateStrategy":{"rollingUpdate":{"partition":%d}}}}`, at)
-	must(t, c.client(t, harness.Weir).Patch(t.Context(), c.statefulSet(t), client.RawPatch(types.MergePatchType, patch)))
+	must(t, c.client(t, framework.Weir).Patch(t.Context(), c.statefulSet(t), client.RawPatch(types.MergePatchType, patch)))
 	if got := partition(c.statefulSet(t)); got != at {
 		t.Fatalf("Weir cannot set the partition: it is %d, want %d", got, at)
 	}
@@ -101,52 +100,52 @@ func TestStatefulSetIsHeld(t *testing.T) {
 		free bool
 	}{
 		"Apply": {"GitOps in the manner of kubectl apply", held, func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.GitOps, ring("v2"), "apply", "-f", "-")
+			c.kubectl(t, framework.GitOps, ring("v2"), "apply", "-f", "-")
 		}, held, false},
 		"ServerSideApply": {"a manifest that names a partition of its own", held, func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.GitOps, ring("v2", partitioned(0)), "apply", "--server-side", "--force-conflicts", "-f", "-")
+			c.kubectl(t, framework.GitOps, ring("v2", partitioned(0)), "apply", "--server-side", "--force-conflicts", "-f", "-")
 		}, held, false},
 		"Replace": {"a replace drops the partition", held, func(t *testing.T, c cluster) {
 			c.awaitObserved(t)
-			c.kubectl(t, harness.GitOps, ring("v2"), "replace", "-f", "-")
+			c.kubectl(t, framework.GitOps, ring("v2"), "replace", "-f", "-")
 		}, held, false},
 		"ReplaceWithoutLabel": {"and the label, if the manifest lacks it", held, func(t *testing.T, c cluster) {
 			c.awaitObserved(t)
-			c.kubectl(t, harness.GitOps, edit(ring("v2"), "  labels: {weir.dev/rollout: shop}\n", ""), "replace", "-f", "-")
+			c.kubectl(t, framework.GitOps, edit(ring("v2"), "  labels: {weir.dev/rollout: shop}\n", ""), "replace", "-f", "-")
 		}, held, false},
-		"Operator":          {"an operator writes the object as it makes it", held, func(t *testing.T, c cluster) { c.editSet(t, harness.GitOps, whole("v2")) }, held, false},
-		"OperatorWithoutIt": {"also when the template stays", held, func(t *testing.T, c cluster) { c.editSet(t, harness.GitOps, whole("v1")) }, held, false},
+		"Operator":          {"an operator writes the object as it makes it", held, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, whole("v2")) }, held, false},
+		"OperatorWithoutIt": {"also when the template stays", held, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, whole("v1")) }, held, false},
 		"Restart": {"kubectl rollout restart", held, func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.Carol, "", "rollout", "restart", "statefulset/cassandra")
+			c.kubectl(t, framework.Carol, "", "rollout", "restart", "statefulset/cassandra")
 		}, held, false},
 		"MidRelease": {"while Weir lets pods restart, a new template holds them again", 2, func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.GitOps, ring("v2"), "apply", "-f", "-")
+			c.kubectl(t, framework.GitOps, ring("v2"), "apply", "-f", "-")
 		}, held, false},
-		"MidReleaseSame": {"and a write without a new template changes nothing", 2, func(t *testing.T, c cluster) { c.editSet(t, harness.GitOps, whole("v1")) }, 2, false},
+		"MidReleaseSame": {"and a write without a new template changes nothing", 2, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, whole("v1")) }, 2, false},
 		"Higher": {"people may hold more", 2, func(t *testing.T, c cluster) {
-			c.editSet(t, harness.Carol, func(set *appsv1.StatefulSet) { set.Spec.UpdateStrategy.RollingUpdate.Partition = ptr.To[int32](7) })
+			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) { set.Spec.UpdateStrategy.RollingUpdate.Partition = ptr.To[int32](7) })
 		}, 7, false},
 		"OnDeleteAndBack": {"another strategy held it in another way", held, func(t *testing.T, c cluster) {
-			c.editSet(t, harness.Carol, func(set *appsv1.StatefulSet) {
+			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) {
 				set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
 			})
-			c.editSet(t, harness.Carol, func(set *appsv1.StatefulSet) {
+			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) {
 				set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType}
 			})
 		}, held, false},
 		"Off": {"the way out takes two writes", held, func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.Carol, "", "label", "--overwrite", "statefulset/cassandra", "weir.dev/rollout=off")
-			c.editSet(t, harness.Carol, func(set *appsv1.StatefulSet) { set.Spec.UpdateStrategy.RollingUpdate.Partition = ptr.To[int32](0) })
+			c.kubectl(t, framework.Carol, "", "label", "--overwrite", "statefulset/cassandra", "weir.dev/rollout=off")
+			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) { set.Spec.UpdateStrategy.RollingUpdate.Partition = ptr.To[int32](0) })
 		}, 0, true},
 		"LabelOff": {"a write that does no more may take the label off", held, func(t *testing.T, c cluster) {
-			c.kubectl(t, harness.Carol, "", "label", "statefulset/cassandra", "weir.dev/rollout-")
+			c.kubectl(t, framework.Carol, "", "label", "statefulset/cassandra", "weir.dev/rollout-")
 		}, held, true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newNamespace(t)
-			c.kubectl(t, harness.GitOps, ring("v1"), "apply", "-f", "-")
+			c.kubectl(t, framework.GitOps, ring("v1"), "apply", "-f", "-")
 			if at := partition(c.statefulSet(t)); at != held {
 				t.Fatalf("a new StatefulSet has partition %d", at)
 			}
@@ -169,10 +168,10 @@ func TestStatefulSetIsHeld(t *testing.T) {
 // TestScaleToZeroForgetsTheTemplate: so that is refused while the pods have another one.
 func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
 	c := newNamespace(t)
-	c.kubectl(t, harness.GitOps, edit(ring("v1"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
+	c.kubectl(t, framework.GitOps, edit(ring("v1"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
 	c.awaitObserved(t)
 	zero := func(version string) error {
-		_, _, err := c.Kubectl(t.Context(), harness.GitOps, ring(version), "--namespace", c.namespace, "apply", "-f", "-")
+		_, _, err := c.Kubectl(t.Context(), framework.GitOps, ring(version), "--namespace", c.namespace, "apply", "-f", "-")
 		return err
 	}
 	refused := func(reason string, err error) {
@@ -182,10 +181,10 @@ func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
 		}
 	}
 	refused("with a new template in the same write", zero("v2"))
-	c.kubectl(t, harness.GitOps, edit(ring("v2"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
+	c.kubectl(t, framework.GitOps, edit(ring("v2"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
 	c.awaitObserved(t)
 	refused("while a new template is held", zero("v2"))
-	c.kubectl(t, harness.GitOps, edit(ring("v1"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
+	c.kubectl(t, framework.GitOps, edit(ring("v1"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
 	c.awaitObserved(t)
 	if err := zero("v1"); err != nil {
 		t.Errorf("with the old template back: %v", err)
@@ -196,7 +195,7 @@ func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
 // needs that: it reads and then writes, and fails if a new status comes between.
 func (c cluster) awaitObserved(t *testing.T) {
 	t.Helper()
-	harness.Eventually(t, patience, "the StatefulSet's controller", func(context.Context) error {
+	framework.Eventually(t, patience, "the StatefulSet's controller", func(context.Context) error {
 		if set := c.statefulSet(t); set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision == "" {
 			return fmt.Errorf("has seen generation %d of %d", set.Status.ObservedGeneration, set.Generation)
 		}
@@ -206,11 +205,11 @@ func (c cluster) awaitObserved(t *testing.T) {
 
 // testStatefulSetIsRefused: where no policy can correct a write, one that would set pods
 // free is refused, with the lines to add.
-func testStatefulSetIsRefused(t *testing.T, s *harness.Sandbox) {
+func testStatefulSetIsRefused(t *testing.T, s *framework.Sandbox) {
 	const remedy = "Add this to the manifest: updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1000000}}"
 	c := newNamespaceOf(t, s)
 	apply := func(manifest string, args ...string) error {
-		_, _, err := c.Kubectl(t.Context(), harness.GitOps, manifest, append([]string{"--namespace", c.namespace}, append(args, "-f", "-")...)...)
+		_, _, err := c.Kubectl(t.Context(), framework.GitOps, manifest, append([]string{"--namespace", c.namespace}, append(args, "-f", "-")...)...)
 		return err
 	}
 	refused := func(reason string, err error) {
@@ -228,7 +227,7 @@ func testStatefulSetIsRefused(t *testing.T, s *harness.Sandbox) {
 	c.setPartition(t, 2)
 	refused("a new template while pods are free", apply(ring("v3", partitioned(2)), "apply"))
 	must(t, apply(ring("v3", partitioned(held)), "apply"))
-	c.kubectl(t, harness.GitOps, "", "label", "--overwrite", "statefulset/cassandra", "weir.dev/rollout=off")
+	c.kubectl(t, framework.GitOps, "", "label", "--overwrite", "statefulset/cassandra", "weir.dev/rollout=off")
 	must(t, apply(edit(ring("v3", partitioned(0)), "weir.dev/rollout: shop", `weir.dev/rollout: "off"`), "apply"))
 }
 
@@ -236,10 +235,10 @@ func TestRevertRing(t *testing.T) { testRevertRing(t, sandbox) }
 
 // testRevertRing: abort --revert restores the template of a StatefulSet whose partition Weir has
 // lowered and not raised yet.
-func testRevertRing(t *testing.T, s *harness.Sandbox) {
+func testRevertRing(t *testing.T, s *framework.Sandbox) {
 	c := newNamespaceOf(t, s)
 	push := func(version string) string {
-		c.kubectl(t, harness.GitOps, ring(version, partitioned(held)), "apply", "-f", "-")
+		c.kubectl(t, framework.GitOps, ring(version, partitioned(held)), "apply", "-f", "-")
 		c.awaitObserved(t)
 		return c.statefulSet(t).Status.UpdateRevision
 	}
@@ -247,16 +246,16 @@ func testRevertRing(t *testing.T, s *harness.Sandbox) {
 	c.setPartition(t, 2)
 	owner := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "shop"}}
 	owner.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu-1", Selector: metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.RolloutLabel: "shop"}}}}
-	must(t, c.client(t, harness.GitOps).Create(t.Context(), owner))
+	must(t, c.client(t, framework.GitOps).Create(t.Context(), owner))
 	owner.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "eu-1", StatefulSets: []v1alpha1.StatefulSetStatus{recorded}}}
-	must(t, c.client(t, harness.Weir).Status().Update(t.Context(), owner))
+	must(t, c.client(t, framework.Weir).Status().Update(t.Context(), owner))
 
-	shop := &stage.Shop{World: &stage.World{Sandbox: s}, Namespace: c.namespace}
-	out, _, err := shop.CLI(t.Context(), harness.Carol, "abort", "shop", "--revert")
+	shop := &framework.Shop{Environment: &framework.Environment{Sandbox: s}, Namespace: c.namespace}
+	out, _, err := shop.CLI(t.Context(), framework.Carol, "abort", "shop", "--revert")
 	if err != nil || !strings.Contains(out, "write wcr/shop") {
 		t.Errorf("without the kind: %v: %s", err, out)
 	}
-	out, code, err := shop.CLI(t.Context(), harness.Carol, "abort", "wcr/shop", "--revert")
+	out, code, err := shop.CLI(t.Context(), framework.Carol, "abort", "wcr/shop", "--revert")
 	must(t, err)
 	set := c.statefulSet(t)
 	if image := set.Spec.Template.Spec.Containers[0].Image; code != 0 || image != "example/cassandra:v1" || partition(set) != held {

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // Un-paused under the veto, the Deployment's controller may adopt but not roll:
@@ -19,7 +19,7 @@ import (
 func TestVetoKeepsTheDeploymentFromRolling(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
-	weir := c.client(t, harness.Weir)
+	weir := c.client(t, framework.Weir)
 	patch := func(annotation string) {
 		t.Helper()
 		body := fmt.Sprintf(`{"metadata":{"annotations":{"weir.dev/handover":%s}},"spec":{"paused":false}}`, annotation)
@@ -27,7 +27,7 @@ func TestVetoKeepsTheDeploymentFromRolling(t *testing.T) {
 	}
 
 	patch(`"web"`)
-	harness.Eventually(t, patience, "the Deployment's controller to be refused", func(context.Context) error {
+	framework.Eventually(t, patience, "the Deployment's controller to be refused", func(context.Context) error {
 		d := c.deployment(t)
 		for _, condition := range d.Status.Conditions {
 			if condition.Type == appsv1.DeploymentProgressing && condition.Reason == "ReplicaSetCreateError" {
@@ -57,12 +57,12 @@ func TestVetoIsNarrow(t *testing.T) {
 	set.Annotations = map[string]string{"team": "shop"}
 	set.Spec = appsv1.ReplicaSetSpec{Replicas: new(int32), Selector: d.Spec.Selector, Template: d.Spec.Template}
 	set.Spec.Template.Spec.Containers = []corev1.Container{{Name: "app", Image: "example/other"}}
-	must(t, c.client(t, harness.Weir).Create(t.Context(), set))
+	must(t, c.client(t, framework.Weir).Create(t.Context(), set))
 
 	set = &appsv1.ReplicaSet{ObjectMeta: set.ObjectMeta, Spec: set.Spec}
 	set.Name, set.ResourceVersion, set.UID = "", "", ""
 	set.Annotations = map[string]string{"weir.dev/handover": ""}
-	if err := c.client(t, harness.Admin).Create(t.Context(), set); err == nil || !strings.Contains(err.Error(), "weir-veto") {
+	if err := c.client(t, framework.Admin).Create(t.Context(), set); err == nil || !strings.Contains(err.Error(), "weir-veto") {
 		t.Errorf("a ReplicaSet with the annotation: want it refused by weir-veto whatever its value, got %v", err)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // A Rollout that is valid and can hardly be meant is accepted, and its writer is told.
@@ -32,7 +32,7 @@ func TestRolloutWarnings(t *testing.T) {
 	c := newNamespace(t)
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			_, stderr := c.kubectl(t, harness.GitOps, tc.manifest, "create", "--dry-run=server", "-f", "-")
+			_, stderr := c.kubectl(t, framework.GitOps, tc.manifest, "create", "--dry-run=server", "-f", "-")
 			if tc.want == "" && strings.Contains(stderr, "Warning") || !strings.Contains(stderr, tc.want) {
 				t.Errorf("%s: want a warning %q, got %q", tc.reason, tc.want, stderr)
 			}
@@ -40,8 +40,8 @@ func TestRolloutWarnings(t *testing.T) {
 	}
 
 	// The controller did not write the spec: its patches of the finalizer are nobody's mistake.
-	c.kubectl(t, harness.GitOps, analysis+", warmUp: 4m, timeout: 3m}\n", "create", "-f", "-")
-	for user, warned := range map[harness.User]bool{harness.GitOps: true, harness.Weir: false} {
+	c.kubectl(t, framework.GitOps, analysis+", warmUp: 4m, timeout: 3m}\n", "create", "-f", "-")
+	for user, warned := range map[framework.User]bool{framework.GitOps: true, framework.Weir: false} {
 		_, stderr := c.kubectl(t, user, "", "patch", "rollout", "web", "--type=merge", "-p", `{"metadata":{"annotations":{"by":"`+string(user)+`"}}}`)
 		if got := strings.Contains(stderr, "spec.analysis.timeout"); got != warned {
 			t.Errorf("%s is warned: %t, want %t", user, got, warned)

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
 
@@ -20,7 +20,7 @@ func TestBad(t *testing.T) {
 	t.Parallel()
 	s := open(t, "bad", service{rate: rate, errorRate: "0.001", past: past}, v1alpha1.RolloutSpec{
 		Analysis: template(t, "bad", health()...),
-		Steps:    []v1alpha1.Step{stage.Hold(50, "1h"), stage.Weight(100)},
+		Steps:    []v1alpha1.Step{framework.Hold(50, "1h"), framework.Weight(100)},
 	})
 	s.in("HalfFail", func(s *scene) { s.rolledBack("errors", map[string]string{"ERROR_RATE": "0.5"}) })
 	s.in("FivePercentFail", func(s *scene) { s.rolledBack("errors", map[string]string{"ERROR_RATE": "0.05"}) })
@@ -33,7 +33,7 @@ func (s *scene) rolledBack(metric string, env map[string]string) {
 	s.t.Helper()
 	s.measure()
 	n := s.release(env)
-	s.blames(s.await("the rollback", stage.RolledBack(n)), metric)
+	s.blames(s.await("the rollback", framework.RolledBack(n)), metric)
 }
 
 // blames checks that a release was rolled back for a metric.
@@ -86,17 +86,17 @@ func testControllerKilled(s *scene) {
 	s.measure()
 	n := s.release(map[string]string{"ERROR_RATE": "0.01"})
 	s.await("the first step", atFirstStep(n))
-	s.sandbox("kill", stage.ControllerName)
+	s.sandbox("kill", framework.ControllerName)
 	r, err := s.Rollout(s.t.Context())
 	must(s.t, err)
 	if !atFirstStep(n)(r) {
 		// One request a second fails, and a verdict on so few takes twenty of them.
-		s.t.Fatalf("the controller was killed too late: %s", stage.Describe(r))
+		s.t.Fatalf("the controller was killed too late: %s", framework.Describe(r))
 	}
 	request, outside := s.judged(s.request(r))
 
-	s.sandbox("start", stage.ControllerName)
-	r = s.await("the rollback", stage.RolledBack(n))
+	s.sandbox("start", framework.ControllerName)
+	r = s.await("the rollback", framework.RolledBack(n))
 	s.blames(r, "errors")
 	if r.Status.Analysis.Reason != outside.Reason {
 		s.t.Errorf("the controller says %s, and from outside it was %s: %s", r.Status.Analysis.Reason, outside.Reason, outside.Message)

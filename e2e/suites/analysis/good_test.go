@@ -9,8 +9,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/prometheus"
 )
@@ -27,11 +26,11 @@ func TestLittleTraffic(t *testing.T) {
 	// Of one request a second the canary gets 3 in five minutes. Twenty, which are the
 	// fewest for any verdict, come with a probability of 1e-10.
 	s := open(t, "quiet", service{rate: 1}, v1alpha1.RolloutSpec{
-		Analysis: analysis, Steps: []v1alpha1.Step{stage.Weight(1), stage.Weight(100)},
+		Analysis: analysis, Steps: []v1alpha1.Step{framework.Weight(1), framework.Weight(100)},
 	})
 	records := s.records()
 	n := s.release(nil)
-	r, err := s.Await(t.Context(), "the promotion", 4*timeout, stage.Promoted(n))
+	r, err := s.Await(t.Context(), "the promotion", 4*timeout, framework.Promoted(n))
 	must(t, err)
 	if text := r.Status.History[0].Message; !strings.Contains(text, "1 step continued without a verdict") {
 		t.Errorf("the history does not say that a step was not proven: %q", text)
@@ -57,11 +56,11 @@ func TestGood(t *testing.T) {
 	t.Parallel()
 	s := open(t, "good", service{rate: rate, past: past / 3}, v1alpha1.RolloutSpec{
 		Analysis: template(t, "good", health()...),
-		Steps:    []v1alpha1.Step{stage.Weight(20), stage.Weight(50), stage.Weight(100)},
+		Steps:    []v1alpha1.Step{framework.Weight(20), framework.Weight(50), framework.Weight(100)},
 	})
 	records := s.records()
 	n := s.releaseWithoutPrometheus()
-	r, err := s.Await(t.Context(), "the promotion", 4*timeout, stage.Promoted(n))
+	r, err := s.Await(t.Context(), "the promotion", 4*timeout, framework.Promoted(n))
 	must(t, err)
 	s.proven(r, records())
 }
@@ -96,16 +95,16 @@ func (s *scene) releaseWithoutPrometheus() int64 {
 	s.await("the first step", atFirstStep(n))
 	s.sandbox("kill", "prometheus")
 	defer s.startPrometheus()
-	r := s.await("the release to hold for want of data", stage.InState(v1alpha1.ReasonHeld))
+	r := s.await("the release to hold for want of data", framework.InState(v1alpha1.ReasonHeld))
 	if !atFirstStep(n)(r) || r.Status.Analysis.Verdict != v1alpha1.VerdictNoData {
-		s.t.Errorf("want the verdict NoData at the first step, got %s: %s", r.Status.Analysis.Verdict, stage.Describe(r))
+		s.t.Errorf("want the verdict NoData at the first step, got %s: %s", r.Status.Analysis.Verdict, framework.Describe(r))
 	}
-	if text := stage.Message(r); !strings.Contains(text, "metrics, missing since") {
+	if text := framework.Message(r); !strings.Contains(text, "metrics, missing since") {
 		s.t.Errorf("the message does not say what is missing: %s", text)
 	}
-	r, err := s.Await(s.t.Context(), "an end without data", 5*time.Second, func(r *v1alpha1.Rollout) bool { return stage.State(r) != v1alpha1.ReasonHeld })
+	r, err := s.Await(s.t.Context(), "an end without data", 5*time.Second, func(r *v1alpha1.Rollout) bool { return framework.State(r) != v1alpha1.ReasonHeld })
 	if err == nil {
-		s.t.Errorf("without metrics the release holds no longer: %s", stage.Describe(r))
+		s.t.Errorf("without metrics the release holds no longer: %s", framework.Describe(r))
 	}
 	return n
 }
@@ -118,8 +117,8 @@ func (s *scene) startPrometheus() {
 	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: s.PrometheusURL}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext})
 	must(s.t, err)
 	defer source.Close()
-	harness.Eventually(s.t, timeout, "Prometheus to answer", func(ctx context.Context) error {
-		_, err := source.Counters(ctx, "up", metrics.Owners{Namespace: s.Namespace, Names: []string{stage.Name}}, time.Now().Add(-time.Second), time.Now())
+	framework.Eventually(s.t, timeout, "Prometheus to answer", func(ctx context.Context) error {
+		_, err := source.Counters(ctx, "up", metrics.Owners{Namespace: s.Namespace, Names: []string{framework.Name}}, time.Now().Add(-time.Second), time.Now())
 		return err
 	})
 }

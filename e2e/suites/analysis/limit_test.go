@@ -9,8 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
 
@@ -20,7 +19,7 @@ func TestStableFails(t *testing.T) {
 	t.Parallel()
 	s := open(t, "limit", service{rate: rate / 2, errorRate: "0.2", past: past}, v1alpha1.RolloutSpec{
 		Analysis: template(t, "limit", errorRate("1%")),
-		Steps:    []v1alpha1.Step{stage.Weight(50), stage.Weight(100)},
+		Steps:    []v1alpha1.Step{framework.Weight(50), framework.Weight(100)},
 	})
 	s.in("AsBad", testAsBad)
 	s.in("Worse", func(s *scene) { s.rolledBack("errors", map[string]string{"ERROR_RATE": "0.8"}) })
@@ -34,9 +33,9 @@ func testAsBad(s *scene) {
 	n := s.release(map[string]string{"ERROR_RATE": "0.2"})
 	r := s.await("both to break the limit", func(r *v1alpha1.Rollout) bool { return r.Status.Analysis.Reason == evaluate.ReasonStableFailsToo })
 	if !atFirstStep(n)(r) {
-		s.t.Errorf("want the release to hold at its first step: %s", stage.Describe(r))
+		s.t.Errorf("want the release to hold at its first step: %s", framework.Describe(r))
 	}
-	out, _, err := s.CLI(s.t.Context(), harness.Admin, "why", stage.Name)
+	out, _, err := s.CLI(s.t.Context(), framework.Admin, "why", framework.Name)
 	must(s.t, err)
 	if !strings.Contains(out, "the stable version breaks the limit, too") {
 		s.t.Errorf("why does not say that the stable version is as bad:\n%s", out)
@@ -48,10 +47,10 @@ func testReportOnly(s *scene) {
 	s.measure()
 	must(s.t, s.EditRollout(s.t.Context(), func(r *v1alpha1.Rollout) {
 		r.Spec.Analysis.Enforcement = v1alpha1.EnforcementReport
-		r.Spec.Steps = []v1alpha1.Step{stage.Hold(50, "30s"), stage.Hold(100, "1s")} // It is known after ten seconds.
+		r.Spec.Steps = []v1alpha1.Step{framework.Hold(50, "30s"), framework.Hold(100, "1s")} // It is known after ten seconds.
 	}))
 	n := s.release(map[string]string{"ERROR_RATE": "0.8"})
-	r := s.await("the promotion", stage.Promoted(n))
+	r := s.await("the promotion", framework.Promoted(n))
 	if text := r.Status.History[0].Message; !strings.Contains(text, "would have rolled it back: errors: ") {
 		s.t.Errorf("the history does not say what the analysis found: %q", text)
 	}

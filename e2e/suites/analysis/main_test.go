@@ -27,20 +27,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// world is shared by all tests; each has a namespace of its own.
-var world *stage.World
+// environment is shared by all tests; each has a namespace of its own.
+var environment *framework.Environment
 
 // measuring is held by the releases that are measured, and by whoever takes Prometheus
 // away from all of them alone.
 var measuring sync.RWMutex
 
 func TestMain(m *testing.M) {
-	os.Exit(harness.Main(m, "analysis", []string{"--scrape-interval=1s"}, func(ctx context.Context, s *harness.Sandbox) (err error) {
-		world, err = stage.NewWorld(ctx, s, stage.Options{})
+	os.Exit(framework.Main(m, "analysis", []string{"--scrape-interval=1s"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{})
 		return err
 	}))
 }
@@ -66,9 +65,9 @@ func must(t *testing.T, err error) {
 
 // scene is a shop whose releases are analysed, with its load.
 type scene struct {
-	*stage.Shop
+	*framework.Shop
 	t    *testing.T
-	load *stage.Load
+	load *framework.Load
 }
 
 // service is what a shop is like before its first release.
@@ -83,7 +82,7 @@ type service struct {
 // open opens a shop at v1, gives it a Rollout, and returns when it has its past.
 func open(t *testing.T, namespace string, service service, spec v1alpha1.RolloutSpec) *scene {
 	t.Helper()
-	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{Template: func(pods *corev1.PodTemplateSpec) {
+	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Template: func(pods *corev1.PodTemplateSpec) {
 		env := &pods.Spec.Containers[0].Env
 		for name, value := range behaviour(map[string]string{"ERROR_RATE": service.errorRate}) {
 			*env = append(*env, corev1.EnvVar{Name: name, Value: value})
@@ -100,10 +99,10 @@ func open(t *testing.T, namespace string, service service, spec v1alpha1.Rollout
 			t.Error(err)
 		}
 	})
-	spec.Traffic = stage.RouteRefs()
+	spec.Traffic = framework.RouteRefs()
 	must(t, s.CreateRolloutOnly(t.Context(), spec))
 	// Another test may have killed the controller, which is then away for about a minute.
-	s.await("the Rollout to be stable", stage.InState(v1alpha1.ReasonStable))
+	s.await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
 	must(t, s.load.Until(t.Context(), began.Add(service.past)))
 	return s
 }
@@ -111,7 +110,7 @@ func open(t *testing.T, namespace string, service service, spec v1alpha1.Rollout
 // template creates an AnalysisTemplate of the metrics, and gives the analysis that uses it.
 func template(t *testing.T, namespace string, list ...v1alpha1.Metric) *v1alpha1.Analysis {
 	t.Helper()
-	must(t, world.Admin.Create(t.Context(), &v1alpha1.ClusterAnalysisTemplate{
+	must(t, environment.Admin.Create(t.Context(), &v1alpha1.ClusterAnalysisTemplate{
 		ObjectMeta: metav1.ObjectMeta{Name: namespace},
 		Spec:       v1alpha1.AnalysisTemplateSpec{Metrics: list},
 	}))
@@ -144,7 +143,7 @@ func behaviour(env map[string]string) map[string]string {
 }
 
 // await waits for a state of the Rollout.
-func (s *scene) await(what string, ok stage.Condition) *v1alpha1.Rollout {
+func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
 	r, err := s.Await(s.t.Context(), what, timeout, ok)
 	must(s.t, err)
@@ -165,8 +164,8 @@ func (s *scene) release(env map[string]string) int64 {
 }
 
 // atFirstStep is met when a release has its first exposure verified, and not more.
-func atFirstStep(release int64) stage.Condition {
-	return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == release && stage.AtStep(0)(r) }
+func atFirstStep(release int64) framework.Condition {
+	return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == release && framework.AtStep(0)(r) }
 }
 
 // records gives, when it is called in the end, all states that the Rollout has had since.

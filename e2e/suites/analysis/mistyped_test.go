@@ -10,8 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // TestMistyped: an analysis that sees nothing lets no version pass. What is missing is said, with
@@ -31,11 +30,11 @@ func TestMistyped(t *testing.T) {
 			mistyped.Ratio.Bad, mistyped.Ratio.Total = tc.bad, tc.total
 			s := open(t, "mistyped-"+name, service{rate: rate / 4, past: past / 3}, v1alpha1.RolloutSpec{
 				Analysis: template(t, "mistyped-"+name, mistyped),
-				Steps:    []v1alpha1.Step{stage.Weight(30)},
+				Steps:    []v1alpha1.Step{framework.Weight(30)},
 			})
 			s.measure()
 			// The template says so before there is a release.
-			harness.Eventually(t, timeout, "the template says what it does not find", func(ctx context.Context) error {
+			framework.Eventually(t, timeout, "the template says what it does not find", func(ctx context.Context) error {
 				var found v1alpha1.ClusterAnalysisTemplate
 				if err := s.Admin.Get(ctx, client.ObjectKey{Name: "mistyped-" + name}, &found); err != nil {
 					return err
@@ -49,10 +48,10 @@ func TestMistyped(t *testing.T) {
 			})
 			n := s.release(map[string]string{"ERROR_RATE": "0.3"})
 			r := s.await("the release to hold for want of data", func(r *v1alpha1.Rollout) bool {
-				return stage.InState(v1alpha1.ReasonHeld)(r) || stage.Promoted(n)(r)
+				return framework.InState(v1alpha1.ReasonHeld)(r) || framework.Promoted(n)(r)
 			})
 			if !atFirstStep(n)(r) || r.Status.Analysis.Verdict != v1alpha1.VerdictNoData || !strings.Contains(r.Status.Analysis.Message, tc.message) {
-				t.Errorf("want the verdict NoData at the first step, with %q, got %s, %q: %s", tc.message, r.Status.Analysis.Verdict, r.Status.Analysis.Message, stage.Describe(r))
+				t.Errorf("want the verdict NoData at the first step, with %q, got %s, %q: %s", tc.message, r.Status.Analysis.Verdict, r.Status.Analysis.Message, framework.Describe(r))
 			}
 		})
 	}

@@ -9,8 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/prometheus"
@@ -27,7 +26,7 @@ func (s *scene) request(r *v1alpha1.Rollout) metrics.Request {
 	var template v1alpha1.ClusterAnalysisTemplate
 	must(s.t, s.Admin.Get(s.t.Context(), client.ObjectKey{Name: analysis.TemplateRefs[0].Name}, &template))
 	return metrics.Request{
-		Namespace: s.Namespace, Workload: stage.Name, Release: r.Status.Release.Number,
+		Namespace: s.Namespace, Workload: framework.Name, Release: r.Status.Release.Number,
 		StableRevision: r.Status.Stable.Revision, CanaryRevision: r.Status.Canary.Revision,
 		StablePods: s.podNames(r.Status.Stable.Revision), CanaryPods: s.podNames(r.Status.Canary.Revision),
 		Start: r.Status.Release.StartTime.Time, StepStart: r.Status.Release.VerifiedAt.Time,
@@ -62,7 +61,7 @@ func (s *scene) judge(ctx context.Context, request metrics.Request) (metrics.Ver
 func (s *scene) judged(request metrics.Request) (metrics.Request, metrics.Verdict) {
 	s.t.Helper()
 	var verdict metrics.Verdict
-	harness.Eventually(s.t, timeout, "a failure, seen from outside", func(ctx context.Context) (err error) {
+	framework.Eventually(s.t, timeout, "a failure, seen from outside", func(ctx context.Context) (err error) {
 		request.Now = time.Now().Add(-settled)
 		if verdict, err = s.judge(ctx, request); err == nil && verdict.Value != v1alpha1.VerdictFail {
 			err = fmt.Errorf("it is %s: %s", verdict.Value, verdict.Message)

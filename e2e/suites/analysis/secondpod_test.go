@@ -9,8 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // TestSecondPod: when the only canary pod fails a few requests, a second pod decides whether the
@@ -20,7 +19,7 @@ func TestSecondPod(t *testing.T) {
 	t.Run("BadVersion", func(t *testing.T) {
 		t.Parallel()
 		s, n := releaseToTwoPods(t, "bad-version", "0.025")
-		r, err := s.Await(t.Context(), "the rollback", 2*timeout, stage.RolledBack(n))
+		r, err := s.Await(t.Context(), "the rollback", 2*timeout, framework.RolledBack(n))
 		must(t, err)
 		s.blames(r, "errors")
 	})
@@ -31,9 +30,9 @@ func TestSecondPod(t *testing.T) {
 			return atFirstStep(n)(r) && r.Status.Analysis.Verdict != v1alpha1.VerdictFail && !strings.Contains(r.Status.WaitingFor, "second")
 		})
 		must(t, err)
-		_, _, err = s.CLI(t.Context(), harness.Admin, "promote", stage.Name)
+		_, _, err = s.CLI(t.Context(), framework.Admin, "promote", framework.Name)
 		must(t, err)
-		_, err = s.Await(t.Context(), "the promotion", 2*timeout, stage.Promoted(n))
+		_, err = s.Await(t.Context(), "the promotion", 2*timeout, framework.Promoted(n))
 		must(t, err)
 	})
 }
@@ -46,7 +45,7 @@ func releaseToTwoPods(t *testing.T, namespace, later string) (*scene, int64) {
 	version := versionOf(n)
 	s := open(t, namespace, service{rate: rate / 4, past: past / 3}, v1alpha1.RolloutSpec{
 		Analysis: template(t, namespace, errorRate("")),
-		Steps:    []v1alpha1.Step{stage.Hold(25, "1h"), stage.Weight(100)},
+		Steps:    []v1alpha1.Step{framework.Hold(25, "1h"), framework.Weight(100)},
 	})
 	s.measure()
 	ctx := s.t.Context()
@@ -72,7 +71,7 @@ func releaseToTwoPods(t *testing.T, namespace, later string) (*scene, int64) {
 // whySays checks the output of kubectl weir why.
 func (s *scene) whySays(parts ...string) {
 	s.t.Helper()
-	out, _, err := s.CLI(s.t.Context(), harness.Admin, "why", stage.Name)
+	out, _, err := s.CLI(s.t.Context(), framework.Admin, "why", framework.Name)
 	must(s.t, err)
 	s.t.Log(out)
 	for _, part := range parts {

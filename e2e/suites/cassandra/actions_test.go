@@ -15,18 +15,18 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/cassandra/testring"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
 // weir runs a command on the CassandraRollout as a developer.
 func (s *scene) weir(command string, args ...string) string {
 	s.t.Helper()
-	return s.weirAs(harness.Carol, 0, command, args...)
+	return s.weirAs(framework.Carol, 0, command, args...)
 }
 
 // weirAs runs a command on the CassandraRollout, and returns its output as one line.
-func (s *scene) weirAs(user harness.User, wantCode int, command string, args ...string) string {
+func (s *scene) weirAs(user framework.User, wantCode int, command string, args ...string) string {
 	s.t.Helper()
 	out, code, err := s.CLI(s.t.Context(), user, append([]string{command, "wcr/" + s.rollout.Name}, args...)...)
 	s.must(err)
@@ -39,8 +39,8 @@ func (s *scene) weirAs(user harness.User, wantCode int, command string, args ...
 // approve lets Alice approve a gate, with no more rights than the guide names.
 func (s *scene) approve(gate string) {
 	s.t.Helper()
-	s.grant(gate, string(harness.Alice), rbacv1.PolicyRule{APIGroups: []string{"weir.dev"}, Resources: []string{"cassandrarollouts/" + gate}, Verbs: []string{"approve"}})
-	s.weirAs(harness.Alice, 0, "approve", gate)
+	s.grant(gate, string(framework.Alice), rbacv1.PolicyRule{APIGroups: []string{"weir.dev"}, Resources: []string{"cassandrarollouts/" + gate}, Verbs: []string{"approve"}})
+	s.weirAs(framework.Alice, 0, "approve", gate)
 }
 
 func (s *scene) grant(role, user string, rule rbacv1.PolicyRule) {
@@ -73,12 +73,12 @@ func (s *scene) push(change func(*appsv1.StatefulSet), datacenters ...string) {
 		if len(datacenters) > 0 && !slices.Contains(datacenters, dc.Name) {
 			continue
 		}
-		gitops, err := s.Clusters[dc.Name].Client(harness.GitOps, client.Options{})
+		gitops, err := s.Clusters[dc.Name].Client(framework.GitOps, client.Options{})
 		s.must(err)
 		sets := &appsv1.StatefulSetList{}
 		s.must(gitops.List(s.t.Context(), sets, client.MatchingLabels(testring.Labels(dc.Name))))
 		for i := range sets.Items {
-			s.must(harness.Edit(s.t.Context(), gitops, &sets.Items[i], change))
+			s.must(framework.Edit(s.t.Context(), gitops, &sets.Items[i], change))
 		}
 	}
 }
@@ -140,7 +140,7 @@ func (s *scene) orphan(id string) (remake func()) {
 	s.must(s.Admin.Get(s.t.Context(), client.ObjectKeyFromObject(set), set))
 	s.must(s.Admin.Delete(s.t.Context(), set, client.PropagationPolicy(metav1.DeletePropagationOrphan)))
 	return func() {
-		harness.Eventually(s.t, time.Minute, "the old StatefulSet to go", func(ctx context.Context) error {
+		framework.Eventually(s.t, time.Minute, "the old StatefulSet to go", func(ctx context.Context) error {
 			again := &appsv1.StatefulSet{ObjectMeta: testring.Named(set.Name), Spec: set.Spec}
 			again.Labels = set.Labels
 			return s.Admin.Create(ctx, again)

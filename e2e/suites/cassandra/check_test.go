@@ -6,13 +6,13 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // expectRefusal expects that check reports some phrases, and that a new template restarts nothing.
 func (s *scene) expectRefusal(phrases ...string) {
 	s.t.Helper()
-	out := s.weirAs(harness.Carol, 3, "check")
+	out := s.weirAs(framework.Carol, 3, "check")
 	s.log("%s", out)
 	s.expectText(out, phrases...)
 	s.push(env("REFUSED", "true"), "eu-1")
@@ -28,7 +28,7 @@ func TestCheck(t *testing.T) {
 	s.begin()
 	s.expectText(s.weir("check"), "Pass nodes-may-restart", "no preStop hook")
 	s.cql(eu1, "CREATE KEYSPACE single WITH replication = {'class': 'NetworkTopologyStrategy', 'eu-1': 1}")
-	s.expectText(s.weirAs(harness.Carol, 3, "check"), "single", "allowUnavailable")
+	s.expectText(s.weirAs(framework.Carol, 3, "check"), "single", "allowUnavailable")
 	s.cql(eu1, "DROP KEYSPACE single")
 }
 

@@ -11,9 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cassandra/testring"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
 // mostPods is how many pods a node that cannot start may get: two with the new template and one
@@ -30,8 +29,8 @@ func TestRestartAll(t *testing.T) {
 	for _, id := range all {
 		s.awaitRestart(id)
 		s.awaitReady(id)
-		s.sandbox("kill", stage.ControllerName)
-		s.sandbox("start", stage.ControllerName)
+		s.sandbox("kill", framework.ControllerName)
+		s.sandbox("start", framework.ControllerName)
 	}
 	s.awaitEnd()
 	s.expectRestarts(all...)
@@ -171,7 +170,7 @@ func TestAbortInSecondDatacenter(t *testing.T) {
 	s.expectVersion("5.0.4", us1, us2, us3)
 	s.expectOrder(eu1, eu2, eu3, us1, us2, us1)
 
-	s.expectText(s.weirAs(harness.Carol, 1, "restart", "--datacenter", "us-1"), "would release it again", "--revert")
+	s.expectText(s.weirAs(framework.Carol, 1, "restart", "--datacenter", "us-1"), "would release it again", "--revert")
 	restarts := s.witness.Restarts()
 	for _, remake := range []func(){s.orphan(us1), s.orphan(us2), s.orphan(us3)} {
 		s.awaitReason(v1alpha1.ReasonWorkloadNotFound)

@@ -13,9 +13,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cassandra/testring"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+	"github.com/weir-dev/weir/e2e/framework/testring"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 )
 
@@ -67,9 +67,9 @@ func (s *scene) register(dc testring.Datacenter, access v1alpha1.PodAccess) {
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: "weir-remote"}}
 	token := &authenticationv1.TokenRequest{}
 	s.must(remote.Admin.SubResource("token").Create(ctx, account, token))
-	config, err := clientcmd.LoadFromFile(cluster.Kubeconfig(remote.Dir, string(harness.Weir), false))
+	config, err := clientcmd.LoadFromFile(cluster.Kubeconfig(remote.Dir, string(framework.Weir), false))
 	s.must(err)
-	config.AuthInfos[string(harness.Weir)].Token = token.Status.Token
+	config.AuthInfos[string(framework.Weir)].Token = token.Status.Token
 	text, err := clientcmd.Write(*config)
 	s.must(err)
 	s.must(s.Admin.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: dc.Region}, Data: map[string][]byte{"kubeconfig": text}}))

@@ -12,10 +12,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cassandra/testring"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/testring"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 // The nodes of the usual ring.
@@ -86,7 +85,7 @@ func empty(t *testing.T, layout testring.Layout) *scene {
 	s := enter(t)
 	self, err := os.Executable()
 	s.must(err)
-	s.sandbox("start", stage.ControllerName, "--env", asController+"="+cluster.Kubeconfig(s.Dir, string(harness.Weir), false), "--", self)
+	s.sandbox("start", framework.ControllerName, "--env", asController+"="+cluster.Kubeconfig(s.Dir, string(framework.Weir), false), "--", self)
 	s.log("the sandbox is up")
 	return s
 }

@@ -13,8 +13,8 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cassandra/testring"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
 // TestCure: two of three nodes crash on the heap of their template. After one approval they get
@@ -111,7 +111,7 @@ func TestDayAfter(t *testing.T) {
 
 func (s *scene) nodetool(id string, args ...string) {
 	s.t.Helper()
-	program, err := harness.Binary("weir-cassandra")
+	program, err := framework.Binary("weir-cassandra")
 	s.must(err)
 	s.log("nodetool %s", args[0])
 	s.sandbox(append([]string{"exec", "--", program, "nodetool", s.Layout.Version, "--port", s.node(id).Env("JMX_PORT")}, args...)...)

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cassandra/testring"
+	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
 func TestVersionTooOld(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cassandra/testring"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
 // TestAnalysis: a new limit on tombstones does no harm until clients read a partition that has
@@ -61,7 +61,7 @@ func TestAnalysis(t *testing.T) {
 // jmxExporter returns the JVM flag that loads Prometheus' JMX exporter.
 func jmxExporter(t *testing.T, port string) string {
 	t.Helper()
-	jar, err := harness.Binary("jmx_prometheus_javaagent.jar")
+	jar, err := framework.Binary("jmx_prometheus_javaagent.jar")
 	if err != nil {
 		t.Fatal(err)
 	}

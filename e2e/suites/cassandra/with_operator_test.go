@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cassandra/testring"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
 // TestOperator: the real cass-operator writes the StatefulSets and starts Cassandra in the pods,
@@ -62,13 +62,13 @@ func TestOperator(t *testing.T) {
 
 func (s *scene) startOperator() {
 	s.t.Helper()
-	dir, err := harness.Binary("cass-operator")
+	dir, err := framework.Binary("cass-operator")
 	s.must(err)
 	s.kubectl("", "create", "-f", filepath.Join(dir, "crds"))
 	s.AwaitCRDs(s.t, 2*time.Minute, "-f", filepath.Join(dir, "crds"))
 	s.kubectl("", "create", "configmap", "images", "--from-file", filepath.Join(dir, "image_config.yaml"))
 	s.kubectl("", "label", "configmap", "images", "k8ssandra.io/config=image")
-	s.sandbox("start", "cass-operator", "--user", string(harness.Admin), "--env", "WATCH_NAMESPACE="+testring.Namespace,
+	s.sandbox("start", "cass-operator", "--user", string(framework.Admin), "--env", "WATCH_NAMESPACE="+testring.Namespace,
 		"--", filepath.Join(dir, "operator"), "--health-probe-bind-address=0")
 }
 
@@ -87,6 +87,6 @@ func (s *scene) awaitOperator() {
 
 func (s *scene) kubectl(stdin string, args ...string) {
 	s.t.Helper()
-	_, _, err := s.Kubectl(s.t.Context(), harness.Admin, stdin, append(args, "--namespace", testring.Namespace)...)
+	_, _, err := s.Kubectl(s.t.Context(), framework.Admin, stdin, append(args, "--namespace", testring.Namespace)...)
 	s.must(err)
 }

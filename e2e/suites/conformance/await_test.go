@@ -12,19 +12,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/istio"
 )
 
 // awaitRights waits until the GitOps tool's rights in the namespace are in force.
-func awaitRights(t *testing.T, s *harness.Sandbox, namespace string) {
+func awaitRights(t *testing.T, s *framework.Sandbox, namespace string) {
 	t.Helper()
-	c, err := s.Client(harness.GitOps, client.Options{Scheme: scheme})
+	c, err := s.Client(framework.GitOps, client.Options{Scheme: scheme})
 	if err != nil {
 		t.Fatal(err)
 	}
-	harness.Eventually(t, patience, "the rights of "+string(harness.GitOps), func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the rights of "+string(framework.GitOps), func(ctx context.Context) error {
 		review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
 			ResourceAttributes: &authorizationv1.ResourceAttributes{
 				Namespace: namespace, Verb: "watch", Group: istio.Group, Resource: "virtualservices",
@@ -42,8 +42,8 @@ func awaitRights(t *testing.T, s *harness.Sandbox, namespace string) {
 
 // awaitSplit waits until the split policy is in force for kinds of routes. An API
 // server takes some seconds to apply policies to kinds that come from CRDs.
-func awaitSplit(ctx context.Context, s *harness.Sandbox, d conformance.Dialect, kinds ...string) error {
-	admin, err := s.Client(harness.Admin, client.Options{Scheme: scheme})
+func awaitSplit(ctx context.Context, s *framework.Sandbox, d conformance.Dialect, kinds ...string) error {
+	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
 		return err
 	}

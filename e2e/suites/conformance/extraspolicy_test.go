@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/gatewayapi"
@@ -232,7 +232,7 @@ func (s extrasScene) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extr
 	if tc.change != nil {
 		tc.change(s, written)
 	}
-	err := harness.Edit(t.Context(), users, live, func(u *unstructured.Unstructured) {
+	err := framework.Edit(t.Context(), users, live, func(u *unstructured.Unstructured) {
 		u.Object["spec"] = written.Object["spec"]
 		u.SetLabels(written.GetLabels())
 		u.SetAnnotations(nil)
@@ -289,7 +289,7 @@ func TestSplitPolicyHasNoRoomForRules(t *testing.T) {
 				s.set(written, append(s.rules(written), rule)...)
 			}
 			live := written.DeepCopy()
-			if err := harness.Edit(t.Context(), users, live, func(u *unstructured.Unstructured) { u.Object["spec"] = written.Object["spec"] }); err != nil {
+			if err := framework.Edit(t.Context(), users, live, func(u *unstructured.Unstructured) { u.Object["spec"] = written.Object["spec"] }); err != nil {
 				t.Fatalf("%s: %v", tc.reason, err)
 			}
 			if got := strings.Contains(s.outline(live), "weir-"); got != tc.want {

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/gatewayapi"
@@ -43,7 +43,7 @@ func TestGatewayAPIWithoutPolicy(t *testing.T) {
 }
 
 // gatewayAPI is the harness of provider gatewayapi.
-func gatewayAPI(t *testing.T, s *harness.Sandbox, policy bool) conformance.Harness {
+func gatewayAPI(t *testing.T, s *framework.Sandbox, policy bool) conformance.Harness {
 	t.Helper()
 	h := newHarness(t, s)
 	h.New = func(c client.Client) providers.Router { return split.New(c, c, gatewayapi.Part(c)) }
@@ -72,7 +72,7 @@ func TestServiceRoutes(t *testing.T) { runServiceRoutes(t, sandbox, true) }
 // TestServiceRoutesWithoutPolicy is that suite where GitOps tools undo every split.
 func TestServiceRoutesWithoutPolicy(t *testing.T) { runServiceRoutes(t, withoutPolicies(t), false) }
 
-func runServiceRoutes(t *testing.T, s *harness.Sandbox, policy bool) {
+func runServiceRoutes(t *testing.T, s *framework.Sandbox, policy bool) {
 	t.Helper()
 	h := gatewayAPI(t, s, policy)
 	h.New = func(c client.Client) providers.Router {

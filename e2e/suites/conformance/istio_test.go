@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/istio"
@@ -29,7 +29,7 @@ func TestIstioWithoutPolicy(t *testing.T) { runIstio(t, withoutPolicies(t), fals
 
 // runIstio runs the suite for rules of HTTP, which may have names, and for rules
 // of all protocols in one VirtualService.
-func runIstio(t *testing.T, s *harness.Sandbox, policy bool) {
+func runIstio(t *testing.T, s *framework.Sandbox, policy bool) {
 	t.Helper()
 	cases := map[string]virtualServices{
 		"HTTP":      {lists: []string{"http"}},

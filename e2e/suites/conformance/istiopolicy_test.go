@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/istio"
 	"github.com/weir-dev/weir/providers/split"
@@ -288,7 +288,7 @@ tcp:
 			if err := split.New(c, c, istio.Part(c, nil)).Raise(t.Context(), webOn(ns, tc.rules...), 500, 1, nil); err != nil {
 				t.Fatal(err)
 			}
-			if err := harness.Edit(t.Context(), users, u, tc.edit); err != nil {
+			if err := framework.Edit(t.Context(), users, u, tc.edit); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(tc.want, destinations(u)); diff != "" {

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/linkerd"
@@ -34,7 +34,7 @@ func TestLinkerdWithoutPolicy(t *testing.T) { runLinkerd(t, withoutPolicies(t)) 
 
 // runLinkerd runs the suite for profiles that say where requests go, and for those
 // that leave it at the Service that they are named after.
-func runLinkerd(t *testing.T, s *harness.Sandbox) {
+func runLinkerd(t *testing.T, s *framework.Sandbox) {
 	t.Helper()
 	policy := hasPolicyFor(t, s, "serviceprofiles")
 	if policy {
@@ -61,9 +61,9 @@ func runLinkerd(t *testing.T, s *harness.Sandbox) {
 }
 
 // hasPolicyFor tells whether a mutating policy of the chart looks at a resource.
-func hasPolicyFor(t *testing.T, s *harness.Sandbox, resource string) bool {
+func hasPolicyFor(t *testing.T, s *framework.Sandbox, resource string) bool {
 	t.Helper()
-	admin, err := s.Client(harness.Admin, client.Options{Scheme: scheme})
+	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
 		t.Fatal(err)
 	}

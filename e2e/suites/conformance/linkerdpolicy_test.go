@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers/linkerd"
 	"github.com/weir-dev/weir/providers/split"
 )
@@ -20,7 +20,7 @@ import (
 // admin gives a client that may write routes and is not Weir.
 func admin(t *testing.T) client.Client {
 	t.Helper()
-	c, err := sandbox.Client(harness.Admin, client.Options{Scheme: scheme})
+	c, err := sandbox.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,8 +57,8 @@ func awaitProfilePolicy(t *testing.T, c client.Client) {
 	u := profileOf(t, newNamespace(t, sandbox), "{opaquePorts: ['%s']}")
 	u.SetLabels(map[string]string{v1alpha1.SplitAnnotation: "active"})
 	u.SetAnnotations(map[string]string{v1alpha1.SplitAnnotation: "web web web-canary 500 *"})
-	harness.Eventually(t, patience, "the kind of profiles", func(ctx context.Context) error { return c.Create(ctx, u) })
-	harness.Eventually(t, patience, "the split policy of profiles", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the kind of profiles", func(ctx context.Context) error { return c.Create(ctx, u) })
+	framework.Eventually(t, patience, "the split policy of profiles", func(ctx context.Context) error {
 		written := u.DeepCopy()
 		if err := c.Update(ctx, written, client.DryRunAll); err != nil {
 			return err
@@ -181,7 +181,7 @@ func TestSplitPolicyOfServiceProfileByHand(t *testing.T) {
 				e, _ := item.(map[string]any)
 				e["authority"] = fmt.Sprintf(e["authority"].(string), ns)
 			}
-			err := harness.Edit(t.Context(), c, u, func(u *unstructured.Unstructured) {
+			err := framework.Edit(t.Context(), c, u, func(u *unstructured.Unstructured) {
 				spec, _ := u.Object["spec"].(map[string]any)
 				if spec["dstOverrides"] = tc.written; tc.written == nil {
 					delete(spec, "dstOverrides")

@@ -12,9 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/gatewayapi"
@@ -22,7 +21,7 @@ import (
 )
 
 const (
-	canaryName = stage.Name + "-canary"
+	canaryName = framework.Name + "-canary"
 	// loadRate in requests a second, and how long each weight is measured.
 	loadRate    = 200
 	measureTime = 5 * time.Second
@@ -37,7 +36,7 @@ var errNotYet = errors.New("not yet")
 // TestWeightsUnderLoad: through the sandbox's gateway, with three GitOps tools at
 // work, no change of weight loses a request, and each weight is what users get.
 func TestWeightsUnderLoad(t *testing.T) {
-	s, err := harness.Up(t.Context(), "conformance-load", "--no-prometheus", "--nodes=1")
+	s, err := framework.Up(t.Context(), "conformance-load", "--no-prometheus", "--nodes=1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,14 +45,14 @@ func TestWeightsUnderLoad(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	world, err := stage.NewWorld(t.Context(), s, stage.Options{WithoutController: true})
+	environment, err := framework.NewEnvironment(t.Context(), s, framework.Options{WithoutController: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := awaitSplit(t.Context(), s, gatewayRoutes{}, gatewayRouteKinds()...); err != nil {
 		t.Fatal(err)
 	}
-	shop, err := world.NewShop(t.Context(), "load", stage.ShopOptions{})
+	shop, err := environment.NewShop(t.Context(), "load", framework.ShopOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,8 +67,8 @@ func TestWeightsUnderLoad(t *testing.T) {
 	c := weir(t, s)
 	p := split.New(c, c, gatewayapi.Part(c))
 	target := providers.Target{
-		Namespace: shop.Namespace, Owner: stage.Name, Routes: stage.RouteRefs().RouteRefs,
-		Pairs: []providers.Pair{{Stable: stage.Name, Canary: canaryName}},
+		Namespace: shop.Namespace, Owner: framework.Name, Routes: framework.RouteRefs().RouteRefs,
+		Pairs: []providers.Pair{{Stable: framework.Name, Canary: canaryName}},
 	}
 	for i, weight := range []int32{100, 1000, 5000, 10000, 0} {
 		insist(t, func(ctx context.Context) error {
@@ -95,7 +94,7 @@ func TestWeightsUnderLoad(t *testing.T) {
 }
 
 // openCanary makes a second version with a Service of its own.
-func openCanary(t *testing.T, shop *stage.Shop) {
+func openCanary(t *testing.T, shop *framework.Shop) {
 	t.Helper()
 	stable, err := shop.Deployment(t.Context())
 	if err != nil {
@@ -117,7 +116,7 @@ func openCanary(t *testing.T, shop *stage.Shop) {
 			t.Fatal(err)
 		}
 	}
-	harness.Eventually(t, patience, "the canary to serve", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the canary to serve", func(ctx context.Context) error {
 		pods, err := shop.ReadyEndpoints(ctx, d.Name)
 		if err == nil && len(pods) < int(*d.Spec.Replicas) {
 			err = errNotYet
@@ -127,11 +126,11 @@ func openCanary(t *testing.T, shop *stage.Shop) {
 }
 
 // manifestOf the shop's route, as a user keeps it in Git.
-func manifestOf(t *testing.T, shop *stage.Shop) *unstructured.Unstructured {
+func manifestOf(t *testing.T, shop *framework.Shop) *unstructured.Unstructured {
 	t.Helper()
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(gatewayRoutes{}.groupVersionKind("HTTPRoute"))
-	if err := shop.Admin.Get(t.Context(), client.ObjectKey{Namespace: shop.Namespace, Name: stage.Name}, live); err != nil {
+	if err := shop.Admin.Get(t.Context(), client.ObjectKey{Namespace: shop.Namespace, Name: framework.Name}, live); err != nil {
 		t.Fatal(err)
 	}
 	out := &unstructured.Unstructured{Object: map[string]any{"spec": live.Object["spec"]}}
@@ -144,13 +143,13 @@ func manifestOf(t *testing.T, shop *stage.Shop) *unstructured.Unstructured {
 // insist repeats what may lose races.
 func insist(t *testing.T, call func(context.Context) error) {
 	t.Helper()
-	harness.Eventually(t, patience, "the provider's write", call)
+	framework.Eventually(t, patience, "the provider's write", call)
 }
 
 // awaitAccepted waits until the gateway has accepted exactly this weight.
 func awaitAccepted(t *testing.T, p providers.Router, target providers.Target, weight int32) {
 	t.Helper()
-	harness.Eventually(t, patience, "the gateway to accept "+v1alpha1.FormatWeight(weight), func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the gateway to accept "+v1alpha1.FormatWeight(weight), func(ctx context.Context) error {
 		o, err := p.Observe(ctx, target, true)
 		if err != nil {
 			return err
@@ -163,11 +162,11 @@ func awaitAccepted(t *testing.T, p providers.Router, target providers.Target, we
 }
 
 // measure what users get for a while.
-func measure(t *testing.T, run *stage.Load, weight int32) {
+func measure(t *testing.T, run *framework.Load, weight int32) {
 	t.Helper()
 	from := time.Now()
 	var to time.Time
-	harness.Eventually(t, patience, "the time of measuring", func(context.Context) error {
+	framework.Eventually(t, patience, "the time of measuring", func(context.Context) error {
 		if to = time.Now(); to.Sub(from) < measureTime {
 			return errNotYet
 		}

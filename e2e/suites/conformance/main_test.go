@@ -22,9 +22,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/istio"
 	"github.com/weir-dev/weir/providers/linkerd"
@@ -35,7 +35,7 @@ var (
 	// data plane itself.
 	noTraffic = []string{"--no-prometheus", "--no-gateway", "--nodes=1"}
 	scheme    = runtime.NewScheme()
-	sandbox   *harness.Sandbox
+	sandbox   *framework.Sandbox
 	// shown is what the suite has shown.
 	shown = matrix.New(matrix.Conformance)
 )
@@ -48,7 +48,7 @@ func init() {
 }
 
 func TestMain(m *testing.M) {
-	code := harness.Main(m, "conformance", noTraffic, func(ctx context.Context, s *harness.Sandbox) error {
+	code := framework.Main(m, "conformance", noTraffic, func(ctx context.Context, s *framework.Sandbox) error {
 		sandbox = s
 		if err := install(ctx, s, true); err != nil {
 			return err
@@ -81,8 +81,8 @@ func showing(behind string, protocols map[string]conformance.Capability) func(st
 
 // install Weir's chart without its controller, with the mutating policies or not,
 // and then the CRDs of meshes: the policies must do for a cluster that knows them later.
-func install(ctx context.Context, s *harness.Sandbox, policies bool) error {
-	admin, err := s.Client(harness.Admin, client.Options{Scheme: scheme})
+func install(ctx context.Context, s *framework.Sandbox, policies bool) error {
+	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
 		return err
 	}
@@ -99,16 +99,16 @@ func install(ctx context.Context, s *harness.Sandbox, policies bool) error {
 // plain is a sandbox without MutatingAdmissionPolicy, once a test has asked for it.
 var plain struct {
 	once    sync.Once
-	sandbox *harness.Sandbox
+	sandbox *framework.Sandbox
 	err     error
 }
 
 // withoutPolicies is a sandbox without MutatingAdmissionPolicy. All tests share it.
-func withoutPolicies(t *testing.T) *harness.Sandbox {
+func withoutPolicies(t *testing.T) *framework.Sandbox {
 	t.Helper()
 	plain.once.Do(func() {
 		ctx := context.Background() // It outlives the test.
-		if plain.sandbox, plain.err = harness.Up(ctx, "conformance-plain", append(noTraffic, "--disable-mutating-policies")...); plain.err != nil {
+		if plain.sandbox, plain.err = framework.Up(ctx, "conformance-plain", append(noTraffic, "--disable-mutating-policies")...); plain.err != nil {
 			return
 		}
 		plain.err = install(ctx, plain.sandbox, false)
@@ -120,7 +120,7 @@ func withoutPolicies(t *testing.T) *harness.Sandbox {
 }
 
 // newHarness with what all providers need.
-func newHarness(t *testing.T, s *harness.Sandbox) conformance.Harness {
+func newHarness(t *testing.T, s *framework.Sandbox) conformance.Harness {
 	t.Helper()
 	return conformance.Harness{
 		Weir: weir(t, s),
@@ -133,9 +133,9 @@ func newHarness(t *testing.T, s *harness.Sandbox) conformance.Harness {
 }
 
 // weir is a client with the name and the rights of the controller.
-func weir(t *testing.T, s *harness.Sandbox) client.WithWatch {
+func weir(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	t.Helper()
-	config, err := s.Config(harness.Admin)
+	config, err := s.Config(framework.Admin)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,9 +144,9 @@ func weir(t *testing.T, s *harness.Sandbox) client.WithWatch {
 }
 
 // user is a client of a GitOps tool.
-func user(t *testing.T, s *harness.Sandbox) client.WithWatch {
+func user(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	t.Helper()
-	config, err := s.Config(harness.GitOps)
+	config, err := s.Config(framework.GitOps)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,9 +164,9 @@ func watching(t *testing.T, config *rest.Config) client.WithWatch {
 }
 
 // newNamespace in which the GitOps tool may write routes and their status.
-func newNamespace(t *testing.T, s *harness.Sandbox) string {
+func newNamespace(t *testing.T, s *framework.Sandbox) string {
 	t.Helper()
-	admin, err := s.Client(harness.Admin, client.Options{Scheme: scheme})
+	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func newNamespace(t *testing.T, s *harness.Sandbox) string {
 		&rbacv1.RoleBinding{
 			ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: role.Name},
 			RoleRef:    role,
-			Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: string(harness.GitOps)}},
+			Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: string(framework.GitOps)}},
 		},
 	} {
 		if err := admin.Create(t.Context(), o); err != nil {

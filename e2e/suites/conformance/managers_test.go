@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers/gatewayapi"
 	"github.com/weir-dev/weir/providers/split"
 )
@@ -25,7 +25,7 @@ func TestOneWrite(t *testing.T) {
 		},
 	})
 	p, stamp := split.New(c, c, gatewayapi.Part(c)), int64(1)
-	harness.Eventually(t, patience, "the policy to be in force", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the policy to be in force", func(ctx context.Context) error {
 		writes, stamp = 0, stamp+1
 		if err := p.Raise(ctx, target, int32(500+stamp), stamp, nil); err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/gatewayapi"
@@ -23,7 +23,7 @@ import (
 // Then their schemas become those of that time, too.
 func TestOlderGatewayAPI(t *testing.T) {
 	ctx := context.Background() // Its end comes after that of the test.
-	s, err := harness.Up(ctx, "conformance-older", noTraffic...)
+	s, err := framework.Up(ctx, "conformance-older", noTraffic...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestOlderGatewayAPI(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	admin, err := s.Client(harness.Admin, client.Options{Scheme: scheme})
+	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func serveAs(t *testing.T, admin client.Client, kind schema.GroupVersionKind) {
 	if err := admin.Delete(t.Context(), crd); err != nil {
 		t.Fatal(err)
 	}
-	harness.Eventually(t, patience, "the CRD to go and come", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the CRD to go and come", func(ctx context.Context) error {
 		err := admin.Create(ctx, fresh.DeepCopy())
 		if apierrors.IsAlreadyExists(err) { // The former one is on its way out.
 			return err
@@ -104,7 +104,7 @@ func serveAs(t *testing.T, admin client.Client, kind schema.GroupVersionKind) {
 // testNameless: where the schema of a kind does not know names of rules, by which Weir
 // knows those of its own, a step with matches is refused by name rather than leave a
 // rule that nobody would take away; weights go on.
-func testNameless(t *testing.T, s *harness.Sandbox, admin client.Client, kind schema.GroupVersionKind) {
+func testNameless(t *testing.T, s *framework.Sandbox, admin client.Client, kind schema.GroupVersionKind) {
 	crd := crdOf(t, admin, kind)
 	dropName(t, crd)
 	if err := admin.Update(t.Context(), crd); err != nil {
@@ -115,7 +115,7 @@ func testNameless(t *testing.T, s *harness.Sandbox, admin client.Client, kind sc
 		Kind: kind.Kind, Namespace: ns, Name: "shop",
 		Rules: []conformance.Rule{{Backends: []conformance.Backend{{Service: "web", Weight: 1}}}},
 	})
-	harness.Eventually(t, patience, "the schema without names", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the schema without names", func(ctx context.Context) error {
 		probe := manifest.DeepCopy()
 		rulesOf(probe)[0]["name"] = "probe"
 		if err := admin.Create(ctx, probe, client.DryRunAll); err != nil {

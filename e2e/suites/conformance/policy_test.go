@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/gatewayapi"
@@ -119,7 +119,7 @@ func TestSplitPolicy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			route, _, _ := shop(t, newNamespace(t, sandbox))
 			c := user(t, sandbox)
-			if err := harness.Edit(t.Context(), c, route, tc.edit); err != nil {
+			if err := framework.Edit(t.Context(), c, route, tc.edit); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(tc.want, backends(route, 0)); diff != "" {
@@ -140,7 +140,7 @@ func TestPolicySparesWeir(t *testing.T) {
 	refused := func(err error) bool { return err != nil && strings.Contains(err.Error(), "CustomResourceDefinitions") }
 	c := user(t, sandbox)
 	others := false
-	harness.Eventually(t, patience, "lower to 0", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "lower to 0", func(ctx context.Context) error {
 		edit := route.DeepCopy()
 		if err := c.Get(ctx, client.ObjectKeyFromObject(edit), edit); err != nil {
 			return err
@@ -153,5 +153,5 @@ func TestPolicySparesWeir(t *testing.T) {
 		return err
 	})
 	t.Logf("writes of others were refused meanwhile: %t", others)
-	harness.Eventually(t, patience, "the API server, which the next test shares", sandbox.AwaitAPIServer)
+	framework.Eventually(t, patience, "the API server, which the next test shares", sandbox.AwaitAPIServer)
 }

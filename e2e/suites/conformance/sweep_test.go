@@ -12,7 +12,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
@@ -31,7 +31,7 @@ var leftovers = []struct{ manifest, manager, change string }{
 // TestSweep: tools that do not force can write objects again that they could not since
 // their first release, though no Rollout knows of them.
 func TestSweep(t *testing.T) {
-	admin, err := sandbox.Client(harness.Admin, client.Options{Scheme: scheme})
+	admin, err := sandbox.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
 		t.Fatal(err)
 	}

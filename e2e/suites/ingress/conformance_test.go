@@ -18,9 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/ingress"
@@ -31,7 +30,7 @@ func TestConformance(t *testing.T) {
 		New: func(c client.Client) providers.Router {
 			return &ingress.Provider{Client: c, Live: c, Checker: passed{}, CopyLabels: maps.Clone[map[string]string]}
 		},
-		Weir: asWeir(t), User: world.Admin, Namespace: newNamespace, Dialect: dialect{},
+		Weir: asWeir(t), User: environment.Admin, Namespace: newNamespace, Dialect: dialect{},
 		Capabilities: conformance.Capabilities{
 			Kinds: []string{ingress.Kind}, Beside: true, SplitPolicy: true, Unwritten: true,
 			WholePercent: true, SharedRoutes: true, Matches: true, OneHeader: true,
@@ -45,7 +44,7 @@ func TestPolicy(t *testing.T) {
 	type object = networkingv1.Ingress
 	weir, namespace := client.NewDryRunClient(asWeir(t)), newNamespace(t)
 	user := newIngress(namespace, "web", "silent", "policy.example.com", "/=web")
-	must(t, world.Admin.Create(t.Context(), user))
+	must(t, environment.Admin.Create(t.Context(), user))
 	canary := newIngress(namespace, "weir-web-web", "silent", "policy.example.com", "/=web-canary")
 	canary.Labels = map[string]string{v1alpha1.ManagedLabel: "web"}
 	canary.Annotations = map[string]string{canaryAnnotation: "true", canaryAnnotation + "-weight": "0"}
@@ -58,7 +57,7 @@ func TestPolicy(t *testing.T) {
 	adopted.Name = user.Name
 	moved := canary.DeepCopy()
 	moved.Name = "weir-web-moved"
-	must(t, world.Admin.Create(t.Context(), moved))
+	must(t, environment.Admin.Create(t.Context(), moved))
 	moved.Spec.IngressClassName = ptr.To("alb")
 	must(t, create(func(*object) {}))
 	for name, err := range map[string]error{
@@ -81,9 +80,9 @@ func TestPolicy(t *testing.T) {
 
 func asWeir(t *testing.T) client.WithWatch {
 	t.Helper()
-	config, err := world.Config(harness.Weir)
+	config, err := environment.Config(framework.Weir)
 	must(t, err)
-	c, err := client.NewWithWatch(config, client.Options{Scheme: stage.Scheme()})
+	c, err := client.NewWithWatch(config, client.Options{Scheme: framework.Scheme()})
 	must(t, err)
 	return c
 }
@@ -92,9 +91,9 @@ func asWeir(t *testing.T) client.WithWatch {
 func newNamespace(t *testing.T) string {
 	t.Helper()
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
-	must(t, world.Admin.Create(t.Context(), namespace))
+	must(t, environment.Admin.Create(t.Context(), namespace))
 	t.Cleanup(func() {
-		must(t, world.Admin.DeleteAllOf(context.Background(), &networkingv1.Ingress{}, client.InNamespace(namespace.Name)))
+		must(t, environment.Admin.DeleteAllOf(context.Background(), &networkingv1.Ingress{}, client.InNamespace(namespace.Name)))
 	})
 	return namespace.Name
 }

@@ -21,11 +21,10 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/audit"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/audit"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 )
 
 const (
@@ -41,12 +40,12 @@ const (
 var addresses = map[string]string{"nginx": "10.0.0.20", "changing": "10.0.0.21", "silent": "10.0.0.22", "undisturbed": "10.0.0.23"}
 
 var (
-	world *stage.World
-	shown = matrix.New(matrix.Ingresses)
+	environment *framework.Environment
+	shown       = matrix.New(matrix.Ingresses)
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(harness.Main(m, "ingress", []string{"--scrape-interval=1s"}, prepare)))
+	os.Exit(shown.Check(framework.Main(m, "ingress", []string{"--scrape-interval=1s"}, prepare)))
 }
 
 // values of the chart.
@@ -60,18 +59,18 @@ func values() map[string]any {
 	return map[string]any{"ingress": classes, "analysisTemplates": map[string]any{"goldenSignals": signals}}
 }
 
-func prepare(ctx context.Context, s *harness.Sandbox) (err error) {
+func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 	if err := audit.Log(ctx, s, chart.ControllerUsername); err != nil {
 		return err
 	}
-	if world, err = stage.NewWorld(ctx, s, stage.Options{WithoutController: true}); err != nil {
+	if environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutController: true}); err != nil {
 		return err
 	}
-	if err := chart.Install(ctx, world.Admin, chart.InstallOptions{WithoutController: true, Values: values()}); err != nil {
+	if err := chart.Install(ctx, environment.Admin, chart.InstallOptions{WithoutController: true, Values: values()}); err != nil {
 		return err
 	}
 	for class := range addresses {
-		err := world.Admin.Create(ctx, &networkingv1.IngressClass{
+		err := environment.Admin.Create(ctx, &networkingv1.IngressClass{
 			ObjectMeta: metav1.ObjectMeta{Name: class}, Spec: networkingv1.IngressClassSpec{Controller: "k8s.io/ingress-" + class},
 		})
 		if err != nil {
@@ -104,13 +103,13 @@ func startWeir(ctx context.Context) error {
 	}
 	container := deployment.Spec.Template.Spec.Containers[0]
 	var services corev1.ServiceList
-	if err := world.Admin.List(ctx, &services, client.InNamespace(chart.Namespace)); err != nil {
+	if err := environment.Admin.List(ctx, &services, client.InNamespace(chart.Namespace)); err != nil {
 		return err
 	}
 	for _, service := range services.Items {
 		port := service.Spec.Ports[0]
 		target := container.Ports[slices.IndexFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.Name == port.TargetPort.StrVal })]
-		err := world.Admin.Create(ctx, &discoveryv1.EndpointSlice{
+		err := environment.Admin.Create(ctx, &discoveryv1.EndpointSlice{
 			ObjectMeta:  metav1.ObjectMeta{Namespace: chart.Namespace, Name: service.Name, Labels: map[string]string{discoveryv1.LabelServiceName: service.Name}},
 			AddressType: discoveryv1.AddressTypeIPv4,
 			Endpoints:   []discoveryv1.Endpoint{{Addresses: []string{weirIP}, Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(true), Serving: ptr.To(true)}}},
@@ -121,10 +120,10 @@ func startWeir(ctx context.Context) error {
 		}
 	}
 	args := slices.DeleteFunc(container.Args, func(arg string) bool { return !strings.HasPrefix(arg, "--ingress") })
-	return world.StartController(ctx, stage.ControllerName, args...)
+	return environment.StartController(ctx, framework.ControllerName, args...)
 }
 
-func certificateFile() string { return filepath.Join(world.Dir, "traefik.yaml") }
+func certificateFile() string { return filepath.Join(environment.Dir, "traefik.yaml") }
 
 // writeCertificate gives Traefik a default certificate, or it generates an RSA key at each reload.
 func writeCertificate() error {
@@ -138,7 +137,7 @@ func writeCertificate() error {
 
 // startTraefik runs a version of Traefik for a class, as a pod that Prometheus scrapes.
 func startTraefik(ctx context.Context, class, version string) (*corev1.Pod, error) {
-	binary, err := harness.Binary("traefik-" + version)
+	binary, err := framework.Binary("traefik-" + version)
 	if err != nil {
 		return nil, fmt.Errorf("run 'make traefik' first: %w", err)
 	}
@@ -163,12 +162,12 @@ func startTraefik(ctx context.Context, class, version string) (*corev1.Pod, erro
 					{Name: "POD_IP", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIP"}}},
 					// Pods in the sandbox have no token.
 					{Name: "KUBERNETES_SERVICE_HOST"},
-					{Name: "KUBECONFIG", Value: filepath.Join(world.Dir, "kubeconfigs", "admin.yaml")},
+					{Name: "KUBECONFIG", Value: filepath.Join(environment.Dir, "kubeconfigs", "admin.yaml")},
 				},
 			}},
 		},
 	}
-	return pod, world.Admin.Create(ctx, pod)
+	return pod, environment.Admin.Create(ctx, pod)
 }
 
 func must(t testing.TB, err error) {

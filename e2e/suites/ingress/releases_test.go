@@ -16,9 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
@@ -48,11 +47,11 @@ func testWeights(t *testing.T) {
 	tools := conformance.StartGitOps(t, s.GitOps, untyped(s.ingress()))
 	for i, weight := range weights {
 		s.wantShare(users, float64(weight), s.inForce(int32(i)))
-		s.wantOutput(fmt.Sprintf("Ingress/shop %d%%, in force", weight), "why", stage.Name)
+		s.wantOutput(fmt.Sprintf("Ingress/shop %d%%, in force", weight), "why", framework.Name)
 		tools.Round(t)
 		s.next()
 	}
-	s.await("the promotion", stage.Promoted(1))
+	s.await("the promotion", framework.Promoted(1))
 	s.awaitNone(&networkingv1.IngressList{})
 	s.GivenBack(untyped(s.ingress()))
 	s.NoneFailed()
@@ -65,21 +64,21 @@ func testExample(t *testing.T) {
 	s.Must(err)
 	s.kubectl(string(example), "apply", "-f", "-")
 	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Capacity = &v1alpha1.Capacity{ScaleDownDelay: "1s"} }))
-	s.await("the Rollout to be stable", stage.InState(v1alpha1.ReasonStable))
+	s.await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
 	s.rate = 40
 	s.send(users, "")
 	s.Must(s.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.6"}))
-	s.await("the rollback", stage.RolledBack(1))
+	s.await("the rollback", framework.RolledBack(1))
 	s.FoundBySignal(1)
 	s.awaitNone(&networkingv1.IngressList{})
 
 	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[1].Gates = &v1alpha1.Gates{Hold: "1h"} }))
 	s.Must(s.Release(t.Context(), "v3", nil))
-	r := s.await("the first step to pass", stage.AtStep(1))
+	r := s.await("the first step to pass", framework.AtStep(1))
 	t.Logf("%+v", r.Status.Analysis.Metrics)
 	// Weir writes what it has measured together with other news, such as a new generation.
 	s.logUntil(users, time.Now().Add(window))
-	harness.Eventually(t, patience, "the measured share", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the measured share", func(ctx context.Context) error {
 		time.Sleep(time.Second)
 		var x v1alpha1.ExposureStatus
 		s.Must(s.EditRollout(ctx, func(r *v1alpha1.Rollout) {
@@ -106,11 +105,11 @@ func testTwoServices(t *testing.T) {
 	s.kubectl("", "rollout", "status", "deployment/pay", "--timeout=90s")
 	s.begin(s.ingress("/pay=pay"), spec(20, 100))
 	s.Must(s.Admin.Create(t.Context(), pay))
-	s.awaitOf(pay.Name, "pay to be stable", stage.InState(v1alpha1.ReasonStable))
+	s.awaitOf(pay.Name, "pay to be stable", framework.InState(v1alpha1.ReasonStable))
 	s.send("payers", "/pay")
 	applyPay("v2")
 	s.inForce(0)
-	s.awaitOf(pay.Name, "the step of pay", stage.AtStep(0))
+	s.awaitOf(pay.Name, "the step of pay", framework.AtStep(0))
 	both := time.Now()
 	s.wantShare(users, 20, both)
 	s.wantShare("payers", 70, both)
@@ -127,7 +126,7 @@ func testTwoServices(t *testing.T) {
 // awaitCanaryPaths waits until the paths of all canary Ingresses are these.
 func (s *site) awaitCanaryPaths(want string) {
 	s.T.Helper()
-	harness.Eventually(s.T, patience, "the paths "+want, func(ctx context.Context) error {
+	framework.Eventually(s.T, patience, "the paths "+want, func(ctx context.Context) error {
 		var list networkingv1.IngressList
 		s.Must(s.Admin.List(ctx, &list, client.InNamespace(s.Namespace), client.HasLabels{v1alpha1.ManagedLabel}))
 		var paths []string
@@ -179,7 +178,7 @@ func testEdits(t *testing.T) {
 	manifests, err := s.Manifests("v2", true)
 	s.Must(err)
 	s.kubectl(manifests[strings.LastIndex(manifests, "---"):], "apply", "-f", "-")
-	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Traffic = stage.RouteRefs() }))
+	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Traffic = framework.RouteRefs() }))
 	s.Must(s.Release(t.Context(), "v3", nil))
 	s.await("a release on the HTTPRoute", func(r *v1alpha1.Rollout) bool { return r.Status.Traffic.Provider == v1alpha1.ProviderGatewayAPI })
 	s.awaitCanaryPaths("")

@@ -18,9 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
@@ -46,21 +45,21 @@ func open(t *testing.T, namespace, class string) *site {
 	t.Helper()
 	// This Traefik uses a terminating pod until it exits, and then loses requests, with or without
 	// Weir. So v1 drains for longer than a test lasts after a promotion.
-	options := stage.ShopOptions{Replicas: 1, Template: func(pod *corev1.PodTemplateSpec) {
+	options := framework.ShopOptions{Replicas: 1, Template: func(pod *corev1.PodTemplateSpec) {
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](90)
 		pod.Spec.Containers[0].Env = append(pod.Spec.Containers[0].Env, corev1.EnvVar{Name: "DRAIN", Value: "60s"})
 	}}
-	return &site{Scene: scene.Open(t, world, namespace, options), class: class, rate: 15, tolerance: 8}
+	return &site{Scene: scene.Open(t, environment, namespace, options), class: class, rate: 15, tolerance: 8}
 }
 
 // await waits for a lasting state of the shop's Rollout.
-func (s *site) await(what string, ok stage.Condition) *v1alpha1.Rollout {
+func (s *site) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.T.Helper()
-	return s.awaitOf(stage.Name, what, ok)
+	return s.awaitOf(framework.Name, what, ok)
 }
 
 // awaitOf waits for a lasting state of a Rollout. It polls slowly, to leave the machine to Traefik.
-func (s *site) awaitOf(name, what string, ok stage.Condition) *v1alpha1.Rollout {
+func (s *site) awaitOf(name, what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.T.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(300 * time.Millisecond) {
 		r := &v1alpha1.Rollout{}
@@ -69,7 +68,7 @@ func (s *site) awaitOf(name, what string, ok stage.Condition) *v1alpha1.Rollout 
 			return r
 		}
 		if time.Now().After(deadline) {
-			s.T.Fatalf("timed out waiting for %s: %s", what, stage.Describe(r))
+			s.T.Fatalf("timed out waiting for %s: %s", what, framework.Describe(r))
 		}
 	}
 }
@@ -96,14 +95,14 @@ func newIngress(namespace, name, class, host string, paths ...string) *networkin
 
 // ingress is the site's Ingress, with the path / for the shop and further paths.
 func (s *site) ingress(paths ...string) *networkingv1.Ingress {
-	return newIngress(s.Namespace, stage.Name, s.class, s.Host(), append(paths, "/=shop")...)
+	return newIngress(s.Namespace, framework.Name, s.class, s.Host(), append(paths, "/=shop")...)
 }
 
 // spec has steps that last until the test calls next.
 func spec(weights ...int) v1alpha1.RolloutSpec {
-	out := v1alpha1.RolloutSpec{Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "Ingress", Name: stage.Name}}}}
+	out := v1alpha1.RolloutSpec{Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "Ingress", Name: framework.Name}}}}
 	for _, weight := range weights {
-		out.Steps = append(out.Steps, stage.Hold(weight, "1h"))
+		out.Steps = append(out.Steps, framework.Hold(weight, "1h"))
 	}
 	return out
 }
@@ -126,8 +125,8 @@ func (s *site) next() {
 // awaitServing waits until the controller serves the site.
 func (s *site) awaitServing() {
 	s.T.Helper()
-	inside := &http.Client{Timeout: 5 * time.Second, Transport: world.Transport()}
-	harness.Eventually(s.T, patience, "Traefik to serve the site", func(ctx context.Context) error {
+	inside := &http.Client{Timeout: 5 * time.Second, Transport: environment.Transport()}
+	framework.Eventually(s.T, patience, "Traefik to serve the site", func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addresses[s.class], nil)
 		s.Must(err)
 		request.Host = s.Host()
@@ -163,7 +162,7 @@ func (s *site) logUntil(name string, until time.Time) *load.Log {
 // inForce waits for a step, and returns the time since which Weir says that its weight is in force.
 func (s *site) inForce(step int32) time.Time {
 	s.T.Helper()
-	return s.await("the step", stage.AtStep(step)).Status.Release.VerifiedAt.Time
+	return s.await("the step", framework.AtStep(step)).Status.Release.VerifiedAt.Time
 }
 
 // wantShare checks the share of v2 since a time, exactly for 0 and 100. It counts for longer if
@@ -195,14 +194,14 @@ func (s *site) wantEnd(event string, at time.Time, limit time.Duration) {
 // count is the number of objects that Weir has made for the shop, of the kind of a list.
 func (s *site) count(list client.ObjectList) int {
 	s.T.Helper()
-	s.Must(s.Admin.List(s.T.Context(), list, client.InNamespace(s.Namespace), client.MatchingLabels{v1alpha1.ManagedLabel: stage.Name}))
+	s.Must(s.Admin.List(s.T.Context(), list, client.InNamespace(s.Namespace), client.MatchingLabels{v1alpha1.ManagedLabel: framework.Name}))
 	return meta.LenList(list)
 }
 
 // awaitNone waits until there are no such objects.
 func (s *site) awaitNone(list client.ObjectList) {
 	s.T.Helper()
-	harness.Eventually(s.T, time.Minute, "Weir's objects to go", func(context.Context) error {
+	framework.Eventually(s.T, time.Minute, "Weir's objects to go", func(context.Context) error {
 		if n := s.count(list); n > 0 {
 			return fmt.Errorf("%d left in %T", n, list)
 		}
@@ -214,23 +213,23 @@ func (s *site) awaitNone(list client.ObjectList) {
 func (s *site) awaitUnsupported(message string) *v1alpha1.Rollout {
 	s.T.Helper()
 	return s.await("the message "+message, func(r *v1alpha1.Rollout) bool {
-		return stage.State(r) == v1alpha1.ReasonUnsupported && strings.Contains(stage.Message(r), message)
+		return framework.State(r) == v1alpha1.ReasonUnsupported && strings.Contains(framework.Message(r), message)
 	})
 }
 
 // wantRefused checks that a message appears, and that no release starts.
 func (s *site) wantRefused(message string) {
 	s.T.Helper()
-	s.T.Log(stage.Message(s.awaitUnsupported(message)))
+	s.T.Log(framework.Message(s.awaitUnsupported(message)))
 	time.Sleep(time.Second) // The message may be older than the new template.
 	if r := s.awaitUnsupported(message); r.Status.Release.Number+int64(s.count(&appsv1.ReplicaSetList{})+s.count(&networkingv1.IngressList{})) > 0 {
-		s.T.Errorf("a release has started: %s", stage.Describe(r))
+		s.T.Errorf("a release has started: %s", framework.Describe(r))
 	}
 }
 
 func (s *site) kubectl(stdin string, args ...string) string {
 	s.T.Helper()
-	out, _, err := s.Kubectl(s.T.Context(), harness.Admin, stdin, append(args, "-n", s.Namespace)...)
+	out, _, err := s.Kubectl(s.T.Context(), framework.Admin, stdin, append(args, "-n", s.Namespace)...)
 	s.Must(err)
 	return out
 }
@@ -238,7 +237,7 @@ func (s *site) kubectl(stdin string, args ...string) string {
 // wantOutput runs a command of the plugin, and checks a part of its output.
 func (s *site) wantOutput(want string, args ...string) {
 	s.T.Helper()
-	out, code, err := s.CLI(s.T.Context(), harness.Admin, args...)
+	out, code, err := s.CLI(s.T.Context(), framework.Admin, args...)
 	s.Must(err)
 	if code != 0 || !strings.Contains(out, want) {
 		s.T.Errorf("%v: exit code %d, want 0 and %q in:\n%s", args, code, want, out)

@@ -13,8 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // Each setup that cannot work is explained before a release starts. A controller that fails the
@@ -55,7 +54,7 @@ func testRefusals(t *testing.T) {
 			s.Must(s.CreateRolloutOnly(t.Context(), spec(25, 100)))
 			s.await("a stable version", func(r *v1alpha1.Rollout) bool { return r.Status.Stable.Revision != "" })
 			// Weir records the stable version before it writes the label that holds new templates.
-			s.Must(s.AwaitDeployment(t.Context(), "Weir's label", func(d *appsv1.Deployment) bool { return d.Labels[v1alpha1.RolloutLabel] == stage.Name }))
+			s.Must(s.AwaitDeployment(t.Context(), "Weir's label", func(d *appsv1.Deployment) bool { return d.Labels[v1alpha1.RolloutLabel] == framework.Name }))
 			s.Must(s.Release(t.Context(), "v2", nil))
 			s.wantRefused(tc.want)
 		})
@@ -71,7 +70,7 @@ func testWrongController(t *testing.T) {
 	s.Must(err)
 	replace := func(version string) (started time.Time) {
 		s.Must(s.Admin.Delete(t.Context(), traefik))
-		harness.Eventually(t, patience, "Traefik to stop", func(ctx context.Context) error {
+		framework.Eventually(t, patience, "Traefik to stop", func(ctx context.Context) error {
 			if !apierrors.IsNotFound(s.Admin.Get(ctx, client.ObjectKeyFromObject(traefik), &corev1.Pod{})) {
 				return errors.New("its pod is still there")
 			}
@@ -95,7 +94,7 @@ func testWrongController(t *testing.T) {
 	s.awaitUnsupported(advice)
 	s.awaitNone(&networkingv1.IngressList{})
 	deleted := time.Now()
-	first, err := s.Loads[users].AwaitAnswer(t.Context(), stage.AnyVersion, started, patience)
+	first, err := s.Loads[users].AwaitAnswer(t.Context(), framework.AnyVersion, started, patience)
 	s.Must(err)
 	// Which of two Ingresses for one path this Traefik prefers differs from run to run.
 	t.Logf("the canary Ingress was gone %s after the first answer of Traefik 3.6", deleted.Sub(first.At).Round(time.Millisecond))
@@ -117,24 +116,24 @@ func TestWeirIsGone(t *testing.T) {
 	for _, s := range sites {
 		s.inForce(0)
 	}
-	_, err := world.Run(t.Context(), "kill", stage.ControllerName)
+	_, err := environment.Run(t.Context(), "kill", framework.ControllerName)
 	must(t, err)
 	glass.wantShare(users, 25, time.Now())
 	glass.kubectl("", "delete", "ingress", "-l", "weir.dev/rollout=shop")
 	glass.wantEnd("the command", time.Now(), 3*time.Second)
 	glass.NoneFailed()
 
-	letgo.wantOutput("kubectl delete ingress/weir-shop-shop", "letgo", stage.Name, "--dry-run")
+	letgo.wantOutput("kubectl delete ingress/weir-shop-shop", "letgo", framework.Name, "--dry-run")
 	letgo.awaitCanaryPaths("weir-shop-shop / shop-canary")
-	letgo.wantOutput("kubectl delete ingress/weir-shop-shop", "letgo", stage.Name)
+	letgo.wantOutput("kubectl delete ingress/weir-shop-shop", "letgo", framework.Name)
 	letgo.awaitNone(&networkingv1.IngressList{})
 
 	forced.Must(forced.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Finalizers = nil }))
-	forced.kubectl("", "delete", "rollout", stage.Name)
+	forced.kubectl("", "delete", "rollout", framework.Name)
 	forced.awaitNone(&networkingv1.IngressList{})
 
 	// When Weir is back, it cleans up after the one Rollout and resumes the other.
-	_, err = world.Run(t.Context(), "start", stage.ControllerName)
+	_, err = environment.Run(t.Context(), "start", framework.ControllerName)
 	must(t, err)
 	forced.awaitNone(&corev1.ServiceList{})
 	glass.awaitCanaryPaths("weir-shop-shop / shop-canary")

@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 
-	"github.com/weir-dev/weir/e2e/audit"
-	"github.com/weir-dev/weir/e2e/chart"
+	"github.com/weir-dev/weir/e2e/framework/audit"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // TestUsedRights comes last. The controller has used exactly the rights that the value ingress
@@ -28,7 +28,7 @@ func TestUsedRights(t *testing.T) {
 	for right := range rights(nil) {
 		delete(added, right)
 	}
-	log, err := os.ReadFile(world.AuditLog)
+	log, err := os.ReadFile(environment.AuditLog)
 	must(t, err)
 	used := map[audit.Right]bool{}
 	for line := range bytes.Lines(log) {

@@ -8,15 +8,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weir-dev/weir/e2e/audit"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/audit"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // audited starts a sandbox whose API server logs all that the controller asks of it.
-func audited(t *testing.T, name string) *harness.Sandbox {
+func audited(t *testing.T, name string) *framework.Sandbox {
 	t.Helper()
-	s, err := harness.Up(t.Context(), name, "--scrape-interval=1s")
+	s, err := framework.Up(t.Context(), name, "--scrape-interval=1s")
 	must(t, err)
 	t.Cleanup(func() {
 		if err := s.Down(context.Background()); err != nil {
@@ -39,12 +39,12 @@ func granted(t *testing.T, values map[string]any) map[audit.Right]bool {
 }
 
 // asked are the rights that the controller asked for, and those that it was refused.
-func asked(t *testing.T, s *harness.Sandbox) (used, refused map[audit.Right]bool) {
+func asked(t *testing.T, s *framework.Sandbox) (used, refused map[audit.Right]bool) {
 	t.Helper()
 	// Leases are renewed all the time: one that is in the log says that all before
 	// it is.
 	end := time.Now()
-	harness.Eventually(t, patience, "the audit log to be written", func(context.Context) error {
+	framework.Eventually(t, patience, "the audit log to be written", func(context.Context) error {
 		var newest time.Time
 		var err error
 		used, refused, newest, err = audit.Used(s.AuditLog, chart.ControllerUsername)

@@ -10,8 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // smoke is the namespace of smokeStory.
@@ -32,16 +31,16 @@ spec:
 `
 
 // smokeStory has a Job that is created, suspended by an abort, and deleted by the next release.
-func smokeStory(t *testing.T, s *stage.Shop) {
-	must(t, s.CreateShop(t.Context(), stage.ShopOptions{Native: true, Replicas: 2}))
-	_, _, err := s.Kubectl(t.Context(), harness.Admin, endlessTest, "apply", "-n", s.Namespace, "-f", "-")
+func smokeStory(t *testing.T, s *framework.Shop) {
+	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Native: true, Replicas: 2}))
+	_, _, err := s.Kubectl(t.Context(), framework.Admin, endlessTest, "apply", "-n", s.Namespace, "-f", "-")
 	must(t, err)
-	step := stage.Weight(50)
+	step := framework.Weight(50)
 	step.Gates = &v1alpha1.Gates{Jobs: []v1alpha1.JobGate{{Name: "smoke", CronJobRef: v1alpha1.CronJobReference{Name: "smoke"}}}}
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{step}}))
 	onlyJob := func(release string, isSuspended bool) {
 		t.Helper()
-		harness.Eventually(t, patience, fmt.Sprintf("only the Job of release %s, with suspend %t", release, isSuspended), func(ctx context.Context) error {
+		framework.Eventually(t, patience, fmt.Sprintf("only the Job of release %s, with suspend %t", release, isSuspended), func(ctx context.Context) error {
 			var list batchv1.JobList
 			if err := s.Admin.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
 				return err
@@ -54,7 +53,7 @@ func smokeStory(t *testing.T, s *stage.Shop) {
 	}
 	must(t, s.Release(t.Context(), "v2", nil))
 	onlyJob("1", false)
-	run(t, s, "abort", stage.Name)
+	run(t, s, "abort", framework.Name)
 	onlyJob("1", true)
 	must(t, s.Release(t.Context(), "v3", nil))
 	onlyJob("2", false)

@@ -22,10 +22,9 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/audit"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/audit"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // patience bounds each wait.
@@ -100,7 +99,7 @@ func must(t *testing.T, err error) {
 // TestEverywhere is the chart as it comes.
 func TestEverywhere(t *testing.T) {
 	s := audited(t, "rights")
-	w, err := stage.NewWorld(t.Context(), s, stage.Options{})
+	w, err := framework.NewEnvironment(t.Context(), s, framework.Options{})
 	must(t, err)
 	for _, name := range namespaces() {
 		_, err := w.NewNamespace(t.Context(), name)
@@ -115,12 +114,12 @@ func TestEverywhere(t *testing.T) {
 // rights there alone, and outside of which Weir does nothing. Smoke tests are enabled.
 func TestNamespaces(t *testing.T) {
 	s := audited(t, "rights-namespaces")
-	w, err := stage.NewWorld(t.Context(), s, stage.Options{Namespaces: append(namespaces(), smoke), JobGates: true})
+	w, err := framework.NewEnvironment(t.Context(), s, framework.Options{Namespaces: append(namespaces(), smoke), JobGates: true})
 	must(t, err)
-	outside, err := w.NewShop(t.Context(), "outside", stage.ShopOptions{Replicas: 1, Native: true})
+	outside, err := w.NewShop(t.Context(), "outside", framework.ShopOptions{Replicas: 1, Native: true})
 	must(t, err)
 	must(t, outside.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{}))
-	smokeStory(t, &stage.Shop{World: w, Namespace: smoke})
+	smokeStory(t, &framework.Shop{Environment: w, Namespace: smoke})
 	stories(t, w)
 	used, refused := asked(t, s)
 	compare(t, granted(t, map[string]any{"watchNamespaces": []any{routed}, "jobGates": map[string]any{"enabled": true}}), used, refused)
@@ -135,16 +134,16 @@ func TestNamespaces(t *testing.T) {
 }
 
 // stories are releases that between them use what the controller can do.
-func stories(t *testing.T, w *stage.World) {
+func stories(t *testing.T, w *framework.Environment) {
 	t.Helper()
 	securedSource(t, w)
 	t.Run("stories", func(t *testing.T) {
-		for name, story := range map[string]func(*testing.T, *stage.Shop){
+		for name, story := range map[string]func(*testing.T, *framework.Shop){
 			routed: routedStory, grpc: grpcStory, native: nativeStory, volume: volumeStory, stranger: strangerStory, switched: switchedStory,
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				story(t, &stage.Shop{World: w, Namespace: name})
+				story(t, &framework.Shop{Environment: w, Namespace: name})
 			})
 		}
 	})
@@ -154,7 +153,7 @@ func stories(t *testing.T, w *stage.World) {
 }
 
 // securedSource is a MetricSource whose Secret the controller has to read.
-func securedSource(t *testing.T, w *stage.World) {
+func securedSource(t *testing.T, w *framework.Environment) {
 	t.Helper()
 	secret := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: "prometheus"},
@@ -172,11 +171,11 @@ func securedSource(t *testing.T, w *stage.World) {
 
 // routedStory has a promotion by analysis and approval, a rollback by metrics, and a
 // Rollout that is deleted after it.
-func routedStory(t *testing.T, s *stage.Shop) {
-	must(t, s.CreateShop(t.Context(), stage.ShopOptions{}))
+func routedStory(t *testing.T, s *framework.Shop) {
+	must(t, s.CreateShop(t.Context(), framework.ShopOptions{}))
 	must(t, s.Admin.Create(t.Context(), &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name},
-		Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: stage.Labels()}},
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name},
+		Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: framework.Labels()}},
 	}))
 	_, err := s.LoadThroughGateway(t.Context(), 60)
 	must(t, err)
@@ -186,65 +185,65 @@ func routedStory(t *testing.T, s *stage.Shop) {
 	must(t, s.Admin.Get(t.Context(), client.ObjectKey{Namespace: s.Namespace, Name: "errors"}, &template))
 	must(t, s.Admin.Create(t.Context(), &v1alpha1.ClusterAnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Name: "errors"}, Spec: template.Spec}))
 	analysis.TemplateRefs = append(analysis.TemplateRefs, v1alpha1.TemplateReference{Kind: "ClusterAnalysisTemplate", Name: "errors"})
-	step := stage.Weight(50)
+	step := framework.Weight(50)
 	step.Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "leads"}}}
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: stage.RouteRefs(), Analysis: analysis, Steps: []v1alpha1.Step{stage.Weight(20), step, stage.Hold(100, "1s")},
+		Traffic: framework.RouteRefs(), Analysis: analysis, Steps: []v1alpha1.Step{framework.Weight(20), step, framework.Hold(100, "1s")},
 	}))
 	must(t, s.Release(t.Context(), "v2", nil))
-	await(t, s, "the question", stage.InState(v1alpha1.ReasonWaitingForApproval))
-	run(t, s, "approve", stage.Name, "leads")
-	await(t, s, "the promotion", stage.Promoted(1))
+	await(t, s, "the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	run(t, s, "approve", framework.Name, "leads")
+	await(t, s, "the promotion", framework.Promoted(1))
 
 	must(t, s.Release(t.Context(), "v3", map[string]string{"ERROR_RATE": "0.5"}))
-	await(t, s, "the rollback", stage.RolledBack(2))
+	await(t, s, "the rollback", framework.RolledBack(2))
 	deleteRollout(t, s)
 }
 
 // grpcStory has a GRPCRoute.
-func grpcStory(t *testing.T, s *stage.Shop) {
-	must(t, s.CreateShop(t.Context(), stage.ShopOptions{Native: true, Replicas: 2}))
+func grpcStory(t *testing.T, s *framework.Shop) {
+	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Native: true, Replicas: 2}))
 	must(t, s.Admin.Create(t.Context(), &gatewayv1.GRPCRoute{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name},
 		Spec: gatewayv1.GRPCRouteSpec{
 			CommonRouteSpec: gatewayv1.CommonRouteSpec{
 				ParentRefs: []gatewayv1.ParentReference{{Namespace: ptr.To(gatewayv1.Namespace("default")), Name: "sandbox"}},
 			},
 			Hostnames: []gatewayv1.Hostname{gatewayv1.Hostname(s.Host())},
 			Rules: []gatewayv1.GRPCRouteRule{{BackendRefs: []gatewayv1.GRPCBackendRef{{BackendRef: gatewayv1.BackendRef{
-				BackendObjectReference: gatewayv1.BackendObjectReference{Name: stage.Name, Port: ptr.To[gatewayv1.PortNumber](80)},
+				BackendObjectReference: gatewayv1.BackendObjectReference{Name: framework.Name, Port: ptr.To[gatewayv1.PortNumber](80)},
 			}}}}},
 		},
 	}))
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "GRPCRoute", Name: stage.Name}}},
-		Steps:   []v1alpha1.Step{stage.Hold(50, "1s"), stage.Hold(100, "1s")},
+		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "GRPCRoute", Name: framework.Name}}},
+		Steps:   []v1alpha1.Step{framework.Hold(50, "1s"), framework.Hold(100, "1s")},
 	}))
 	must(t, s.Release(t.Context(), "v2", nil))
-	await(t, s, "the promotion", stage.Promoted(1))
+	await(t, s, "the promotion", framework.Promoted(1))
 }
 
 // nativeStory has no route, and a Rollout that is deleted in mid-release.
-func nativeStory(t *testing.T, s *stage.Shop) {
-	must(t, s.CreateShop(t.Context(), stage.ShopOptions{Native: true, Replicas: 2}))
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{stage.Hold(50, "1h")}}))
+func nativeStory(t *testing.T, s *framework.Shop) {
+	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Native: true, Replicas: 2}))
+	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1h")}}))
 	must(t, s.Release(t.Context(), "v2", nil))
-	await(t, s, "the first step", stage.AtStep(0))
+	await(t, s, "the first step", framework.AtStep(0))
 	deleteRollout(t, s)
 }
 
 // switchedStory has a Service without a route.
-func switchedStory(t *testing.T, s *stage.Shop) {
-	must(t, s.CreateShop(t.Context(), stage.ShopOptions{Native: true, Replicas: 1}))
+func switchedStory(t *testing.T, s *framework.Shop) {
+	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Native: true, Replicas: 1}))
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: stage.Name}}}, Steps: []v1alpha1.Step{stage.Hold(100, "1s")},
+		Traffic: &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: framework.Name}}}, Steps: []v1alpha1.Step{framework.Hold(100, "1s")},
 	}))
 	must(t, s.Release(t.Context(), "v2", nil))
-	await(t, s, "the promotion", stage.Promoted(1))
+	await(t, s, "the promotion", framework.Promoted(1))
 }
 
 // volumeStory has a volume that one node alone can mount, which Weir has to look up.
-func volumeStory(t *testing.T, s *stage.Shop) {
+func volumeStory(t *testing.T, s *framework.Shop) {
 	must(t, s.Admin.Create(t.Context(), &corev1.PersistentVolumeClaim{
 		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "data"},
 		Spec: corev1.PersistentVolumeClaimSpec{
@@ -255,59 +254,59 @@ func volumeStory(t *testing.T, s *stage.Shop) {
 	must(t, s.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{}))
 	manifests, err := s.Manifests("v1", false)
 	must(t, err)
-	_, _, err = s.Kubectl(t.Context(), harness.Admin, manifests, "apply", "-n", s.Namespace, "-f", "-")
+	_, _, err = s.Kubectl(t.Context(), framework.Admin, manifests, "apply", "-n", s.Namespace, "-f", "-")
 	must(t, err)
 	// What is held is looked at anew, and a Deployment is held once it has the label.
-	harness.Eventually(t, patience, "the label", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the label", func(ctx context.Context) error {
 		d, err := s.Deployment(ctx)
 		if err == nil && d.Labels[v1alpha1.RolloutLabel] == "" {
 			err = errors.New("the Deployment has no label yet")
 		}
 		return err
 	})
-	_, _, err = s.Kubectl(t.Context(), harness.Admin, "", "patch", "deployment", stage.Name, "-n", s.Namespace, "-p",
+	_, _, err = s.Kubectl(t.Context(), framework.Admin, "", "patch", "deployment", framework.Name, "-n", s.Namespace, "-p",
 		`{"spec": {"template": {"spec": {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}}}}`)
 	must(t, err)
-	await(t, s, "the volume to be refused", stage.InState(v1alpha1.ReasonUnsupported))
+	await(t, s, "the volume to be refused", framework.InState(v1alpha1.ReasonUnsupported))
 }
 
 // strangerStory has a pod behind the Service that is none of the workload's, and a
 // Gateway that has not reported on the route: Weir has to look both up.
-func strangerStory(t *testing.T, s *stage.Shop) {
-	must(t, s.CreateShop(t.Context(), stage.ShopOptions{Replicas: 1, Deployment: func(d *appsv1.Deployment) {
-		d.Spec.Selector.MatchLabels = map[string]string{"app": stage.Name, "part": "web"}
+func strangerStory(t *testing.T, s *framework.Shop) {
+	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Replicas: 1, Deployment: func(d *appsv1.Deployment) {
+		d.Spec.Selector.MatchLabels = map[string]string{"app": framework.Name, "part": "web"}
 		d.Spec.Template.Labels = d.Spec.Selector.MatchLabels
 	}}))
 	d, err := s.Deployment(t.Context())
 	must(t, err)
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stranger, Labels: stage.Labels()}, Spec: d.Spec.Template.Spec}
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stranger, Labels: framework.Labels()}, Spec: d.Spec.Template.Spec}
 	must(t, s.Admin.Create(t.Context(), pod))
 	// Weir finds strangers in the EndpointSlices, and between releases it does not watch those.
-	harness.Eventually(t, patience, "the stranger to serve", func(ctx context.Context) error {
-		pods, err := s.ReadyEndpoints(ctx, stage.Name)
+	framework.Eventually(t, patience, "the stranger to serve", func(ctx context.Context) error {
+		pods, err := s.ReadyEndpoints(ctx, framework.Name)
 		if err == nil && !slices.Contains(pods, stranger) {
 			err = fmt.Errorf("the Service has %v", pods)
 		}
 		return err
 	})
-	route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}
-	must(t, harness.Edit(t.Context(), s.Admin, route, func(r *gatewayv1.HTTPRoute) {
+	route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}
+	must(t, framework.Edit(t.Context(), s.Admin, route, func(r *gatewayv1.HTTPRoute) {
 		r.Spec.ParentRefs = append(r.Spec.ParentRefs, gatewayv1.ParentReference{Name: "nowhere"})
 	}))
-	must(t, s.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: stage.RouteRefs()}))
-	await(t, s, "the stranger to be named", func(r *v1alpha1.Rollout) bool { return strings.Contains(stage.Message(r), stranger) })
+	must(t, s.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: framework.RouteRefs()}))
+	await(t, s, "the stranger to be named", func(r *v1alpha1.Rollout) bool { return strings.Contains(framework.Message(r), stranger) })
 }
 
-func await(t *testing.T, s *stage.Shop, what string, ok stage.Condition) {
+func await(t *testing.T, s *framework.Shop, what string, ok framework.Condition) {
 	t.Helper()
 	_, err := s.Await(t.Context(), what, patience, ok)
 	must(t, err)
 }
 
 // run runs the command line as the administrator.
-func run(t *testing.T, s *stage.Shop, args ...string) {
+func run(t *testing.T, s *framework.Shop, args ...string) {
 	t.Helper()
-	out, code, err := s.CLI(t.Context(), harness.Admin, args...)
+	out, code, err := s.CLI(t.Context(), framework.Admin, args...)
 	must(t, err)
 	if code != 0 {
 		t.Fatalf("weir %v left with %d: %s", args, code, out)
@@ -315,17 +314,17 @@ func run(t *testing.T, s *stage.Shop, args ...string) {
 }
 
 // deleteRollout deletes the Rollout and waits until Weir has let it go.
-func deleteRollout(t *testing.T, s *stage.Shop) {
+func deleteRollout(t *testing.T, s *framework.Shop) {
 	t.Helper()
-	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}
+	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}
 	must(t, s.Admin.Delete(t.Context(), r))
-	harness.Eventually(t, patience, "the Rollout to be gone", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the Rollout to be gone", func(ctx context.Context) error {
 		err := s.Admin.Get(ctx, client.ObjectKeyFromObject(r), r)
 		if client.IgnoreNotFound(err) != nil {
 			return err
 		}
 		if err == nil {
-			return errors.New(stage.Describe(r))
+			return errors.New(framework.Describe(r))
 		}
 		return nil
 	})

@@ -9,48 +9,47 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // TestUninstall: whoever uninstalls the chart while versions are held ships none of
 // them and loses no request; idle workloads are plain ones; and who installs it again
 // goes on where it was.
 func TestUninstall(t *testing.T) {
-	s, err := harness.Up(t.Context(), "uninstall", "--no-prometheus")
+	s, err := framework.Up(t.Context(), "uninstall", "--no-prometheus")
 	must(t, err)
 	t.Cleanup(func() {
 		if err := s.Down(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
-	w, err := stage.NewWorld(t.Context(), s, stage.Options{})
+	w, err := framework.NewEnvironment(t.Context(), s, framework.Options{})
 	must(t, err)
-	shops := map[string]*stage.Shop{}
+	shops := map[string]*framework.Shop{}
 	for _, name := range []string{"releasing", "failed", "idle"} {
-		shop, err := w.NewShop(t.Context(), name, stage.ShopOptions{})
+		shop, err := w.NewShop(t.Context(), name, framework.ShopOptions{})
 		must(t, err)
 		must(t, shop.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-			Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{stage.Hold(50, "1h"), stage.Hold(100, "1s")},
+			Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(50, "1h"), framework.Hold(100, "1s")},
 		}))
 		shops[name] = shop
 	}
 	releasing, failed, idle := shops["releasing"], shops["failed"], shops["idle"]
 	load, err := releasing.LoadThroughGateway(t.Context(), 40)
 	must(t, err)
-	for _, shop := range []*stage.Shop{releasing, failed} {
+	for _, shop := range []*framework.Shop{releasing, failed} {
 		must(t, shop.Release(t.Context(), "v2", nil))
-		await(t, shop, "the first step", stage.AtStep(0))
+		await(t, shop, "the first step", framework.AtStep(0))
 	}
-	run(t, failed, "abort", stage.Name)
-	await(t, failed, "the rollback", stage.InState(v1alpha1.ReasonRolledBack))
+	run(t, failed, "abort", framework.Name)
+	await(t, failed, "the rollback", framework.InState(v1alpha1.ReasonRolledBack))
 
-	_, err = w.Run(t.Context(), "stop", stage.ControllerName)
+	_, err = w.Run(t.Context(), "stop", framework.ControllerName)
 	must(t, err)
 	must(t, chart.Uninstall(t.Context(), w.Admin, nil))
 
-	harness.Eventually(t, patience, "the API server to know no hold any more", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the API server to know no hold any more", func(ctx context.Context) error {
 		d, err := idle.Deployment(ctx)
 		if err != nil {
 			return err
@@ -71,7 +70,7 @@ func TestUninstall(t *testing.T) {
 	must(t, idle.AwaitDeployment(t.Context(), "the native roll of an idle workload", func(d *appsv1.Deployment) bool {
 		return d.Status.ObservedGeneration == d.Generation && d.Status.UpdatedReplicas == 4 && d.Status.Replicas == 4 && d.Status.AvailableReplicas == 4
 	}))
-	for name, shop := range map[string]*stage.Shop{"releasing": releasing, "failed": failed} {
+	for name, shop := range map[string]*framework.Shop{"releasing": releasing, "failed": failed} {
 		d, err := shop.Deployment(t.Context())
 		must(t, err)
 		if !d.Spec.Paused || d.Status.UpdatedReplicas != 0 || d.Status.AvailableReplicas < 4 {
@@ -81,10 +80,10 @@ func TestUninstall(t *testing.T) {
 
 	must(t, chart.Install(t.Context(), w.Admin, chart.InstallOptions{WithoutController: true}))
 	must(t, w.StartController(t.Context(), "weir-again"))
-	run(t, releasing, "promote", stage.Name)
-	await(t, releasing, "the promotion of the release that was under way", stage.Promoted(1))
+	run(t, releasing, "promote", framework.Name)
+	await(t, releasing, "the promotion of the release that was under way", framework.Promoted(1))
 	await(t, idle, "the version that rolled meanwhile to be stable", func(r *v1alpha1.Rollout) bool {
-		return stage.State(r) == v1alpha1.ReasonStable && r.Status.Release.Number == 0 && r.Status.Stable.Revision != before.Status.Stable.Revision
+		return framework.State(r) == v1alpha1.ReasonStable && r.Status.Release.Number == 0 && r.Status.Stable.Revision != before.Status.Stable.Revision
 	})
 	// As the documentation says: Rollouts go first, then the chart.
 	for name, shop := range shops {

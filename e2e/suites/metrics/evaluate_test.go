@@ -15,7 +15,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
@@ -145,7 +145,7 @@ func TestGoodVersionPasses(t *testing.T) {
 func clientsAgree(t *testing.T, log *load.Log, total int, scraped, read time.Time) {
 	t.Helper()
 	must(t, log.WaitCovered(t.Context(), read))
-	harness.Eventually(t, timeout, "the clients to have what was counted", func(context.Context) error {
+	framework.Eventually(t, timeout, "the clients to have what was counted", func(context.Context) error {
 		if err := log.Refresh(); err != nil {
 			return err
 		}

@@ -19,9 +19,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/prometheus"
@@ -38,19 +37,19 @@ const (
 
 // The sandbox, and what the tests share of it.
 var (
-	sandbox *harness.Sandbox
+	sandbox *framework.Sandbox
 	admin   client.WithWatch
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(harness.Main(m, "metrics", []string{"--nodes=1", "--scrape-interval=" + scrape.String()},
-		func(ctx context.Context, s *harness.Sandbox) error {
+	os.Exit(framework.Main(m, "metrics", []string{"--nodes=1", "--scrape-interval=" + scrape.String()},
+		func(ctx context.Context, s *framework.Sandbox) error {
 			sandbox = s
-			config, err := s.Config(harness.Admin)
+			config, err := s.Config(framework.Admin)
 			if err != nil {
 				return err
 			}
-			if admin, err = client.NewWithWatch(config, client.Options{Scheme: stage.Scheme()}); err != nil {
+			if admin, err = client.NewWithWatch(config, client.Options{Scheme: framework.Scheme()}); err != nil {
 				return err
 			}
 			return admin.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
@@ -114,7 +113,7 @@ func runPod(t *testing.T, name string, env map[string]string) string {
 			t.Error(err)
 		}
 	})
-	harness.Eventually(t, timeout, "pod "+name+" is ready", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "pod "+name+" is ready", func(ctx context.Context) error {
 		if err := admin.Get(ctx, client.ObjectKeyFromObject(pod), pod); err != nil {
 			return err
 		}
@@ -131,7 +130,7 @@ func runPod(t *testing.T, name string, env map[string]string) string {
 // startLoad sends requests until the test ends, and gives their log.
 func startLoad(t *testing.T, name, target string, rate int, flags ...string) *load.Log {
 	t.Helper()
-	binary, err := harness.Binary("sandbox")
+	binary, err := framework.Binary("sandbox")
 	must(t, err)
 	path := filepath.Join(sandbox.Dir, "load-"+name+".log")
 	command := append([]string{
@@ -145,7 +144,7 @@ func startLoad(t *testing.T, name, target string, rate int, flags ...string) *lo
 		}
 	})
 	var log *load.Log
-	harness.Eventually(t, timeout, "load "+name+" runs", func(context.Context) (err error) {
+	framework.Eventually(t, timeout, "load "+name+" runs", func(context.Context) (err error) {
 		log, err = load.Open(path)
 		return err
 	})

@@ -10,14 +10,13 @@ import (
 	"os"
 	"testing"
 
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/monitoring"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/monitoring"
 )
 
-// world is shared by all tests; each has a namespace of its own, in which Prometheus
+// environment is shared by all tests; each has a namespace of its own, in which Prometheus
 // scrapes in one way.
-var world *stage.World
+var environment *framework.Environment
 
 // Namespaces of the tests.
 const (
@@ -45,8 +44,8 @@ spec:
 `
 
 func TestMain(m *testing.M) {
-	os.Exit(harness.Main(m, "monitoring", []string{"--scrape-interval=1s"}, func(ctx context.Context, s *harness.Sandbox) (err error) {
-		if world, err = stage.NewWorld(ctx, s, stage.Options{}); err != nil {
+	os.Exit(framework.Main(m, "monitoring", []string{"--scrape-interval=1s"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		if environment, err = framework.NewEnvironment(ctx, s, framework.Options{}); err != nil {
 			return err
 		}
 		monitors := fmt.Sprintf(serviceMonitor, byLabels, "") + fmt.Sprintf(serviceMonitor, sharedCallers, "") +

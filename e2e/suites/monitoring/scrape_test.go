@@ -13,8 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 const (
@@ -61,13 +60,13 @@ func TestScraped(t *testing.T) {
 			t.Parallel()
 			s := open(t, tc.namespace, tc.labels, tc.annotations, tc.traffic)
 			s.release("v2", map[string]string{"ERROR_RATE": "0.5"})
-			r := s.await("the rollback", stage.RolledBack(1))
+			r := s.await("the rollback", framework.RolledBack(1))
 			if r.Status.Release.Cause != v1alpha1.CauseFailed || !strings.Contains(r.Status.Release.Message, "errors: ") {
 				t.Errorf("the analysis has not found the errors: %s: %s", r.Status.Release.Cause, r.Status.Release.Message)
 			}
 			s.scrapedBy(r.Status.Release.FailedRevision, tc.job)
 			s.release("v3", nil)
-			s.await("the promotion", stage.Promoted(2))
+			s.await("the promotion", framework.Promoted(2))
 			s.scrapedOnce()
 		})
 	}
@@ -75,18 +74,18 @@ func TestScraped(t *testing.T) {
 
 // scene is a shop under load, whose errors are analysed.
 type scene struct {
-	*stage.Shop
+	*framework.Shop
 	t *testing.T
 }
 
 func open(t *testing.T, namespace string, labels, annotations map[string]string, edit func(*v1alpha1.Traffic)) *scene {
 	t.Helper()
-	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{})
+	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{})
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
 	s.EndWith(t)
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: stage.Name}}
-	must(t, harness.Edit(t.Context(), s.Admin, service, func(service *corev1.Service) {
+	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: framework.Name}}
+	must(t, framework.Edit(t.Context(), s.Admin, service, func(service *corev1.Service) {
 		service.Labels, service.Annotations = labels, annotations
 	}))
 	load, err := shop.LoadThroughGateway(t.Context(), rate)
@@ -99,12 +98,12 @@ func open(t *testing.T, namespace string, labels, annotations map[string]string,
 	analysis, err := shop.ErrorsTemplate(t.Context())
 	must(t, err)
 	analysis.WarmUp = "1s"
-	traffic := stage.RouteRefs()
+	traffic := framework.RouteRefs()
 	if edit != nil {
 		edit(traffic)
 	}
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: traffic, Analysis: analysis, Steps: []v1alpha1.Step{stage.Weight(50), stage.Weight(100)},
+		Traffic: traffic, Analysis: analysis, Steps: []v1alpha1.Step{framework.Weight(50), framework.Weight(100)},
 	}))
 	return s
 }
@@ -114,7 +113,7 @@ func (s *scene) release(version string, env map[string]string) {
 	must(s.t, s.Release(s.t.Context(), version, env))
 }
 
-func (s *scene) await(what string, ok stage.Condition) *v1alpha1.Rollout {
+func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
 	r, err := s.Await(s.t.Context(), what, timeout, ok)
 	must(s.t, err)

@@ -18,8 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 const (
@@ -35,20 +34,20 @@ const (
 // callers are a shop with a Rollout, and with callers by its route, by its Service and by one
 // that no route knows.
 type callers struct {
-	*stage.Shop
+	*framework.Shop
 	t     *testing.T
-	loads map[string]*stage.Load
+	loads map[string]*framework.Load
 }
 
 // openToCallers opens a shop of three pods, without a route where the spec names none.
 func openToCallers(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, template func(*corev1.PodTemplateSpec)) *callers {
 	t.Helper()
 	native := spec.Traffic == nil
-	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{Replicas: 3, Template: template, Native: native})
+	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Replicas: 3, Template: template, Native: native})
 	must(t, err)
-	s := &callers{Shop: shop, t: t, loads: map[string]*stage.Load{}}
+	s := &callers{Shop: shop, t: t, loads: map[string]*framework.Load{}}
 	s.EndWith(t)
-	service := s.service(stage.Name)
+	service := s.service(framework.Name)
 	must(t, s.Admin.Create(t.Context(), &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: internal},
 		Spec:       corev1.ServiceSpec{Selector: service.Spec.Selector, Ports: service.Spec.Ports},
@@ -77,7 +76,7 @@ func openToCallers(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, te
 
 // awaitRecorded waits until the Rollout has the Deployment's generation on record. That may come
 // after Stable, and Weir takes the ports that Services have then for those of the stable version.
-func awaitRecorded(ctx context.Context, s *stage.Shop) error {
+func awaitRecorded(ctx context.Context, s *framework.Shop) error {
 	d, err := s.Deployment(ctx)
 	if err != nil {
 		return err
@@ -96,7 +95,7 @@ func (s *callers) service(name string) *corev1.Service {
 }
 
 // reach waits for a state of the Rollout.
-func (s *callers) reach(what string, ok stage.Condition) *v1alpha1.Rollout {
+func (s *callers) reach(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
 	r, err := s.Await(s.t.Context(), what, 90*time.Second, ok)
 	must(s.t, err)
@@ -107,8 +106,8 @@ func (s *callers) reach(what string, ok stage.Condition) *v1alpha1.Rollout {
 // must not notice anything. Services that a push has turned must also be turned back.
 func (s *callers) held(since time.Time, turned bool) time.Time {
 	s.t.Helper()
-	for _, name := range []string{stage.Name, internal} {
-		harness.Eventually(s.t, 30*time.Second, "Service "+name+" to be narrowed", func(ctx context.Context) error {
+	for _, name := range []string{framework.Name, internal} {
+		framework.Eventually(s.t, 30*time.Second, "Service "+name+" to be narrowed", func(ctx context.Context) error {
 			got := s.service(name)
 			if got.Labels[v1alpha1.PinLabel] == "" || got.Spec.Selector[appsv1.DefaultDeploymentUniqueLabelKey] == "" {
 				return fmt.Errorf("it selects %v", got.Spec.Selector)
@@ -160,9 +159,9 @@ func (s *callers) noneFailed(when string, since time.Time) {
 func (s *callers) push(servicesFirst bool, template func(*corev1.PodTemplateSpec), service func(*corev1.Service)) {
 	s.t.Helper()
 	turn := func() {
-		for _, name := range []string{stage.Name, internal} {
+		for _, name := range []string{framework.Name, internal} {
 			o := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name}}
-			must(s.t, harness.Edit(s.t.Context(), s.GitOps, o, service))
+			must(s.t, framework.Edit(s.t.Context(), s.GitOps, o, service))
 		}
 	}
 	if servicesFirst {
@@ -221,32 +220,32 @@ func TestServiceTurnedByPush(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			spec := v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{stage.Hold(34, "8s"), stage.Hold(100, "3s")}}
+			spec := v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(34, "8s"), framework.Hold(100, "3s")}}
 			if tc.native {
 				spec = v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Hold: "8s"}}}}
 			}
 			if tc.abort {
-				spec.Steps[0] = stage.Hold(34, "1h") // However late the abort comes, the release is still there.
+				spec.Steps[0] = framework.Hold(34, "1h") // However late the abort comes, the release is still there.
 			}
 			s := openToCallers(t, "turned-"+name, spec, tc.before)
 			pushed := time.Now()
 			s.push(tc.servicesFirst, tc.template, tc.service)
 			since := s.held(pushed, true)
-			s.reach("the first step", stage.AtStep(0))
+			s.reach("the first step", framework.AtStep(0))
 			if tc.abort {
-				_, _, err := s.Kubectl(t.Context(), harness.Admin, approval(s.Namespace, s.reach("the step", stage.AtStep(0)), v1alpha1.ActionAbort), "create", "-f", "-")
+				_, _, err := s.Kubectl(t.Context(), framework.Admin, approval(s.Namespace, s.reach("the step", framework.AtStep(0)), v1alpha1.ActionAbort), "create", "-f", "-")
 				must(t, err)
-				s.reach("the rollback", stage.InStage(v1alpha1.StageAborted))
+				s.reach("the rollback", framework.InStage(v1alpha1.StageAborted))
 				time.Sleep(blink)
 				s.noneFailed("until the end of the rollback", since)
 				return
 			}
-			s.reach("the promotion", stage.Promoted(1))
+			s.reach("the promotion", framework.Promoted(1))
 			time.Sleep(blink)
 			s.noneFailed("until the end of the promotion", since)
-			want := s.service(stage.Name).DeepCopy()
+			want := s.service(framework.Name).DeepCopy()
 			tc.service(want)
-			got := s.service(stage.Name)
+			got := s.service(framework.Name)
 			if got.Spec.Ports[0].TargetPort != want.Spec.Ports[0].TargetPort || len(got.Spec.Selector) != len(want.Spec.Selector) ||
 				got.Spec.Selector[appsv1.DefaultDeploymentUniqueLabelKey] != "" || got.Annotations[v1alpha1.HeldAnnotation] != "" {
 				t.Errorf("after the release the Service is not as it was pushed: %+v, %+v", got.Spec, got.Annotations)
@@ -273,16 +272,16 @@ spec:
 // at once, and so is one that no route knows.
 func TestServiceMadeAnew(t *testing.T) {
 	t.Parallel()
-	s := openToCallers(t, "anew", v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{stage.Hold(1, "1h")}}, nil)
+	s := openToCallers(t, "anew", v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(1, "1h")}}, nil)
 	must(t, s.Release(t.Context(), "v2", nil))
-	verified := s.reach("the first step", stage.AtStep(0)).Status.Release.VerifiedAt
+	verified := s.reach("the first step", framework.AtStep(0)).Status.Release.VerifiedAt
 	made := time.Now()
-	for _, name := range []string{stage.Name, internal} {
+	for _, name := range []string{framework.Name, internal} {
 		old := s.service(name)
 		must(t, s.Admin.Delete(t.Context(), old))
 		must(t, s.Admin.Create(t.Context(), &corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name},
-			Spec:       corev1.ServiceSpec{Selector: stage.Labels(), Ports: old.Spec.Ports, ClusterIP: old.Spec.ClusterIP},
+			Spec:       corev1.ServiceSpec{Selector: framework.Labels(), Ports: old.Spec.Ports, ClusterIP: old.Spec.ClusterIP},
 		}))
 	}
 	since := s.held(made, false)
@@ -294,7 +293,7 @@ func TestServiceMadeAnew(t *testing.T) {
 			t.Errorf("%d callers by %s met the canary after that was made anew", n, by)
 		}
 	}
-	if now := s.reach("the step to go on", stage.AtStep(0)).Status.Release.VerifiedAt; !verified.Equal(now) {
+	if now := s.reach("the step to go on", framework.AtStep(0)).Status.Release.VerifiedAt; !verified.Equal(now) {
 		t.Errorf("the step began at %s, and anew at %s", verified, now)
 	}
 }
@@ -303,11 +302,11 @@ func TestServiceMadeAnew(t *testing.T) {
 // nothing is left of what Weir has made for that Service.
 func TestServicePruned(t *testing.T) {
 	t.Parallel()
-	s := openToCallers(t, "pruned", v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{stage.Hold(34, "5s"), stage.Hold(100, "1s")}}, nil)
+	s := openToCallers(t, "pruned", v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(34, "5s"), framework.Hold(100, "1s")}}, nil)
 	must(t, s.Release(t.Context(), "v2", nil))
 	s.held(time.Now(), false)
 	must(t, s.Admin.Delete(t.Context(), s.service(internal)))
-	s.reach("the promotion", stage.Promoted(1))
+	s.reach("the promotion", framework.Promoted(1))
 	err := s.Admin.Get(t.Context(), client.ObjectKey{Namespace: s.Namespace, Name: internal + "-canary"}, &corev1.Service{})
 	if !apierrors.IsNotFound(err) {
 		t.Errorf("the Service that Weir has made is left: %v", err)
@@ -327,7 +326,7 @@ func reading(template *corev1.PodTemplateSpec, version string) {
 // When it is there again, so are the pods.
 func TestConfigOfStable(t *testing.T) {
 	t.Parallel()
-	shop, err := world.NewNamespace(t.Context(), "config")
+	shop, err := environment.NewNamespace(t.Context(), "config")
 	must(t, err)
 	s := &callers{Shop: shop, t: t}
 	s.EndWith(t)
@@ -336,18 +335,18 @@ func TestConfigOfStable(t *testing.T) {
 		must(t, s.Admin.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: object("config-" + version), Data: map[string]string{"LATENCY": "1ms"}}))
 		must(t, s.Admin.Create(t.Context(), &corev1.Secret{ObjectMeta: object("secret-" + version), StringData: map[string]string{"KEY": "x"}}))
 	}
-	must(t, s.CreateShop(t.Context(), stage.ShopOptions{Replicas: 3, Template: func(t *corev1.PodTemplateSpec) { reading(t, "v1") }}))
+	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Replicas: 3, Template: func(t *corev1.PodTemplateSpec) { reading(t, "v1") }}))
 	// Without pods of the stable version, a release would hurry.
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{stage.Hold(34, "1h")}, OnStableDown: v1alpha1.StableDownHold,
+		Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(34, "1h")}, OnStableDown: v1alpha1.StableDownHold,
 	}))
 	must(t, s.EditDeployment(t.Context(), func(d *appsv1.Deployment) {
 		d.Spec.Template.Spec.Containers[0].Env[0].Value = "v2"
 		reading(&d.Spec.Template, "v2")
 	}))
-	r := s.reach("the first step", stage.AtStep(0))
+	r := s.reach("the first step", framework.AtStep(0))
 
-	harness.Eventually(t, 30*time.Second, "an event that names them", func(ctx context.Context) error {
+	framework.Eventually(t, 30*time.Second, "an event that names them", func(ctx context.Context) error {
 		var events eventsv1.EventList
 		if err := s.Admin.List(ctx, &events, client.InNamespace(s.Namespace)); err != nil {
 			return err
@@ -373,7 +372,7 @@ func TestConfigOfStable(t *testing.T) {
 		must(t, err)
 		must(t, s.Admin.Delete(t.Context(), &pods[0]))
 		s.reach("the "+gone.kind+" to be named", func(r *v1alpha1.Rollout) bool {
-			return strings.Contains(stage.Message(r), fmt.Sprintf("%q not found", gone.object.GetName()))
+			return strings.Contains(framework.Message(r), fmt.Sprintf("%q not found", gone.object.GetName()))
 		})
 		must(t, s.Admin.Create(t.Context(), gone.again))
 		must(t, s.AwaitDeployment(t.Context(), "stable to have its pods again", func(d *appsv1.Deployment) bool { return d.Status.AvailableReplicas == 3 }))
@@ -385,14 +384,14 @@ func TestConfigOfStable(t *testing.T) {
 // that is released. Each keeps its own.
 func TestOverlappingSelectors(t *testing.T) {
 	t.Parallel()
-	shop, err := world.NewNamespace(t.Context(), "overlapping")
+	shop, err := environment.NewNamespace(t.Context(), "overlapping")
 	must(t, err)
 	s := &callers{Shop: shop, t: t}
 	s.EndWith(t)
 	tier := func(d *appsv1.Deployment) {
 		d.Spec.Selector.MatchLabels["tier"], d.Spec.Template.Labels["tier"] = "worker", "worker"
 	}
-	must(t, s.CreateShop(t.Context(), stage.ShopOptions{Replicas: 3, Native: true, Deployment: tier}))
+	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Replicas: 3, Native: true, Deployment: tier}))
 	worker, err := s.Deployment(t.Context())
 	must(t, err)
 	front := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "front"}, Spec: *worker.Spec.DeepCopy()}
@@ -403,7 +402,7 @@ func TestOverlappingSelectors(t *testing.T) {
 		{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Hold: "2s"}},
 	}}))
 	must(t, s.Release(t.Context(), "v2", nil))
-	canary := s.reach("the promotion", stage.Promoted(1)).Status.History[0].Revision
+	canary := s.reach("the promotion", framework.Promoted(1)).Status.History[0].Revision
 	must(t, s.Admin.Get(t.Context(), client.ObjectKeyFromObject(front), front))
 	pods, err := s.Pods(t.Context(), canary)
 	must(t, err)

@@ -12,8 +12,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 // Each trouble is played twice at the same time: on a shop that Weir releases, and on
@@ -51,9 +51,9 @@ type trouble struct {
 
 // side is one of the two shops.
 type side struct {
-	*stage.Shop
+	*framework.Shop
 	weir  bool
-	loads map[string]*stage.Load
+	loads map[string]*framework.Load
 	// gone is a version that nobody may meet from since on; its answers count as failures.
 	gone  string
 	since time.Time
@@ -80,12 +80,12 @@ func (p *pair) both(ctx context.Context, what func(context.Context, *side) error
 
 // reach waits until Weir's release is where the next thing happens, and the plain
 // Deployment has rolled out what it was given.
-func (p *pair) reach(ctx context.Context, what string, ok stage.Condition) error {
+func (p *pair) reach(ctx context.Context, what string, ok framework.Condition) error {
 	return p.both(ctx, func(ctx context.Context, s *side) error { return s.reach(ctx, what, ok) })
 }
 
 // reach is that wait for one of the shops.
-func (s *side) reach(ctx context.Context, what string, ok stage.Condition) error {
+func (s *side) reach(ctx context.Context, what string, ok framework.Condition) error {
 	if s.weir {
 		_, err := s.Await(ctx, what, reached, ok)
 		return err
@@ -118,17 +118,17 @@ func version(c *corev1.Container, name string, env ...corev1.EnvVar) {
 
 // open opens one of the two shops, under load.
 func (tr *trouble) open(ctx context.Context, namespace string, weir bool) (*side, error) {
-	shop, err := world.NewNamespace(ctx, namespace)
+	shop, err := environment.NewNamespace(ctx, namespace)
 	if err != nil {
 		return nil, err
 	}
-	s := &side{Shop: shop, weir: weir, loads: map[string]*stage.Load{}}
+	s := &side{Shop: shop, weir: weir, loads: map[string]*framework.Load{}}
 	if tr.before != nil {
 		if err := tr.before(ctx, s); err != nil {
 			return nil, err
 		}
 	}
-	options := stage.ShopOptions{Replicas: besideReplicas, Template: func(t *corev1.PodTemplateSpec) {
+	options := framework.ShopOptions{Replicas: besideReplicas, Template: func(t *corev1.PodTemplateSpec) {
 		if tr.template != nil {
 			tr.template(s, t)
 		}
@@ -146,7 +146,7 @@ func (tr *trouble) open(ctx context.Context, namespace string, weir bool) (*side
 
 // manage gives a shop its Rollout, and waits until that is at rest.
 func (tr *trouble) manage(ctx context.Context, s *side) (err error) {
-	spec := v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: tr.steps}
+	spec := v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: tr.steps}
 	if tr.analysis {
 		if spec.Analysis, err = s.ErrorsTemplate(ctx); err != nil {
 			return err

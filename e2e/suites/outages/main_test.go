@@ -9,12 +9,11 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// world is shared by all tests; each has a namespace of its own.
-var world *stage.World
+// environment is shared by all tests; each has a namespace of its own.
+var environment *framework.Environment
 
 // withoutMutatingPolicies runs the suite on a cluster that does not know
 // MutatingAdmissionPolicy, where Deployments stay paused between releases.
@@ -25,8 +24,8 @@ func TestMain(m *testing.M) {
 	if withoutMutatingPolicies {
 		flags = append(flags, "--disable-mutating-policies")
 	}
-	os.Exit(harness.Main(m, "outages", flags, func(ctx context.Context, s *harness.Sandbox) (err error) {
-		world, err = stage.NewWorld(ctx, s, stage.Options{WithoutMutatingPolicies: withoutMutatingPolicies})
+	os.Exit(framework.Main(m, "outages", flags, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: withoutMutatingPolicies})
 		return err
 	}))
 }

@@ -8,8 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // TestRemovedWithAPush deletes the Rollout at different moments around the push of a version, as
@@ -18,9 +17,9 @@ func TestRemovedWithAPush(t *testing.T) {
 	for name, gap := range map[string]time.Duration{"at-once": 0, "a-moment-later": 30 * time.Millisecond, "later": 300 * time.Millisecond} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := openShop(t, "removed-"+name, stage.ShopOptions{})
+			s := openShop(t, "removed-"+name, framework.ShopOptions{})
 			s.manage(v1alpha1.RolloutSpec{})
-			s.await("stable at rest", stage.InState(v1alpha1.ReasonStable))
+			s.await("stable at rest", framework.InState(v1alpha1.ReasonStable))
 			s.release("v2", nil)
 			time.Sleep(gap)
 			r, err := s.Rollout(t.Context())
@@ -46,29 +45,29 @@ func (s *scene) rolled(version string) {
 // TestUsersPause pauses a Deployment for reasons of its user's own: nothing ends that but the user.
 func TestUsersPause(t *testing.T) {
 	t.Parallel()
-	s := openShop(t, "users-pause", stage.ShopOptions{})
+	s := openShop(t, "users-pause", framework.ShopOptions{})
 	pause := func() { must(t, s.EditDeployment(t.Context(), func(d *appsv1.Deployment) { d.Spec.Paused = true })) }
 	if withoutMutatingPolicies {
 		pause() // With a Rollout it would always be paused.
 	}
-	s.manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{stage.Hold(50, "1h")}})
-	s.await("stable at rest", stage.InState(v1alpha1.ReasonStable))
+	s.manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1h")}})
+	s.await("stable at rest", framework.InState(v1alpha1.ReasonStable))
 	if !withoutMutatingPolicies {
 		pause()
 	}
 	s.release("v2", nil)
-	r := s.await("the pause to be respected", stage.InState(v1alpha1.ReasonPaused))
+	r := s.await("the pause to be respected", framework.InState(v1alpha1.ReasonPaused))
 	if d, err := s.Deployment(t.Context()); err != nil || !d.Spec.Paused || r.Status.Release.Number != 0 {
-		t.Errorf("the pause is ended, or v2 is released: %v, %s", err, stage.Describe(r))
+		t.Errorf("the pause is ended, or v2 is released: %v, %s", err, framework.Describe(r))
 	}
 	args := []string{"rollout", "resume", "deployment/shop", "-n", s.Namespace}
 	if withoutMutatingPolicies {
 		args = []string{"annotate", "deployment/shop", v1alpha1.PausedByAnnotation + "=" + v1alpha1.PausedByWeir, "--overwrite", "-n", s.Namespace}
 	}
-	if !strings.Contains(stage.Message(r), strings.Join(args[:2], " ")) {
-		t.Errorf("the state does not say how to go on: %s", stage.Message(r))
+	if !strings.Contains(framework.Message(r), strings.Join(args[:2], " ")) {
+		t.Errorf("the state does not say how to go on: %s", framework.Message(r))
 	}
-	_, _, err := s.Kubectl(t.Context(), harness.Admin, "", args...)
+	_, _, err := s.Kubectl(t.Context(), framework.Admin, "", args...)
 	must(t, err)
-	s.await("v2 at its step", stage.AtStep(0))
+	s.await("v2 at its step", framework.AtStep(0))
 }

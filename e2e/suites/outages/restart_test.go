@@ -7,24 +7,23 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // TestRestartAfterRollback restarts the workload while the version that was rolled back is still its
 // template: the pods that serve are restarted, and the bad version is not released again.
 func TestRestartAfterRollback(t *testing.T) {
 	t.Parallel()
-	s := openShop(t, "restart-after-rollback", stage.ShopOptions{})
-	s.manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{stage.Hold(25, "1h")}})
+	s := openShop(t, "restart-after-rollback", framework.ShopOptions{})
+	s.manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(25, "1h")}})
 	s.release("v2", nil)
-	s.await("v2 at its step", stage.AtStep(0))
-	for _, args := range [][]string{{"abort", stage.Name}, {"restart", stage.Name}} {
+	s.await("v2 at its step", framework.AtStep(0))
+	for _, args := range [][]string{{"abort", framework.Name}, {"restart", framework.Name}} {
 		if args[0] == "restart" {
 			s.await("the rollback", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Stage == v1alpha1.StageAborted })
 		}
 		before := s.podsOfStable()
-		out, code, err := s.CLI(t.Context(), harness.Admin, args...)
+		out, code, err := s.CLI(t.Context(), framework.Admin, args...)
 		must(t, err)
 		if code != 0 {
 			t.Fatalf("weir %v left with %d: %s", args, code, out)
@@ -44,7 +43,7 @@ func TestRestartAfterRollback(t *testing.T) {
 			return true
 		})
 		if r.Status.Release.Stage != v1alpha1.StageAborted {
-			t.Errorf("the bad version is released again: %s", stage.Describe(r))
+			t.Errorf("the bad version is released again: %s", framework.Describe(r))
 		}
 	}
 	if bad := s.answers(timeout).Bad(); bad.Total() > 0 {

@@ -9,8 +9,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 const (
@@ -22,18 +22,18 @@ const (
 
 // scene is one shop with users.
 type scene struct {
-	*stage.Shop
+	*framework.Shop
 	t     *testing.T
-	users *stage.Load
+	users *framework.Load
 }
 
 // openShop opens a shop of three pods under load.
-func openShop(t *testing.T, namespace string, options stage.ShopOptions) *scene {
+func openShop(t *testing.T, namespace string, options framework.ShopOptions) *scene {
 	t.Helper()
 	if options.Replicas == 0 {
 		options.Replicas = 3
 	}
-	shop, err := world.NewShop(t.Context(), namespace, options)
+	shop, err := environment.NewShop(t.Context(), namespace, options)
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
 	s.EndWith(t)
@@ -57,13 +57,13 @@ func openShop(t *testing.T, namespace string, options stage.ShopOptions) *scene 
 func (s *scene) manage(spec v1alpha1.RolloutSpec) {
 	s.t.Helper()
 	if spec.Traffic == nil {
-		spec.Traffic = stage.RouteRefs()
+		spec.Traffic = framework.RouteRefs()
 	}
 	must(s.t, s.CreateRollout(s.t.Context(), spec))
 }
 
 // await waits for a state of the Rollout.
-func (s *scene) await(what string, ok stage.Condition) *v1alpha1.Rollout {
+func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
 	r, err := s.Await(s.t.Context(), what, timeout, ok)
 	must(s.t, err)

@@ -16,8 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // TestBesidePlainDeployment plays each trouble with Weir and without, at the same time, and
@@ -98,14 +97,14 @@ func (s *side) podsOf(ctx context.Context, version string) ([]corev1.Pod, error)
 // go, which cannot start again.
 func rollbackToNothing() *trouble {
 	return withConfig(&trouble{
-		steps: []v1alpha1.Step{stage.Hold(100, "1h")}, analysis: true,
+		steps: []v1alpha1.Step{framework.Hold(100, "1h")}, analysis: true,
 		play: func(ctx context.Context, p *pair) error {
 			if err := p.pushWithConfig(ctx, even, corev1.EnvVar{Name: "ERROR_RATE", Value: "0.06"}); err != nil {
 				return err
 			}
 			// Neither shop waits for the other: Weir would roll back during a slow plain roll.
 			return p.both(ctx, func(ctx context.Context, s *side) error {
-				if err := s.reach(ctx, "v2 to have all of the traffic", stage.AtStep(0)); err != nil {
+				if err := s.reach(ctx, "v2 to have all of the traffic", framework.AtStep(0)); err != nil {
 					return err
 				}
 				pods, err := s.podsOf(ctx, "v1")
@@ -128,12 +127,12 @@ func nodesUpgraded() *trouble {
 	return &trouble{
 		// Both versions have two pods then: the drain of a canary's only one costs its share of the
 		// requests until the route follows.
-		steps: []v1alpha1.Step{stage.Hold(60, "1h")},
+		steps: []v1alpha1.Step{framework.Hold(60, "1h")},
 		play: func(ctx context.Context, p *pair) error {
 			if err := p.push(ctx, func(_ *side, c *corev1.Container) { version(c, "v2") }); err != nil {
 				return err
 			}
-			if err := p.reach(ctx, "the first step", stage.AtStep(0)); err != nil {
+			if err := p.reach(ctx, "the first step", framework.AtStep(0)); err != nil {
 				return err
 			}
 			return p.both(ctx, movePods)
@@ -221,7 +220,7 @@ func (p *pair) rotate(ctx context.Context, dir string) error {
 			return fmt.Errorf("cannot write the password: %w", err)
 		}
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "db"}}
-		if err := harness.Edit(ctx, s.Admin, secret, func(o *corev1.Secret) { o.Data["password"] = []byte("two") }); err != nil {
+		if err := framework.Edit(ctx, s.Admin, secret, func(o *corev1.Secret) { o.Data["password"] = []byte("two") }); err != nil {
 			return err
 		}
 		// Weir goes by the status of the ReplicaSet, which follows that of the pods.
@@ -229,7 +228,7 @@ func (p *pair) rotate(ctx context.Context, dir string) error {
 		if err := s.AwaitDeployment(ctx, "pods with the old password to serve no more", down); err != nil {
 			return err
 		}
-		_, _, err := s.Kubectl(ctx, harness.GitOps, "", "set", "env", "-n", s.Namespace, "deployment/"+stage.Name, "STAKATER_DB_SECRET=5d41402a")
+		_, _, err := s.Kubectl(ctx, framework.GitOps, "", "set", "env", "-n", s.Namespace, "deployment/"+framework.Name, "STAKATER_DB_SECRET=5d41402a")
 		return err
 	})
 }
@@ -243,7 +242,7 @@ func fixForWhatIsDown(dir string) *trouble {
 // still in Git.
 func restartAfterRollback(dir string) *trouble {
 	return database(dir, &trouble{
-		steps: []v1alpha1.Step{stage.Weight(25), stage.Hold(100, "1m")}, analysis: true,
+		steps: []v1alpha1.Step{framework.Weight(25), framework.Hold(100, "1m")}, analysis: true,
 		play: func(ctx context.Context, p *pair) error {
 			bad := func(_ *side, c *corev1.Container) {
 				version(c, "v2", password(), even, corev1.EnvVar{Name: "ERROR_RATE", Value: "0.5"})
@@ -251,7 +250,7 @@ func restartAfterRollback(dir string) *trouble {
 			if err := p.push(ctx, bad); err != nil {
 				return err
 			}
-			if err := p.reach(ctx, "v2 to be rolled back", stage.RolledBack(1)); err != nil {
+			if err := p.reach(ctx, "v2 to be rolled back", framework.RolledBack(1)); err != nil {
 				return err
 			}
 			return p.rotate(ctx, dir)
@@ -263,7 +262,7 @@ func restartAfterRollback(dir string) *trouble {
 func slowShutdown() *trouble {
 	drain := corev1.EnvVar{Name: "DRAIN", Value: "5m"}
 	return &trouble{
-		steps: []v1alpha1.Step{stage.Hold(34, "1h")},
+		steps: []v1alpha1.Step{framework.Hold(34, "1h")},
 		template: func(_ *side, t *corev1.PodTemplateSpec) {
 			t.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 			t.Spec.Containers[0].Env = append(t.Spec.Containers[0].Env, drain)
@@ -287,26 +286,26 @@ func slowShutdown() *trouble {
 }
 
 // releaseAt is met when a release holds its first step.
-func releaseAt(number int64) stage.Condition {
-	return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == number && stage.AtStep(0)(r) }
+func releaseAt(number int64) framework.Condition {
+	return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == number && framework.AtStep(0)(r) }
 }
 
 // oldAtTheEnd: once v2 has all of the traffic nobody meets v1 again.
 func oldAtTheEnd() *trouble {
 	return &trouble{
-		steps: []v1alpha1.Step{stage.Hold(50, "2s"), stage.Hold(100, "5s")},
+		steps: []v1alpha1.Step{framework.Hold(50, "2s"), framework.Hold(100, "5s")},
 		play: func(ctx context.Context, p *pair) error {
 			if err := p.push(ctx, func(_ *side, c *corev1.Container) { version(c, "v2") }); err != nil {
 				return err
 			}
 			full := func(r *v1alpha1.Rollout) bool { // The last step is short enough to be missed.
-				return stage.AtStep(1)(r) || stage.InStage(v1alpha1.StageAdopting)(r) || stage.Promoted(1)(r)
+				return framework.AtStep(1)(r) || framework.InStage(v1alpha1.StageAdopting)(r) || framework.Promoted(1)(r)
 			}
 			if err := p.reach(ctx, "v2 to have all of the traffic", full); err != nil {
 				return err
 			}
 			p.leave("v1")
-			return p.reach(ctx, "v2 to be stable", stage.Promoted(1))
+			return p.reach(ctx, "v2 to be stable", framework.Promoted(1))
 		},
 	}
 }
@@ -315,12 +314,12 @@ func oldAtTheEnd() *trouble {
 // to that port.
 func serviceFollows() *trouble {
 	return &trouble{
-		steps: []v1alpha1.Step{stage.Hold(34, "5s"), stage.Hold(100, "2s")}, beside: true,
+		steps: []v1alpha1.Step{framework.Hold(34, "5s"), framework.Hold(100, "2s")}, beside: true,
 		play: func(ctx context.Context, p *pair) error {
 			port := intstr.FromInt32(9090)
 			err := p.both(ctx, func(ctx context.Context, s *side) error {
-				service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}
-				return harness.Edit(ctx, s.GitOps, service, func(o *corev1.Service) { o.Spec.Ports[0].TargetPort = port })
+				service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}
+				return framework.Edit(ctx, s.GitOps, service, func(o *corev1.Service) { o.Spec.Ports[0].TargetPort = port })
 			})
 			if err != nil {
 				return err
@@ -332,7 +331,7 @@ func serviceFollows() *trouble {
 			if err != nil {
 				return err
 			}
-			return p.reach(ctx, "v2 to be stable", stage.Promoted(1))
+			return p.reach(ctx, "v2 to be stable", framework.Promoted(1))
 		},
 	}
 }
@@ -341,23 +340,23 @@ func serviceFollows() *trouble {
 // field that cannot change.
 func serviceMadeAnew() *trouble {
 	return &trouble{
-		steps: []v1alpha1.Step{stage.Hold(1, "1h")}, beside: true, gap: true,
+		steps: []v1alpha1.Step{framework.Hold(1, "1h")}, beside: true, gap: true,
 		play: func(ctx context.Context, p *pair) error {
 			if err := p.push(ctx, func(_ *side, c *corev1.Container) { version(c, "v2") }); err != nil {
 				return err
 			}
-			if err := p.reach(ctx, "the first step", stage.AtStep(0)); err != nil {
+			if err := p.reach(ctx, "the first step", framework.AtStep(0)); err != nil {
 				return err
 			}
 			return p.both(ctx, func(ctx context.Context, s *side) error {
 				var was corev1.Service
-				if err := s.Admin.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: stage.Name}, &was); err != nil {
+				if err := s.Admin.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: framework.Name}, &was); err != nil {
 					return fmt.Errorf("cannot read the Service: %w", err)
 				}
 				// With the address of before, since the load does not ask the DNS again.
 				manifest := fmt.Sprintf(`{"apiVersion": "v1", "kind": "Service", "metadata": {"name": %q, "namespace": %q}, "spec": {"clusterIP": %q,
-					"selector": {"app": %q}, "ports": [{"name": "http", "port": 80, "targetPort": 8080}]}}`, stage.Name, s.Namespace, was.Spec.ClusterIP, stage.Name)
-				_, _, err := s.Kubectl(ctx, harness.Admin, manifest, "replace", "--force", "-f", "-")
+					"selector": {"app": %q}, "ports": [{"name": "http", "port": 80, "targetPort": 8080}]}}`, framework.Name, s.Namespace, was.Spec.ClusterIP, framework.Name)
+				_, _, err := s.Kubectl(ctx, framework.Admin, manifest, "replace", "--force", "-f", "-")
 				return err
 			})
 		},

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 // TestPushedAtZero pushes a version that fails every request while nobody can meet it.
 func TestPushedAtZero(t *testing.T) {
 	t.Parallel()
-	s := openShop(t, "pushed-at-zero", stage.ShopOptions{})
-	step := stage.Weight(5)
+	s := openShop(t, "pushed-at-zero", framework.ShopOptions{})
+	step := framework.Weight(5)
 	step.Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "leads"}}}
 	s.manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{step}})
 	s.scale(0)
@@ -23,7 +23,7 @@ func TestPushedAtZero(t *testing.T) {
 		return r.Status.Release.Stage == v1alpha1.StageProgressing && strings.Contains(r.Status.WaitingFor, "scaled up from zero")
 	})
 	s.scale(3)
-	s.await("the approval to be asked for", stage.InState(v1alpha1.ReasonWaitingForApproval))
+	s.await("the approval to be asked for", framework.InState(v1alpha1.ReasonWaitingForApproval))
 	// The gateway draws a version for each request, so it takes many to tell 5% from 9%.
 	more, err := s.LoadOfHost(t.Context(), "more", s.Host(), load.HTTP, 2*rate)
 	must(t, err)

@@ -14,12 +14,11 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/yaml"
 
-	"github.com/weir-dev/weir/e2e/audit"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/audit"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+	"github.com/weir-dev/weir/e2e/framework/slack"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
-	"github.com/weir-dev/weir/e2e/slack"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 const (
@@ -40,20 +39,20 @@ const (
 )
 
 var (
-	world *stage.World
-	chat  = &slack.Slack{}
+	environment *framework.Environment
+	chat        = &slack.Slack{}
 	// manual is the page by which everything here is set up, webhooks that for other systems, and
 	// dashboard that for a screen on the wall.
 	manual, webhooks, dashboard string
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(harness.Main(m, "people", []string{"--no-prometheus"}, prepare))
+	os.Exit(framework.Main(m, "people", []string{"--no-prometheus"}, prepare))
 }
 
 // prepare installs Weir by the values in the documentation, and starts its server where
 // Slack's names lead to the stand-in.
-func prepare(ctx context.Context, s *harness.Sandbox) error {
+func prepare(ctx context.Context, s *framework.Sandbox) error {
 	for file, text := range map[string]*string{"notifications.md": &manual, "webhooks.md": &webhooks, "dashboard.md": &dashboard} {
 		page, err := os.ReadFile("../../../docs/" + file)
 		if err != nil {
@@ -65,7 +64,7 @@ func prepare(ctx context.Context, s *harness.Sandbox) error {
 		return err
 	}
 	var err error
-	if world, err = stage.NewWorld(ctx, s, stage.Options{WithoutController: true}); err != nil {
+	if environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutController: true}); err != nil {
 		return err
 	}
 	var values map[string]any
@@ -76,10 +75,10 @@ func prepare(ctx context.Context, s *harness.Sandbox) error {
 	}
 	// This keeps the controller away from CassandraRollouts: see reconcileRing.
 	values["cassandra"] = map[string]any{"enabled": false}
-	if err := chart.Install(ctx, world.Admin, chart.InstallOptions{WithoutController: true, Values: values}); err != nil {
+	if err := chart.Install(ctx, environment.Admin, chart.InstallOptions{WithoutController: true, Values: values}); err != nil {
 		return err
 	}
-	if err := world.StartController(ctx, stage.ControllerName); err != nil {
+	if err := environment.StartController(ctx, framework.ControllerName); err != nil {
 		return err
 	}
 	if _, err := s.Run(ctx, "exec", "--", "ip", "route", "add", "local", appNetwork, "dev", "lo"); err != nil {
@@ -117,26 +116,26 @@ func printed(page, begin string) string {
 // startServer starts the server as its ServiceAccount, with a resolver and certificates of
 // its own. Nothing else about it differs from what users run.
 func startServer(ctx context.Context, network *slack.Network) error {
-	binary, err := harness.Binary("weir")
+	binary, err := framework.Binary("weir")
 	if err != nil {
 		return err
 	}
-	token, _, err := world.Kubectl(ctx, harness.Admin, "", "create", "token", "weir-server", "-n", chart.Namespace, "--duration=10h")
+	token, _, err := environment.Kubectl(ctx, framework.Admin, "", "create", "token", "weir-server", "-n", chart.Namespace, "--duration=10h")
 	if err != nil {
 		return err
 	}
-	config, err := clientcmd.LoadFromFile(filepath.Join(world.Dir, "kubeconfigs", "weir.yaml"))
+	config, err := clientcmd.LoadFromFile(filepath.Join(environment.Dir, "kubeconfigs", "weir.yaml"))
 	if err != nil {
 		return fmt.Errorf("cannot read a kubeconfig: %w", err)
 	}
 	for _, user := range config.AuthInfos {
 		user.Token = strings.TrimSpace(token)
 	}
-	kubeconfig := filepath.Join(world.Dir, "kubeconfigs", serverName+".yaml")
+	kubeconfig := filepath.Join(environment.Dir, "kubeconfigs", serverName+".yaml")
 	if err := clientcmd.WriteToFile(*config, kubeconfig); err != nil {
 		return fmt.Errorf("cannot write the server's kubeconfig: %w", err)
 	}
-	_, err = world.Run(ctx, "start", serverName, "--env", "SSL_CERT_FILE="+network.CA, "--",
+	_, err = environment.Run(ctx, "start", serverName, "--env", "SSL_CERT_FILE="+network.CA, "--",
 		"unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/resolv.conf && exec "$@"`, network.ResolvConf,
 		binary, "server", "--kubeconfig", kubeconfig, "--cluster-name=prod-eu", "--own-namespace", chart.Namespace,
 		"--metrics-bind-address", serverIP+":8080", "--health-probe-bind-address", serverIP+":8081",
@@ -157,11 +156,11 @@ func reads(t *testing.T, text string) string {
 	var found string
 	t.Cleanup(func() {
 		if t.Failed() {
-			log, err := world.Run(context.Background(), "logs", serverName)
+			log, err := environment.Run(context.Background(), "logs", serverName)
 			t.Logf("the server's log (%v):\n%s", err, log[max(0, len(log)-8000):])
 		}
 	})
-	harness.Eventually(t, patience, fmt.Sprintf("the chat to show %q", text), func(context.Context) error {
+	framework.Eventually(t, patience, fmt.Sprintf("the chat to show %q", text), func(context.Context) error {
 		for _, m := range chat.Messages() {
 			if strings.Contains(m.Text, text) {
 				found = m.Text

@@ -17,9 +17,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/metrics/telemetry"
 	"github.com/weir-dev/weir/rollout/cassandra"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
@@ -55,7 +54,7 @@ type healthyNodes struct {
 
 func (h *healthyNodes) Ask(ctx context.Context, _ []nodes.Target) map[types.UID]nodes.Answer {
 	var list corev1.PodList
-	if err := world.Admin.List(ctx, &list, client.InNamespace(h.namespace), client.HasLabels{"dc"}); err != nil {
+	if err := environment.Admin.List(ctx, &list, client.InNamespace(h.namespace), client.HasLabels{"dc"}); err != nil {
 		return nil
 	}
 	pods := slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !sets.IsReady(&p) || p.DeletionTimestamp != nil })
@@ -86,15 +85,15 @@ func (h *healthyNodes) Ask(ctx context.Context, _ []nodes.Target) map[types.UID]
 func reconcileRing(t *testing.T, key client.ObjectKey) {
 	t.Helper()
 	// Admission lets only the controller's user lower a partition.
-	kubectl(t, harness.Admin, "-n", key.Namespace, "create", "rolebinding", "rings", "--clusterrole=cluster-admin", "--user="+chart.ControllerUsername)
-	weir, err := world.Client(harness.Weir, client.Options{Scheme: stage.Scheme()})
+	kubectl(t, framework.Admin, "-n", key.Namespace, "create", "rolebinding", "rings", "--clusterrole=cluster-admin", "--user="+chart.ControllerUsername)
+	weir, err := environment.Client(framework.Weir, client.Options{Scheme: framework.Scheme()})
 	must(t, err)
 	counts, err := telemetry.New(prometheus.NewRegistry(), time.Now)
 	must(t, err)
 	pace := cassandra.Normal
 	pace.Gap, pace.Return, pace.Waits.Settle = 100*time.Millisecond, time.Second, time.Second
 	r := &cassandra.Reconciler{
-		Decide: decide.Decide, Live: world.Admin, Writer: weir, Sets: sets.New(world.Admin, weir), Nodes: &healthyNodes{namespace: key.Namespace},
+		Decide: decide.Decide, Live: environment.Admin, Writer: weir, Sets: sets.New(environment.Admin, weir), Nodes: &healthyNodes{namespace: key.Namespace},
 		Events: &events.FakeRecorder{}, Telemetry: counts, Now: time.Now, Pace: pace,
 	}
 	var running sync.WaitGroup

@@ -9,15 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 // TestPage: a screen on the wall shows the releases of the cluster, and lets nobody decide.
 func TestPage(t *testing.T) {
-	inside := control.NewClient(world.Dir)
+	inside := control.NewClient(environment.Dir)
 	browser := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return inside.DialContext(ctx, network, pageAddress)
 	}}}
@@ -34,7 +33,7 @@ func TestPage(t *testing.T) {
 		must(t, err)
 		return response.StatusCode, string(text)
 	}
-	harness.Eventually(t, patience, "the page to show the release", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the page to show the release", func(ctx context.Context) error {
 		status, text := read(ctx, "http://weir.example.com/")
 		if status != http.StatusOK || !strings.Contains(text, "hello/hello") || !strings.Contains(text, "prod-eu, all namespaces") {
 			return fmt.Errorf("it answers %d: %s", status, text)
@@ -51,19 +50,19 @@ func TestPage(t *testing.T) {
 
 	warns := func(want bool) {
 		t.Helper()
-		harness.Eventually(t, patience, fmt.Sprintf("a warning about the controller: %t", want), func(ctx context.Context) error {
+		framework.Eventually(t, patience, fmt.Sprintf("a warning about the controller: %t", want), func(ctx context.Context) error {
 			if status, text := read(ctx, "http://weir.example.com/"); status != http.StatusOK || strings.Contains(text, "The controller has been down") != want {
 				return fmt.Errorf("it answers %d: %s", status, text)
 			}
 			return nil
 		})
 	}
-	_, err := world.Run(t.Context(), "stop", stage.ControllerName)
+	_, err := environment.Run(t.Context(), "stop", framework.ControllerName)
 	must(t, err)
 	// This saves the minute that the page allows for a change of leader.
-	kubectl(t, harness.Admin, "-n", chart.Namespace, "patch", "lease/weir", "--type=merge", "-p", `{"spec": {"renewTime": "2020-01-01T00:00:00.000000Z"}}`)
+	kubectl(t, framework.Admin, "-n", chart.Namespace, "patch", "lease/weir", "--type=merge", "-p", `{"spec": {"renewTime": "2020-01-01T00:00:00.000000Z"}}`)
 	warns(true)
-	_, err = world.Run(t.Context(), "start", stage.ControllerName)
+	_, err = environment.Run(t.Context(), "start", framework.ControllerName)
 	must(t, err)
 	warns(false)
 }

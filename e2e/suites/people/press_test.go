@@ -21,10 +21,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/slack"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+	"github.com/weir-dev/weir/e2e/framework/slack"
 )
 
 // room is the channel with the app.
@@ -52,16 +51,16 @@ func useApp(t *testing.T) {
 			},
 		}},
 	}
-	if err := world.Admin.Get(t.Context(), client.ObjectKeyFromObject(channel), channel.DeepCopy()); err == nil {
+	if err := environment.Admin.Get(t.Context(), client.ObjectKeyFromObject(channel), channel.DeepCopy()); err == nil {
 		return
 	}
-	must(t, world.Admin.Create(t.Context(), &corev1.Secret{
+	must(t, environment.Admin.Create(t.Context(), &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: "slack-app"},
 		StringData: map[string]string{"token": slack.BotToken, "appToken": slack.SocketToken},
 	}))
-	must(t, world.Admin.Create(t.Context(), channel))
-	harness.Eventually(t, patience, "the Channel to say that the app is not invited", func(ctx context.Context) error {
-		if err := world.Admin.Get(ctx, client.ObjectKeyFromObject(channel), channel); err != nil {
+	must(t, environment.Admin.Create(t.Context(), channel))
+	framework.Eventually(t, patience, "the Channel to say that the app is not invited", func(ctx context.Context) error {
+		if err := environment.Admin.Get(ctx, client.ObjectKeyFromObject(channel), channel); err != nil {
 			return err
 		}
 		ready := meta.FindStatusCondition(channel.Status.Conditions, v1alpha1.ConditionReady)
@@ -77,7 +76,7 @@ func useApp(t *testing.T) {
 
 func connected(t *testing.T) {
 	t.Helper()
-	harness.Eventually(t, patience, "the server to hear buttons", func(context.Context) error {
+	framework.Eventually(t, patience, "the server to hear buttons", func(context.Context) error {
 		if !chat.Connected() {
 			return errors.New("it has no connection")
 		}
@@ -86,9 +85,9 @@ func connected(t *testing.T) {
 }
 
 // asked makes a Rollout that is reported in the room, and releases a version of it.
-func asked(t *testing.T, namespace string, gates []string, perStep int) *stage.Shop {
+func asked(t *testing.T, namespace string, gates []string, perStep int) *framework.Shop {
 	t.Helper()
-	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{Replicas: 1, Native: true})
+	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Replicas: 1, Native: true})
 	must(t, err)
 	var steps []v1alpha1.Step
 	var resources []string
@@ -101,17 +100,17 @@ func asked(t *testing.T, namespace string, gates []string, perStep int) *stage.S
 		steps = append(steps, step)
 	}
 	meta := metav1.ObjectMeta{Namespace: namespace, Name: "gates"}
-	must(t, world.Admin.Create(t.Context(), &rbacv1.Role{ObjectMeta: meta, Rules: []rbacv1.PolicyRule{
+	must(t, environment.Admin.Create(t.Context(), &rbacv1.Role{ObjectMeta: meta, Rules: []rbacv1.PolicyRule{
 		{APIGroups: []string{"weir.dev"}, Resources: resources, Verbs: []string{"approve"}},
 	}}))
-	must(t, world.Admin.Create(t.Context(), &rbacv1.RoleBinding{
+	must(t, environment.Admin.Create(t.Context(), &rbacv1.RoleBinding{
 		ObjectMeta: meta, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: "gates"},
 		Subjects: []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: "sre-leads"}},
 	}))
 	must(t, shop.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Steps: steps, Notifications: []v1alpha1.Notification{{ChannelRef: v1alpha1.ChannelReference{Name: "buttons"}}},
 	}))
-	kubectl(t, harness.Admin, "-n", namespace, "annotate", "deployment/shop", v1alpha1.ChangeAuthorAnnotation+"=bob")
+	kubectl(t, framework.Admin, "-n", namespace, "annotate", "deployment/shop", v1alpha1.ChangeAuthorAnnotation+"=bob")
 	must(t, shop.Release(t.Context(), "v2", nil))
 	return shop
 }
@@ -154,7 +153,7 @@ func TestButtons(t *testing.T) {
 	must(t, shop.Release(t.Context(), "v3", nil))
 	offers(t, question, "Reject leads")
 	acknowledged(t, func() error { return chat.Forge(alice, value) })
-	if r, err := shop.Await(t.Context(), "the second question", patience, stage.InState(v1alpha1.ReasonWaitingForApproval)); err != nil || r.Status.Release.Number != 2 {
+	if r, err := shop.Await(t.Context(), "the second question", patience, framework.InState(v1alpha1.ReasonWaitingForApproval)); err != nil || r.Status.Release.Number != 2 {
 		t.Errorf("an old button affects a newer release: %v", err)
 	}
 	presses(t, alice, question, "Reject leads...")
@@ -171,14 +170,14 @@ func TestButtons(t *testing.T) {
 func TestBadAppToken(t *testing.T) {
 	const other = "C0000002"
 	chat.Invite(other)
-	kubectl(t, harness.Admin, "-n", chart.Namespace, "create", "secret", "generic", "typo", "--from-literal=token="+slack.BotToken, "--from-literal=appToken=xapp-wrong")
+	kubectl(t, framework.Admin, "-n", chart.Namespace, "create", "secret", "generic", "typo", "--from-literal=token="+slack.BotToken, "--from-literal=appToken=xapp-wrong")
 	channel := &v1alpha1.Channel{ObjectMeta: metav1.ObjectMeta{Name: "typo"}, Spec: v1alpha1.ChannelSpec{
 		Type: v1alpha1.ChannelSlack, Slack: &v1alpha1.SlackChannel{SecretRef: v1alpha1.SecretReference{Name: "typo"}, Channel: other},
 	}}
-	must(t, world.Admin.Create(t.Context(), channel))
-	harness.Eventually(t, patience, "the Channel to name the token", func(ctx context.Context) error {
+	must(t, environment.Admin.Create(t.Context(), channel))
+	framework.Eventually(t, patience, "the Channel to name the token", func(ctx context.Context) error {
 		// A new annotation saves the minute until the server's next look.
-		if err := harness.Edit(ctx, world.Admin, channel, func(c *v1alpha1.Channel) { c.Annotations = map[string]string{"at": time.Now().Format(time.TimeOnly)} }); err != nil {
+		if err := framework.Edit(ctx, environment.Admin, channel, func(c *v1alpha1.Channel) { c.Annotations = map[string]string{"at": time.Now().Format(time.TimeOnly)} }); err != nil {
 			return err
 		}
 		if ready := meta.FindStatusCondition(channel.Status.Conditions, v1alpha1.ConditionReady); ready == nil || !strings.Contains(ready.Message, "key appToken") {
@@ -186,7 +185,7 @@ func TestBadAppToken(t *testing.T) {
 		}
 		return nil
 	})
-	must(t, world.Admin.Delete(t.Context(), channel))
+	must(t, environment.Admin.Delete(t.Context(), channel))
 }
 
 // offers waits until a message has a button, and gives what that sends.
@@ -194,7 +193,7 @@ func offers(t *testing.T, message, label string) string {
 	t.Helper()
 	reads(t, message)
 	var value string
-	harness.Eventually(t, patience, fmt.Sprintf("the message %q to have the button %q", message, label), func(context.Context) error {
+	framework.Eventually(t, patience, fmt.Sprintf("the message %q to have the button %q", message, label), func(context.Context) error {
 		if value = chat.Value(message, label); value == "" {
 			return fmt.Errorf("the chat shows %+v", chat.Messages())
 		}
@@ -219,13 +218,13 @@ func presses(t *testing.T, by slack.Member, message, label string) {
 // up when the API server takes two seconds.
 func acknowledged(t *testing.T, send func() error) {
 	t.Helper()
-	harness.Eventually(t, patience, "the press to be acknowledged", func(context.Context) error { return send() })
+	framework.Eventually(t, patience, "the press to be acknowledged", func(context.Context) error { return send() })
 }
 
 // whispers waits until a member alone reads a text.
 func whispers(t *testing.T, to slack.Member, text string) {
 	t.Helper()
-	harness.Eventually(t, patience, fmt.Sprintf("%s to read %q", to.ID, text), func(context.Context) error {
+	framework.Eventually(t, patience, fmt.Sprintf("%s to read %q", to.ID, text), func(context.Context) error {
 		var all []string
 		for _, m := range chat.Messages() {
 			if m.Only == to.ID {
@@ -243,7 +242,7 @@ func whispers(t *testing.T, to slack.Member, text string) {
 func counts(t *testing.T, namespace string, want map[string]bool) {
 	t.Helper()
 	var list v1alpha1.ApprovalList
-	must(t, world.Admin.List(t.Context(), &list, client.InNamespace(namespace)))
+	must(t, environment.Admin.List(t.Context(), &list, client.InNamespace(namespace)))
 	got := map[string]bool{}
 	for i := range list.Items {
 		a := &list.Items[i]
@@ -278,23 +277,23 @@ func TestServerIsKilled(t *testing.T) {
 		go func() { done <- chat.Forge(alice, press) }()
 		// Where a press is by then differs from kill to kill.
 		time.Sleep(rand.N(40 * time.Millisecond))
-		_, err := world.Run(t.Context(), "kill", serverName)
+		_, err := environment.Run(t.Context(), "kill", serverName)
 		must(t, err)
 		err = <-done
-		_, startErr := world.Run(t.Context(), "start", serverName)
+		_, startErr := environment.Run(t.Context(), "start", serverName)
 		must(t, startErr)
 		connected(t)
 		if err == nil {
 			acknowledgedAtOnce++
 			continue
 		}
-		harness.Eventually(t, patience, fmt.Sprintf("press %d to be acknowledged", i), func(context.Context) error { return chat.Forge(alice, press) })
+		framework.Eventually(t, patience, fmt.Sprintf("press %d to be acknowledged", i), func(context.Context) error { return chat.Forge(alice, press) })
 	}
 	t.Logf("of %d presses %d were acknowledged before the server died", kills, acknowledgedAtOnce)
-	_, err := shop.Await(t.Context(), "the promotion", patience, stage.Promoted(1))
+	_, err := shop.Await(t.Context(), "the promotion", patience, framework.Promoted(1))
 	must(t, err)
 	var list v1alpha1.ApprovalList
-	must(t, world.Admin.List(t.Context(), &list, client.InNamespace("killed")))
+	must(t, environment.Admin.List(t.Context(), &list, client.InNamespace("killed")))
 	counted := map[string]int{}
 	for i := range list.Items {
 		if meta.IsStatusConditionTrue(list.Items[i].Status.Conditions, v1alpha1.ConditionAccepted) {

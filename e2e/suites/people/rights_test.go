@@ -13,13 +13,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // TestWhoMayNameOthers: the server alone decides in the name of others, and of persons only.
 func TestWhoMayNameOthers(t *testing.T) {
-	ns, err := world.NewNamespace(t.Context(), "names")
+	ns, err := environment.NewNamespace(t.Context(), "names")
 	must(t, err)
 	server := serverClient(t)
 	decide := func(action v1alpha1.ApprovalAction, approver string) *v1alpha1.Approval {
@@ -37,16 +36,16 @@ func TestWhoMayNameOthers(t *testing.T) {
 		}
 		return a
 	}
-	user := func(u harness.User) client.Client {
-		c, err := world.Client(u, client.Options{Scheme: stage.Scheme()})
+	user := func(u framework.User) client.Client {
+		c, err := environment.Client(u, client.Options{Scheme: framework.Scheme()})
 		must(t, err)
 		return c
 	}
 	// Whoever may impersonate users could take such a name, and so could a careless login.
-	config, err := world.Config(harness.Admin)
+	config, err := environment.Config(framework.Admin)
 	must(t, err)
 	config.Impersonate = rest.ImpersonationConfig{UserName: "channel:change-board", Groups: []string{"system:masters"}}
-	namesake, err := client.New(config, client.Options{Scheme: stage.Scheme()})
+	namesake, err := client.New(config, client.Options{Scheme: framework.Scheme()})
 	must(t, err)
 	const approve, abort = v1alpha1.ActionApprove, v1alpha1.ActionAbort
 	cases := map[string]struct {
@@ -59,12 +58,12 @@ func TestWhoMayNameOthers(t *testing.T) {
 		"Person":     {"the server names who has pressed a button", server, approve, "alice", ""},
 		"Nobody":     {"it has to name somebody", server, approve, "", "spec.approver.username must be a person or a Channel"},
 		"Machine":    {"and no ServiceAccount, itself neither", server, approve, serverUser, "spec.approver.username must be a person or a Channel"},
-		"Carol":      {"nobody else may name others", user(harness.Carol), approve, "alice", "spec.approver.username must be you: carol"},
-		"Controller": {"the controller decides nothing of this kind", user(harness.Weir), approve, "alice", "cannot create resource"},
+		"Carol":      {"nobody else may name others", user(framework.Carol), approve, "alice", "spec.approver.username must be you: carol"},
+		"Controller": {"the controller decides nothing of this kind", user(framework.Weir), approve, "alice", "cannot create resource"},
 		"System":     {"the server names the Channel whose system has answered", server, approve, "channel:change-board", ""},
 		"Command":    {"a system answers gates, and decides nothing else", server, abort, "channel:change-board", "a Channel can answer gates, and decide nothing else"},
-		"Forged":     {"nobody else speaks for a system", user(harness.Carol), approve, "channel:change-board", "spec.approver.username must be you: carol"},
-		"ByAdmin":    {"whatever their rights", user(harness.Admin), approve, "channel:change-board", "spec.approver.username must be you: admin"},
+		"Forged":     {"nobody else speaks for a system", user(framework.Carol), approve, "channel:change-board", "spec.approver.username must be you: carol"},
+		"ByAdmin":    {"whatever their rights", user(framework.Admin), approve, "channel:change-board", "spec.approver.username must be you: admin"},
 		"Namesake":   {"nor by having its name", namesake, approve, "channel:change-board", "names that begin with channel: are those of other systems"},
 	}
 	for name, tc := range cases {
@@ -93,14 +92,14 @@ func TestWhoMayNameOthers(t *testing.T) {
 // serverClient acts as the server, by its ServiceAccount.
 func serverClient(t *testing.T) client.Client {
 	t.Helper()
-	inside, err := clientcmd.LoadFromFile(filepath.Join(world.Dir, "kubeconfigs", serverName+".yaml"))
+	inside, err := clientcmd.LoadFromFile(filepath.Join(environment.Dir, "kubeconfigs", serverName+".yaml"))
 	must(t, err)
-	config, err := world.Config(harness.Weir)
+	config, err := environment.Config(framework.Weir)
 	must(t, err)
 	for _, user := range inside.AuthInfos {
 		config.BearerToken, config.BearerTokenFile = user.Token, ""
 	}
-	c, err := client.New(config, client.Options{Scheme: stage.Scheme()})
+	c, err := client.New(config, client.Options{Scheme: framework.Scheme()})
 	must(t, err)
 	return c
 }

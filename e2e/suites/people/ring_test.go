@@ -16,8 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // namesake is a Rollout with the name and the gates of the CassandraRollout in the manual.
@@ -52,9 +51,9 @@ func TestRing(t *testing.T) {
 		_, _ = io.WriteString(w, `{"answer": "wait", "retryAfter": "10s", "reason": "no window yet"}`)
 	}))
 	secretFor(t, "calendar", "http://"+badHost+":8081/")
-	s, err := world.NewNamespace(t.Context(), "data")
+	s, err := environment.NewNamespace(t.Context(), "data")
 	must(t, err)
-	here := func(args ...string) string { return kubectl(t, harness.Admin, append(args, "-n", s.Namespace)...) }
+	here := func(args ...string) string { return kubectl(t, framework.Admin, append(args, "-n", s.Namespace)...) }
 	apply(t, s, systemChannel("calendar"))
 	release(t, s, "orders", namesake)
 	apply(t, s, datacenter("eu-1")+datacenter("us-1")+"---\n"+printed(manual, "# A ring"))
@@ -78,7 +77,7 @@ func TestRing(t *testing.T) {
 	whispers(t, carol, "you may not answer gate dba of CassandraRollout orders: it needs verb approve on cassandrarollouts/dba")
 	presses(t, alice, asks, "Approve dba")
 
-	harness.Eventually(t, patience, "an Event on the CassandraRollout", func(context.Context) error {
+	framework.Eventually(t, patience, "an Event on the CassandraRollout", func(context.Context) error {
 		if events := here("events", "--for", "cassandrarollout/orders"); !strings.Contains(events, "no window yet") {
 			return fmt.Errorf("it has %s", events)
 		}
@@ -91,10 +90,10 @@ func TestRing(t *testing.T) {
 	acknowledged(t, func() error { return chat.Forge(bob, first) }) // The button of eu-1 must not count in us-1.
 	presses(t, alice, asks, "Approve irreversible")
 
-	harness.Eventually(t, patience, "the question in the chat without buttons", func(context.Context) error {
+	framework.Eventually(t, patience, "the question in the chat without buttons", func(context.Context) error {
 		for _, m := range chat.Messages() {
 			if m.Channel == "releases" && strings.HasPrefix(m.Text, asks+"dba in us-1") {
-				paste(t, harness.Alice, strings.Split(m.Text, "`")[1])
+				paste(t, framework.Alice, strings.Split(m.Text, "`")[1])
 				return nil
 			}
 		}
@@ -117,11 +116,11 @@ func TestRing(t *testing.T) {
 }
 
 // counted waits until exactly some Approvals count, given by kind, gate and approver.
-func counted(t *testing.T, s *stage.Shop, want ...string) {
+func counted(t *testing.T, s *framework.Shop, want ...string) {
 	t.Helper()
-	harness.Eventually(t, patience, "the Approvals that count", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the Approvals that count", func(ctx context.Context) error {
 		var list v1alpha1.ApprovalList
-		if err := world.Admin.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
+		if err := environment.Admin.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
 			return err
 		}
 		var got []string

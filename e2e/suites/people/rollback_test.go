@@ -17,7 +17,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // TestRollbackDoesNotWaitForTheChat measures the time from an abort to weight 0, by turns
@@ -27,7 +27,7 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 	if n, err := strconv.Atoi(os.Getenv("WEIR_E2E_PAIRS")); err == nil {
 		pairs = n
 	}
-	shop, err := world.NewShop(t.Context(), "pairs", stage.ShopOptions{Replicas: 1})
+	shop, err := environment.NewShop(t.Context(), "pairs", framework.ShopOptions{Replicas: 1})
 	must(t, err)
 	useChat(t)
 	var hang sync.RWMutex
@@ -39,10 +39,10 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 	system := v1alpha1.ChannelReference{Name: "slow"}
 	secretFor(t, system.Name, "http://"+badHost+":8082/")
 	apply(t, shop, systemChannel(system.Name))
-	step := stage.Weight(50)
+	step := framework.Weight(50)
 	step.Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "slow", ChannelRef: &system}}}
 	must(t, shop.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{step},
+		Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{step},
 		Notifications: []v1alpha1.Notification{{ChannelRef: system}, {ChannelRef: v1alpha1.ChannelReference{Name: "releases"}}},
 	}))
 	var answering, hanging []time.Duration
@@ -69,7 +69,7 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 
 // abort releases a version, aborts it at its first step, and gives the time that its
 // traffic took to be gone.
-func abort(t *testing.T, shop *stage.Shop, version string) time.Duration {
+func abort(t *testing.T, shop *framework.Shop, version string) time.Duration {
 	t.Helper()
 	must(t, shop.Release(t.Context(), version, nil))
 	r, err := shop.Await(t.Context(), "the first step of "+version, patience, func(r *v1alpha1.Rollout) bool {
@@ -90,7 +90,7 @@ func abort(t *testing.T, shop *stage.Shop, version string) time.Duration {
 	for event := range routes.ResultChan() {
 		if route, ok := event.Object.(*gatewayv1.HTTPRoute); ok && canaryWeight(route) == 0 {
 			took := time.Since(began)
-			_, err := shop.Await(t.Context(), "the rollback of "+version, patience, stage.InStage(v1alpha1.StageAborted))
+			_, err := shop.Await(t.Context(), "the rollback of "+version, patience, framework.InStage(v1alpha1.StageAborted))
 			must(t, err)
 			return took
 		}
@@ -104,7 +104,7 @@ func canaryWeight(route *gatewayv1.HTTPRoute) int32 {
 	var weight int32
 	for _, rule := range route.Spec.Rules {
 		for _, backend := range rule.BackendRefs {
-			if backend.Name != stage.Name && backend.Weight != nil {
+			if backend.Name != framework.Name && backend.Weight != nil {
 				weight += *backend.Weight
 			}
 		}

@@ -23,10 +23,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 // signingKey is one as the documentation makes it.
@@ -38,7 +37,7 @@ func TestSystems(t *testing.T) {
 	useChat(t)
 	bad := newBadSystem(t)
 	gates := []string{"hang", "redirect", "error", "huge", "assent"}
-	odd, err := world.NewNamespace(t.Context(), "odd")
+	odd, err := environment.NewNamespace(t.Context(), "odd")
 	must(t, err)
 	for _, name := range append(gates, "events") {
 		secretFor(t, name, "http://"+badHost+":8080/"+name)
@@ -51,15 +50,15 @@ func TestSystems(t *testing.T) {
 	example, err := os.ReadFile("../../../docs/examples/15-change-board.yaml")
 	must(t, err)
 	secretFor(t, "change-board", "http://"+boardHost+":8090/")
-	frozen, err := world.NewNamespace(t.Context(), "shop")
+	frozen, err := environment.NewNamespace(t.Context(), "shop")
 	must(t, err)
 	release(t, frozen, "pay", string(example))
 	explained(t, frozen, "Gate change-board has had no clear answer from Channel change-board since 20", "cannot reach "+boardHost)
 	startReceiver(t)
-	free, err := world.NewNamespace(t.Context(), "lab")
+	free, err := environment.NewNamespace(t.Context(), "lab")
 	must(t, err)
 	release(t, free, "pay", string(example))
-	await(t, free, "pay", "the release to go on", stage.AtStep(1))
+	await(t, free, "pay", "the release to go on", framework.AtStep(1))
 	answeredAtOnce(t, free)
 	await(t, frozen, "pay", "the release to be refused", func(r *v1alpha1.Rollout) bool {
 		return strings.Contains(r.Status.Release.Message, "rejected by channel:change-board: stocktaking until Monday")
@@ -72,10 +71,10 @@ func TestSystems(t *testing.T) {
 	explained(t, odd, "Gate huge", "more than 64 KiB")
 	explained(t, odd, "Gate assent", `an unknown "answer"`)
 	for _, name := range []string{"four", "one"} {
-		await(t, odd, name, "the release to wait", stage.InState(v1alpha1.ReasonWaitingForApproval))
+		await(t, odd, name, "the release to wait", framework.InState(v1alpha1.ReasonWaitingForApproval))
 	}
 	var approvals v1alpha1.ApprovalList
-	must(t, world.Admin.List(t.Context(), &approvals, client.InNamespace(odd.Namespace)))
+	must(t, environment.Admin.List(t.Context(), &approvals, client.InNamespace(odd.Namespace)))
 	if len(approvals.Items) > 0 {
 		t.Errorf("no clear answer is an Approval all the same: %+v", approvals.Items)
 	}
@@ -113,19 +112,19 @@ func useChat(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: "slack"},
 		StringData: map[string]string{"url": chat.AddWebhook("releases")},
 	}
-	must(t, client.IgnoreAlreadyExists(world.Admin.Create(t.Context(), secret)))
+	must(t, client.IgnoreAlreadyExists(environment.Admin.Create(t.Context(), secret)))
 }
 
 // answeredAtOnce checks that no other system, of which one hangs for 15 seconds, has kept an
 // answer waiting.
-func answeredAtOnce(t *testing.T, s *stage.Shop) {
+func answeredAtOnce(t *testing.T, s *framework.Shop) {
 	t.Helper()
 	var r v1alpha1.Rollout
-	must(t, world.Admin.Get(t.Context(), client.ObjectKey{Namespace: s.Namespace, Name: "pay"}, &r))
+	must(t, environment.Admin.Get(t.Context(), client.ObjectKey{Namespace: s.Namespace, Name: "pay"}, &r))
 	var approvals v1alpha1.ApprovalList
-	must(t, world.Admin.List(t.Context(), &approvals, client.InNamespace(s.Namespace)))
+	must(t, environment.Admin.List(t.Context(), &approvals, client.InNamespace(s.Namespace)))
 	if len(approvals.Items) != 1 || approvals.Items[0].Spec.Approver.Username != "channel:change-board" {
-		t.Fatalf("want one Approval by the Channel, got %+v; the Rollout is %s", approvals.Items, stage.Describe(&r))
+		t.Fatalf("want one Approval by the Channel, got %+v; the Rollout is %s", approvals.Items, framework.Describe(&r))
 	}
 	if took := approvals.Items[0].CreationTimestamp.Sub(r.Status.Release.StartTime.Time); took > 12*time.Second {
 		t.Errorf("the release was approved %s after its beginning", took)
@@ -136,22 +135,22 @@ func answeredAtOnce(t *testing.T, s *stage.Shop) {
 // Deployment for it, which the sandbox has no image for.
 func startReceiver(t *testing.T) {
 	t.Helper()
-	_, _, err := world.Kubectl(t.Context(), harness.Admin, printed(webhooks, "apiVersion: apps/v1"), "apply", "--dry-run=server", "-f", "-")
+	_, _, err := environment.Kubectl(t.Context(), framework.Admin, printed(webhooks, "apiVersion: apps/v1"), "apply", "--dry-run=server", "-f", "-")
 	must(t, err)
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Fatalf("the receiver of the documentation needs Python 3: %v", err)
 	}
-	file := filepath.Join(world.Dir, "receiver.py")
+	file := filepath.Join(environment.Dir, "receiver.py")
 	must(t, os.WriteFile(file, []byte(printed(webhooks, "import base64")), 0o600))
-	_, err = world.Run(t.Context(), "start", "change-board", "--env", "SECRET="+signingKey, "--env", "PORT=8090", "--", python, file)
+	_, err = environment.Run(t.Context(), "start", "change-board", "--env", "SECRET="+signingKey, "--env", "PORT=8090", "--", python, file)
 	must(t, err)
 }
 
 // secretFor stores where a system is, as the documentation says.
 func secretFor(t *testing.T, name, url string) {
 	t.Helper()
-	kubectl(t, harness.Admin, "-n", chart.Namespace, "create", "secret", "generic", name, "--from-literal=url="+url, "--from-literal=secret="+signingKey)
+	kubectl(t, framework.Admin, "-n", chart.Namespace, "create", "secret", "generic", name, "--from-literal=url="+url, "--from-literal=secret="+signingKey)
 }
 
 func systemChannel(name string) string {
@@ -175,11 +174,11 @@ spec:
 }
 
 // explained waits for an Event that begins with a text and has another.
-func explained(t *testing.T, s *stage.Shop, begin, text string) {
+func explained(t *testing.T, s *framework.Shop, begin, text string) {
 	t.Helper()
-	harness.Eventually(t, patience, fmt.Sprintf("an Event %q with %q", begin, text), func(ctx context.Context) error {
+	framework.Eventually(t, patience, fmt.Sprintf("an Event %q with %q", begin, text), func(ctx context.Context) error {
 		var list eventsv1.EventList
-		if err := world.Admin.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
+		if err := environment.Admin.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
 			return err
 		}
 		var notes []string
@@ -211,7 +210,7 @@ func newBadSystem(t *testing.T) *badSystem {
 // serve answers requests at an address in the sandbox until the test ends.
 func serve(t *testing.T, address string, handler http.Handler) {
 	t.Helper()
-	listener, err := control.NewClient(world.Dir).Listen(t.Context(), "tcp", address)
+	listener, err := control.NewClient(environment.Dir).Listen(t.Context(), "tcp", address)
 	must(t, err)
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
 	go func() { _ = server.Serve(listener) }() // It ends with the test.
@@ -254,7 +253,7 @@ func (b *badSystem) all() []string {
 // await waits for a request.
 func (b *badSystem) await(t *testing.T, request string) {
 	t.Helper()
-	harness.Eventually(t, patience, "the request "+request, func(context.Context) error {
+	framework.Eventually(t, patience, "the request "+request, func(context.Context) error {
 		if all := b.all(); !slices.Contains(all, request) {
 			return fmt.Errorf("there are %q", all)
 		}

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weir-dev/weir/e2e/audit"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/audit"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // TestUsedRights comes last: the other tests together use all rights of the server, and it
@@ -26,9 +26,9 @@ func TestUsedRights(t *testing.T) {
 	must(t, err)
 	end := time.Now()
 	var used, refused map[audit.Right]bool
-	harness.Eventually(t, patience, "the audit log to be written", func(context.Context) error {
+	framework.Eventually(t, patience, "the audit log to be written", func(context.Context) error {
 		var newest time.Time
-		used, refused, newest, err = audit.Used(world.AuditLog, serverUser)
+		used, refused, newest, err = audit.Used(environment.AuditLog, serverUser)
 		if err == nil && !newest.After(end) { // Its lease is renewed all the time.
 			err = fmt.Errorf("it goes to %s, not to %s", newest, end)
 		}

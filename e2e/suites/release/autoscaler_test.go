@@ -16,16 +16,15 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // autoscaler of the shop, from four pods to ten.
 func (s *scene) autoscaler(metric autoscalingv2.MetricSpec) *autoscalingv2.HorizontalPodAutoscaler {
 	return &autoscalingv2.HorizontalPodAutoscaler{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name},
 		Spec: autoscalingv2.HorizontalPodAutoscalerSpec{
-			ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: stage.Name},
+			ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: framework.Name},
 			MinReplicas:    ptr.To[int32](4), MaxReplicas: 10,
 			Metrics: []autoscalingv2.MetricSpec{metric},
 		},
@@ -51,19 +50,19 @@ func ofBacklog(target autoscalingv2.MetricTarget) autoscalingv2.MetricSpec {
 // and the promotion keeps what it asked for.
 func TestAutoscalerMidRelease(t *testing.T) {
 	t.Parallel()
-	s := open(t, "autoscaler", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
+	s := open(t, "autoscaler", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
 	// Nobody serves this metric here, so that the bounds alone decide.
 	hpa := s.autoscaler(utilization(corev1.ResourceCPU))
 	must(t, s.Admin.Create(t.Context(), hpa))
 	s.release("v2", nil)
-	r := s.await("the first step", stage.AtStep(0))
+	r := s.await("the first step", framework.AtStep(0))
 	stable, canary := r.Status.Stable.Revision, r.Status.Canary.Revision
 
-	must(t, harness.Edit(t.Context(), s.Admin, hpa, func(h *autoscalingv2.HorizontalPodAutoscaler) { h.Spec.MinReplicas = ptr.To[int32](8) }))
+	must(t, framework.Edit(t.Context(), s.Admin, hpa, func(h *autoscalingv2.HorizontalPodAutoscaler) { h.Spec.MinReplicas = ptr.To[int32](8) }))
 	must(t, s.AwaitDeployment(t.Context(), "the autoscaler to ask for eight pods", func(d *appsv1.Deployment) bool {
 		return *d.Spec.Replicas == 8 && d.Spec.Paused
 	}))
-	harness.Eventually(t, timeout, "eight stable pods and half as many of the canary", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "eight stable pods and half as many of the canary", func(ctx context.Context) error {
 		r, err := s.Rollout(ctx)
 		if err != nil {
 			return err
@@ -80,13 +79,13 @@ func TestAutoscalerMidRelease(t *testing.T) {
 		}
 		return nil
 	})
-	r = s.await("the weight of the step", stage.AtStep(0))
+	r = s.await("the weight of the step", framework.AtStep(0))
 	if r.Status.Exposure.Accepted != "50%" {
 		t.Errorf("the canary has %s of the traffic after the autoscaler acted, not 50%%", r.Status.Exposure.Accepted)
 	}
 
-	s.cli(0, harness.Admin, "promote", stage.Name)
-	r = s.await("the promotion", stage.Promoted(1))
+	s.cli(0, framework.Admin, "promote", framework.Name)
+	r = s.await("the promotion", framework.Promoted(1))
 	if got := len(s.pods(r.Status.Stable.Revision)); got != 8 || r.Status.Stable.Revision != canary {
 		t.Errorf("revision %s has %d pods after the promotion, not the canary's eight", r.Status.Stable.Revision, got)
 	}
@@ -134,23 +133,23 @@ func TestAutoscalerCountsCanary(t *testing.T) {
 				}
 			}
 			must(t, s.Admin.Create(t.Context(), hpa))
-			harness.Eventually(t, timeout, "the autoscaler to have its metric", func(ctx context.Context) error {
-				err := s.Admin.Get(ctx, s.key(stage.Name), hpa)
+			framework.Eventually(t, timeout, "the autoscaler to have its metric", func(ctx context.Context) error {
+				err := s.Admin.Get(ctx, s.key(framework.Name), hpa)
 				return errors.Join(err, errorUnless(len(hpa.Status.CurrentMetrics) > 0, "its conditions are %+v", hpa.Status.Conditions))
 			})
 
 			s.release("v2", nil)
-			s.await("the first step", stage.AtStep(0))
+			s.await("the first step", framework.AtStep(0))
 			if tc.warning != "" {
-				s.warned(fmt.Sprintf("HorizontalPodAutoscaler %q %s", stage.Name, tc.warning))
+				s.warned(fmt.Sprintf("HorizontalPodAutoscaler %q %s", framework.Name, tc.warning))
 				must(t, s.AwaitDeployment(t.Context(), "the autoscaler to scale up", func(d *appsv1.Deployment) bool { return *d.Spec.Replicas > 4 }))
 				return
 			}
 			s.keepsSize()
 			s.setBacklog("120")
 			must(t, s.AwaitDeployment(t.Context(), "the autoscaler to follow the load", func(d *appsv1.Deployment) bool { return int(*d.Spec.Replicas) == tc.grown }))
-			s.cli(0, harness.Admin, "promote", stage.Name)
-			r := s.await("the promotion", stage.Promoted(1))
+			s.cli(0, framework.Admin, "promote", framework.Name)
+			r := s.await("the promotion", framework.Promoted(1))
 			if got := len(s.pods(r.Status.Stable.Revision)); got != tc.grown {
 				t.Errorf("the new version has %d pods after the promotion, not %d", got, tc.grown)
 			}
@@ -164,13 +163,13 @@ func TestAutoscalerCountsCanary(t *testing.T) {
 // openIdle opens a shop without load, whose pods request memory, and gives it a Rollout.
 func openIdle(t *testing.T, namespace string) *scene {
 	t.Helper()
-	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
+	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
 		p.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("100Mi")}
 	}})
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
 	s.EndWith(t)
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: waiting(50), Traffic: stage.RouteRefs()}))
+	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: waiting(50), Traffic: framework.RouteRefs()}))
 	return s
 }
 
@@ -190,7 +189,7 @@ func (s *scene) keepsSize() {
 // warned waits until the release has warned of something.
 func (s *scene) warned(want string) {
 	s.t.Helper()
-	harness.Eventually(s.t, timeout, "a warning", func(context.Context) error {
+	framework.Eventually(s.t, timeout, "a warning", func(context.Context) error {
 		got := s.notes("LessSafe")
 		return errorUnless(slices.Contains(got, want), "want %q, got %q", want, got)
 	})

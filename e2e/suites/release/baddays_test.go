@@ -18,8 +18,7 @@ import (
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // kills is how often the controller is killed at random points.
@@ -29,7 +28,7 @@ const kills = 20
 // the others.
 
 func TestControllerKilled(t *testing.T) {
-	s := open(t, "killed", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{stage.Hold(25, "1s"), stage.Hold(75, "1s")}})
+	s := open(t, "killed", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(25, "1s"), framework.Hold(75, "1s")}})
 	// A fixed seed makes the points in time repeatable as far as anything on a
 	// real machine is.
 	random := rand.New(rand.NewPCG(1, 2))
@@ -43,8 +42,8 @@ func TestControllerKilled(t *testing.T) {
 			s.release("v"+string(rune('0'+version%10)), map[string]string{"N": r.ResourceVersion})
 		}
 		sleep(t, time.Duration(random.Int64N(int64(1500*time.Millisecond))))
-		s.sandbox("kill", stage.ControllerName)
-		s.sandbox("start", stage.ControllerName)
+		s.sandbox("kill", framework.ControllerName)
+		s.sandbox("start", framework.ControllerName)
 	}
 	r := s.await("the last promotion", s.hasSettled)
 	if r.Status.Release.Number < 1 {
@@ -64,7 +63,7 @@ func TestControllerKilled(t *testing.T) {
 // may be from before a template whose release is about to start.
 func (s *scene) hasSettled(r *v1alpha1.Rollout) bool {
 	d, err := s.Deployment(s.t.Context())
-	return err == nil && stage.State(r) == v1alpha1.ReasonStable && r.Status.Workload.ObservedGeneration == d.Generation
+	return err == nil && framework.State(r) == v1alpha1.ReasonStable && r.Status.Workload.ObservedGeneration == d.Generation
 }
 
 func sleep(t *testing.T, d time.Duration) {
@@ -84,28 +83,28 @@ func (s *scene) sandbox(args ...string) {
 }
 
 func TestAPIServerRestart(t *testing.T) {
-	s := open(t, "apiserver", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
+	s := open(t, "apiserver", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
 	next := s.follow()
 	s.release("v2", nil)
-	next("the first step", stage.AtStep(0))
+	next("the first step", framework.AtStep(0))
 	s.sandbox("kill", "kube-apiserver")
 	sleep(t, 5*time.Second)
 	s.sandbox("start", "kube-apiserver")
-	harness.Eventually(t, time.Minute, "the API server to be back", func(ctx context.Context) error {
+	framework.Eventually(t, time.Minute, "the API server to be back", func(ctx context.Context) error {
 		_, err := s.Rollout(ctx)
 		return err
 	})
-	s.await("the promotion", stage.Promoted(1))
+	s.await("the promotion", framework.Promoted(1))
 	s.atRest()
 	s.noneFailed()
 }
 
 func TestPrometheusOutage(t *testing.T) {
-	s := openWithoutRollout(t, "outage", stage.ShopOptions{})
+	s := openWithoutRollout(t, "outage", framework.ShopOptions{})
 	analysis, err := s.ErrorsTemplate(t.Context())
 	must(t, err)
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: stage.RouteRefs(), Analysis: analysis, Steps: []v1alpha1.Step{stage.Weight(20), stage.Hold(100, "1s")},
+		Traffic: framework.RouteRefs(), Analysis: analysis, Steps: []v1alpha1.Step{framework.Weight(20), framework.Hold(100, "1s")},
 	}))
 	s.sandbox("stop", "prometheus")
 	s.release("v2", nil)
@@ -119,7 +118,7 @@ func TestPrometheusOutage(t *testing.T) {
 		t.Error("the release moved without data")
 	}
 	s.sandbox("start", "prometheus")
-	s.await("the promotion", stage.Promoted(1))
+	s.await("the promotion", framework.Promoted(1))
 	s.atRest()
 	s.noneFailed()
 }
@@ -130,44 +129,44 @@ func TestDeletion(t *testing.T) {
 	t.Parallel()
 	phases := map[string]struct {
 		command string
-		ready   stage.Condition
+		ready   framework.Condition
 	}{
 		"idle":         {},
-		"progressing":  {ready: stage.AtStep(0)},
-		"rolling-back": {command: "abort", ready: stage.InStage(v1alpha1.StageRollingBack)},
-		"aborted":      {command: "abort", ready: stage.InStage(v1alpha1.StageAborted)},
-		"promoting":    {command: "promote", ready: stage.InStage(v1alpha1.StagePromoting)},
-		"adopting":     {command: "promote", ready: stage.InStage(v1alpha1.StageAdopting)},
+		"progressing":  {ready: framework.AtStep(0)},
+		"rolling-back": {command: "abort", ready: framework.InStage(v1alpha1.StageRollingBack)},
+		"aborted":      {command: "abort", ready: framework.InStage(v1alpha1.StageAborted)},
+		"promoting":    {command: "promote", ready: framework.InStage(v1alpha1.StagePromoting)},
+		"adopting":     {command: "promote", ready: framework.InStage(v1alpha1.StageAdopting)},
 	}
 	for name, phase := range phases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := open(t, "delete-"+name, stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(25)})
+			s := open(t, "delete-"+name, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(25)})
 			next := s.follow()
 			if phase.ready != nil {
 				// Pods that start slowly make each stage last long enough for the deletion to fall into it.
 				s.release("v2", map[string]string{"START_DELAY": "2s"})
 			}
 			if phase.command != "" {
-				s.await("the first step", stage.AtStep(0))
-				s.cli(0, harness.Admin, phase.command, stage.Name)
+				s.await("the first step", framework.AtStep(0))
+				s.cli(0, framework.Admin, phase.command, framework.Name)
 			}
 			var seen *v1alpha1.Rollout
 			if phase.ready != nil {
 				seen = next(name, phase.ready)
 			}
-			must(t, s.Admin.Delete(t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}))
-			adopting := stage.InStage(v1alpha1.StageAdopting)
+			must(t, s.Admin.Delete(t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}))
+			adopting := framework.InStage(v1alpha1.StageAdopting)
 			if name == "promoting" { // The handover may have begun before the deletion arrived.
 				seen = next("the deletion or the handover", func(r *v1alpha1.Rollout) bool { return r.DeletionTimestamp != nil || adopting(r) })
 			}
 			promoted := phase.command == "promote" && adopting(seen)
-			harness.Eventually(t, timeout, "the Rollout to be gone", func(ctx context.Context) error {
+			framework.Eventually(t, timeout, "the Rollout to be gone", func(ctx context.Context) error {
 				r, err := s.Rollout(ctx)
 				if apierrors.IsNotFound(err) {
 					return nil
 				}
-				return errorOf(stage.Describe(r), err)
+				return errorOf(framework.Describe(r), err)
 			})
 			must(t, s.AwaitDeployment(t.Context(), "a plain Deployment", func(d *appsv1.Deployment) bool {
 				return !d.Spec.Paused && d.Labels[v1alpha1.RolloutLabel] == "" && d.Status.ObservedGeneration == d.Generation &&
@@ -193,7 +192,7 @@ func TestGitOpsWriters(t *testing.T) {
 	for _, style := range []string{"apply", "server-side", "replace"} {
 		t.Run(style, func(t *testing.T) {
 			t.Parallel()
-			s := open(t, "gitops-"+style, stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
+			s := open(t, "gitops-"+style, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
 			manifests := s.manifests("v2", !withoutMutatingPolicies)
 			if style == "replace" && withoutMutatingPolicies {
 				// Nothing can put the pause back into the write, so it is refused.
@@ -204,7 +203,7 @@ func TestGitOpsWriters(t *testing.T) {
 				return
 			}
 			stop := s.applyEachSecond(style, manifests)
-			r := s.await("the promotion", stage.Promoted(1))
+			r := s.await("the promotion", framework.Promoted(1))
 			stop()
 			s.atRest()
 			s.noneFailed()
@@ -222,7 +221,7 @@ func TestGitOpsWriters(t *testing.T) {
 // the release, and is named.
 func testTugOfWar(t *testing.T) {
 	t.Parallel()
-	s := open(t, "gitops-weights", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
+	s := open(t, "gitops-weights", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
 	stop := s.applyEachSecond("server-side", s.manifests("v2", true))
 	r := s.await("the rollback", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Stage == v1alpha1.StageAborted })
 	stop()
@@ -268,7 +267,7 @@ func (s *scene) apply(ctx context.Context, style, manifests string) error {
 		"server-side": {"apply", "--server-side", "--force-conflicts", "--field-manager=gitops", "-f", "-"},
 		"replace":     {"replace", "-f", "-"},
 	}[style]
-	_, _, err := s.Kubectl(ctx, harness.Admin, manifests, args...)
+	_, _, err := s.Kubectl(ctx, framework.Admin, manifests, args...)
 	if err != nil && strings.Contains(err.Error(), "object has been modified") {
 		return nil // the robot is told to try again, and will, in a second
 	}
@@ -279,18 +278,18 @@ func (s *scene) apply(ctx context.Context, style, manifests string) error {
 // canary, so a drain may take stable pods. Users come first: none is failed.
 func TestIntegerPDBAndDrain(t *testing.T) {
 	t.Parallel()
-	s := open(t, "drain", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
+	s := open(t, "drain", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
 	must(t, s.Admin.Create(t.Context(), &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name},
 		Spec: policyv1.PodDisruptionBudgetSpec{
 			MinAvailable: ptr.To(intstr.FromInt32(3)),
-			Selector:     &metav1.LabelSelector{MatchLabels: stage.Labels()},
+			Selector:     &metav1.LabelSelector{MatchLabels: framework.Labels()},
 		},
 	}))
 	s.release("v2", nil)
-	r := s.await("the first step", stage.AtStep(0))
+	r := s.await("the first step", framework.AtStep(0))
 	for _, pod := range s.pods(r.Status.Stable.Revision) {
-		harness.Eventually(t, timeout, "an eviction to be allowed", func(ctx context.Context) error {
+		framework.Eventually(t, timeout, "an eviction to be allowed", func(ctx context.Context) error {
 			return s.Admin.SubResource("eviction").Create(ctx, &pod, &policyv1.Eviction{
 				ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name},
 			})
@@ -307,8 +306,8 @@ func TestIntegerPDBAndDrain(t *testing.T) {
 		}
 		return ready == 4
 	})
-	s.cli(0, harness.Admin, "promote", stage.Name)
-	s.await("the promotion", stage.Promoted(1))
+	s.cli(0, framework.Admin, "promote", framework.Name)
+	s.await("the promotion", framework.Promoted(1))
 	s.atRest()
 	s.noneFailed()
 }
@@ -317,13 +316,13 @@ func TestIntegerPDBAndDrain(t *testing.T) {
 // the stable version loses nothing.
 func TestQuota(t *testing.T) {
 	t.Parallel()
-	s := open(t, "quota", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed(), ProgressDeadline: "10m"})
+	s := open(t, "quota", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed(), ProgressDeadline: "10m"})
 	quota := &corev1.ResourceQuota{
 		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "pods"},
 		Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("4")}},
 	}
 	must(t, s.Admin.Create(t.Context(), quota))
-	harness.Eventually(t, timeout, "the quota to be counted", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the quota to be counted", func(ctx context.Context) error {
 		if err := s.Admin.Get(ctx, s.key("pods"), quota); err != nil {
 			return err
 		}
@@ -339,19 +338,19 @@ func TestQuota(t *testing.T) {
 	if got := len(s.pods(r.Status.Stable.Revision)); got != 4 {
 		t.Errorf("stable has %d pods, not 4", got)
 	}
-	must(t, harness.Edit(t.Context(), s.Admin, quota, func(q *corev1.ResourceQuota) { q.Spec.Hard[corev1.ResourcePods] = resource.MustParse("20") }))
-	s.await("the promotion", stage.Promoted(1))
+	must(t, framework.Edit(t.Context(), s.Admin, quota, func(q *corev1.ResourceQuota) { q.Spec.Hard[corev1.ResourcePods] = resource.MustParse("20") }))
+	s.await("the promotion", framework.Promoted(1))
 	s.atRest()
 	s.noneFailed()
 }
 
 func TestRecreateIsRefused(t *testing.T) {
 	t.Parallel()
-	s := openWithoutRollout(t, "recreate", stage.ShopOptions{Native: true, Deployment: func(d *appsv1.Deployment) {
+	s := openWithoutRollout(t, "recreate", framework.ShopOptions{Native: true, Deployment: func(d *appsv1.Deployment) {
 		d.Spec.Strategy = appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType}
 	}})
 	must(t, s.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Steps: timed()}))
-	r := s.await("the refusal", stage.InState(v1alpha1.ReasonUnsupported))
+	r := s.await("the refusal", framework.InState(v1alpha1.ReasonUnsupported))
 	s.stateIs(r, kstatus.InProgressStatus)
 	if _, message := readiness(r); !strings.Contains(message, "Recreate") || !strings.Contains(message, "RollingUpdate") {
 		t.Errorf("the message does not name the value and the remedy: %q", message)
@@ -361,25 +360,25 @@ func TestRecreateIsRefused(t *testing.T) {
 
 func TestNative(t *testing.T) {
 	t.Parallel()
-	if !world.KubeProxy {
+	if !environment.KubeProxy {
 		t.Log("kube-proxy cannot run here: the load goes straight over the endpoints")
 	}
-	s := open(t, "native", stage.ShopOptions{Native: true, Replicas: 3}, v1alpha1.RolloutSpec{
+	s := open(t, "native", framework.ShopOptions{Native: true, Replicas: 3}, v1alpha1.RolloutSpec{
 		Steps: []v1alpha1.Step{{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Hold: "1h"}}, {Replicas: ptr.To(intstr.FromString("100%")), Gates: &v1alpha1.Gates{Hold: "2s"}}},
 	})
 	s.release("v2", nil)
-	r := s.await("one pod of four", stage.AtStep(0))
+	r := s.await("one pod of four", framework.AtStep(0))
 	if r.Status.Exposure.Configured != "25%" {
 		t.Errorf("one pod of four is shown as %q", r.Status.Exposure.Configured)
 	}
-	harness.Eventually(t, timeout, "the share behind the Service", func(context.Context) error {
-		out := s.cli(0, harness.Admin, "why", stage.Name)
+	framework.Eventually(t, timeout, "the share behind the Service", func(context.Context) error {
+		out := s.cli(0, framework.Admin, "why", framework.Name)
 		return errorUnless(strings.Contains(out, "Behind Service shop the canary has 25% of the ready pods.\n"), "why says:\n%s", out)
 	})
 	// The step has waited for these checks, and may end now.
 	must(t, s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[0].Gates.Hold = "5s" }))
 	canary := r.Status.Canary.Revision
-	r = s.await("the promotion", stage.Promoted(1))
+	r = s.await("the promotion", framework.Promoted(1))
 	s.survived(s.pods(canary), r.Status.Stable.Revision)
 	s.atRest()
 	if _, beside := s.counts(); beside.Of("v2").Total() == 0 {
@@ -392,21 +391,21 @@ func TestNative(t *testing.T) {
 // other says so and does nothing.
 func TestTwoRollouts(t *testing.T) {
 	t.Parallel()
-	s := open(t, "two", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
+	s := open(t, "two", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
 	second := &v1alpha1.Rollout{
 		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "second"},
-		Spec:       v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Kind: "Deployment", Name: stage.Name}},
+		Spec:       v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Kind: "Deployment", Name: framework.Name}},
 	}
 	must(t, s.Admin.Create(t.Context(), second))
-	harness.Eventually(t, timeout, "the second to be refused", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the second to be refused", func(ctx context.Context) error {
 		if err := s.Admin.Get(ctx, s.key("second"), second); err != nil {
 			return err
 		}
 		_, message := readiness(second)
-		return errorUnless(stage.State(second) == v1alpha1.ReasonInvalidSpec && strings.Contains(message, `"`+stage.Name+`"`), "%s: %s", stage.State(second), message)
+		return errorUnless(framework.State(second) == v1alpha1.ReasonInvalidSpec && strings.Contains(message, `"`+framework.Name+`"`), "%s: %s", framework.State(second), message)
 	})
 	s.release("v2", nil)
-	s.await("the promotion by the first", stage.Promoted(1))
+	s.await("the promotion by the first", framework.Promoted(1))
 	s.atRest()
 	s.noneFailed()
 }

@@ -18,8 +18,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // examples is where the examples are.
@@ -69,7 +68,7 @@ var elsewhere = []string{
 
 // exampleRun is a release by an example.
 type exampleRun struct {
-	*stage.Shop
+	*framework.Shop
 	example
 	t *testing.T
 }
@@ -166,7 +165,7 @@ func TestExamples(t *testing.T) {
 // approveSwitch answers the question of a blue/green release.
 func approveSwitch(r *exampleRun) {
 	r.await("the question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval switch 0/1" })
-	r.cli(0, harness.Admin, "approve", r.workload, "switch")
+	r.cli(0, framework.Admin, "approve", r.workload, "switch")
 }
 
 // run releases a second version of the workload by the example.
@@ -176,14 +175,14 @@ func (e example) run(t *testing.T, file string) {
 	if says := "Presumes a Deployment named " + e.workload; !strings.Contains(string(content), says) {
 		t.Errorf("the example does not say what it is for: %q", says)
 	}
-	shop, err := world.NewNamespace(t.Context(), "example-"+e.workload)
+	shop, err := environment.NewNamespace(t.Context(), "example-"+e.workload)
 	must(t, err)
 	shop.EndWith(t)
 	run := &exampleRun{Shop: shop, example: e, t: t}
 	run.apply(run.manifests("v1"))
 	run.kubectl("", "rollout", "status", "deployment/"+e.workload, "--timeout=60s")
 	run.apply(e.shortened(t, string(content)))
-	run.cli(0, harness.Admin, "status", e.workload, "--wait", "--timeout=60s")
+	run.cli(0, framework.Admin, "status", e.workload, "--wait", "--timeout=60s")
 	if e.before != nil {
 		e.before(run)
 	}
@@ -202,7 +201,7 @@ func (e example) run(t *testing.T, file string) {
 	if e.during != nil {
 		e.during(run)
 	}
-	run.cli(0, harness.Admin, "status", e.workload, "--wait", "--timeout="+exampleTimeout.String())
+	run.cli(0, framework.Admin, "status", e.workload, "--wait", "--timeout="+exampleTimeout.String())
 	run.promoted()
 	run.kept(seen())
 }
@@ -222,9 +221,9 @@ func (r *exampleRun) manifests(version string) string {
 	text, err := r.Manifests(version, !r.native && r.routes == "", r.env...)
 	must(r.t, err)
 	text += strings.ReplaceAll(r.routes, "HOST", r.Host())
-	renamed := strings.NewReplacer(": "+stage.Name+"\n", ": "+r.workload+"\n", "replicas: 4\n", "replicas: 3\n").Replace(text)
+	renamed := strings.NewReplacer(": "+framework.Name+"\n", ": "+r.workload+"\n", "replicas: 4\n", "replicas: 3\n").Replace(text)
 	if renamed == text {
-		r.t.Fatalf("the workload has another name than %s in:\n%s", stage.Name, text)
+		r.t.Fatalf("the workload has another name than %s in:\n%s", framework.Name, text)
 	}
 	return renamed
 }
@@ -234,13 +233,13 @@ func (r *exampleRun) apply(manifests string) { r.kubectl(manifests, "apply", "-f
 // kubectl runs kubectl in the example's namespace.
 func (r *exampleRun) kubectl(stdin string, args ...string) string {
 	r.t.Helper()
-	out, _, err := r.Kubectl(r.t.Context(), harness.Admin, stdin, append(args, "-n", r.Namespace)...)
+	out, _, err := r.Kubectl(r.t.Context(), framework.Admin, stdin, append(args, "-n", r.Namespace)...)
 	must(r.t, err)
 	return out
 }
 
 // cli runs the command line and checks its exit code.
-func (r *exampleRun) cli(wantCode int, user harness.User, args ...string) {
+func (r *exampleRun) cli(wantCode int, user framework.User, args ...string) {
 	r.t.Helper()
 	out, code, err := r.CLI(r.t.Context(), user, args...)
 	must(r.t, err)
@@ -257,11 +256,11 @@ func (r *exampleRun) rollout(ctx context.Context) (*v1alpha1.Rollout, error) {
 }
 
 // await waits for a state of the example's Rollout.
-func (r *exampleRun) await(what string, ok stage.Condition) {
+func (r *exampleRun) await(what string, ok framework.Condition) {
 	r.t.Helper()
-	harness.Eventually(r.t, exampleTimeout, what, func(ctx context.Context) error {
+	framework.Eventually(r.t, exampleTimeout, what, func(ctx context.Context) error {
 		rollout, err := r.rollout(ctx)
-		return errors.Join(err, errorUnless(err == nil && ok(rollout), "%s", stage.Describe(rollout)))
+		return errors.Join(err, errorUnless(err == nil && ok(rollout), "%s", framework.Describe(rollout)))
 	})
 }
 
@@ -371,21 +370,21 @@ func shortenDefaultSteps(r *exampleRun) {
 // the version that answered. Then it shortens the holds of an hour.
 func seeCookies(r *exampleRun) {
 	r.t.Helper()
-	r.await("the first step", stage.AtStep(0))
+	r.await("the first step", framework.AtStep(0))
 	rollout, err := r.rollout(r.t.Context())
 	must(r.t, err)
 	release := fmt.Sprintf("%s-%d", rollout.Status.Canary.Revision, rollout.Status.Release.Number)
 	for _, value := range []string{"canary-" + release, "stable-" + release + "-500"} {
 		cookie := "cart-version=" + value + "; Path=/; Max-Age=28800; HttpOnly; SameSite=Lax"
 		// The apply that began the release may have put the route back meanwhile.
-		harness.Eventually(r.t, exampleTimeout, "answers to set the cookie "+cookie, func(ctx context.Context) error {
+		framework.Eventually(r.t, exampleTimeout, "answers to set the cookie "+cookie, func(ctx context.Context) error {
 			var route gatewayv1.HTTPRoute
 			err := r.Admin.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: r.workload}, &route)
 			text, broken := json.Marshal(route.Spec.Rules)
 			return errors.Join(err, broken, errorUnless(strings.Contains(string(text), cookie), "the rules are %s", text))
 		})
 	}
-	must(r.t, harness.Edit(r.t.Context(), r.Admin, rollout, func(rollout *v1alpha1.Rollout) {
+	must(r.t, framework.Edit(r.t.Context(), r.Admin, rollout, func(rollout *v1alpha1.Rollout) {
 		for i := range rollout.Spec.Steps {
 			if gates := rollout.Spec.Steps[i].Gates; gates.Hold == "1h" {
 				gates.Hold = "3s"
@@ -407,8 +406,8 @@ func resolvePreview(r *exampleRun) {
 func letTwoLeadsApprove(r *exampleRun) {
 	r.t.Helper()
 	r.await("the question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval sre-leads 0/2" })
-	r.cli(1, harness.Carol, "approve", r.workload, "sre-leads")
-	r.cli(0, harness.Alice, "approve", r.workload, "sre-leads")
+	r.cli(1, framework.Carol, "approve", r.workload, "sre-leads")
+	r.cli(0, framework.Alice, "approve", r.workload, "sre-leads")
 	r.await("the second question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval sre-leads 1/2" })
-	r.cli(0, harness.Bob, "approve", r.workload, "sre-leads")
+	r.cli(0, framework.Bob, "approve", r.workload, "sre-leads")
 }

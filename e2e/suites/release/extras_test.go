@@ -13,9 +13,8 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
@@ -28,7 +27,7 @@ func cohort() v1alpha1.Extras {
 }
 
 // loadWith sends requests with a header to the shop's host.
-func (s *scene) loadWith(name, header string) *stage.Load {
+func (s *scene) loadWith(name, header string) *framework.Load {
 	s.t.Helper()
 	l, err := s.LoadOfHost(s.t.Context(), name, s.Host(), load.HTTP, 20, header)
 	must(s.t, err)
@@ -37,7 +36,7 @@ func (s *scene) loadWith(name, header string) *stage.Load {
 }
 
 // onlyServed checks that all requests due in a time met one version.
-func (s *scene) onlyServed(what string, l *stage.Load, version string, from, to time.Time) {
+func (s *scene) onlyServed(what string, l *framework.Load, version string, from, to time.Time) {
 	s.t.Helper()
 	log, err := l.Log(s.t.Context())
 	must(s.t, err)
@@ -52,7 +51,7 @@ func (s *scene) onlyServed(what string, l *stage.Load, version string, from, to 
 // the test may see the step late.
 func (s *scene) during(index int32, length time.Duration) (from, to time.Time) {
 	s.t.Helper()
-	began := s.await("the step", stage.AtStep(index)).Status.Release.VerifiedAt.Time
+	began := s.await("the step", framework.AtStep(index)).Status.Release.VerifiedAt.Time
 	sleep(s.t, time.Until(began.Add(length)))
 	return began.Add(settle), began.Add(length - settle)
 }
@@ -63,18 +62,18 @@ func (s *scene) during(index int32, length time.Duration) (from, to time.Time) {
 func TestExperiment(t *testing.T) {
 	t.Parallel()
 	experiment := v1alpha1.Step{Name: "experiment", Replicas: ptr.To(intstr.FromInt(2)), Extras: cohort(), Gates: &v1alpha1.Gates{Hold: "5s"}}
-	both := stage.Hold(40, "1h")
+	both := framework.Hold(40, "1h")
 	both.Extras = cohort()
-	s := openWithoutRollout(t, "experiment", stage.ShopOptions{})
+	s := openWithoutRollout(t, "experiment", framework.ShopOptions{})
 	route := &gatewayv1.HTTPRoute{}
-	must(t, s.Admin.Get(t.Context(), s.key(stage.Name), route))
+	must(t, s.Admin.Get(t.Context(), s.key(framework.Name), route))
 	written := s.rulesOf([]client.Object{route})
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{experiment, both}}))
+	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{experiment, both}}))
 	byHeader, byCookie := s.loadWith("header", "X-Cohort=b"), s.loadWith("cookie", "Cookie=session=1; cohort=b; x=y")
 	other := s.loadWith("other", "X-Cohort=c")
 
 	s.release("v2", nil)
-	if got := s.await("the experiment", stage.AtStep(0)).Status.Exposure.Accepted; got != "0% + match" {
+	if got := s.await("the experiment", framework.AtStep(0)).Status.Exposure.Accepted; got != "0% + match" {
 		t.Errorf("the exposure is shown as %q", got)
 	}
 	from, to := s.during(0, 4*time.Second)
@@ -85,17 +84,17 @@ func TestExperiment(t *testing.T) {
 
 	from, to = s.during(1, 4*time.Second)
 	s.onlyServed("who matches beside a weight", byHeader, "v2", from, to)
-	s.shares(map[string]*stage.Load{"others": s.gateway}, "v2", 0.4, from, to)
+	s.shares(map[string]*framework.Load{"others": s.gateway}, "v2", 0.4, from, to)
 
 	must(t, s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[1].Matches = nil }))
 	s.await("the step without matches", func(r *v1alpha1.Rollout) bool {
-		return stage.AtStep(1)(r) && r.Status.Exposure.Accepted == "40%" && r.Status.ObservedGeneration == r.Generation
+		return framework.AtStep(1)(r) && r.Status.Exposure.Accepted == "40%" && r.Status.ObservedGeneration == r.Generation
 	})
 	from, to = s.during(1, 3*time.Second)
-	s.shares(map[string]*stage.Load{"who matched before": byHeader}, "v2", 0.4, from, to)
+	s.shares(map[string]*framework.Load{"who matched before": byHeader}, "v2", 0.4, from, to)
 
-	s.cli(0, harness.Admin, "abort", stage.Name)
-	s.await("the rollback", func(r *v1alpha1.Rollout) bool { return stage.State(r) == v1alpha1.ReasonRolledBack })
+	s.cli(0, framework.Admin, "abort", framework.Name)
+	s.await("the rollback", func(r *v1alpha1.Rollout) bool { return framework.State(r) == v1alpha1.ReasonRolledBack })
 	if now := s.rulesOf([]client.Object{route}); now != written {
 		t.Errorf("the route is not as it was written:\n%s\nbut\n%s", written, now)
 	}
@@ -108,13 +107,13 @@ func TestExperiment(t *testing.T) {
 func TestAbortExperiment(t *testing.T) {
 	t.Parallel()
 	experiment := v1alpha1.Step{Name: "experiment", Extras: cohort(), Gates: &v1alpha1.Gates{Hold: "1h"}}
-	s := open(t, "abort-experiment", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{experiment}})
+	s := open(t, "abort-experiment", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{experiment}})
 	matching := s.loadWith("header", "X-Cohort=b")
 	s.release("v2", nil)
 	from, to := s.during(0, 2*time.Second)
 	s.onlyServed("who matches", matching, "v2", from, to)
-	s.cli(0, harness.Admin, "abort", stage.Name)
-	s.await("the rollback", func(r *v1alpha1.Rollout) bool { return stage.State(r) == v1alpha1.ReasonRolledBack })
+	s.cli(0, framework.Admin, "abort", framework.Name)
+	s.await("the rollback", func(r *v1alpha1.Rollout) bool { return framework.State(r) == v1alpha1.ReasonRolledBack })
 	s.plain()
 	log, err := matching.Log(t.Context())
 	must(t, err)
@@ -132,17 +131,17 @@ func TestExtrasUnderGitOps(t *testing.T) {
 	for name, extras := range map[string]v1alpha1.Extras{"matches": cohort(), "mirror": {Mirror: &v1alpha1.Mirror{Weight: 50}}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := openWithoutRollout(t, "gitops-"+name, stage.ShopOptions{})
+			s := openWithoutRollout(t, "gitops-"+name, framework.ShopOptions{})
 			written := s.routeInGit()
 			conformance.StartGitOps(t, s.Admin, written)
 			step := v1alpha1.Step{Name: name, Replicas: ptr.To(intstr.FromInt(2)), Extras: extras, Gates: &v1alpha1.Gates{Hold: "8s"}}
 			must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-				Traffic: stage.RouteRefs(), Steps: []v1alpha1.Step{step, stage.Hold(100, "2s")},
+				Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{step, framework.Hold(100, "2s")},
 			}))
 			matching := s.loadWith("header", "X-Cohort=b")
 			s.release("v2", nil)
 			if withoutMutatingPolicies {
-				r := s.await("the rollback", stage.RolledBack(1))
+				r := s.await("the rollback", framework.RolledBack(1))
 				if got, want := r.Status.Release.Message, "HTTPRoute/shop was rewritten 3 times"; !strings.Contains(got, want) {
 					t.Errorf("the rollback says %q, without %q", got, want)
 				}
@@ -153,7 +152,7 @@ func TestExtrasUnderGitOps(t *testing.T) {
 				s.onlyServed("who matches", matching, "v2", from, to)
 				s.onlyServed("who does not", s.gateway, "v1", from, to)
 			}
-			r := s.await("the promotion", stage.Promoted(1))
+			r := s.await("the promotion", framework.Promoted(1))
 			if n := r.Status.Record.Lowerings; n > 0 {
 				t.Errorf("the tools have taken the exposure away %d times", n)
 			}
@@ -171,7 +170,7 @@ func (s *scene) routeInGit() *unstructured.Unstructured {
 	live := &unstructured.Unstructured{}
 	live.SetAPIVersion(gatewayv1.GroupVersion.String())
 	live.SetKind("HTTPRoute")
-	must(s.t, s.Admin.Get(s.t.Context(), s.key(stage.Name), live))
+	must(s.t, s.Admin.Get(s.t.Context(), s.key(framework.Name), live))
 	out := &unstructured.Unstructured{Object: map[string]any{"spec": live.Object["spec"]}}
 	out.SetGroupVersionKind(live.GroupVersionKind())
 	out.SetNamespace(live.GetNamespace())
@@ -183,7 +182,7 @@ func (s *scene) routeInGit() *unstructured.Unstructured {
 // answer of it.
 func TestShadow(t *testing.T) {
 	t.Parallel()
-	s := openWithoutRollout(t, "shadow", stage.ShopOptions{})
+	s := openWithoutRollout(t, "shadow", framework.ShopOptions{})
 	analysis, err := s.ErrorsTemplate(t.Context())
 	must(t, err)
 	shadow := v1alpha1.Step{
@@ -191,10 +190,10 @@ func TestShadow(t *testing.T) {
 		Gates: &v1alpha1.Gates{Analysis: &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}},
 	}
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: stage.RouteRefs(), Analysis: analysis, Steps: []v1alpha1.Step{shadow, stage.Hold(100, "1s")},
+		Traffic: framework.RouteRefs(), Analysis: analysis, Steps: []v1alpha1.Step{shadow, framework.Hold(100, "1s")},
 	}))
 	s.release("v2", map[string]string{"ERROR_RATE": "0.2"})
-	r := s.await("the rollback", stage.RolledBack(1))
+	r := s.await("the rollback", framework.RolledBack(1))
 	if r.Status.Release.StepName != "shadow" || r.Status.Analysis.Verdict != v1alpha1.VerdictFail {
 		t.Errorf("rolled back at step %q with the verdict %s", r.Status.Release.StepName, r.Status.Analysis.Verdict)
 	}
@@ -204,7 +203,7 @@ func TestShadow(t *testing.T) {
 		t.Errorf("%d users got an answer of the bad version", gateway.Of("v2").Total())
 	}
 	s.release("v3", nil)
-	s.await("the promotion of the fix", stage.Promoted(2))
+	s.await("the promotion of the fix", framework.Promoted(2))
 	s.atRest()
 	s.noneFailed()
 }

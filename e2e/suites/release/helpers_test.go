@@ -10,18 +10,18 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // follow watches the Rollout from now on. The function that it gives is like await, but looks at
 // every version in turn, so it finds a state that is over by the time the test asks for it.
-func (s *scene) follow() (next func(what string, ok stage.Condition) *v1alpha1.Rollout) {
+func (s *scene) follow() (next func(what string, ok framework.Condition) *v1alpha1.Rollout) {
 	s.t.Helper()
 	events, err := s.Watch(s.t.Context(), &v1alpha1.RolloutList{})
 	must(s.t, err)
 	s.t.Cleanup(events.Stop)
 	var last *v1alpha1.Rollout
-	return func(what string, ok stage.Condition) *v1alpha1.Rollout {
+	return func(what string, ok framework.Condition) *v1alpha1.Rollout {
 		s.t.Helper()
 		defer time.AfterFunc(timeout, events.Stop).Stop()
 		for event := range events.ResultChan() {
@@ -31,7 +31,7 @@ func (s *scene) follow() (next func(what string, ok stage.Condition) *v1alpha1.R
 				}
 			}
 		}
-		s.t.Fatalf("the watch ended or %s passed before %s: %s", timeout, what, stage.Describe(last))
+		s.t.Fatalf("the watch ended or %s passed before %s: %s", timeout, what, framework.Describe(last))
 		return nil
 	}
 }

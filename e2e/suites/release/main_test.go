@@ -12,15 +12,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
-// world is shared by all tests; each has a namespace of its own. Tests that
+// environment is shared by all tests; each has a namespace of its own. Tests that
 // disturb what all share are not parallel, and so run alone.
-var world *stage.World
+var environment *framework.Environment
 
 // withoutMutatingPolicies runs the suite on a cluster that does not know
 // MutatingAdmissionPolicy, where Deployments stay paused between releases.
@@ -34,8 +33,8 @@ func TestMain(m *testing.M) {
 	if withoutMutatingPolicies {
 		flags = append(flags, "--disable-mutating-policies")
 	}
-	os.Exit(shown.Check(harness.Main(m, "release", flags, func(ctx context.Context, s *harness.Sandbox) (err error) {
-		world, err = stage.NewWorld(ctx, s, stage.Options{WithoutMutatingPolicies: withoutMutatingPolicies, JobGates: true})
+	os.Exit(shown.Check(framework.Main(m, "release", flags, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: withoutMutatingPolicies, JobGates: true})
 		return err
 	})))
 }
@@ -59,25 +58,25 @@ func must(t *testing.T, err error) {
 
 // scene is one shop with its loads, watched by an observer.
 type scene struct {
-	*stage.Shop
+	*framework.Shop
 	t               *testing.T
-	gateway, beside *stage.Load
+	gateway, beside *framework.Load
 }
 
 // open opens a shop under load and gives it a Rollout.
-func open(t *testing.T, namespace string, shop stage.ShopOptions, spec v1alpha1.RolloutSpec) *scene {
+func open(t *testing.T, namespace string, shop framework.ShopOptions, spec v1alpha1.RolloutSpec) *scene {
 	t.Helper()
 	s := openWithoutRollout(t, namespace, shop)
 	if !shop.Native && spec.Traffic == nil {
-		spec.Traffic = stage.RouteRefs()
+		spec.Traffic = framework.RouteRefs()
 	}
 	must(t, s.CreateRollout(t.Context(), spec))
 	return s
 }
 
-func openWithoutRollout(t *testing.T, namespace string, options stage.ShopOptions) *scene {
+func openWithoutRollout(t *testing.T, namespace string, options framework.ShopOptions) *scene {
 	t.Helper()
-	shop, err := world.NewShop(t.Context(), namespace, options)
+	shop, err := environment.NewShop(t.Context(), namespace, options)
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
 	s.EndWith(t)
@@ -100,7 +99,7 @@ func openWithoutRollout(t *testing.T, namespace string, options stage.ShopOption
 }
 
 // end stops a load with its test, so that the tests after it have the machine.
-func (s *scene) end(l *stage.Load) {
+func (s *scene) end(l *framework.Load) {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if _, err := l.Stop(ctx); err != nil {
@@ -109,7 +108,7 @@ func (s *scene) end(l *stage.Load) {
 }
 
 // await waits for a state of the Rollout.
-func (s *scene) await(what string, ok stage.Condition) *v1alpha1.Rollout {
+func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
 	r, err := s.Await(s.t.Context(), what, timeout, ok)
 	must(s.t, err)

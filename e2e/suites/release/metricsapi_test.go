@@ -14,8 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // backlog is the metric that external.metrics.k8s.io has: there a resource is a metric.
@@ -45,9 +44,9 @@ spec:
 	for _, names := range [][3]string{{"pods", "metrics.k8s.io", "PodMetrics"}, {backlog, "external.metrics.k8s.io", "ExternalMetricValue"}} {
 		manifest.WriteString(strings.NewReplacer("PLURAL", names[0], "GROUP", names[1], "KIND", names[2]).Replace(definition))
 	}
-	_, _, err := world.Kubectl(t.Context(), harness.Admin, manifest.String(), "apply", "-f", "-")
+	_, _, err := environment.Kubectl(t.Context(), framework.Admin, manifest.String(), "apply", "-f", "-")
 	must(t, err)
-	world.AwaitCRDs(t, 30*time.Second, "crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
+	environment.AwaitCRDs(t, 30*time.Second, "crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
 }
 
 // eachUses has every pod of the shop, whatever it does, use so much memory.
@@ -68,14 +67,14 @@ func (s *scene) eachUses(memory string) {
 // measure writes the metrics of pods that have none. They go with their pods.
 func (s *scene) measure(ctx context.Context, memory string) error {
 	var pods corev1.PodList
-	if err := s.Admin.List(ctx, &pods, client.InNamespace(s.Namespace), client.MatchingLabels(stage.Labels())); err != nil {
+	if err := s.Admin.List(ctx, &pods, client.InNamespace(s.Namespace), client.MatchingLabels(framework.Labels())); err != nil {
 		return fmt.Errorf("cannot list pods: %w", err)
 	}
 	for i := range pods.Items {
 		pod := &pods.Items[i]
 		metrics := s.metrics("metrics.k8s.io/v1beta1", "PodMetrics", pod.Name, map[string]any{
 			"window":     "1s",
-			"containers": []any{map[string]any{"name": stage.Name, "usage": map[string]any{"cpu": "10m", "memory": memory}}},
+			"containers": []any{map[string]any{"name": framework.Name, "usage": map[string]any{"cpu": "10m", "memory": memory}}},
 		})
 		metrics.SetLabels(pod.Labels)
 		metrics.SetOwnerReferences([]metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}})

@@ -15,8 +15,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // preview is the name of the preview Service.
@@ -25,7 +24,7 @@ const preview = "shop-preview"
 // blueGreen is a release of full size and no traffic, until somebody approves the
 // switch.
 func blueGreen(hold v1alpha1.Duration) v1alpha1.RolloutSpec {
-	traffic := stage.RouteRefs()
+	traffic := framework.RouteRefs()
 	traffic.PreviewServiceName = preview
 	return v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{
 		{Name: "preview", Replicas: ptr.To(intstr.FromString("100%")), Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "switch"}}}},
@@ -52,7 +51,7 @@ func (s *scene) lasts(d time.Duration) (from, to time.Time) {
 
 // showed checks that all requests to the preview due in a time met a version, and
 // that none failed.
-func (s *scene) showed(look *stage.Load, version string, from, to time.Time) {
+func (s *scene) showed(look *framework.Load, version string, from, to time.Time) {
 	s.t.Helper()
 	s.onlyServed("the preview", look, version, from, to)
 	log, err := look.Log(s.t.Context())
@@ -64,7 +63,7 @@ func (s *scene) showed(look *stage.Load, version string, from, to time.Time) {
 
 // reached waits until a request that was due after a time has met a version, and gives the time
 // by which it had. A load follows a Service only as fast as its EndpointSlices and the proxy do.
-func (s *scene) reached(l *stage.Load, version string, since time.Time) time.Time {
+func (s *scene) reached(l *framework.Load, version string, since time.Time) time.Time {
 	s.t.Helper()
 	first, err := l.AwaitAnswer(s.t.Context(), version, since, timeout)
 	must(s.t, err)
@@ -87,14 +86,14 @@ func (s *scene) previewSelects(revision string) {
 	s.t.Helper()
 	service := &corev1.Service{}
 	must(s.t, s.Admin.Get(s.t.Context(), s.key(preview), service))
-	want := stage.Labels()
+	want := framework.Labels()
 	if revision != "" {
 		want[appsv1.DefaultDeploymentUniqueLabelKey] = revision
 	}
 	if diff := cmp.Diff(want, service.Spec.Selector); diff != "" {
 		s.t.Errorf("the preview's selector: -want +got:\n%s", diff)
 	}
-	if owners := service.OwnerReferences; len(owners) != 1 || owners[0].Kind != "Rollout" || owners[0].Name != stage.Name {
+	if owners := service.OwnerReferences; len(owners) != 1 || owners[0].Kind != "Rollout" || owners[0].Name != framework.Name {
 		s.t.Errorf("the owners of the preview are %+v", owners)
 	}
 }
@@ -106,7 +105,7 @@ func (s *scene) previewSelects(revision string) {
 // with the Rollout.
 func TestBlueGreen(t *testing.T) {
 	t.Parallel()
-	s := open(t, "bluegreen", stage.ShopOptions{}, blueGreen("5s"))
+	s := open(t, "bluegreen", framework.ShopOptions{}, blueGreen("5s"))
 	look, err := s.LoadOfService(t.Context(), preview, 20)
 	must(t, err)
 	t.Cleanup(func() { s.end(look) })
@@ -127,10 +126,10 @@ func TestBlueGreen(t *testing.T) {
 	showing := s.reached(look, "v2", asked)
 	from, to = s.lasts(2 * time.Second)
 	s.onlyServed("users before the switch", s.gateway, "v1", from, to)
-	s.cli(0, harness.Admin, "approve", stage.Name, "switch")
+	s.cli(0, framework.Admin, "approve", framework.Name, "switch")
 	from, to = s.during(1, 4*time.Second)
 	s.onlyServed("users after the switch", s.gateway, "v2", from, to)
-	s.await("the promotion", stage.Promoted(1))
+	s.await("the promotion", framework.Promoted(1))
 	_, to = s.lasts(time.Second)
 	s.showed(look, "v2", showing, to)
 	s.survived(pods, canary)
@@ -143,16 +142,16 @@ func TestBlueGreen(t *testing.T) {
 	s.reached(look, "v3", time.Now())
 	from, to = s.lasts(time.Second)
 	s.showed(look, "v3", from, to)
-	s.cli(0, harness.Admin, "approve", stage.Name, "switch")
-	s.await("v3 at all of the traffic", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && stage.AtStep(1)(r) })
+	s.cli(0, framework.Admin, "approve", framework.Name, "switch")
+	s.await("v3 at all of the traffic", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && framework.AtStep(1)(r) })
 	aborted := time.Now()
-	s.cli(0, harness.Admin, "abort", stage.Name)
+	s.cli(0, framework.Admin, "abort", framework.Name)
 	s.await("the way back", func(r *v1alpha1.Rollout) bool { return r.Status.Release.DrainUntil != nil })
 	t.Logf("the way back took %s", time.Since(aborted).Round(time.Millisecond))
 	s.previewSelects(canary)
 	from = time.Now().Add(settle)
 	turned := s.reached(look, "v2", from)
-	s.await("the rollback", stage.InStage(v1alpha1.StageAborted))
+	s.await("the rollback", framework.InStage(v1alpha1.StageAborted))
 	_, to = s.lasts(time.Second)
 	s.onlyServed("users after the abort", s.gateway, "v2", from, to)
 	s.showed(look, "v2", turned, to)
@@ -165,7 +164,7 @@ func TestBlueGreen(t *testing.T) {
 	s.neverBeside("v3")
 	s.noneFailed()
 
-	must(t, s.Admin.Delete(t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}))
+	must(t, s.Admin.Delete(t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}))
 	s.gone(preview)
 	s.plain()
 }
@@ -173,7 +172,7 @@ func TestBlueGreen(t *testing.T) {
 // gone waits until a Service is gone.
 func (s *scene) gone(service string) {
 	s.t.Helper()
-	harness.Eventually(s.t, timeout, "Service "+service+" to be gone", func(ctx context.Context) error {
+	framework.Eventually(s.t, timeout, "Service "+service+" to be gone", func(ctx context.Context) error {
 		err := s.Admin.Get(ctx, s.key(service), &corev1.Service{})
 		if apierrors.IsNotFound(err) {
 			return nil
@@ -201,7 +200,7 @@ func (s *scene) refused(want string) {
 // former Service away; one that somebody deletes is made anew.
 func TestPreviewName(t *testing.T) {
 	t.Parallel()
-	s := openWithoutRollout(t, "previewname", stage.ShopOptions{})
+	s := openWithoutRollout(t, "previewname", framework.ShopOptions{})
 	theirs := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "theirs"}, Spec: corev1.ServiceSpec{
 		Selector: map[string]string{"app": "theirs"}, Ports: []corev1.ServicePort{{Port: 80}},
 	}}
@@ -223,23 +222,23 @@ func TestPreviewName(t *testing.T) {
 		t.Helper()
 		s.named(name)
 		s.await("the Rollout to be stable", func(r *v1alpha1.Rollout) bool {
-			return stage.State(r) == v1alpha1.ReasonStable && r.Status.Traffic.PreviewService == name && r.Status.ObservedGeneration == r.Generation
+			return framework.State(r) == v1alpha1.ReasonStable && r.Status.Traffic.PreviewService == name && r.Status.ObservedGeneration == r.Generation
 		})
 	}
 	stable(preview)
 	s.previewSelects("")
 	must(t, s.Admin.Delete(t.Context(), &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: preview}}))
-	harness.Eventually(t, timeout, "the preview to be made anew", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the preview to be made anew", func(ctx context.Context) error {
 		return s.Admin.Get(ctx, s.key(preview), &corev1.Service{})
 	})
 	s.release("v2", nil)
 	s.asked(1)
 	must(t, s.Admin.Delete(t.Context(), &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: preview}}))
-	harness.Eventually(t, timeout, "the preview to be made anew in a release", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the preview to be made anew in a release", func(ctx context.Context) error {
 		return s.Admin.Get(ctx, s.key(preview), &corev1.Service{})
 	})
-	s.cli(0, harness.Admin, "approve", stage.Name, "switch")
-	s.await("the promotion", stage.Promoted(1))
+	s.cli(0, framework.Admin, "approve", framework.Name, "switch")
+	s.await("the promotion", framework.Promoted(1))
 	stable("shop-look")
 	s.gone(preview)
 	stable("")

@@ -15,9 +15,8 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 const (
@@ -72,14 +71,14 @@ func (s *scene) parents() gatewayv1.CommonRouteSpec {
 }
 
 func backend() gatewayv1.BackendRef {
-	return gatewayv1.BackendRef{BackendObjectReference: gatewayv1.BackendObjectReference{Name: stage.Name, Port: ptr.To[gatewayv1.PortNumber](80)}}
+	return gatewayv1.BackendRef{BackendObjectReference: gatewayv1.BackendObjectReference{Name: framework.Name, Port: ptr.To[gatewayv1.PortNumber](80)}}
 }
 
 // TestSeveralRoutes: one release moves two HTTPRoutes and a GRPCRoute together, and
 // an abort takes all of them back.
 func TestSeveralRoutes(t *testing.T) {
 	t.Parallel()
-	s := openWithoutRollout(t, "routes", stage.ShopOptions{})
+	s := openWithoutRollout(t, "routes", framework.ShopOptions{})
 	routes := []client.Object{s.secondRoute(), s.grpcRoute()}
 	for _, route := range routes {
 		must(t, s.Admin.Create(t.Context(), route))
@@ -87,13 +86,13 @@ func TestSeveralRoutes(t *testing.T) {
 	written := s.rulesOf(routes)
 	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{
-			{Kind: "HTTPRoute", Name: stage.Name},
+			{Kind: "HTTPRoute", Name: framework.Name},
 			{Kind: "HTTPRoute", Name: "partners", RuleNames: []string{"shop"}},
 			{Kind: "GRPCRoute", Name: "grpc"},
 		}},
-		Steps: []v1alpha1.Step{stage.Hold(20, "6s"), stage.Hold(60, "6s"), stage.Hold(100, "2s")},
+		Steps: []v1alpha1.Step{framework.Hold(20, "6s"), framework.Hold(60, "6s"), framework.Hold(100, "2s")},
 	}))
-	loads := map[string]*stage.Load{"shop": s.gateway}
+	loads := map[string]*framework.Load{"shop": s.gateway}
 	var err error
 	loads["partners"], err = s.LoadOfHost(t.Context(), "partners", "partners."+s.Host(), load.HTTP, gatewayRate)
 	must(t, err)
@@ -107,18 +106,18 @@ func TestSeveralRoutes(t *testing.T) {
 		from, to := s.during(int32(i), 5*time.Second)
 		s.shares(loads, "v2", weight, from, to)
 	}
-	if out := s.backendsOf("partners", "status"); out != stage.Name {
-		t.Errorf("the rule that the Rollout does not name has the backends %q, not %q alone", out, stage.Name)
+	if out := s.backendsOf("partners", "status"); out != framework.Name {
+		t.Errorf("the rule that the Rollout does not name has the backends %q, not %q alone", out, framework.Name)
 	}
-	s.await("the promotion", stage.Promoted(1))
+	s.await("the promotion", framework.Promoted(1))
 	s.atRest()
 
 	s.release("v3", nil)
-	s.await("v3 at its first step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && stage.AtStep(0)(r) })
+	s.await("v3 at its first step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && framework.AtStep(0)(r) })
 	s.during(0, 2*time.Second) // so that some requests of each kind meet it
-	s.cli(0, harness.Admin, "abort", stage.Name)
+	s.cli(0, framework.Admin, "abort", framework.Name)
 	s.await("the rollback", func(r *v1alpha1.Rollout) bool {
-		return r.Status.Release.Number == 2 && stage.State(r) == v1alpha1.ReasonRolledBack
+		return r.Status.Release.Number == 2 && framework.State(r) == v1alpha1.ReasonRolledBack
 	})
 	s.plain()
 	if now := s.rulesOf(routes); now != written {
@@ -137,7 +136,7 @@ func TestSeveralRoutes(t *testing.T) {
 // backendsOf names the backends of a rule of an HTTPRoute.
 func (s *scene) backendsOf(route, rule string) string {
 	s.t.Helper()
-	out, _, err := s.Kubectl(s.t.Context(), harness.Admin, "", "get", "httproute", route, "-n", s.Namespace,
+	out, _, err := s.Kubectl(s.t.Context(), framework.Admin, "", "get", "httproute", route, "-n", s.Namespace,
 		"-o", fmt.Sprintf("jsonpath={.spec.rules[?(@.name==%q)].backendRefs[*].name}", rule))
 	must(s.t, err)
 	return out
@@ -152,7 +151,7 @@ func (s *scene) rulesOf(routes []client.Object) string {
 		if _, ok := route.(*gatewayv1.GRPCRoute); ok {
 			kind = "grpcroute"
 		}
-		out, _, err := s.Kubectl(s.t.Context(), harness.Admin, "", "get", kind, route.GetName(), "-n", s.Namespace,
+		out, _, err := s.Kubectl(s.t.Context(), framework.Admin, "", "get", kind, route.GetName(), "-n", s.Namespace,
 			"-o", `jsonpath={.metadata.labels}{.metadata.annotations}{.spec.rules}`)
 		must(s.t, err)
 		all += route.GetName() + " " + out + "\n"
@@ -161,7 +160,7 @@ func (s *scene) rulesOf(routes []client.Object) string {
 }
 
 // shares checks the share of a version among the requests due in a time.
-func (s *scene) shares(loads map[string]*stage.Load, version string, weight float64, from, to time.Time) {
+func (s *scene) shares(loads map[string]*framework.Load, version string, weight float64, from, to time.Time) {
 	s.t.Helper()
 	for name, l := range loads {
 		log, err := l.Log(s.t.Context())
@@ -197,20 +196,20 @@ spec: {policyName: freeze, validationActions: [Deny]}
 // release goes on when the policy is gone.
 func TestRefusedWrite(t *testing.T) {
 	t.Parallel()
-	s := open(t, "frozen", stage.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
+	s := open(t, "frozen", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
 	must(t, s.apply(t.Context(), "apply", freeze))
-	harness.Eventually(t, timeout, "the freeze", func(ctx context.Context) error {
-		route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}
+	framework.Eventually(t, timeout, "the freeze", func(ctx context.Context) error {
+		route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}
 		err := s.Admin.Patch(ctx, route, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
 		return errorUnless(apierrors.IsInvalid(err), "a write ends with %v", err)
 	})
 	s.release("v2", nil)
-	harness.Eventually(t, timeout, "the event", func(context.Context) error {
+	framework.Eventually(t, timeout, "the event", func(context.Context) error {
 		notes := strings.Join(s.notes("WriteFailed"), "\n")
 		return errorUnless(strings.Contains(notes, "routes are frozen"), "the events say %q", notes)
 	})
-	_, _, err := s.Kubectl(t.Context(), harness.Admin, freeze, "delete", "-f", "-")
+	_, _, err := s.Kubectl(t.Context(), framework.Admin, freeze, "delete", "-f", "-")
 	must(t, err)
-	s.await("the step", stage.AtStep(0))
+	s.await("the step", framework.AtStep(0))
 	s.noneFailed()
 }

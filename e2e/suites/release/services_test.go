@@ -12,10 +12,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
@@ -24,13 +23,13 @@ const serviceRate = 100
 
 // serviceRefs name the shop's Service and no route.
 func serviceRefs() *v1alpha1.Traffic {
-	return &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: stage.Name}}}
+	return &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: framework.Name}}}
 }
 
 // openService opens a shop without a route or a Rollout, with load on its Service.
 func openService(t *testing.T, namespace string, rate int) *scene {
 	t.Helper()
-	shop, err := world.NewShop(t.Context(), namespace, stage.ShopOptions{Native: true})
+	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Native: true})
 	must(t, err)
 	s := &scene{Shop: shop, t: t}
 	s.EndWith(t)
@@ -42,15 +41,15 @@ func openService(t *testing.T, namespace string, rate int) *scene {
 
 // gated is a step that lasts until its approval.
 func gated(weight int, approval string) v1alpha1.Step {
-	step := stage.Weight(weight)
+	step := framework.Weight(weight)
 	step.Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: approval}}}
 	return step
 }
 
 // awaitShare waits until a version has had its share of a load for two seconds.
-func (s *scene) awaitShare(l *stage.Load, version string, want float64) {
+func (s *scene) awaitShare(l *framework.Load, version string, want float64) {
 	s.t.Helper()
-	harness.Eventually(s.t, timeout, "the share of "+version, func(ctx context.Context) error {
+	framework.Eventually(s.t, timeout, "the share of "+version, func(ctx context.Context) error {
 		now := time.Now()
 		log, err := l.Log(ctx)
 		if err != nil {
@@ -68,7 +67,7 @@ func (s *scene) awaitShare(l *stage.Load, version string, want float64) {
 // says checks the output of `weir why`.
 func (s *scene) says(wants ...string) {
 	s.t.Helper()
-	out, _, err := s.CLI(s.t.Context(), harness.Admin, "why", stage.Name)
+	out, _, err := s.CLI(s.t.Context(), framework.Admin, "why", framework.Name)
 	must(s.t, err)
 	for _, want := range wants {
 		if !strings.Contains(strings.ReplaceAll(out, "\n", " "), want) {
@@ -95,8 +94,8 @@ func TestServiceBlueGreen(t *testing.T) {
 	s.says("the new version answers at "+preview, " 0% of the ready pods")
 	s.lasts(time.Second)
 	s.neverBeside("v2")
-	s.cli(0, harness.Admin, "approve", stage.Name, "switch")
-	s.await("the rollback", stage.RolledBack(1))
+	s.cli(0, framework.Admin, "approve", framework.Name, "switch")
+	s.await("the rollback", framework.RolledBack(1))
 	s.awaitShare(s.beside, "v1", 1)
 
 	s.release("v3", nil)
@@ -107,7 +106,7 @@ func TestServiceBlueGreen(t *testing.T) {
 	s.awaitShare(look, "v3", 1)
 	s.neverBeside("v3")
 	pods := s.pods(canary)
-	s.cli(0, harness.Admin, "approve", stage.Name, "switch")
+	s.cli(0, framework.Admin, "approve", framework.Name, "switch")
 	r := s.await("the last question", func(r *v1alpha1.Rollout) bool { return r.Status.WaitingFor == "approval finish 0/1" })
 	if old := len(s.pods(r.Status.Stable.Revision)); old != 4 || r.Status.Exposure.Accepted != "100%" {
 		t.Errorf("after the switch there are %d old pods, and the new ones have %s", old, r.Status.Exposure.Accepted)
@@ -115,8 +114,8 @@ func TestServiceBlueGreen(t *testing.T) {
 	s.says("keeping 4 old pods", "100% of the ready pods")
 	s.awaitShare(s.beside, "v3", 1)
 	switched := time.Now()
-	s.cli(0, harness.Admin, "approve", stage.Name, "finish")
-	s.await("the promotion", stage.Promoted(2))
+	s.cli(0, framework.Admin, "approve", framework.Name, "finish")
+	s.await("the promotion", framework.Promoted(2))
 	_, to := s.lasts(time.Second)
 	s.onlyServed("users after the switch", s.beside, "v3", switched, to)
 	s.survived(pods, canary)
@@ -180,7 +179,7 @@ func TestServiceUnderGitOps(t *testing.T) {
 	service := strings.Split(s.manifests("v1", false), "---\n")[1]
 	s.release("v2", nil)
 	for i, share := range []float64{0, 0.2, 1} {
-		status := s.await("the step", stage.AtStep(int32(i))).Status
+		status := s.await("the step", framework.AtStep(int32(i))).Status
 		if canary, stable := len(s.pods(status.Canary.Revision)), len(s.pods(status.Stable.Revision)); share == 0.2 && (canary != 1 || stable != 4) {
 			t.Errorf("at 20%% there are %d canary pods and %d stable ones, want 1 and 4", canary, stable)
 		}
@@ -190,12 +189,12 @@ func TestServiceUnderGitOps(t *testing.T) {
 		must(t, s.apply(t.Context(), "replace", service))
 		_, to := s.lasts(time.Second)
 		if !withoutMutatingPolicies {
-			s.shares(map[string]*stage.Load{"the Service": s.beside}, "v2", share, from, to)
+			s.shares(map[string]*framework.Load{"the Service": s.beside}, "v2", share, from, to)
 		}
 		s.awaitShare(s.beside, "v2", share)
-		s.cli(0, harness.Admin, "approve", stage.Name, steps[i].Gates.Approvals[0].Name)
+		s.cli(0, framework.Admin, "approve", framework.Name, steps[i].Gates.Approvals[0].Name)
 	}
-	s.await("the promotion", stage.Promoted(1))
+	s.await("the promotion", framework.Promoted(1))
 	s.atRest()
 	s.noneFailed()
 }
@@ -205,13 +204,13 @@ func TestServiceUnderGitOps(t *testing.T) {
 func TestServiceLetGo(t *testing.T) {
 	t.Parallel()
 	for name, leave := range map[string]func(*scene){
-		"letgo": func(s *scene) { s.cli(0, harness.Admin, "letgo", stage.Name) },
+		"letgo": func(s *scene) { s.cli(0, framework.Admin, "letgo", framework.Name) },
 		"label": func(s *scene) {
-			_, _, err := s.Kubectl(s.t.Context(), harness.Admin, "", "label", "-n", s.Namespace, "deployment/"+stage.Name, "weir.dev/rollout=off", "--overwrite")
+			_, _, err := s.Kubectl(s.t.Context(), framework.Admin, "", "label", "-n", s.Namespace, "deployment/"+framework.Name, "weir.dev/rollout=off", "--overwrite")
 			must(s.t, err)
 		},
 		"delete": func(s *scene) {
-			must(s.t, s.Admin.Delete(s.t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}))
+			must(s.t, s.Admin.Delete(s.t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -219,9 +218,9 @@ func TestServiceLetGo(t *testing.T) {
 			s := openService(t, "service-"+name, gatewayRate)
 			must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: serviceRefs(), Steps: []v1alpha1.Step{gated(100, "finish")}}))
 			s.release("v2", nil)
-			canary := s.await("the switch", stage.AtStep(0)).Status.Canary.Revision
+			canary := s.await("the switch", framework.AtStep(0)).Status.Canary.Revision
 			leave(s)
-			harness.Eventually(t, timeout, "the canary to go", func(context.Context) error {
+			framework.Eventually(t, timeout, "the canary to go", func(context.Context) error {
 				return errorUnless(len(s.pods(canary)) == 0, "it has pods")
 			})
 			must(t, s.beside.Until(t.Context(), time.Now().Add(2*time.Second)))
@@ -248,7 +247,7 @@ func TestServiceRefused(t *testing.T) {
 	t.Parallel()
 	edit := func(change func(*corev1.Service)) func(*scene) {
 		return func(s *scene) {
-			must(s.t, harness.Edit(s.t.Context(), s.Admin, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}, change))
+			must(s.t, framework.Edit(s.t.Context(), s.Admin, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}, change))
 		}
 	}
 	cases := map[string]struct {
@@ -263,11 +262,11 @@ func TestServiceRefused(t *testing.T) {
 		})},
 		"selector": {"does not select the pods", edit(func(s *corev1.Service) { s.Spec.Selector["app"] = "other" })},
 		"missing": {`Service "shop" does not exist`, func(s *scene) {
-			must(s.t, s.Admin.Delete(s.t.Context(), &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stage.Name}}))
+			must(s.t, s.Admin.Delete(s.t.Context(), &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}))
 		}},
 		"aws": {`is the target of TargetGroupBinding "alb"`, func(s *scene) {
 			must(s.t, s.apply(s.t.Context(), "apply", targetGroupBindings))
-			harness.Eventually(s.t, timeout, "the kind to be served", func(ctx context.Context) error {
+			framework.Eventually(s.t, timeout, "the kind to be served", func(ctx context.Context) error {
 				return s.apply(ctx, "apply", "apiVersion: elbv2.k8s.aws/v1beta1\nkind: TargetGroupBinding\n"+
 					"metadata: {name: alb, namespace: "+s.Namespace+"}\nspec: {targetType: ip, serviceRef: {name: shop, port: 80}}\n")
 			})
@@ -276,7 +275,7 @@ func TestServiceRefused(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			shop, err := world.NewShop(t.Context(), "service-refused-"+name, stage.ShopOptions{Native: true, Replicas: 1})
+			shop, err := environment.NewShop(t.Context(), "service-refused-"+name, framework.ShopOptions{Native: true, Replicas: 1})
 			must(t, err)
 			s := &scene{Shop: shop, t: t}
 			s.EndWith(t)
@@ -286,7 +285,7 @@ func TestServiceRefused(t *testing.T) {
 			}
 			tc.spoil(s)
 			s.release("v2", nil)
-			r := s.await("the refusal", func(r *v1alpha1.Rollout) bool { return strings.Contains(stage.Message(r), tc.want) })
+			r := s.await("the refusal", func(r *v1alpha1.Rollout) bool { return strings.Contains(framework.Message(r), tc.want) })
 			if r.Status.Release.Number != 0 {
 				t.Errorf("release %d has started", r.Status.Release.Number)
 			}

@@ -12,8 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // smokeTest is a suspended CronJob that succeeds but in release 2, and says what it tests.
@@ -40,27 +39,27 @@ func (s *scene) smokeTest() *batchv1.CronJob {
 // succeeded, and is rolled back when it has failed, with the command that shows its log.
 func TestSmokeTest(t *testing.T) {
 	t.Parallel()
-	traffic := stage.RouteRefs()
+	traffic := framework.RouteRefs()
 	traffic.PreviewServiceName = preview
-	s := open(t, "smoke", stage.ShopOptions{}, v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{
+	s := open(t, "smoke", framework.ShopOptions{}, v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{
 		{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Jobs: []v1alpha1.JobGate{{Name: "smoke", CronJobRef: v1alpha1.CronJobReference{Name: "smoke"}}}}},
-		stage.Hold(100, "1s"),
+		framework.Hold(100, "1s"),
 	}})
 	test := s.smokeTest()
 	must(t, s.Admin.Create(t.Context(), test))
 
 	s.release("v2", nil)
-	s.await("the permission to be missing", stage.InState(v1alpha1.ReasonHeld))
-	if out := s.cli(0, harness.Admin, "why", stage.Name); !strings.Contains(out, `waits for CronJob "smoke" to have the label weir.dev/gate=true`) {
+	s.await("the permission to be missing", framework.InState(v1alpha1.ReasonHeld))
+	if out := s.cli(0, framework.Admin, "why", framework.Name); !strings.Contains(out, `waits for CronJob "smoke" to have the label weir.dev/gate=true`) {
 		t.Errorf("why does not say what is missing:\n%s", out)
 	}
 	test.Labels = map[string]string{v1alpha1.GateLabel: v1alpha1.GateAllowed}
 	must(t, s.Admin.Update(t.Context(), test))
-	s.await("the promotion", stage.Promoted(1))
+	s.await("the promotion", framework.Promoted(1))
 	s.logged(s.job("1"), "release 1 by "+preview)
 
 	s.release("v3", nil)
-	r := s.await("the rollback", stage.InState(v1alpha1.ReasonRolledBack))
+	r := s.await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))
 	job := s.job("2")
 	command := "kubectl logs job/" + job + " -n " + s.Namespace
 	if !strings.Contains(r.Status.Release.Message, "job smoke has failed: BackoffLimitExceeded") || !strings.Contains(r.Status.Release.Message, "'"+command+"'") {
@@ -88,7 +87,7 @@ func (s *scene) job(release string) string {
 // logged checks what a Job has printed.
 func (s *scene) logged(job, want string) {
 	s.t.Helper()
-	out, _, err := s.Kubectl(s.t.Context(), harness.Admin, "", "logs", "job/"+job, "-n", s.Namespace)
+	out, _, err := s.Kubectl(s.t.Context(), framework.Admin, "", "logs", "job/"+job, "-n", s.Namespace)
 	must(s.t, err)
 	if got := strings.TrimSpace(out); got != want {
 		s.t.Errorf("the log of Job %s is %q, not %q", job, got, want)

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 )
 
@@ -98,10 +98,10 @@ func TestTakenBack(t *testing.T) {
 			// It keeps what is written there while a pod ends, as one of Cassandra does for a while.
 			w.record(t)
 			ending := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "cassandra-1"}}
-			must(t, harness.Edit(t.Context(), w.admin, ending, func(p *corev1.Pod) { p.Finalizers = []string{"weir.dev/drains"} }))
+			must(t, framework.Edit(t.Context(), w.admin, ending, func(p *corev1.Pod) { p.Finalizers = []string{"weir.dev/drains"} }))
 			w.apply(t, remove(set.Pods[1], ""))
 			w.setRevision(t, from, false)
-			must(t, harness.Edit(t.Context(), w.admin, ending, func(p *corev1.Pod) { p.Finalizers = nil }))
+			must(t, framework.Edit(t.Context(), w.admin, ending, func(p *corev1.Pod) { p.Finalizers = nil }))
 			w.await(t, "one pod to be old", revisions(to, from, to))
 		})
 	}

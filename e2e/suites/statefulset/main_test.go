@@ -24,8 +24,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/fence"
@@ -36,7 +36,7 @@ const patience = 60 * time.Second
 
 var (
 	scheme  = runtime.NewScheme()
-	sandbox *harness.Sandbox
+	sandbox *framework.Sandbox
 )
 
 func init() {
@@ -47,9 +47,9 @@ func init() {
 func TestMain(m *testing.M) {
 	// Pods run in name only.
 	flags := []string{"--no-prometheus", "--no-gateway", "--nodes=1", "--bulk-nodes=1"}
-	os.Exit(harness.Main(m, "statefulset", flags, func(ctx context.Context, s *harness.Sandbox) error {
+	os.Exit(framework.Main(m, "statefulset", flags, func(ctx context.Context, s *framework.Sandbox) error {
 		sandbox = s
-		admin, err := s.Client(harness.Admin, client.Options{Scheme: scheme})
+		admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 		if err != nil {
 			return err
 		}
@@ -57,8 +57,8 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// world is a namespace with the StatefulSet cassandra and a CassandraRollout for it.
-type world struct {
+// environment is a namespace with the StatefulSet cassandra and a CassandraRollout for it.
+type environment struct {
 	namespace           string
 	admin, gitops, weir client.Client
 	sets                *sets.Client
@@ -67,10 +67,10 @@ type world struct {
 }
 
 // newWorld makes a StatefulSet with three pods, which has the label from the beginning.
-func newWorld(t *testing.T, policy appsv1.PodManagementPolicyType) *world {
+func newWorld(t *testing.T, policy appsv1.PodManagementPolicyType) *environment {
 	t.Helper()
-	w := &world{}
-	for user, c := range map[harness.User]*client.Client{harness.Admin: &w.admin, harness.GitOps: &w.gitops, harness.Weir: &w.weir} {
+	w := &environment{}
+	for user, c := range map[framework.User]*client.Client{framework.Admin: &w.admin, framework.GitOps: &w.gitops, framework.Weir: &w.weir} {
 		made, err := sandbox.Client(user, client.Options{Scheme: scheme})
 		must(t, err)
 		*c = made
@@ -98,7 +98,7 @@ func newWorld(t *testing.T, policy appsv1.PodManagementPolicyType) *world {
 }
 
 // statefulSet is a version of it as an operator makes it: whole, and without what others add.
-func (w *world) statefulSet(version string, policy appsv1.PodManagementPolicyType) *appsv1.StatefulSet {
+func (w *environment) statefulSet(version string, policy appsv1.PodManagementPolicyType) *appsv1.StatefulSet {
 	labels, replicas := map[string]string{"app": "cassandra", v1alpha1.RolloutLabel: "shop"}, int32(3)
 	return &appsv1.StatefulSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "cassandra", Labels: labels},
@@ -119,10 +119,10 @@ func (w *world) statefulSet(version string, policy appsv1.PodManagementPolicyTyp
 
 // push replaces the StatefulSet by a version of it, as operators do, and waits until its
 // controller has seen that.
-func (w *world) push(t *testing.T, version string) {
+func (w *environment) push(t *testing.T, version string) {
 	t.Helper()
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "cassandra"}}
-	must(t, harness.Edit(t.Context(), w.gitops, set, func(set *appsv1.StatefulSet) {
+	must(t, framework.Edit(t.Context(), w.gitops, set, func(set *appsv1.StatefulSet) {
 		made := w.statefulSet(version, set.Spec.PodManagementPolicy)
 		made.ResourceVersion = set.ResourceVersion
 		*set = *made
@@ -131,10 +131,10 @@ func (w *world) push(t *testing.T, version string) {
 }
 
 // observed waits until the controller has acted on the newest generation.
-func (w *world) observed(t *testing.T) decide.Set {
+func (w *environment) observed(t *testing.T) decide.Set {
 	t.Helper()
 	var set decide.Set
-	harness.Eventually(t, patience, "the StatefulSet's controller", func(context.Context) error {
+	framework.Eventually(t, patience, "the StatefulSet's controller", func(context.Context) error {
 		set = w.observe(t)
 		if !set.Observed {
 			return errors.New("has not seen the newest generation")
@@ -146,9 +146,9 @@ func (w *world) observed(t *testing.T) decide.Set {
 
 // counted waits until the controller's status counts the pods as they are, by the revisions
 // that it names. Then the controller has nothing more to write.
-func (w *world) counted(t *testing.T) {
+func (w *environment) counted(t *testing.T) {
 	t.Helper()
-	harness.Eventually(t, patience, "the StatefulSet's controller to count its pods", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the StatefulSet's controller to count its pods", func(ctx context.Context) error {
 		facts, err := w.sets.Observe(ctx, w.owner)
 		if err != nil || len(facts.Sets) != 1 {
 			return errors.Join(err, fmt.Errorf("observed %+v", facts))
@@ -174,14 +174,14 @@ func (w *world) counted(t *testing.T) {
 
 // setRevision gives held pods a revision, and waits until the controller goes by it. It writes
 // when the controller is at rest: a status that is on its way would overwrite the revision.
-func (w *world) setRevision(t *testing.T, revision string, raise bool) {
+func (w *environment) setRevision(t *testing.T, revision string, raise bool) {
 	t.Helper()
 	w.counted(t)
 	w.apply(t, decide.Effect{Kind: decide.EffectSetRevision, Revision: revision, Raise: raise})
 	w.counted(t)
 }
 
-func (w *world) observe(t *testing.T) decide.Set {
+func (w *environment) observe(t *testing.T) decide.Set {
 	t.Helper()
 	facts, err := w.sets.Observe(t.Context(), w.owner)
 	must(t, err)
@@ -192,10 +192,10 @@ func (w *world) observe(t *testing.T) decide.Set {
 }
 
 // await pods in a state.
-func (w *world) await(t *testing.T, what string, is func([]decide.Pod) bool) decide.Set {
+func (w *environment) await(t *testing.T, what string, is func([]decide.Pod) bool) decide.Set {
 	t.Helper()
 	var set decide.Set
-	harness.Eventually(t, patience, what, func(context.Context) error {
+	framework.Eventually(t, patience, what, func(context.Context) error {
 		if set = w.observe(t); !is(set.Pods) {
 			return fmt.Errorf("the pods are %+v", set.Pods)
 		}
@@ -205,7 +205,7 @@ func (w *world) await(t *testing.T, what string, is func([]decide.Pod) bool) dec
 }
 
 // record writes the status, as the shell does before effects.
-func (w *world) record(t *testing.T) {
+func (w *environment) record(t *testing.T) {
 	t.Helper()
 	must(t, w.weir.Get(t.Context(), client.ObjectKeyFromObject(w.owner), w.owner))
 	w.owner.Status.Record.Seq++
@@ -213,14 +213,14 @@ func (w *world) record(t *testing.T) {
 }
 
 // apply an effect, again where only the moment is wrong.
-func (w *world) apply(t *testing.T, effect decide.Effect) {
+func (w *environment) apply(t *testing.T, effect decide.Effect) {
 	t.Helper()
 	effect.Set = "cassandra"
-	harness.Eventually(t, patience, string(effect.Kind), func(ctx context.Context) error { return w.sets.Apply(ctx, w.owner, effect) })
+	framework.Eventually(t, patience, string(effect.Kind), func(ctx context.Context) error { return w.sets.Apply(ctx, w.owner, effect) })
 }
 
 // refused performs an effect that must not be performed now.
-func (w *world) refused(t *testing.T, effect decide.Effect, want error, reason string) {
+func (w *environment) refused(t *testing.T, effect decide.Effect, want error, reason string) {
 	t.Helper()
 	effect.Set = "cassandra"
 	if err := w.sets.Apply(t.Context(), w.owner, effect); !errors.Is(err, want) {

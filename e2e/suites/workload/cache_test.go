@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/rollout/workload"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
@@ -21,7 +21,7 @@ import (
 func TestCache(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, sandbox, 2)
-	config, err := w.Config(harness.Weir)
+	config, err := w.Config(framework.Weir)
 	must(t, err)
 	strip := func(obj any) (any, error) { return template.StripReplicaSet(obj.(*appsv1.ReplicaSet)) }
 	informers, err := cache.New(config, cache.Options{
@@ -45,7 +45,7 @@ func TestCache(t *testing.T) {
 	cached := workload.New(informers, w.weir, w.weir)
 	agree := func(stage string) {
 		t.Helper()
-		harness.Eventually(t, patience, "agreement "+stage, func(ctx context.Context) error {
+		framework.Eventually(t, patience, "agreement "+stage, func(ctx context.Context) error {
 			live := w.observe(t)
 			got, err := cached.Observe(ctx, w.rollout, []string{"web"}, false)
 			if err != nil {

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload"
 )
@@ -47,7 +47,7 @@ func TestCanaryStaysApart(t *testing.T) {
 	if kept := w.pods.survivors(stable); len(kept) < 2 {
 		t.Errorf("of %v only %v were left by scaling 4 to 6 to 4", stable, kept)
 	}
-	harness.Eventually(t, patience, "endpoints by version", func(context.Context) error {
+	framework.Eventually(t, patience, "endpoints by version", func(context.Context) error {
 		for _, b := range w.observe(t).Backends {
 			if ready := w.ready(t, b.Name); b.Canary && (b.ReadyCanary != 3 || ready != 3) || !b.Canary && (b.ReadyCanary != 0 || ready != 4) {
 				return fmt.Errorf("backend %+v", b)
@@ -63,7 +63,7 @@ func TestCanaryStaysApart(t *testing.T) {
 	w.routes.Split, w.routes.Weight = true, 100
 	w.refused(t, decide.Effect{Kind: decide.EffectDeleteCanary, Name: canary.Name}, "the canary still has weight")
 	w.routes.Weight = 0
-	harness.Eventually(t, patience, "the canary to be gone", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the canary to be gone", func(ctx context.Context) error {
 		// The first time it takes the pods, and once they have gone, the set.
 		if err := w.workload.Apply(ctx, w.basis(), decide.Effect{Kind: decide.EffectDeleteCanary, Name: canary.Name}); err != nil {
 			return err
@@ -101,7 +101,7 @@ func TestSlowPods(t *testing.T) {
 	canary := w.canary(t, revision)
 	slow := w.pods.of(t, revision, 2)[0]
 	w.keep(t, slow)
-	harness.Eventually(t, patience, "the set to be gone", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the set to be gone", func(ctx context.Context) error {
 		if err := w.workload.Apply(ctx, w.basis(), decide.Effect{Kind: decide.EffectDeleteCanary, Name: canary.Name}); err != nil {
 			return err
 		}
@@ -117,14 +117,14 @@ func TestSlowPods(t *testing.T) {
 const finalizer = "test.weir.dev/keep"
 
 // keep makes a pod stay when it is deleted.
-func (w *world) keep(t *testing.T, name string) { w.setFinalizers(t, name, []string{finalizer}) }
+func (w *environment) keep(t *testing.T, name string) { w.setFinalizers(t, name, []string{finalizer}) }
 
 // letGo lets a kept pod go.
-func (w *world) letGo(t *testing.T, name string) { w.setFinalizers(t, name, nil) }
+func (w *environment) letGo(t *testing.T, name string) { w.setFinalizers(t, name, nil) }
 
-func (w *world) setFinalizers(t *testing.T, name string, finalizers []string) {
+func (w *environment) setFinalizers(t *testing.T, name string, finalizers []string) {
 	t.Helper()
-	harness.Eventually(t, patience, "finalizers of "+name, func(ctx context.Context) error {
+	framework.Eventually(t, patience, "finalizers of "+name, func(ctx context.Context) error {
 		pod := &corev1.Pod{}
 		if err := w.admin.Get(ctx, w.key(name), pod); err != nil {
 			return client.IgnoreNotFound(err)
@@ -145,7 +145,7 @@ func TestOwner(t *testing.T) {
 	w.awaitAvailable(t, revision, 2)
 	must(t, w.admin.Delete(t.Context(), w.rollout, client.PropagationPolicy(metav1.DeletePropagationForeground)))
 	// In the foreground what it owns would go before it.
-	harness.Eventually(t, patience, "the Rollout to be gone", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the Rollout to be gone", func(ctx context.Context) error {
 		return gone(w.admin.Get(ctx, w.key(w.rollout.Name), &v1alpha1.Rollout{}))
 	})
 	must(t, w.admin.Get(t.Context(), w.key("web-canary"), &corev1.Service{}))
@@ -153,7 +153,7 @@ func TestOwner(t *testing.T) {
 		t.Errorf("serving pods must not go with the Rollout: %+v", canary)
 	}
 	left := w.newWorkload()
-	harness.Eventually(t, patience, "what it has left to be removed", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "what it has left to be removed", func(ctx context.Context) error {
 		if _, err := left.Forget(ctx, w.rollout.Namespace, w.rollout.Name); err != nil {
 			return err
 		}
@@ -175,7 +175,7 @@ func TestOwnerGone(t *testing.T) {
 	w.startRelease(t, 2)
 	must(t, w.admin.Delete(t.Context(), w.deployment(t), client.PropagationPolicy(metav1.DeletePropagationBackground)))
 	w.pods.of(t, "", 0)
-	harness.Eventually(t, patience, "the canary's Service to be gone", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the canary's Service to be gone", func(ctx context.Context) error {
 		return gone(w.admin.Get(ctx, w.key("web-canary"), &corev1.Service{}))
 	})
 }
@@ -195,7 +195,7 @@ func TestPin(t *testing.T) {
 	w := newWorld(t, sandbox, 4)
 	stable := w.rollout.Status.Stable.Revision
 	w.pods.of(t, stable, 4)
-	harness.Eventually(t, patience, "four endpoints", func(context.Context) error {
+	framework.Eventually(t, patience, "four endpoints", func(context.Context) error {
 		if ready := w.ready(t, "web"); ready != 4 {
 			return fmt.Errorf("%d endpoints", ready)
 		}
@@ -214,7 +214,7 @@ func TestPin(t *testing.T) {
 		t.Errorf("endpoints of the user's Service came and went during the release: %v", got)
 	}
 	w.startAdopting(t)
-	harness.Eventually(t, patience, "both versions behind the wide Service", func(context.Context) error {
+	framework.Eventually(t, patience, "both versions behind the wide Service", func(context.Context) error {
 		if b := w.observe(t).Backends[0]; b.Revision != "" || b.Seen != "" || w.ready(t, "web") != 8 || b.ReadyCanary != 4 {
 			return fmt.Errorf("backend %+v", b)
 		}
@@ -228,7 +228,7 @@ func TestPin(t *testing.T) {
 }
 
 // resync applies the Service as a robot does: with force, and by replacing it.
-func (w *world) resync(t *testing.T) {
+func (w *environment) resync(t *testing.T) {
 	t.Helper()
 	const manifest = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"web"},"spec":{"selector":{"app":"web"},"ports":[{"name":"http","port":80}]}}`
 	for _, args := range [][]string{
@@ -236,14 +236,14 @@ func (w *world) resync(t *testing.T) {
 		{"replace", "-f", "-"},
 		{"apply", "-f", "-"},
 	} {
-		_, _, err := w.Kubectl(t.Context(), harness.GitOps, manifest, append([]string{"--namespace", w.namespace}, args...)...)
+		_, _, err := w.Kubectl(t.Context(), framework.GitOps, manifest, append([]string{"--namespace", w.namespace}, args...)...)
 		must(t, err)
 	}
 }
 
 // watchEndpoints gives the endpoints of the user's Service that came (+) and
 // went (-) since it was last asked.
-func (w *world) watchEndpoints(t *testing.T) func() []string {
+func (w *environment) watchEndpoints(t *testing.T) func() []string {
 	t.Helper()
 	ofService := []client.ListOption{client.InNamespace(w.namespace), client.MatchingLabels{discoveryv1.LabelServiceName: "web"}}
 	list := &discoveryv1.EndpointSliceList{}
@@ -325,7 +325,7 @@ func TestTwinInHistory(t *testing.T) {
 }
 
 // history are the revision numbers that kubectl rollout history shows.
-func (w *world) history(t *testing.T) []string {
+func (w *environment) history(t *testing.T) []string {
 	t.Helper()
 	list := &appsv1.ReplicaSetList{}
 	must(t, w.admin.List(t.Context(), list, client.InNamespace(w.namespace), client.MatchingLabels{"app": "web"}))
@@ -346,7 +346,7 @@ func TestTwoCanariesAtOnce(t *testing.T) {
 	revision := w.observe(t).Target.Revision
 	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = revision })
 	w.apply(t, decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: w.rollout.Status.Stable.Revision})
-	harness.Eventually(t, patience, "the pin to be seen", func(context.Context) error {
+	framework.Eventually(t, patience, "the pin to be seen", func(context.Context) error {
 		if b := w.observe(t).Backends[0]; b.Seen != w.rollout.Status.Stable.Revision {
 			return fmt.Errorf("backend %+v", b)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
@@ -39,12 +39,12 @@ func TestHandOver(t *testing.T) {
 		t.Errorf("revisions in history (-want +got):\n%s", diff)
 	}
 
-	stdout, _, err := w.Kubectl(t.Context(), harness.GitOps, "", "--namespace", w.namespace, "rollout", "history", "deployment/web")
+	stdout, _, err := w.Kubectl(t.Context(), framework.GitOps, "", "--namespace", w.namespace, "rollout", "history", "deployment/web")
 	must(t, err)
 	if !strings.Contains(stdout, "1 ") || !strings.Contains(stdout, "2 ") {
 		t.Errorf("kubectl rollout history prints %q", stdout)
 	}
-	_, _, err = w.Kubectl(t.Context(), harness.GitOps, "", "--namespace", w.namespace, "rollout", "undo", "deployment/web")
+	_, _, err = w.Kubectl(t.Context(), framework.GitOps, "", "--namespace", w.namespace, "rollout", "undo", "deployment/web")
 	must(t, err)
 	if image := w.deployment(t).Spec.Template.Spec.Containers[0].Image; image != "weir.dev/shop:v1" {
 		t.Errorf("after an undo the image is %q", image)
@@ -53,7 +53,7 @@ func TestHandOver(t *testing.T) {
 	// a veto that was left somewhere would keep it from that.
 	undone := w.observe(t).Target.Revision
 	w.apply(t, decide.Effect{Kind: decide.EffectUnpause, Revision: undone, Size: -1})
-	harness.Eventually(t, patience, "Unlabel", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "Unlabel", func(ctx context.Context) error {
 		// Once its old set has pods again, the template has the name of that.
 		return w.workload.Apply(ctx, w.basis(), decide.Effect{Kind: decide.EffectUnlabel, Revision: w.observe(t).Target.Revision})
 	})
@@ -142,9 +142,9 @@ func TestHandOverAfterCrash(t *testing.T) {
 // settle waits until the Deployment's controller has seen the newest size, and
 // all pods that it wants are there. (Its observedGeneration does not tell: while
 // it is refused a ReplicaSet, it does not get as far as to write it.)
-func (w *world) settle(t *testing.T) {
+func (w *environment) settle(t *testing.T) {
 	t.Helper()
-	harness.Eventually(t, patience, "the Deployment's controller to settle", func(context.Context) error {
+	framework.Eventually(t, patience, "the Deployment's controller to settle", func(context.Context) error {
 		facts := w.observe(t)
 		total := int32(0)
 		for _, set := range facts.Sets {

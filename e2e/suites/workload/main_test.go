@@ -24,8 +24,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/chart"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload"
@@ -39,7 +39,7 @@ var bulk = []string{"--no-prometheus", "--no-gateway", "--nodes=1", "--bulk-node
 
 var (
 	scheme  = runtime.NewScheme()
-	sandbox *harness.Sandbox
+	sandbox *framework.Sandbox
 )
 
 func init() {
@@ -48,24 +48,24 @@ func init() {
 }
 
 func TestMain(m *testing.M) {
-	os.Exit(harness.Main(m, "workload", bulk, func(ctx context.Context, s *harness.Sandbox) error {
+	os.Exit(framework.Main(m, "workload", bulk, func(ctx context.Context, s *framework.Sandbox) error {
 		sandbox = s
 		return install(ctx, s, nil)
 	}))
 }
 
 // install puts the CRDs, the policies and Weir's rights into a sandbox.
-func install(ctx context.Context, s *harness.Sandbox, values map[string]any) error {
-	admin, err := s.Client(harness.Admin, client.Options{Scheme: scheme})
+func install(ctx context.Context, s *framework.Sandbox, values map[string]any) error {
+	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
 		return err
 	}
 	return chart.Install(ctx, admin, chart.InstallOptions{Values: values, WithoutController: true})
 }
 
-// world is a namespace with a Deployment web, a Service web and a Rollout web.
-type world struct {
-	*harness.Sandbox
+// environment is a namespace with a Deployment web, a Service web and a Rollout web.
+type environment struct {
+	*framework.Sandbox
 	namespace string
 	// admin may do everything; weir has the controller's name and rights.
 	admin, weir client.WithWatch
@@ -79,11 +79,11 @@ type world struct {
 	pods *podRecorder
 }
 
-// newWorld makes a world with size replicas of version v1, which is stable.
-func newWorld(t *testing.T, s *harness.Sandbox, size int32) *world {
+// newWorld makes an environment with size replicas of version v1, which is stable.
+func newWorld(t *testing.T, s *framework.Sandbox, size int32) *environment {
 	t.Helper()
-	w := &world{Sandbox: s, routes: &providers.Observation{Accepted: true, Processed: true}}
-	w.admin, w.weir = w.watchClient(t, harness.Admin), w.watchClient(t, harness.Weir)
+	w := &environment{Sandbox: s, routes: &providers.Observation{Accepted: true, Processed: true}}
+	w.admin, w.weir = w.watchClient(t, framework.Admin), w.watchClient(t, framework.Weir)
 	w.workload = w.newWorkload()
 	// It stays until the sandbox ends: deleting a namespace takes more requests than most tests.
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
@@ -92,7 +92,7 @@ func newWorld(t *testing.T, s *harness.Sandbox, size int32) *world {
 	must(t, w.admin.Create(t.Context(), &rbacv1.RoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "gitops"},
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "edit"},
-		Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: string(harness.GitOps)}},
+		Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: string(framework.GitOps)}},
 	}))
 	w.pods = recordPods(t, w.admin, w.namespace)
 	must(t, w.admin.Create(t.Context(), w.newDeployment("v1", size)))
@@ -119,10 +119,10 @@ func newWorld(t *testing.T, s *harness.Sandbox, size int32) *world {
 }
 
 // newWorkload is a Client as a controller has it that has just started.
-func (w *world) newWorkload() *workload.Client { return workload.New(w.weir, w.weir, w.weir) }
+func (w *environment) newWorkload() *workload.Client { return workload.New(w.weir, w.weir, w.weir) }
 
 // watchClient is a user's client.
-func (w *world) watchClient(t *testing.T, u harness.User) client.WithWatch {
+func (w *environment) watchClient(t *testing.T, u framework.User) client.WithWatch {
 	t.Helper()
 	config, err := w.Config(u)
 	must(t, err)
@@ -132,7 +132,7 @@ func (w *world) watchClient(t *testing.T, u harness.User) client.WithWatch {
 }
 
 // newDeployment is version of Deployment web, on nodes that only pretend.
-func (w *world) newDeployment(version string, size int32) *appsv1.Deployment {
+func (w *environment) newDeployment(version string, size int32) *appsv1.Deployment {
 	labels := map[string]string{"app": "web"}
 	return &appsv1.Deployment{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"},
@@ -153,7 +153,7 @@ func (w *world) newDeployment(version string, size int32) *appsv1.Deployment {
 }
 
 // newService is Service web as its user wrote it.
-func (w *world) newService() *corev1.Service {
+func (w *environment) newService() *corev1.Service {
 	return &corev1.Service{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "web"},
@@ -165,7 +165,7 @@ func (w *world) newService() *corev1.Service {
 }
 
 // record writes the Rollout's status, as the shell does before effects.
-func (w *world) record(t *testing.T, edit func(*v1alpha1.RolloutStatus)) {
+func (w *environment) record(t *testing.T, edit func(*v1alpha1.RolloutStatus)) {
 	t.Helper()
 	must(t, w.weir.Get(t.Context(), client.ObjectKeyFromObject(w.rollout), w.rollout))
 	edit(&w.rollout.Status)
@@ -174,7 +174,7 @@ func (w *world) record(t *testing.T, edit func(*v1alpha1.RolloutStatus)) {
 }
 
 // pass is what effects rest on.
-func (w *world) basis() workload.Basis {
+func (w *environment) basis() workload.Basis {
 	return workload.Basis{
 		Rollout:  w.rollout,
 		Services: []string{"web"},
@@ -183,10 +183,10 @@ func (w *world) basis() workload.Basis {
 }
 
 // observe reads the facts live.
-func (w *world) observe(t *testing.T) workload.Facts {
+func (w *environment) observe(t *testing.T) workload.Facts {
 	t.Helper()
 	var facts workload.Facts
-	harness.Eventually(t, patience, "facts", func(ctx context.Context) (err error) {
+	framework.Eventually(t, patience, "facts", func(ctx context.Context) (err error) {
 		facts, err = w.workload.Observe(ctx, w.rollout, []string{"web"}, true)
 		return err
 	})
@@ -194,15 +194,15 @@ func (w *world) observe(t *testing.T) workload.Facts {
 }
 
 // apply performs an effect, and does so again where only the moment is wrong.
-func (w *world) apply(t *testing.T, effect decide.Effect) {
+func (w *environment) apply(t *testing.T, effect decide.Effect) {
 	t.Helper()
-	harness.Eventually(t, patience, string(effect.Kind), func(ctx context.Context) error {
+	framework.Eventually(t, patience, string(effect.Kind), func(ctx context.Context) error {
 		return w.workload.Apply(ctx, w.basis(), effect)
 	})
 }
 
 // refused performs an effect that must not be performed now.
-func (w *world) refused(t *testing.T, effect decide.Effect, reason string) {
+func (w *environment) refused(t *testing.T, effect decide.Effect, reason string) {
 	t.Helper()
 	if err := w.workload.Apply(t.Context(), w.basis(), effect); !errors.Is(err, workload.ErrPrecondition) {
 		t.Fatalf("%s: error %v, want %v: %s", effect.Kind, err, workload.ErrPrecondition, reason)
@@ -210,10 +210,10 @@ func (w *world) refused(t *testing.T, effect decide.Effect, reason string) {
 }
 
 // push gives the Deployment the template of a version, as a robot does.
-func (w *world) push(t *testing.T, version string) {
+func (w *environment) push(t *testing.T, version string) {
 	t.Helper()
-	gitops := w.watchClient(t, harness.GitOps)
-	harness.Eventually(t, patience, "push "+version, func(ctx context.Context) error {
+	gitops := w.watchClient(t, framework.GitOps)
+	framework.Eventually(t, patience, "push "+version, func(ctx context.Context) error {
 		d := &appsv1.Deployment{}
 		if err := gitops.Get(ctx, w.key("web"), d); err != nil {
 			return err
@@ -224,19 +224,19 @@ func (w *world) push(t *testing.T, version string) {
 }
 
 // scale sets the Deployment's replicas through its scale, as an autoscaler does.
-func (w *world) scale(ctx context.Context, size int32) error {
+func (w *environment) scale(ctx context.Context, size int32) error {
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "web"}}
 	patch := client.RawPatch("application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, size))
 	return w.admin.SubResource("scale").Patch(ctx, d, patch)
 }
 
-// key names an object in the world's namespace.
-func (w *world) key(name string) client.ObjectKey {
+// key names an object in the environment's namespace.
+func (w *environment) key(name string) client.ObjectKey {
 	return client.ObjectKey{Namespace: w.namespace, Name: name}
 }
 
 // deployment reads Deployment web.
-func (w *world) deployment(t *testing.T) *appsv1.Deployment {
+func (w *environment) deployment(t *testing.T) *appsv1.Deployment {
 	t.Helper()
 	d := &appsv1.Deployment{}
 	must(t, w.admin.Get(t.Context(), w.key("web"), d))
@@ -244,9 +244,9 @@ func (w *world) deployment(t *testing.T) *appsv1.Deployment {
 }
 
 // awaitComplete waits until the Deployment runs its template alone, at size.
-func (w *world) awaitComplete(t *testing.T, size int32) {
+func (w *environment) awaitComplete(t *testing.T, size int32) {
 	t.Helper()
-	harness.Eventually(t, patience, fmt.Sprintf("%d replicas of one version", size), func(ctx context.Context) error {
+	framework.Eventually(t, patience, fmt.Sprintf("%d replicas of one version", size), func(ctx context.Context) error {
 		d := &appsv1.Deployment{}
 		if err := w.admin.Get(ctx, w.key("web"), d); err != nil {
 			return err

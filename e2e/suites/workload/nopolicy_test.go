@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
@@ -14,7 +14,7 @@ import (
 // the same; and a pin that a robot takes away is put back.
 func TestWithoutMutatingPolicies(t *testing.T) {
 	t.Parallel()
-	s, err := harness.Up(t.Context(), "workload-nopolicy", append(bulk, "--disable-mutating-policies")...)
+	s, err := framework.Up(t.Context(), "workload-nopolicy", append(bulk, "--disable-mutating-policies")...)
 	must(t, err)
 	t.Cleanup(func() {
 		if err := s.Down(context.Background()); err != nil {
@@ -32,14 +32,14 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 		verified := w.grow(t, revision, 3)
 
 		w.resync(t)
-		harness.Eventually(t, patience, "the robot's Service to be wide", func(context.Context) error {
+		framework.Eventually(t, patience, "the robot's Service to be wide", func(context.Context) error {
 			if b := w.observe(t).Backends[0]; b.Revision != "" || b.ReadyCanary != 3 {
 				return fmt.Errorf("backend %+v", b)
 			}
 			return nil
 		})
 		w.apply(t, decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: stable})
-		harness.Eventually(t, patience, "the pin to be back", func(context.Context) error {
+		framework.Eventually(t, patience, "the pin to be back", func(context.Context) error {
 			if b := w.observe(t).Backends[0]; b.Revision != stable || b.Seen != stable || w.ready(t, b.Name) != 3 || b.ReadyCanary != 0 {
 				return fmt.Errorf("backend %+v", b)
 			}

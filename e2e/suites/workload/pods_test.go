@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
@@ -88,7 +88,7 @@ func (r *podRecorder) least() int {
 func (r *podRecorder) of(t *testing.T, revision string, size int32) []string {
 	t.Helper()
 	var names []string
-	harness.Eventually(t, patience, fmt.Sprintf("%d ready pods of %s", size, revision), func(context.Context) error {
+	framework.Eventually(t, patience, fmt.Sprintf("%d ready pods of %s", size, revision), func(context.Context) error {
 		r.mutex.Lock()
 		defer r.mutex.Unlock()
 		if names = r.ready(revision); len(names) != int(size) {

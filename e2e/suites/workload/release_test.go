@@ -11,14 +11,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
 // startRelease brings a pushed template to a canary of the given size, with the
 // Service narrowed, and gives its revision.
-func (w *world) startRelease(t *testing.T, size int32) string {
+func (w *environment) startRelease(t *testing.T, size int32) string {
 	t.Helper()
 	revision := w.startCanary(t, size)
 	w.pods.of(t, revision, size)
@@ -26,7 +26,7 @@ func (w *world) startRelease(t *testing.T, size int32) string {
 }
 
 // startCanary is startRelease without the wait for the canary's pods.
-func (w *world) startCanary(t *testing.T, size int32) string {
+func (w *environment) startCanary(t *testing.T, size int32) string {
 	t.Helper()
 	facts := w.observe(t)
 	revision := facts.Target.Revision
@@ -50,7 +50,7 @@ func (w *world) startCanary(t *testing.T, size int32) string {
 }
 
 // canary is the set of the revision.
-func (w *world) canary(t *testing.T, revision string) decide.Set {
+func (w *environment) canary(t *testing.T, revision string) decide.Set {
 	t.Helper()
 	for _, set := range w.observe(t).Sets {
 		if set.Hash == revision {
@@ -63,9 +63,9 @@ func (w *world) canary(t *testing.T, revision string) decide.Set {
 
 // awaitAvailable waits until the set of a revision has size available pods. Its controller counts
 // them some time after they are ready.
-func (w *world) awaitAvailable(t *testing.T, revision string, size int32) {
+func (w *environment) awaitAvailable(t *testing.T, revision string, size int32) {
 	t.Helper()
-	harness.Eventually(t, patience, fmt.Sprintf("%d available pods of %s", size, revision), func(context.Context) error {
+	framework.Eventually(t, patience, fmt.Sprintf("%d available pods of %s", size, revision), func(context.Context) error {
 		if set := w.canary(t, revision); set.Available != size {
 			return fmt.Errorf("set %+v", set)
 		}
@@ -74,14 +74,14 @@ func (w *world) awaitAvailable(t *testing.T, revision string, size int32) {
 }
 
 // grow scales the canary up to size and waits for its pods.
-func (w *world) grow(t *testing.T, revision string, size int32) []string {
+func (w *environment) grow(t *testing.T, revision string, size int32) []string {
 	t.Helper()
 	w.apply(t, decide.Effect{Kind: decide.EffectScaleCanary, Name: w.canary(t, revision).Name, Size: size, Raise: true})
 	return w.pods.of(t, revision, size)
 }
 
 // startAdopting records that the canary has passed, and widens the Service.
-func (w *world) startAdopting(t *testing.T) {
+func (w *environment) startAdopting(t *testing.T) {
 	t.Helper()
 	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Release.Stage = v1alpha1.StageAdopting })
 	w.apply(t, decide.Effect{Kind: decide.EffectWiden, Name: "web"})
@@ -118,7 +118,7 @@ func nextOfHandOver(facts workload.Facts, revision string) (effect decide.Effect
 
 // handOver performs the handover to its end. crash, if not nil, is asked after
 // each effect, and ends it there by returning true.
-func (w *world) handOver(t *testing.T, revision string, crash func(decide.EffectKind) bool) {
+func (w *environment) handOver(t *testing.T, revision string, crash func(decide.EffectKind) bool) {
 	t.Helper()
 	crashed := errors.New("crashed")
 	step := func(ctx context.Context) error {
@@ -141,7 +141,7 @@ func (w *world) handOver(t *testing.T, revision string, crash func(decide.Effect
 		}
 		return fmt.Errorf("%s is done", effect.Kind)
 	}
-	harness.Eventually(t, patience, "handover of "+revision, func(ctx context.Context) error {
+	framework.Eventually(t, patience, "handover of "+revision, func(ctx context.Context) error {
 		err := step(ctx)
 		if errors.Is(err, crashed) {
 			return nil
@@ -151,7 +151,7 @@ func (w *world) handOver(t *testing.T, revision string, crash func(decide.Effect
 }
 
 // release brings a version to all pods without a pause between the steps.
-func (w *world) release(t *testing.T, version string, size int32) (revision string, verified []string) {
+func (w *environment) release(t *testing.T, version string, size int32) (revision string, verified []string) {
 	t.Helper()
 	w.push(t, version)
 	revision = w.startRelease(t, 1)
@@ -163,7 +163,7 @@ func (w *world) release(t *testing.T, version string, size int32) (revision stri
 }
 
 // finish waits until the revision is the only one, and records it as stable.
-func (w *world) finish(t *testing.T, revision string, size int32) {
+func (w *environment) finish(t *testing.T, revision string, size int32) {
 	t.Helper()
 	w.awaitComplete(t, size)
 	w.record(t, func(status *v1alpha1.RolloutStatus) {
@@ -174,7 +174,7 @@ func (w *world) finish(t *testing.T, revision string, size int32) {
 }
 
 // ready counts the ready endpoints of a Service, of all versions.
-func (w *world) ready(t *testing.T, service string) int {
+func (w *environment) ready(t *testing.T, service string) int {
 	t.Helper()
 	list := &discoveryv1.EndpointSliceList{}
 	must(t, w.weir.List(t.Context(), list, client.InNamespace(w.namespace), client.MatchingLabels{discoveryv1.LabelServiceName: service}))

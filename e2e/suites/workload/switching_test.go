@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload"
@@ -51,7 +51,7 @@ func TestSwitchConformance(t *testing.T) {
 	w.refused(t, pin(conformance.Both, canaryPods+1), "the canary lacks pods")
 
 	conformance.RunSwitch(t, conformance.Switch{
-		Weir: w.weir, User: w.watchClient(t, harness.GitOps), Manifest: manifest, Stored: stored, Restore: w.startAdopting,
+		Weir: w.weir, User: w.watchClient(t, framework.GitOps), Manifest: manifest, Stored: stored, Restore: w.startAdopting,
 		Decide: func(t *testing.T) conformance.Move {
 			w.record(t, func(*v1alpha1.RolloutStatus) {})
 			basis := w.basis()
@@ -66,7 +66,7 @@ func TestSwitchConformance(t *testing.T) {
 		},
 		Await: func(t *testing.T, at conformance.Position) {
 			want := positions[at]
-			harness.Eventually(t, patience, "the endpoints of "+string(at), func(context.Context) error {
+			framework.Eventually(t, patience, "the endpoints of "+string(at), func(context.Context) error {
 				b, ready := w.observe(t).Backends[0], w.ready(t, "web")
 				if b.Revision != want.revision || b.Seen != want.revision || b.Outdated || ready != want.endpoints {
 					return fmt.Errorf("%+v with %d endpoints", b, ready)

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
@@ -25,18 +25,18 @@ func TestTrouble(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		reason  string
-		prepare func(*testing.T, *world)
+		prepare func(*testing.T, *environment)
 		edit    func(*corev1.PodSpec)
 		want    func(decide.Set) bool
 	}{
 		"Quota": {
 			reason: "A quota with room for stable and one more.",
-			prepare: func(t *testing.T, w *world) {
+			prepare: func(t *testing.T, w *environment) {
 				must(t, w.admin.Create(t.Context(), &corev1.ResourceQuota{
 					ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "pods"},
 					Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("3")}},
 				}))
-				harness.Eventually(t, patience, "the quota to be counted", func(ctx context.Context) error {
+				framework.Eventually(t, patience, "the quota to be counted", func(ctx context.Context) error {
 					quota := &corev1.ResourceQuota{}
 					must(t, w.admin.Get(ctx, w.key("pods"), quota))
 					if used := quota.Status.Used[corev1.ResourcePods]; used.Value() != 2 {
@@ -93,14 +93,14 @@ func TestTrouble(t *testing.T) {
 			if tc.prepare != nil {
 				tc.prepare(t, w)
 			}
-			must(t, harness.Edit(t.Context(), w.admin, w.deployment(t), func(d *appsv1.Deployment) {
+			must(t, framework.Edit(t.Context(), w.admin, w.deployment(t), func(d *appsv1.Deployment) {
 				d.Spec.Template.Spec.Containers[0].Image = "weir.dev/shop:v2"
 				if tc.edit != nil {
 					tc.edit(&d.Spec.Template.Spec)
 				}
 			}))
 			revision := w.startCanary(t, 2)
-			harness.Eventually(t, patience, tc.reason, func(context.Context) error {
+			framework.Eventually(t, patience, tc.reason, func(context.Context) error {
 				if set := w.canary(t, revision); !tc.want(set) {
 					return fmt.Errorf("set %+v, crash %+v", set, set.Crash)
 				}
@@ -168,7 +168,7 @@ func TestAdopter(t *testing.T) {
 	revision := facts.Target.Revision
 	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = revision })
 	w.apply(t, decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: w.rollout.Status.Stable.Revision})
-	harness.Eventually(t, patience, "the pin to be seen", func(context.Context) error {
+	framework.Eventually(t, patience, "the pin to be seen", func(context.Context) error {
 		if b := w.observe(t).Backends[0]; b.Seen != w.rollout.Status.Stable.Revision {
 			return fmt.Errorf("backend %+v", b)
 		}
@@ -189,7 +189,7 @@ func TestAdopter(t *testing.T) {
 		},
 	}
 	must(t, w.admin.Create(t.Context(), set))
-	harness.Eventually(t, patience, "the bait to be taken", func(ctx context.Context) error {
+	framework.Eventually(t, patience, "the bait to be taken", func(ctx context.Context) error {
 		must(t, w.admin.Get(ctx, w.key("bait"), set))
 		if metav1.GetControllerOf(set) == nil {
 			return fmt.Errorf("owners %v", set.OwnerReferences)

@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 	"github.com/weir-dev/weir/providers/conformance"
 )
@@ -29,7 +29,7 @@ func TestGitOpsWriters(t *testing.T) {
 	tools := conformance.StartGitOps(t, m.Admin, service)
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
-		Steps:   append(scene.HeldSteps(10, 50), stage.Hold(100, "3s")),
+		Steps:   append(scene.HeldSteps(10, 50), framework.Hold(100, "3s")),
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.1, 0.5} {
@@ -38,7 +38,7 @@ func TestGitOpsWriters(t *testing.T) {
 		m.ShareIs("http", "v2", weight, from, to)
 		m.EndStep(i)
 	}
-	r := m.AwaitState("the promotion", stage.Promoted(1))
+	r := m.AwaitState("the promotion", framework.Promoted(1))
 	if n := r.Status.Record.Lowerings; n > 0 {
 		t.Errorf("the tools have taken the exposure away %d times", n)
 	}
@@ -54,7 +54,7 @@ func (m *mesh) service() *unstructured.Unstructured {
 	live.SetAPIVersion("v1")
 	live.SetKind("Service")
 	live.SetNamespace(m.Namespace)
-	live.SetName(stage.Name)
+	live.SetName(framework.Name)
 	live = m.Live(live)
 	manifest := m.object("{apiVersion: v1, kind: Service, metadata: {name: shop}, spec: {}}")
 	for _, field := range []string{"ports", "selector"} {
@@ -74,7 +74,7 @@ func TestUndone(t *testing.T) {
 	m.call("http")
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: scene.HeldSteps(50)}))
 	m.Must(m.Release(t.Context(), "v2", nil))
-	m.AwaitState("the step", stage.AtStep(0))
+	m.AwaitState("the step", framework.AtStep(0))
 
 	manifest := m.object(virtualService)
 	manifest.SetLabels(map[string]string{"weir.dev/split": "off"}) // Lets the write through as it is.
@@ -93,7 +93,7 @@ func TestUndone(t *testing.T) {
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("http", "v2", 0.5, from, to)
 	m.EndStep(0)
-	m.AwaitState("the promotion", stage.Promoted(1))
+	m.AwaitState("the promotion", framework.Promoted(1))
 	m.GivenBack(written)
 	m.NoneFailed()
 }
@@ -128,7 +128,7 @@ func TestGateway(t *testing.T) {
 	t.Parallel()
 	m := open(t, "edge", gateway, edgeService)
 	written := m.Live(m.object(edgeService))
-	edge := m.Proxy(stage.Proxy{
+	edge := m.Proxy(framework.Proxy{
 		Name: "edge", Image: "weir.dev/envoy", Args: []string{"--role=gateway"}, Labels: map[string]string{"app": "edge"},
 		ReadyPath: "/ready", ReadyPort: 15000,
 	})
@@ -136,7 +136,7 @@ func TestGateway(t *testing.T) {
 	m.Load("edge", l, err)
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
-		Steps:   append(scene.HeldSteps(10, 50), stage.Hold(100, "3s")),
+		Steps:   append(scene.HeldSteps(10, 50), framework.Hold(100, "3s")),
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.1, 0.5} {
@@ -145,7 +145,7 @@ func TestGateway(t *testing.T) {
 		m.ShareIs("edge", "v2", weight, from, to)
 		m.EndStep(i)
 	}
-	m.AwaitState("the promotion", stage.Promoted(1))
+	m.AwaitState("the promotion", framework.Promoted(1))
 	m.GivenBack(written)
 	m.NoneFailed()
 }
@@ -166,22 +166,22 @@ func TestDestinationRule(t *testing.T) {
 	t.Parallel()
 	m := open(t, "policy", virtualService, destinationRule)
 	m.call("http")
-	m.Must(m.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: []v1alpha1.Step{stage.Hold(50, "2s")}}))
-	r := m.AwaitState("the refusal", stage.InState(v1alpha1.ReasonUnsupported))
+	m.Must(m.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: []v1alpha1.Step{framework.Hold(50, "2s")}}))
+	r := m.AwaitState("the refusal", framework.InState(v1alpha1.ReasonUnsupported))
 	const want = `DestinationRule/shop: spec.host: has a traffic policy for Service "shop" that does not apply to the canary: ` +
 		`add a DestinationRule with the same policy for host "shop-canary"; you can create it before the Service exists`
-	if got := stage.Message(r); got != want {
+	if got := framework.Message(r); got != want {
 		t.Errorf("the refusal says\n%s\nand not\n%s", got, want)
 	}
 	twin := m.object(destinationRule)
 	twin.SetName("shop-canary")
 	twin.Object["spec"].(map[string]any)["host"] = "shop-canary"
 	m.Must(m.Admin.Create(t.Context(), twin))
-	if _, err := m.Await(t.Context(), "the Rollout to be stable", 2*time.Minute, stage.InState(v1alpha1.ReasonStable)); err != nil {
+	if _, err := m.Await(t.Context(), "the Rollout to be stable", 2*time.Minute, framework.InState(v1alpha1.ReasonStable)); err != nil {
 		t.Fatal(err)
 	}
 	m.Must(m.Release(t.Context(), "v2", nil))
-	m.AwaitState("the promotion", stage.Promoted(1))
+	m.AwaitState("the promotion", framework.Promoted(1))
 	m.NoneFailed()
 }
 

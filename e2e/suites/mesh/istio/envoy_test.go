@@ -10,8 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // routeDump is what an Envoy says of the routes that it has from istiod.
@@ -56,7 +55,7 @@ func (a routeAction) share(cluster string) float64 {
 
 // shares that routes give the canary at a port. The host of the canary's own Service is left out.
 func (d routeDump) shares(namespace string, port int) (shares []float64) {
-	canary := stage.Name + "-canary." + namespace + ".svc.cluster.local"
+	canary := framework.Name + "-canary." + namespace + ".svc.cluster.local"
 	for _, config := range d.Configs {
 		for _, host := range config.RouteConfig.VirtualHosts {
 			if strings.HasPrefix(host.Name, canary) {
@@ -76,8 +75,8 @@ func (d routeDump) shares(namespace string, port int) (shares []float64) {
 // port. Weir knows at most what istiod has sent, and Envoy may apply that seconds later.
 func (m *mesh) awaitWeight(proxy string, step int32, weight float64, ports ...int) {
 	m.T.Helper()
-	m.AwaitState("the step", stage.AtStep(step))
-	harness.Eventually(m.T, time.Minute, fmt.Sprintf("Envoy to have the weight %v", weight), func(ctx context.Context) error {
+	m.AwaitState("the step", framework.AtStep(step))
+	framework.Eventually(m.T, time.Minute, fmt.Sprintf("Envoy to have the weight %v", weight), func(ctx context.Context) error {
 		dump, err := dumpRoutes(ctx, proxy)
 		if err != nil {
 			return err
@@ -98,7 +97,7 @@ func dumpRoutes(ctx context.Context, proxy string) (dump routeDump, err error) {
 	if err != nil {
 		return dump, err
 	}
-	inside := &http.Client{Transport: world.Transport()}
+	inside := &http.Client{Transport: environment.Transport()}
 	response, err := inside.Do(request)
 	if err != nil {
 		return dump, err

@@ -12,24 +12,23 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
-// world is shared by all tests; each has a namespace of its own. Tests that disturb
+// environment is shared by all tests; each has a namespace of its own. Tests that disturb
 // what all share are not parallel, and so run alone.
-var world *stage.World
+var environment *framework.Environment
 
 // shown is what the suite has shown.
 var shown = matrix.New(matrix.Istio)
 
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(harness.Main(m, "istio", []string{"--scrape-interval=1s", "--istio"}, func(ctx context.Context, s *harness.Sandbox) (err error) {
-		world, err = stage.NewWorld(ctx, s, stage.Options{GoldenSignals: true, ControllerArgs: []string{"--istiod", cluster.IstiodXDS}})
+	os.Exit(shown.Check(framework.Main(m, "istio", []string{"--scrape-interval=1s", "--istio"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ControllerArgs: []string{"--istiod", cluster.IstiodXDS}})
 		return err
 	})))
 }
@@ -52,15 +51,15 @@ type mesh struct {
 // caller's sidecar.
 func open(t *testing.T, namespace string, objects ...string) *mesh {
 	t.Helper()
-	m := &mesh{Scene: scene.Open(t, world, namespace, stage.ShopOptions{})}
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: stage.Name}}
-	m.Must(harness.Edit(t.Context(), m.Admin, service, func(s *corev1.Service) {
+	m := &mesh{Scene: scene.Open(t, environment, namespace, framework.ShopOptions{})}
+	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: framework.Name}}
+	m.Must(framework.Edit(t.Context(), m.Admin, service, func(s *corev1.Service) {
 		s.Spec.Ports = append(s.Spec.Ports, corev1.ServicePort{Name: "grpc", Port: 9000, TargetPort: s.Spec.Ports[0].TargetPort})
 	}))
 	for _, text := range objects {
 		m.Must(m.Admin.Create(t.Context(), m.object(text)))
 	}
-	m.sidecar = m.Proxy(stage.Sidecar("caller", grpcPort+"=9000"))
+	m.sidecar = m.Proxy(framework.Sidecar("caller", grpcPort+"=9000"))
 	return m
 }
 
@@ -75,7 +74,7 @@ func (m *mesh) object(text string) *unstructured.Unstructured {
 // call starts a load of HTTP requests by way of the sidecar, with headers.
 func (m *mesh) call(name string, headers ...string) {
 	m.T.Helper()
-	l, err := m.LoadThroughProxy(m.T.Context(), name, m.sidecar+":"+stage.SidecarHTTP, stage.Name, load.HTTP, rate, headers...)
+	l, err := m.LoadThroughProxy(m.T.Context(), name, m.sidecar+":"+framework.SidecarHTTP, framework.Name, load.HTTP, rate, headers...)
 	m.Load(name, l, err)
 }
 
@@ -83,7 +82,7 @@ func (m *mesh) call(name string, headers ...string) {
 // sidecar.
 func (m *mesh) callGRPC(name string) {
 	m.T.Helper()
-	l, err := m.LoadThroughProxy(m.T.Context(), name, m.sidecar+":"+grpcPort, stage.Name+":9000", load.GRPC, rate)
+	l, err := m.LoadThroughProxy(m.T.Context(), name, m.sidecar+":"+grpcPort, framework.Name+":9000", load.GRPC, rate)
 	m.Load(name, l, err)
 }
 
@@ -108,5 +107,5 @@ spec:
 
 // byVirtualService refers to it.
 func byVirtualService() *v1alpha1.Traffic {
-	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "VirtualService", Name: stage.Name}}}
+	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "VirtualService", Name: framework.Name}}}
 }

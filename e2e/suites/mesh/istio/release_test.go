@@ -9,9 +9,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 	"github.com/weir-dev/weir/providers/conformance"
 )
@@ -38,12 +38,12 @@ func TestVirtualService(t *testing.T) {
 		m.ShareIs("grpc", "v2", weight, from, to)
 		m.EndStep(i)
 	}
-	m.AwaitState("the promotion", stage.Promoted(1))
+	m.AwaitState("the promotion", framework.Promoted(1))
 	m.GivenBack(written)
 
 	m.HoldStep(2)
 	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("v3 at its third step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && stage.AtStep(2)(r) })
+	m.AwaitState("v3 at its third step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && framework.AtStep(2)(r) })
 	m.Abort()
 	m.GivenBack(written)
 	m.NoneFailed()
@@ -73,7 +73,7 @@ func TestExperiment(t *testing.T) {
 		Steps: []v1alpha1.Step{
 			{Name: "experiment", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort()}, Gates: &v1alpha1.Gates{Hold: "1h"}},
 			{Name: "fault", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort(), Fault: fault}, Gates: &v1alpha1.Gates{Hold: "1h"}},
-			stage.Hold(100, "2s"),
+			framework.Hold(100, "2s"),
 		},
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
@@ -96,7 +96,7 @@ func TestExperiment(t *testing.T) {
 		}
 	}
 	m.EndStep(1)
-	m.AwaitState("the promotion", stage.Promoted(1))
+	m.AwaitState("the promotion", framework.Promoted(1))
 	m.GivenBack(written)
 	m.NoneFailed("header", "cookie")
 }
@@ -113,17 +113,17 @@ func TestShadow(t *testing.T) {
 		Traffic: byVirtualService(), Analysis: analysis,
 		Steps: []v1alpha1.Step{
 			{Name: "shadow", Extras: v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: 50}}, Gates: &v1alpha1.Gates{Analysis: &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}}},
-			stage.Hold(100, "2s"),
+			framework.Hold(100, "2s"),
 		},
 	}))
 	m.Must(m.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.2"}))
-	r := m.AwaitState("the rollback", stage.RolledBack(1))
+	r := m.AwaitState("the rollback", framework.RolledBack(1))
 	if r.Status.Release.StepName != "shadow" || r.Status.Analysis.Verdict != v1alpha1.VerdictFail {
 		t.Errorf("rolled back at step %q with the verdict %s", r.Status.Release.StepName, r.Status.Analysis.Verdict)
 	}
 	m.GivenBack(written)
 	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("the promotion of the fix", stage.Promoted(2))
+	m.AwaitState("the promotion of the fix", framework.Promoted(2))
 	log, err := m.Loads["users"].Log(t.Context())
 	m.Must(err)
 	if n := log.All().Of("v2").Total(); n > 0 {
@@ -181,7 +181,7 @@ func TestRoutesOfAService(t *testing.T) {
 		m.ShareIs("grpc", "v2", weight, from, to)
 		m.EndStep(i)
 	}
-	m.AwaitState("the promotion", stage.Promoted(1))
+	m.AwaitState("the promotion", framework.Promoted(1))
 	for _, route := range written {
 		m.GivenBack(route)
 	}

@@ -14,8 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
@@ -75,8 +74,8 @@ func TestSharedVirtualService(t *testing.T) {
 	m.call("cart", "x-area=cart")
 	m.call("cart-admin", "x-area=cart-admin")
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "VirtualService", Name: stage.Name, RuleNames: shopRules}}},
-		Steps:   append(scene.HeldSteps(20), stage.Hold(100, "3s")),
+		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "VirtualService", Name: framework.Name, RuleNames: shopRules}}},
+		Steps:   append(scene.HeldSteps(20), framework.Hold(100, "3s")),
 	}))
 	text, err := os.ReadFile(filepath.Clean(example))
 	m.Must(err)
@@ -90,7 +89,7 @@ func TestSharedVirtualService(t *testing.T) {
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("shop", "v2", 0.2, from, to)
 	m.EndStep(0)
-	m.AwaitState("the promotion", stage.Promoted(1))
+	m.AwaitState("the promotion", framework.Promoted(1))
 	m.status("cart")
 	m.GivenBack(written)
 	m.NoneFailed()
@@ -204,7 +203,7 @@ func (m *mesh) cart(version string) string {
 	m.T.Helper()
 	text, err := m.Manifests(version, false)
 	m.Must(err)
-	return strings.NewReplacer(": "+stage.Name+"\n", ": cart\n", "replicas: 4\n", "replicas: 2\n").Replace(text)
+	return strings.NewReplacer(": "+framework.Name+"\n", ": cart\n", "replicas: 4\n", "replicas: 2\n").Replace(text)
 }
 
 func (m *mesh) apply(manifests string) { m.kubectl(manifests, "apply", "-f", "-") }
@@ -212,14 +211,14 @@ func (m *mesh) apply(manifests string) { m.kubectl(manifests, "apply", "-f", "-"
 // kubectl runs kubectl in the shop's namespace.
 func (m *mesh) kubectl(stdin string, args ...string) {
 	m.T.Helper()
-	_, _, err := m.Kubectl(m.T.Context(), harness.Admin, stdin, append(args, "-n", m.Namespace)...)
+	_, _, err := m.Kubectl(m.T.Context(), framework.Admin, stdin, append(args, "-n", m.Namespace)...)
 	m.Must(err)
 }
 
 // status waits until a workload runs what it should.
 func (m *mesh) status(workload string) {
 	m.T.Helper()
-	out, code, err := m.CLI(m.T.Context(), harness.Admin, "status", workload, "--wait", "--timeout=90s")
+	out, code, err := m.CLI(m.T.Context(), framework.Admin, "status", workload, "--wait", "--timeout=90s")
 	m.Must(err)
 	if code != 0 {
 		m.T.Fatalf("status left with %d: %s", code, out)

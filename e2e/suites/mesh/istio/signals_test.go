@@ -11,9 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/prometheus"
@@ -32,20 +31,20 @@ func TestGoldenSignals(t *testing.T) {
 	if !strings.Contains(string(example), hold) {
 		t.Fatalf("the example has no %q to be shortened", hold)
 	}
-	_, stderr, err := m.Kubectl(t.Context(), harness.Admin, strings.Replace(string(example), hold, "hold: 3s", 1), "apply", "-n", m.Namespace, "-f", "-")
+	_, stderr, err := m.Kubectl(t.Context(), framework.Admin, strings.Replace(string(example), hold, "hold: 3s", 1), "apply", "-n", m.Namespace, "-f", "-")
 	if err != nil {
 		t.Fatalf("%v: %s", err, stderr)
 	}
-	m.AwaitState("the Rollout", stage.InState(v1alpha1.ReasonStable))
+	m.AwaitState("the Rollout", framework.InState(v1alpha1.ReasonStable))
 
 	m.Must(m.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.2"}))
 	m.FoundBySignal(1)
 	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("the promotion", stage.Promoted(2))
+	m.AwaitState("the promotion", framework.Promoted(2))
 }
 
 // steps that take as long as their analysis.
-func steps() []v1alpha1.Step { return []v1alpha1.Step{stage.Weight(20), stage.Weight(100)} }
+func steps() []v1alpha1.Step { return []v1alpha1.Step{framework.Weight(20), framework.Weight(100)} }
 
 // TestSignalOfCalls: the HTTP code of a gRPC call that failed is 200; its status is
 // what tells. Routes of Gateway API are the mesh's by what istiod reports on them.
@@ -63,7 +62,7 @@ func TestSignalOfCalls(t *testing.T) {
 		t.Errorf("%v calls have failed by their code", n)
 	}
 	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("the promotion", stage.Promoted(2))
+	m.AwaitState("the promotion", framework.Promoted(2))
 }
 
 // TestSignalOfUnconnected: a version that is ready and listens on a port that its
@@ -89,12 +88,12 @@ func TestSignalOfUnconnected(t *testing.T) {
 // counted is how many requests to the canary a selector counts until now.
 func (m *mesh) counted(selector v1alpha1.Selector) float64 {
 	m.T.Helper()
-	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: stage.PrometheusURL}, nil, prometheus.Options{Dial: control.NewClient(world.Dir).DialContext})
+	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: framework.PrometheusURL}, nil, prometheus.Options{Dial: control.NewClient(environment.Dir).DialContext})
 	m.Must(err)
 	defer source.Close()
 	now := time.Now()
 	series, err := source.Counters(m.T.Context(), selector, metrics.Owners{
-		Namespace: m.Namespace, Names: []string{stage.Name + "-canary"}, Label: "destination_service_name", NamespaceLabel: "destination_service_namespace",
+		Namespace: m.Namespace, Names: []string{framework.Name + "-canary"}, Label: "destination_service_name", NamespaceLabel: "destination_service_namespace",
 	}, now.Add(-10*time.Minute), now)
 	m.Must(err)
 	sum := 0.0
@@ -120,22 +119,22 @@ func TestSignalIsRefused(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			shop, err := world.NewShop(t.Context(), tc.namespace, stage.ShopOptions{Native: tc.native, Replicas: 1})
+			shop, err := environment.NewShop(t.Context(), tc.namespace, framework.ShopOptions{Native: tc.native, Replicas: 1})
 			if err != nil {
 				t.Fatal(err)
 			}
 			spec := v1alpha1.RolloutSpec{Analysis: scene.GoldenSignals()}
 			if !tc.native {
-				spec.Traffic = stage.RouteRefs()
+				spec.Traffic = framework.RouteRefs()
 			}
 			if err := shop.CreateRolloutOnly(t.Context(), spec); err != nil {
 				t.Fatal(err)
 			}
-			r, err := shop.Await(t.Context(), "the refusal", time.Minute, stage.InState(v1alpha1.ReasonInvalidSpec))
+			r, err := shop.Await(t.Context(), "the refusal", time.Minute, framework.InState(v1alpha1.ReasonInvalidSpec))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := stage.Message(r); !strings.Contains(got, tc.want) || !strings.Contains(got, `signal RequestErrors of metric "request-errors"`) {
+			if got := framework.Message(r); !strings.Contains(got, tc.want) || !strings.Contains(got, `signal RequestErrors of metric "request-errors"`) {
 				t.Errorf("%s: got %q, want it to say %q", tc.reason, got, tc.want)
 			}
 		})

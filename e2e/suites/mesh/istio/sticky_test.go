@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
@@ -21,7 +21,7 @@ func TestSticky(t *testing.T) {
 	t.Parallel()
 	m := open(t, "sticky", virtualService)
 	written := m.Live(m.object(virtualService))
-	visitors, err := m.UsersThroughProxy(t.Context(), "users", m.sidecar+":"+stage.SidecarHTTP, stage.Name, users, usersRate)
+	visitors, err := m.UsersThroughProxy(t.Context(), "users", m.sidecar+":"+framework.SidecarHTTP, framework.Name, users, usersRate)
 	m.Load("users", visitors, err)
 	m.call("others")
 	traffic := byVirtualService()

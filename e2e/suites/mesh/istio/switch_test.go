@@ -13,8 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
@@ -41,7 +40,7 @@ func (m *mesh) refusesSwitch(traffic *v1alpha1.Traffic) {
 func (m *mesh) atStep(release int64, index int32) {
 	m.T.Helper()
 	m.AwaitState("the release at its step", func(r *v1alpha1.Rollout) bool {
-		return r.Status.Release.Number == release && stage.AtStep(index)(r)
+		return r.Status.Release.Number == release && framework.AtStep(index)(r)
 	})
 }
 
@@ -54,7 +53,7 @@ func TestSwitchProvider(t *testing.T) {
 	m := open(t, "switch", httpRoute)
 	route := m.Live(m.object(httpRoute))
 	m.call("http")
-	steps := append(scene.HeldSteps(30), stage.Hold(100, "2s"))
+	steps := append(scene.HeldSteps(30), framework.Hold(100, "2s"))
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byHTTPRoute(), Steps: steps}))
 
 	m.Must(m.Release(t.Context(), "v2", nil))
@@ -72,7 +71,7 @@ func TestSwitchProvider(t *testing.T) {
 	from, to := m.During(0, 4*time.Second)
 	m.ShareIs("http", "v2", 0.3, from, to)
 	m.EndStep(0)
-	m.AwaitState("the promotion", stage.Promoted(2))
+	m.AwaitState("the promotion", framework.Promoted(2))
 	m.GivenBack(written)
 
 	m.HoldStep(0)
@@ -80,7 +79,7 @@ func TestSwitchProvider(t *testing.T) {
 	m.atStep(3, 0)
 	m.refusesSwitch(byHTTPRoute())
 	m.EndStep(0)
-	m.AwaitState("the promotion", stage.Promoted(3))
+	m.AwaitState("the promotion", framework.Promoted(3))
 	m.GivenBack(written)
 	m.Must(m.Admin.Create(t.Context(), m.object(httpRoute)))
 	route = m.Live(m.object(httpRoute))
@@ -93,7 +92,7 @@ func TestSwitchProvider(t *testing.T) {
 	from, to = m.During(0, 4*time.Second)
 	m.ShareIs("http", "v4", 0.3, from, to)
 	m.EndStep(0)
-	m.AwaitState("the promotion", stage.Promoted(4))
+	m.AwaitState("the promotion", framework.Promoted(4))
 	m.GivenBack(route)
 	m.NoneFailed()
 }
@@ -101,7 +100,7 @@ func TestSwitchProvider(t *testing.T) {
 // retry has the version that was rolled back tried anew.
 func (m *mesh) retry() {
 	m.T.Helper()
-	out, code, err := m.CLI(m.T.Context(), harness.Admin, "retry", stage.Name)
+	out, code, err := m.CLI(m.T.Context(), framework.Admin, "retry", framework.Name)
 	m.Must(err)
 	if code != 0 {
 		m.T.Fatalf("retry left with %d: %s", code, out)
@@ -112,14 +111,14 @@ func (m *mesh) retry() {
 // deleteRollout deletes the Rollout and waits until it is gone.
 func (m *mesh) deleteRollout(propagation metav1.DeletionPropagation) {
 	m.T.Helper()
-	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: stage.Name}}
+	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: framework.Name}}
 	m.Must(m.Admin.Delete(m.T.Context(), r, client.PropagationPolicy(propagation)))
-	harness.Eventually(m.T, time.Minute, "the Rollout to be gone", func(ctx context.Context) error {
+	framework.Eventually(m.T, time.Minute, "the Rollout to be gone", func(ctx context.Context) error {
 		r, err := m.Rollout(ctx)
 		if apierrors.IsNotFound(err) {
 			return nil
 		}
-		return errors.Join(errors.New(stage.Describe(r)), err)
+		return errors.Join(errors.New(framework.Describe(r)), err)
 	})
 }
 
@@ -134,7 +133,7 @@ func (m *mesh) runs(version, template string, paused bool) {
 	log, err := m.Loads["http"].Log(m.T.Context())
 	m.Must(err)
 	began := time.Now()
-	harness.Eventually(m.T, time.Minute, "requests to meet "+version+" alone", func(context.Context) error {
+	framework.Eventually(m.T, time.Minute, "requests to meet "+version+" alone", func(context.Context) error {
 		if err := log.Refresh(); err != nil {
 			return err
 		}
@@ -157,7 +156,7 @@ func TestDeletedMidRelease(t *testing.T) {
 	begin := func(policy v1alpha1.DeletionPolicy, version string) {
 		t.Helper()
 		m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-			Traffic: byVirtualService(), DeletionPolicy: policy, Steps: []v1alpha1.Step{stage.Hold(30, "1h")},
+			Traffic: byVirtualService(), DeletionPolicy: policy, Steps: []v1alpha1.Step{framework.Hold(30, "1h")},
 		}))
 		m.Must(m.Release(t.Context(), version, nil))
 		m.atStep(1, 0)

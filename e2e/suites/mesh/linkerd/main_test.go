@@ -11,25 +11,24 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
-// world is shared by all tests; each has a namespace of its own.
-var world *stage.World
+// environment is shared by all tests; each has a namespace of its own.
+var environment *framework.Environment
 
 // shown is what the suite has shown.
 var shown = matrix.New(matrix.Linkerd)
 
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(harness.Main(m, "linkerd", []string{"--scrape-interval=1s", "--linkerd"}, func(ctx context.Context, s *harness.Sandbox) (err error) {
-		world, err = stage.NewWorld(ctx, s, stage.Options{GoldenSignals: true, ControllerArgs: []string{"--linkerd-destination", cluster.LinkerdAddress}})
+	os.Exit(shown.Check(framework.Main(m, "linkerd", []string{"--scrape-interval=1s", "--linkerd"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ControllerArgs: []string{"--linkerd-destination", cluster.LinkerdAddress}})
 		return err
 	})))
 }
@@ -44,9 +43,9 @@ type mesh struct {
 // open opens a shop with a profile and a load by way of the proxy.
 func open(t *testing.T, namespace, profile string) *mesh {
 	t.Helper()
-	m := &mesh{Scene: scene.Open(t, world, namespace, stage.ShopOptions{}), authority: stage.Name + "." + namespace + ".svc.cluster.local"}
+	m := &mesh{Scene: scene.Open(t, environment, namespace, framework.ShopOptions{}), authority: framework.Name + "." + namespace + ".svc.cluster.local"}
 	var err error
-	m.streams, err = destination.New(cluster.LinkerdAddress, control.NewClient(world.Dir).DialContext, slog.New(slog.DiscardHandler))
+	m.streams, err = destination.New(cluster.LinkerdAddress, control.NewClient(environment.Dir).DialContext, slog.New(slog.DiscardHandler))
 	m.Must(err)
 	t.Cleanup(func() {
 		if err := m.streams.Close(); err != nil {
@@ -54,7 +53,7 @@ func open(t *testing.T, namespace, profile string) *mesh {
 		}
 	})
 	m.Must(m.Admin.Create(t.Context(), m.profile(profile)))
-	address := m.Proxy(stage.Proxy{Name: "caller", Image: "weir.dev/linkerd-outbound", ReadyPath: "/ready", ReadyPort: 4191})
+	address := m.Proxy(framework.Proxy{Name: "caller", Image: "weir.dev/linkerd-outbound", ReadyPath: "/ready", ReadyPort: 4191})
 	calls, err := m.LoadThroughProxy(t.Context(), "mesh", address+":4140", m.authority, load.HTTP, 100)
 	m.Load("mesh", calls, err)
 	return m
@@ -77,7 +76,7 @@ func (m *mesh) streamed(share float64) {
 		sum, part := uint32(0), uint32(0)
 		for _, target := range targets {
 			sum += target.Weight
-			if strings.HasPrefix(target.Authority, stage.Name+"-canary.") {
+			if strings.HasPrefix(target.Authority, framework.Name+"-canary.") {
 				part += target.Weight
 			}
 		}

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
-	"github.com/weir-dev/weir/e2e/stage"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 	"github.com/weir-dev/weir/providers/conformance"
 )
@@ -27,19 +27,19 @@ func TestRelease(t *testing.T) {
 	}))
 	m.Must(m.Release(t.Context(), "v2", nil))
 	for i, weight := range []float64{0.01, 0.1, 0.5, 1} {
-		m.AwaitState("the step", stage.AtStep(int32(i)))
+		m.AwaitState("the step", framework.AtStep(int32(i)))
 		m.streamed(weight)
 		from, to := m.During(int32(i), 3*time.Second)
 		m.ShareIs("mesh", "v2", weight, from, to)
 		m.EndStep(i)
 	}
-	m.AwaitState("the promotion", stage.Promoted(1))
+	m.AwaitState("the promotion", framework.Promoted(1))
 	m.streamed(0)
 	m.GivenBack(written)
 
 	m.HoldStep(1)
 	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("v3 at its second step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && stage.AtStep(1)(r) })
+	m.AwaitState("v3 at its second step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && framework.AtStep(1)(r) })
 	m.streamed(0.1)
 	m.Abort()
 	m.streamed(0)

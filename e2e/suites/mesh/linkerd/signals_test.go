@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
@@ -15,11 +15,11 @@ func TestGoldenSignals(t *testing.T) {
 	m := open(t, "signals", "{}")
 	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
 		Traffic:  &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "ServiceProfile", Name: m.authority}}},
-		Steps:    []v1alpha1.Step{stage.Weight(20), stage.Weight(100)},
+		Steps:    []v1alpha1.Step{framework.Weight(20), framework.Weight(100)},
 		Analysis: scene.GoldenSignals(),
 	}))
 	m.Must(m.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.05"}))
 	m.FoundBySignal(1)
 	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("the promotion", stage.Promoted(2))
+	m.AwaitState("the promotion", framework.Promoted(2))
 }

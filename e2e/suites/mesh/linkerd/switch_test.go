@@ -14,8 +14,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // meshRoute is an HTTPRoute whose parent is the Service.
@@ -24,10 +23,10 @@ func (m *mesh) meshRoute() *gatewayv1.HTTPRoute {
 		ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: "shop-http"},
 		Spec: gatewayv1.HTTPRouteSpec{
 			CommonRouteSpec: gatewayv1.CommonRouteSpec{ParentRefs: []gatewayv1.ParentReference{{
-				Group: ptr.To(gatewayv1.Group("")), Kind: ptr.To(gatewayv1.Kind("Service")), Name: stage.Name, Port: ptr.To[gatewayv1.PortNumber](80),
+				Group: ptr.To(gatewayv1.Group("")), Kind: ptr.To(gatewayv1.Kind("Service")), Name: framework.Name, Port: ptr.To[gatewayv1.PortNumber](80),
 			}}},
 			Rules: []gatewayv1.HTTPRouteRule{{BackendRefs: []gatewayv1.HTTPBackendRef{{BackendRef: gatewayv1.BackendRef{
-				BackendObjectReference: gatewayv1.BackendObjectReference{Name: stage.Name, Port: ptr.To[gatewayv1.PortNumber](80)},
+				BackendObjectReference: gatewayv1.BackendObjectReference{Name: framework.Name, Port: ptr.To[gatewayv1.PortNumber](80)},
 			}}}}},
 		},
 	}
@@ -82,9 +81,9 @@ func TestSwitchToHTTPRoute(t *testing.T) {
 	byProfile := &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "ServiceProfile", Name: m.authority}}}
 	byRoute := &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "shop-http"}}}
 	to := func(r *v1alpha1.Rollout) { r.Spec.Traffic = byRoute }
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byProfile, Steps: []v1alpha1.Step{stage.Hold(30, "1h")}}))
+	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byProfile, Steps: []v1alpha1.Step{framework.Hold(30, "1h")}}))
 	m.Must(m.Release(t.Context(), "v2", nil))
-	m.AwaitState("the first step", stage.AtStep(0))
+	m.AwaitState("the first step", framework.AtStep(0))
 	if err := m.EditRollout(t.Context(), to); !apierrors.IsInvalid(err) {
 		t.Errorf("a switch in the middle of a release is answered with %v", err)
 	}
@@ -102,7 +101,7 @@ func TestSwitchToHTTPRoute(t *testing.T) {
 	m.Must(m.EditRollout(t.Context(), to))
 	m.Must(m.Release(t.Context(), "v3", nil))
 	m.AwaitState("the first step by the HTTPRoute", func(r *v1alpha1.Rollout) bool {
-		return r.Status.Release.Number == 2 && stage.AtStep(0)(r)
+		return r.Status.Release.Number == 2 && framework.AtStep(0)(r)
 	})
 	now := &gatewayv1.HTTPRoute{}
 	m.Must(m.Admin.Get(t.Context(), client.ObjectKeyFromObject(route), now))
@@ -110,16 +109,16 @@ func TestSwitchToHTTPRoute(t *testing.T) {
 	for _, ref := range now.Spec.Rules[0].BackendRefs {
 		weights[ref.Name] = ptr.Deref(ref.Weight, 1)
 	}
-	if stable, canary := weights[stage.Name], weights[stage.Name+"-canary"]; canary == 0 || 10*canary != 3*(stable+canary) {
+	if stable, canary := weights[framework.Name], weights[framework.Name+"-canary"]; canary == 0 || 10*canary != 3*(stable+canary) {
 		t.Errorf("the HTTPRoute has the weights %v, not 30 percent for the canary", weights)
 	}
-	m.Must(m.Admin.Delete(t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: stage.Name}}))
-	harness.Eventually(t, time.Minute, "the Rollout to be gone", func(ctx context.Context) error {
+	m.Must(m.Admin.Delete(t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: framework.Name}}))
+	framework.Eventually(t, time.Minute, "the Rollout to be gone", func(ctx context.Context) error {
 		r, err := m.Rollout(ctx)
 		if apierrors.IsNotFound(err) {
 			return nil
 		}
-		return errors.Join(errors.New(stage.Describe(r)), err)
+		return errors.Join(errors.New(framework.Describe(r)), err)
 	})
 	m.GivenBack(written)
 	m.NoneFailed()

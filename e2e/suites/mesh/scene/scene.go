@@ -16,9 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/stage"
 )
 
 const (
@@ -35,18 +34,18 @@ const (
 
 // Scene is a shop with loads by way of proxies.
 type Scene struct {
-	*stage.Shop
+	*framework.Shop
 	T testing.TB
 	// Loads by name.
-	Loads map[string]*stage.Load
+	Loads map[string]*framework.Load
 }
 
-// Open opens a shop without a route of Gateway API in a world.
-func Open(t testing.TB, world *stage.World, namespace string, options stage.ShopOptions) *Scene {
+// Open opens a shop without a route of Gateway API in an environment.
+func Open(t testing.TB, environment *framework.Environment, namespace string, options framework.ShopOptions) *Scene {
 	t.Helper()
 	options.Native = true
-	shop, err := world.NewShop(t.Context(), namespace, options)
-	s := &Scene{Shop: shop, T: t, Loads: map[string]*stage.Load{}}
+	shop, err := environment.NewShop(t.Context(), namespace, options)
+	s := &Scene{Shop: shop, T: t, Loads: map[string]*framework.Load{}}
 	s.Must(err)
 	s.EndWith(t)
 	return s
@@ -61,12 +60,12 @@ func (s *Scene) Must(err error) {
 }
 
 // Proxy starts a proxy, which ends with the test, and gives its address.
-func (s *Scene) Proxy(p stage.Proxy) string {
+func (s *Scene) Proxy(p framework.Proxy) string {
 	s.T.Helper()
 	s.T.Cleanup(func() {
 		ctx := context.WithoutCancel(s.T.Context())
 		if s.T.Failed() {
-			out, _, err := s.Kubectl(ctx, harness.Admin, "", "logs", p.Name, "-n", s.Namespace, "--tail=40")
+			out, _, err := s.Kubectl(ctx, framework.Admin, "", "logs", p.Name, "-n", s.Namespace, "--tail=40")
 			s.T.Logf("log of proxy %s (%v):\n%s", p.Name, err, out)
 		}
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: p.Name}}
@@ -78,7 +77,7 @@ func (s *Scene) Proxy(p stage.Proxy) string {
 }
 
 // Load keeps a load that was started under a name, and ends it with its test.
-func (s *Scene) Load(name string, l *stage.Load, err error) {
+func (s *Scene) Load(name string, l *framework.Load, err error) {
 	s.T.Helper()
 	s.Must(err)
 	s.Loads[name] = l
@@ -92,7 +91,7 @@ func (s *Scene) Load(name string, l *stage.Load, err error) {
 }
 
 // AwaitState waits for a state of the Rollout.
-func (s *Scene) AwaitState(what string, ok stage.Condition) *v1alpha1.Rollout {
+func (s *Scene) AwaitState(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.T.Helper()
 	r, err := s.Await(s.T.Context(), what, timeout, ok)
 	s.Must(err)
@@ -103,7 +102,7 @@ func (s *Scene) AwaitState(what string, ok stage.Condition) *v1alpha1.Rollout {
 func HeldSteps(weights ...int) []v1alpha1.Step {
 	steps := make([]v1alpha1.Step, 0, len(weights))
 	for _, weight := range weights {
-		steps = append(steps, stage.Hold(weight, untilEnded))
+		steps = append(steps, framework.Hold(weight, untilEnded))
 	}
 	return steps
 }
@@ -129,9 +128,9 @@ func (s *Scene) setHold(index int, hold v1alpha1.Duration) {
 // was on its way at its ends.
 func (s *Scene) During(index int32, length time.Duration) (from, to time.Time) {
 	s.T.Helper()
-	s.AwaitState("the step", stage.AtStep(index))
+	s.AwaitState("the step", framework.AtStep(index))
 	began := time.Now()
-	s.AwaitState("the step to last", func(r *v1alpha1.Rollout) bool { return stage.AtStep(index)(r) && time.Since(began) > length })
+	s.AwaitState("the step to last", func(r *v1alpha1.Rollout) bool { return framework.AtStep(index)(r) && time.Since(began) > length })
 	return began.Add(settle), time.Now().Add(-settle)
 }
 
@@ -175,12 +174,12 @@ func (s *Scene) NoneFailed(but ...string) {
 // Abort aborts the release and waits for the rollback.
 func (s *Scene) Abort() {
 	s.T.Helper()
-	out, code, err := s.CLI(s.T.Context(), harness.Admin, "abort", stage.Name)
+	out, code, err := s.CLI(s.T.Context(), framework.Admin, "abort", framework.Name)
 	s.Must(err)
 	if code != 0 {
 		s.T.Fatalf("abort left with %d: %s", code, out)
 	}
-	s.AwaitState("the rollback", func(r *v1alpha1.Rollout) bool { return stage.State(r) == v1alpha1.ReasonRolledBack })
+	s.AwaitState("the rollback", func(r *v1alpha1.Rollout) bool { return framework.State(r) == v1alpha1.ReasonRolledBack })
 }
 
 // Live is an object as it is.
@@ -225,7 +224,7 @@ func (s *Scene) ThroughOutage(controlPlane, load string) {
 		}
 	})
 	s.Must(s.Release(s.T.Context(), "v2", nil))
-	began := s.AwaitState("the first step", stage.AtStep(0)).Status.Release.VerifiedAt.Time
+	began := s.AwaitState("the first step", framework.AtStep(0)).Status.Release.VerifiedAt.Time
 	s.awaitAnswer(load, "v2") // The proxy may get the weight later than Weir.
 	command("kill")
 	// The hold counts from the step's beginning. Weir gets three more seconds to notice the outage.
@@ -238,14 +237,14 @@ func (s *Scene) ThroughOutage(controlPlane, load string) {
 	s.AwaitState("five seconds of it", func(r *v1alpha1.Rollout) bool { return held(r) && time.Since(from) > 5*time.Second })
 	s.ShareIs(load, "v2", 0.2, from, time.Now().Add(-settle))
 	command("start")
-	s.AwaitState("the promotion", stage.Promoted(1))
+	s.AwaitState("the promotion", framework.Promoted(1))
 
 	s.HoldStep(0)
 	s.Must(s.Release(s.T.Context(), "v3", nil))
-	s.AwaitState("v3 at its first step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && stage.AtStep(0)(r) })
+	s.AwaitState("v3 at its first step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && framework.AtStep(0)(r) })
 	s.awaitAnswer(load, "v3")
 	command("kill")
-	out, code, err := s.CLI(s.T.Context(), harness.Admin, "abort", stage.Name)
+	out, code, err := s.CLI(s.T.Context(), framework.Admin, "abort", framework.Name)
 	s.Must(err)
 	if code != 0 {
 		s.T.Fatalf("abort left with %d: %s", code, out)
@@ -263,11 +262,11 @@ func (s *Scene) ThroughOutage(controlPlane, load string) {
 		s.T.Error("the pods of the canary went while proxies sent them requests")
 	}
 	command("start")
-	s.AwaitState("the rollback", func(r *v1alpha1.Rollout) bool { return stage.State(r) == v1alpha1.ReasonRolledBack })
+	s.AwaitState("the rollback", func(r *v1alpha1.Rollout) bool { return framework.State(r) == v1alpha1.ReasonRolledBack })
 	s.NoneFailed()
 }
 
 // OutageSteps are those of ThroughOutage.
 func OutageSteps() []v1alpha1.Step {
-	return []v1alpha1.Step{stage.Hold(20, untilEnded), stage.Hold(60, "2s"), stage.Hold(100, "2s")}
+	return []v1alpha1.Step{framework.Hold(20, untilEnded), framework.Hold(60, "2s"), framework.Hold(100, "2s")}
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/stage"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // GoldenSignals is an analysis by the chart's template alone.
@@ -16,7 +16,7 @@ func GoldenSignals() *v1alpha1.Analysis {
 // the mesh has counted.
 func (s *Scene) FoundBySignal(release int64) {
 	s.T.Helper()
-	r := s.AwaitState("the rollback", stage.RolledBack(release))
+	r := s.AwaitState("the rollback", framework.RolledBack(release))
 	why := r.Status.History[0].Message
 	s.T.Logf("release %d was rolled back: %s", release, why)
 	if !strings.Contains(why, "request-errors: ") {

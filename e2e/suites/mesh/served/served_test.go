@@ -19,8 +19,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/harness"
-	"github.com/weir-dev/weir/e2e/matrix"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 	"github.com/weir-dev/weir/providers"
@@ -36,7 +36,7 @@ import (
 const timeout = 60 * time.Second
 
 var (
-	box   *harness.Sandbox
+	box   *framework.Sandbox
 	admin client.Client
 	// missing is the binary without which there is nothing to test.
 	missing string
@@ -47,14 +47,14 @@ var (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	for _, name := range []string{"sandbox-istiod", "sandbox-linkerd"} {
-		if _, err := harness.Binary(name); err != nil {
+		if _, err := framework.Binary(name); err != nil {
 			missing = name
 			os.Exit(m.Run())
 		}
 	}
-	os.Exit(shown.Check(harness.Main(m, "served", []string{"--linkerd", "--istio", "--no-prometheus", "--no-gateway"}, func(_ context.Context, s *harness.Sandbox) (err error) {
+	os.Exit(shown.Check(framework.Main(m, "served", []string{"--linkerd", "--istio", "--no-prometheus", "--no-gateway"}, func(_ context.Context, s *framework.Sandbox) (err error) {
 		box = s
-		admin, err = s.Client(harness.Admin, client.Options{})
+		admin, err = s.Client(framework.Admin, client.Options{})
 		return err
 	})))
 }
@@ -162,7 +162,7 @@ func (r *route) observe() providers.Observation {
 func (r *route) accepted(what string) {
 	r.t.Helper()
 	began := time.Now()
-	harness.Eventually(r.t, timeout, what, func(context.Context) error {
+	framework.Eventually(r.t, timeout, what, func(context.Context) error {
 		if seen := r.observe(); !seen.Accepted || !seen.Processed {
 			return errors.New(seen.Message)
 		}
@@ -174,7 +174,7 @@ func (r *route) accepted(what string) {
 // refused waits until the control plane is known to be gone: then nothing is accepted.
 func (r *route) refused() {
 	r.t.Helper()
-	harness.Eventually(r.t, timeout, "a control plane that is gone", func(context.Context) error {
+	framework.Eventually(r.t, timeout, "a control plane that is gone", func(context.Context) error {
 		began := time.Now()
 		seen := r.observe()
 		if took := time.Since(began); took > 5*time.Second {

@@ -1,0 +1,168 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/testring"
+)
+
+const (
+	// ringTimeout bounds each wait for the ring.
+	ringTimeout = 15 * time.Minute
+	// cutLasts is how long the cut stays after Weir has named it.
+	cutLasts = 20 * time.Second
+)
+
+// ringDemo restarts a Cassandra ring with the real controller, at its normal pace.
+type ringDemo struct {
+	*testring.Ring
+	rollout *v1alpha1.CassandraRollout
+	witness *testring.Witness
+	began   time.Time
+	shown   int // restarts that have been printed
+}
+
+// runCassandra shows a rolling restart of two datacenters under load, and a network cut that holds it.
+func runCassandra(ctx context.Context, keep bool) (err error) {
+	say("starting a Kubernetes control plane and six Cassandra nodes in two datacenters on this machine ...")
+	ring, err := testring.Up(ctx, testring.Layout{Version: "5.0.4", Datacenters: []testring.Datacenter{{Name: "eu-1"}, {Name: "us-1"}}, Nodes: 3})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, ring.Down(context.WithoutCancel(ctx))) }()
+	d := &ringDemo{Ring: ring, rollout: ring.Rollout()}
+	if err := d.prepare(ctx); err != nil {
+		return err
+	}
+	load, err := d.StartLoad(ctx)
+	if err != nil {
+		return err
+	}
+	say("in each datacenter a client reads and writes at LOCAL_QUORUM")
+	err = d.restart(ctx)
+	served, failed := load.Stop()
+	if err != nil {
+		return err
+	}
+	faults := d.witness.Faults()
+	say("%d nodes restarted, %d of them while another was down\n%d requests were served, %d failed", d.shown, len(faults), served, len(failed))
+	if keep {
+		binary, _ := framework.Binary("weir") // It has run already.
+		say("\nThe ring stays up until Ctrl-C. In another terminal:\n\n  export KUBECONFIG=%q\n  %s check wcr/shop -n %s", d.Kubeconfig(framework.Admin), binary, testring.Namespace)
+		<-ctx.Done()
+	}
+	return errors.Join(slices.Concat(faults, failed)...)
+}
+
+// prepare starts the nodes and hands them to Weir.
+func (d *ringDemo) prepare(ctx context.Context) (err error) {
+	if err := d.StartController(ctx, framework.ControllerName); err != nil {
+		return err
+	}
+	if err := d.Start(ctx); err != nil {
+		return err
+	}
+	if d.witness, err = d.Watch(ctx); err != nil {
+		return err
+	}
+	if err := d.Admin.Create(ctx, d.rollout); err != nil {
+		return fmt.Errorf("cannot create the CassandraRollout: %w", err)
+	}
+	return d.await(ctx, d.isStable)
+}
+
+func (d *ringDemo) restart(ctx context.Context) error {
+	d.began = time.Now()
+	if err := d.weir(ctx, "restart"); err != nil {
+		return err
+	}
+	// A promotion is for the templates that Weir has seen, so it has to have seen all.
+	if err := d.await(ctx, func() bool { return d.rollout.Status.Updated == "0/3" }); err != nil {
+		return err
+	}
+	say("Weir would wait two minutes for further changes. Promoting skips that, but no check of the ring:")
+	if err := d.weir(ctx, "promote"); err != nil {
+		return err
+	}
+	if err := d.await(ctx, func() bool { return d.shown >= 2 }); err != nil {
+		return err
+	}
+	if err := d.cut(ctx); err != nil {
+		return err
+	}
+	if err := d.await(ctx, d.isStable); err != nil {
+		return err
+	}
+	return d.weir(ctx, "status")
+}
+
+// cut separates the first node from the last one, until Weir has said so.
+func (d *ringDemo) cut(ctx context.Context) error {
+	nodes, err := d.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	last, before := len(nodes)-1, d.shown
+	if err := d.Cut(ctx, nodes[:1], nodes[last:]); err != nil {
+		return err
+	}
+	d.note("the network now drops all messages between %s and %s", nodes[0].Name, nodes[last].Name)
+	if err := d.await(ctx, func() bool { return strings.Contains(testring.Ready(d.rollout).Message, "has received nothing") }); err != nil {
+		return err
+	}
+	if err := d.weir(ctx, "why"); err != nil {
+		return err
+	}
+	named := time.Now()
+	if err := d.await(ctx, func() bool { return time.Since(named) > cutLasts }); err != nil {
+		return err
+	}
+	if d.shown > before {
+		return errors.New("a node restarted while the network was cut")
+	}
+	d.note("no node has restarted since the cut; the network is back")
+	return d.Heal(ctx)
+}
+
+func (d *ringDemo) isStable() bool { return testring.Ready(d.rollout).Reason == v1alpha1.ReasonStable }
+
+// await prints restarts until a condition holds.
+func (d *ringDemo) await(ctx context.Context, holds func() bool) error {
+	err := wait.PollUntilContextTimeout(ctx, time.Second, ringTimeout, true, func(ctx context.Context) (bool, error) {
+		for _, id := range d.witness.Restarts()[d.shown:] {
+			d.note("%s restarts", path.Base(id))
+			d.shown++
+		}
+		err := d.Admin.Get(ctx, client.ObjectKeyFromObject(d.rollout), d.rollout)
+		return err == nil && holds(), err
+	})
+	if err != nil {
+		return fmt.Errorf("the release does not go on: %w\n%s", err, testring.Ready(d.rollout).Message)
+	}
+	return nil
+}
+
+func (d *ringDemo) note(format string, args ...any) {
+	say("%6s  %s", time.Since(d.began).Round(time.Second), fmt.Sprintf(format, args...))
+}
+
+// weir shows a command and its output.
+func (d *ringDemo) weir(ctx context.Context, command string) error {
+	out, code, err := d.CLI(ctx, framework.Carol, command, "wcr/shop")
+	say("\n$ kubectl weir %s wcr/shop\n%s", command, out)
+	if err == nil && code != 0 {
+		return fmt.Errorf("kubectl weir %s ended with code %d", command, code)
+	}
+	return err
+}

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"encoding/xml"
+	"errors"
+	"io"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/weir-dev/weir/e2e/cmd/judge/rival"
+	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+)
+
+// TestShare has intervals from tables.
+func TestShare(t *testing.T) {
+	cases := map[string]struct {
+		k, n   int
+		want   Share
+		reason string
+	}{
+		"None":   {0, 3000, Share{0, 0, 0.1229}, "1 - 0.025^(1/3000)"},
+		"Some":   {3, 10, Share{30, 6.674, 65.2453}, "a small sample"},
+		"Target": {9, 3000, Share{0.3, 0.1373, 0.5688}, "a rate of 0.3 % is surely below 1 %"},
+		"All":    {60, 60, Share{100, 94.0377, 100}, "as none, mirrored"},
+	}
+	for name, c := range cases {
+		got := share(c.k, c.n)
+		for _, d := range []float64{got.Percent - c.want.Percent, got.Low - c.want.Low, got.High - c.want.High} {
+			if math.Abs(d) > 0.001 {
+				t.Errorf("%s: got %+v, want %+v: %s", name, got, c.want, c.reason)
+				break
+			}
+		}
+	}
+}
+
+// script is a judge with a verdict for each look; the last one is repeated.
+type script []rival.Verdict
+
+func (s script) Name() string                                         { return "script" }
+func (s script) Begin([][]world.Scrape, world.Scenario) rival.Session { return &s }
+
+func (s *script) Look(time.Duration, []world.Scrape) rival.Verdict {
+	verdict := (*s)[0]
+	if len(*s) > 1 {
+		*s = (*s)[1:]
+	}
+	return verdict
+}
+
+// TestPlay has what becomes of verdicts.
+func TestPlay(t *testing.T) {
+	const wait, back, pass = rival.Undecided, rival.Rollback, rival.Pass
+	cases := map[string]struct {
+		judge    script
+		steps    bool
+		rollback time.Duration
+		pass     time.Duration
+		reason   string
+	}{
+		"Rollback":       {script{wait, back}, false, 30 * time.Second, 0, "at the second scrape"},
+		"PassAndRegret":  {script{pass, pass, back}, false, 45 * time.Second, 15 * time.Second, "the first pass counts, and does not end it"},
+		"Undecided":      {script{wait}, false, 0, 0, "nothing happens until the end"},
+		"FourSteps":      {script{pass, wait, pass}, true, 0, 75 * time.Second, "four passes, and one look without"},
+		"RollbackInStep": {script{pass, wait, back}, true, 45 * time.Second, 0, "at the second step"},
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			s := healthy(name)
+			var got outcome
+			if c.steps {
+				got = stepwise(s, c.judge, 1, 0)
+			} else {
+				got = together(s, []rival.Judge{c.judge}, 1)[0]
+			}
+			if got.rollback != c.rollback || got.pass != c.pass {
+				t.Errorf("rolled back after %s and passed after %s, want %s and %s: %s", got.rollback, got.pass, c.rollback, c.pass, c.reason)
+			}
+		})
+	}
+}
+
+// TestRepeatable runs some scenarios of each group twice: there is a table, a line in
+// the plots, and no difference.
+func TestRepeatable(t *testing.T) {
+	var runs [2]Figures
+	for i := range runs {
+		last := group("")
+		for _, c := range cells(6) {
+			if c.group == last && c.group != groupMixed {
+				continue
+			}
+			last = c.group
+			for judge, outcomes := range c.play() {
+				runs[i].Rows = append(runs[i].Rows, c.row(judge, outcomes))
+			}
+		}
+	}
+	if diff := cmp.Diff(runs[0], runs[1]); diff != "" {
+		t.Error(diff)
+	}
+	var text strings.Builder
+	runs[0].print(&text)
+	for _, table := range tables {
+		if !strings.Contains(text.String(), table.title) {
+			t.Errorf("there is no table %q", table.title)
+		}
+	}
+	for _, c := range []chart{runs[0].costs(), runs[0].delays()} {
+		if len(c.series) == 0 {
+			t.Errorf("nothing is in the plot %q", c.title)
+		}
+		for decoder := xml.NewDecoder(strings.NewReader(c.svg())); ; {
+			if _, err := decoder.Token(); errors.Is(err, io.EOF) {
+				break
+			} else if err != nil {
+				t.Fatalf("the plot %q is no XML: %v", c.title, err)
+			}
+		}
+	}
+}
+
+// TestScenarios have names of their own in their group, since rows are compared by
+// them.
+func TestScenarios(t *testing.T) {
+	seen := map[string]bool{}
+	for _, c := range cells(1) {
+		for _, judge := range c.judges {
+			name := string(c.group) + "/" + c.Name + "/" + judge.Name()
+			if seen[name] {
+				t.Errorf("there are two rows %q", name)
+			}
+			seen[name] = true
+		}
+	}
+}

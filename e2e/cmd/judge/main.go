@@ -1,0 +1,107 @@
+// Command judge compares judges of canaries on simulated releases: how many good
+// ones they roll back, and how many requests a bad one fails until they do.
+// docs/figures.md describes the figures.
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/e2e/cmd/judge/rival"
+)
+
+// version of what is measured, from the build.
+var version = "dev"
+
+type options struct {
+	out, plots string
+	runs, seed int
+	only       *regexp.Regexp
+}
+
+func main() {
+	o := options{only: regexp.MustCompile("")}
+	flag.StringVar(&o.out, "out", "", "file for the figures, as JSON")
+	flag.StringVar(&o.plots, "plots", "", "folder for plots, as SVG")
+	flag.IntVar(&o.runs, "runs", 3000, "releases of each good scenario; others have fewer")
+	flag.IntVar(&o.seed, "seed", 0, "seed of the first release: tune on other seeds than those that you report")
+	long := flag.Bool("long", false, "20000 runs, for narrower intervals: it takes hours")
+	flag.Func("only", "pattern of what to run, in texts like \"good/clumps/Flagger\"", func(pattern string) (err error) {
+		o.only, err = regexp.Compile(pattern)
+		return err
+	})
+	flag.Parse()
+	if *long {
+		o.runs = 20000
+	}
+	if o.runs < 1 || o.seed < 0 {
+		fmt.Fprintln(os.Stderr, "judge: --runs must be at least 1, and --seed at least 0")
+		os.Exit(2)
+	}
+	if err := run(o); err != nil {
+		fmt.Fprintln(os.Stderr, "judge:", err)
+		os.Exit(1)
+	}
+}
+
+func run(o options) error {
+	f := Figures{Version: version, Runs: o.runs}
+	for _, c := range cells(o.runs) {
+		c.judges = slices.DeleteFunc(slices.Clone(c.judges), func(j rival.Judge) bool {
+			return !o.only.MatchString(string(c.group) + "/" + c.Name + "/" + j.Name())
+		})
+		if len(c.judges) == 0 {
+			continue
+		}
+		c.seed = o.seed
+		began := time.Now()
+		for judge, runs := range c.play() {
+			f.Rows = append(f.Rows, c.row(judge, runs))
+		}
+		fmt.Fprintf(os.Stderr, "%s/%s: %d releases in %.1f s\n", c.group, c.Name, c.runs, time.Since(began).Seconds())
+	}
+	f.Targets = f.targets()
+	f.print(os.Stdout)
+	if o.plots != "" {
+		if err := f.plot(o.plots); err != nil {
+			return err
+		}
+	}
+	if o.out == "" {
+		return nil
+	}
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetIndent("", "  ")
+	encoder.SetEscapeHTML(false) // names have a > in them
+	if err := encoder.Encode(f); err != nil {
+		return fmt.Errorf("cannot write the figures: %w", err)
+	}
+	if err := os.WriteFile(o.out, text.Bytes(), 0o600); err != nil {
+		return fmt.Errorf("cannot write the figures: %w", err)
+	}
+	return nil
+}
+
+// plot writes the plots for which there are figures.
+func (f *Figures) plot(folder string) error {
+	if err := os.MkdirAll(folder, 0o750); err != nil {
+		return fmt.Errorf("cannot write the plots: %w", err)
+	}
+	for name, c := range map[string]chart{"costs.svg": f.costs(), "delays.svg": f.delays()} {
+		if len(c.series) == 0 {
+			continue
+		}
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(c.svg()), 0o600); err != nil {
+			return fmt.Errorf("cannot write the plots: %w", err)
+		}
+	}
+	return nil
+}

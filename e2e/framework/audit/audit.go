@@ -1,0 +1,115 @@
+// Package audit compares what a process may do in a cluster with what it does, by the audit
+// log of the API server.
+package audit
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// policy logs all that some users ask, reads and leases too. Sandboxes log only writes, of
+// which there are fewer.
+const policy = `apiVersion: audit.k8s.io/v1
+kind: Policy
+omitStages: [RequestReceived]
+rules:
+- level: Metadata
+  users: [%q]
+- level: None
+`
+
+// Log makes the API server of a sandbox log all that a user asks of it, and restarts it for
+// that.
+func Log(ctx context.Context, s *framework.Sandbox, user string) error {
+	if err := os.WriteFile(filepath.Join(s.Dir, "config", "audit-policy.yaml"), fmt.Appendf(nil, policy, user), 0o600); err != nil {
+		return fmt.Errorf("cannot write the audit policy: %w", err)
+	}
+	if _, err := s.Run(ctx, "restart", "kube-apiserver"); err != nil {
+		return fmt.Errorf("cannot restart the API server: %w", err)
+	}
+	return s.AwaitAPIServer(ctx)
+}
+
+// Right is a verb on a resource, such as "patch apps/deployments".
+type Right string
+
+func newRight(verb, group, resource string) Right {
+	return Right(verb + " " + strings.TrimPrefix(group+"/"+resource, "/"))
+}
+
+// Granted are the rights in those roles among some objects whose names are given.
+func Granted(objects []*unstructured.Unstructured, names ...string) (map[Right]bool, error) {
+	all := map[Right]bool{}
+	for _, o := range objects {
+		for _, name := range names {
+			if o.GetName() != name || !strings.HasSuffix(o.GetKind(), "Role") {
+				continue
+			}
+			var role rbacv1.ClusterRole // a Role has the same rules
+			if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &role); err != nil {
+				return nil, fmt.Errorf("cannot read %s %s: %w", o.GetKind(), name, err)
+			}
+			for _, rule := range role.Rules {
+				for _, group := range rule.APIGroups {
+					for _, resource := range rule.Resources {
+						for _, verb := range rule.Verbs {
+							all[newRight(verb, group, resource)] = true
+						}
+					}
+				}
+			}
+		}
+	}
+	return all, nil
+}
+
+// Used are the rights that a user asked for, by whether they were granted, and the time of
+// the newest request in the log.
+func Used(path, user string) (granted, refused map[Right]bool, newest time.Time, err error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, nil, newest, fmt.Errorf("cannot read the audit log: %w", err)
+	}
+	defer file.Close() //nolint:errcheck // it was only read
+	granted, refused = map[Right]bool{}, map[Right]bool{}
+	lines := bufio.NewScanner(file)
+	lines.Buffer(nil, 1<<20)
+	for lines.Scan() {
+		var event auditv1.Event
+		if json.Unmarshal(lines.Bytes(), &event) != nil {
+			break // the last line may not be whole
+		}
+		ref := event.ObjectRef
+		if event.User.Username != user || ref == nil || event.ResponseStatus == nil {
+			continue
+		}
+		newest = event.StageTimestamp.Time
+		resource := ref.Resource
+		if ref.Subresource != "" {
+			resource += "/" + ref.Subresource
+		}
+		into := granted
+		if event.ResponseStatus.Code == http.StatusForbidden {
+			if event.Annotations["authorization.k8s.io/decision"] == "allow" {
+				continue // By an admission policy: that says nothing of the right.
+			}
+			into = refused
+		}
+		into[newRight(event.Verb, ref.APIGroup, resource)] = true
+	}
+	return granted, refused, newest, lines.Err()
+}

@@ -1,0 +1,162 @@
+// Package testring runs a real Cassandra ring in a sandbox, for tests and the demo. It sends
+// requests to the ring, cuts its network, and records which nodes restart.
+package testring
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/go-logr/logr"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+	"github.com/weir-dev/weir/e2e/sandbox/cluster"
+)
+
+const (
+	// Namespace holds the nodes, in every cluster.
+	Namespace = "shop"
+	// Image runs a node. Its tag is the version.
+	Image = "weir.dev/cassandra"
+	// ConfigMap adds to the environment of all nodes. It is empty at first.
+	ConfigMap = "shop-config"
+)
+
+// Layout describes a ring.
+type Layout struct {
+	Version     string
+	Datacenters []Datacenter
+	// Nodes is the size of each datacenter, and the replication factor.
+	Nodes int
+	// OneSet makes each datacenter one StatefulSet named cassandra, so each needs its own cluster.
+	// Otherwise every node is a rack with its own StatefulSet.
+	OneSet bool
+	// Env is added to the environment of the nodes.
+	Env []corev1.EnvVar
+	// JMX lets nodetool reach the nodes. It needs a StatefulSet for each node.
+	JMX bool
+	// MetricsPort adds a Prometheus, which scrapes the nodes there.
+	MetricsPort string
+}
+
+// Datacenter is a part of a ring.
+type Datacenter struct {
+	Name string
+	// Region names its cluster. It is empty for the cluster that Weir runs in.
+	Region string
+}
+
+// Cluster is one Kubernetes cluster of the sandbox.
+type Cluster struct {
+	*framework.Sandbox
+	Admin client.Client
+}
+
+// Ring is a sandbox with Weir's chart and a Cassandra ring. The caller starts the controller.
+type Ring struct {
+	*framework.Environment
+	Layout Layout
+	// Clusters are keyed by the name of the datacenter.
+	Clusters map[string]Cluster
+
+	sets, cuts int // made so far
+}
+
+// Up starts a sandbox with the clusters of a layout, but no nodes yet. End it with Down.
+func Up(ctx context.Context, layout Layout) (*Ring, error) {
+	if os.Geteuid() != 0 {
+		return nil, errors.New("cannot run the Cassandra nodes as separate groups, which network cuts need: run as root")
+	}
+	log.SetLogger(logr.Discard())
+	node, err := framework.Binary("weir-cassandra")
+	if err != nil {
+		return nil, fmt.Errorf("%w (make cassandra)", err)
+	}
+	flags := []string{"--no-gateway", "--nodes=1", "--timeout=5m", "--image=" + Image + "=" + node}
+	if layout.MetricsPort == "" {
+		flags = append(flags, "--no-prometheus")
+	}
+	for _, dc := range layout.Datacenters {
+		if dc.Region != "" {
+			flags = append(flags, "--regions="+dc.Region)
+		}
+	}
+	sandbox, err := framework.Up(ctx, "cassandra", flags...)
+	if err != nil {
+		return nil, err
+	}
+	r := &Ring{Layout: layout, Clusters: map[string]Cluster{}}
+	if err := r.install(ctx, sandbox); err != nil {
+		return nil, errors.Join(err, sandbox.Down(context.WithoutCancel(ctx)))
+	}
+	return r, nil
+}
+
+// install gives every cluster the chart and the namespace.
+func (r *Ring) install(ctx context.Context, sandbox *framework.Sandbox) (err error) {
+	if r.Environment, err = framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true}); err != nil {
+		return err
+	}
+	for _, dc := range r.Layout.Datacenters {
+		c := Cluster{sandbox, r.Admin}
+		if dc.Region != "" {
+			c.Sandbox = &framework.Sandbox{Name: sandbox.Name, Dir: cluster.RegionDir(sandbox.Dir, dc.Region)}
+			if c.Admin, err = c.Client(framework.Admin, client.Options{Scheme: framework.Scheme()}); err != nil {
+				return err
+			}
+		}
+		for _, object := range []client.Object{
+			&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}}, &corev1.ConfigMap{ObjectMeta: Named(ConfigMap)},
+		} {
+			if err := c.Admin.Create(ctx, object); client.IgnoreAlreadyExists(err) != nil {
+				return fmt.Errorf("cannot create %T: %w", object, err)
+			}
+		}
+		if dc.Region != "" {
+			values := map[string]any{"replicas": 0, "cassandra": map[string]any{"remoteAccess": true, "remoteNamespaces": []any{Namespace}, "remotePortForward": true}}
+			if err := chart.Install(ctx, c.Admin, chart.InstallOptions{Values: values}); err != nil {
+				return fmt.Errorf("cannot install the chart in region %s: %w", dc.Region, err)
+			}
+		}
+		r.Clusters[dc.Name] = c
+	}
+	return nil
+}
+
+// Named returns the metadata of an object in the ring's namespace.
+func Named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: Namespace, Name: name} }
+
+// Rollout returns a CassandraRollout named shop that restarts all nodes of one cluster without
+// holding in between.
+func (r *Ring) Rollout() *v1alpha1.CassandraRollout {
+	rollout := &v1alpha1.CassandraRollout{ObjectMeta: Named("shop")}
+	rollout.Spec.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromString("100%"), Gates: &v1alpha1.Gates{Hold: "1s"}}}
+	for _, dc := range r.Layout.Datacenters {
+		rollout.Spec.Datacenters = append(rollout.Spec.Datacenters, v1alpha1.CassandraDatacenter{
+			Name: dc.Name, Selector: metav1.LabelSelector{MatchLabels: Labels(dc.Name)},
+		})
+	}
+	return rollout
+}
+
+// Ready returns the Ready condition of a CassandraRollout. It is empty before the first pass.
+func Ready(r *v1alpha1.CassandraRollout) metav1.Condition {
+	if at := slices.IndexFunc(r.Status.Conditions, func(c metav1.Condition) bool { return c.Type == v1alpha1.ConditionReady }); at >= 0 {
+		return r.Status.Conditions[at]
+	}
+	return metav1.Condition{}
+}
+
+// CLI runs kubectl weir as a user in the ring's namespace.
+func (r *Ring) CLI(ctx context.Context, user framework.User, args ...string) (output string, exitCode int, err error) {
+	return (&framework.Shop{Environment: r.Environment, Namespace: Namespace}).CLI(ctx, user, args...)
+}

@@ -1,0 +1,118 @@
+package gitops
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/argoproj/argo-cd/gitops-engine/pkg/diff"
+	"github.com/argoproj/argo-cd/gitops-engine/pkg/utils/kube"
+	"github.com/argoproj/argo-cd/gitops-engine/pkg/utils/tracing"
+	"github.com/go-logr/logr"
+	"github.com/google/go-cmp/cmp"
+	"helm.sh/helm/v4/pkg/action"
+	release "helm.sh/helm/v4/pkg/release/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// argoManager is as whom Argo CD applies.
+const argoManager = "argocd-controller"
+
+func newKubectl() *kube.KubectlCmd {
+	return &kube.KubectlCmd{Log: logr.Discard(), Tracer: tracing.NopTracer{}}
+}
+
+// manifests are what Helm has applied last.
+func (s *story) manifests() []*unstructured.Unstructured {
+	s.t.Helper()
+	last, err := action.NewGet(s.config).Run(framework.Name)
+	must(s.t, err)
+	objects, err := kube.SplitYAML([]byte(last.(*release.Release).Manifest))
+	must(s.t, err)
+	for _, obj := range objects {
+		obj.SetNamespace(s.Namespace)
+	}
+	return objects
+}
+
+// noDrift checks that Argo CD finds the objects as they are in Git: by its default diff with
+// what the chart ships for it, and by that of the API server.
+func (s *story) noDrift(when string) {
+	s.t.Helper()
+	config, err := s.Config(framework.Admin)
+	must(s.t, err)
+	kubectl := newKubectl()
+	_, parser, err := kubectl.LoadOpenAPISchema(config)
+	must(s.t, err)
+	applier, cleanup, err := kubectl.ManageServerSideDiffDryRuns(config)
+	must(s.t, err)
+	defer cleanup()
+	ways := map[string][]diff.Option{
+		"the default diff": {},
+		"the API server's diff": {
+			diff.WithServerSideDiff(true), diff.WithManager(argoManager), diff.WithGVKParser(parser),
+			diff.WithServerSideDryRunner(diff.NewK8sServerSideDryRunner(applier)),
+		},
+	}
+	read := func(wanted *unstructured.Unstructured) *unstructured.Unstructured {
+		live, err := kubectl.GetResource(s.t.Context(), config, wanted.GroupVersionKind(), wanted.GetName(), s.Namespace)
+		must(s.t, err)
+		return live
+	}
+	settings := readArgoSettings(s.t)
+	for _, wanted := range s.manifests() {
+		for way, options := range ways {
+			live := read(wanted)
+			result, err := diff.Diff(wanted, live, append(options, diff.WithNormalizer(settings), diff.WithLogr(logr.Discard()))...)
+			for newest := read(wanted); err == nil && result.Modified && newest.GetResourceVersion() != live.GetResourceVersion(); newest = read(wanted) {
+				// The release has gone on between the two looks that a diff takes.
+				live = newest
+				result, err = diff.Diff(wanted, live, append(options, diff.WithNormalizer(settings), diff.WithLogr(logr.Discard()))...)
+			}
+			if err != nil {
+				s.t.Errorf("%s of %s fails %s: %v", way, wanted.GetKind(), when, err)
+			} else if result.Modified {
+				s.t.Errorf("%s shows a drift of %s %s:\n%s", way, wanted.GetKind(), when,
+					cmp.Diff(string(result.PredictedLive), string(result.NormalizedLive)))
+			}
+		}
+	}
+}
+
+// TestDefaultsAreNoDrift: what the API server fills into Weir's own kinds is no drift for the
+// default diff of Argo CD.
+func TestDefaultsAreNoDrift(t *testing.T) {
+	t.Parallel()
+	config, err := environment.Config(framework.Admin)
+	must(t, err)
+	files, err := filepath.Glob("../../../docs/examples/*.yaml")
+	must(t, err)
+	seen := 0
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		objects, err := kube.SplitYAML(text)
+		must(t, err)
+		for _, wanted := range objects {
+			if wanted.GroupVersionKind().Group != v1alpha1.GroupVersion.Group {
+				continue
+			}
+			seen++
+			live, err := newKubectl().CreateResource(t.Context(), config, wanted.GroupVersionKind(), wanted.GetName(), "default", wanted,
+				metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+			must(t, err)
+			result, err := diff.Diff(wanted, live, diff.WithNormalizer(readArgoSettings(t)), diff.WithLogr(logr.Discard()))
+			must(t, err)
+			if result.Modified {
+				t.Errorf("%s: %s has a drift:\n%s", file, wanted.GetKind(), cmp.Diff(string(result.PredictedLive), string(result.NormalizedLive)))
+			}
+		}
+	}
+	if seen == 0 {
+		t.Error("there is no example")
+	}
+}

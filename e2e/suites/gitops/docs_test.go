@@ -1,0 +1,52 @@
+package gitops
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/weir-dev/weir/charts"
+)
+
+// page is the page of the docs whose snippets run here.
+const page = "../../../docs/gitops.md"
+
+// snippet is the block of the page that has a text in it, without its indentation.
+func snippet(t *testing.T, with string) string {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	must(t, err)
+	var found []string
+	for i, block := range strings.Split(string(text), "```") {
+		if i%2 == 0 || !strings.Contains(block, with) {
+			continue
+		}
+		_, block, _ = strings.Cut(block, "\n") // the language
+		indent := block[:len(block)-len(strings.TrimLeft(block, " "))]
+		found = append(found, strings.ReplaceAll("\n"+block, "\n"+indent, "\n")[1:])
+	}
+	if len(found) != 1 {
+		t.Fatalf("%d snippets of %s have %q in them, not one", len(found), page, with)
+	}
+	return found[0]
+}
+
+// shipped reads a file of the chart.
+func shipped(t *testing.T, name string, into any) string {
+	t.Helper()
+	text, err := charts.FS.ReadFile("weir/files/" + name)
+	must(t, err)
+	must(t, yaml.UnmarshalStrict(text, into))
+	return string(text)
+}
+
+// TestFluxSnippet: what the page has people paste is what the chart ships.
+func TestFluxSnippet(t *testing.T) {
+	t.Parallel()
+	var settings map[string]any
+	if text := shipped(t, "flux-wait.yaml", &settings); !strings.HasSuffix(text, "\n"+snippet(t, "wait: true")) {
+		t.Errorf("the snippet of the page is not the chart's file:\n%s", text)
+	}
+}

@@ -1,0 +1,74 @@
+package gitops
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// environment is shared by all tests; each has a namespace of its own.
+var environment *framework.Environment
+
+// withoutMutatingPolicies runs the tests on a cluster that does not know
+// MutatingAdmissionPolicy, where Deployments stay paused between releases.
+var withoutMutatingPolicies = os.Getenv("WEIR_E2E_HOLD") == string(v1alpha1.HoldPaused)
+
+// badImage runs the shop, which fails three requests of ten. A chart as Helm makes it sets
+// no environment by which another image could be told to.
+const badImage = "weir.dev/bad-shop"
+
+// timeout bounds each wait for a state of a release.
+const timeout = 90 * time.Second
+
+func TestMain(m *testing.M) {
+	os.Exit(run(m))
+}
+
+func run(m *testing.M) int {
+	dir, err := os.MkdirTemp("", "weir-gitops-")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	program, err := badShop(dir)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	flags := []string{"--scrape-interval=1s", "--image=" + badImage + "=" + program}
+	if withoutMutatingPolicies {
+		flags = append(flags, "--disable-mutating-policies")
+	}
+	return framework.Main(m, "gitops", flags, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		if err := scrapeByMonitors(ctx, s, "helm-plain", "helm-careful"); err != nil {
+			return err
+		}
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: withoutMutatingPolicies})
+		return err
+	})
+}
+
+// badShop writes the program of badImage.
+func badShop(dir string) (string, error) {
+	sandbox, err := framework.Binary("sandbox")
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, "bad-shop")
+	script := "#!/bin/sh\nERROR_RATE=0.3 exec " + sandbox + " shop \"$@\"\n"
+	return path, os.WriteFile(path, []byte(script), 0o700)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

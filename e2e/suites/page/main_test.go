@@ -1,0 +1,121 @@
+package page
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+const (
+	// patience bounds each wait for a state of a release, or for the page to show it.
+	patience = 2 * time.Minute
+	// leads is the gate of the tests, and the group that may answer it.
+	leads = "sre-leads"
+)
+
+var environment *framework.Environment
+
+func TestMain(m *testing.M) {
+	os.Exit(framework.Main(m, "page", []string{"--scrape-interval=1s"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		if environment, err = framework.NewEnvironment(ctx, s, framework.Options{}); err != nil {
+			return err
+		}
+		return letLeadsApprove(ctx)
+	}))
+}
+
+// letLeadsApprove binds the chart's role for people who approve and do no more, and names
+// their gate.
+func letLeadsApprove(ctx context.Context) error {
+	gate := &rbacv1.ClusterRole{
+		ObjectMeta: metav1.ObjectMeta{Name: leads},
+		Rules:      []rbacv1.PolicyRule{{APIGroups: []string{"weir.dev"}, Resources: []string{"rollouts/" + leads}, Verbs: []string{"approve"}}},
+	}
+	err := environment.Admin.Create(ctx, gate)
+	for _, role := range []string{"weir-approver", leads} {
+		err = errors.Join(err, environment.Admin.Create(ctx, &rbacv1.ClusterRoleBinding{
+			ObjectMeta: metav1.ObjectMeta{Name: leads + "-" + role},
+			RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: role},
+			Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: leads}},
+		}))
+	}
+	return err
+}
+
+// openShop opens a shop whose releases ask the leads, or are rolled back for their errors.
+func openShop(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, isAnalysed bool) *framework.Shop {
+	t.Helper()
+	s, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Replicas: 2})
+	must(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(s.Situation(context.WithoutCancel(t.Context())))
+		}
+	})
+	spec.Traffic = framework.RouteRefs()
+	if isAnalysed {
+		spec.Analysis, err = s.ErrorsTemplate(t.Context())
+		must(t, err)
+	}
+	load, err := s.LoadThroughGateway(t.Context(), 60)
+	must(t, err)
+	t.Cleanup(func() {
+		if _, err := load.Stop(context.WithoutCancel(t.Context())); err != nil {
+			t.Error(err)
+		}
+	})
+	must(t, s.CreateRollout(t.Context(), spec))
+	return s
+}
+
+// serve runs the command as a user, with more arguments, and gives the URL that it prints. It ends
+// with the test, or when somebody presses Ctrl+C.
+func serve(t *testing.T, user framework.User, args ...string) (url string, end func()) {
+	t.Helper()
+	binary, err := framework.Binary("weir")
+	must(t, err)
+	ctx, stop := context.WithCancel(t.Context())
+	cmd := exec.CommandContext(ctx, binary, append([]string{"dashboard", "-A"}, args...)...)
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+environment.Kubeconfig(user))
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = 10 * time.Second
+	out, err := cmd.StdoutPipe()
+	must(t, err)
+	var complaints strings.Builder
+	cmd.Stderr = &complaints
+	must(t, cmd.Start())
+	line, err := bufio.NewReader(out).ReadString('\n')
+	go func() { _, _ = io.Copy(io.Discard, out) }()
+	end = sync.OnceFunc(func() {
+		stop()
+		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 0 || complaints.Len() > 0 {
+			t.Errorf("the command leaves with %s: %s", cmd.ProcessState, complaints.String())
+		}
+	})
+	t.Cleanup(end)
+	url, found := strings.CutPrefix(strings.TrimSpace(line), "Open ")
+	if err != nil || !found {
+		t.Fatalf("the command prints %q (%v): %s", line, err, complaints.String())
+	}
+	return url, end
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
