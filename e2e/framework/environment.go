@@ -46,8 +46,8 @@ type Environment struct {
 	*Sandbox
 	// Admin may do everything; GitOps is a developer's robot.
 	Admin, GitOps client.WithWatch
-	// hold is how the controller holds new templates.
-	hold v1alpha1.HoldMode
+	// Hold is how the controller holds new templates.
+	Hold v1alpha1.HoldMode
 	// dir holds the logs of loads.
 	dir string
 }
@@ -115,9 +115,9 @@ func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment
 		}
 		*c = watcher
 	}
-	e.hold = v1alpha1.HoldAdmissionPolicy
+	e.Hold = v1alpha1.HoldAdmissionPolicy
 	if opts.WithoutMutatingPolicies {
-		e.hold = v1alpha1.HoldPaused
+		e.Hold = v1alpha1.HoldPaused
 	}
 	for _, name := range opts.Namespaces {
 		if _, err := e.NewNamespace(ctx, name); err != nil {
@@ -186,7 +186,7 @@ func (e *Environment) StartController(ctx context.Context, name string, args ...
 	command := append([]string{
 		"start", name, "--", binary, "controller",
 		"--kubeconfig", filepath.Join(e.Dir, "kubeconfigs", "weir.yaml"),
-		"--hold", string(e.hold),
+		"--hold", string(e.Hold),
 		"--leader-election-namespace", chart.Namespace,
 		"--metrics-bind-address", controllerIP + ":8080",
 		"--health-probe-bind-address", controllerIP + ":8081",

@@ -9,20 +9,38 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// Eventually asks until the answer is no error, and fails the test with the last
-// one when that takes longer than the timeout.
-func Eventually(t testing.TB, timeout time.Duration, what string, ask func(context.Context) error) {
+// pollInterval is the pause between two calls of a check that no watch can replace.
+const pollInterval = 100 * time.Millisecond
+
+// Eventually calls check until it returns nil. If the timeout passes first, it ends the test with
+// the last error. To wait for the state of one object, use [Await] or a [Watcher] instead.
+func Eventually(t testing.TB, timeout time.Duration, what string, check func(context.Context) error) {
 	t.Helper()
 	var last error
-	err := wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
-		answer := ask(ctx)
-		if last == nil || ctx.Err() == nil { // The end of the time cuts the last answer short.
+	err := wait.PollUntilContextTimeout(t.Context(), pollInterval, timeout, true, func(ctx context.Context) (bool, error) {
+		answer := check(ctx)
+		if last == nil || ctx.Err() == nil { // The timeout cuts the last call short.
 			last = answer
 		}
 		return answer == nil, nil
 	})
 	if err != nil {
-		t.Fatalf("%s: not within %s: %v", what, timeout, last)
+		Must(t, fmt.Errorf("%s: not within %s: %w: %w", what, timeout, err, last))
+	}
+}
+
+// Consistently calls check for a period, and ends the test at the first error. A check that cannot
+// read what it needs proves nothing, so it must return that error too.
+func Consistently(t testing.TB, period time.Duration, what string, check func(context.Context) error) {
+	t.Helper()
+	for end := time.Now().Add(period); ; time.Sleep(pollInterval) {
+		last := !time.Now().Before(end)
+		if err := check(t.Context()); err != nil {
+			t.Fatalf("%s: not for %s: %v", what, period, err)
+		}
+		if last {
+			return
+		}
 	}
 }
 

@@ -22,6 +22,9 @@ import (
 // Name is the name of every object of a shop; its namespace tells it apart.
 const Name = "shop"
 
+// DefaultTimeout bounds a wait for a state that comes within seconds on an idle machine.
+const DefaultTimeout = 90 * time.Second
+
 // defaultReplicas of a shop's Deployment.
 const defaultReplicas = 4
 
@@ -81,6 +84,11 @@ func (s *Shop) CreateShop(ctx context.Context, opts ShopOptions) error {
 
 func (s *Shop) meta() metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: s.Namespace, Name: Name}
+}
+
+// Key returns the key of an object in the shop's namespace.
+func (s *Shop) Key(name string) client.ObjectKey {
+	return client.ObjectKey{Namespace: s.Namespace, Name: name}
 }
 
 // Labels select the shop's pods.
@@ -174,7 +182,7 @@ func (s *Shop) CreateRollout(ctx context.Context, spec v1alpha1.RolloutSpec) err
 	if err := s.CreateRolloutOnly(ctx, spec); err != nil {
 		return err
 	}
-	_, err := s.Await(ctx, "the Rollout to be stable", time.Minute, InState(v1alpha1.ReasonStable))
+	_, err := s.AwaitRollout(ctx, "the Rollout to be stable", DefaultTimeout, InState(v1alpha1.ReasonStable))
 	return err
 }
 
@@ -218,24 +226,17 @@ func (s *Shop) EditRollout(ctx context.Context, change func(*v1alpha1.Rollout)) 
 // Deployment reads the Deployment.
 func (s *Shop) Deployment(ctx context.Context) (*appsv1.Deployment, error) {
 	var d appsv1.Deployment
-	if err := s.Admin.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: Name}, &d); err != nil {
+	if err := s.Admin.Get(ctx, s.Key(Name), &d); err != nil {
 		return nil, fmt.Errorf("cannot read the Deployment: %w", err)
 	}
 	return &d, nil
 }
 
-// AwaitDeployment waits until the Deployment is as asked.
+// AwaitDeployment waits for a version of the Deployment for which ok is true, as [Await] does.
 func (s *Shop) AwaitDeployment(ctx context.Context, what string, ok func(*appsv1.Deployment) bool) error {
-	last := &appsv1.Deployment{}
-	err := s.awaitChanges(ctx, &appsv1.DeploymentList{}, time.Minute, func(ctx context.Context) error {
-		d, err := s.Deployment(ctx)
-		if err == nil {
-			last = d
-		}
-		return err
-	}, func() bool { return ok(last) })
+	last, err := Await(ctx, s.Admin, &appsv1.DeploymentList{}, s.Key(Name), DefaultTimeout, ok)
 	if err != nil {
-		return fmt.Errorf("cannot wait for %s: %w; the Deployment's status is %+v", what, err, last.Status)
+		return fmt.Errorf("cannot wait for %s: %w; the Deployment's status is %+v", what, err, ptr.Deref(last, appsv1.Deployment{}).Status)
 	}
 	return nil
 }
@@ -243,7 +244,7 @@ func (s *Shop) AwaitDeployment(ctx context.Context, what string, ok func(*appsv1
 // Rollout reads the Rollout.
 func (s *Shop) Rollout(ctx context.Context) (*v1alpha1.Rollout, error) {
 	var r v1alpha1.Rollout
-	if err := s.Admin.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: Name}, &r); err != nil {
+	if err := s.Admin.Get(ctx, s.Key(Name), &r); err != nil {
 		return nil, fmt.Errorf("cannot read the Rollout: %w", err)
 	}
 	return &r, nil
@@ -300,17 +301,9 @@ func endedAs(n int64, result v1alpha1.ReleaseResult, state string) Condition {
 	}
 }
 
-// Await waits until the Rollout fulfils a condition, and gives it as it was
-// then.
-func (s *Shop) Await(ctx context.Context, what string, timeout time.Duration, ok Condition) (*v1alpha1.Rollout, error) {
-	var last *v1alpha1.Rollout
-	err := s.awaitChanges(ctx, &v1alpha1.RolloutList{}, timeout, func(ctx context.Context) error {
-		r, err := s.Rollout(ctx)
-		if err == nil {
-			last = r
-		}
-		return err
-	}, func() bool { return ok(last) })
+// AwaitRollout waits for a version of the Rollout that meets a condition, as [Await] does.
+func (s *Shop) AwaitRollout(ctx context.Context, what string, timeout time.Duration, ok Condition) (*v1alpha1.Rollout, error) {
+	last, err := Await(ctx, s.Admin, &v1alpha1.RolloutList{}, s.Key(Name), timeout, ok)
 	if err != nil {
 		return last, fmt.Errorf("cannot wait for %s: %w; %s", what, err, Describe(last))
 	}

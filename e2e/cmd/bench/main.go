@@ -321,7 +321,7 @@ func measureRoute(ctx context.Context, environment *framework.Environment, f *Fi
 	if err := shop.Release(ctx, "v2", nil); err != nil {
 		return err
 	}
-	if _, err := shop.Await(ctx, "the release to be promoted", 2*time.Minute, released); err != nil {
+	if _, err := shop.AwaitRollout(ctx, "the release to be promoted", 2*time.Minute, released); err != nil {
 		return err
 	}
 	w, err := writes.next(shop.Namespace)

@@ -30,7 +30,7 @@ func TestLittleTraffic(t *testing.T) {
 	})
 	records := s.records()
 	n := s.release(nil)
-	r, err := s.Await(t.Context(), "the promotion", 4*timeout, framework.Promoted(n))
+	r, err := s.AwaitRollout(t.Context(), "the promotion", 4*timeout, framework.Promoted(n))
 	must(t, err)
 	if text := r.Status.History[0].Message; !strings.Contains(text, "1 step continued without a verdict") {
 		t.Errorf("the history does not say that a step was not proven: %q", text)
@@ -60,7 +60,7 @@ func TestGood(t *testing.T) {
 	})
 	records := s.records()
 	n := s.releaseWithoutPrometheus()
-	r, err := s.Await(t.Context(), "the promotion", 4*timeout, framework.Promoted(n))
+	r, err := s.AwaitRollout(t.Context(), "the promotion", 4*timeout, framework.Promoted(n))
 	must(t, err)
 	s.proven(r, records())
 }
@@ -102,7 +102,7 @@ func (s *scene) releaseWithoutPrometheus() int64 {
 	if text := framework.Message(r); !strings.Contains(text, "metrics, missing since") {
 		s.t.Errorf("the message does not say what is missing: %s", text)
 	}
-	r, err := s.Await(s.t.Context(), "an end without data", 5*time.Second, func(r *v1alpha1.Rollout) bool { return framework.State(r) != v1alpha1.ReasonHeld })
+	r, err := s.AwaitRollout(s.t.Context(), "an end without data", 5*time.Second, func(r *v1alpha1.Rollout) bool { return framework.State(r) != v1alpha1.ReasonHeld })
 	if err == nil {
 		s.t.Errorf("without metrics the release holds no longer: %s", framework.Describe(r))
 	}

@@ -145,7 +145,7 @@ func behaviour(env map[string]string) map[string]string {
 // await waits for a state of the Rollout.
 func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
-	r, err := s.Await(s.t.Context(), what, timeout, ok)
+	r, err := s.AwaitRollout(s.t.Context(), what, timeout, ok)
 	must(s.t, err)
 	return r
 }

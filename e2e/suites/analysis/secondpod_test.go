@@ -19,20 +19,20 @@ func TestSecondPod(t *testing.T) {
 	t.Run("BadVersion", func(t *testing.T) {
 		t.Parallel()
 		s, n := releaseToTwoPods(t, "bad-version", "0.025")
-		r, err := s.Await(t.Context(), "the rollback", 2*timeout, framework.RolledBack(n))
+		r, err := s.AwaitRollout(t.Context(), "the rollback", 2*timeout, framework.RolledBack(n))
 		must(t, err)
 		s.blames(r, "errors")
 	})
 	t.Run("BadNode", func(t *testing.T) {
 		t.Parallel()
 		s, n := releaseToTwoPods(t, "bad-node", "0")
-		_, err := s.Await(t.Context(), "the second pod to clear the version", 2*timeout, func(r *v1alpha1.Rollout) bool {
+		_, err := s.AwaitRollout(t.Context(), "the second pod to clear the version", 2*timeout, func(r *v1alpha1.Rollout) bool {
 			return atFirstStep(n)(r) && r.Status.Analysis.Verdict != v1alpha1.VerdictFail && !strings.Contains(r.Status.WaitingFor, "second")
 		})
 		must(t, err)
 		_, _, err = s.CLI(t.Context(), framework.Admin, "promote", framework.Name)
 		must(t, err)
-		_, err = s.Await(t.Context(), "the promotion", 2*timeout, framework.Promoted(n))
+		_, err = s.AwaitRollout(t.Context(), "the promotion", 2*timeout, framework.Promoted(n))
 		must(t, err)
 	})
 }

@@ -63,7 +63,7 @@ func open(t *testing.T, namespace string, m mode) *story {
 
 func (s *story) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
-	r, err := s.Await(s.t.Context(), what, timeout, ok)
+	r, err := s.AwaitRollout(s.t.Context(), what, timeout, ok)
 	must(s.t, err)
 	return r
 }

@@ -83,7 +83,7 @@ func (h *helm) sync(objects []*unstructured.Unstructured, patience time.Duration
 // busy machine Weir takes longer, and until then the Rollout is degraded for what the wave has mended.
 func (h *helm) afterWave(common.SyncPhase, int, bool) error {
 	time.Sleep(2 * time.Second)
-	_, err := h.shop.Await(h.t.Context(), "Weir to see the wave", timeout, func(r *v1alpha1.Rollout) bool {
+	_, err := h.shop.AwaitRollout(h.t.Context(), "Weir to see the wave", timeout, func(r *v1alpha1.Rollout) bool {
 		return !meta.IsStatusConditionFalse(r.Status.Conditions, v1alpha1.ConditionReady)
 	})
 	return err

@@ -299,7 +299,7 @@ func strangerStory(t *testing.T, s *framework.Shop) {
 
 func await(t *testing.T, s *framework.Shop, what string, ok framework.Condition) {
 	t.Helper()
-	_, err := s.Await(t.Context(), what, patience, ok)
+	_, err := s.AwaitRollout(t.Context(), what, patience, ok)
 	must(t, err)
 }
 

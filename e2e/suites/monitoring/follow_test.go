@@ -31,7 +31,7 @@ func TestFollows(t *testing.T) {
 	})
 	must(t, shop.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(50, "1h")}}))
 	must(t, shop.Release(t.Context(), "v2", nil))
-	_, err = shop.Await(t.Context(), "the first step", timeout, framework.AtStep(0))
+	_, err = shop.AwaitRollout(t.Context(), "the first step", timeout, framework.AtStep(0))
 	must(t, err)
 	edit(func(service *corev1.Service) {
 		service.Labels["team"] = "checkout"

@@ -115,7 +115,7 @@ func (s *scene) release(version string, env map[string]string) {
 
 func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
-	r, err := s.Await(s.t.Context(), what, timeout, ok)
+	r, err := s.AwaitRollout(s.t.Context(), what, timeout, ok)
 	must(s.t, err)
 	return r
 }

@@ -81,7 +81,7 @@ func awaitRecorded(ctx context.Context, s *framework.Shop) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.Await(ctx, "the Deployment's generation to be on record", reached, func(r *v1alpha1.Rollout) bool {
+	_, err = s.AwaitRollout(ctx, "the Deployment's generation to be on record", reached, func(r *v1alpha1.Rollout) bool {
 		return r.Status.Workload.ObservedGeneration >= d.Generation
 	})
 	return err
@@ -97,7 +97,7 @@ func (s *callers) service(name string) *corev1.Service {
 // reach waits for a state of the Rollout.
 func (s *callers) reach(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
-	r, err := s.Await(s.t.Context(), what, 90*time.Second, ok)
+	r, err := s.AwaitRollout(s.t.Context(), what, 90*time.Second, ok)
 	must(s.t, err)
 	return r
 }

@@ -87,7 +87,7 @@ func (p *pair) reach(ctx context.Context, what string, ok framework.Condition) e
 // reach is that wait for one of the shops.
 func (s *side) reach(ctx context.Context, what string, ok framework.Condition) error {
 	if s.weir {
-		_, err := s.Await(ctx, what, reached, ok)
+		_, err := s.AwaitRollout(ctx, what, reached, ok)
 		return err
 	}
 	return s.AwaitDeployment(ctx, "the plain roll", func(d *appsv1.Deployment) bool {

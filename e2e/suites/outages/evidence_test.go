@@ -40,7 +40,7 @@ func push(t *testing.T, s *framework.Shop, change func(*corev1.PodSpec)) {
 // await waits for a state of a shop's Rollout.
 func await(t *testing.T, s *framework.Shop, what string, ok framework.Condition) *v1alpha1.Rollout {
 	t.Helper()
-	r, err := s.Await(t.Context(), what, reached, ok)
+	r, err := s.AwaitRollout(t.Context(), what, reached, ok)
 	must(t, err)
 	return r
 }

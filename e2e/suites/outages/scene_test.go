@@ -65,7 +65,7 @@ func (s *scene) manage(spec v1alpha1.RolloutSpec) {
 // await waits for a state of the Rollout.
 func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
-	r, err := s.Await(s.t.Context(), what, timeout, ok)
+	r, err := s.AwaitRollout(s.t.Context(), what, timeout, ok)
 	must(s.t, err)
 	return r
 }

@@ -64,7 +64,7 @@ func TestPage(t *testing.T) {
 			b.asks(`changedAt = -Infinity; ""`)
 			b.presses(kb.Enter)
 			b.reads("Approve gate sre-leads of rollout shop, release 1", "by alice")
-			_, err := good.Await(t.Context(), "the promotion", patience, framework.Promoted(1))
+			_, err := good.AwaitRollout(t.Context(), "the promotion", patience, framework.Promoted(1))
 			must(t, err)
 			b.reads("It counts.", "Is Stable", "History", "Promoted", "alice")
 			b.isSound()

@@ -153,7 +153,7 @@ func TestButtons(t *testing.T) {
 	must(t, shop.Release(t.Context(), "v3", nil))
 	offers(t, question, "Reject leads")
 	acknowledged(t, func() error { return chat.Forge(alice, value) })
-	if r, err := shop.Await(t.Context(), "the second question", patience, framework.InState(v1alpha1.ReasonWaitingForApproval)); err != nil || r.Status.Release.Number != 2 {
+	if r, err := shop.AwaitRollout(t.Context(), "the second question", patience, framework.InState(v1alpha1.ReasonWaitingForApproval)); err != nil || r.Status.Release.Number != 2 {
 		t.Errorf("an old button affects a newer release: %v", err)
 	}
 	presses(t, alice, question, "Reject leads...")
@@ -290,7 +290,7 @@ func TestServerIsKilled(t *testing.T) {
 		framework.Eventually(t, patience, fmt.Sprintf("press %d to be acknowledged", i), func(context.Context) error { return chat.Forge(alice, press) })
 	}
 	t.Logf("of %d presses %d were acknowledged before the server died", kills, acknowledgedAtOnce)
-	_, err := shop.Await(t.Context(), "the promotion", patience, framework.Promoted(1))
+	_, err := shop.AwaitRollout(t.Context(), "the promotion", patience, framework.Promoted(1))
 	must(t, err)
 	var list v1alpha1.ApprovalList
 	must(t, environment.Admin.List(t.Context(), &list, client.InNamespace("killed")))

@@ -72,7 +72,7 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 func abort(t *testing.T, shop *framework.Shop, version string) time.Duration {
 	t.Helper()
 	must(t, shop.Release(t.Context(), version, nil))
-	r, err := shop.Await(t.Context(), "the first step of "+version, patience, func(r *v1alpha1.Rollout) bool {
+	r, err := shop.AwaitRollout(t.Context(), "the first step of "+version, patience, func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.VerifiedAt != nil && r.Status.Release.Stage == v1alpha1.StageProgressing
 	})
 	must(t, err)
@@ -90,7 +90,7 @@ func abort(t *testing.T, shop *framework.Shop, version string) time.Duration {
 	for event := range routes.ResultChan() {
 		if route, ok := event.Object.(*gatewayv1.HTTPRoute); ok && canaryWeight(route) == 0 {
 			took := time.Since(began)
-			_, err := shop.Await(t.Context(), "the rollback of "+version, patience, framework.InStage(v1alpha1.StageAborted))
+			_, err := shop.AwaitRollout(t.Context(), "the rollback of "+version, patience, framework.InStage(v1alpha1.StageAborted))
 			must(t, err)
 			return took
 		}

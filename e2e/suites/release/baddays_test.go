@@ -112,7 +112,7 @@ func TestPrometheusOutage(t *testing.T) {
 		return r.Status.Analysis.Verdict == v1alpha1.VerdictNoData && r.Status.Release.VerifiedAt != nil
 	})
 	s.stateIs(r, kstatus.CurrentStatus)
-	if _, err := s.Await(t.Context(), "a step without data", 5*time.Second, func(r *v1alpha1.Rollout) bool {
+	if _, err := s.AwaitRollout(t.Context(), "a step without data", 5*time.Second, func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.StepIndex > 0 || r.Status.Release.Stage != v1alpha1.StageProgressing
 	}); err == nil {
 		t.Error("the release moved without data")

@@ -3,7 +3,6 @@ package release
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -17,23 +16,7 @@ import (
 // every version in turn, so it finds a state that is over by the time the test asks for it.
 func (s *scene) follow() (next func(what string, ok framework.Condition) *v1alpha1.Rollout) {
 	s.t.Helper()
-	events, err := s.Watch(s.t.Context(), &v1alpha1.RolloutList{})
-	must(s.t, err)
-	s.t.Cleanup(events.Stop)
-	var last *v1alpha1.Rollout
-	return func(what string, ok framework.Condition) *v1alpha1.Rollout {
-		s.t.Helper()
-		defer time.AfterFunc(timeout, events.Stop).Stop()
-		for event := range events.ResultChan() {
-			if r, is := event.Object.(*v1alpha1.Rollout); is {
-				if last = r; ok(r) {
-					return r
-				}
-			}
-		}
-		s.t.Fatalf("the watch ended or %s passed before %s: %s", timeout, what, framework.Describe(last))
-		return nil
-	}
+	return (&framework.Fixture{Shop: s.Shop, T: s.t, Timeout: timeout}).Follow()
 }
 
 // withBody is the body of a subresource's update.

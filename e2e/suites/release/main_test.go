@@ -88,13 +88,7 @@ func openWithoutRollout(t *testing.T, namespace string, options framework.ShopOp
 	s.beside, err = shop.LoadBesideRoute(t.Context(), besideRate)
 	must(t, err)
 	t.Cleanup(func() { s.end(s.beside) })
-	observer, err := shop.Observe(t.Context())
-	must(t, err)
-	t.Cleanup(func() {
-		for _, problem := range observer.Stop() {
-			t.Error(problem)
-		}
-	})
+	(&framework.Fixture{Shop: shop, T: t}).CheckWeights()
 	return s
 }
 
@@ -110,7 +104,7 @@ func (s *scene) end(l *framework.Load) {
 // await waits for a state of the Rollout.
 func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.t.Helper()
-	r, err := s.Await(s.t.Context(), what, timeout, ok)
+	r, err := s.AwaitRollout(s.t.Context(), what, timeout, ok)
 	must(s.t, err)
 	return r
 }

@@ -171,7 +171,7 @@ func TestPause(t *testing.T) {
 	r := s.await("the pause", framework.InState(v1alpha1.ReasonPaused))
 	s.stateIs(r, kstatus.CurrentStatus)
 	step := r.Status.Release.StepIndex
-	_, err := s.Await(t.Context(), "a step in spite of the pause", 5*time.Second, func(r *v1alpha1.Rollout) bool {
+	_, err := s.AwaitRollout(t.Context(), "a step in spite of the pause", 5*time.Second, func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.StepIndex > step
 	})
 	if err == nil {

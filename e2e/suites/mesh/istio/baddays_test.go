@@ -177,7 +177,7 @@ func TestDestinationRule(t *testing.T) {
 	twin.SetName("shop-canary")
 	twin.Object["spec"].(map[string]any)["host"] = "shop-canary"
 	m.Must(m.Admin.Create(t.Context(), twin))
-	if _, err := m.Await(t.Context(), "the Rollout to be stable", 2*time.Minute, framework.InState(v1alpha1.ReasonStable)); err != nil {
+	if _, err := m.AwaitRollout(t.Context(), "the Rollout to be stable", 2*time.Minute, framework.InState(v1alpha1.ReasonStable)); err != nil {
 		t.Fatal(err)
 	}
 	m.Must(m.Release(t.Context(), "v2", nil))

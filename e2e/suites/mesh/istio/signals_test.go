@@ -130,7 +130,7 @@ func TestSignalIsRefused(t *testing.T) {
 			if err := shop.CreateRolloutOnly(t.Context(), spec); err != nil {
 				t.Fatal(err)
 			}
-			r, err := shop.Await(t.Context(), "the refusal", time.Minute, framework.InState(v1alpha1.ReasonInvalidSpec))
+			r, err := shop.AwaitRollout(t.Context(), "the refusal", time.Minute, framework.InState(v1alpha1.ReasonInvalidSpec))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -93,7 +93,7 @@ func (s *Scene) Load(name string, l *framework.Load, err error) {
 // AwaitState waits for a state of the Rollout.
 func (s *Scene) AwaitState(what string, ok framework.Condition) *v1alpha1.Rollout {
 	s.T.Helper()
-	r, err := s.Await(s.T.Context(), what, timeout, ok)
+	r, err := s.AwaitRollout(s.T.Context(), what, timeout, ok)
 	s.Must(err)
 	return r
 }

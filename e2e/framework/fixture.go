@@ -1,0 +1,158 @@
+package framework
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// A Fixture is a Shop that belongs to a test. Its own methods end the test where those of the Shop
+// return an error, and whatever they start ends with the test.
+type Fixture struct {
+	*Shop
+	T testing.TB
+	// Timeout bounds each wait. It is DefaultTimeout at first.
+	Timeout time.Duration
+	// Loads are the running loads by name.
+	Loads map[string]*Load
+}
+
+// NewFixture creates an empty namespace for a test. When the test ends, the fixture logs the state of
+// the namespace if the test has failed, and deletes the Deployments to free the machine.
+func (e *Environment) NewFixture(t testing.TB, namespace string) *Fixture {
+	t.Helper()
+	shop, err := e.NewNamespace(t.Context(), namespace)
+	Must(t, err)
+	shop.EndWith(t)
+	return &Fixture{Shop: shop, T: t, Timeout: DefaultTimeout, Loads: map[string]*Load{}}
+}
+
+// EndWith registers the cleanup of NewFixture.
+func (s *Shop) EndWith(t testing.TB) {
+	t.Cleanup(func() {
+		ctx := context.WithoutCancel(t.Context())
+		if t.Failed() {
+			t.Log(s.Situation(ctx))
+		}
+		if err := s.Admin.DeleteAllOf(ctx, &appsv1.Deployment{}, client.InNamespace(s.Namespace)); err != nil {
+			t.Errorf("cannot delete the Deployments of %s: %v", s.Namespace, err)
+		}
+	})
+}
+
+// For returns the same fixture for a subtest.
+func (f *Fixture) For(t testing.TB) *Fixture {
+	sub := *f
+	sub.T = t
+	return &sub
+}
+
+// Must ends the test if err is not nil.
+func (f *Fixture) Must(err error) {
+	f.T.Helper()
+	Must(f.T, err)
+}
+
+// Deploy creates the shop at version v1 and waits until it serves.
+func (f *Fixture) Deploy(opts ShopOptions) {
+	f.T.Helper()
+	f.Must(f.CreateShop(f.T.Context(), opts))
+}
+
+// Manage creates the Rollout and waits until it is stable.
+func (f *Fixture) Manage(spec v1alpha1.RolloutSpec) {
+	f.T.Helper()
+	f.Must(f.CreateRollout(f.T.Context(), spec))
+}
+
+// Push writes a new version into the Deployment.
+func (f *Fixture) Push(version string, env map[string]string) {
+	f.T.Helper()
+	f.Must(f.Release(f.T.Context(), version, env))
+}
+
+// Await waits for a version of the Rollout that meets a condition, beginning with the current one.
+// The condition must depend only on the Rollout. For a state that may be over already, use Follow.
+func (f *Fixture) Await(what string, ok Condition) *v1alpha1.Rollout {
+	f.T.Helper()
+	r, err := f.AwaitRollout(f.T.Context(), what, f.Timeout, ok)
+	f.Must(err)
+	return r
+}
+
+// WatchRollout records the versions of the Rollout from now until the test ends.
+func (f *Fixture) WatchRollout() *Watcher[*v1alpha1.Rollout] {
+	f.T.Helper()
+	w, err := Watch[*v1alpha1.Rollout](f.T.Context(), f.Admin, &v1alpha1.RolloutList{}, Named(f.Key(Name))...)
+	f.Must(err)
+	return w
+}
+
+// Follow returns a function like Await that goes through all versions of the Rollout from now on.
+// Each call continues after the version that the previous call returned.
+func (f *Fixture) Follow() (next func(what string, ok Condition) *v1alpha1.Rollout) {
+	f.T.Helper()
+	w := f.WatchRollout()
+	return func(what string, ok Condition) *v1alpha1.Rollout {
+		f.T.Helper()
+		ctx, cancel := context.WithTimeout(f.T.Context(), f.Timeout)
+		defer cancel()
+		r, err := w.Next(ctx, ok)
+		if err != nil {
+			f.Must(fmt.Errorf("cannot wait for %s: %w; %s", what, err, Describe(r)))
+		}
+		return r
+	}
+}
+
+// Consistently ends the test unless every version of the Rollout meets a condition for a period.
+// It also does so if it cannot tell, because the Rollout is gone or the API server fails.
+func (f *Fixture) Consistently(what string, period time.Duration, ok Condition) {
+	f.T.Helper()
+	w := f.WatchRollout()
+	defer w.Stop()
+	ctx, cancel := context.WithTimeout(f.T.Context(), period)
+	defer cancel()
+	r, err := w.Next(ctx, func(r *v1alpha1.Rollout) bool { return !ok(r) })
+	if err != nil { // The period is over, but the watch may lag behind.
+		f.Must(w.Gap())
+		r, err = f.Rollout(f.T.Context())
+		f.Must(err)
+	}
+	if !ok(r) {
+		f.T.Fatalf("%s: not for %s: %s", what, period, Describe(r))
+	}
+}
+
+// PodsOf returns the pods of a revision that are not being deleted.
+func (f *Fixture) PodsOf(revision string) []corev1.Pod {
+	f.T.Helper()
+	pods, err := f.Pods(f.T.Context(), revision)
+	f.Must(err)
+	return pods
+}
+
+// Weir runs the command line as a user, checks its exit code, and returns its output.
+func (f *Fixture) Weir(wantCode int, user User, args ...string) string {
+	f.T.Helper()
+	out, code, err := f.CLI(f.T.Context(), user, args...)
+	f.Must(err)
+	if code != wantCode {
+		f.T.Fatalf("weir %v exited with %d, want %d: %s", args, code, wantCode, out)
+	}
+	return out
+}
+
+// Control runs a command of the sandbox, such as "stop prometheus".
+func (f *Fixture) Control(args ...string) {
+	f.T.Helper()
+	_, err := f.Run(f.T.Context(), args...)
+	f.Must(err)
+}

@@ -1,0 +1,76 @@
+package framework
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weir-dev/weir/e2e/framework/rerun"
+	"github.com/weir-dev/weir/e2e/sandbox/load"
+)
+
+// Names of the usual loads of a fixture.
+const (
+	ViaGateway = "gateway"
+	ViaService = "service"
+)
+
+// AddLoad keeps a load that was just started under a name, and stops it when the test ends.
+// A test whose load has lost a request never runs again.
+func (f *Fixture) AddLoad(name string, l *Load, err error) *Load {
+	f.T.Helper()
+	f.Must(err)
+	f.Loads[name] = l
+	f.T.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(f.T.Context()), logTimeout)
+		defer cancel()
+		log, err := l.Stop(ctx)
+		if err != nil {
+			f.T.Log(err)
+		}
+		if f.T.Failed() && (err != nil || log.All().Bad().Of("").Total() > 0) {
+			f.T.Attr(rerun.Attribute, rerun.Forbidden)
+		}
+	})
+	return l
+}
+
+// LoadGateway starts the load ViaGateway, in requests a second.
+func (f *Fixture) LoadGateway(rate int) *Load {
+	f.T.Helper()
+	l, err := f.LoadThroughGateway(f.T.Context(), rate)
+	return f.AddLoad(ViaGateway, l, err)
+}
+
+// LoadService starts the load ViaService, in requests a second.
+func (f *Fixture) LoadService(rate int) *Load {
+	f.T.Helper()
+	l, err := f.LoadBesideRoute(f.T.Context(), rate)
+	return f.AddLoad(ViaService, l, err)
+}
+
+// Log returns all responses to a load so far.
+func (f *Fixture) Log(name string) *load.Log {
+	f.T.Helper()
+	log, err := f.Loads[name].Log(f.T.Context())
+	f.Must(err)
+	return log
+}
+
+// NoneFailed checks that every load has sent requests, and that none was lost or failed,
+// except for the errors that the given versions returned themselves.
+func (f *Fixture) NoneFailed(except ...string) {
+	f.T.Helper()
+	if len(f.Loads) == 0 {
+		f.T.Error("the test has no load")
+	}
+	for name := range f.Loads {
+		all := f.Log(name).All()
+		if all.Total() == 0 {
+			f.T.Errorf("load %s: no request was counted", name)
+		}
+		bad := all.Bad().Where(func(k load.Key) bool { return k.Version == "" || !slices.Contains(except, k.Version) })
+		if bad.Total() > 0 {
+			Unsafe(f.T, "load %s: %d of %d requests failed: %+v", name, bad.Total(), all.Total(), bad)
+		}
+	}
+}
