@@ -69,3 +69,11 @@ func (s *Sandbox) AwaitAPIServer(ctx context.Context) error {
 		}
 	}
 }
+
+// Expect returns nil if ok is true, or else an error that describes what was seen instead.
+func Expect(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
+	}
+	return fmt.Errorf(format, args...)
+}

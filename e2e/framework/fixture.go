@@ -66,10 +66,21 @@ func (f *Fixture) Deploy(opts ShopOptions) {
 	f.Must(f.CreateShop(f.T.Context(), opts))
 }
 
-// Manage creates the Rollout and waits until it is stable.
+// Manage creates the Rollout, and waits until it is stable and has seen the Deployment's generation.
 func (f *Fixture) Manage(spec v1alpha1.RolloutSpec) {
 	f.T.Helper()
 	f.Must(f.CreateRollout(f.T.Context(), spec))
+	f.AwaitObserved()
+}
+
+// AwaitObserved waits until the Rollout's status covers the Deployment's current generation.
+func (f *Fixture) AwaitObserved() *v1alpha1.Rollout {
+	f.T.Helper()
+	var d appsv1.Deployment
+	f.Get(Name, &d)
+	return f.Await("the Deployment's generation to be observed", func(r *v1alpha1.Rollout) bool {
+		return r.Status.Workload.ObservedGeneration >= d.Generation
+	})
 }
 
 // Push writes a new version into the Deployment.

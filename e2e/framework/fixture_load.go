@@ -3,6 +3,7 @@ package framework
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/e2e/framework/rerun"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
@@ -12,6 +13,13 @@ import (
 const (
 	ViaGateway = "gateway"
 	ViaService = "service"
+)
+
+// Rates of the usual loads, in requests a second. They give a verdict within seconds, and leave
+// the machine room for several tests.
+const (
+	GatewayRate = 40
+	ServiceRate = 10
 )
 
 // AddLoad keeps a load that was just started under a name, and stops it when the test ends.
@@ -73,4 +81,24 @@ func (f *Fixture) NoneFailed(except ...string) {
 			Unsafe(f.T, "load %s: %d of %d requests failed: %+v", name, bad.Total(), all.Total(), bad)
 		}
 	}
+}
+
+// DeployUnderLoad deploys the shop, starts CheckWeights and the usual loads, and waits until the
+// loads count their requests. A shop without a route has only the load ViaService.
+func (f *Fixture) DeployUnderLoad(opts ShopOptions) {
+	f.T.Helper()
+	f.Deploy(opts)
+	if !opts.Native {
+		f.LoadGateway(GatewayRate)
+		f.CheckWeights()
+	}
+	f.LoadService(ServiceRate)
+	f.awaitLoads(time.Now())
+}
+
+// LoadHost starts a load of requests for a host at the gateway, with headers as NAME=VALUE.
+func (f *Fixture) LoadHost(name, host string, protocol load.Protocol, rate int, headers ...string) *Load {
+	f.T.Helper()
+	l, err := f.LoadOfHost(f.T.Context(), name, host, protocol, rate, headers...)
+	return f.AddLoad(name, l, err)
 }

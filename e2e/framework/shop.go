@@ -82,10 +82,6 @@ func (s *Shop) CreateShop(ctx context.Context, opts ShopOptions) error {
 	})
 }
 
-func (s *Shop) meta() metav1.ObjectMeta {
-	return metav1.ObjectMeta{Namespace: s.Namespace, Name: Name}
-}
-
 // Key returns the key of an object in the shop's namespace.
 func (s *Shop) Key(name string) client.ObjectKey {
 	return client.ObjectKey{Namespace: s.Namespace, Name: name}
@@ -96,7 +92,7 @@ func Labels() map[string]string { return map[string]string{"app": Name} }
 
 func (s *Shop) service() *corev1.Service {
 	return &corev1.Service{
-		ObjectMeta: s.meta(),
+		ObjectMeta: s.Meta(Name),
 		Spec: corev1.ServiceSpec{
 			Selector: Labels(),
 			Ports:    []corev1.ServicePort{{Name: "http", Port: 80, TargetPort: intstr.FromInt32(8080)}},
@@ -106,7 +102,7 @@ func (s *Shop) service() *corev1.Service {
 
 func (s *Shop) deployment(opts ShopOptions) *appsv1.Deployment {
 	d := &appsv1.Deployment{
-		ObjectMeta: s.meta(),
+		ObjectMeta: s.Meta(Name),
 		Spec: appsv1.DeploymentSpec{
 			Replicas: &opts.Replicas,
 			Selector: &metav1.LabelSelector{MatchLabels: Labels()},
@@ -145,7 +141,7 @@ func (s *Shop) Host() string { return s.Namespace + ".example.com" }
 
 func (s *Shop) route() *gatewayv1.HTTPRoute {
 	return &gatewayv1.HTTPRoute{
-		ObjectMeta: s.meta(),
+		ObjectMeta: s.Meta(Name),
 		Spec: gatewayv1.HTTPRouteSpec{
 			CommonRouteSpec: gatewayv1.CommonRouteSpec{
 				ParentRefs: []gatewayv1.ParentReference{{Namespace: ptr.To(gatewayv1.Namespace("default")), Name: "sandbox"}},
@@ -192,7 +188,7 @@ func (s *Shop) CreateRolloutOnly(ctx context.Context, spec v1alpha1.RolloutSpec)
 	if spec.Capacity == nil {
 		spec.Capacity = &v1alpha1.Capacity{ScaleDownDelay: drainDelay}
 	}
-	r := &v1alpha1.Rollout{ObjectMeta: s.meta(), Spec: spec}
+	r := &v1alpha1.Rollout{ObjectMeta: s.Meta(Name), Spec: spec}
 	if err := s.Admin.Create(ctx, r); err != nil {
 		return fmt.Errorf("cannot create the Rollout: %w", err)
 	}
@@ -215,12 +211,12 @@ func (s *Shop) Release(ctx context.Context, version string, env map[string]strin
 // EditDeployment changes the Deployment as the robot, against whoever else
 // writes it.
 func (s *Shop) EditDeployment(ctx context.Context, change func(*appsv1.Deployment)) error {
-	return Edit(ctx, s.GitOps, &appsv1.Deployment{ObjectMeta: s.meta()}, change)
+	return Edit(ctx, s.GitOps, &appsv1.Deployment{ObjectMeta: s.Meta(Name)}, change)
 }
 
 // EditRollout changes the Rollout as the administrator.
 func (s *Shop) EditRollout(ctx context.Context, change func(*v1alpha1.Rollout)) error {
-	return Edit(ctx, s.Admin, &v1alpha1.Rollout{ObjectMeta: s.meta()}, change)
+	return Edit(ctx, s.Admin, &v1alpha1.Rollout{ObjectMeta: s.Meta(Name)}, change)
 }
 
 // Deployment reads the Deployment.
