@@ -2,7 +2,10 @@ package framework
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,6 +15,9 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
+
+// exitNotDone is the exit code of "weir status --wait" when its timeout passes.
+const exitNotDone = 4
 
 // A Fixture is a Shop that belongs to a test. Its own methods end the test where those of the Shop
 // return an error, and whatever they start ends with the test.
@@ -28,8 +34,14 @@ type Fixture struct {
 // the namespace if the test has failed, and deletes the Deployments to free the machine.
 func (e *Environment) NewFixture(t testing.TB, namespace string) *Fixture {
 	t.Helper()
-	shop, err := e.NewNamespace(t.Context(), namespace)
+	_, err := e.NewNamespace(t.Context(), namespace)
 	Must(t, err)
+	return e.FixtureIn(t, namespace)
+}
+
+// FixtureIn is like NewFixture, for a namespace that exists.
+func (e *Environment) FixtureIn(t testing.TB, namespace string) *Fixture {
+	shop := &Shop{Environment: e, Namespace: namespace}
 	shop.EndWith(t)
 	return &Fixture{Shop: shop, T: t, Timeout: DefaultTimeout, Loads: map[string]*Load{}}
 }
@@ -155,9 +167,14 @@ func (f *Fixture) Weir(wantCode int, user User, args ...string) string {
 	f.T.Helper()
 	out, code, err := f.CLI(f.T.Context(), user, args...)
 	f.Must(err)
-	if code != wantCode {
-		f.T.Fatalf("weir %v exited with %d, want %d: %s", args, code, wantCode, out)
+	if code == wantCode {
+		return out
 	}
+	err = fmt.Errorf("weir %v exited with %d, want %d: %s", args, code, wantCode, out)
+	if code == exitNotDone && slices.Contains(args, "--wait") {
+		err = errors.Join(err, context.DeadlineExceeded)
+	}
+	f.Must(err)
 	return out
 }
 
@@ -166,4 +183,19 @@ func (f *Fixture) Control(args ...string) {
 	f.T.Helper()
 	_, err := f.Run(f.T.Context(), args...)
 	f.Must(err)
+}
+
+// Suspend runs a command of the sandbox on a process, such as "stop", and returns a function that
+// runs the opposite one, such as "start". The end of the test does so at the latest, because other
+// tests need the process. A test that calls Suspend must not be parallel.
+func (f *Fixture) Suspend(command, opposite, process string) (resume func()) {
+	f.T.Helper()
+	f.Control(command, process)
+	resume = sync.OnceFunc(func() {
+		if _, err := f.Run(context.WithoutCancel(f.T.Context()), opposite, process); err != nil {
+			f.T.Error(err)
+		}
+	})
+	f.T.Cleanup(resume)
+	return resume
 }

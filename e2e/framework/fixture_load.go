@@ -83,6 +83,25 @@ func (f *Fixture) NoneFailed(except ...string) {
 	}
 }
 
+// NoneFailedBetween checks that a load had requests that were due in a period, and that none of them
+// was lost or failed.
+func (f *Fixture) NoneFailedBetween(name string, from, to time.Time) {
+	f.T.Helper()
+	if due := f.Log(name).DueBetween(from, to); due.Total() == 0 {
+		f.T.Errorf("load %s: no request was counted", name)
+	} else if bad := due.Bad(); bad.Total() > 0 {
+		Unsafe(f.T, "load %s: %d of %d requests failed: %+v", name, bad.Total(), due.Total(), bad)
+	}
+}
+
+// NoneFailedSince calls NoneFailedBetween for every load, up to now.
+func (f *Fixture) NoneFailedSince(from time.Time) {
+	f.T.Helper()
+	for name := range f.Loads {
+		f.NoneFailedBetween(name, from, time.Now())
+	}
+}
+
 // DeployUnderLoad deploys the shop, starts CheckWeights and the usual loads, and waits until the
 // loads count their requests. A shop without a route has only the load ViaService.
 func (f *Fixture) DeployUnderLoad(opts ShopOptions) {

@@ -66,6 +66,19 @@ func Up(ctx context.Context, name string, flags ...string) (*Sandbox, error) {
 	return s, nil
 }
 
+// NewSandbox is like [Up], for a sandbox that ends with a test.
+func NewSandbox(t testing.TB, name string, flags ...string) *Sandbox {
+	t.Helper()
+	s, err := Up(t.Context(), name, flags...)
+	Must(t, err)
+	t.Cleanup(func() {
+		if err := s.Down(context.WithoutCancel(t.Context())); err != nil {
+			t.Error(err)
+		}
+	})
+	return s
+}
+
 // Down ends the sandbox and everything in it.
 func (s *Sandbox) Down(ctx context.Context) error {
 	_, err := s.run(ctx, "down")
