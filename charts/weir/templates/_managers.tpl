@@ -2,6 +2,9 @@
 A mutation for policies that know byWeir: a write of Weir's leaves every field to those
 who managed it before. The API server makes whoever changes a field its manager, before
 it asks policies, and then refuses others who apply another value without force.
+
+transformMap copies each entry. On Kubernetes 1.37, once any policy has evaluated matchConditions
+for a request, a patch cannot take a map, list or struct of a built-in kind as its value.
 */}}
 {{- define "weir.keepManagers" -}}
 - patchType: JSONPatch
@@ -9,5 +12,5 @@ it asks policies, and then refuses others who apply another value without force.
     expression: >-
       [variables.byWeir && oldObject != null ? oldObject.metadata.?managedFields.orValue([]) : []].map(old,
       old.filter(m, !(m.?manager.orValue('') in ['weir', 'weir-direct', 'weir-cli']))).filter(left, left.size() > 0).map(left,
-      JSONPatch{op: 'add', path: '/metadata/managedFields', value: left})
+      JSONPatch{op: 'add', path: '/metadata/managedFields', value: left.map(m, m.transformMap(k, v, v))})
 {{- end -}}

@@ -1,11 +1,14 @@
 package admission
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,7 +24,11 @@ func managersOf(o client.Object) []metav1.ManagedFieldsEntry {
 // TestManagersAreKept: what Weir writes into a Service or a Deployment stays the user's to
 // manage in the very write, so that an apply without force meets no conflict.
 func TestManagersAreKept(t *testing.T) {
-	c := newNamespace(t)
+	checkManagersAreKept(t, newNamespace(t))
+}
+
+func checkManagersAreKept(t *testing.T, c cluster) {
+	t.Helper()
 	apply := func(manifest string) {
 		t.Helper()
 		c.kubectl(t, framework.GitOps, manifest, "apply", "--server-side", "-f", "-")
@@ -42,4 +49,89 @@ func TestManagersAreKept(t *testing.T) {
 	apply(manifest("v2"))
 	// The way out of Weir's hands may stand in Git, too.
 	apply(strings.Replace(manifest("v2"), "  name: web\n", "  name: web\n  labels: {weir.dev/rollout: \"off\"}\n", 1))
+}
+
+// otherPolicy is a policy with matchConditions, given its name and a namespace. It is evaluated for
+// all that Weir's policies mutate of the built-in kinds, and labels only the Service probe.
+const otherPolicy = `---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: %[1]s}
+spec:
+  reinvocationPolicy: Never
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %[2]s}}
+    resourceRules:
+      - {apiGroups: ["", apps], apiVersions: [v1], resources: [services, deployments, statefulsets], operations: [CREATE, UPDATE]}
+  matchConditions: [{name: probe, expression: "object.metadata.name == 'probe'"}]
+  mutations:
+    - patchType: ApplyConfiguration
+      applyConfiguration: {expression: "Object{metadata: Object.metadata{labels: {'%[1]s': 'seen'}}}"}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata: {name: %[1]s}
+spec: {policyName: %[1]s}
+`
+
+// addOtherPolicies keeps policies with matchConditions in force in the namespace until the test ends.
+// The API server evaluates policies in random order, so there are many, and one is likely to precede Weir's.
+func (c cluster) addOtherPolicies(t *testing.T) {
+	t.Helper()
+	const count = 20
+	var policies strings.Builder
+	for i := range count {
+		fmt.Fprintf(&policies, otherPolicy, fmt.Sprintf("%s-%d", c.namespace, i), c.namespace)
+	}
+	c.kubectl(t, framework.Admin, policies.String(), "create", "-f", "-")
+	t.Cleanup(func() {
+		_, _, err := c.Kubectl(context.WithoutCancel(t.Context()), framework.Admin, policies.String(), "delete", "--wait=false", "-f", "-")
+		framework.Must(t, err)
+	})
+	admin := c.client(t, framework.Admin)
+	framework.Eventually(t, patience, "the other policies to be in force", func(ctx context.Context) error {
+		probe := &corev1.Service{
+			ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "probe"},
+			Spec:       corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}},
+		}
+		if err := admin.Create(ctx, probe, client.DryRunAll); err != nil {
+			return err
+		}
+		if len(probe.Labels) < count {
+			return fmt.Errorf("only %d are", len(probe.Labels))
+		}
+		return nil
+	})
+}
+
+// After any policy has evaluated matchConditions, the API server hands objects of built-in kinds to
+// CEL in another representation. Weir's policies must work with both.
+func TestBesideOtherPolicies(t *testing.T) {
+	c := newNamespace(t)
+	c.addOtherPolicies(t)
+	t.Run("managers of a Service and a Deployment", func(t *testing.T) {
+		checkManagersAreKept(t, c)
+	})
+	t.Run("managers of a StatefulSet", func(t *testing.T) {
+		c.kubectl(t, framework.GitOps, ring("v1", partitioned(held)), "apply", "--server-side", "-f", "-")
+		before := managersOf(c.statefulSet(t))
+		c.setPartition(t, 2)
+		if diff := cmp.Diff(before, managersOf(c.statefulSet(t))); diff != "" {
+			t.Errorf("managers (-before +after):\n%s", diff)
+		}
+		c.kubectl(t, framework.GitOps, "", "label", "statefulset/cassandra", "team=shop")
+		if got := partition(c.statefulSet(t)); got != 2 {
+			t.Errorf("a write that keeps the template set the partition to %d, want 2", got)
+		}
+	})
+	t.Run("held selector and port", func(t *testing.T) {
+		c.kubectl(t, framework.GitOps, "", "delete", "--ignore-not-found", "service/web")
+		c.kubectl(t, framework.GitOps, turned, "apply", "--server-side", "-f", "-")
+		c.patchService(t, hold)
+		want := leadingOf(c.service(t))
+		c.kubectl(t, framework.GitOps, turned, "replace", "-f", "-")
+		if diff := cmp.Diff(want, leadingOf(c.service(t))); diff != "" {
+			t.Errorf("-want, +got:\n%s", diff)
+		}
+	})
 }

@@ -63,6 +63,7 @@ spec:
         variables.asked.all(k, k == 'pod-template-hash' || (k + '=' + variables.asked[k]) in all)
         && all.all(a, a.split('=')[0] in variables.asked)))
   mutations:
+    # The old selector is copied with transformMap: see _managers.tpl.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
@@ -77,7 +78,7 @@ spec:
           + (variables.held.size() > 0
           ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1held', value: variables.text}] : [])
           + (variables.selector
-          ? [JSONPatch{op: 'add', path: '/spec/selector', value: oldObject.spec.selector}] : [])
+          ? [JSONPatch{op: 'add', path: '/spec/selector', value: oldObject.spec.selector.transformMap(k, v, v)}] : [])
           + object.spec.?ports.orValue([]).transformList(i, p, variables.held.exists(h,
           h[0] == string(p.port) + '/' + p.?protocol.orValue('TCP') && h[1] == string(p.?targetPort.orValue(p.port)))
           && oldObject.spec.ports.exists(o, o.port == p.port && o.?protocol.orValue('TCP') == p.?protocol.orValue('TCP')),
