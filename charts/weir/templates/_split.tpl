@@ -59,7 +59,8 @@ for it knows, too:
 {{- define "weir.splitPolicy" -}}
 {{- $made := ".?name.orValue('').matches('^weir-[0-9]{1,9}[csrd]?-.')" }}
 {{- $mutating := include "weir.mutatingAPIVersion" .root }}
-{{- if and $mutating (semverCompare ">=1.35.0-0" .root.Capabilities.KubeVersion.Version) }}
+{{- /* Only v1beta1 can mean 1.34. Without a cluster, KubeVersion is whatever Helm was built with. */}}
+{{- if and $mutating (or (hasSuffix "/v1" $mutating) (semverCompare ">=1.35.0-0" .root.Capabilities.KubeVersion.Version)) }}
 apiVersion: {{ $mutating }}
 kind: MutatingAdmissionPolicy
 metadata:
