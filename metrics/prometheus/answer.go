@@ -138,7 +138,11 @@ func badQuery(err error) error {
 // translate says why there is no answer. Only words that are known to show
 // nothing of a body, a header or a secret are passed on.
 func (s *Source) translate(ctx context.Context, err error) error {
-	var answer *promv1.Error
+	var (
+		answer    *promv1.Error
+		lookup    *net.DNSError
+		operation *net.OpError
+	)
 	switch {
 	case ctx.Err() != nil:
 		return unavailable("the query was cancelled", ctx.Err())
@@ -146,6 +150,11 @@ func (s *Source) translate(ctx context.Context, err error) error {
 		return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the answer is too large: select fewer series"}
 	case errors.Is(err, errPartial):
 		return incomplete(errPartial.Error())
+	case errors.As(err, &lookup) && !lookup.IsNotFound:
+		// The resolver's text is left out, because it names a local port that differs each time.
+		return unavailable(fmt.Sprintf("cannot resolve %s: DNS fails or does not answer (check that NetworkPolicies allow the port of the DNS pods)", lookup.Name), nil)
+	case errors.As(err, &operation) && operation.Op == "dial" && operation.Timeout():
+		return unavailable(fmt.Sprintf("no connection to %v: the attempt timed out (check that NetworkPolicies allow the port of the server's pods)", operation.Addr), nil)
 	case errors.Is(err, context.DeadlineExceeded):
 		return unavailable(fmt.Sprintf("no answer within %s", s.timeout), nil)
 	case errors.As(err, &answer):

@@ -42,6 +42,7 @@ const (
 type Options struct {
 	// Dial opens every connection of the source, those to the token server of
 	// OAuth2 among them. It must be set: it is where addresses are checked.
+	// It should time out before Timeout, so that errors name the step that failed.
 	Dial Dial
 	// Transport carries the requests instead, such as one that is authenticated to the
 	// proxy of an API server. Then there is nothing to dial, and no httpConfig.

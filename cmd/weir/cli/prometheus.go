@@ -36,7 +36,7 @@ func (p *prometheusFlags) open() (*prometheus.Source, error) {
 		}
 	}
 	// It is the user's own machine: there are no addresses to keep from.
-	source, err := prometheus.New(p.PrometheusSource, config, prometheus.Options{Dial: (&net.Dialer{Timeout: prometheus.DefaultTimeout}).DialContext})
+	source, err := prometheus.New(p.PrometheusSource, config, prometheus.Options{Dial: (&net.Dialer{Timeout: prometheus.DefaultTimeout / 2}).DialContext})
 	if err != nil {
 		flags := strings.NewReplacer("spec.prometheus.url", "--prometheus", "spec.prometheus.httpConfigSecretRef", "--http-config", "the Secret of httpConfigSecretRef", "the file of --http-config")
 		return nil, errors.New(flags.Replace(err.Error()))
