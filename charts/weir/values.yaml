@@ -117,15 +117,25 @@ server:
   clusterName: ""
   # An HTTP proxy for outbound requests, such as http://proxy.example.com:3128
   proxy: ""
-  # Egress rules for the server: DNS, the API server and chats. The chart adds the proxy's
-  # port. Add the ports of any chats or other systems inside the cluster.
+  # Egress rules for the server. The chart adds the proxy's port. For chats or other systems
+  # inside the cluster, add the ports of their pods.
   egress:
+    # DNS. OpenShift uses 5353.
     - ports:
         - {protocol: UDP, port: 53}
         - {protocol: TCP, port: 53}
+        - {protocol: UDP, port: 5353}
+        - {protocol: TCP, port: 5353}
+    # The usual DNS pods, on any port.
+    - to:
+        - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}
+          podSelector: {matchLabels: {k8s-app: kube-dns}}
+    # HTTPS and the API server. minikube uses 8443, and MicroK8s 16443.
     - ports:
         - {protocol: TCP, port: 443}
         - {protocol: TCP, port: 6443}
+        - {protocol: TCP, port: 8443}
+        - {protocol: TCP, port: 16443}
   # A read-only web page of releases. It has no login (see docs/dashboard.md).
   page:
     enabled: false
@@ -160,18 +170,31 @@ networkPolicy:
   enabled: true
   # NetworkPolicy peers that may read the metrics. By default, the whole cluster can.
   metricsFrom: []
-  # Egress rules for the controller: DNS, the API server, Prometheus and Cassandra
-  # (spec.cql.port). The chart adds the ports of metricSource.url, linkerd.destination and
-  # istio.istiod.
+  # Egress rules for the controller. A rule must name the port of the pod, which may differ
+  # from that of its Service. The chart adds the ports of metricSource.url,
+  # linkerd.destination and istio.istiod. Set [{}] to allow all egress.
   egress:
+    # DNS. OpenShift uses 5353.
     - ports:
         - {protocol: UDP, port: 53}
         - {protocol: TCP, port: 53}
+        - {protocol: UDP, port: 5353}
+        - {protocol: TCP, port: 5353}
+    # The usual DNS pods, on any port.
+    - to:
+        - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}
+          podSelector: {matchLabels: {k8s-app: kube-dns}}
+    # HTTPS and the API server. minikube uses 8443, and MicroK8s 16443.
     - ports:
         - {protocol: TCP, port: 443}
         - {protocol: TCP, port: 6443}
+        - {protocol: TCP, port: 8443}
+        - {protocol: TCP, port: 16443}
+    # Prometheus, and the gateway of Mimir.
     - ports:
         - {protocol: TCP, port: 9090}
+        - {protocol: TCP, port: 8080}
+    # Cassandra (spec.cql.port).
     - ports:
         - {protocol: TCP, port: 9042}
 

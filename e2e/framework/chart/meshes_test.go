@@ -1,13 +1,11 @@
 package chart
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 )
 
 // What is asked of meshes: by which flags, with which files, through which ports.
@@ -44,14 +42,7 @@ func TestMeshes(t *testing.T) {
 				got.Volumes = append(got.Volumes, sources[0].ServiceAccountToken.Path+" for "+sources[0].ServiceAccountToken.Audience+
 					", "+sources[1].ConfigMap.Items[0].Path+" of "+sources[1].ConfigMap.Name)
 			}
-			usual := []int{53, 443, 6443, 9090, 9042}
-			for _, e := range find[networkingv1.NetworkPolicy](t, objects, "NetworkPolicy", "weir").Spec.Egress {
-				for _, p := range e.Ports {
-					if port := p.Port.IntValue(); !slices.Contains(usual, port) {
-						got.Ports = append(got.Ports, port)
-					}
-				}
-			}
+			got.Ports = addedPorts(t, objects, "weir")
 			if diff := cmp.Diff(tc.want, got); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}

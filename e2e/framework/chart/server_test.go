@@ -81,15 +81,9 @@ func TestServerChangesNothing(t *testing.T) {
 
 func TestServerProxy(t *testing.T) {
 	server := map[string]any{"enabled": true, "clusterName": "prod-eu", "proxy": "http://proxy.example.com:3128"}
-	policy := find[networkingv1.NetworkPolicy](t, mustRender(t, map[string]any{"server": server}, modern), "NetworkPolicy", "weir-server")
-	var ports []string
-	for _, rule := range policy.Spec.Egress {
-		for _, port := range rule.Ports {
-			ports = append(ports, port.Port.String())
-		}
-	}
-	if diff := cmp.Diff([]string{"53", "53", "443", "6443", "3128"}, ports); diff != "" {
-		t.Errorf("ports that the server may connect to: -want, +got:\n%s", diff)
+	ports := addedPorts(t, mustRender(t, map[string]any{"server": server}, modern), "weir-server")
+	if diff := cmp.Diff([]int{3128}, ports); diff != "" {
+		t.Errorf("further ports that the server may connect to: -want, +got:\n%s", diff)
 	}
 }
 

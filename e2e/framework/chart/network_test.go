@@ -1,0 +1,93 @@
+package chart
+
+import (
+	"slices"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+)
+
+var withServer = map[string]any{"server": map[string]any{"enabled": true, "clusterName": "prod-eu"}}
+
+// A destination is a port of a pod, which is what a NetworkPolicy sees behind a Service.
+type destination struct {
+	protocol  corev1.Protocol
+	port      int
+	namespace string
+	labels    labels.Set
+}
+
+func TestDefaultEgress(t *testing.T) {
+	const tcp, udp = corev1.ProtocolTCP, corev1.ProtocolUDP
+	kubeDNS := labels.Set{"k8s-app": "kube-dns"}
+	objects := mustRender(t, withServer, modern)
+	for name, tc := range map[string]struct {
+		to                 destination
+		controller, server bool
+	}{
+		"DNS on the node":           {destination{udp, 53, "", nil}, true, true},
+		"DNS of OpenShift":          {destination{udp, 5353, "openshift-dns", nil}, true, true},
+		"DNS of OpenShift over TCP": {destination{tcp, 5353, "openshift-dns", nil}, true, true},
+		"CoreDNS on another port":   {destination{udp, 8053, "kube-system", kubeDNS}, true, true},
+		"a pod labeled like DNS":    {destination{udp, 8053, "shop", kubeDNS}, false, false},
+		"another system pod":        {destination{tcp, 2379, "kube-system", nil}, false, false},
+		"a hosted API server":       {destination{tcp, 443, "", nil}, true, true},
+		"API server of kubeadm":     {destination{tcp, 6443, "", nil}, true, true},
+		"API server of minikube":    {destination{tcp, 8443, "", nil}, true, true},
+		"API server of MicroK8s":    {destination{tcp, 16443, "", nil}, true, true},
+		"Prometheus":                {destination{tcp, 9090, "monitoring", nil}, true, false},
+		"gateway of Mimir":          {destination{tcp, 8080, "mimir", nil}, true, false},
+		"Cassandra":                 {destination{tcp, 9042, "shop", nil}, true, false},
+	} {
+		for policy, want := range map[string]bool{"weir": tc.controller, "weir-server": tc.server} {
+			got := slices.ContainsFunc(egress(t, objects, policy), func(rule networkingv1.NetworkPolicyEgressRule) bool {
+				return allows(t, rule, tc.to)
+			})
+			if got != want {
+				t.Errorf("NetworkPolicy %s allows %s: got %t, want %t", policy, name, got, want)
+			}
+		}
+	}
+}
+
+// allows reports whether a rule with port numbers and selectors matches a destination.
+func allows(t *testing.T, rule networkingv1.NetworkPolicyEgressRule, to destination) bool {
+	t.Helper()
+	selects := func(s *metav1.LabelSelector, set labels.Set) bool {
+		selector, err := metav1.LabelSelectorAsSelector(s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return selector.Matches(set)
+	}
+	port := slices.ContainsFunc(rule.Ports, func(p networkingv1.NetworkPolicyPort) bool {
+		return *p.Protocol == to.protocol && p.Port.IntValue() == to.port
+	})
+	peer := slices.ContainsFunc(rule.To, func(p networkingv1.NetworkPolicyPeer) bool {
+		return selects(p.NamespaceSelector, labels.Set{corev1.LabelMetadataName: to.namespace}) &&
+			(p.PodSelector == nil || selects(p.PodSelector, to.labels))
+	})
+	return (port || len(rule.Ports) == 0) && (peer || len(rule.To) == 0)
+}
+
+func egress(t *testing.T, objects []*unstructured.Unstructured, policy string) []networkingv1.NetworkPolicyEgressRule {
+	t.Helper()
+	return find[networkingv1.NetworkPolicy](t, objects, "NetworkPolicy", policy).Spec.Egress
+}
+
+// addedPorts returns the ports of the egress rules that follow the default ones in a NetworkPolicy.
+func addedPorts(t *testing.T, objects []*unstructured.Unstructured, policy string) []int {
+	t.Helper()
+	defaults := egress(t, mustRender(t, withServer, modern), policy)
+	var ports []int
+	for _, rule := range egress(t, objects, policy)[len(defaults):] {
+		for _, p := range rule.Ports {
+			ports = append(ports, p.Port.IntValue())
+		}
+	}
+	return ports
+}
