@@ -1,0 +1,78 @@
+// Package basics has one story for each thing that Weir is for, all in one sandbox.
+// It is the only cluster suite of "make test", so it needs only Go and no root.
+package basics
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+	"github.com/weir-dev/weir/e2e/framework/server"
+	"github.com/weir-dev/weir/e2e/framework/slack"
+	"github.com/weir-dev/weir/e2e/sandbox/control"
+)
+
+const (
+	// proxyAddress is where the server's HTTP proxy listens, inside the sandbox.
+	proxyAddress = "10.0.0.54:3128"
+	// systemsHost is the host of the tests' webhook receivers.
+	systemsHost = "systems.example.com"
+)
+
+var (
+	environment *framework.Environment
+	weirServer  *server.Server
+	// outside answers the requests that the server sends through its proxy.
+	outside = http.NewServeMux()
+)
+
+func TestMain(m *testing.M) {
+	flags := []string{"--scrape-interval=1s"}
+	if framework.PausedMode() {
+		flags = append(flags, "--disable-mutating-policies")
+	}
+	os.Exit(framework.Main(m, "basics", flags, prepare))
+}
+
+func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
+	environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: framework.PausedMode(), WithoutController: true})
+	if err != nil {
+		return err
+	}
+	err = chart.Install(ctx, environment.Admin, chart.InstallOptions{WithoutController: true, Values: map[string]any{
+		"mutatingAdmissionPolicy": map[string]any{"enabled": !framework.PausedMode()},
+		// The controller would find no Cassandra in the pods, so reconcileRing takes its place.
+		// With the page, the server may still read CassandraRollouts.
+		"cassandra": map[string]any{"enabled": false},
+		"server":    map[string]any{"enabled": true, "clusterName": server.Cluster, "page": map[string]any{"enabled": true}},
+	}})
+	if err != nil {
+		return err
+	}
+	if err := environment.StartController(ctx, framework.ControllerName); err != nil {
+		return err
+	}
+	return startServer(ctx)
+}
+
+// startServer starts the server behind a proxy, which needs no DNS and no routes in the sandbox.
+func startServer(ctx context.Context) error {
+	listener, err := control.NewClient(environment.Dir).Listen(ctx, "tcp", proxyAddress)
+	if err != nil {
+		return err
+	}
+	chat, ca := &slack.Slack{}, filepath.Join(environment.Dir, "proxy-ca.pem")
+	outside.Handle("/", chat)
+	if err := slack.ServeProxy(ctx, outside, listener, ca, systemsHost); err != nil {
+		return err
+	}
+	weirServer, err = server.Start(ctx, environment, chat, server.Options{CAFile: ca, Args: []string{"--proxy=http://" + proxyAddress}})
+	if err != nil {
+		return err
+	}
+	return weirServer.CreateAppChannel(ctx)
+}
