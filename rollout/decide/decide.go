@@ -57,7 +57,9 @@ type decider struct {
 	// sharedCallers: callers beside the routes may meet the canary. sessions: users are kept
 	// with the version that they met.
 	sharedCallers, sessions bool
-	approvals               gate.Approvals
+	// approvals count for the release as st has it, and heard are those to answer. They differ once
+	// the pass has started another release.
+	approvals, heard gate.Approvals
 	// users are the user's Services behind the routes, and twins the canary's.
 	users, twins []Backend
 	// patience is how long the pods of a step may take, and deadline is that long from now. In
@@ -123,6 +125,7 @@ func newDecider(in *Input) *decider {
 		approvals: gate.ApprovalsOf(r, in.Approvals),
 		patience:  r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
 	}
+	d.heard = d.approvals
 	d.deadline = micro(in.Now.Add(d.patience))
 	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
 	if canary < 0 {
@@ -342,7 +345,7 @@ func (d *decider) decision() Decision {
 		d.wake(deadline.Time)
 	}
 	recorded, effects := d.st != d.old, d.effects
-	answers := d.approvals.Answers(&d.st.Release)
+	answers := d.heard.Answers(&d.st.Release)
 	if !d.in.Fresh {
 		// Of the effects those stay that lower, which come first. Without a record a mere stamp is
 		// not worth an effect: the caches may be old, and the stamp may be there.

@@ -242,8 +242,10 @@ func (r *Route) exceeds(weight int32, extras string) bool {
 // rollBack records that the release is over. There is no way back from it.
 func (d *decider) rollBack(e ending) {
 	// tried: a step has been in force. met: the record has allowed users to reach the canary.
+	// A step that was interrupted has no VerifiedAt, but the routes or ExposureSeq tell of it.
 	pastSteps, was := d.stage != v1alpha1.StageProgressing, &d.st.Release
-	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || was.ExposedSeconds > 0
+	interrupted := d.st.Record.ExposureSeq > d.st.Record.ReleaseSeq || d.in.Route.exposes()
+	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted
 	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met

@@ -173,6 +173,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 		Deadline:      d.deadline,
 	}
 	d.enter(v1alpha1.StageProgressing)
+	d.approvals = gate.Approvals{} // Those that were read are about an earlier release.
 	st.Record.ReleaseSeq, st.Record.ExposureSeq = st.Record.Seq, st.Record.Seq
 	asleep := t.Replicas == 0
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings = asleep, asleep, 0

@@ -229,19 +229,33 @@ func (d *decider) ensureHome() bool {
 	return done
 }
 
+// isAnothers reports whether another Rollout may own what is found for the workload.
+func (d *decider) isAnothers() bool {
+	return d.takenOut || slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == "spec.workloadRef.name" })
+}
+
+// holdAtZero deletes the sets that a held workload without replicas would start instead of the stable
+// one. It returns false if that needs live reads.
+func (d *decider) holdAtZero() bool {
+	if t := &d.in.Target; t.Replicas > 0 || !t.Paused || d.st.Stable.Revision == "" || t.Revision == d.st.Stable.Revision {
+		return true
+	}
+	if !d.in.Fresh {
+		d.needLive = true // Caches have no empty sets.
+		return false
+	}
+	d.removeEqualSets()
+	return true
+}
+
 // holdServices has the user's Services fit the stable version while a new template is held
 // and no release of it is under way. It is true when nothing is left to do.
 func (d *decider) holdServices() bool {
-	if d.takenOut || slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == "spec.workloadRef.name" }) {
-		return true // Another Rollout may own what is found here: hands off.
+	if d.isAnothers() {
+		return true
 	}
-	if t := &d.in.Target; t.Replicas == 0 && t.Paused && d.st.Stable.Revision != "" && t.Revision != d.st.Stable.Revision {
-		if !d.in.Fresh {
-			d.needLive = true // Caches have no empty sets.
-			return false
-		}
-		// Scaled up, the paused workload would run an older set of the template that is held.
-		d.removeEqualSets()
+	if !d.holdAtZero() {
+		return false
 	}
 	if !d.isHolding() {
 		return true

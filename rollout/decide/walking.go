@@ -28,6 +28,7 @@ func (d *decider) planWalking() {
 	}
 	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && d.mayPromote() && d.stage == v1alpha1.StageProgressing {
 		d.promote("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
+		return
 	}
 	for d.stage.GoesUp() {
 		switch {
@@ -69,6 +70,9 @@ func (d *decider) awaitResume() {
 	}
 	if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.size() {
 		d.shrink(d.size()) // The step was edited to a lower weight, which the pods carry.
+	}
+	if !d.isAnothers() {
+		d.holdAtZero()
 	}
 	d.await(WaitPaused, "spec.paused to be false")
 	if len(d.in.Problems) > 0 {
