@@ -205,6 +205,7 @@ func (r *Ring) IsAccountedFor() bool {
 
 // whyGossip finds nodes that join, leave or move, and those outside of the StatefulSets.
 func (r *Ring) whyGossip(except int) *Obstacle {
+	assumed := "" // The host ID that is taken for that of the node at except.
 	for i := range r.facts {
 		f := &r.facts[i]
 		if i == except && len(r.facts) > 1 || f.State != Up { // A lone node is the only witness.
@@ -217,6 +218,9 @@ func (r *Ring) whyGossip(except int) *Obstacle {
 			}
 			k := r.byHost(row.HostID, j)
 			switch {
+			case k < 0 && (assumed == "" || assumed == row.HostID) && r.isUnidentified(except, f.Answer):
+				// If that is wrong, the node is not a member of the ring, and its restart costs no replica.
+				assumed = row.HostID
 			case k < 0:
 				return &Obstacle{
 					Kind: ForeignNode, Lasting: true, Short: "the node at " + row.Address + " to belong to a datacenter",
@@ -233,6 +237,16 @@ func (r *Ring) whyGossip(except int) *Obstacle {
 		}
 	}
 	return nil
+}
+
+// isUnidentified reports whether a node is silent and has no known host ID in the gossip of another:
+// it has never answered, or not since it lost its volume.
+func (r *Ring) isUnidentified(at int, other *Answer) bool {
+	if at < 0 || r.facts[at].State == Up {
+		return false
+	}
+	id := r.facts[at].HostID
+	return id == "" || !slices.ContainsFunc(other.Gossip, func(g Gossip) bool { return g.HostID == id })
 }
 
 // whyCut finds a pair of nodes that are not known to be connected; one that is broken first.

@@ -208,6 +208,35 @@ func TestAskedIsKnown(t *testing.T) {
 	}
 }
 
+// TestAskedUnidentified checks that a node which went down before the first poll can be restarted,
+// although nothing says which host ID is its own, and that it accounts for one host ID only.
+func TestAskedUnidentified(t *testing.T) {
+	for _, tc := range []struct {
+		hostID   string
+		stranger bool
+	}{{"", false}, {"former", false}, {"", true}, {"host-1", true}} {
+		c := newCluster()
+		if tc.stranger {
+			c.change(2, func(a *ring.Answer) {
+				a.Gossip = append(slices.Clone(a.Gossip), ring.Gossip{Address: address(8), HostID: "host-9", Generation: 1, Status: "NORMAL"})
+			})
+		}
+		for range 3 {
+			c.now = c.now.Add(10 * time.Second)
+			c.traffic()
+			nodes := slices.Clone(c.nodes)
+			for i := range nodes {
+				nodes[i].AnsweredAt = c.now
+			}
+			nodes[0] = ring.Node{Datacenter: "eu", Pod: "r1-0", UID: "p", RecordedHostID: tc.hostID}
+			c.ring.Hear(ring.Poll{At: c.now, Nodes: nodes})
+		}
+		if o := c.ring.Obstacle("eu", "r1-0", ring.Terms{Asked: true}); (o != nil) != tc.stranger || o != nil && o.Kind != ring.ForeignNode {
+			t.Errorf("%+v: got obstacle %+v", tc, o)
+		}
+	}
+}
+
 // TestObstacles: a healthy ring lets a node restart, and each trouble is named as it is.
 func TestObstacles(t *testing.T) {
 	cases := map[string]struct {
