@@ -31,12 +31,12 @@ func (s *shell) analyse(o *owner) *gate.Verdict {
 // checkVerdict checks that the analysis gate passes only on a verdict about this very step.
 func (w *World) checkVerdict(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 	was, is := &old.Release, &now.Release
-	if w.cfg.OnFailure == "" || was.VerifiedAt == nil || was.StepIndex < 0 || is.StepIndex <= was.StepIndex || is.Revision != was.Revision ||
-		is.Command.Action == v1alpha1.ActionPromote {
+	if w.cfg.OnFailure == "" || was.VerifiedAt == nil || was.StepIndex < 0 || is.StepIndex <= was.StepIndex || is.Revision != was.Revision {
 		return
 	}
 	for _, g := range was.Gates {
-		if g.Type == v1alpha1.GateAnalysis && g.State != v1alpha1.GatePassed && (s.verdict.Step != v1alpha1.VerdictPass || !s.verdict.StepStart.Equal(was.VerifiedAt.Time)) {
+		if g.Type == v1alpha1.GateAnalysis && g.State != v1alpha1.GatePassed && (s.verdict.Step != v1alpha1.VerdictPass || !s.verdict.StepStart.Equal(was.VerifiedAt.Time)) &&
+			(!w.ledger.promoted || !w.exempt(promoted)) {
 			w.Violate("K14", "step %d ends without a verdict of its own", was.StepIndex)
 		}
 	}

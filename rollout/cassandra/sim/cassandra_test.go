@@ -126,7 +126,7 @@ func (w *World) goDown(node int) {
 func (w *World) comeUp(node int, t template) {
 	n := &w.nodes[node]
 	if n.lostVolume {
-		n.lostVolume, w.ledger.newHosts = false, true
+		n.lostVolume = false
 		n.host += maxNodes
 		n.rewritten = false
 	}
@@ -225,6 +225,9 @@ func (s *shell) ask() ring.Poll {
 		*out = ring.Node{
 			Datacenter: datacenterNames[at.datacenter], Pod: w.podName(i), UID: podUID(p.uid), Terminating: p.terminating,
 			Ready: p.ready && !p.terminating, ChangedAt: p.changedAt, Cordoned: c.cordoned,
+		}
+		if r := w.owner.At(s.View[kindOwner]).Status.Restarting; r != nil && w.nodeOf(r.Datacenter, r.Pod) == i {
+			out.RecordedHostID = r.HostID
 		}
 		if c.up && !c.deaf && p.uid != 0 {
 			s.answer(i, a.hints[:hints])

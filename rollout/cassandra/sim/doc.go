@@ -15,7 +15,8 @@
 //	K2  W  no keyspace loses LOCAL_QUORUM because of Weir, by what the nodes said
 //	K3  W  Weir takes down only the pod that status.restarting names
 //	K4  S  no partition is lower than the record allows, but for one write on its way
-//	K5  W  a node that did not answer, and a pair without messages, never count as healthy
+//	K5  W  a node that did not answer, and a pair without messages, never count as healthy; what is
+//	       wrong when a node goes down began too late for the last poll to show it
 //	K6  W  a template that starts nowhere reaches one node in a release; or a second one, if the
 //	       first does not start with its old template either
 //	K7  W  a template that has failed starts nowhere, unless a person wants it again
@@ -31,11 +32,15 @@
 //
 // K8, that no template is written, holds by construction: no effect could.
 //
-// # Races
+// # Exemptions
 //
-// Kubernetes has no transaction over two objects, so a node may die, or a cut begin, between
-// the last poll and the write that takes another node down. What counts is what the nodes said.
-// Likewise, a pod that is lost while a neighbour gets its cure may return with the new template.
-// Both are counted, as "surprises" and "races". K4, K6 and K7 do not cover a set whose
-// controller has forgotten the old template, until Weir has seen it held and with all its pods.
+// Some checks have exceptions. For example, Kubernetes has no transaction over two objects, so a
+// node may die between the last poll and the write that takes another node down. Each exception
+// is named in exemptions_test.go, applies only while its reason lasts, and has a limit on the
+// share of schedules that may use it. TestSchedules logs the counts and enforces the limits.
+//
+// # Planted defects
+//
+// TestMutants switches on one defect at a time. It passes if the expected invariant fails with the
+// defect, and the same history is clean without it.
 package sim

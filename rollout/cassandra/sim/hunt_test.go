@@ -1,50 +1,127 @@
 package sim
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
 
-// hunts say where each defect is found: by random search within so many schedules, or by the
-// transcript that was written for it. Confirmation and stamp cover for each other.
+	"github.com/weir-dev/weir/rollout/faults"
+)
+
+// hunts say how each defect is found. want matches the violation that shows its harm: a defect
+// that only upsets another check does not count as found.
 var hunts = []struct {
-	mutant     Mutant
-	schedules  uint64
-	transcript string
-	reason     string
+	name   string
+	mutant Mutant
+	want   string
+	// script is the name of a transcript, or its commands with semicolons between them. Without
+	// one, random schedules have to find the defect.
+	script string
+	// from is the first seed to try. It only saves time.
+	from uint64
 }{
-	{NoFailedRevision, 20000, "", "a template that has failed is tried over and over"},
-	{NoArithmetic, 20000, "", "a keyspace loses its quorum"},
-	{NoPairs, 20000, "", "a node restarts while others are cut off"},
-	{UnknownIsUp, 20000, "", "a node restarts while nobody knows about another one"},
-	{NoCancel, 20000, "", "two nodes go down"},
-	{NoCAS, 20000, "", "one decision overwrites another"},
-	{NoSeal, 20000, "", "a write that was on its way takes down a second node"},
-	{NoObservation, 20000, "", "decisions rest on what a controller has yet to see"},
-	{NoGuard, 20000, "", "a lost pod returns with a template that nobody released"},
-	{NoCure, 20000, "", "a ring stays ill although its template would mend it"},
-	{NoPolicy, 20000, "", "a template takes all pods that the one before was allowed to"},
-	{LostIsGone, 20000, "", "a release forgets the nodes of a region"},
-	{NoTags, 20000, "", "a node gets another major version before the schema is frozen"},
-	{NoTables, 0, "upgrade", "a node restarts that cannot come back"},
-	{AnyVerdict, 20000, "", "a step passes on the metrics of another"},
-	{NoStamp, 0, "trap-stamp", "a process that was stopped lets a node restart after the release has ended"},
-	{NoConfirm, 0, "trap-confirm", "a process that was stopped lets a node restart that its successor holds"},
+	{mutant: NoFailedRevision, want: "K7: .* which has failed"},
+	{mutant: NoArithmetic, want: "K2: "},
+	{mutant: NoPairs, want: "K5: .* nothing has passed"},
+	{mutant: UnknownIsUp, want: "K5: .* has not answered"},
+	{mutant: NoCancel, want: "K3: ", from: 3300},
+	{mutant: NoCAS, want: "K4: the partition"},
+	{mutant: NoSeal, want: "K3: "},
+	{mutant: NoObservation, want: "K3: "},
+	{mutant: NoGuard, want: "K4: .* returns with the new template"},
+	{mutant: NoCure, want: "L1: .* would cure it"},
+	{mutant: NoPolicy, want: "K3: "},
+	{mutant: LostIsGone, want: "L1: a region is lost"},
+	{mutant: NoTags, want: "K12: .* from Cassandra 4 to 5, schema frozen: false"},
+	{mutant: AnyVerdict, want: "K14: ", from: 3400},
+	{mutant: Timeout, want: "K11: "},
+	{mutant: NoTables, want: "K13: ", script: "world datacenters=1 racks=1 nodes=3 major=4; version B 5; settle; deploy B; settle; approve schema-frozen; wait 3m; alter r1-2 harmful; settle"},
+
+	// The stamp and the confirmation cover for each other, except at one point each.
+	{mutant: NoStamp, want: "K4: the partition", script: "trap-stamp"},
+	// The node is still on record here, so no invariant is violated. The write itself is the harm.
+	{mutant: NoConfirm, want: "term-1 does Release", script: "trap-confirm"},
+
+	// Each of these strikes next to an exemption, or after it has ended.
+	{name: "AfterScaling", mutant: NoGuard, want: "K4: .* returns with the new template",
+		script: "world datacenters=1 racks=1 nodes=3; settle; scale r1 0; settle; scale r1 3; settle; pause; deploy B; settle; remake r1; settle; drain r1-0; settle"},
+	{name: "AfterLoosening", mutant: NoGuard, want: "K4: .* returns with the new template",
+		script: "world datacenters=1 racks=1 nodes=3; settle; loosen r1; settle; pause; deploy B; settle; remake r1; settle; drain r1-0; settle"},
+	{name: "Step", mutant: RetryPromotes, want: "K10: .* of the first step",
+		script: "world datacenters=1 first=first; settle; deploy B; settle; approve first; until Release; abort; settle; retry; settle"},
+	{name: "StepAfterNode", mutant: RetryPromotes, want: "K10: .* of the first step",
+		script: "world datacenters=1 first=first; settle; lose-volume r1-0; deploy B; settle; retry; settle"},
+	{name: "Between", mutant: RetryPromotes, want: "K10: .* between datacenters",
+		script: "world between=next; settle; lose-volume r1-0; deploy B; settle; retry; settle"},
+	{mutant: RetryCures, want: "K10: .* cure without an approval",
+		script: "world datacenters=1; settle; outgrow r1-0 B; deploy B; settle; abort; settle; retry; settle"},
+	{mutant: KeepsHostID, want: "L1: .* false reason.* its volume was lost", script: "lost-volume"},
+	{mutant: OwnCut, want: "K5: r1-0 may restart although nothing has passed", script: "world datacenters=1; settle; cut r1-0 r2-0; deploy B; wait 4m"},
 }
 
-// TestMutants shows that each defect is found.
+// TestMutants shows that each defect is found, in a history that passes without it.
 func TestMutants(t *testing.T) {
-	if len(hunts) != int(mutants)-1 {
-		t.Fatalf("%d defects are hunted, there are %d", len(hunts), mutants-1)
-	}
+	hunted := map[Mutant]bool{}
 	for _, h := range hunts {
-		t.Run(h.mutant.String(), func(t *testing.T) {
-			if h.transcript != "" {
-				huntInTranscript(t, h.mutant, h.transcript, h.reason)
-				return
+		hunted[h.mutant] = true
+		t.Run(h.mutant.String()+h.name, func(t *testing.T) {
+			want := regexp.MustCompile(h.want)
+			history := func(m Mutant) *World { return runScript(t, h.script, m) }
+			if h.script == "" {
+				seed := findSeed(t, h.mutant, want, h.from)
+				history = func(m Mutant) *World {
+					_, w := run(seed, m, true)
+					return w
+				}
 			}
-			r := search(1, h.schedules, h.mutant)
-			if len(r.Violations) == 0 {
-				t.Fatalf("%d schedules do not show that %s", h.schedules, h.reason)
+			if w := history(h.mutant); !want.MatchString(w.Logged()) {
+				t.Errorf("with the defect, nothing matches %q:\n%s", want, w.Logged())
 			}
-			t.Logf("seed %d: %s", r.Seed, r.Violations[0])
+			if w := history(None); len(w.Violations) > 0 || want.MatchString(w.Logged()) {
+				t.Errorf("the history fails without the defect too:\n%s", w.Logged())
+			}
 		})
 	}
+	for m := None + 1; m < mutants; m++ {
+		if !hunted[m] {
+			t.Errorf("nothing looks for the defect %s", m)
+		}
+	}
+}
+
+// findSeed returns a seed whose schedule has the wanted violation.
+func findSeed(t *testing.T, m Mutant, want *regexp.Regexp, from uint64) uint64 {
+	t.Helper()
+	const schedules = 20000
+	found := faults.Search(from, schedules, func(seed uint64) faults.Result {
+		r, _ := run(seed, m, false)
+		r.Violations = slices.DeleteFunc(r.Violations, func(v string) bool { return !want.MatchString(v) })
+		return r
+	})
+	if len(found.Violations) == 0 {
+		t.Fatalf("none of %d schedules has a violation that matches %q", schedules, want)
+	}
+	t.Logf("seed %d: %s", found.Seed, found.Violations[0])
+	return found.Seed
+}
+
+// runScript runs the script of a hunt to its end.
+func runScript(t *testing.T, commands string, m Mutant) *World {
+	t.Helper()
+	text := strings.ReplaceAll(commands, ";", "\n")
+	if text == commands {
+		file, err := os.ReadFile(filepath.Join(transcripts, commands+".txt"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = string(file)
+	}
+	s := &script{mutant: m}
+	if _, err := faults.RunTranscript(text, s); err != nil {
+		t.Fatalf("the script does not run with the defect %s: %v", m, err)
+	}
+	return s.w
 }

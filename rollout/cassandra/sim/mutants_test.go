@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
@@ -49,6 +50,16 @@ const (
 	NoTables
 	// AnyVerdict takes the verdict on an earlier step for one on this step.
 	AnyVerdict
+	// RetryPromotes skips the gates of the spec after a retry.
+	RetryPromotes
+	// RetryCures gives down nodes the new template without an approval after a retry.
+	RetryCures
+	// KeepsHostID goes on waiting for a lost volume after a retry.
+	KeepsHostID
+	// OwnCut ignores the cuts of the node that restarts first.
+	OwnCut
+	// Timeout takes a pod that needs more than half an hour for one that cannot start.
+	Timeout
 	mutants
 )
 
@@ -57,6 +68,7 @@ func (m Mutant) String() string {
 	return [...]string{
 		"None", "NoFailedRevision", "NoArithmetic", "NoPairs", "UnknownIsUp", "NoCancel", "NoCAS", "NoSeal", "NoObservation", "NoGuard", "NoCure",
 		"NoPolicy", "NoStamp", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
+		"RetryPromotes", "RetryCures", "KeepsHostID", "OwnCut", "Timeout",
 	}[m]
 }
 
@@ -76,6 +88,12 @@ func (s *shell) mutatePoll(p ring.Poll) ring.Poll {
 			for j := range n.Answer.Inbound {
 				n.Answer.Inbound[j].Received = p.At.Unix()
 			}
+		case OwnCut:
+			for j := range n.Answer.Inbound {
+				if i == 0 || j == 0 {
+					n.Answer.Inbound[j].Received = p.At.Unix()
+				}
+			}
 		case UnknownIsUp:
 			if n.Ready {
 				n.AnsweredAt = p.At
@@ -94,6 +112,12 @@ func (w *World) mutateInput(in *decide.Input) {
 	case w.cfg.Mutant == AnyVerdict && r.VerifiedAt != nil:
 		stale := *in.Verdict
 		stale.Release, stale.StepStart, in.Verdict = r.Number, r.VerifiedAt.Time, &stale
+	case w.cfg.Mutant == RetryPromotes && r.Command.Action == v1alpha1.ActionRetry:
+		in.Rollout = in.Rollout.DeepCopy()
+		in.Rollout.Spec.Between, in.Rollout.Spec.Steps = nil, stepLists[3]
+	case w.cfg.Mutant == RetryCures && r.Command.Action == v1alpha1.ActionRetry:
+		in.Rollout = in.Rollout.DeepCopy()
+		in.Rollout.Status.Release.SafetyGates = []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: v1alpha1.GateUnhealthy, State: v1alpha1.GatePassed}}
 	}
 	for i := range in.Sets {
 		s := &in.Sets[i]
@@ -108,6 +132,17 @@ func (w *World) mutateInput(in *decide.Input) {
 			s.Major = 0
 		case NoObservation:
 			s.Observed = true
+		case NoGuard:
+			if at := slices.IndexFunc(s.Pods, func(p decide.Pod) bool { return p.Revision != s.UpdateRevision }); at >= 0 && in.Rollout.Status.Restarting == nil {
+				s.CurrentRevision = s.Pods[at].Revision
+			}
+		case Timeout:
+			for j := range s.Pods {
+				p := &s.Pods[j]
+				if f := in.Ring.Find(s.Datacenter, p.Name); !p.Ready && f != nil && in.Now.Sub(f.ChangedAt) >= 30*time.Minute {
+					p.CannotStart = "it takes too long"
+				}
+			}
 		case NoCure:
 			for j := range s.Pods {
 				if p := &s.Pods[j]; !p.Ready && in.Rollout.Status.Restarting == nil {
@@ -136,9 +171,9 @@ func (w *World) mutateDecision(in *decide.Input, d *decide.Decision) {
 		if d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.Cancelled {
 			d.Status.Restarting = nil
 		}
-	case NoGuard:
-		if r := in.Rollout.Status.Restarting; r == nil || r.Purpose == v1alpha1.RestartUpdate {
-			d.Effects = slices.DeleteFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectSetRevision && !e.Raise })
+	case KeepsHostID:
+		if was := in.Rollout.Status.Restarting; was != nil && d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.HostID == "" {
+			d.Status.Restarting.HostID = was.HostID
 		}
 	default:
 	}

@@ -3,10 +3,8 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/faults"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
 // storm is the number of events before the calm.
@@ -44,10 +43,9 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *World) {
 	w.Log("%+v, qualities %v, majors %v", cfg, w.quality, w.majors)
 	w.Storm(w, storm)
 	l := &w.ledger
-	return faults.Result{Seed: seed, Violations: w.Violations, Counts: map[string]int{
-		"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "cures": l.cures, "races": l.races,
-		"surprises": l.surprises, "freezes": l.freezes,
-	}}, w
+	counts := map[string]int{"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "cures": l.cures, "freezes": l.freezes}
+	l.exemptions.AddTo(counts)
+	return faults.Result{Seed: seed, Violations: w.Violations, Counts: counts}, w
 }
 
 // Event lets one part of the world act.
@@ -139,41 +137,25 @@ func (w *World) Where() string {
 	return fmt.Sprintf("%s, waiting (%s) for %s", stageOf(w.status()), w.ledger.waiting.Reason, w.ledger.waiting.Message)
 }
 
-// number reads a number from the environment.
-func number(t testing.TB, name string, def uint64) uint64 {
-	t.Helper()
-	text := os.Getenv(name)
-	if text == "" {
-		return def
-	}
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		t.Fatalf("%s=%q is not a number", name, text)
-	}
-	return n
-}
-
-func search(first, n uint64, mutant Mutant) faults.Result {
-	return faults.Search(first, n, func(seed uint64) faults.Result {
-		r, _ := run(seed, mutant, false)
-		return r
-	})
-}
-
 // TestSchedules runs schedules of consecutive seeds, each in a world of its own.
 func TestSchedules(t *testing.T) {
-	n, first := number(t, "WEIR_SIM_SCHEDULES", 10000), number(t, "WEIR_SIM_SEED", 1)
+	const pkg = "./rollout/cassandra/sim"
+	first, n := simtest.Seeds(t, 10000)
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // Little is alive at a time.
-	begin := time.Now()
-	total := search(first, n, None)
+	total := faults.Search(first, n, func(seed uint64) faults.Result {
+		r, _ := run(seed, None, false)
+		return r
+	})
 	if len(total.Violations) > 0 {
-		r, w := run(total.Seed, None, true)
-		t.Fatalf("%s\nreproduce: WEIR_SIM_SEED=%d WEIR_SIM_SCHEDULES=1 go test ./rollout/cassandra/sim -run TestSchedules\n%s", r.Violations[0], r.Seed, w.Logged())
+		_, w := run(total.Seed, None, true)
+		t.Fatalf("%s\n%s\nreplay: %s", w.Logged(), total.Violations[0], simtest.Replay(pkg, total.Seed, 1))
 	}
-	if races := total.Counts["races"]; races > 10+total.Counts["restarts"]/500 {
-		t.Errorf("%d held pods got a template by a race, which should be rare", races)
+	c := total.Counts
+	t.Logf("%d schedules: %d releases, %d restarts, %d cures, %d freezes, %d records, %d writes",
+		n, c["releases"], c["restarts"], c["cures"], c["freezes"], c["records"], c["writes"])
+	if limits.Check(t, c, n); t.Failed() {
+		t.Logf("replay: %s", simtest.Replay(pkg, first, n))
 	}
-	t.Logf("%d schedules in %s: %v", n, time.Since(begin).Round(time.Second), total.Counts)
 }
 
 // checkTwice asks the core again, and compares what it says.

@@ -3,8 +3,6 @@ package sim
 import (
 	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,6 +117,8 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"resume":      func(func(int) string) { w.pause(false) },
 		"restart":     node(w.request),
 		"die":         node(w.die),
+		"drain":       node(w.drain),
+		"loosen":      func(arg func(int) string) { w.loosen(w.setNamed(arg(0))) },
 		"lose-volume": node(func(n int) { w.nodes[n].lostVolume = true }),
 		"outgrow": func(arg func(int) string) {
 			n := w.nodeNamed(arg(0))
@@ -213,6 +213,8 @@ func (s *script) world(args []string) error {
 			cfg.OnFailure = v1alpha1.FailurePolicy(value)
 		case "between":
 			cfg.Between = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: value}}}
+		case "first":
+			cfg.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromInt32(1), Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: value}}}}}
 		case "steps":
 			for _, nodes := range strings.Split(value, ",") {
 				cfg.Steps = append(cfg.Steps, v1alpha1.CassandraStep{Nodes: intstr.Parse(nodes), Gates: &v1alpha1.Gates{Hold: "1m"}})
@@ -254,25 +256,4 @@ func (w *World) objects() string {
 		parts = append(parts, text)
 	}
 	return strings.Join(parts, "; ")
-}
-
-// huntInTranscript shows that a defect makes a transcript come out differently.
-func huntInTranscript(t *testing.T, m Mutant, name, reason string) {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(transcripts, name+".txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &script{mutant: m}
-	got, err := faults.RunTranscript(string(text), s)
-	switch {
-	case err != nil:
-		t.Logf("the transcript cannot be run to its end: %v", err)
-	case len(s.w.Violations) > 0:
-		t.Logf("%s", strings.Join(s.w.Violations, "; "))
-	case got == string(text):
-		t.Errorf("transcript %s does not show that %s", name, reason)
-	default:
-		t.Logf("the transcript comes out differently")
-	}
 }

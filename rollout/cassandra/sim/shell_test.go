@@ -23,6 +23,11 @@ type shell struct {
 	pods     [maxNodes]decide.Pod
 	decision decide.Decision
 	verdict  gate.Verdict
+	// readSets and readPods are what the decision is based on, and restarting is the node that its
+	// record names.
+	readSets   sets
+	readPods   pods
+	restarting *v1alpha1.RestartingNode
 	// at is the version of the owner that effects rest on, and seq its record.
 	at     faults.Version
 	seq    int64
@@ -85,8 +90,12 @@ func (s *shell) Decide(fresh bool) faults.Step {
 		return faults.Reading
 	}
 	w.mutateDecision(&in, &d)
+	if s.restarting = o.Status.Restarting; d.Status != nil {
+		s.restarting = d.Status.Restarting
+	}
+	s.readSets, s.readPods = *w.sets.At(s.View[kindSets]), *w.pods.At(s.View[kindPods])
 	w.checkRaise(s, &d)
-	w.corrected(s, &in, &d)
+	w.closeWindows(s, &in, &d)
 	s.decision, s.effect, s.at, s.seq = d, 0, s.View[kindOwner], o.Status.Record.Seq
 	s.WakeAt = d.WakeAt
 	if s.Process == w.Leader {
@@ -313,9 +322,10 @@ func (s *shell) write(e *decide.Effect) bool {
 		}
 	case decide.EffectRelease:
 		one.partition, one.loose = e.Partition, false
+		w.raised(s, w.nodeOf(e.Datacenter, e.Pod))
 	case decide.EffectSetRevision:
 		one.current = templateNamed(e.Revision)
-		w.ledger.steered[i] = one.current
+		w.wroteRevision(s, i, one.current)
 	case decide.EffectFree:
 		one.labelled, one.loose = false, true // From now on it rolls natively.
 		w.ledger.freed[i] = one.rv

@@ -129,10 +129,7 @@ func (c *sync) delete(ordinal int, replace bool) {
 	if p.uid == 0 || p.terminating {
 		return
 	}
-	switch {
-	case replace && (c.set.loose || c.set.rv < w.ledger.freed[c.i]):
-		w.loosened(c.i) // It rolls natively.
-	case replace:
+	if replace && !w.exempt(w.rollsNatively(c.i, &c.set)) {
 		w.takenDown(node, "the controller of "+w.setName(c.i))
 	}
 	w.Log("controller: replaces %s", w.podName(node))
@@ -186,8 +183,8 @@ func (c *sync) writeStatus() bool {
 	if live.observed == c.set.generation && live.current == current && live.update == c.update {
 		return false
 	}
-	if live.current != c.set.current && live.current != current {
-		w.remade(c.i) // It overwrites what Weir has written.
+	if live.current != current {
+		w.changedRevision(c.i, &c.set, current)
 	}
 	s := &w.sets.Next()[c.i]
 	s.rv++

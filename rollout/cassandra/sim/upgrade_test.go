@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -55,37 +57,49 @@ func (s *shell) answerUpgrade(c *cassandra, a *ring.Answer) {
 	}
 }
 
-// checkVersion checks the update of a healthy node to another major version.
+// checkVersion checks the update of a healthy node to another major version. Without tags, the
+// versions that the nodes report show the change from the second node on.
 func (w *World) checkVersion(s *shell, node int, st *v1alpha1.CassandraRolloutStatus) {
-	from, to := w.tag(w.pods.At(s.View[kindPods])[node].template), w.tag(templateNamed(st.Restarting.Revision))
-	if k := w.known(w.places[node].set); from != to && k.From != k.Revision && (from != 4 || to != 5 || st.Upgrade == nil) {
+	from, to := w.tag(s.readPods[node].template), w.tag(templateNamed(st.Restarting.Revision))
+	if w.cfg.Untagged {
+		from = int32(len(versionNames))
+		for i := range w.places {
+			major := int32(slices.Index(versionNames[:], s.answers.list[i].Version))
+			from, to = min(from, major), max(to, major)
+		}
+	}
+	if from == to || from == 4 && to == 5 && st.Upgrade != nil {
+		return
+	}
+	if k := w.known(w.places[node].set); k.From != k.Revision || !w.exempt(reverting) {
 		w.Violate("K12", "%s goes from Cassandra %d to %d, schema frozen: %t", w.podName(node), from, to, st.Upgrade != nil)
 	}
 }
 
-// checkFreeze checks that people have agreed to a freeze.
+// checkFreeze checks that users have agreed to a freeze, and again after the schema has changed.
 func (w *World) checkFreeze(old, now *v1alpha1.CassandraRolloutStatus) {
 	if now.Upgrade == nil || now.Upgrade == old.Upgrade {
 		return
 	}
 	w.ledger.freezes++
-	if !w.hasApproval(v1alpha1.GateSchemaFrozen, now, time.Time{}) && !w.hasApproval(v1alpha1.GateSchemaFrozen, old, time.Time{}) {
+	var since time.Time
+	if old.Upgrade != nil {
+		since = old.Upgrade.FrozenAt.Add(-clockSkew)
+	}
+	if !w.isApproved(v1alpha1.GateSchemaFrozen, now, since) && !w.isApproved(v1alpha1.GateSchemaFrozen, old, since) {
 		w.Violate("K10", "the schema counts as frozen without an approval")
 	}
 }
 
-// upgradeTrouble is a true reason for which an upgrade waits.
-func (w *World) upgradeTrouble() string {
-	for i := range w.places {
-		c, to := &w.nodes[i], w.majors[w.sets.Live()[w.places[i].set].template]
-		switch {
-		case c.bare:
-			return "a table without columns"
-		case c.repairing && w.status().Upgrade != nil:
-			return "a repair"
-		case max(c.major, to) == 6, to < w.majors[w.ledger.had[i]], c.major < w.status().Release.MajorVersion:
-			return "a version that is not supported"
+// hasUnsupportedVersion reports whether a node has, or is to get, a version that Weir refuses.
+func (w *World) hasUnsupportedVersion() bool {
+	for i, at := range w.places {
+		to := w.majors[w.sets.Live()[at.set].template]
+		// Weir knows the version that a node has reported last.
+		from := int32(slices.Index(versionNames[:], cmp.Or(w.lead.answers.list[i].Version, versionNames[w.nodes[i].major])))
+		if max(from, to) == 6 || to < w.majors[w.ledger.had[i]] || from < w.status().Release.MajorVersion {
+			return true
 		}
 	}
-	return ""
+	return false
 }

@@ -147,24 +147,33 @@ func (w *World) mend() {
 	}
 }
 
-// approveNow answers a gate that is asked, once. It is false when there is none.
+// approveNow approves a gate that waits, and reports whether there was one.
 func (w *World) approveNow() bool {
+	g := w.openGate()
+	if g != nil {
+		w.say(v1alpha1.ActionApprove, g.Name, "alice")
+	}
+	return g != nil
+}
+
+// openGate returns an approval on record that nobody has given, or nil.
+func (w *World) openGate() *v1alpha1.GateStatus {
 	r := &w.status().Release
 	for _, gates := range [][]v1alpha1.GateStatus{r.SafetyGates, r.Gates} {
 		for i := range gates {
 			if g := &gates[i]; g.Type == v1alpha1.GateApproval && g.State != v1alpha1.GatePassed && !w.answered(g) {
-				w.say(v1alpha1.ActionApprove, g.Name, "alice")
-				return true
+				return g
 			}
 		}
 	}
-	return false
+	return nil
 }
 
 // answered says whether somebody has approved a gate since it was asked.
 func (w *World) answered(g *v1alpha1.GateStatus) bool {
 	for _, a := range *w.approvals.Live() {
-		if a.Spec.Gate == g.Name && a.Spec.Release == w.status().Release.Number && a.Spec.Revision == w.status().Release.Revision && (g.AskedAt == nil || !a.CreationTimestamp.Time.Before(g.AskedAt.Add(-3*time.Second))) {
+		if a.Spec.Gate == g.Name && a.Spec.TargetRef.UID == w.owner.Live().UID && a.Spec.Release == w.status().Release.Number &&
+			a.Spec.Revision == w.status().Release.Revision && (g.AskedAt == nil || !a.CreationTimestamp.Time.Before(g.AskedAt.Add(-3*time.Second))) {
 			return true
 		}
 	}
@@ -290,7 +299,6 @@ func (w *World) scale(i int, replicas int8) {
 	n.generation++
 	n.replicas = replicas
 	w.Log("user: scales %s to %d", w.setName(i), replicas)
-	w.scaled(i)
 }
 
 // mayRecreate reports whether a set that is made anew would be held.
@@ -325,7 +333,7 @@ func (w *World) recreate(i int) {
 	n := &w.sets.Next()[i]
 	*n = set{uid: w.lastUID, rv: n.rv + 1, generation: 1, template: n.template, replicas: n.replicas, partition: decide.Held, labelled: true}
 	w.Log("user: makes %s anew over its pods", w.setName(i))
-	w.remade(i)
+	w.openWindow(i, recreated)
 }
 
 // loosen is somebody who sets the partition of a set to 0.
@@ -339,7 +347,6 @@ func (w *World) loosen(i int) {
 	n.generation++
 	n.partition, n.loose = 0, true
 	w.Log("user: sets the partition of %s to 0", w.setName(i))
-	w.loosened(i)
 }
 
 // remove deletes the CassandraRollout, which goes when Weir has given the sets back, or makes it
@@ -347,7 +354,10 @@ func (w *World) loosen(i int) {
 func (w *World) remove() {
 	o := w.owner.Live()
 	if !o.exists {
-		w.ledger.number = 0
+		w.ledger.release, w.ledger.failed = release{}, [maxSets]failure{}
+		for i := range w.nsets {
+			w.openWindow(i, unmanaged)
+		}
 		n := w.owner.Next()
 		*n = owner{exists: true}
 		n.Name, n.UID, n.Generation, n.CreationTimestamp = "shop", o.UID+"1", 1, metav1.NewTime(w.Now)

@@ -243,8 +243,10 @@ func (w *World) podName(node int) string {
 }
 
 // allowed is the partition that the newest record allows.
-func (w *World) allowed(i int) int32 {
-	if k := w.known(i); k != nil && k.Partition != nil {
+func (w *World) allowed(i int) int32 { return w.allowedIn(w.status(), i) }
+
+func (w *World) allowedIn(st *v1alpha1.CassandraRolloutStatus, i int) int32 {
+	if k := w.knownIn(st, i); k != nil && k.Partition != nil {
 		return *k.Partition
 	}
 	return decide.Held

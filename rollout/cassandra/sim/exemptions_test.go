@@ -1,0 +1,119 @@
+package sim
+
+import "github.com/weir-dev/weir/rollout/internal/simtest"
+
+// The exemptions. Each is used only where a check would otherwise fail.
+const (
+	// K1: the node is down because a user has scaled its StatefulSet to zero.
+	scaledDown = "a restarting node is scaled away"
+
+	// K3, K4, K6, K7: the StatefulSet controller acts on a partition that Weir did not write.
+	unmanaged = "the StatefulSet is not managed"
+	loosened  = "a user has lowered the partition"
+
+	// K4, K7: the record has withdrawn a partition, and the write that raises it has not landed.
+	holdInFlight = "the partition is about to be raised"
+
+	// K4, K6, K7: a held pod gets status.currentRevision, which Weir has not corrected yet.
+	recreated    = "currentRevision: the StatefulSet was recreated"
+	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
+	overwritten  = "currentRevision: the controller has overwritten it"
+	borrowed     = "currentRevision: Weir has set it for another pod"
+	pushedAgain  = "currentRevision: a user has pushed it again"
+
+	// K7: the controller creates the pod before Weir has written the revision to roll back to.
+	lateRollback = "a pod is created before its rollback"
+	// K7: a held pod gets the failed template that its neighbors run, while a newer one is waiting.
+	stillCurrent = "currentRevision: it has failed, and other pods run it"
+	// K7, K5, K11: a user has asked for the restart of this node.
+	requested = "a user has requested the restart"
+
+	// K5: Kubernetes has no transaction that spans a poll and a write.
+	lateFailure  = "a node or a link fails after the last poll"
+	lateRecovery = "the restarting node recovers after the last poll"
+
+	// K6: the first node says nothing against the template, or the release no longer uses it there.
+	nodeAtFault   = "the first node fails with its old template too"
+	interrupted   = "the restart of the first node was interrupted"
+	templateFixed = "the first node has a newer template"
+
+	// K10, K12, K14: gates that the release need not pass, or not again.
+	promoted            = "a user has promoted the release"
+	reverting           = "nodes return to their old template"
+	approvedBeforeRetry = "the approval predates the retry of a node"
+
+	// K11: a pod that is still starting is deleted for another reason than a timeout.
+	wrongTemplate = "a starting pod has the wrong template"
+
+	// L1: the release may rest, because it waits for something that only a user can change.
+	restRegion   = "at rest: a region is unreachable"
+	restApproval = "at rest: an approval is missing"
+	restPaused   = "at rest: paused"
+	restMetrics  = "at rest: no metrics"
+	restStuckPod = "at rest: a pod does not terminate"
+	restStopped  = "at rest: a StatefulSet is missing or has no pods"
+	restQuorum   = "at rest: a keyspace would lose its quorum"
+	restVolume   = "at rest: a node has lost its volume"
+	restDown     = "at rest: a node is down"
+	restSilent   = "at rest: a node does not answer"
+	restCordoned = "at rest: a machine is cordoned"
+	restFormat   = "at rest: a node cannot be rolled back"
+	restCut      = "at rest: a link is cut"
+	restTable    = "at rest: a table has no columns"
+	restRepair   = "at rest: a repair is running"
+	restVersion  = "at rest: a version is not supported"
+	restFix      = "at rest: an earlier datacenter has a failed template"
+)
+
+// limits are in schedules per million.
+var limits = simtest.Limits{
+	scaledDown:          1_000,
+	unmanaged:           160_000,
+	loosened:            200_000,
+	holdInFlight:        550_000,
+	recreated:           12_000,
+	scaledToZero:        14_000,
+	overwritten:         1_000,
+	borrowed:            4_000,
+	pushedAgain:         1_400,
+	lateRollback:        1_000,
+	stillCurrent:        1_000,
+	requested:           60_000,
+	lateFailure:         9_000,
+	lateRecovery:        1_000,
+	nodeAtFault:         1_000,
+	interrupted:         1_000,
+	templateFixed:       1_000,
+	promoted:            9_000,
+	reverting:           1_800,
+	approvedBeforeRetry: 1_200,
+	wrongTemplate:       55_000,
+	restRegion:          65_000,
+	restApproval:        110_000,
+	restPaused:          75_000,
+	restMetrics:         2_200,
+	restStuckPod:        1_000,
+	restStopped:         50_000,
+	restQuorum:          85_000,
+	restVolume:          8_500,
+	restDown:            80_000,
+	restSilent:          19_000,
+	restCordoned:        5_000,
+	restFormat:          1_000,
+	restCut:             18_000,
+	restTable:           1_000,
+	restRepair:          1_200,
+	restVersion:         50_000,
+	restFix:             7_000,
+}
+
+// exempt counts an exemption and returns true, or returns false if name is empty.
+func (w *World) exempt(name string) bool {
+	if name == "" {
+		return false
+	}
+	if !w.ledger.exemptions.Used(name) {
+		w.Log("exemption: %s", name)
+	}
+	return w.ledger.exemptions.Use(name)
+}
