@@ -33,11 +33,10 @@ func (w *World) liveBasis() basis {
 // keep what was read for a decision.
 func (p *process) keep(fresh bool) {
 	p.acted, p.recordedAt, p.decidedOn = false, time.Time{}, nil
-	if !fresh {
-		return
-	}
 	p.kept = basis{target: *p.w.target.at(p.View[kindTarget]), sets: *p.w.sets.at(p.View[kindSets]), targetVersion: p.View[kindTarget]}
-	p.decidedOn = &p.kept
+	if fresh {
+		p.decidedOn = &p.kept
+	}
 }
 
 // restsOn is what was read for the decision, nil if that is no longer of use.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -88,11 +89,10 @@ func (w *World) CheckRest() {
 	if w.ledger.answers != answers {
 		w.violate("L1", "a pass at rest answers Approvals")
 	}
-	if !w.short() {
-		w.resting, w.touched = true, true
-		w.CheckState()
-		w.resting = false
-	}
+	w.resting, w.touched = true, true
+	w.CheckState()
+	w.resting = false
+	w.checkAsleep()
 	w.checkNobodyWaits()
 	w.checkConfig()
 	w.checkReason()
@@ -114,12 +114,15 @@ func (w *World) checkReason() {
 	case decide.WaitPaused:
 		ok = ro.Spec.Paused || t.paused && t.mark == byUser
 	case decide.WaitApproval:
-		ok = true
+		ok = slices.ContainsFunc(approvals(w.gatesOf(st)), func(g v1alpha1.ApprovalGate) bool { return !w.isApproved(&g, st, *w.approvals.live()) })
 	case decide.WaitStable:
 		// Of a version that has gone from the history nothing can start any more, and people have to push another.
 		ok = w.short() || w.sets.live().find(hashNamed(st.Stable.Revision)) == nil
 	case decide.WaitTimedOut:
-		ok = true
+		ok = enforced(&ro.Spec) && w.analysisTimedOut(w.leader) || slices.ContainsFunc(approvals(w.gatesOf(st)), func(g v1alpha1.ApprovalGate) bool {
+			asked, timed := w.ledger.asked[g.Name]
+			return timed && w.Now.Sub(asked) >= g.Timeout.Or(0)-tolerance-maxAge
+		})
 	case decide.WaitMissingData:
 		ok = !w.metricsUp
 	case decide.WaitScaledToZero:
@@ -182,10 +185,11 @@ func (w *World) checkCommands() {
 		if a.Spec.TargetRef.UID != w.rollout.live().UID {
 			continue
 		}
-		if a.Spec.Action == v1alpha1.ActionRetry && w.about(&a, st) && stageOf(st) == v1alpha1.StageAborted && !blocked {
+		if a.Spec.Action == v1alpha1.ActionRetry && w.about(&a, st) && stageOf(st) == v1alpha1.StageAborted && !w.exemptIf(blocked, commandWaits) {
 			w.violate("L2", "%s is not followed", a.Name)
 		}
-		if len(a.Status.Conditions) == 0 && !blocked && stageOf(st) != v1alpha1.StageProgressing && stageOf(st) != v1alpha1.StageRollingBack {
+		if len(a.Status.Conditions) == 0 && !w.exemptIf(blocked, commandWaits) &&
+			!w.exemptIf(stageOf(st) == v1alpha1.StageProgressing || stageOf(st) == v1alpha1.StageRollingBack, answerWaits) {
 			w.violate("L2", "%s (%s) has no answer", a.Name, a.Spec.Action)
 		}
 	}
@@ -223,8 +227,7 @@ func (w *World) checkRemains() {
 			w.violate("L4", "the finalizer is left")
 		}
 	}
-	short := w.cfg.Quota > 0 && w.short()
-	if s := all.find(hashNamed(st.Stable.Revision)); !short && (s == nil || s.size != t.replicas) {
+	if s := all.find(hashNamed(st.Stable.Revision)); (s == nil || s.size != t.replicas) && !w.exemptIf(w.cfg.Quota > 0 && w.short(), stableWithoutRoom) {
 		w.violate("L4", "stable %s is not at the size of the workload", st.Stable.Revision)
 	}
 }
@@ -234,14 +237,14 @@ func (w *World) checkTraffic() {
 	rs, sv := w.routes.live(), w.services.live()
 	for i := range rs.n {
 		late := (w.ledger.stampedLate || w.ledger.forced) && !w.rollout.live().exists
-		if rs.list[i].split || rs.list[i].stamp != 0 && !late {
+		if rs.list[i].split || rs.list[i].stamp != 0 && !w.exemptIf(late, stampLeft) {
 			w.violate("L4", "route %d is not the user's", i)
 		}
 	}
 	if w.shielded() && (sv.canary.exists || sv.user.pin != hash{} && !w.isHeldBack(w.status())) {
 		w.violate("L4", "Services of the release are left")
 	}
-	if w.target.live().vetoed && !w.isLost() {
+	if w.target.live().vetoed && !w.exemptIf(w.isLost(), vetoLeft) {
 		w.violate("L4", "the workload still carries the veto")
 	}
 }
@@ -259,14 +262,18 @@ func (w *World) checkGone() {
 	if t.labelled {
 		w.violate("L4", "the label outlives the Rollout")
 	}
-	if t.vetoed && !w.isLost() {
+	if t.vetoed && !w.exemptIf(w.isLost(), vetoLeft) {
 		w.violate("L4", "the veto outlives the Rollout")
 	}
-	// A canary that was made too late looks like a release under way, whose template is not let go.
-	if t.paused && t.mark == byWeir && !w.ledger.forced && !w.ledger.createdLate && w.cfg.DeletionPolicy != v1alpha1.DeletionKeepPaused && !w.isPausedByUser(t) && !w.ledger.takenOut {
+	switch l := &w.ledger; {
+	case !t.paused || t.mark != byWeir || w.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused || w.isPausedByUser(t):
+	case l.forced && w.exempt(pausedAfterForce):
+	case l.takenOut && w.exempt(pausedWithoutLabel):
+	case l.keptPaused && w.exempt(pausedForLateCanary): // It looks like a release under way, whose template is not let go.
+	default:
 		w.violate("L5", "nobody releases the workload any more, and it stays paused at template %s", t.template)
 	}
-	if w.ledger.forced && w.anySplit() {
+	if w.ledger.forced && w.anySplit() && w.exempt(splitAfterForce) {
 		return
 	}
 	for i := range all.n {
@@ -277,7 +284,7 @@ func (w *World) checkGone() {
 	w.checkTraffic()
 	// What is still on its way is the workload's own roll. A Service that was left for stable is
 	// its users' to apply again, when they resume the workload.
-	if u := &w.services.live().user; w.complete() && !t.paused && !w.ledger.forced && u.lead == u.asked {
+	if u := &w.services.live().user; w.complete() && !t.paused && u.lead == u.asked {
 		w.resting = true
 		w.checkReached()
 		w.resting = false

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -15,34 +16,34 @@ func (w *World) checkCause(p *process, old, now *v1alpha1.RolloutStatus) {
 			w.violate("H15", "rolled back as deleted, which the Rollout is not")
 		}
 	case v1alpha1.CauseSuperseded, v1alpha1.CauseReverted:
-		if stageOf(old) == v1alpha1.StageAdopting && l.vandalised {
+		if stageOf(old) == v1alpha1.StageAdopting && l.setDeleted {
 			return
 		}
 		if w.target.live().changes == l.changesAtStart && w.target.live().template == hashNamed(old.Canary.Revision).template {
 			w.violate("H15", "rolled back as %s, and the template has not changed", now.Release.Cause)
 		}
 	case v1alpha1.CauseTargetGone:
-		if !l.recreated {
+		if !w.replaced(old) {
 			w.violate("H15", "rolled back as the workload was gone, which it was not")
 		}
 	case v1alpha1.CauseUserAbort:
-		w.checkSaid(v1alpha1.ActionAbort, old)
+		if !w.wasSaid(v1alpha1.ActionAbort, old) {
+			w.violate("H15", "rolled back as aborted, and nobody aborted release %d", old.Release.Number)
+		}
 	case v1alpha1.CauseDeadlineExceeded:
 		w.checkDeadline(p, old)
 	case v1alpha1.CauseFailed:
-		w.checkFailure(p, old)
+		w.checkFailure(p, old, now)
 	}
 }
 
-func (w *World) checkSaid(action v1alpha1.ApprovalAction, old *v1alpha1.RolloutStatus) bool {
+// wasSaid reports whether somebody has ever asked for an action on a release.
+func (w *World) wasSaid(action v1alpha1.ApprovalAction, old *v1alpha1.RolloutStatus) bool {
 	for i := range w.ledger.everSaid {
 		a := &w.ledger.everSaid[i]
 		if a.Action == action && a.Release == old.Release.Number && a.Revision == old.Canary.Revision {
 			return true
 		}
-	}
-	if action == v1alpha1.ActionAbort {
-		w.violate("H15", "rolled back as aborted, and nobody aborted release %d", old.Release.Number)
 	}
 	return false
 }
@@ -55,60 +56,93 @@ func (w *World) checkDeadline(p *process, old *v1alpha1.RolloutStatus) {
 		w.violate("H16", "the deadline of %s fires after %s", length, w.Now.Sub(l.deadlineSet))
 	}
 	c := p.kept.sets.find(hashNamed(old.Canary.Revision))
-	edited := old.Record.StepsGeneration != w.rollout.live().Generation // The step may want none of the pods by now.
-	// A canary that was to stand in for stable has more pods than its step needs.
-	if c != nil && c.available < c.size && !edited && !l.stripped && w.Now.Sub(c.moved) < length-tolerance-maxAge {
+	edited := w.stepsEdited(old) // The step may want none of the pods by now.
+	switch {
+	case c == nil || c.available >= c.size || w.Now.Sub(c.moved) >= length-tolerance-maxAge:
+	case edited && w.exempt(deadlineAfterEdit):
+	case l.stripped && w.exempt(deadlineWithSparePods): // A canary that was to serve for stable has more pods than its step needs.
+	default:
 		w.violate("H21", "the deadline of %s fires %s after pods were taken away or came", length, w.Now.Sub(c.moved))
 	}
-	for _, t := range [...]time.Time{l.resumed, l.scaledUp} {
-		if t.After(l.deadlineSet) {
-			w.race(RaceUnseen)
-		}
+	if l.resumed.After(l.deadlineSet) || l.scaledUp.After(l.deadlineSet) {
+		w.exempt(pauseUnseen)
 	}
 }
 
-// checkFailure: something of the canary did fail.
-func (w *World) checkFailure(p *process, old *v1alpha1.RolloutStatus) {
+// checkFailure checks H15 and H21: a release fails only for something that the canary did, that people
+// decided, or that did not happen in time.
+func (w *World) checkFailure(p *process, old, now *v1alpha1.RolloutStatus) {
 	l := &w.ledger
-	if l.sawCrash || l.vandalised || w.hasTestFailed(p, old) || w.checkSaid(v1alpha1.ActionReject, old) {
-		return
-	}
 	lost := old.Record.Lowerings >= 2
-	if lost && (l.faltered || l.rewrites >= 3) {
-		return
-	}
-	spec := &w.rollout.live().Spec
-	if enforced(spec) && w.hasFailed(p, spec.Analysis, old) {
-		return
-	}
-	for i := range spec.Steps {
-		if g := spec.Steps[i].Gates; g != nil {
-			for j := range g.Approvals {
-				if g.Approvals[j].OnTimeout == v1alpha1.HoldActionRollback {
-					return
-				}
-			}
-		}
-	}
-	if lost {
+	switch {
+	case l.sawCrash, w.hasTestFailed(p, old), w.wasSaid(v1alpha1.ActionReject, old):
+	case lost && (l.faltered || l.rewrites >= 3):
+	case lost && l.serviceDeleted && w.exempt(failedForDeletedService):
+	case enforced(&w.rollout.live().Spec) && (w.verdictFailed(p, old) || w.verdictMissed(p, old)):
+	case w.approvalMissed(p, old, now):
+	case lost:
 		w.violate("H21", "release %d fails for pods that others took away", old.Release.Number)
-		return
+	default:
+		w.violate("H15", "release %d has failed without evidence: %s", old.Release.Number, now.Release.Message)
 	}
-	w.violate("H15", "release %d has failed without evidence: %s", old.Release.Number, w.status().Release.Message)
 }
 
-// hasFailed says whether an analysis may have ended a release: by what it has shown, or by
-// what is to happen when it shows nothing.
-func (w *World) hasFailed(p *process, a *v1alpha1.Analysis, old *v1alpha1.RolloutStatus) bool {
-	few := false
-	for i := range w.ledger.verdicts {
-		s := &w.ledger.verdicts[i]
+// verdictFailed reports whether the analysis has shown a failure that may end the release.
+func (w *World) verdictFailed(p *process, old *v1alpha1.RolloutStatus) bool {
+	return slices.ContainsFunc(w.ledger.verdicts, func(s shown) bool {
 		// Before a release fails for the only pod of the canary, another one has its time.
 		alone := s.lone && w.routed() && w.target.at(p.View[kindTarget]).replicas > 1 && stageOf(old) == v1alpha1.StageProgressing && w.Now.Sub(s.at) < 10*time.Minute-tolerance
-		if s.release == old.Release.Number && s.overall == v1alpha1.VerdictFail && !alone {
-			return true
-		}
-		few = few || s.few
+		return s.release == old.Release.Number && s.overall == v1alpha1.VerdictFail && !alone
+	})
+}
+
+// verdictMissed reports whether the step has had no Pass for the whole timeout of the analysis, and the
+// spec asks for a rollback in that case.
+func (w *World) verdictMissed(p *process, old *v1alpha1.RolloutStatus) bool {
+	a, v := w.rollout.live().Spec.Analysis, &p.decidedBy
+	if !p.hasVerdict(old) || v.Step == v1alpha1.VerdictPass || !w.analysisTimedOut(p) {
+		return false
 	}
-	return a.OnTimeout == v1alpha1.OnTimeoutRollback || a.OnMissingData == v1alpha1.HoldActionRollback || few && a.OnLowTraffic == v1alpha1.OnTimeoutRollback
+	if !p.hasData(old) {
+		return a.OnMissingData == v1alpha1.HoldActionRollback
+	}
+	few := slices.ContainsFunc(w.ledger.verdicts, func(s shown) bool { return s.few && s.release == v.Release && s.start.Equal(v.StepStart) })
+	return a.OnTimeout == v1alpha1.OnTimeoutRollback || few && a.OnLowTraffic == v1alpha1.OnTimeoutRollback
+}
+
+// analysisTimedOut reports whether the step has been exposed for the timeout of the analysis.
+func (w *World) analysisTimedOut(p *process) bool {
+	return w.exposed(p) >= w.rollout.live().Spec.Analysis.Timeout.Or(30*time.Minute)-tolerance
+}
+
+// hasVerdict reports whether the process decided with a verdict on the step of a record.
+func (p *process) hasVerdict(st *v1alpha1.RolloutStatus) bool {
+	v, since := &p.decidedBy, st.Release.VerifiedAt
+	return since != nil && v.Release == st.Release.Number && v.StepStart.Equal(since.Time)
+}
+
+// hasData reports whether that verdict was based on data.
+func (p *process) hasData(st *v1alpha1.RolloutStatus) bool {
+	return p.hasVerdict(st) && p.decidedBy.Step != v1alpha1.VerdictNoData
+}
+
+// approvalMissed reports whether a gate of the current step asks for a rollback after its timeout, and
+// has had no approval for that long.
+func (w *World) approvalMissed(p *process, old, now *v1alpha1.RolloutStatus) bool {
+	return slices.ContainsFunc(approvals(w.gatesOf(now)), func(g v1alpha1.ApprovalGate) bool {
+		asked, ok := w.ledger.asked[g.Name]
+		return ok && g.OnTimeout == v1alpha1.HoldActionRollback && w.Now.Sub(asked) >= g.Timeout.Or(0)-tolerance-maxAge &&
+			!w.isApproved(&g, old, *w.approvals.at(p.View[kindApprovals]))
+	})
+}
+
+// isApproved reports whether enough different people have approved a gate by the given Approvals.
+func (w *World) isApproved(g *v1alpha1.ApprovalGate, st *v1alpha1.RolloutStatus, all []v1alpha1.Approval) bool {
+	var said []v1alpha1.ApprovalSpec
+	for i := range all {
+		if w.about(&all[i], st) {
+			said = append(said, all[i].Spec)
+		}
+	}
+	return approvers(g, st, said) >= int(g.MinApprovals)
 }

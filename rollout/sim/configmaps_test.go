@@ -50,7 +50,7 @@ func (w *World) checkConfig() {
 	stable := hashNamed(st.Stable.Revision)
 	s := w.sets.live().find(stable)
 	if s != nil && t.template != stable.template && t.paused && s.available < s.size && w.pruned[stable.template] &&
-		st.Release.Stage != v1alpha1.StageAdopting && st.Stable.Trouble == "" && w.rollout.live().DeletionTimestamp == nil {
+		st.Stable.Trouble == "" && !w.exemptIf(st.Release.Stage == v1alpha1.StageAdopting || w.rollout.live().DeletionTimestamp != nil, configUntold) {
 		w.violate("H23", "%s lacks pods, and nobody is told that ConfigMap %s is gone", stable, configName(stable.template))
 	}
 }

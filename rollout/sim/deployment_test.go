@@ -428,6 +428,9 @@ func (p *dcPass) cleanup(newSet *set) {
 		if s.size != 0 || s.pods != 0 || live == nil || live.rv != s.rv {
 			continue
 		}
+		if s.hash.String() == p.w.status().Stable.Revision {
+			p.w.ledger.cleaned = s.hash
+		}
 		p.w.sets.next().remove(s.id)
 		p.w.touched = true
 		p.w.log("deployment controller deletes %s from the history", s.hash)

@@ -4,6 +4,9 @@
 // processes crash and deposed leaders wake up, and makes schedules of all that.
 // Every invariant below is checked at each write or after each event.
 //
+// The core is the real one. The shell is a model of packages rollout and workload, so
+// the simulation finds no defect in those.
+//
 // # Invariants
 //
 // W is checked at a write of Weir, S in every state.
@@ -50,6 +53,7 @@
 //	E1  S  from the adoption on nobody meets the older version
 //	I13 S  no verified pod is lost to the promotion
 //	I14 S  no template that was not promoted is rolled out by the workload
+//	I15 S  at rest a held workload without replicas would start the stable version
 //	L1     in calm everything comes to rest, with a true reason
 //	L2     every abort and retry is followed
 //	L3     exposure does not flap
@@ -60,9 +64,13 @@
 // H2 (weights sum to the whole in each object) and H10 (one Rollout per
 // workload) belong to the providers and to the shell, whose suites check them.
 //
-// # Races
+// # Exemptions
 //
-// Kubernetes has no transaction over two objects, so some races cannot be
-// excluded. They are named (see Race), counted, and bounded: each is one write,
-// and the next pass undoes it.
+// A check is waived only for a named reason, and only while that reason holds.
+// exemptions_test.go lists them. TestSchedules logs how many schedules have used
+// each, and fails above its limit.
+//
+// Many are races, because Kubernetes has no transaction over two objects. Most races
+// are one write that the next pass undoes. Others let the workload run a version that
+// was not promoted, and nothing undoes that: see Limits in docs/how-it-works.md.
 package sim

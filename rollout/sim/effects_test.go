@@ -277,7 +277,7 @@ func (w *World) perform(p *process, e *decide.Effect) {
 		all := w.sets.next()
 		w.lastID++
 		all.list[all.n] = set{id: w.lastID, rv: 1, hash: hashNamed(e.Revision), owner: decide.OwnerWeir, ownerUID: w.target.live().uid,
-			size: e.Size, created: w.Now.Unix(), stamp: p.seq, desired: -1, max: -1}
+			size: e.Size, created: w.Now.Unix(), stamp: p.seq, desired: -1, max: -1, late: w.stale(p)}
 		all.n++
 	case decide.EffectLabel, decide.EffectUnlabel, decide.EffectPause, decide.EffectUnpause, decide.EffectRevertTemplate,
 		decide.EffectBeginHandOver, decide.EffectEndHandOver:
@@ -310,7 +310,8 @@ func (w *World) performTarget(e *decide.Effect, on *basis) {
 		if t.labelled = true; t.paused && t.mark == unmarked {
 			t.mark = byUser
 			if w.status().Workload.UID == types.UID(uids[t.uid]) && w.status().Workload.Hold == v1alpha1.HoldPaused {
-				t.mark, w.ledger.wantsPause = byWeir, false // Paused between its first look and this.
+				t.mark = byWeir
+				w.overlookPause() // It was paused between Weir's first read and this write.
 			}
 		}
 	case decide.EffectUnlabel:
@@ -333,7 +334,7 @@ func (w *World) performTarget(e *decide.Effect, on *basis) {
 		}
 	case decide.EffectBeginHandOver:
 		t.vetoed, t.paused, t.mark = true, false, unmarked
-		w.ledger.wantsPause = false
+		w.overlookPause()
 	case decide.EffectEndHandOver:
 		// To a template that no set of its own runs its controller would roll now.
 		if t.vetoed = false; !on.runs(t.template) && !t.paused {

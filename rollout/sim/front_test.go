@@ -74,7 +74,7 @@ func (w *World) renewService() {
 	}
 	s := &w.services.next().user
 	*s = service{rv: s.rv + 1, exists: true, asked: s.asked, lead: s.asked}
-	w.ledger.stripped = true
+	w.ledger.stripped, w.ledger.leaked = true, true
 	w.touched = true
 	w.log("user: makes the Service anew")
 }
@@ -104,10 +104,7 @@ func (w *World) checkReached() {
 	if w.resting && w.cfg.Turns && w.rollout.live().exists && remembered(w.status()) == 0 && w.stage() == v1alpha1.StageIdle && w.leader.decision.Waiting.Reason == decide.WaitNothing {
 		w.violate("H22", "it is not recorded where the user's Service leads")
 	}
-	if w.leader.decision.Waiting.Reason == decide.WaitHoldBypassed {
-		return
-	}
-	if !w.resting || !known || !w.shielded() || !s.exists || t.uid == 0 || t.replicas == 0 || w.ledger.recreated || w.ledger.leftPaused || !s.asked.reaches(t.template) {
+	if !w.resting || !w.shielded() || !s.exists || t.replicas == 0 || !s.asked.reaches(t.template) {
 		return
 	}
 	serves := false
@@ -121,7 +118,14 @@ func (w *World) checkReached() {
 			return
 		}
 	}
-	if serves {
+	switch {
+	case !serves:
+	case !known && w.exempt(portUnknown):
+	case w.leader.decision.Waiting.Reason == decide.WaitHoldBypassed && w.exempt(portInBypass):
+	case (w.ledger.leftPaused || w.ledger.forced) && !w.rollout.live().exists && w.exempt(portLeft):
+	case s.pin == hashNamed(w.status().Stable.Revision) && !w.hasPods(s.pin) && w.exempt(pinnedWithoutPods):
+	case w.mayLag():
+	default:
 		w.violate("H22", "the user's Service leads to port %d of %q, where nothing answers", s.lead, pinName(s.pin))
 	}
 }

@@ -16,13 +16,9 @@ const tolerance = 4100 * time.Millisecond
 func (w *World) checkGates(p *process, old, now *v1alpha1.RolloutStatus) {
 	spec := &w.rollout.live().Spec
 	i := int(old.Release.StepIndex)
-	if len(spec.Steps) == 0 || i >= len(spec.Steps) {
-		return
-	}
-	s := &spec.Steps[i]
-	g := s.Gates
+	g := w.gatesOf(old)
 	exposed := w.exposed(p)
-	if w.hurries(p, old) {
+	if w.hurries(p, old) && w.exempt(outageSkipsGates) {
 		for j := range approvals(g) {
 			w.checkApproved(&g.Approvals[j], old)
 		}
@@ -36,12 +32,47 @@ func (w *World) checkGates(p *process, old, now *v1alpha1.RolloutStatus) {
 			w.checkApproved(&g.Approvals[j], old)
 		}
 		w.checkTested(g, old)
-	} else if !enforced(spec) && exposed < 5*time.Minute-tolerance {
+	} else if appended := len(spec.Steps) > 0 && i >= len(spec.Steps); !appended && !enforced(spec) && exposed < 5*time.Minute-tolerance {
 		w.violate("H7", "step %d without gates is left after %s", i, exposed)
 	}
 	unproven := now.Release.UnprovenSteps > old.Release.UnprovenSteps // That has its own check.
-	if enforced(spec) && !unproven && spec.Analysis.OnTimeout != v1alpha1.OnTimeoutAdvance && (old.Record.DesiredWeight > 0 || old.Record.DesiredExtras != "") {
-		w.checkEvidence(old, i)
+	if enforced(spec) && !unproven && (old.Record.DesiredWeight > 0 || old.Record.DesiredExtras != "") {
+		w.checkEvidence(p, old, i)
+	}
+}
+
+// checkSkipped checks H7, H11 and H25 for the steps, from an index on, that a record passes without
+// stopping at them.
+func (w *World) checkSkipped(p *process, old, now *v1alpha1.RolloutStatus, from int32) {
+	steps := w.rollout.live().Spec.Steps
+	for i := from; int(i) < len(steps) && (i < now.Release.StepIndex || stageOf(now) != v1alpha1.StageProgressing); i++ {
+		g := steps[i].Gates
+		for j := range approvals(g) {
+			w.checkApproved(&g.Approvals[j], old)
+		}
+		waits := g == nil && !enforced(&w.rollout.live().Spec) || g != nil && (g.Hold.Or(0) > 0 || len(g.Jobs) > 0)
+		if waits && !w.exemptIf(w.hurries(p, old), outageSkipsGates) {
+			w.violate("H7", "step %d of release %d is skipped", i, now.Release.Number)
+		}
+	}
+}
+
+// gatesOf returns the gates of the step of a record, or nil if it has none or nobody wrote it.
+func (w *World) gatesOf(st *v1alpha1.RolloutStatus) *v1alpha1.Gates {
+	if steps := w.rollout.live().Spec.Steps; int(st.Release.StepIndex) < len(steps) {
+		return steps[st.Release.StepIndex].Gates
+	}
+	return nil
+}
+
+// checkStableDown checks H7 for the record that lets steps pass later: the process has seen stable
+// without an available pod.
+func (w *World) checkStableDown(p *process, old, now *v1alpha1.RolloutStatus) {
+	if old.Release.StableDownSince != nil || now.Release.StableDownSince == nil {
+		return
+	}
+	if s := p.kept.sets.find(hashNamed(now.Stable.Revision)); s != nil && s.available > 0 && s.ownerUID == p.kept.target.uid {
+		w.violate("H7", "stable is recorded as down with %d available pods", s.available)
 	}
 }
 
@@ -111,7 +142,7 @@ func (w *World) checkActs(in *decide.Input, d *decide.Decision) {
 	advances := slices.ContainsFunc(d.Events, func(e decide.Event) bool { return e.Reason == "StepStarted" })
 	blind := v == nil || v.Value == v1alpha1.VerdictNoData
 	if advances && blind && walks(st) && enforced(&in.Rollout.Spec) && d.Status != nil && d.Status.Release.SecondPodAt != nil &&
-		st.Release.StableDownSince == nil && d.Status.Release.StableDownSince == nil {
+		(st.Release.StableDownSince == nil && d.Status.Release.StableDownSince == nil || !w.exempt(outageSkipsSecondPod)) {
 		w.violate("H20", "release %d advances without a verdict on its second pod", st.Release.Number)
 	}
 	if v == nil || v.Value != v1alpha1.VerdictFail || v.Release != st.Release.Number || v.Revision != st.Canary.Revision ||
@@ -146,7 +177,7 @@ func (w *World) exposed(p *process) time.Duration {
 	case !l.exposedSince.IsZero():
 		return l.beforeZero + w.Now.Sub(l.exposedSince)
 	case w.routed() && p.View[kindRoutes] < l.lostBy:
-		w.race(RaceRoute)
+		w.exempt(routeChanged)
 		return l.beforeZero + l.lostAt.Sub(l.lastSince)
 	default:
 		return l.beforeZero
@@ -156,32 +187,29 @@ func (w *World) exposed(p *process) time.Duration {
 // checkApproved: enough different people have approved this gate of this
 // release, at any time.
 func (w *World) checkApproved(g *v1alpha1.ApprovalGate, old *v1alpha1.RolloutStatus) {
-	var people [4]string
-	n := 0
-	for i := range w.ledger.everSaid {
-		a := &w.ledger.everSaid[i]
-		if a.Action != v1alpha1.ActionApprove || a.Gate != g.Name || a.Release != old.Release.Number || a.Revision != old.Canary.Revision {
-			continue
-		}
-		if g.ChangeAuthor == v1alpha1.ChangeAuthorExcluded && a.Approver.Username == old.Release.ChangeAuthor {
-			continue
-		}
-		known := false
-		for _, u := range people[:n] {
-			known = known || u == a.Approver.Username
-		}
-		if !known && n < len(people) {
-			people[n] = a.Approver.Username
-			n++
-		}
-	}
-	if n < int(g.MinApprovals) {
+	if n := approvers(g, old, w.ledger.everSaid); n < int(g.MinApprovals) {
 		w.violate("H11", "gate %s of release %d passes with %d of %d approvals", g.Name, old.Release.Number, n, g.MinApprovals)
 	}
 }
 
+// approvers returns how many different people have approved a gate of a release.
+func approvers(g *v1alpha1.ApprovalGate, st *v1alpha1.RolloutStatus, said []v1alpha1.ApprovalSpec) int {
+	var people []string
+	for i := range said {
+		a := &said[i]
+		if a.Action != v1alpha1.ActionApprove || a.Gate != g.Name || a.Release != st.Release.Number || a.Revision != st.Canary.Revision {
+			continue
+		}
+		excluded := g.ChangeAuthor == v1alpha1.ChangeAuthorExcluded && a.Approver.Username == st.Release.ChangeAuthor
+		if !excluded && !slices.Contains(people, a.Approver.Username) {
+			people = append(people, a.Approver.Username)
+		}
+	}
+	return len(people)
+}
+
 // checkEvidence: the step was shown a verdict that may be enough.
-func (w *World) checkEvidence(old *v1alpha1.RolloutStatus, step int) {
+func (w *World) checkEvidence(p *process, old *v1alpha1.RolloutStatus, step int) {
 	verified := old.Release.VerifiedAt
 	if verified == nil {
 		w.violate("H9", "step %d with an analysis is left before it was verified", step)
@@ -196,6 +224,9 @@ func (w *World) checkEvidence(old *v1alpha1.RolloutStatus, step int) {
 		if s.step == v1alpha1.VerdictPass || full && (s.step == v1alpha1.VerdictNoFailure || s.step == v1alpha1.VerdictInconclusive) {
 			return
 		}
+	}
+	if w.rollout.live().Spec.Analysis.OnTimeout == v1alpha1.OnTimeoutAdvance && w.analysisTimedOut(p) && p.hasData(old) {
+		return
 	}
 	w.violate("H9", "step %d of release %d is left without evidence", step, old.Release.Number)
 }
@@ -221,9 +252,9 @@ func (w *World) beforeWrite(p *process, e *decide.Effect) {
 			w.checkSwitch(p, e, st)
 		}
 	case decide.EffectUnpause:
-		w.checkUnpause(p, st)
+		w.checkUnpause(p)
 	case decide.EffectBeginHandOver, decide.EffectAdopt:
-		w.checkHandover(p, st)
+		w.checkHandover(p, e, st)
 	case decide.EffectDeleteCanary:
 		w.checkDelete(p, e, st)
 	default:
@@ -240,12 +271,10 @@ func (w *World) checkFirstWrite(p *process, e *decide.Effect) {
 	switch {
 	case !w.anySplit() && w.canaryOfWeir() == nil, e.Kind == decide.EffectSetWeight && !e.Raise && e.Weight == 0:
 		l.firstWrite = false
-	case e.Raise:
-		w.race(RaceInFlight)
-		l.inFlight = true
-	case p.seq != w.status().Record.Seq:
-		w.race(RaceInFlight)
-	case w.stage() == v1alpha1.StageRollingBack && w.rolledBackBy(e):
+	case w.stage() != v1alpha1.StageRollingBack || !e.Raise && !w.rolledBackBy(e):
+	case w.stale(p) && w.exempt(staleFirstWrite):
+		l.inFlight = l.inFlight || e.Raise
+	default:
 		w.violate("H4", "the first write of the rollback is %s", e.Kind)
 	}
 }
@@ -270,23 +299,21 @@ func (w *World) checkWeight(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 	r := &w.routes.live().list[p.route]
 	c := w.sets.live().find(hashNamed(st.Canary.Revision))
 	need := w.needs(e.Weight, e.Extras)
+	late := w.stale(p) && r.stamp < st.Record.ExposureSeq
 	more := e.Extras != "" && e.Extras != extras
 	switch {
-	case more && r.stamp < st.Record.ExposureSeq && st.Release.VerifiedAt == nil:
-		w.race(RaceInFlight)
+	case more && late && st.Release.VerifiedAt == nil && w.exempt(staleRaise):
 		w.ledger.inFlight = true
 	case more:
 		w.violate("H1", "route %d gets extras that are not allowed", p.route)
 	case e.Weight > allowed && st.Release.VerifiedAt != nil:
 		w.violate("H1", "route %d is raised to %s after %s was verified", p.route, percent(e.Weight), percent(allowed))
-	case e.Weight > allowed && r.stamp < st.Record.ExposureSeq:
-		w.race(RaceInFlight)
+	case e.Weight > allowed && late && w.exempt(staleRaise):
 		w.ledger.inFlight = true
 	case e.Weight > allowed:
 		w.violate("H1", "route %d is raised to %s, %s is allowed", p.route, percent(e.Weight), percent(allowed))
 	case c != nil && c.size > 0 && c.available >= need:
-	case p.seenAvailable >= need || p.seenAvailable >= e.Size && need > e.Size:
-		w.race(RacePods)
+	case p.seenAvailable >= min(need, p.needs(e.Weight, e.Extras)) && w.exempt(podsChangedBeforeRaise):
 		w.ledger.inFlight = true
 	default:
 		w.violate("H3", "route %d is raised to %s with %d available canary pods, it needs %d", p.route, percent(e.Weight), p.seenAvailable, need)
@@ -296,11 +323,7 @@ func (w *World) checkWeight(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 // checkSize: H1 for the native provider, whose pods are its exposure; for all,
 // never more than the workload has.
 func (w *World) checkSize(p *process, e *decide.Effect, st *v1alpha1.RolloutStatus) {
-	n := w.target.live().replicas
-	limit := n
-	if s := stageOf(st); !w.routed() && (!w.cfg.Switched || st.Record.DesiredWeight > 0) && st.Record.StandIn != st.Canary.Revision && (s == v1alpha1.StageProgressing || s == v1alpha1.StageRollingBack || s == v1alpha1.StageAborted) {
-		limit = podsFor(st.Record.DesiredWeight, n)
-	}
+	limit := w.mostPods(st, w.target.live().replicas)
 	if stageOf(st) == v1alpha1.StageRollingBack && st.Release.DrainUntil != nil && e.Kind == decide.EffectScaleCanary {
 		w.violate("H1", "the canary gets %d pods after the rollback was sealed", e.Size)
 		return
@@ -308,21 +331,27 @@ func (w *World) checkSize(p *process, e *decide.Effect, st *v1alpha1.RolloutStat
 	if e.Size <= limit {
 		return
 	}
-	scaled := w.target.at(p.View[kindTarget]).replicas != n
 	var stamp int64
 	if s := p.on.named(e); s != nil {
 		stamp = s.stamp
 	}
 	switch {
-	case e.Kind == decide.EffectCreateCanary && st.Record.Seq != p.seq:
-		w.race(RaceLateCreate)
-	case stamp < st.Record.ExposureSeq && st.Record.Seq != p.seq:
-		w.race(RaceInFlight)
-	case scaled:
-		w.race(RaceReplicas)
+	case e.Size > w.mostPods(&p.rollout.Status, p.kept.target.replicas):
+		w.violate("H1", "the canary gets %d pods, more than the record of the writer allows", e.Size)
+	case e.Kind == decide.EffectCreateCanary && w.stale(p) && w.exempt(staleCreate):
+	case stamp < st.Record.ExposureSeq && w.stale(p) && w.exempt(staleScaleUp):
+	case p.kept.target.replicas != w.target.live().replicas && w.exempt(scaledBeforeResize):
 	default:
 		w.violate("H1", "the canary gets %d pods, %d are allowed", e.Size, limit)
 	}
+}
+
+// mostPods returns how many pods a record allows the canary of a workload with n replicas.
+func (w *World) mostPods(st *v1alpha1.RolloutStatus, n int32) int32 {
+	if s := stageOf(st); !w.routed() && (!w.cfg.Switched || st.Record.DesiredWeight > 0) && st.Record.StandIn != st.Canary.Revision && (s == v1alpha1.StageProgressing || s == v1alpha1.StageRollingBack || s == v1alpha1.StageAborted) {
+		return podsFor(st.Record.DesiredWeight, n)
+	}
+	return n
 }
 
 // checkShrink: H3, pods are not taken from under the weight that they carry.
@@ -333,78 +362,10 @@ func (w *World) checkShrink(p *process, e *decide.Effect) {
 		need := w.needs(weight, rs.list[i].extras)
 		switch {
 		case e.Size >= need:
-		case e.Size >= sizeFor(weight, w.target.at(p.View[kindTarget]).replicas):
-			w.race(RaceReplicas)
+		case e.Size >= p.needs(weight, rs.list[i].extras) && w.exempt(scaledBeforeResize):
 		default:
 			w.violate("H3", "the canary shrinks to %d pods, and route %d carries %s, which needs %d", e.Size, i, percent(weight), need)
 		}
-	}
-}
-
-// isPausedByUser says whether the pause of the workload is not Weir's.
-func (w *World) isPausedByUser(t *target) bool {
-	return t.paused && w.ledger.wantsPause
-}
-
-// checkLetGo: H14 and H24 for a workload whose Rollout is gone.
-func (w *World) checkLetGo(p *process, before, t *target) {
-	w.ledger.leftPaused = t.paused
-	if !before.paused || t.paused {
-		return
-	}
-	if w.isPausedByUser(before) {
-		w.violate("H24", "the workload is resumed, and it was not Weir that had paused it")
-	}
-	if failed := hashNamed(w.status().Release.FailedRevision); failed.template == t.template && stageOf(w.status()) == v1alpha1.StageAborted && !w.ledger.forced {
-		if p.kept.target.template == t.template {
-			w.violate("H14", "template %s is let go, which was rolled back", t.template)
-		} else {
-			w.race(RaceUnseen) // It was written anew, and no pass has noted on it that it had failed.
-		}
-	}
-	w.ledger.blessed[t.template] = true
-}
-
-// checkUnpause: H14 and H24.
-func (w *World) checkUnpause(p *process, st *v1alpha1.RolloutStatus) {
-	t := w.target.live()
-	if w.isPausedByUser(t) {
-		w.violate("H24", "the workload is resumed, and it was not Weir that had paused it")
-	}
-	ro := w.rollout.live()
-	c := w.sets.live().find(hashNamed(st.Canary.Revision))
-	stable := hashNamed(st.Stable.Revision)
-	switch {
-	case t.template == stable.template, stable.template == 0, ro.DeletionTimestamp != nil:
-	case t.replicas == 0 && (ro.Spec.OnScaledToZero == v1alpha1.ZeroPromote || p.on.sets.find(stable) == nil):
-	case stageOf(st) == v1alpha1.StageAdopting && (w.ledger.bypassed || w.followsWorkload(st) || c != nil && c.labelled) && t.template == hashNamed(st.Canary.Revision).template:
-	case w.rollout.Head() != p.rv:
-		w.race(RaceInFlight)
-	default:
-		w.violate("H14", "the workload is resumed at template %s, and stable is %s", t.template, st.Stable.Revision)
-	}
-	w.ledger.blessed[t.template] = true
-}
-
-// checkHandover: H5 at its beginning.
-func (w *World) checkHandover(p *process, st *v1alpha1.RolloutStatus) {
-	t := w.target.live()
-	c := w.sets.live().find(hashNamed(st.Canary.Revision))
-	switch {
-	case stageOf(st) != v1alpha1.StageAdopting:
-		w.race(RaceInFlight)
-	case c == nil:
-		w.race(RacePods)
-	case c.size != t.replicas || c.available < t.replicas:
-		if t.replicas == w.target.at(p.View[kindTarget]).replicas && (c.available == w.sets.at(p.View[kindSets]).find(c.hash).available) {
-			w.violate("H5", "the handover begins with %d of %d pods", c.available, t.replicas)
-		} else {
-			w.race(RacePods)
-		}
-	case w.shielded() && (w.anySplit() || w.services.live().user.pin != hash{} && w.services.live().user.pin != c.hash):
-		w.violate("H5", "the handover begins before traffic follows the pods")
-	case t.template != c.hash.template:
-		w.race(RaceTemplate)
 	}
 }
 
@@ -413,7 +374,7 @@ func (w *World) checkDelete(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 	if !w.shielded() {
 		return
 	}
-	if w.cfg.Switched && p.seq == st.Record.Seq && pinName(w.services.live().user.pin) == e.Revision {
+	if w.cfg.Switched && pinName(w.services.live().user.pin) == e.Revision && !w.exemptIf(w.stale(p), staleDelete) {
 		w.violate("H4", "pods of %s go while the Service selects no others", e.Name)
 	}
 	rs := w.routes.live()
@@ -435,11 +396,19 @@ func (w *World) checkDelete(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 // without; told apart from the core's own on purpose.
 func sizeFor(weight, n int32) int32 { return (weight*n + 9999) / 10000 }
 
-// needs is the number of pods that a weight and extras need.
+// needs returns the number of pods that a weight and extras need.
 func (w *World) needs(weight int32, extras string) int32 {
-	n := w.target.live().replicas
+	return needs(&w.rollout.live().Spec, w.target.live().replicas, weight, extras)
+}
+
+// needs returns the same by what the process has read.
+func (p *process) needs(weight int32, extras string) int32 {
+	return needs(&p.rollout.Spec, p.kept.target.replicas, weight, extras)
+}
+
+func needs(spec *v1alpha1.RolloutSpec, n, weight int32, extras string) int32 {
 	need := sizeFor(weight, n)
-	if e := w.rollout.live().Spec.Extras(extras); e != nil && n > 0 {
+	if e := spec.Extras(extras); e != nil && n > 0 {
 		need = max(need, 1)
 		if e.Mirror != nil {
 			need = max(need, sizeFor(e.Mirror.Weight*100, n))

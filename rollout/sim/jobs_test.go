@@ -111,11 +111,8 @@ func (w *World) performJob(p *process, e *decide.Effect) {
 		if ro.Spec.Paused {
 			w.violate("H25", "a smoke test begins while the Rollout is paused")
 		}
-		if p.seq != w.status().Record.Seq {
-			w.race(RaceLateCreate)
-		}
 		one := job{name: e.Name, rv: 1, stamp: p.seq, state: gate.JobRunning, created: w.Now.Truncate(time.Second),
-			release: ro.Status.Release.Number, revision: ro.Status.Canary.Revision, owner: ro.UID, late: p.seq != w.status().Record.Seq}
+			release: ro.Status.Release.Number, revision: ro.Status.Canary.Revision, owner: ro.UID, late: w.stale(p)}
 		for _, g := range gate.JobGates(&ro.Spec) {
 			if gate.JobName(ro, &ro.Status, g.Name) == e.Name {
 				one.gate = g.Name
@@ -210,7 +207,7 @@ func (w *World) hasTestFailed(p *process, old *v1alpha1.RolloutStatus) bool {
 func (w *World) checkJobs() {
 	st, ro := w.status(), w.rollout.live()
 	for _, j := range *w.jobs.live() {
-		if j.late && !st.Record.Jobs && len(gate.JobGates(&ro.Spec)) == 0 {
+		if j.late && !st.Record.Jobs && len(gate.JobGates(&ro.Spec)) == 0 && w.exempt(lateJobLeft) {
 			continue // Weir no longer looks for Jobs. This late create goes with the Rollout.
 		}
 		if j.release != st.Release.Number {
@@ -222,7 +219,7 @@ func (w *World) checkJobs() {
 		for i := range ro.Spec.Steps {
 			g := ro.Spec.Steps[i].Gates
 			asked := g != nil && i <= int(st.Release.StepIndex) && slices.ContainsFunc(g.Jobs, func(g v1alpha1.JobGate) bool { return g.Name == j.gate })
-			if asked && j.state == gate.JobFailed && stageOf(st) == v1alpha1.StageProgressing && w.target.live().replicas > 0 {
+			if asked && j.state == gate.JobFailed && stageOf(st) == v1alpha1.StageProgressing && !w.exemptIf(w.target.live().replicas == 0, jobFailedAtZero) {
 				w.violate("H25", "release %d rests in spite of a smoke test that has failed", j.release)
 			}
 		}

@@ -7,39 +7,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
-
-// Race is a race that nothing can exclude, since Kubernetes has no transaction
-// over two objects. Each is one write, and the next pass undoes it.
-type Race int
-
-const (
-	// RaceInFlight says that a raise was checked before a lowering was recorded, and
-	// written before its seal.
-	RaceInFlight Race = iota
-	// RacePods says that pods were lost between the live check of a raise and its write.
-	RacePods
-	// RaceReplicas says that the workload was scaled between check and write.
-	RaceReplicas
-	// RaceTemplate says that the template changed between check and write.
-	RaceTemplate
-	// RaceRoute says that a route changed between check and write.
-	RaceRoute
-	// RaceLateCreate says that a deposed process made a set after its release had ended.
-	RaceLateCreate
-	// RaceRevived says that a paused workload that was scaled up from zero revived
-	// another set than the stable one.
-	RaceRevived
-	// RaceUnseen says that a pause or a scaling to zero was too short for any pass to see.
-	RaceUnseen
-	races
-)
-
-// String names the race.
-func (r Race) String() string {
-	return [...]string{"write in flight", "pods lost after the check", "scaled after the check", "template changed after the check",
-		"route changed after the check", "late create", "revived from zero", "too short to be seen"}[r]
-}
 
 // shown is a verdict that a process was given.
 type shown struct {
@@ -59,14 +28,38 @@ type shown struct {
 // ledger is what the invariants remember of a schedule: the truth, not what
 // Weir has recorded.
 type ledger struct {
-	races [races]int
+	exemptions simtest.Exemptions
 
 	writes, records, releases, promoted, answers, said int
 
-	// blessed are the templates that may run at full size.
+	// blessed are the templates that the workload may give pods to, besides the stable one. See
+	// expire for when that ends.
 	blessed [maxTemplates + 1]bool
-	// What users and others did, that excuses some states.
-	bypassed, stripped, vandalised, recreated, wasZero, inFlight bool
+	// bypassed means that the workload was free to roll to another template than the stable one, and
+	// displaced that it started another one when it was scaled up from zero. Both end when it is held
+	// and runs only the stable version.
+	bypassed, displaced bool
+	// cleaned is the stable set, if the Deployment controller has deleted it from the history.
+	cleaned hash
+	// stripped means that the user's Service lost its pin and may still select the canary, and leaked
+	// that this has happened in this release.
+	stripped, leaked bool
+	// backendDeleted means that a user deleted the canary's set or Service, and that one of them is still
+	// missing. setDeleted and serviceDeleted last until the next release.
+	backendDeleted, setDeleted, serviceDeleted bool
+	// inFlight means that a raise which lost a race has not been undone yet.
+	inFlight bool
+	// rejected is the template that was last rolled back, until the next release. changesAtRejection is
+	// how often the template had been changed then.
+	rejected           template
+	changesAtRejection int
+	// verified means that a record of this release has confirmed a step that serves users, and edited
+	// that its steps have changed.
+	verified, edited bool
+	// stepsChanged is the generation of the Rollout in which its steps last changed.
+	stepsChanged int64
+	// asked is when each approval gate first belonged to the current step, in this release.
+	asked map[string]time.Time
 	// rewrites counts how often a tool took exposure from the routes in this release.
 	rewrites int
 	// scaledInRoll and changedInRoll say that somebody scaled the workload, or changed its
@@ -82,12 +75,11 @@ type ledger struct {
 	leftPaused bool
 	// takenOut says that a user has taken the label off the workload.
 	takenOut bool
-	// forced says that the Rollout was deleted by force.
-	forced bool
-	// stampedLate says that a stopped process has stamped a route after a newer
-	// createdLate says that a process which was stopped has made a canary when its release was over.
-	createdLate bool
-	// record, perhaps when the Rollout was on its way out.
+	// forced means that the Rollout was deleted by force, and unguarded that it had no finalizer.
+	forced, unguarded bool
+	// keptPaused means that a late canary made Weir leave the workload paused when its Rollout was gone.
+	keptPaused bool
+	// stampedLate means that a stopped process has stamped a route after a newer record.
 	stampedLate                    bool
 	changesAtStart                 int
 	scaledUp, resumed, deadlineSet time.Time
@@ -130,7 +122,7 @@ type ledger struct {
 // forget is called when the Rollout is made again.
 func (l *ledger) forget() {
 	l.firstWrite, l.inFlight, l.served = false, false, false
-	l.everSaid, l.leftPaused = nil, false
+	l.everSaid, l.leftPaused, l.unguarded, l.rejected, l.stepsChanged = nil, false, false, 0, 0
 }
 
 // show remembers a verdict.
@@ -148,10 +140,16 @@ func (l *ledger) show(v *gate.Verdict, at time.Time) {
 // violate notes that an invariant does not hold.
 func (w *World) violate(code, format string, args ...any) { w.Violate(code, format, args...) }
 
-// race counts a race.
-func (w *World) race(r Race) {
-	w.ledger.races[r]++
-	w.log("race: %s", r)
+// stale reports whether the record that a process acts on is no longer the newest.
+func (w *World) stale(p *process) bool {
+	ro := w.rollout.live()
+	return !ro.exists || ro.UID != p.rollout.UID || ro.Status.Record.Seq != p.seq
+}
+
+// replaced reports whether the workload was deleted and created again, and the record is still about
+// the former one.
+func (w *World) replaced(st *v1alpha1.RolloutStatus) bool {
+	return st.Workload.UID != "" && string(st.Workload.UID) != uids[w.target.live().uid]
 }
 
 // percent prints a weight.
@@ -214,15 +212,20 @@ func (w *World) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 		l.exposedSince, l.podsUp = time.Time{}, false
 	}
 	if t := w.target.live(); w.cfg.Hold == v1alpha1.HoldPaused && now.Workload.UID != old.Workload.UID && !t.labelled && !w.target.at(p.View[kindTarget]).paused {
-		l.wantsPause = false // Paused after its first look, where nobody can tell it from Weir's pause.
+		w.overlookPause() // It was paused after Weir's first read.
 	}
 	from, to := stageOf(old), stageOf(now)
 	if now.Stable.Revision != old.Stable.Revision {
-		l.blessed[hashNamed(now.Stable.Revision).template] = true
+		w.checkNewStable(p, old, now)
 	}
 	if to == v1alpha1.StageIdle || to == v1alpha1.StageAborted {
-		l.bypassed, l.inFlight = false, false
+		l.inFlight = false
 	}
+	if id := now.Record.DesiredExtras; to == v1alpha1.StageProgressing && id != "" && w.rollout.live().Spec.Extras(id) == nil {
+		w.violate("H1", "the record allows extras that no step has")
+	}
+	w.checkStableDown(p, old, now)
+	w.noteStep(old, now)
 	if now.Release.Number != old.Release.Number {
 		w.started(p, old, now)
 		return
@@ -232,6 +235,30 @@ func (w *World) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 		w.transition(p, old, now, from, to)
 	}
 	w.moved(p, old, now, from, to)
+}
+
+// stepsEdited reports whether the steps have changed since a record followed them.
+func (w *World) stepsEdited(st *v1alpha1.RolloutStatus) bool {
+	return st.Record.StepsGeneration < w.ledger.stepsChanged
+}
+
+// noteStep remembers what the step of a record has come to.
+func (w *World) noteStep(old, now *v1alpha1.RolloutStatus) {
+	l := &w.ledger
+	if now.Release.Number != old.Release.Number {
+		l.asked, l.verified, l.edited = nil, false, false
+	} else if w.stepsEdited(old) {
+		l.edited = true
+	}
+	l.verified = l.verified || now.Release.VerifiedAt != nil && (now.Record.DesiredWeight > 0 || now.Record.DesiredExtras != "")
+	for _, g := range approvals(w.gatesOf(now)) {
+		if _, ok := l.asked[g.Name]; !ok && g.Timeout != "" {
+			if l.asked == nil {
+				l.asked = map[string]time.Time{}
+			}
+			l.asked[g.Name] = w.Now
+		}
+	}
 }
 
 // checkBeforeZero: H7, what counts for a hold from before a sleep was exposed. Only a sleep
@@ -282,11 +309,15 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	if now.Release.Number != old.Release.Number+1 {
 		w.violate("H8", "release %d follows release %d", now.Release.Number, old.Release.Number)
 	}
-	if stageOf(now) != v1alpha1.StageProgressing {
-		return // promoted at once, without pods
+	if stageOf(now) == v1alpha1.StageIdle && p.kept.target.replicas == 0 && !p.kept.target.paused {
+		return // It is promoted at once, without pods. H14 has checked the resume.
 	}
+	if now.Release.Command.Action == v1alpha1.ActionPromote {
+		w.violate("H11", "release %d begins as promoted, by %s", now.Release.Number, now.Release.Command.Approval)
+	}
+	w.checkSkipped(p, now, now, 0)
 	l.releases++
-	l.forced, l.stampedLate = false, false // What was left has been cleared before.
+	l.forced = false // What was left has been cleared before.
 	rs := w.routes.live()
 	for i := range rs.n {
 		if r := &rs.list[i]; r.served > 0 || r.weight > 0 || r.extras != "" || r.servedExtras != "" {
@@ -295,11 +326,11 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	}
 	l.changesAtStart = w.target.at(p.View[kindTarget]).changes
 	l.verdicts = l.verdicts[:0]
-	l.served, l.firstWrite, l.inFlight, l.vandalised, l.sawCrash, l.faltered, l.two = false, false, false, false, false, false, false
+	l.served, l.firstWrite, l.inFlight, l.sawCrash, l.faltered, l.two = false, false, false, false, false, false
+	l.setDeleted, l.serviceDeleted, l.backendDeleted, l.leaked, l.rejected = false, false, false, l.stripped, 0
 	l.rewrites = 0
 	l.opened, l.podsUp, l.turnedBack, l.testFailed = false, false, false, false
 	l.exposedSince = time.Time{}
-	l.wasZero = w.target.live().replicas == 0
 }
 
 // transition checks a change of stage.
@@ -314,14 +345,15 @@ func (w *World) transition(p *process, old, now *v1alpha1.RolloutStatus, from, t
 		l.turnedBack = true
 		seen := w.sets.at(p.View[kindSets]).find(hashNamed(old.Canary.Revision)) != nil
 		l.firstWrite = w.routed() && (w.anySplit() || seen && w.canaryOfWeir() != nil)
-		if !seen && w.canaryOfWeir() != nil {
-			w.race(RaceLateCreate)
+		if !seen && w.canaryOfWeir() != nil && !l.firstWrite && w.routed() {
+			w.exempt(canaryUnseen)
 		}
+		w.noteRejection(old, now)
 	case v1alpha1.StageAdopting:
 		l.scaledInRoll, l.changedInRoll = false, false
 		l.blessed[hashNamed(now.Canary.Revision).template] = true
 		for _, a := range *w.approvals.at(p.View[kindApprovals]) {
-			if a.Spec.Action == v1alpha1.ActionAbort && from != v1alpha1.StageRollingBack && w.about(&a, old) && !w.sawRoll(p, old) {
+			if a.Spec.Action == v1alpha1.ActionAbort && from != v1alpha1.StageRollingBack && w.about(&a, old) && !w.rollsByItself(p, old) {
 				w.violate("L2", "release %d is adopted in spite of %s", old.Release.Number, a.Name)
 			}
 		}
@@ -329,7 +361,7 @@ func (w *World) transition(p *process, old, now *v1alpha1.RolloutStatus, from, t
 		if from == v1alpha1.StageAdopting && now.Stable.Revision == old.Canary.Revision {
 			l.promoted++
 		}
-		if walking && now.Release.Cause == "" && !w.sawRoll(p, old) {
+		if walking && now.Release.Cause == "" && !w.rollsByItself(p, old) {
 			w.violate("H8", "%s goes to Idle without a rollback", from)
 		}
 	case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
@@ -355,12 +387,14 @@ func (w *World) canaryOfWeir() *set {
 
 // moved checks a step forward.
 func (w *World) moved(p *process, old, now *v1alpha1.RolloutStatus, from, to v1alpha1.Stage) {
-	edited := now.Record.StepsGeneration != old.Record.StepsGeneration
+	edited := w.stepsEdited(old)
 	if from == v1alpha1.StageProgressing && to == from {
+		// Without spec.traffic, any change of the spec turns the pods of the step into a weight again.
+		rescaled := !w.shielded() && now.Record.StepsGeneration != old.Record.StepsGeneration
 		if now.Release.StepIndex < old.Release.StepIndex && !edited {
 			w.violate("H8", "step %d follows step %d", now.Release.StepIndex, old.Release.StepIndex)
 		}
-		if now.Record.DesiredWeight < old.Record.DesiredWeight && !edited {
+		if now.Record.DesiredWeight < old.Record.DesiredWeight && !edited && !w.exemptIf(rescaled, weightOfPods) {
 			w.violate("L3", "weight %s follows %s", percent(now.Record.DesiredWeight), percent(old.Record.DesiredWeight))
 		}
 	}
@@ -370,18 +404,25 @@ func (w *World) moved(p *process, old, now *v1alpha1.RolloutStatus, from, to v1a
 	if now.Record.Lowerings > 3 {
 		w.violate("L3", "%d lowerings in one release", now.Record.Lowerings)
 	}
-	if from != v1alpha1.StageProgressing || now.Release.Cause != "" || now.Release.Command != old.Release.Command {
+	if from != v1alpha1.StageProgressing || now.Release.Cause != "" {
 		return
 	}
-	raised := to != from || now.Release.StepIndex > old.Release.StepIndex && now.Record.DesiredWeight > old.Record.DesiredWeight ||
-		now.Record.DesiredWeight > old.Record.DesiredWeight || now.Record.DesiredExtras != "" && now.Record.DesiredExtras != old.Record.DesiredExtras
+	if now.Release.Command != old.Release.Command {
+		if !w.wasSaid(v1alpha1.ActionPromote, old) {
+			w.violate("H11", "release %d skips its steps, and nobody promoted it", old.Release.Number)
+		}
+		return
+	}
 	// The record that first follows an edit may leave a step that is not there any
 	// more; at the same step it may not go to more weight.
 	same := now.Release.StepIndex == old.Release.StepIndex && now.Release.StepName == old.Release.StepName
 	more := now.Record.DesiredWeight > old.Record.DesiredWeight || now.Record.DesiredExtras != "" && now.Record.DesiredExtras != old.Record.DesiredExtras
-	kept := edited && (!same || !more)
-	if raised && !kept && !w.sawRoll(p, old) {
+	switch {
+	case to == from && !more && now.Release.StepIndex <= old.Release.StepIndex, w.rollsByItself(p, old):
+	case edited && (!same || !more) && w.exempt(stepEditedAway):
+	default:
 		w.checkGates(p, old, now)
+		w.checkSkipped(p, old, now, old.Release.StepIndex+1)
 	}
 }
 
@@ -390,11 +431,11 @@ func (w *World) followsWorkload(st *v1alpha1.RolloutStatus) bool {
 	return follows(w.sets.live(), st)
 }
 
-// sawRoll says whether the workload rolls by itself, or did when a process read
-// it. Its controller may have gone back since, for instance when it was scaled
+// rollsByItself reports whether the workload rolls to the canary's template without Weir, or did when
+// a process read it, and counts that as an exemption. Its controller may have gone back since, for instance when it was scaled
 // down, and nothing holds it.
-func (w *World) sawRoll(p *process, st *v1alpha1.RolloutStatus) bool {
-	return w.followsWorkload(st) || follows(w.sets.at(p.View[kindSets]), st)
+func (w *World) rollsByItself(p *process, st *v1alpha1.RolloutStatus) bool {
+	return (w.followsWorkload(st) || follows(&p.kept.sets, st)) && w.exempt(rollFollowed)
 }
 
 func follows(all *sets, st *v1alpha1.RolloutStatus) bool {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -102,6 +103,26 @@ const (
 	WidenBeforeShrink
 	// NoServiceSeal does not stamp a Service whose selector stays as it is.
 	NoServiceSeal
+	// GoneForGood takes a workload that was recreated once for recreated in every later release.
+	GoneForGood
+	// DeletionShipsFailed resumes a template that was rolled back when the Rollout is deleted.
+	DeletionShipsFailed
+	// DeletionIgnoresKeepPaused treats the deletion policy KeepPaused as the default.
+	DeletionIgnoresKeepPaused
+	// EarlyHandover begins the handover before the adoption is recorded.
+	EarlyHandover
+	// LetsGoFailed resumes a template that is marked as rolled back when its Rollout is gone.
+	LetsGoFailed
+	// KeepsHistoryAtZero leaves the sets that the Deployment controller would start instead of stable.
+	KeepsHistoryAtZero
+	// EarlyAnalysisRollback applies onTimeout: Rollback after a tenth of the timeout.
+	EarlyAnalysisRollback
+	// EarlyAnalysisAdvance applies onTimeout: Advance after a tenth of the timeout.
+	EarlyAnalysisAdvance
+	// PromoteCarriesOver lets a promotion count for the release after the one that it names.
+	PromoteCarriesOver
+	// EarlyApprovalRollback rolls back after a tenth of the timeout of an approval.
+	EarlyApprovalRollback
 	mutants
 )
 
@@ -115,7 +136,9 @@ func (m Mutant) String() string {
 		"WaitForTheLast",
 		"PauseIsOurs", "NothingLetGo", "TurnedIsMeant", "AnewUnseen",
 		"RollBackToNothing", "OldAtTheEnd", "EndedIsPassed",
-		"NarrowBeforeSlices", "WidenBeforeShrink", "NoServiceSeal"}[m]
+		"NarrowBeforeSlices", "WidenBeforeShrink", "NoServiceSeal",
+		"GoneForGood", "DeletionShipsFailed", "DeletionIgnoresKeepPaused", "EarlyHandover", "LetsGoFailed",
+		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback"}[m]
 }
 
 // mutateInput shows the core something other than what is there.
@@ -215,10 +238,48 @@ func (w *World) mutateInput(in *decide.Input) {
 		rollout := *in.Rollout
 		rollout.Spec.OnScaledToZero = v1alpha1.ZeroPromote
 		in.Rollout = &rollout
+	case PromoteCarriesOver:
+		in.Approvals = slices.Clone(in.Approvals)
+		for i := range in.Approvals {
+			if a := &in.Approvals[i].Spec; a.Action == v1alpha1.ActionPromote && a.Release == st.Release.Number-1 {
+				a.Release, a.Revision = st.Release.Number, st.Canary.Revision
+			}
+		}
+	case GoneForGood:
+		if w.target.live().uid > 1 && st.Release.VerifiedAt != nil {
+			in.Target.UID += "x"
+		}
+	case KeepsHistoryAtZero:
+		if in.Target.Replicas == 0 {
+			w.hideSets(in, st)
+		}
+	case DeletionShipsFailed, DeletionIgnoresKeepPaused, EarlyAnalysisRollback, EarlyAnalysisAdvance, EarlyApprovalRollback:
+		in.Rollout = in.Rollout.DeepCopy()
+		w.mutateSpec(&in.Rollout.Spec)
 	case NoSettleRule:
 		in.Target.ObservedGeneration = in.Target.Generation
 	default:
 		w.mutateStamps(in, st)
+	}
+}
+
+// mutateSpec changes the copy of the spec that the core is shown.
+func (w *World) mutateSpec(spec *v1alpha1.RolloutSpec) {
+	switch a, keeps := spec.Analysis, spec.DeletionPolicy == v1alpha1.DeletionKeepPaused; {
+	case w.cfg.Mutant == DeletionShipsFailed && !keeps:
+		spec.DeletionPolicy = v1alpha1.DeletionRelease
+	case w.cfg.Mutant == DeletionIgnoresKeepPaused && keeps:
+		spec.DeletionPolicy = ""
+	case w.cfg.Mutant == EarlyAnalysisRollback && a != nil && a.OnTimeout == v1alpha1.OnTimeoutRollback && !w.few,
+		w.cfg.Mutant == EarlyAnalysisAdvance && a != nil && a.OnTimeout == v1alpha1.OnTimeoutAdvance && !w.few && a.OnMissingData != v1alpha1.HoldActionRollback:
+		a.Timeout = v1alpha1.Duration((a.Timeout.Or(0) / 10).String())
+		a.OnLowTraffic = v1alpha1.OnTimeoutHold
+	case w.cfg.Mutant == EarlyApprovalRollback:
+		for i := range spec.Steps {
+			for j, g := range approvals(spec.Steps[i].Gates) {
+				spec.Steps[i].Gates.Approvals[j].Timeout = v1alpha1.Duration((g.Timeout.Or(0) / 10).String())
+			}
+		}
 	}
 }
 
@@ -269,7 +330,7 @@ func (w *World) hideSets(in *decide.Input, st *v1alpha1.RolloutStatus) {
 		s := in.Sets[i]
 		stray := s.Owner == decide.OwnerWeir && s.Hash != st.Canary.Revision
 		twin := s.Owner == decide.OwnerTarget && s.Size == 0 && s.Pods == 0 && s.Hash != st.Stable.Revision && s.Hash != st.Canary.Revision
-		if w.cfg.Mutant == NoSweep && stray || w.cfg.Mutant == NoPruning && twin {
+		if w.cfg.Mutant == NoSweep && stray || w.cfg.Mutant != NoSweep && twin {
 			continue
 		}
 		kept = append(kept, s)
@@ -287,6 +348,9 @@ func (w *World) mutateDecision(in *decide.Input, d *decide.Decision) {
 			}
 		}
 		d.Effects = kept
+	}
+	if t := &in.Target; w.cfg.Mutant == EarlyHandover && in.Fresh && t.Paused && d.Waiting.Reason == decide.WaitHold {
+		d.Effects = append(d.Effects, decide.Effect{Kind: decide.EffectBeginHandOver, Revision: t.Revision, Size: t.Replicas, Raise: true})
 	}
 	if w.cfg.Mutant == KeepExtras && len(d.Effects) > 0 && d.Effects[0].Kind == decide.EffectSetWeight && !d.Effects[0].Raise {
 		d.Effects[0].Extras = w.routes.live().list[0].extras

@@ -29,9 +29,6 @@ func (p *process) observePreview(in *decide.Input) {
 func (w *World) performPreview(p *process, e *decide.Effect) {
 	v := &w.services.next().preview
 	v.rv++
-	if !v.exists && e.Kind == decide.EffectShowPreview && p.seq != w.status().Record.Seq {
-		w.race(RaceLateCreate)
-	}
 	if e.Kind == decide.EffectDeletePreview {
 		*v = service{rv: v.rv}
 		return
@@ -76,7 +73,6 @@ func (w *World) togglePreview() {
 func (w *World) losePreview() {
 	if v := w.services.live().preview; v.exists {
 		w.services.next().preview = service{rv: v.rv + 1}
-		w.ledger.vandalised = true
 		w.touched = true
 		w.log("user: deletes the preview Service")
 	}
@@ -87,15 +83,18 @@ func (w *World) losePreview() {
 // taken away only when the preview does not select them.
 func (w *World) checkPreviewWrite(p *process, e *decide.Effect, st *v1alpha1.RolloutStatus) {
 	v := w.services.live().preview
-	if p.seq != st.Record.Seq || st.Traffic.PreviewService == "" || !v.exists {
+	if st.Traffic.PreviewService == "" || !v.exists {
 		return
 	}
+	early := e.Kind == decide.EffectCreateCanary && pinName(v.pin) != e.Revision
+	shown := e.Kind == decide.EffectDeleteCanary && e.Revision == st.Canary.Revision && pinName(v.pin) == e.Revision
 	switch {
-	case e.Kind == decide.EffectCreateCanary && pinName(v.pin) != e.Revision:
+	case !early && !shown:
+	case w.stale(p) && w.exempt(stalePreview):
+	case early:
 		w.violate("H17", "the canary %s is made while the preview selects %q", e.Revision, pinName(v.pin))
-	case e.Kind == decide.EffectDeleteCanary && !p.preview.Exists:
-		// A stopped process has created it since this one read. That is counted as a late create.
-	case e.Kind == decide.EffectDeleteCanary && e.Revision == st.Canary.Revision && pinName(v.pin) == e.Revision:
+	case !p.preview.Exists && w.exempt(latePreview): // A stopped process has created it since this one read.
+	default:
 		w.violate("H17", "pods of %s go while the preview shows them", e.Revision)
 	}
 }
@@ -111,8 +110,8 @@ func (w *World) checkPreview(st *v1alpha1.RolloutStatus) {
 		want = hashNamed(st.Stable.Revision)
 	}
 	switch {
-	case kept && !v.exists: // it is made, or made anew, when the canary has gone
-	case !kept && wanted && w.target.live().uid == 0: // without a workload nothing is made
+	case kept && !v.exists: // It is made, or made anew, when the canary has gone.
+		w.exemptIf(wanted, previewMissing)
 	case !kept && v.exists != wanted:
 		w.violate("L4", "there is a preview Service: %t, and the spec asks for one: %t", v.exists, wanted)
 	case v.pin != want:

@@ -105,6 +105,7 @@ func (s *script) simple() map[string]func(arg func(int) string) {
 		"promote":        say(v1alpha1.ActionPromote, false),
 		"retry":          say(v1alpha1.ActionRetry, false),
 		"delete":         func(func(int) string) { w.deleteRollout() },
+		"force":          func(func(int) string) { w.deleteByForce() },
 		"create":         func(func(int) string) { w.recreateRollout() },
 		"resume":         func(func(int) string) { w.userTarget(func(d *target) { d.paused = false }) },
 		"hold":           func(func(int) string) { w.userTarget(func(d *target) { d.paused = true }) },
@@ -312,6 +313,8 @@ func parseSteps(text string) []v1alpha1.Step {
 				g.Approvals[len(g.Approvals)-1].ChangeAuthor = v1alpha1.ChangeAuthorExcluded
 			case key == "timeout":
 				g.Approvals[len(g.Approvals)-1].Timeout = v1alpha1.Duration(value)
+			case key == "rollback":
+				g.Approvals[len(g.Approvals)-1].OnTimeout = v1alpha1.HoldActionRollback
 			case key == "job":
 				g.Jobs = append(g.Jobs, testGate(value))
 			case key == "mirror":

@@ -61,11 +61,9 @@ func (w *World) checkCondemned(p *process, e *decide.Effect, before int32) {
 	st := w.status()
 	switch after := w.condemned(); {
 	case stageOf(st) != v1alpha1.StageRollingBack || after <= before || !w.hasPods(hashNamed(st.Stable.Revision)):
-	case e.Kind == decide.EffectDeleteCanary || e.Kind == decide.EffectExpelSet: // Nobody is sent to it: others go.
-	case !w.rollout.live().exists || p.seq != st.Record.Seq:
-		w.race(RaceInFlight)
-	case w.changedSince(p):
-		w.race(RacePods)
+	case (e.Kind == decide.EffectDeleteCanary || e.Kind == decide.EffectExpelSet) && w.exempt(shareOfFewerPods): // Nobody is sent to it: others go.
+	case w.stale(p) && w.exempt(staleShare):
+	case w.changedSince(p) && w.exempt(podsChangedBeforeRollback):
 	default:
 		w.violate("O2", "%s brings %s of the requests to %s, which is rolled back, it was %s", e.Kind, percent(after), st.Canary.Revision, percent(before))
 	}
@@ -93,23 +91,24 @@ func (w *World) hasPods(pin hash) bool {
 
 // checkServed: O1, no write of Weir takes requests from pods that serve, and gives them to none.
 func (w *World) checkServed(p *process, e *decide.Effect, before int32) {
+	l, st := &w.ledger, w.status()
 	switch after := w.served(); {
-	case after >= before || w.target.live().replicas == 0 || w.ledger.recreated || w.ledger.forced:
-	case w.cfg.Turns && w.cfg.OtherCallers == v1alpha1.OtherCallersShared:
+	case after >= before || w.target.live().replicas == 0:
+	case w.replaced(st) && w.exempt(workloadReplaced):
+	case l.forced && st.Release.Number == 0 && w.exempt(leftoversCleared):
+	case w.stale(p) && w.exempt(staleOutage):
+	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && w.exempt(backendDeleted):
+	case w.changedSince(p) && w.exempt(podsChangedBeforeWrite):
+	case p.kept.target.replicas != w.target.live().replicas && w.exempt(scaledBeforeWrite):
+	case w.cfg.Turns && w.cfg.OtherCallers == v1alpha1.OtherCallersShared && e.Kind == decide.EffectPin && w.exempt(sharedServicePinned):
 		// A Service that had to be narrowed since it was turned stays so when it is turned again.
-	case !w.rollout.live().exists || p.seq != w.status().Record.Seq:
-		w.race(RaceInFlight)
-	case (e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectPin) && walks(w.status()):
-		// The steps were edited to less, which holds at once; or a Service that somebody has made anew
-		// led to a canary that people have yet to approve.
-	case e.Kind == decide.EffectSetWeight && w.turnsNext(p):
+	case (e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectPin) && !e.Raise && walks(st) && l.edited && w.exempt(editedToLess):
+		// The steps were edited to less, which holds at once.
+	case e.Kind == decide.EffectPin && !e.Raise && (walks(st) || st.Record.Unmet) && l.leaked && w.exempt(leakClosed),
+		st.Record.Unmet && l.leaked && w.exempt(leakClosed):
+		// Users met the version past its gates, by a Service that lost its pin.
+	case e.Kind == decide.EffectSetWeight && w.turnsNext(p) && w.exempt(weightBeforePin):
 		// Nothing keeps a rollback from taking weight away first, also while a Service leads to nobody.
-	case w.status().Record.Unmet:
-		// Users met the version past its gates, by a Service that somebody has made anew.
-	case w.changedSince(p):
-		w.race(RacePods)
-	case w.target.at(p.View[kindTarget]).replicas != w.target.live().replicas:
-		w.race(RaceReplicas)
 	default:
 		w.violate("O1", "%s leaves %s of the requests with a pod, it was %s", e.Kind, percent(after), percent(before))
 	}
@@ -117,8 +116,8 @@ func (w *World) checkServed(p *process, e *decide.Effect, before int32) {
 
 // checkNobodyWaits: O3, at rest users get something if a version has a pod that they may have.
 func (w *World) checkNobodyWaits() {
-	st, l := w.status(), &w.ledger
-	if w.target.live().replicas == 0 || w.served() > 0 || l.recreated || l.forced {
+	st := w.status()
+	if w.target.live().replicas == 0 || w.served() > 0 {
 		return
 	}
 	if stable := hashNamed(st.Stable.Revision); stable != (hash{}) && w.hasPods(stable) {
@@ -140,7 +139,7 @@ func (w *World) turnsNext(p *process) bool {
 
 // changedSince says whether a version has lost its last pod, or got its first, since a process has read.
 func (w *World) changedSince(p *process) bool {
-	then, now := w.sets.at(p.View[kindSets]), w.sets.live()
+	then, now := &p.kept.sets, w.sets.live()
 	for i := range then.n {
 		if s := &then.list[i]; s.available > 0 && now.byID(s.id) == nil {
 			return true // Somebody has deleted it.
@@ -150,7 +149,7 @@ func (w *World) changedSince(p *process) bool {
 		s := &now.list[i]
 		old := then.byID(s.id)
 		if old == nil {
-			continue
+			old = &set{size: s.size}
 		}
 		if old.size == 0 && old.available > 0 {
 			return true // Scaled to zero, which its status does not say yet.
@@ -187,8 +186,7 @@ func (w *World) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 	if c == nil || c.available == 0 {
 		l.steppedIn = true
 	}
-	if c == nil || c.available == 0 || l.bypassed || l.turnedBack || l.wasZero || l.stripped || l.recreated || l.changedInRoll || l.inFlight ||
-		w.cfg.OtherCallers == v1alpha1.OtherCallersShared || w.target.live().template != c.hash.template {
+	if c == nil || c.available == 0 || w.cfg.OtherCallers == v1alpha1.OtherCallersShared || w.target.live().template != c.hash.template {
 		return
 	}
 	old, rs := hashNamed(st.Stable.Revision), w.routes.live()
@@ -196,9 +194,14 @@ func (w *World) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 		return
 	}
 	for i := range rs.n {
-		// Where others have written the route, or the canary has lost its pods and has them again, Weir
-		// needs a moment.
-		if moment := (l.steppedIn || rs.list[i].foreign) && !w.resting; rs.list[i].served < v1alpha1.FullWeight && !moment {
+		switch {
+		case rs.list[i].served == v1alpha1.FullWeight:
+		case (l.bypassed || l.displaced || l.turnedBack) && w.exempt(adoptionUnplanned):
+		case l.changedInRoll && w.exempt(oldAfterTemplateChange):
+		case (l.steppedIn || l.stripped || l.inFlight || rs.list[i].foreign) && w.mayLag() && w.exempt(oldForAMoment):
+			// Others have written the route or the Service, or the canary has lost its pods and has them again.
+		case w.replaced(st) && w.exempt(workloadReplaced):
+		default:
 			w.violate("E1", "route %d sends users back to %s in the adoption of %s", i, old, c.hash)
 		}
 	}

@@ -24,6 +24,9 @@ type process struct {
 	decision decide.Decision
 	// decided is when it was made.
 	decided time.Time
+	// rollout is the Rollout that its effects rest on, and decidedBy the verdict that it was made with.
+	rollout   v1alpha1.Rollout
+	decidedBy gate.Verdict
 	// rv and seq of the Rollout that effects rest on.
 	rv     version
 	seq    int64
@@ -98,6 +101,7 @@ func (p *process) Decide(fresh bool) faults.Step {
 	}
 	p.decision, p.decided, p.WakeAt, p.effect, p.route = d, w.Now, d.WakeAt, 0, 0
 	p.rv, p.seq = p.View[kindRollout], in.Rollout.Status.Record.Seq
+	p.rollout, p.decidedBy = w.rollout.at(p.rv).Rollout, p.verdict
 	p.keep(fresh)
 	if w.Tracing() {
 		w.logDecision(p, fresh, &d)
@@ -140,7 +144,9 @@ func (p *process) letGo(fresh bool) faults.Step {
 		if w.target.Head() == p.View[kindTarget] {
 			t := w.target.next()
 			before := *t
-			t.paused = t.vetoed || t.paused && (t.mark != byWeir || stray != 0 || w.cfg.Mutant == NothingLetGo)
+			ours := t.mark == byWeir || t.mark == byRollback && w.cfg.Mutant == LetsGoFailed
+			w.ledger.keptPaused = stray != 0 && all.byID(stray).late
+			t.paused = t.vetoed || t.paused && (!ours || stray != 0 || w.cfg.Mutant == NothingLetGo)
 			if t.paused != before.paused {
 				t.generation++
 			}
@@ -151,7 +157,7 @@ func (p *process) letGo(fresh bool) faults.Step {
 			case !before.paused:
 				t.mark = byWeir
 			}
-			w.checkLetGo(p, &before, t)
+			w.checkLetGo(&before, t)
 			w.log("%s takes the label off the workload: its Rollout is gone", p.Term)
 		}
 	case stray != 0:
@@ -187,6 +193,7 @@ func (p *process) Record() bool {
 	old := live.Status
 	n := w.rollout.next()
 	n.Status = *p.decision.Status
+	p.rollout.Status = n.Status
 	p.rv, p.seq, p.recordedAt = w.rollout.Head(), n.Status.Record.Seq, w.Now
 	w.touched = true
 	w.logRecord(p, &n.Status)

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 )
@@ -10,26 +12,24 @@ func (w *World) afterWrite(p *process, e *decide.Effect) {
 	l := &w.ledger
 	switch e.Kind {
 	case decide.EffectSetWeight:
-		if !e.Raise && (!w.rollout.live().exists || p.seq != w.status().Record.Seq) {
+		if !e.Raise && w.stale(p) {
 			// It was confirmed before a newer record, or before the Rollout was gone. A
 			// stamp is all that it may leave.
-			w.race(RaceInFlight)
 			l.stampedLate = true
 		}
 		if !e.Raise && !w.anyWeight() {
-			l.inFlight, l.vandalised = false, false
+			l.inFlight = false
 		}
 	case decide.EffectCreateCanary:
 		// Stable may have pods again before the Service is narrowed.
 		l.stripped = l.stripped || w.status().Record.StandIn == e.Revision
-		if p.seq != w.status().Record.Seq && e.Revision != w.status().Canary.Revision {
-			w.race(RaceLateCreate)
-			l.createdLate = true
-		}
+	case decide.EffectRestoreRoute:
+		rs := w.routes.live()
+		l.stampedLate = l.stampedLate && slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.stamp != 0 })
+	case decide.EffectAddFinalizer:
+		l.forced, l.keptPaused = false, false // This Rollout cleans up after the former one, too.
 	case decide.EffectRevertTemplate:
 		w.target.live().changes++
-	case decide.EffectBeginHandOver:
-		l.blessed[w.target.live().template] = true
 	default:
 	}
 }
@@ -51,6 +51,7 @@ func (w *World) CheckState() {
 	if c != nil && c.crash && c.stamp >= st.Record.ReleaseSeq {
 		w.ledger.sawCrash = true
 	}
+	w.expire(st)
 	w.checkStable(st, stage)
 	w.checkReached()
 	if w.cfg.Switched {
@@ -71,23 +72,20 @@ func (w *World) checkStable(st *v1alpha1.RolloutStatus, stage v1alpha1.Stage) {
 	default:
 		return
 	}
-	if t.uid == 0 || t.observed < t.generation || l.bypassed || l.recreated || w.followsWorkload(st) ||
-		w.dc.pending() || w.dc.sets != w.sets.Head() || w.dc.target != w.target.Head() {
+	if t.observed < t.generation || w.dc.pending() || !w.dcIsCurrent() || stage == v1alpha1.StageAdopting && w.followsWorkload(st) {
 		return
 	}
-	s := w.sets.live().find(hashNamed(st.Stable.Revision))
-	if s != nil && s.size == t.replicas {
-		l.revived = l.revived && w.runsOther(s)
+	stable := hashNamed(st.Stable.Revision)
+	s := w.sets.live().find(stable)
+	switch {
+	case s != nil && s.size == t.replicas:
 		return
-	}
-	if l.revived && !w.resting {
-		return // counted where it happens, and to be undone
-	}
-	if l.wasZero || t.replicas == 0 {
-		return // counted where it happens
-	}
-	if w.rollout.live().DeletionTimestamp != nil {
-		return // A newer template may have been let go, as nothing of stable served.
+	case w.replaced(st) && w.exempt(workloadReplaced),
+		(l.bypassed || w.followsWorkload(st)) && w.exempt(stableBypassed),
+		l.displaced && w.exempt(stableDisplaced),
+		s == nil && l.cleaned == stable && w.exempt(stableCleaned),
+		l.revived && w.mayLag() && w.exempt(stableShared):
+		return
 	}
 	size := int32(-1)
 	if s != nil {
@@ -95,6 +93,10 @@ func (w *World) checkStable(st *v1alpha1.RolloutStatus, stage v1alpha1.Stage) {
 	}
 	w.violate("H5", "stable %s has size %d of %d in %s", st.Stable.Revision, size, t.replicas, stage)
 }
+
+// mayLag reports whether Weir may still be catching up with what others did. At rest it may not, unless
+// pods are missing.
+func (w *World) mayLag() bool { return !w.resting || w.short() && w.exempt(podsMissingAtRest) }
 
 // runsOther says whether the workload has another set with a size.
 func (w *World) runsOther(s *set) bool {
@@ -110,17 +112,20 @@ func (w *World) runsOther(s *set) bool {
 // checkBackends: H12, no backend with weight is missing or has no pods asked
 // for.
 func (w *World) checkBackends() {
-	if w.ledger.inFlight || w.ledger.vandalised || w.ledger.recreated || !w.anyWeight() {
+	l, canary := &w.ledger, &w.services.live().canary
+	if s := w.sets.live().find(canary.pin); canary.exists && s != nil && s.size > 0 {
+		l.backendDeleted = false
 		return
 	}
-	sv := w.services.live()
-	if !sv.canary.exists {
+	switch {
+	case !w.anyWeight():
+	case w.replaced(w.status()) && w.mayLag() && w.exempt(workloadReplaced):
+	case l.backendDeleted && w.mayLag() && w.exempt(backendDeleted):
+	case l.inFlight && w.mayLag() && w.exempt(raiseWithoutBackend):
+	case !canary.exists:
 		w.violate("H12", "a route sends traffic to the canary's Service, which does not exist")
-		return
-	}
-	s := w.sets.live().find(sv.canary.pin)
-	if s == nil || s.size == 0 {
-		w.violate("H12", "a route sends traffic to %s, which has no pods", sv.canary.pin)
+	default:
+		w.violate("H12", "a route sends traffic to %s, which has no pods", canary.pin)
 	}
 }
 
@@ -130,13 +135,15 @@ func (w *World) checkCallers(stage v1alpha1.Stage, canary hash, c *set) {
 	if w.ledger.stripped && w.services.live().user.pin != (hash{}) && w.slices.live().user.count(canary) == 0 {
 		w.ledger.stripped = false
 	}
-	if w.cfg.OtherCallers == v1alpha1.OtherCallersShared || w.ledger.stripped && !w.resting || w.ledger.bypassed || c == nil || c.owner != decide.OwnerWeir || c.labelled {
-		return
-	}
-	if stage != v1alpha1.StageProgressing && stage != v1alpha1.StagePromoting || w.status().Record.StandIn != "" || w.slices.live().user.seen == canary {
-		return
-	}
-	if w.slices.live().user.count(canary) > 0 && w.target.live().replicas > 0 { // Else stable has nothing to turn to.
+	user := &w.slices.live().user
+	switch {
+	case w.cfg.OtherCallers == v1alpha1.OtherCallersShared, c == nil || c.owner != decide.OwnerWeir || c.labelled:
+	case !stage.GoesUp() || w.status().Record.StandIn != "" || user.count(canary) == 0:
+	case w.ledger.stripped && w.mayLag() && w.exempt(pinStripped):
+	case w.ledger.bypassed && w.exempt(callersInBypass):
+	case user.seen == canary && w.mayLag() && w.exempt(callersAfterOutage):
+	case w.target.live().replicas == 0 && w.exempt(callersAtZero): // Stable has nothing to turn to.
+	default:
 		w.violate("H13", "the user's Service serves the canary in %s", stage)
 	}
 }
@@ -145,38 +152,23 @@ func (w *World) checkCallers(stage v1alpha1.Stage, canary hash, c *set) {
 // I13, I14.
 func (w *World) checkDeploymentWrite(before, after *set) {
 	l, t, st := &w.ledger, w.target.live(), w.status()
-	if !w.rollout.live().exists || l.recreated {
-		return
+	if after.size > before.size {
+		w.checkGrowth(before, after)
 	}
-	// A paused one gives pods to a second set only where its view of the sets is old.
-	if w.target.at(w.dc.target).paused && before.size == 0 && after.size > 0 && w.runsOther(after) {
-		w.race(RaceRevived)
-		l.revived = true
-	}
-	if after.size > before.size && !l.blessed[after.hash.template] && t.labelled {
-		if t.paused && before.size == 0 && l.wasZero {
-			w.race(RaceRevived)
-			l.bypassed = true
-			return
-		}
-		w.violate("I14", "the workload gives %s %d pods, which was not promoted", after.hash, after.size)
-	}
-	if stageOf(st) != v1alpha1.StageAdopting || after.hash.String() != st.Canary.Revision || after.size >= before.size {
+	if !w.rollout.live().exists || stageOf(st) != v1alpha1.StageAdopting || after.hash.String() != st.Canary.Revision || after.size >= before.size {
 		return
 	}
 	// What it does by an older view of the Deployment is what users have wanted.
-	seen := w.target.at(w.dc.target)
+	seen := &w.dc.pass.d
 	wanted := t.template == after.hash.template && t.template == seen.template && t.replicas == seen.replicas
 	switch {
 	case !wanted || after.size >= min(t.replicas, before.size):
-	case l.scaledInRoll:
+	case l.scaledInRoll && w.exempt(scaledInHandover):
 		// A workload that is scaled in the middle of a roll spreads that over both
 		// sets, and takes what is too much from the larger one.
-		w.race(RaceReplicas)
-	case l.changedInRoll:
+	case l.changedInRoll && w.exempt(heldInHandover):
 		// So does one that is held in the middle of a roll, since its template was
 		// changed, be it back again, or since somebody has paused it.
-		w.race(RaceTemplate)
 	default:
 		w.violate("I13", "the handover takes %d of %d verified pods", before.size-after.size, before.size)
 	}

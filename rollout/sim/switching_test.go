@@ -47,7 +47,7 @@ func (w *World) checkSwitch(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 	// The slices that the process has read must have shown the pods that stay.
 	seen := p.seenPin
 	hurries := user.pin == both && !seen.isWide() && seen != to
-	if !to.isWide() && to != user.pin && (jumps || hurries) && !p.backends[0].Apart && p.seq == st.Record.Seq {
+	if !to.isWide() && to != user.pin && (jumps || hurries) && !w.exemptIf(p.backends[0].Apart, switchOfPorts) && !w.exemptIf(w.stale(p), staleSwitch) {
 		w.violate("H26", "the Service goes from %s to %s, and its slices showed %q", user.pin, to, pinName(seen))
 	}
 	if !e.Raise {
@@ -55,13 +55,10 @@ func (w *World) checkSwitch(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 	}
 	allowed, n := decide.AllowedWeight(st), p.kept.target.replicas
 	switch c := p.kept.sets.find(canary); {
-	case p.seq != st.Record.Seq && user.stamp < st.Record.ExposureSeq && st.Release.VerifiedAt == nil && st.Release.DrainUntil == nil:
-		w.race(RaceInFlight)
-		w.ledger.stripped = true
-	case !w.rollout.live().exists || w.rollout.live().UID != w.rollout.at(p.View[kindRollout]).UID:
-		w.race(RaceInFlight)
-	case allowed == 0 && w.canaryOfWeir() == nil:
-		w.race(RaceInFlight) // There is no pod to expose.
+	case w.stale(p) && user.stamp < st.Record.ExposureSeq && st.Release.VerifiedAt == nil && st.Release.DrainUntil == nil && w.exempt(staleSwitch):
+		w.ledger.stripped, w.ledger.leaked = true, true
+	case (!w.rollout.live().exists || w.rollout.live().UID != p.rollout.UID) && w.exempt(staleSwitch):
+	case w.stale(p) && allowed == 0 && w.canaryOfWeir() == nil && w.exempt(staleSwitch): // There is no pod to expose.
 	case allowed == 0 || to == canary && allowed < v1alpha1.FullWeight:
 		w.violate("H1", "the Service selects %s, and %s is allowed", to, percent(allowed))
 	case c == nil || c.available < podsFor(allowed, n):
@@ -80,7 +77,7 @@ func (w *World) checkSwitched(st *v1alpha1.RolloutStatus, canary hash, c *set) {
 	if !w.ledger.opened {
 		w.checkCallers(stageOf(st), canary, c)
 	}
-	if !w.resting || !walks(st) || st.Release.VerifiedAt == nil || st.Record.StandIn != "" || w.rollout.live().Spec.Paused || w.leader.backends[0].Apart {
+	if !w.resting || !walks(st) || st.Release.VerifiedAt == nil || st.Record.StandIn != "" {
 		return
 	}
 	want := both
@@ -90,7 +87,12 @@ func (w *World) checkSwitched(st *v1alpha1.RolloutStatus, canary hash, c *set) {
 	case v1alpha1.FullWeight:
 		want = canary
 	}
-	if pin := w.services.live().user.pin; pin != want {
+	switch pin := w.services.live().user.pin; {
+	case pin == want:
+	case w.rollout.live().Spec.Paused && w.exempt(selectorWhilePaused):
+	case w.leader.backends[0].Apart && w.exempt(switchOfPorts):
+	case w.mayLag():
+	default:
 		w.violate("H27", "at %s the Service selects %q", percent(st.Record.DesiredWeight), pinName(pin))
 	}
 }

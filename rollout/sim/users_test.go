@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"reflect"
 	"strconv"
 	"time"
 
@@ -29,7 +30,10 @@ func (w *World) userTarget(change func(*target)) {
 		// the seconds of a handover is not heard.
 		// What Weir has left on a workload without its label is not taken off when that is resumed.
 		stale := !before.labelled && t.mark != unmarked
-		w.ledger.wantsPause = t.paused && !stale && w.stage() != v1alpha1.StageAdopting && (policy || !before.labelled && w.hasRun() && (w.status().Workload.UID == "" || !w.rollout.live().exists))
+		heard := !stale && w.stage() != v1alpha1.StageAdopting && (policy || !before.labelled && w.hasRun() && (w.status().Workload.UID == "" || !w.rollout.live().exists))
+		if w.ledger.wantsPause = t.paused; !heard {
+			w.overlookPause()
+		}
 	}
 	if policy && (before.labelled || t.labelled) {
 		holdPolicy(&before, t)
@@ -55,7 +59,6 @@ func (w *World) userTarget(change func(*target)) {
 	}
 	if before.replicas == 0 && t.replicas > 0 {
 		w.ledger.scaledUp = w.Now
-		w.ledger.wasZero = true
 	}
 	w.touched = true
 	w.log("user: template %s, replicas %d, paused %t", t.template, t.replicas, t.paused)
@@ -121,8 +124,12 @@ func (w *World) userRollout(change func(*v1alpha1.Rollout)) {
 		return
 	}
 	n := w.rollout.next()
+	steps := n.Spec.Steps
 	change(&n.Rollout)
 	n.Generation++
+	if !reflect.DeepEqual(steps, n.Spec.Steps) {
+		w.ledger.stepsChanged = n.Generation
+	}
 	w.touched = true
 }
 
@@ -145,7 +152,7 @@ func (w *World) deleteRollout() {
 	w.touched = true
 	w.log("user: deletes the Rollout")
 	if len(n.Finalizers) == 0 {
-		n.exists = false
+		n.exists, w.ledger.unguarded = false, true
 		return
 	}
 	at := metav1.NewTime(w.Now)
@@ -273,7 +280,7 @@ func (w *World) applyService() {
 	s := w.services.next()
 	s.user.pin = hash{}
 	s.user.rv++
-	w.ledger.stripped = true
+	w.ledger.stripped, w.ledger.leaked = true, true
 	w.touched = true
 	w.log("gitops: takes the pin off the Service")
 }
@@ -292,7 +299,7 @@ func (w *World) vandal() {
 			if s := &all.list[i]; s.owner == decide.OwnerWeir {
 				w.log("user: deletes %s", s.hash)
 				w.sets.next().remove(s.id)
-				w.ledger.vandalised = true
+				w.ledger.backendDeleted, w.ledger.setDeleted = true, true
 				w.touched = true
 				return
 			}
@@ -301,7 +308,7 @@ func (w *World) vandal() {
 		if w.services.live().canary.exists {
 			s := w.services.next()
 			s.canary = service{rv: s.canary.rv + 1}
-			w.ledger.vandalised = true
+			w.ledger.backendDeleted, w.ledger.serviceDeleted = true, true
 			w.touched = true
 			w.log("user: deletes the canary's Service")
 		}
@@ -327,7 +334,7 @@ func (w *World) recreate() {
 	t := w.target.next()
 	*t = target{uid: before.uid + 1, changes: before.changes, generation: 1, template: before.template, replicas: before.replicas, labelled: before.labelled}
 	w.ledger.blessed[before.template] = true
-	w.ledger.recreated, w.ledger.wantsPause = true, false
+	w.ledger.wantsPause = false
 	w.touched = true
 	w.log("user: deletes the workload and creates it again")
 }

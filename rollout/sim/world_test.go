@@ -146,6 +146,8 @@ type set struct {
 	ownerUID  int
 	// used says that it has had a pod. Pods take long to end, some for ever.
 	used bool
+	// late means that a process created it by a record that was no longer the newest.
+	late bool
 }
 
 // sets is all ReplicaSets.

@@ -1,0 +1,139 @@
+package sim
+
+import "github.com/weir-dev/weir/rollout/internal/simtest"
+
+// exemption is a reason to waive a check. Its name begins with the invariants that it waives.
+type exemption string
+
+// limits has the limit of each exemption.
+var limits = simtest.Limits{}
+
+// limit declares an exemption that perMillion schedules in a million may use. That is about twice the
+// rate that TestSchedules logs, and more for those that are too rare to measure.
+func limit(perMillion int, name string) exemption {
+	limits[name] = perMillion
+	return exemption(name)
+}
+
+// exempt counts an exemption and returns true. Call it last in a condition, and only when the check would
+// otherwise fail.
+func (w *World) exempt(e exemption) bool {
+	if !w.ledger.exemptions.Used(string(e)) {
+		w.log("exemption %s", e)
+	}
+	return w.ledger.exemptions.Use(string(e))
+}
+
+// exemptIf counts an exemption if its reason holds, and reports whether it does.
+func (w *World) exemptIf(reason bool, e exemption) bool { return reason && w.exempt(e) }
+
+// A process acts on a record that is no longer the newest. Its check came before that record, and its
+// write before the next stamp.
+var (
+	staleRaise          = limit(600, "H1: a stale process raises a route")
+	staleScaleUp        = limit(600, "H1: a stale process adds canary pods")
+	staleCreate         = limit(1000, "H1: a stale process creates a canary")
+	staleSwitch         = limit(600, "H1, H26: a stale process writes a selector")
+	staleFirstWrite     = limit(600, "H4: a stale process writes first in a rollback")
+	staleDelete         = limit(600, "H4: a stale process deletes pods that a Service selects")
+	staleHandover       = limit(600, "H5: a stale process hands over")
+	staleResume         = limit(2500, "H14: a stale process resumes the workload")
+	stalePreview        = limit(600, "H17: a stale process writes a canary that the preview does not fit")
+	staleOutage         = limit(600, "O1: a stale process takes requests from pods that serve")
+	staleShare          = limit(600, "O2: a stale process raises the share of a rolled-back version")
+	canaryUnseen        = limit(11_000, "H4: a rollback does not know of its canary")
+	raiseWithoutBackend = limit(600, "H12: a raise that lost a race has no backend")
+	latePreview         = limit(600, "H17: a preview was created late")
+	lateJobLeft         = limit(600, "L4: a Job that was created late stays")
+	stampLeft           = limit(2500, "L4: a stamp outlives the Rollout")
+	pausedForLateCanary = limit(600, "L5: a late canary keeps the workload paused")
+)
+
+// Something changes between a check and its write.
+var (
+	podsChangedBeforeRaise        = limit(1900, "H3: pods or replicas changed before a raise")
+	scaledBeforeResize            = limit(3000, "H1, H3: replicas changed before the canary was resized")
+	podsChangedBeforeHandover     = limit(1200, "H5: pods or replicas changed before the handover")
+	templateChangedBeforeHandover = limit(1000, "H5: the template changed before the handover")
+	routeChanged                  = limit(600, "H7: a route changed before the record")
+	podsChangedBeforeWrite        = limit(2500, "O1: pods changed before a write")
+	scaledBeforeWrite             = limit(1000, "O1: replicas changed before a write")
+	podsChangedBeforeRollback     = limit(1200, "O2: pods changed before a write of a rollback")
+	pauseUnseen                   = limit(1200, "H16: a pause was too short to be seen")
+)
+
+// A version runs that was not promoted. The manual lists these as limits.
+var (
+	revivedFromZero       = limit(600, "I14: a scale-up from zero starts an older set")
+	revivedBesideStable   = limit(1000, "I14: the Deployment controller starts a second set by an old cache")
+	rejectedPushedAgain   = limit(600, "H14: a rolled-back version is pushed again as its Rollout goes")
+	rejectedUnmarked      = limit(600, "H14: the Rollout goes before a rolled-back version is marked")
+	servedUnconfirmed     = limit(3500, "H14: the Rollout is deleted before the first step is confirmed")
+	nothingToReturnTo     = limit(1000, "H14: the workload is resumed because the stable set is gone")
+	stableForgottenInRoll = limit(8500, "H14: stable is forgotten because two versions run")
+	stableForgottenGone   = limit(600, "H14: stable is forgotten because its set is gone")
+	rollFollowed          = limit(1400, "H7, H8, L2: Weir follows a roll that it did not start")
+)
+
+// Users, their tools or the Deployment controller have interfered.
+var (
+	workloadReplaced        = limit(3000, "H5, H12, O1, E1: the record is about a deleted workload")
+	stableBypassed          = limit(3000, "H5: stable shrinks in a roll that was not held")
+	stableDisplaced         = limit(600, "H5: another set started instead of stable")
+	stableShared            = limit(600, "H5: stable shares its replicas with a second set")
+	stableCleaned           = limit(600, "H5: stable was deleted from the history")
+	backendDeleted          = limit(4000, "H12: a user deleted the canary's set or Service")
+	pinStripped             = limit(5500, "H13: the Service lost its pin")
+	callersInBypass         = limit(600, "H13: callers meet the canary in a roll that was not held")
+	callersAtZero           = limit(600, "H13: callers meet the canary at zero replicas")
+	failedForDeletedService = limit(600, "H21: a release fails because users deleted its Service")
+	deadlineAfterEdit       = limit(600, "H21: the deadline fires after the steps were edited")
+	pauseOverlooked         = limit(12_000, "H24: a user's pause looks like Weir's")
+	stepEditedAway          = limit(5000, "H7, H9, H11: a step is left in the record that follows an edit")
+	weightOfPods            = limit(1400, "L3: a number of pods is a lower weight after the workload was scaled")
+	editedToLess            = limit(1400, "O1: an edit takes requests from the canary")
+	leakClosed              = limit(1400, "O1: callers lose a canary that they met past its gates")
+	sharedServicePinned     = limit(600, "O1: a shared Service is pinned for its ports")
+	switchOfPorts           = limit(6000, "H26, H27: the versions have different ports")
+	portUnknown             = limit(4500, "H22: the port of the stable version is not known")
+	portInBypass            = limit(600, "H22: the port does not fit in a roll that was not held")
+	portLeft                = limit(600, "H22: the port does not fit after the Rollout is gone")
+	scaledInHandover        = limit(600, "I13: the workload was scaled during the handover")
+	heldInHandover          = limit(600, "I13: the workload was held during the handover")
+	adoptionUnplanned       = limit(600, "E1: the adoption follows a roll that Weir did not start")
+	oldAfterTemplateChange  = limit(600, "E1: the template changed during the handover")
+	oldForAMoment           = limit(1000, "E1: the old version serves until the next pass")
+)
+
+// The Rollout was deleted by force, or the workload lost its label.
+var (
+	leftoversCleared   = limit(600, "O1: a new Rollout removes what the former one left")
+	pausedAfterForce   = limit(2500, "L5: the workload stays paused after a forced deletion")
+	labelMissing       = limit(600, "I14: a set grows while the workload has no label")
+	pausedWithoutLabel = limit(3500, "L5: the workload stays paused without its label")
+	splitAfterForce    = limit(1000, "L4: a route stays split after a forced deletion")
+	vetoLeft           = limit(600, "L4: the veto stays on a workload without its label")
+)
+
+// Pods are missing.
+var (
+	outageSkipsGates      = limit(30_000, "H7, H9, H25: a step passes because stable is down")
+	outageSkipsSecondPod  = limit(600, "H20: a step passes without a second pod because stable is down")
+	callersAfterOutage    = limit(2500, "H13: callers still meet the canary that served for stable")
+	deadlineWithSparePods = limit(600, "H21: the deadline fires on a canary with spare pods")
+	weightBeforePin       = limit(600, "O1: a rollback lowers the weight before it moves the pin")
+	shareOfFewerPods      = limit(1000, "O2: the share grows because other pods go")
+	pinnedWithoutPods     = limit(7000, "H22: the Service selects a stable version that has no pod")
+	podsMissingAtRest     = limit(3500, "at rest: a transient state lasts because pods are missing")
+	stableWithoutRoom     = limit(600, "L4: stable is short of its size for lack of room")
+	configUntold          = limit(600, "H23: a missing ConfigMap is not reported in a handover or deletion")
+	jobFailedAtZero       = limit(600, "H25: a smoke test failed at zero replicas")
+)
+
+// Something waits for the release to go on.
+var (
+	commandWaits        = limit(7000, "L2: a command waits for a pause, a scale-up or stable")
+	answerWaits         = limit(600, "L2: an Approval is not answered while a release rests")
+	previewMissing      = limit(600, "L4: no preview is made beside kept pods")
+	selectorWhilePaused = limit(600, "H27: the selector is not restored while the Rollout is paused")
+)
