@@ -202,7 +202,8 @@ type Router interface {
 	Lower(ctx context.Context, target Target, weight int32, stamp int64) error
 	// Raise makes the canary's weight exactly weight in every rule, and has each do
 	// what the target's extras and session say; it lowers first where several differ,
-	// and stamps.
+	// and stamps. If another writer undoes the split between two writes of a call, Raise may
+	// leave that route as it is and return nil, as it does if the split is undone a moment later.
 	Raise(ctx context.Context, target Target, weight int32, stamp int64, confirm Confirm) error
 	// Restore gives every rule back as the user wrote it, and removes stamps. A
 	// route that is missing needs nothing.

@@ -32,6 +32,8 @@ type route struct {
 	weights []int32
 	// session keeps users with one version, nil for none.
 	session *providers.Session
+	// patched is true if this version of the object is the result of Weir's own write.
+	patched bool
 }
 
 // newRoute reads the object. The pairs are the target's, and those that an

@@ -200,7 +200,15 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 		}
 	}
 	for i, ref := range target.Routes {
+		begun := false
 		raise := func(r *route) ([]jsonpatch.Operation, error) {
+			if r.patched {
+				begun = r.split()
+			} else if begun && !r.split() {
+				// Another writer has put the rules back. Starting over here would hide that from
+				// the caller, for as long as that writer is faster.
+				return nil, nil
+			}
 			if err := r.unsupported(weight); err != nil { // since the first look
 				return nil, err
 			}
@@ -384,6 +392,7 @@ func (p *Splitter) writeRules(ctx context.Context, target providers.Target, w *w
 		next, err := p.patch(ctx, w.route, ops)
 		if err == nil {
 			w.route, conflicts = newRoute(w.dialect, next, w.ref, target), 0
+			w.patched = true
 			continue
 		}
 		if conflicts++; conflicts == maxConflicts || !mayBeConflict(err) {

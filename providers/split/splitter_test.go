@@ -216,6 +216,36 @@ func TestUndone(t *testing.T) {
 	}
 }
 
+// TestRaiseOverwritten has a tool put the route back between the two writes that a mirror needs, each
+// time. Raise must end as if the tool had come after the last write, so that the caller counts it.
+func TestRaiseOverwritten(t *testing.T) {
+	target := ledger()
+	target.Routes, target.Extras = target.Routes[:1], &v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: 50}}
+	inGit := simpleRoute("HTTPRoute", "ledger-http", "ledger")
+	c := newCluster(t, inGit.DeepCopy())
+	patches := 0
+	c.before = func(c client.Client, _ string) {
+		if patches++; patches%2 == 1 {
+			return
+		}
+		live := inGit.DeepCopy()
+		if err := c.Get(t.Context(), client.ObjectKeyFromObject(live), live); err != nil {
+			t.Error(err)
+		}
+		replaced := inGit.DeepCopy()
+		replaced.SetResourceVersion(live.GetResourceVersion())
+		if err := c.Update(t.Context(), replaced); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := newSplitter(c, c).Raise(t.Context(), target, 0, 1, nil); err != nil {
+		t.Errorf("Raise returns %v", err)
+	}
+	if len(c.writes) != 1 {
+		t.Errorf("Raise has written %q, want one write", c.writes)
+	}
+}
+
 // TestLowerGoesOn: one route that cannot be written keeps no other exposed.
 func TestLowerGoesOn(t *testing.T) {
 	target := ledger()
