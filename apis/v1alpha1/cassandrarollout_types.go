@@ -202,7 +202,7 @@ type CassandraStep struct {
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4
 	// +kubebuilder:validation:Pattern=`^([1-9]|[1-9][0-9]|100)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) == string ? self.endsWith('%') : self >= 1",message="nodes is a number from 1, or a share of the datacenter's nodes from '1%' to '100%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.endsWith('%') : self >= 1",message="nodes is a number from 1, or a share of the datacenter's nodes from '1%' to '100%'"
 	Nodes intstr.IntOrString `json:"nodes"`
 	// gates must pass after the nodes have rejoined. Defaults to a 5m hold.
 	// +optional

@@ -9,6 +9,9 @@
 // it is applied. What a schema cannot know (other objects) is reported in the
 // Stalled condition.
 //
+// Rules test an int-or-string with "type(self) in [string]". Before Kubernetes 1.34,
+// the estimated cost of "==" ignores maxLength, and exceeds the limit in nested lists.
+//
 // +kubebuilder:object:generate=true
 // +groupName=weir.dev
 package v1alpha1

@@ -177,14 +177,14 @@ type Step struct {
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:Pattern=`^0[.](0[1-9]|[1-9][0-9]?)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) == string ? self.startsWith('0.') && self.endsWith('%') : self >= 0 && self <= 100",message="weight is in percent, from 0 to 100, as a number such as 25, without quotes or a percent sign; below one percent, write a string such as '0.1%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.startsWith('0.') && self.endsWith('%') : self >= 0 && self <= 100",message="weight is in percent, from 0 to 100, as a number such as 25, without quotes or a percent sign; below one percent, write a string such as '0.1%'"
 	Weight *intstr.IntOrString `json:"weight,omitempty"`
 	// replicas is the minimum size of the new version: a number of pods, or a percentage of the
 	// workload's replicas such as "50%". Weir adds pods if the weight needs more.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:Pattern=`^([0-9]|[1-9][0-9]|100)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) == string ? self.endsWith('%') : self >= 0",message="replicas is a number of pods from 0, or a share of the workload's replicas from '0%' to '100%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.endsWith('%') : self >= 0",message="replicas is a number of pods from 0, or a share of the workload's replicas from '0%' to '100%'"
 	Replicas *intstr.IntOrString `json:"replicas,omitempty"`
 	Extras   `json:",inline"`
 	// gates are what the step waits for once its exposure is in effect. Defaults to the
@@ -241,7 +241,7 @@ type Analysis struct {
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:Pattern=`^0[.](0[1-9]|[1-9][0-9]?)%$`
-	// +kubebuilder:validation:XValidation:rule="type(self) == string ? self.startsWith('0.') && self.endsWith('%') : self >= 1 && self <= 20",message="falseRollbackRate is in percent, from 1 to 20, as a number such as 5; below one percent write a string such as '0.1%'"
+	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.startsWith('0.') && self.endsWith('%') : self >= 1 && self <= 20",message="falseRollbackRate is in percent, from 1 to 20, as a number such as 5; below one percent write a string such as '0.1%'"
 	FalseRollbackRate *intstr.IntOrString `json:"falseRollbackRate,omitempty"`
 	// warmUp is how long a pod of either version counts as cold after its first scrape, at most
 	// 4m. Comparisons ignore the latency, event counts and gauges of a cold pod. They count its

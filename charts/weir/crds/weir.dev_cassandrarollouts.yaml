@@ -90,7 +90,7 @@ spec:
                     - message: falseRollbackRate is in percent, from 1 to 20, as a
                         number such as 5; below one percent write a string such as
                         '0.1%'
-                      rule: 'type(self) == string ? self.startsWith(''0.'') && self.endsWith(''%'')
+                      rule: 'type(self) in [string] ? self.startsWith(''0.'') && self.endsWith(''%'')
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
@@ -737,8 +737,8 @@ spec:
                             x-kubernetes-validations:
                             - message: nodes is a number from 1, or a share of the
                                 datacenter's nodes from '1%' to '100%'
-                              rule: 'type(self) == string ? self.endsWith(''%'') :
-                                self >= 1'
+                              rule: 'type(self) in [string] ? self.endsWith(''%'')
+                                : self >= 1'
                         required:
                         - nodes
                         type: object
@@ -1049,7 +1049,7 @@ spec:
                       x-kubernetes-validations:
                       - message: nodes is a number from 1, or a share of the datacenter's
                           nodes from '1%' to '100%'
-                        rule: 'type(self) == string ? self.endsWith(''%'') : self
+                        rule: 'type(self) in [string] ? self.endsWith(''%'') : self
                           >= 1'
                   required:
                   - nodes

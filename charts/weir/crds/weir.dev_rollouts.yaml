@@ -98,7 +98,7 @@ spec:
                     - message: falseRollbackRate is in percent, from 1 to 20, as a
                         number such as 5; below one percent write a string such as
                         '0.1%'
-                      rule: 'type(self) == string ? self.startsWith(''0.'') && self.endsWith(''%'')
+                      rule: 'type(self) in [string] ? self.startsWith(''0.'') && self.endsWith(''%'')
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
@@ -717,7 +717,7 @@ spec:
                       x-kubernetes-validations:
                       - message: replicas is a number of pods from 0, or a share of
                           the workload's replicas from '0%' to '100%'
-                        rule: 'type(self) == string ? self.endsWith(''%'') : self
+                        rule: 'type(self) in [string] ? self.endsWith(''%'') : self
                           >= 0'
                     weight:
                       anyOf:
@@ -731,8 +731,8 @@ spec:
                       - message: weight is in percent, from 0 to 100, as a number
                           such as 25, without quotes or a percent sign; below one
                           percent, write a string such as '0.1%'
-                        rule: 'type(self) == string ? self.startsWith(''0.'') && self.endsWith(''%'')
-                          : self >= 0 && self <= 100'
+                        rule: 'type(self) in [string] ? self.startsWith(''0.'') &&
+                          self.endsWith(''%'') : self >= 0 && self <= 100'
                   type: object
                   x-kubernetes-validations:
                   - message: 'mirror needs a separate step without weight or matches:
