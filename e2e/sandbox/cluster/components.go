@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -19,6 +20,8 @@ type Binaries struct {
 	Kubectl      string
 	// Istiod is not built by default.
 	Istiod string
+	// replaced maps components of ControlPlane to the programs that run in their place.
+	replaced map[string]string
 }
 
 // FindBinaries looks for the others beside the running one.
@@ -41,6 +44,22 @@ func FindBinaries() (Binaries, error) {
 	return b, nil
 }
 
+// replaceKubernetes takes the API server, the controller manager and the scheduler from a directory.
+func (b *Binaries) replaceKubernetes(dir string) error {
+	// Components run in the state directory.
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	b.replaced = map[string]string{}
+	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+		if b.replaced[name], err = exec.LookPath(filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // components builds the command lines of the sandbox's own processes.
 type components struct {
 	layout   layout
@@ -52,9 +71,12 @@ type components struct {
 // machines of their own, and a busy API server does not make their requests time out.
 const controlPlaneNice = 7
 
-// controlPlane is a process of the large binary.
+// controlPlane returns a process of the large binary, or of the program that replaces it.
 func (c components) controlPlane(name string, args ...string) control.Process {
 	p := c.process(name, c.binaries.ControlPlane, append([]string{name}, args...)...)
+	if path, ok := c.binaries.replaced[name]; ok {
+		p = c.process(name, path, args...)
+	}
 	p.Nice = controlPlaneNice
 	return p
 }
@@ -117,6 +139,9 @@ func (c components) apiServer() control.Process {
 			"--audit-log-mode=batch",
 			"--audit-log-maxsize=0", // no rotation: a count over the log must be complete
 		)
+	}
+	if c.opts.RuntimeConfig != "" {
+		args = append(args, "--runtime-config="+c.opts.RuntimeConfig)
 	}
 	gates := c.opts.FeatureGates
 	if c.opts.DisableMutatingPolicies {

@@ -21,8 +21,13 @@ type Options struct {
 	Istio bool
 	// ScrapeInterval of Prometheus.
 	ScrapeInterval time.Duration
+	// KubernetesDir, if set, holds the kube-apiserver, kube-controller-manager and
+	// kube-scheduler to run in place of the sandbox's own.
+	KubernetesDir string
 	// FeatureGates of the API server, as in its flag: "A=true,B=false".
 	FeatureGates string
+	// RuntimeConfig turns API versions on or off, as in the API server's flag.
+	RuntimeConfig string
 	// DisableMutatingPolicies makes the API server one that does not know
 	// MutatingAdmissionPolicy, as those before Kubernetes 1.34.
 	DisableMutatingPolicies bool

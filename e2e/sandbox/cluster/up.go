@@ -29,6 +29,11 @@ func Up(ctx context.Context, opts Options) (*Info, error) {
 	if err := binaries.check(opts); err != nil {
 		return nil, err
 	}
+	if opts.KubernetesDir != "" {
+		if err := binaries.replaceKubernetes(opts.KubernetesDir); err != nil {
+			return nil, fmt.Errorf("invalid --kubernetes-dir: %w", err)
+		}
+	}
 	dir, err := Dir(opts.Name)
 	if err != nil {
 		return nil, err
