@@ -203,6 +203,7 @@ func (c components) controllerManager() control.Process {
 		"--concurrent-service-endpoint-syncs=10",
 		"--concurrent-gc-syncs=20",
 		"--concurrent-namespace-syncs=10",
+		"--horizontal-pod-autoscaler-sync-period=1s",
 		"--v=1",
 	)
 }

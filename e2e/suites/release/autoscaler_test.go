@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -12,17 +11,16 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// autoscaler of the shop, from four pods to ten.
-func (s *scene) autoscaler(metric autoscalingv2.MetricSpec) *autoscalingv2.HorizontalPodAutoscaler {
+// autoscaler returns one for the shop, from four pods to ten.
+func autoscaler(f *framework.Fixture, metric autoscalingv2.MetricSpec) *autoscalingv2.HorizontalPodAutoscaler {
 	return &autoscalingv2.HorizontalPodAutoscaler{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name},
+		ObjectMeta: f.Meta(framework.Name),
 		Spec: autoscalingv2.HorizontalPodAutoscalerSpec{
 			ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: framework.Name},
 			MinReplicas:    ptr.To[int32](4), MaxReplicas: 10,
@@ -50,47 +48,34 @@ func ofBacklog(target autoscalingv2.MetricTarget) autoscalingv2.MetricSpec {
 // and the promotion keeps what it asked for.
 func TestAutoscalerMidRelease(t *testing.T) {
 	t.Parallel()
-	s := open(t, "autoscaler", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
+	f := open(t, "autoscaler", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
 	// Nobody serves this metric here, so that the bounds alone decide.
-	hpa := s.autoscaler(utilization(corev1.ResourceCPU))
-	must(t, s.Admin.Create(t.Context(), hpa))
-	s.release("v2", nil)
-	r := s.await("the first step", framework.AtStep(0))
+	hpa := autoscaler(f, utilization(corev1.ResourceCPU))
+	f.Create(hpa)
+	f.Push("v2", nil)
+	r := f.Await("the first step", framework.AtStep(0))
 	stable, canary := r.Status.Stable.Revision, r.Status.Canary.Revision
 
-	must(t, framework.Edit(t.Context(), s.Admin, hpa, func(h *autoscalingv2.HorizontalPodAutoscaler) { h.Spec.MinReplicas = ptr.To[int32](8) }))
-	must(t, s.AwaitDeployment(t.Context(), "the autoscaler to ask for eight pods", func(d *appsv1.Deployment) bool {
+	f.Must(framework.Edit(t.Context(), f.Admin, hpa, func(h *autoscalingv2.HorizontalPodAutoscaler) { h.Spec.MinReplicas = ptr.To[int32](8) }))
+	f.Must(f.AwaitDeployment(t.Context(), "the autoscaler to ask for eight pods", func(d *appsv1.Deployment) bool {
 		return *d.Spec.Replicas == 8 && d.Spec.Paused
 	}))
-	framework.Eventually(t, timeout, "eight stable pods and half as many of the canary", func(ctx context.Context) error {
-		r, err := s.Rollout(ctx)
-		if err != nil {
-			return err
-		}
-		old, fresh := r.Status.Stable, r.Status.Canary
-		seen := fmt.Errorf("stable has %d pods available, the canary %d of %d", old.AvailableReplicas, fresh.AvailableReplicas, fresh.Replicas)
-		pods, err := s.Pods(ctx, stable)
-		if err != nil || len(pods) != 8 {
-			return errors.Join(err, seen)
-		}
-		pods, err = s.Pods(ctx, canary)
-		if err != nil || len(pods) != 4 {
-			return errors.Join(err, seen)
-		}
-		return nil
+	f.Eventually("eight stable pods and half as many of the canary", func(context.Context) error {
+		old, fresh := len(f.PodsOf(stable)), len(f.PodsOf(canary))
+		return framework.Expect(old == 8 && fresh == 4, "stable has %d pods, and the canary %d", old, fresh)
 	})
-	r = s.await("the weight of the step", framework.AtStep(0))
+	r = f.Await("the weight of the step", framework.AtStep(0))
 	if r.Status.Exposure.Accepted != "50%" {
-		t.Errorf("the canary has %s of the traffic after the autoscaler acted, not 50%%", r.Status.Exposure.Accepted)
+		framework.Unsafe(t, "the canary has %s of the traffic after the autoscaler acted, not 50%%", r.Status.Exposure.Accepted)
 	}
 
-	s.cli(0, framework.Admin, "promote", framework.Name)
-	r = s.await("the promotion", framework.Promoted(1))
-	if got := len(s.pods(r.Status.Stable.Revision)); got != 8 || r.Status.Stable.Revision != canary {
+	f.Weir(0, framework.Admin, "promote", framework.Name)
+	r = f.Await("the promotion", framework.Promoted(1))
+	if got := len(f.PodsOf(r.Status.Stable.Revision)); got != 8 || r.Status.Stable.Revision != canary {
 		t.Errorf("revision %s has %d pods after the promotion, not the canary's eight", r.Status.Stable.Revision, got)
 	}
-	s.atRest()
-	s.noneFailed()
+	f.AtRest()
+	f.NoneFailed()
 }
 
 // TestAutoscalerCountsCanary: an autoscaler on a metric that does not fall when pods are
@@ -123,37 +108,37 @@ func TestAutoscalerCountsCanary(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := openIdle(t, "counts-"+name)
-			s.eachUses("70Mi")
-			s.setBacklog("70")
-			hpa := s.autoscaler(tc.metric)
+			f := openIdle(t, "counts-"+name)
+			eachUses(f, "70Mi")
+			setBacklog(f, "70")
+			hpa := autoscaler(f, tc.metric)
 			if tc.tolerance != "" {
 				hpa.Spec.Behavior = &autoscalingv2.HorizontalPodAutoscalerBehavior{
 					ScaleDown: &autoscalingv2.HPAScalingRules{Tolerance: ptr.To(resource.MustParse(tc.tolerance))},
 				}
 			}
-			must(t, s.Admin.Create(t.Context(), hpa))
-			framework.Eventually(t, timeout, "the autoscaler to have its metric", func(ctx context.Context) error {
-				err := s.Admin.Get(ctx, s.key(framework.Name), hpa)
-				return errors.Join(err, errorUnless(len(hpa.Status.CurrentMetrics) > 0, "its conditions are %+v", hpa.Status.Conditions))
+			f.Create(hpa)
+			f.Eventually("the autoscaler to have its metric", func(ctx context.Context) error {
+				err := f.Admin.Get(ctx, f.Key(framework.Name), hpa)
+				return errors.Join(err, framework.Expect(len(hpa.Status.CurrentMetrics) > 0, "its conditions are %+v", hpa.Status.Conditions))
 			})
 
-			s.release("v2", nil)
-			s.await("the first step", framework.AtStep(0))
+			f.Push("v2", nil)
+			f.Await("the first step", framework.AtStep(0))
 			if tc.warning != "" {
-				s.warned(fmt.Sprintf("HorizontalPodAutoscaler %q %s", framework.Name, tc.warning))
-				must(t, s.AwaitDeployment(t.Context(), "the autoscaler to scale up", func(d *appsv1.Deployment) bool { return *d.Spec.Replicas > 4 }))
+				f.AwaitEvent("LessSafe", fmt.Sprintf("HorizontalPodAutoscaler %q %s", framework.Name, tc.warning))
+				f.Must(f.AwaitDeployment(t.Context(), "the autoscaler to scale up", func(d *appsv1.Deployment) bool { return *d.Spec.Replicas > 4 }))
 				return
 			}
-			s.keepsSize()
-			s.setBacklog("120")
-			must(t, s.AwaitDeployment(t.Context(), "the autoscaler to follow the load", func(d *appsv1.Deployment) bool { return int(*d.Spec.Replicas) == tc.grown }))
-			s.cli(0, framework.Admin, "promote", framework.Name)
-			r := s.await("the promotion", framework.Promoted(1))
-			if got := len(s.pods(r.Status.Stable.Revision)); got != tc.grown {
+			keepsSize(f)
+			setBacklog(f, "120")
+			f.Must(f.AwaitDeployment(t.Context(), "the autoscaler to follow the load", func(d *appsv1.Deployment) bool { return int(*d.Spec.Replicas) == tc.grown }))
+			f.Weir(0, framework.Admin, "promote", framework.Name)
+			r := f.Await("the promotion", framework.Promoted(1))
+			if got := len(f.PodsOf(r.Status.Stable.Revision)); got != tc.grown {
 				t.Errorf("the new version has %d pods after the promotion, not %d", got, tc.grown)
 			}
-			if warnings := s.notes("LessSafe"); len(warnings) > 0 {
+			if warnings := f.Events("LessSafe"); len(warnings) > 0 {
 				t.Errorf("the release warned, and nothing came of it: %q", warnings)
 			}
 		})
@@ -161,36 +146,25 @@ func TestAutoscalerCountsCanary(t *testing.T) {
 }
 
 // openIdle opens a shop without load, whose pods request memory, and gives it a Rollout.
-func openIdle(t *testing.T, namespace string) *scene {
+func openIdle(t *testing.T, namespace string) *framework.Fixture {
 	t.Helper()
-	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
+	f := environment.NewFixture(t, namespace)
+	f.Deploy(framework.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
 		p.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("100Mi")}
 	}})
-	must(t, err)
-	s := &scene{Shop: shop, t: t}
-	s.EndWith(t)
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: waiting(50), Traffic: framework.RouteRefs()}))
-	return s
+	f.Manage(v1alpha1.RolloutSpec{Steps: waiting(50), Traffic: framework.RouteRefs()})
+	return f
 }
 
-// keepsSize checks that the Deployment has four pods for as long as an autoscaler takes
-// to look twice, which it does every 15 seconds.
-func (s *scene) keepsSize() {
-	s.t.Helper()
-	for end := time.Now().Add(35 * time.Second); time.Now().Before(end); time.Sleep(time.Second) {
-		d, err := s.Deployment(s.t.Context())
-		must(s.t, err)
-		if *d.Spec.Replicas != 4 {
-			s.t.Fatalf("the Deployment has %d replicas, not 4", *d.Spec.Replicas)
+// keepsSize checks that the Deployment has four pods while the autoscaler syncs several times.
+// In the sandbox it does so every second.
+func keepsSize(f *framework.Fixture) {
+	f.T.Helper()
+	framework.Consistently(f.T, 5*time.Second, "the size to stay", func(ctx context.Context) error {
+		d, err := f.Deployment(ctx)
+		if err != nil {
+			return err
 		}
-	}
-}
-
-// warned waits until the release has warned of something.
-func (s *scene) warned(want string) {
-	s.t.Helper()
-	framework.Eventually(s.t, timeout, "a warning", func(context.Context) error {
-		got := s.notes("LessSafe")
-		return errorUnless(slices.Contains(got, want), "want %q, got %q", want, got)
+		return framework.Expect(*d.Spec.Replicas == 4, "the Deployment has %d replicas, not 4", *d.Spec.Replicas)
 	})
 }

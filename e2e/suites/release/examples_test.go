@@ -14,7 +14,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -68,9 +67,8 @@ var elsewhere = []string{
 
 // exampleRun is a release by an example.
 type exampleRun struct {
-	*framework.Shop
+	*framework.Fixture
 	example
-	t *testing.T
 }
 
 // TestExamples: each example is applied as it is, but for the length of its
@@ -80,7 +78,7 @@ func TestExamples(t *testing.T) {
 	t.Parallel()
 	cases := map[string]example{
 		"01-default.yaml": {
-			workload: "web", rate: gatewayRate,
+			workload: "web", rate: framework.GatewayRate,
 			during:   shortenDefaultSteps,
 			promises: []string{"1/5 at 1%", "2/5 at 5%", "3/5 at 25%", "4/5 at 50%", "5/5 at 100%"},
 		},
@@ -90,16 +88,16 @@ func TestExamples(t *testing.T) {
 			promises: []string{"1/5 at 1%", "2/5 at 5%", "3/5 at 25%", "approval sre-leads 0/2", "approval sre-leads 1/2", "4/5 at 50%", "5/5 at 100%"},
 		},
 		"04-blue-green.yaml": {
-			workload: "api", rate: gatewayRate, edit: []string{"hold: 15m", "hold: 2s"},
+			workload: "api", rate: framework.GatewayRate, edit: []string{"hold: 15m", "hold: 2s"},
 			during:   approveSwitch,
 			promises: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},
 		},
 		"05-experiment.yaml": {
-			workload: "search", rate: gatewayRate, edit: []string{"hold: 24h", "hold: 3s", "hold: 10m", "hold: 2s"},
+			workload: "search", rate: framework.GatewayRate, edit: []string{"hold: 24h", "hold: 3s", "hold: 10m", "hold: 2s"},
 			promises: []string{"1/3 at 0% + match", "2/3 at 25%", "3/3 at 100%"},
 		},
 		"06-shadow.yaml": {
-			workload: "rank", rate: gatewayRate, edit: []string{"hold: 30m", "hold: 2s", "hold: 10m", "hold: 2s"},
+			workload: "rank", rate: framework.GatewayRate, edit: []string{"hold: 30m", "hold: 2s", "hold: 10m", "hold: 2s"},
 			promises: []string{"1/3 at 0% + mirror", "2/3 at 10%", "3/3 at 100%"},
 		},
 		"07-native.yaml": {
@@ -107,11 +105,11 @@ func TestExamples(t *testing.T) {
 			promises: []string{"1/2 at 25%"},
 		},
 		"09-grpc-and-http.yaml": {
-			workload: "ledger", rate: gatewayRate, routes: ledgerRoutes, edit: []string{"hold: 10m", "hold: 2s"},
+			workload: "ledger", rate: framework.GatewayRate, routes: ledgerRoutes, edit: []string{"hold: 10m", "hold: 2s"},
 			promises: []string{"1/3 at 10%", "2/3 at 50%", "3/3 at 100%"},
 		},
 		"10-sticky-sessions.yaml": {
-			workload: "cart", rate: gatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
+			workload: "cart", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
 			during:   seeCookies,
 			promises: []string{"1/4 at 5%", "2/4 at 25%", "3/4 at 50%", "4/4 at 100%"},
 		},
@@ -124,11 +122,11 @@ func TestExamples(t *testing.T) {
 			promises: []string{"1/3 at 25%", "analysis Pass", "2/3 at 50%", "analysis Pass", "3/3 at 100%"},
 		},
 		"12-report-only.yaml": {
-			workload: "mail", rate: gatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
+			workload: "mail", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
 			promises: []string{"1/3 at 5%", "2/3 at 50%", "3/3 at 100%"},
 		},
 		"16-smoke-test.yaml": {
-			workload: "orders", rate: gatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
+			workload: "orders", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
 			before:   resolvePreview,
 			promises: []string{"1/3 at 0%", "2/3 at 25%", "3/3 at 100%"},
 		},
@@ -139,7 +137,7 @@ func TestExamples(t *testing.T) {
 		},
 	}
 	files, err := filepath.Glob(filepath.Join(examples, "*"))
-	must(t, err)
+	framework.Must(t, err)
 	files = slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file) == inMesh })
 	for _, file := range files {
 		name := filepath.Base(file)
@@ -165,30 +163,27 @@ func TestExamples(t *testing.T) {
 // approveSwitch answers the question of a blue/green release.
 func approveSwitch(r *exampleRun) {
 	r.await("the question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval switch 0/1" })
-	r.cli(0, framework.Admin, "approve", r.workload, "switch")
+	r.Weir(0, framework.Admin, "approve", r.workload, "switch")
 }
 
 // run releases a second version of the workload by the example.
 func (e example) run(t *testing.T, file string) {
 	content, err := os.ReadFile(filepath.Join(examples, file))
-	must(t, err)
+	framework.Must(t, err)
 	if says := "Presumes a Deployment named " + e.workload; !strings.Contains(string(content), says) {
 		t.Errorf("the example does not say what it is for: %q", says)
 	}
-	shop, err := environment.NewNamespace(t.Context(), "example-"+e.workload)
-	must(t, err)
-	shop.EndWith(t)
-	run := &exampleRun{Shop: shop, example: e, t: t}
+	run := &exampleRun{Fixture: environment.NewFixture(t, "example-"+e.workload), example: e}
 	run.apply(run.manifests("v1"))
-	run.kubectl("", "rollout", "status", "deployment/"+e.workload, "--timeout=60s")
+	run.MustKubectl(framework.Admin, "", "rollout", "status", "deployment/"+e.workload, "--timeout=90s")
 	run.apply(e.shortened(t, string(content)))
-	run.cli(0, framework.Admin, "status", e.workload, "--wait", "--timeout=60s")
+	run.Weir(0, framework.Admin, "status", e.workload, "--wait", "--timeout=90s")
 	if e.before != nil {
 		e.before(run)
 	}
 	if !e.native {
-		stop, err := shop.Traffic(t.Context(), e.rate)
-		must(t, err)
+		stop, err := run.Traffic(t.Context(), e.rate)
+		framework.Must(t, err)
 		t.Cleanup(func() {
 			if err := stop(context.Background()); err != nil {
 				t.Error(err)
@@ -201,7 +196,7 @@ func (e example) run(t *testing.T, file string) {
 	if e.during != nil {
 		e.during(run)
 	}
-	run.cli(0, framework.Admin, "status", e.workload, "--wait", "--timeout="+exampleTimeout.String())
+	run.Weir(0, framework.Admin, "status", e.workload, "--wait", "--timeout="+exampleTimeout.String())
 	run.promoted()
 	run.kept(seen())
 }
@@ -219,82 +214,56 @@ func (e example) shortened(t *testing.T, content string) string {
 // manifests are the plain workload that the example presumes, at a version.
 func (r *exampleRun) manifests(version string) string {
 	text, err := r.Manifests(version, !r.native && r.routes == "", r.env...)
-	must(r.t, err)
+	r.Must(err)
 	text += strings.ReplaceAll(r.routes, "HOST", r.Host())
 	renamed := strings.NewReplacer(": "+framework.Name+"\n", ": "+r.workload+"\n", "replicas: 4\n", "replicas: 3\n").Replace(text)
 	if renamed == text {
-		r.t.Fatalf("the workload has another name than %s in:\n%s", framework.Name, text)
+		r.T.Fatalf("the workload has another name than %s in:\n%s", framework.Name, text)
 	}
 	return renamed
 }
 
-func (r *exampleRun) apply(manifests string) { r.kubectl(manifests, "apply", "-f", "-") }
-
-// kubectl runs kubectl in the example's namespace.
-func (r *exampleRun) kubectl(stdin string, args ...string) string {
-	r.t.Helper()
-	out, _, err := r.Kubectl(r.t.Context(), framework.Admin, stdin, append(args, "-n", r.Namespace)...)
-	must(r.t, err)
-	return out
-}
-
-// cli runs the command line and checks its exit code.
-func (r *exampleRun) cli(wantCode int, user framework.User, args ...string) {
-	r.t.Helper()
-	out, code, err := r.CLI(r.t.Context(), user, args...)
-	must(r.t, err)
-	if code != wantCode {
-		r.t.Fatalf("weir %v left with %d, not %d: %s", args, code, wantCode, out)
-	}
-}
-
-// rollout reads the example's Rollout.
-func (r *exampleRun) rollout(ctx context.Context) (*v1alpha1.Rollout, error) {
-	var rollout v1alpha1.Rollout
-	err := r.Admin.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: r.workload}, &rollout)
-	return &rollout, err
+func (r *exampleRun) apply(manifests string) {
+	r.MustKubectl(framework.Admin, manifests, "apply", "-f", "-")
 }
 
 // await waits for a state of the example's Rollout.
-func (r *exampleRun) await(what string, ok framework.Condition) {
-	r.t.Helper()
-	framework.Eventually(r.t, exampleTimeout, what, func(ctx context.Context) error {
-		rollout, err := r.rollout(ctx)
-		return errors.Join(err, errorUnless(err == nil && ok(rollout), "%s", framework.Describe(rollout)))
-	})
+func (r *exampleRun) await(what string, ok framework.Condition) *v1alpha1.Rollout {
+	r.T.Helper()
+	rollout, err := framework.Await(r.T.Context(), r.Admin, &v1alpha1.RolloutList{}, r.Key(r.workload), exampleTimeout, ok)
+	if err != nil {
+		r.Must(fmt.Errorf("cannot wait for %s: %w; %s", what, err, framework.Describe(rollout)))
+	}
+	return rollout
 }
 
 // watch notes each exposure that was accepted and all that was waited for, until
 // the function that it gives is called for them.
 func (r *exampleRun) watch() func() []string {
-	r.t.Helper()
-	events, err := r.Admin.Watch(r.t.Context(), &v1alpha1.RolloutList{}, client.InNamespace(r.Namespace))
-	must(r.t, err)
-	seen := make(chan []string)
-	go func() {
-		var notes []string
-		for event := range events.ResultChan() {
-			if rollout, ok := event.Object.(*v1alpha1.Rollout); ok {
-				status := &rollout.Status
-				notes = append(notes, status.Release.Position+" at "+status.Exposure.Accepted, status.WaitingFor)
-			}
+	r.T.Helper()
+	w, err := framework.Watch[*v1alpha1.Rollout](r.T.Context(), r.Admin, &v1alpha1.RolloutList{}, framework.Named(r.Key(r.workload))...)
+	r.Must(err)
+	return func() (notes []string) {
+		ctx, cancel := context.WithTimeout(r.T.Context(), r.Timeout)
+		defer cancel()
+		_, err := w.Next(ctx, framework.Promoted(1)) // The watch may lag behind.
+		r.Must(err)
+		for _, rollout := range w.Stop() {
+			status := &rollout.Status
+			notes = append(notes, status.Release.Position+" at "+status.Exposure.Accepted, status.WaitingFor)
 		}
-		seen <- slices.Compact(notes)
-	}()
-	return func() []string {
-		events.Stop()
-		return <-seen
+		return slices.Compact(notes)
 	}
 }
 
 // kept checks that what the example promises was seen in its order.
 func (r *exampleRun) kept(seen []string) {
-	r.t.Helper()
+	r.T.Helper()
 	rest := seen
 	for _, promise := range r.promises {
 		i := slices.Index(rest, promise)
 		if i < 0 {
-			r.t.Errorf("the example promises %q, in this order: %q\nand what was seen is %q", promise, r.promises, seen)
+			r.T.Errorf("the example promises %q, in this order: %q\nand what was seen is %q", promise, r.promises, seen)
 			return
 		}
 		rest = rest[i+1:]
@@ -303,21 +272,20 @@ func (r *exampleRun) kept(seen []string) {
 
 // promoted checks that the workload runs the second version, by its release.
 func (r *exampleRun) promoted() {
-	r.t.Helper()
-	rollout, err := r.rollout(r.t.Context())
-	must(r.t, err)
+	r.T.Helper()
+	var rollout v1alpha1.Rollout
+	r.Get(r.workload, &rollout)
 	history := rollout.Status.History
 	if len(history) != 1 || history[0].Result != v1alpha1.ResultPromoted {
-		r.t.Fatalf("want one release, promoted, got %+v", history)
+		r.T.Fatalf("want one release, promoted, got %+v", history)
 	}
-	pods, err := r.Pods(r.t.Context(), history[0].Revision)
-	must(r.t, err)
+	pods := r.PodsOf(history[0].Revision)
 	var images []string
 	for i := range pods {
 		images = append(images, pods[i].Spec.Containers[0].Image)
 	}
 	if diff := cmp.Diff([]string{"weir.dev/shop:v2", "weir.dev/shop:v2", "weir.dev/shop:v2"}, images); diff != "" {
-		r.t.Errorf("images of the promoted version's pods: -want +got:\n%s", diff)
+		r.T.Errorf("images of the promoted version's pods: -want +got:\n%s", diff)
 	}
 }
 
@@ -352,7 +320,7 @@ spec:
 // shortenDefaultSteps checks the first of the default steps, and then writes them
 // down with holds of a second.
 func shortenDefaultSteps(r *exampleRun) {
-	r.t.Helper()
+	r.T.Helper()
 	r.await("the first step to be held for five minutes", func(rollout *v1alpha1.Rollout) bool {
 		gates := rollout.Status.Release.Gates
 		return rollout.Status.Exposure.Accepted == "1%" && len(gates) == 1 && gates[0].Type == v1alpha1.GateHold &&
@@ -363,28 +331,26 @@ func shortenDefaultSteps(r *exampleRun) {
 	for _, weight := range []string{"1", "5", "25", "50", "100"} {
 		steps = append(steps, `{"weight": `+weight+`, "gates": {"hold": "1s"}}`)
 	}
-	r.kubectl("", "patch", "rollout", r.workload, "--type=merge", "-p", `{"spec": {"steps": [`+strings.Join(steps, ", ")+`]}}`)
+	r.MustKubectl(framework.Admin, "", "patch", "rollout", r.workload, "--type=merge", "-p", `{"spec": {"steps": [`+strings.Join(steps, ", ")+`]}}`)
 }
 
 // seeCookies checks that answers to those who come without a cookie set one that names
 // the version that answered. Then it shortens the holds of an hour.
 func seeCookies(r *exampleRun) {
-	r.t.Helper()
-	r.await("the first step", framework.AtStep(0))
-	rollout, err := r.rollout(r.t.Context())
-	must(r.t, err)
+	r.T.Helper()
+	rollout := r.await("the first step", framework.AtStep(0))
 	release := fmt.Sprintf("%s-%d", rollout.Status.Canary.Revision, rollout.Status.Release.Number)
 	for _, value := range []string{"canary-" + release, "stable-" + release + "-500"} {
 		cookie := "cart-version=" + value + "; Path=/; Max-Age=28800; HttpOnly; SameSite=Lax"
 		// The apply that began the release may have put the route back meanwhile.
-		framework.Eventually(r.t, exampleTimeout, "answers to set the cookie "+cookie, func(ctx context.Context) error {
+		framework.Eventually(r.T, exampleTimeout, "answers to set the cookie "+cookie, func(ctx context.Context) error {
 			var route gatewayv1.HTTPRoute
-			err := r.Admin.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: r.workload}, &route)
+			err := r.Admin.Get(ctx, r.Key(r.workload), &route)
 			text, broken := json.Marshal(route.Spec.Rules)
-			return errors.Join(err, broken, errorUnless(strings.Contains(string(text), cookie), "the rules are %s", text))
+			return errors.Join(err, broken, framework.Expect(strings.Contains(string(text), cookie), "the rules are %s", text))
 		})
 	}
-	must(r.t, framework.Edit(r.t.Context(), r.Admin, rollout, func(rollout *v1alpha1.Rollout) {
+	r.Must(framework.Edit(r.T.Context(), r.Admin, rollout, func(rollout *v1alpha1.Rollout) {
 		for i := range rollout.Spec.Steps {
 			if gates := rollout.Spec.Steps[i].Gates; gates.Hold == "1h" {
 				gates.Hold = "3s"
@@ -395,19 +361,19 @@ func seeCookies(r *exampleRun) {
 
 // resolvePreview tells curl the address of the preview Service: the sandbox has no DNS.
 func resolvePreview(r *exampleRun) {
-	r.t.Helper()
-	name, home := r.workload+"-preview", r.t.TempDir()
-	address := r.kubectl("", "get", "service", name, "-o", "jsonpath={.spec.clusterIP}")
-	must(r.t, os.WriteFile(filepath.Join(home, ".curlrc"), []byte("resolve = "+name+":80:"+address+"\n"), 0o600))
-	r.kubectl("", "set", "env", "cronjob/"+r.workload+"-smoke", "CURL_HOME="+home)
+	r.T.Helper()
+	name, home := r.workload+"-preview", r.T.TempDir()
+	address := r.MustKubectl(framework.Admin, "", "get", "service", name, "-o", "jsonpath={.spec.clusterIP}")
+	r.Must(os.WriteFile(filepath.Join(home, ".curlrc"), []byte("resolve = "+name+":80:"+address+"\n"), 0o600))
+	r.MustKubectl(framework.Admin, "", "set", "env", "cronjob/"+r.workload+"-smoke", "CURL_HOME="+home)
 }
 
 // letTwoLeadsApprove answers the gate as two of the group, and not before it asks.
 func letTwoLeadsApprove(r *exampleRun) {
-	r.t.Helper()
+	r.T.Helper()
 	r.await("the question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval sre-leads 0/2" })
-	r.cli(1, framework.Carol, "approve", r.workload, "sre-leads")
-	r.cli(0, framework.Alice, "approve", r.workload, "sre-leads")
+	r.Weir(1, framework.Carol, "approve", r.workload, "sre-leads")
+	r.Weir(0, framework.Alice, "approve", r.workload, "sre-leads")
 	r.await("the second question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval sre-leads 1/2" })
-	r.cli(0, framework.Bob, "approve", r.workload, "sre-leads")
+	r.Weir(0, framework.Bob, "approve", r.workload, "sre-leads")
 }

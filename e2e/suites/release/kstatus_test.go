@@ -1,23 +1,24 @@
 package release
 
 import (
-	"testing"
-
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// kstatusOf is what kstatus's library makes of a Rollout.
-func kstatusOf(t *testing.T, r *v1alpha1.Rollout) kstatus.Status {
-	t.Helper()
+// kstatusIs checks how the kstatus library, and so Flux and Helm, read a Rollout.
+func kstatusIs(f *framework.Fixture, r *v1alpha1.Rollout, want kstatus.Status) {
+	f.T.Helper()
 	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(r)
-	must(t, err)
+	f.Must(err)
 	u := &unstructured.Unstructured{Object: object}
 	u.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("Rollout"))
 	result, err := kstatus.Compute(u)
-	must(t, err)
-	return result.Status
+	f.Must(err)
+	if result.Status != want {
+		f.T.Errorf("kstatus reads %s as %s, not %s", framework.State(r), result.Status, want)
+	}
 }

@@ -45,40 +45,40 @@ spec:
 		manifest.WriteString(strings.NewReplacer("PLURAL", names[0], "GROUP", names[1], "KIND", names[2]).Replace(definition))
 	}
 	_, _, err := environment.Kubectl(t.Context(), framework.Admin, manifest.String(), "apply", "-f", "-")
-	must(t, err)
-	environment.AwaitCRDs(t, 30*time.Second, "crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
+	framework.Must(t, err)
+	environment.AwaitCRDs(t, framework.DefaultTimeout, "crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
 }
 
 // eachUses has every pod of the shop, whatever it does, use so much memory.
-func (s *scene) eachUses(memory string) {
-	ctx, cancel := context.WithCancel(s.t.Context())
+func eachUses(f *framework.Fixture, memory string) {
+	ctx, cancel := context.WithCancel(f.T.Context())
 	ended := make(chan struct{})
-	s.t.Cleanup(func() { cancel(); <-ended })
+	f.T.Cleanup(func() { cancel(); <-ended })
 	go func() {
 		defer close(ended)
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
-			if err := s.measure(ctx, memory); err != nil && ctx.Err() == nil {
-				s.t.Error(err)
+			if err := measure(ctx, f, memory); err != nil && ctx.Err() == nil {
+				f.T.Error(err)
 			}
 		}, time.Second)
 	}()
 }
 
 // measure writes the metrics of pods that have none. They go with their pods.
-func (s *scene) measure(ctx context.Context, memory string) error {
+func measure(ctx context.Context, f *framework.Fixture, memory string) error {
 	var pods corev1.PodList
-	if err := s.Admin.List(ctx, &pods, client.InNamespace(s.Namespace), client.MatchingLabels(framework.Labels())); err != nil {
+	if err := f.Admin.List(ctx, &pods, client.InNamespace(f.Namespace), client.MatchingLabels(framework.Labels())); err != nil {
 		return fmt.Errorf("cannot list pods: %w", err)
 	}
 	for i := range pods.Items {
 		pod := &pods.Items[i]
-		metrics := s.metrics("metrics.k8s.io/v1beta1", "PodMetrics", pod.Name, map[string]any{
+		metrics := metricObject(f, "metrics.k8s.io/v1beta1", "PodMetrics", pod.Name, map[string]any{
 			"window":     "1s",
 			"containers": []any{map[string]any{"name": framework.Name, "usage": map[string]any{"cpu": "10m", "memory": memory}}},
 		})
 		metrics.SetLabels(pod.Labels)
 		metrics.SetOwnerReferences([]metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}})
-		if err := s.Admin.Create(ctx, metrics); err != nil && !apierrors.IsAlreadyExists(err) {
+		if err := f.Admin.Create(ctx, metrics); err != nil && !apierrors.IsAlreadyExists(err) {
 			return fmt.Errorf("cannot write the metrics of pod %s: %w", pod.Name, err)
 		}
 	}
@@ -86,18 +86,18 @@ func (s *scene) measure(ctx context.Context, memory string) error {
 }
 
 // setBacklog has the shop's external metric have a value.
-func (s *scene) setBacklog(value string) {
-	s.t.Helper()
-	metric := s.metrics("external.metrics.k8s.io/v1beta1", "ExternalMetricValue", backlog, map[string]any{"metricName": backlog, "value": value})
-	must(s.t, s.Admin.Apply(s.t.Context(), client.ApplyConfigurationFromUnstructured(metric), client.FieldOwner("test"), client.ForceOwnership))
+func setBacklog(f *framework.Fixture, value string) {
+	f.T.Helper()
+	metric := metricObject(f, "external.metrics.k8s.io/v1beta1", "ExternalMetricValue", backlog, map[string]any{"metricName": backlog, "value": value})
+	f.Must(f.Admin.Apply(f.T.Context(), client.ApplyConfigurationFromUnstructured(metric), client.FieldOwner("test"), client.ForceOwnership))
 }
 
-func (s *scene) metrics(apiVersion, kind, name string, fields map[string]any) *unstructured.Unstructured {
+func metricObject(f *framework.Fixture, apiVersion, kind, name string, fields map[string]any) *unstructured.Unstructured {
 	fields["timestamp"] = time.Now().UTC().Format(time.RFC3339)
 	metrics := &unstructured.Unstructured{Object: fields}
 	metrics.SetAPIVersion(apiVersion)
 	metrics.SetKind(kind)
-	metrics.SetNamespace(s.Namespace)
+	metrics.SetNamespace(f.Namespace)
 	metrics.SetName(name)
 	return metrics
 }

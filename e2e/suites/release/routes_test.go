@@ -3,12 +3,10 @@ package release
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -19,22 +17,14 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-const (
-	// settle is left out at both ends of a count of shares: requests that were on
-	// their way when a weight changed belong to neither.
-	settle = 300 * time.Millisecond
-	// deviations is how many standard deviations a share may be off its weight.
-	deviations = 4
-)
-
 // secondRoute is an HTTPRoute to the same Service by another host. The Rollout names
 // one of its two rules.
-func (s *scene) secondRoute() *gatewayv1.HTTPRoute {
+func secondRoute(f *framework.Fixture) *gatewayv1.HTTPRoute {
 	return &gatewayv1.HTTPRoute{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "partners"},
+		ObjectMeta: f.Meta("partners"),
 		Spec: gatewayv1.HTTPRouteSpec{
-			CommonRouteSpec: s.parents(),
-			Hostnames:       []gatewayv1.Hostname{gatewayv1.Hostname("partners." + s.Host())},
+			CommonRouteSpec: parents(),
+			Hostnames:       []gatewayv1.Hostname{gatewayv1.Hostname("partners." + f.Host())},
 			Rules: []gatewayv1.HTTPRouteRule{
 				{
 					Name:        ptr.To[gatewayv1.SectionName]("status"),
@@ -51,12 +41,12 @@ func (s *scene) secondRoute() *gatewayv1.HTTPRoute {
 }
 
 // grpcRoute is a GRPCRoute to the same Service.
-func (s *scene) grpcRoute() *gatewayv1.GRPCRoute {
+func grpcRoute(f *framework.Fixture) *gatewayv1.GRPCRoute {
 	return &gatewayv1.GRPCRoute{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "grpc"},
+		ObjectMeta: f.Meta("grpc"),
 		Spec: gatewayv1.GRPCRouteSpec{
-			CommonRouteSpec: s.parents(),
-			Hostnames:       []gatewayv1.Hostname{gatewayv1.Hostname("grpc." + s.Host())},
+			CommonRouteSpec: parents(),
+			Hostnames:       []gatewayv1.Hostname{gatewayv1.Hostname("grpc." + f.Host())},
 			Rules: []gatewayv1.GRPCRouteRule{{
 				BackendRefs: []gatewayv1.GRPCBackendRef{{BackendRef: backend()}},
 			}},
@@ -64,7 +54,7 @@ func (s *scene) grpcRoute() *gatewayv1.GRPCRoute {
 	}
 }
 
-func (s *scene) parents() gatewayv1.CommonRouteSpec {
+func parents() gatewayv1.CommonRouteSpec {
 	return gatewayv1.CommonRouteSpec{
 		ParentRefs: []gatewayv1.ParentReference{{Namespace: ptr.To(gatewayv1.Namespace("default")), Name: "sandbox"}},
 	}
@@ -78,99 +68,74 @@ func backend() gatewayv1.BackendRef {
 // an abort takes all of them back.
 func TestSeveralRoutes(t *testing.T) {
 	t.Parallel()
-	s := openWithoutRollout(t, "routes", framework.ShopOptions{})
-	routes := []client.Object{s.secondRoute(), s.grpcRoute()}
+	f := openWithoutRollout(t, "routes", framework.ShopOptions{})
+	routes := []client.Object{secondRoute(f), grpcRoute(f)}
 	for _, route := range routes {
-		must(t, s.Admin.Create(t.Context(), route))
+		f.Create(route)
 	}
-	written := s.rulesOf(routes)
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	written := rulesOf(f, routes)
+	f.Manage(v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{
 			{Kind: "HTTPRoute", Name: framework.Name},
 			{Kind: "HTTPRoute", Name: "partners", RuleNames: []string{"shop"}},
 			{Kind: "GRPCRoute", Name: "grpc"},
 		}},
-		Steps: []v1alpha1.Step{framework.Hold(20, "6s"), framework.Hold(60, "6s"), framework.Hold(100, "2s")},
-	}))
-	loads := map[string]*framework.Load{"shop": s.gateway}
-	var err error
-	loads["partners"], err = s.LoadOfHost(t.Context(), "partners", "partners."+s.Host(), load.HTTP, gatewayRate)
-	must(t, err)
-	t.Cleanup(func() { s.end(loads["partners"]) })
-	loads["grpc"], err = s.LoadOfHost(t.Context(), "grpc", "grpc."+s.Host(), load.GRPC, gatewayRate)
-	must(t, err)
-	t.Cleanup(func() { s.end(loads["grpc"]) })
-
-	s.release("v2", nil)
-	for i, weight := range []float64{0.2, 0.6} {
-		from, to := s.during(int32(i), 5*time.Second)
-		s.shares(loads, "v2", weight, from, to)
-	}
-	if out := s.backendsOf("partners", "status"); out != framework.Name {
-		t.Errorf("the rule that the Rollout does not name has the backends %q, not %q alone", out, framework.Name)
-	}
-	s.await("the promotion", framework.Promoted(1))
-	s.atRest()
-
-	s.release("v3", nil)
-	s.await("v3 at its first step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && framework.AtStep(0)(r) })
-	s.during(0, 2*time.Second) // so that some requests of each kind meet it
-	s.cli(0, framework.Admin, "abort", framework.Name)
-	s.await("the rollback", func(r *v1alpha1.Rollout) bool {
-		return r.Status.Release.Number == 2 && framework.State(r) == v1alpha1.ReasonRolledBack
+		Steps: append(framework.HeldSteps(20, 60), framework.Hold(100, "1s")),
 	})
-	s.plain()
-	if now := s.rulesOf(routes); now != written {
+	f.LoadHost("partners", "partners."+f.Host(), load.HTTP, framework.GatewayRate)
+	f.LoadHost("grpc", "grpc."+f.Host(), load.GRPC, framework.GatewayRate)
+	loads := []string{framework.ViaGateway, "partners", "grpc"}
+
+	f.Push("v2", nil)
+	for i, weight := range []float64{0.2, 0.6} {
+		from, to := f.During(int32(i), 4*time.Second)
+		for _, name := range loads {
+			f.ShareIs(name, "v2", weight, from, to)
+		}
+		if out := backendsOf(f, "partners", "status"); out != framework.Name {
+			framework.Unsafe(t, "the rule that the Rollout does not name has the backends %q, not %q alone", out, framework.Name)
+		}
+		f.EndStep(i)
+	}
+	f.Await("the promotion", framework.Promoted(1))
+	f.AtRest()
+
+	f.HoldStep(0)
+	f.Push("v3", nil)
+	f.Await("v3 at its first step", framework.ReleaseAtStep(2, 0))
+	for _, name := range loads {
+		f.AwaitAnswer(name, "v3", time.Time{})
+	}
+	f.Abort()
+	f.TrafficRestored()
+	if now := rulesOf(f, routes); now != written {
 		t.Errorf("the routes are not as they were written:\n%s\nbut\n%s", written, now)
 	}
-	s.noneFailed()
-	for name, l := range loads {
-		log, err := l.Log(t.Context())
-		must(t, err)
-		if all := log.All(); all.Bad().Total() > 0 || all.Of("v3").Total() == 0 {
-			t.Errorf("of %d requests through %s %d met v3, and these ended badly: %+v", all.Total(), name, all.Of("v3").Total(), all.Bad())
-		}
-	}
+	f.NoneFailed()
 }
 
 // backendsOf names the backends of a rule of an HTTPRoute.
-func (s *scene) backendsOf(route, rule string) string {
-	s.t.Helper()
-	out, _, err := s.Kubectl(s.t.Context(), framework.Admin, "", "get", "httproute", route, "-n", s.Namespace,
+func backendsOf(f *framework.Fixture, route, rule string) string {
+	f.T.Helper()
+	out := f.MustKubectl(framework.Admin, "", "get", "httproute", route,
 		"-o", fmt.Sprintf("jsonpath={.spec.rules[?(@.name==%q)].backendRefs[*].name}", rule))
-	must(s.t, err)
 	return out
 }
 
 // rulesOf are the rules of routes and what Weir has marked them with, as text.
-func (s *scene) rulesOf(routes []client.Object) string {
-	s.t.Helper()
+func rulesOf(f *framework.Fixture, routes []client.Object) string {
+	f.T.Helper()
 	var all string
 	for _, route := range routes {
 		kind := "httproute"
 		if _, ok := route.(*gatewayv1.GRPCRoute); ok {
 			kind = "grpcroute"
 		}
-		out, _, err := s.Kubectl(s.t.Context(), framework.Admin, "", "get", kind, route.GetName(), "-n", s.Namespace,
+		out := f.MustKubectl(framework.Admin, "", "get", kind, route.GetName(),
 			"-o", `jsonpath={.metadata.labels}{.metadata.annotations}{.spec.rules}`)
-		must(s.t, err)
 		all += route.GetName() + " " + out + "\n"
 	}
 	return all
-}
-
-// shares checks the share of a version among the requests due in a time.
-func (s *scene) shares(loads map[string]*framework.Load, version string, weight float64, from, to time.Time) {
-	s.t.Helper()
-	for name, l := range loads {
-		log, err := l.Log(s.t.Context())
-		must(s.t, err)
-		share, of := log.DueBetween(from, to).Share(version)
-		low, high := load.ShareBounds(weight, of, deviations)
-		if of == 0 || share < low || share > high {
-			s.t.Errorf("through %s %.3f of %d requests met %s, not %.3f to %.3f", name, share, of, version, low, high)
-		}
-	}
 }
 
 // freeze denies every change of a route in the namespace frozen.
@@ -196,20 +161,16 @@ spec: {policyName: freeze, validationActions: [Deny]}
 // release goes on when the policy is gone.
 func TestRefusedWrite(t *testing.T) {
 	t.Parallel()
-	s := open(t, "frozen", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
-	must(t, s.apply(t.Context(), "apply", freeze))
-	framework.Eventually(t, timeout, "the freeze", func(ctx context.Context) error {
-		route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}
-		err := s.Admin.Patch(ctx, route, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
-		return errorUnless(apierrors.IsInvalid(err), "a write ends with %v", err)
+	f := open(t, "frozen", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
+	f.Must(apply(t.Context(), f, "apply", freeze))
+	f.Eventually("the freeze", func(ctx context.Context) error {
+		route := &gatewayv1.HTTPRoute{ObjectMeta: f.Meta(framework.Name)}
+		err := f.Admin.Patch(ctx, route, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
+		return framework.Expect(apierrors.IsInvalid(err), "a write ends with %v", err)
 	})
-	s.release("v2", nil)
-	framework.Eventually(t, timeout, "the event", func(context.Context) error {
-		notes := strings.Join(s.notes("WriteFailed"), "\n")
-		return errorUnless(strings.Contains(notes, "routes are frozen"), "the events say %q", notes)
-	})
-	_, _, err := s.Kubectl(t.Context(), framework.Admin, freeze, "delete", "-f", "-")
-	must(t, err)
-	s.await("the step", framework.AtStep(0))
-	s.noneFailed()
+	f.Push("v2", nil)
+	f.AwaitEvent("WriteFailed", "routes are frozen")
+	f.MustKubectl(framework.Admin, freeze, "delete", "-f", "-")
+	f.Await("the step", framework.AtStep(0))
+	f.NoneFailed()
 }

@@ -6,7 +6,6 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -16,12 +15,12 @@ import (
 )
 
 // smokeTest is a suspended CronJob that succeeds but in release 2, and says what it tests.
-func (s *scene) smokeTest() *batchv1.CronJob {
+func smokeTest(f *framework.Fixture) *batchv1.CronJob {
 	about := func(name, annotation string) corev1.EnvVar {
 		return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.annotations['weir.dev/" + annotation + "']"}}}
 	}
 	return &batchv1.CronJob{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "smoke"},
+		ObjectMeta: f.Meta("smoke"),
 		Spec: batchv1.CronJobSpec{Schedule: "0 0 1 1 *", Suspend: ptr.To(true), JobTemplate: batchv1.JobTemplateSpec{Spec: batchv1.JobSpec{
 			BackoffLimit: ptr.To[int32](0),
 			Template: corev1.PodTemplateSpec{Spec: corev1.PodSpec{
@@ -41,55 +40,52 @@ func TestSmokeTest(t *testing.T) {
 	t.Parallel()
 	traffic := framework.RouteRefs()
 	traffic.PreviewServiceName = preview
-	s := open(t, "smoke", framework.ShopOptions{}, v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{
+	f := open(t, "smoke", framework.ShopOptions{}, v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{
 		{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Jobs: []v1alpha1.JobGate{{Name: "smoke", CronJobRef: v1alpha1.CronJobReference{Name: "smoke"}}}}},
 		framework.Hold(100, "1s"),
 	}})
-	test := s.smokeTest()
-	must(t, s.Admin.Create(t.Context(), test))
+	test := smokeTest(f)
+	f.Create(test)
 
-	s.release("v2", nil)
-	s.await("the permission to be missing", framework.InState(v1alpha1.ReasonHeld))
-	if out := s.cli(0, framework.Admin, "why", framework.Name); !strings.Contains(out, `waits for CronJob "smoke" to have the label weir.dev/gate=true`) {
+	f.Push("v2", nil)
+	f.Await("the permission to be missing", framework.InState(v1alpha1.ReasonHeld))
+	if out := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(out, `waits for CronJob "smoke" to have the label weir.dev/gate=true`) {
 		t.Errorf("why does not say what is missing:\n%s", out)
 	}
 	test.Labels = map[string]string{v1alpha1.GateLabel: v1alpha1.GateAllowed}
-	must(t, s.Admin.Update(t.Context(), test))
-	s.await("the promotion", framework.Promoted(1))
-	s.logged(s.job("1"), "release 1 by "+preview)
+	f.Must(f.Admin.Update(t.Context(), test))
+	f.Await("the promotion", framework.Promoted(1))
+	logged(f, onlyJob(f, "1"), "release 1 by "+preview)
 
-	s.release("v3", nil)
-	r := s.await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))
-	job := s.job("2")
-	command := "kubectl logs job/" + job + " -n " + s.Namespace
+	f.Push("v3", nil)
+	r := f.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))
+	job := onlyJob(f, "2")
+	command := "kubectl logs job/" + job + " -n " + f.Namespace
 	if !strings.Contains(r.Status.Release.Message, "job smoke has failed: BackoffLimitExceeded") || !strings.Contains(r.Status.Release.Message, "'"+command+"'") {
 		t.Errorf("the message does not lead to the log by %q: %s", command, r.Status.Release.Message)
 	}
-	s.logged(job, "release 2 by "+preview)
-	s.noneFailed()
-	gateway, beside := s.counts()
-	if met := gateway.Of("v3").Total() + beside.Of("v3").Total(); met > 0 {
-		t.Errorf("%d requests met a version that its smoke test has refused", met)
-	}
+	logged(f, job, "release 2 by "+preview)
+	f.NoneFailed()
+	f.NeverServed(framework.ViaGateway, "v3")
+	f.NeverServed(framework.ViaService, "v3")
 }
 
-// job is the name of the only Job, which is that of a release.
-func (s *scene) job(release string) string {
-	s.t.Helper()
+// onlyJob returns the name of the only Job, which is that of a release.
+func onlyJob(f *framework.Fixture, release string) string {
+	f.T.Helper()
 	var jobs batchv1.JobList
-	must(s.t, s.Admin.List(s.t.Context(), &jobs, client.InNamespace(s.Namespace)))
+	f.Must(f.Admin.List(f.T.Context(), &jobs, client.InNamespace(f.Namespace)))
 	if len(jobs.Items) != 1 || jobs.Items[0].Annotations[v1alpha1.ReleaseAnnotation] != release {
-		s.t.Fatalf("want the Job of release %s alone, got %+v", release, jobs.Items)
+		f.T.Fatalf("want the Job of release %s alone, got %+v", release, jobs.Items)
 	}
 	return jobs.Items[0].Name
 }
 
 // logged checks what a Job has printed.
-func (s *scene) logged(job, want string) {
-	s.t.Helper()
-	out, _, err := s.Kubectl(s.t.Context(), framework.Admin, "", "logs", "job/"+job, "-n", s.Namespace)
-	must(s.t, err)
+func logged(f *framework.Fixture, job, want string) {
+	f.T.Helper()
+	out := f.MustKubectl(framework.Admin, "", "logs", "job/"+job)
 	if got := strings.TrimSpace(out); got != want {
-		s.t.Errorf("the log of Job %s is %q, not %q", job, got, want)
+		f.T.Errorf("the log of Job %s is %q, not %q", job, got, want)
 	}
 }
