@@ -4,9 +4,9 @@
 package outages
 
 import (
-	"context"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -15,24 +15,39 @@ import (
 // environment is shared by all tests; each has a namespace of its own.
 var environment *framework.Environment
 
-// withoutMutatingPolicies runs the suite on a cluster that does not know
-// MutatingAdmissionPolicy, where Deployments stay paused between releases.
-var withoutMutatingPolicies = os.Getenv("WEIR_E2E_HOLD") == string(v1alpha1.HoldPaused)
-
 func TestMain(m *testing.M) {
-	flags := []string{"--scrape-interval=1s"}
-	if withoutMutatingPolicies {
-		flags = append(flags, "--disable-mutating-policies")
-	}
-	os.Exit(framework.Main(m, "outages", flags, func(ctx context.Context, s *framework.Sandbox) (err error) {
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: withoutMutatingPolicies})
-		return err
-	}))
+	os.Exit(framework.MainWithWeir(m, &environment, "outages", framework.Options{}))
 }
 
-func must(t *testing.T, err error) {
+// openShop deploys a shop of three pods, with load through the gateway and without a Rollout.
+func openShop(t *testing.T, namespace string, shop framework.ShopOptions) *framework.Fixture {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	f := environment.NewFixture(t, namespace)
+	deploy(f, shop)
+	return f
+}
+
+// deploy is openShop for a namespace that the test has prepared.
+func deploy(f *framework.Fixture, shop framework.ShopOptions) {
+	f.T.Helper()
+	shop.Replicas = 3
+	f.Deploy(shop)
+	f.LoadGateway(framework.GatewayRate)
+	f.AwaitAnswer(framework.ViaGateway, "v1", time.Time{})
+}
+
+// openIdle deploys a shop without load and gives it a Rollout.
+func openIdle(t *testing.T, namespace string, shop framework.ShopOptions, spec v1alpha1.RolloutSpec) *framework.Fixture {
+	t.Helper()
+	f := environment.NewFixture(t, namespace)
+	f.Deploy(shop)
+	manage(f, spec)
+	return f
+}
+
+// manage gives the shop a Rollout that names its route.
+func manage(f *framework.Fixture, spec v1alpha1.RolloutSpec) {
+	f.T.Helper()
+	spec.Traffic = framework.RouteRefs()
+	f.Manage(spec)
 }

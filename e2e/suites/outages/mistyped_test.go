@@ -14,18 +14,23 @@ import (
 // until that is mended, and is released in steps then.
 func TestMistypedRoute(t *testing.T) {
 	t.Parallel()
-	s := openShop(t, "mistyped-route", framework.ShopOptions{})
+	f := openShop(t, "mistyped-route", framework.ShopOptions{})
 	traffic := framework.RouteRefs()
 	traffic.RouteRefs[0].Name = "shops"
-	must(t, s.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{framework.Hold(25, "1h")}}))
-	s.await("the error to be told", framework.InState(v1alpha1.ReasonInvalidSpec))
-	must(t, s.AwaitDeployment(t.Context(), "new versions to be held", func(d *appsv1.Deployment) bool {
-		return d.Labels[v1alpha1.RolloutLabel] != "" && d.Spec.Paused == withoutMutatingPolicies
+	f.Must(f.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{framework.Hold(25, "1h")}}))
+	f.Await("the error to be told", framework.InState(v1alpha1.ReasonInvalidSpec))
+	f.Must(f.AwaitDeployment(t.Context(), "new versions to be held", func(d *appsv1.Deployment) bool {
+		return d.Labels[v1alpha1.RolloutLabel] != "" && d.Spec.Paused == framework.PausedMode()
 	}))
-	s.release("v2", map[string]string{"ERROR_RATE": "1"})
-	if got := s.watchFor(10 * time.Second); got.Of("v2").Total() > 0 || got.Of("v1").Total() == 0 {
-		t.Errorf("v2 was released while there was an error in spec.traffic: %v", got)
+	f.Push("v2", map[string]string{"ERROR_RATE": "1"})
+	f.Must(f.AwaitDeployment(t.Context(), "the Deployment's controller to see v2", func(d *appsv1.Deployment) bool {
+		return d.Status.ObservedGeneration == d.Generation
+	}))
+	f.Consistently("the version to wait", 3*time.Second, func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 0 })
+	if d, err := f.Deployment(t.Context()); err != nil || !d.Spec.Paused || d.Status.UpdatedReplicas > 0 {
+		framework.Unsafe(t, "v2 is not held while spec.traffic has an error: %v, %+v", err, d)
 	}
-	must(t, s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Traffic = framework.RouteRefs() }))
-	s.await("v2 at its step", framework.AtStep(0))
+	f.NeverServed(framework.ViaGateway, "v2")
+	f.Must(f.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Traffic = framework.RouteRefs() }))
+	f.Await("v2 at its step", framework.AtStep(0))
 }

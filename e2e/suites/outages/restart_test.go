@@ -1,10 +1,15 @@
 package outages
 
 import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -14,55 +19,54 @@ import (
 // template: the pods that serve are restarted, and the bad version is not released again.
 func TestRestartAfterRollback(t *testing.T) {
 	t.Parallel()
-	s := openShop(t, "restart-after-rollback", framework.ShopOptions{})
-	s.manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(25, "1h")}})
-	s.release("v2", nil)
-	s.await("v2 at its step", framework.AtStep(0))
-	for _, args := range [][]string{{"abort", framework.Name}, {"restart", framework.Name}} {
-		if args[0] == "restart" {
-			s.await("the rollback", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Stage == v1alpha1.StageAborted })
-		}
-		before := s.podsOfStable()
-		out, code, err := s.CLI(t.Context(), framework.Admin, args...)
-		must(t, err)
-		if code != 0 {
-			t.Fatalf("weir %v left with %d: %s", args, code, out)
-		}
-		if args[0] == "abort" {
-			continue
-		}
-		r := s.await("all pods to be restarted", func(r *v1alpha1.Rollout) bool {
-			if r.Status.Release.RestartAt != nil || r.Status.Release.Number != 1 {
-				return false
-			}
-			for uid := range s.podsOfStable() {
-				if before[uid] {
-					return false
-				}
-			}
-			return true
+	f := openShop(t, "restart-after-rollback", framework.ShopOptions{})
+	manage(f, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(25)})
+	f.Push("v2", nil)
+	f.Await("v2 at its step", framework.AtStep(0))
+	stable := f.Abort().Status.Stable.Revision
+	before := f.PodsOf(stable)
+	f.Weir(0, framework.Admin, "restart", framework.Name)
+	f.Eventually("all pods to be replaced", func(context.Context) error {
+		old := slices.DeleteFunc(f.PodsOf(stable), func(p corev1.Pod) bool {
+			return !slices.ContainsFunc(before, func(was corev1.Pod) bool { return was.UID == p.UID })
 		})
-		if r.Status.Release.Stage != v1alpha1.StageAborted {
-			t.Errorf("the bad version is released again: %s", framework.Describe(r))
-		}
-	}
-	if bad := s.answers(timeout).Bad(); bad.Total() > 0 {
-		t.Errorf("requests failed during the restart: %v", bad)
-	}
+		return framework.Expect(len(old) == 0, "%d old pods are left", len(old))
+	})
+	awaitReady(f, stable, len(before))
+	f.Consistently("the bad version to stay rolled back", time.Second, framework.RolledBack(1))
+	f.NoneFailed()
 }
 
-// podsOfStable are the pods of the stable version that are not on their way out.
-func (s *scene) podsOfStable() map[types.UID]bool {
-	s.t.Helper()
-	r, err := s.Rollout(s.t.Context())
-	must(s.t, err)
-	pods, err := s.Pods(s.t.Context(), r.Status.Stable.Revision)
-	must(s.t, err)
-	found := map[types.UID]bool{}
-	for i := range pods {
-		if p := &pods[i]; p.DeletionTimestamp == nil && p.Status.Phase == corev1.PodRunning {
-			found[p.UID] = true
-		}
-	}
-	return found
+// TestReloadAfterRollback changes a password, without which no stable pod is ready, while the version
+// that was rolled back is still the template. Stakater's Reloader then sets a variable to restart the
+// pods. Stable gets new pods, and the bad version is not released again.
+func TestReloadAfterRollback(t *testing.T) {
+	t.Parallel()
+	f := environment.NewFixture(t, "reload-after-rollback")
+	database := filepath.Join(t.TempDir(), "password")
+	f.Must(os.WriteFile(database, []byte("one\n"), 0o600))
+	secret := &corev1.Secret{ObjectMeta: f.Meta("db"), StringData: map[string]string{"PASSWORD": "one"}}
+	f.Create(secret)
+	deploy(f, framework.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
+		c := &p.Spec.Containers[0]
+		c.EnvFrom = []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: secret.Name}}}}
+		c.ReadinessProbe = &corev1.Probe{PeriodSeconds: 1, TimeoutSeconds: 10, ProbeHandler: corev1.ProbeHandler{
+			Exec: &corev1.ExecAction{Command: []string{"sh", "-c", `grep -qx "$PASSWORD" ` + database}},
+		}}
+	}})
+	manage(f, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(25)})
+	f.Push("v2", nil)
+	f.Await("v2 at its step", framework.AtStep(0))
+	stable := f.Abort().Status.Stable.Revision
+	rolledBack := time.Now()
+
+	f.Must(os.WriteFile(database, []byte("two\n"), 0o600))
+	f.Must(framework.Edit(t.Context(), f.Admin, secret, func(s *corev1.Secret) { s.Data["PASSWORD"] = []byte("two") }))
+	// Weir reads the status of the ReplicaSet, which follows that of the pods.
+	f.Must(f.AwaitDeployment(t.Context(), "stable to be down", func(d *appsv1.Deployment) bool { return d.Status.AvailableReplicas == 0 }))
+	f.MustKubectl(framework.GitOps, "", "set", "env", "deployment/"+framework.Name, "STAKATER_DB_SECRET=5d41402a")
+	awaitReady(f, stable, 3)
+	f.AwaitAnswer(framework.ViaGateway, "v1", time.Now())
+	f.Await("the bad version to be still rolled back", framework.RolledBack(1))
+	f.ShareIs(framework.ViaGateway, "v2", 0, rolledBack, time.Now())
 }

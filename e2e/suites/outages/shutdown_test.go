@@ -2,6 +2,7 @@ package outages
 
 import (
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -15,25 +16,37 @@ import (
 func TestSlowShutdown(t *testing.T) {
 	t.Parallel()
 	slow := map[string]string{"DRAIN": "300s"}
-	s := openShop(t, "slow-shutdown", framework.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
+	f := openShop(t, "slow-shutdown", framework.ShopOptions{Template: func(p *corev1.PodTemplateSpec) {
 		p.Spec.TerminationGracePeriodSeconds = ptr.To[int64](600)
 		c := &p.Spec.Containers[0]
 		c.Env = append(c.Env, corev1.EnvVar{Name: "DRAIN", Value: slow["DRAIN"]})
 	}})
-	s.manage(v1alpha1.RolloutSpec{
+	manage(f, v1alpha1.RolloutSpec{
 		Steps:    []v1alpha1.Step{framework.Hold(34, "1h")},
 		Capacity: &v1alpha1.Capacity{ScaleDownDelay: "1s"},
 	})
-	at := func(release int64) framework.Condition {
-		return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == release && framework.AtStep(0)(r) }
-	}
-	s.release("v2", slow)
-	s.await("v2 at its step", at(1))
-	s.release("v3", slow)
-	s.await("the fix at its step", at(2))
-	_, _, err := s.CLI(t.Context(), framework.Admin, "promote", framework.Name)
-	must(t, err)
-	s.await("the promotion", framework.Promoted(2))
-	s.release("v1", slow)
-	s.await("the way back at its step", at(3))
+	f.Push("v2", slow)
+	f.Await("v2 at its step", framework.ReleaseAtStep(1, 0))
+	f.Push("v3", slow)
+	f.Await("the fix at its step", framework.ReleaseAtStep(2, 0))
+	f.Weir(0, framework.Admin, "promote", framework.Name)
+	f.Await("the promotion", framework.Promoted(2))
+	f.Push("v1", slow)
+	f.Await("the way back at its step", framework.ReleaseAtStep(3, 0))
+	f.NoneFailed()
+}
+
+// TestOldVersionStaysOut checks that nobody meets the old version again once the new one has all of
+// the traffic, although the old pods serve on while they shut down.
+func TestOldVersionStaysOut(t *testing.T) {
+	t.Parallel()
+	f := openShop(t, "old-stays-out", framework.ShopOptions{})
+	manage(f, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(100)})
+	f.Push("v2", nil)
+	from, _ := f.During(0, time.Second)
+	f.EndStep(0)
+	f.Await("the promotion", framework.Promoted(1))
+	_, to := f.Sample(2 * time.Second)
+	f.ShareIs(framework.ViaGateway, "v2", 1, from, to)
+	f.NoneFailed()
 }
