@@ -16,14 +16,8 @@ import (
 // audited starts a sandbox whose API server logs all that the controller asks of it.
 func audited(t *testing.T, name string) *framework.Sandbox {
 	t.Helper()
-	s, err := framework.Up(t.Context(), name, "--scrape-interval=1s")
-	must(t, err)
-	t.Cleanup(func() {
-		if err := s.Down(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
-	must(t, audit.Log(t.Context(), s, chart.ControllerUsername))
+	s := framework.NewSandbox(t, name, "--scrape-interval=1s")
+	framework.Must(t, audit.Log(t.Context(), s, chart.ControllerUsername))
 	return s
 }
 
@@ -32,9 +26,9 @@ func audited(t *testing.T, name string) *framework.Sandbox {
 func granted(t *testing.T, values map[string]any) map[audit.Right]bool {
 	t.Helper()
 	objects, err := chart.Render(values, chart.Cluster{APIVersions: []string{chart.MutatingAdmissionPolicyV1}})
-	must(t, err)
+	framework.Must(t, err)
 	all, err := audit.Granted(objects, chart.ReleaseName, chart.ReleaseName+"-work")
-	must(t, err)
+	framework.Must(t, err)
 	return all
 }
 
@@ -44,7 +38,7 @@ func asked(t *testing.T, s *framework.Sandbox) (used, refused map[audit.Right]bo
 	// Leases are renewed all the time: one that is in the log says that all before
 	// it is.
 	end := time.Now()
-	framework.Eventually(t, patience, "the audit log to be written", func(context.Context) error {
+	framework.Eventually(t, framework.DefaultTimeout, "the audit log to be written", func(context.Context) error {
 		var newest time.Time
 		var err error
 		used, refused, newest, err = audit.Used(s.AuditLog, chart.ControllerUsername)

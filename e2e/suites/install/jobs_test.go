@@ -3,7 +3,6 @@ package install
 import (
 	"context"
 	"fmt"
-	"testing"
 
 	batchv1 "k8s.io/api/batch/v1"
 	"k8s.io/utils/ptr"
@@ -31,18 +30,18 @@ spec:
 `
 
 // smokeStory has a Job that is created, suspended by an abort, and deleted by the next release.
-func smokeStory(t *testing.T, s *framework.Shop) {
-	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Native: true, Replicas: 2}))
-	_, _, err := s.Kubectl(t.Context(), framework.Admin, endlessTest, "apply", "-n", s.Namespace, "-f", "-")
-	must(t, err)
+func smokeStory(f *framework.Fixture) {
+	t := f.T
+	f.Deploy(framework.ShopOptions{Native: true, Replicas: 2})
+	f.MustKubectl(framework.Admin, endlessTest, "apply", "-f", "-")
 	step := framework.Weight(50)
 	step.Gates = &v1alpha1.Gates{Jobs: []v1alpha1.JobGate{{Name: "smoke", CronJobRef: v1alpha1.CronJobReference{Name: "smoke"}}}}
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{step}}))
+	f.Manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{step}})
 	onlyJob := func(release string, isSuspended bool) {
 		t.Helper()
-		framework.Eventually(t, patience, fmt.Sprintf("only the Job of release %s, with suspend %t", release, isSuspended), func(ctx context.Context) error {
+		f.Eventually(fmt.Sprintf("only the Job of release %s, with suspend %t", release, isSuspended), func(ctx context.Context) error {
 			var list batchv1.JobList
-			if err := s.Admin.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
+			if err := f.Admin.List(ctx, &list, client.InNamespace(f.Namespace)); err != nil {
 				return err
 			}
 			if jobs := list.Items; len(jobs) != 1 || jobs[0].Annotations[v1alpha1.ReleaseAnnotation] != release || ptr.Deref(jobs[0].Spec.Suspend, false) != isSuspended {
@@ -51,10 +50,10 @@ func smokeStory(t *testing.T, s *framework.Shop) {
 			return nil
 		})
 	}
-	must(t, s.Release(t.Context(), "v2", nil))
+	f.Push("v2", nil)
 	onlyJob("1", false)
-	run(t, s, "abort", framework.Name)
+	f.Weir(0, framework.Admin, "abort", framework.Name)
 	onlyJob("1", true)
-	must(t, s.Release(t.Context(), "v3", nil))
+	f.Push("v3", nil)
 	onlyJob("2", false)
 }

@@ -5,12 +5,10 @@ package install
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -18,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -26,9 +23,6 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/audit"
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
-
-// patience bounds each wait.
-const patience = 90 * time.Second
 
 // namespaces of the stories.
 const routed, grpc, native, volume, stranger, switched = "routed", "grpc", "native", "volume", "stranger", "switched"
@@ -89,45 +83,38 @@ func occasional() map[audit.Right]string {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestEverywhere is the chart as it comes.
 func TestEverywhere(t *testing.T) {
-	s := audited(t, "rights")
-	w, err := framework.NewEnvironment(t.Context(), s, framework.Options{})
-	must(t, err)
+	sandbox := audited(t, "rights")
+	w, err := framework.NewEnvironment(t.Context(), sandbox, framework.Options{})
+	framework.Must(t, err)
 	for _, name := range namespaces() {
 		_, err := w.NewNamespace(t.Context(), name)
-		must(t, err)
+		framework.Must(t, err)
 	}
 	stories(t, w)
-	used, refused := asked(t, s)
+	used, refused := asked(t, sandbox)
 	compare(t, granted(t, nil), used, refused)
 }
 
 // TestNamespaces is the chart for some namespaces, in which everything works with
 // rights there alone, and outside of which Weir does nothing. Smoke tests are enabled.
 func TestNamespaces(t *testing.T) {
-	s := audited(t, "rights-namespaces")
-	w, err := framework.NewEnvironment(t.Context(), s, framework.Options{Namespaces: append(namespaces(), smoke), JobGates: true})
-	must(t, err)
+	sandbox := audited(t, "rights-namespaces")
+	w, err := framework.NewEnvironment(t.Context(), sandbox, framework.Options{Namespaces: append(namespaces(), smoke), JobGates: true})
+	framework.Must(t, err)
 	outside, err := w.NewShop(t.Context(), "outside", framework.ShopOptions{Replicas: 1, Native: true})
-	must(t, err)
-	must(t, outside.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{}))
-	smokeStory(t, &framework.Shop{Environment: w, Namespace: smoke})
+	framework.Must(t, err)
+	framework.Must(t, outside.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{}))
+	t.Run(smoke, func(t *testing.T) { smokeStory(w.FixtureIn(t, smoke)) })
 	stories(t, w)
-	used, refused := asked(t, s)
+	used, refused := asked(t, sandbox)
 	compare(t, granted(t, map[string]any{"watchNamespaces": []any{routed}, "jobGates": map[string]any{"enabled": true}}), used, refused)
 
 	r, err := outside.Rollout(t.Context())
-	must(t, err)
+	framework.Must(t, err)
 	d, err := outside.Deployment(t.Context())
-	must(t, err)
+	framework.Must(t, err)
 	if r.Status.ObservedGeneration != 0 || d.Labels[v1alpha1.RolloutLabel] != "" {
 		t.Errorf("Weir has a hand in a namespace that it was not given: %+v, labels %v", r.Status, d.Labels)
 	}
@@ -138,17 +125,17 @@ func stories(t *testing.T, w *framework.Environment) {
 	t.Helper()
 	securedSource(t, w)
 	t.Run("stories", func(t *testing.T) {
-		for name, story := range map[string]func(*testing.T, *framework.Shop){
+		for name, story := range map[string]func(*framework.Fixture){
 			routed: routedStory, grpc: grpcStory, native: nativeStory, volume: volumeStory, stranger: strangerStory, switched: switchedStory,
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				story(t, &framework.Shop{Environment: w, Namespace: name})
+				story(w.FixtureIn(t, name))
 			})
 		}
 	})
-	if t.Failed() { // what was not run used no rights
-		t.Fatal(w.ControllerLog(t.Context()))
+	if t.Failed() { // What did not run used no rights.
+		t.FailNow()
 	}
 }
 
@@ -165,170 +152,135 @@ func securedSource(t *testing.T, w *framework.Environment) {
 			URL: "http://10.0.0.2:9090", HTTPConfigSecretRef: &v1alpha1.SecretReference{Name: secret.Name},
 		}},
 	}
-	must(t, w.Admin.Create(t.Context(), secret))
-	must(t, w.Admin.Create(t.Context(), source))
+	framework.Must(t, w.Admin.Create(t.Context(), secret))
+	framework.Must(t, w.Admin.Create(t.Context(), source))
 }
 
 // routedStory has a promotion by analysis and approval, a rollback by metrics, and a
 // Rollout that is deleted after it.
-func routedStory(t *testing.T, s *framework.Shop) {
-	must(t, s.CreateShop(t.Context(), framework.ShopOptions{}))
-	must(t, s.Admin.Create(t.Context(), &policyv1.PodDisruptionBudget{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name},
+func routedStory(f *framework.Fixture) {
+	f.Deploy(framework.ShopOptions{})
+	f.Create(&policyv1.PodDisruptionBudget{
+		ObjectMeta: f.Meta(framework.Name),
 		Spec:       policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: framework.Labels()}},
-	}))
-	_, err := s.LoadThroughGateway(t.Context(), 60)
-	must(t, err)
-	analysis, err := s.ErrorsTemplate(t.Context())
-	must(t, err)
+	})
+	f.LoadGateway(60)
+	analysis := f.ErrorAnalysis()
 	var template v1alpha1.AnalysisTemplate
-	must(t, s.Admin.Get(t.Context(), client.ObjectKey{Namespace: s.Namespace, Name: "errors"}, &template))
-	must(t, s.Admin.Create(t.Context(), &v1alpha1.ClusterAnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Name: "errors"}, Spec: template.Spec}))
+	f.Get("errors", &template)
+	f.Create(&v1alpha1.ClusterAnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Name: "errors"}, Spec: template.Spec})
 	analysis.TemplateRefs = append(analysis.TemplateRefs, v1alpha1.TemplateReference{Kind: "ClusterAnalysisTemplate", Name: "errors"})
 	step := framework.Weight(50)
 	step.Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "leads"}}}
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	f.Manage(v1alpha1.RolloutSpec{
 		Traffic: framework.RouteRefs(), Analysis: analysis, Steps: []v1alpha1.Step{framework.Weight(20), step, framework.Hold(100, "1s")},
-	}))
-	must(t, s.Release(t.Context(), "v2", nil))
-	await(t, s, "the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
-	run(t, s, "approve", framework.Name, "leads")
-	await(t, s, "the promotion", framework.Promoted(1))
+	})
+	f.Push("v2", nil)
+	f.Await("the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	f.Weir(0, framework.Admin, "approve", framework.Name, "leads")
+	f.Await("the promotion", framework.Promoted(1))
 
-	must(t, s.Release(t.Context(), "v3", map[string]string{"ERROR_RATE": "0.5"}))
-	await(t, s, "the rollback", framework.RolledBack(2))
-	deleteRollout(t, s)
+	f.Push("v3", map[string]string{"ERROR_RATE": "0.5"})
+	f.Await("the rollback", framework.RolledBack(2))
+	deleteRollout(f)
 }
 
 // grpcStory has a GRPCRoute.
-func grpcStory(t *testing.T, s *framework.Shop) {
-	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Native: true, Replicas: 2}))
-	must(t, s.Admin.Create(t.Context(), &gatewayv1.GRPCRoute{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name},
+func grpcStory(f *framework.Fixture) {
+	f.Deploy(framework.ShopOptions{Native: true, Replicas: 2})
+	f.Create(&gatewayv1.GRPCRoute{
+		ObjectMeta: f.Meta(framework.Name),
 		Spec: gatewayv1.GRPCRouteSpec{
 			CommonRouteSpec: gatewayv1.CommonRouteSpec{
 				ParentRefs: []gatewayv1.ParentReference{{Namespace: ptr.To(gatewayv1.Namespace("default")), Name: "sandbox"}},
 			},
-			Hostnames: []gatewayv1.Hostname{gatewayv1.Hostname(s.Host())},
+			Hostnames: []gatewayv1.Hostname{gatewayv1.Hostname(f.Host())},
 			Rules: []gatewayv1.GRPCRouteRule{{BackendRefs: []gatewayv1.GRPCBackendRef{{BackendRef: gatewayv1.BackendRef{
 				BackendObjectReference: gatewayv1.BackendObjectReference{Name: framework.Name, Port: ptr.To[gatewayv1.PortNumber](80)},
 			}}}}},
 		},
-	}))
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	})
+	f.Manage(v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "GRPCRoute", Name: framework.Name}}},
 		Steps:   []v1alpha1.Step{framework.Hold(50, "1s"), framework.Hold(100, "1s")},
-	}))
-	must(t, s.Release(t.Context(), "v2", nil))
-	await(t, s, "the promotion", framework.Promoted(1))
+	})
+	f.Push("v2", nil)
+	f.Await("the promotion", framework.Promoted(1))
 }
 
 // nativeStory has no route, and a Rollout that is deleted in mid-release.
-func nativeStory(t *testing.T, s *framework.Shop) {
-	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Native: true, Replicas: 2}))
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1h")}}))
-	must(t, s.Release(t.Context(), "v2", nil))
-	await(t, s, "the first step", framework.AtStep(0))
-	deleteRollout(t, s)
+func nativeStory(f *framework.Fixture) {
+	f.Deploy(framework.ShopOptions{Native: true, Replicas: 2})
+	f.Manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1h")}})
+	f.Push("v2", nil)
+	f.Await("the first step", framework.AtStep(0))
+	deleteRollout(f)
 }
 
 // switchedStory has a Service without a route.
-func switchedStory(t *testing.T, s *framework.Shop) {
-	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Native: true, Replicas: 1}))
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+func switchedStory(f *framework.Fixture) {
+	f.Deploy(framework.ShopOptions{Native: true, Replicas: 1})
+	f.Manage(v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: framework.Name}}}, Steps: []v1alpha1.Step{framework.Hold(100, "1s")},
-	}))
-	must(t, s.Release(t.Context(), "v2", nil))
-	await(t, s, "the promotion", framework.Promoted(1))
+	})
+	f.Push("v2", nil)
+	f.Await("the promotion", framework.Promoted(1))
 }
 
 // volumeStory has a volume that one node alone can mount, which Weir has to look up.
-func volumeStory(t *testing.T, s *framework.Shop) {
-	must(t, s.Admin.Create(t.Context(), &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "data"},
+func volumeStory(f *framework.Fixture) {
+	t := f.T
+	f.Create(&corev1.PersistentVolumeClaim{
+		ObjectMeta: f.Meta("data"),
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 			Resources:   corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}},
 		},
-	}))
-	must(t, s.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{}))
-	manifests, err := s.Manifests("v1", false)
-	must(t, err)
-	_, _, err = s.Kubectl(t.Context(), framework.Admin, manifests, "apply", "-n", s.Namespace, "-f", "-")
-	must(t, err)
-	// What is held is looked at anew, and a Deployment is held once it has the label.
-	framework.Eventually(t, patience, "the label", func(ctx context.Context) error {
-		d, err := s.Deployment(ctx)
-		if err == nil && d.Labels[v1alpha1.RolloutLabel] == "" {
-			err = errors.New("the Deployment has no label yet")
-		}
-		return err
 	})
-	_, _, err = s.Kubectl(t.Context(), framework.Admin, "", "patch", "deployment", framework.Name, "-n", s.Namespace, "-p",
+	f.Must(f.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{}))
+	manifests, err := f.Manifests("v1", false)
+	f.Must(err)
+	f.MustKubectl(framework.Admin, manifests, "apply", "-f", "-")
+	// What is held is looked at anew, and a Deployment is held once it has the label.
+	f.Must(f.AwaitDeployment(t.Context(), "the label", func(d *appsv1.Deployment) bool { return d.Labels[v1alpha1.RolloutLabel] != "" }))
+	f.MustKubectl(framework.Admin, "", "patch", "deployment", framework.Name, "-p",
 		`{"spec": {"template": {"spec": {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}}}}`)
-	must(t, err)
-	await(t, s, "the volume to be refused", framework.InState(v1alpha1.ReasonUnsupported))
+	f.Await("the volume to be refused", framework.InState(v1alpha1.ReasonUnsupported))
 }
 
 // strangerStory has a pod behind the Service that is none of the workload's, and a
 // Gateway that has not reported on the route: Weir has to look both up.
-func strangerStory(t *testing.T, s *framework.Shop) {
-	must(t, s.CreateShop(t.Context(), framework.ShopOptions{Replicas: 1, Deployment: func(d *appsv1.Deployment) {
+func strangerStory(f *framework.Fixture) {
+	t := f.T
+	f.Deploy(framework.ShopOptions{Replicas: 1, Deployment: func(d *appsv1.Deployment) {
 		d.Spec.Selector.MatchLabels = map[string]string{"app": framework.Name, "part": "web"}
 		d.Spec.Template.Labels = d.Spec.Selector.MatchLabels
-	}}))
-	d, err := s.Deployment(t.Context())
-	must(t, err)
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: stranger, Labels: framework.Labels()}, Spec: d.Spec.Template.Spec}
-	must(t, s.Admin.Create(t.Context(), pod))
+	}})
+	d, err := f.Deployment(t.Context())
+	f.Must(err)
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: f.Namespace, Name: stranger, Labels: framework.Labels()}, Spec: d.Spec.Template.Spec}
+	f.Create(pod)
 	// Weir finds strangers in the EndpointSlices, and between releases it does not watch those.
-	framework.Eventually(t, patience, "the stranger to serve", func(ctx context.Context) error {
-		pods, err := s.ReadyEndpoints(ctx, framework.Name)
+	f.Eventually("the stranger to serve", func(ctx context.Context) error {
+		pods, err := f.ReadyEndpoints(ctx, framework.Name)
 		if err == nil && !slices.Contains(pods, stranger) {
 			err = fmt.Errorf("the Service has %v", pods)
 		}
 		return err
 	})
-	route := &gatewayv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}
-	must(t, framework.Edit(t.Context(), s.Admin, route, func(r *gatewayv1.HTTPRoute) {
+	route := &gatewayv1.HTTPRoute{ObjectMeta: f.Meta(framework.Name)}
+	f.Must(framework.Edit(t.Context(), f.Admin, route, func(r *gatewayv1.HTTPRoute) {
 		r.Spec.ParentRefs = append(r.Spec.ParentRefs, gatewayv1.ParentReference{Name: "nowhere"})
 	}))
-	must(t, s.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: framework.RouteRefs()}))
-	await(t, s, "the stranger to be named", func(r *v1alpha1.Rollout) bool { return strings.Contains(framework.Message(r), stranger) })
-}
-
-func await(t *testing.T, s *framework.Shop, what string, ok framework.Condition) {
-	t.Helper()
-	_, err := s.AwaitRollout(t.Context(), what, patience, ok)
-	must(t, err)
-}
-
-// run runs the command line as the administrator.
-func run(t *testing.T, s *framework.Shop, args ...string) {
-	t.Helper()
-	out, code, err := s.CLI(t.Context(), framework.Admin, args...)
-	must(t, err)
-	if code != 0 {
-		t.Fatalf("weir %v left with %d: %s", args, code, out)
-	}
+	f.Must(f.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: framework.RouteRefs()}))
+	f.Await("the stranger to be named", func(r *v1alpha1.Rollout) bool { return strings.Contains(framework.Message(r), stranger) })
 }
 
 // deleteRollout deletes the Rollout and waits until Weir has let it go.
-func deleteRollout(t *testing.T, s *framework.Shop) {
-	t.Helper()
-	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: framework.Name}}
-	must(t, s.Admin.Delete(t.Context(), r))
-	framework.Eventually(t, patience, "the Rollout to be gone", func(ctx context.Context) error {
-		err := s.Admin.Get(ctx, client.ObjectKeyFromObject(r), r)
-		if client.IgnoreNotFound(err) != nil {
-			return err
-		}
-		if err == nil {
-			return errors.New(framework.Describe(r))
-		}
-		return nil
-	})
-	if _, err := s.Deployment(t.Context()); err != nil {
-		t.Fatal(fmt.Errorf("the workload is gone with its Rollout: %w", err))
-	}
+func deleteRollout(f *framework.Fixture) {
+	f.T.Helper()
+	r := &v1alpha1.Rollout{ObjectMeta: f.Meta(framework.Name)}
+	f.Delete(r)
+	f.AwaitGone(r)
+	f.Get(framework.Name, &appsv1.Deployment{})
 }
