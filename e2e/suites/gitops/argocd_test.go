@@ -20,7 +20,7 @@ import (
 // interpreter with the same libraries, and the expressions in the same jq.
 type argoSettings map[string]string
 
-func readArgoSettings(t *testing.T) argoSettings {
+func readArgoSettings(t testing.TB) argoSettings {
 	t.Helper()
 	var patch struct {
 		Data argoSettings `json:"data"`

@@ -30,10 +30,8 @@ func TestChartUpgradesCRDs(t *testing.T) {
 	ctx, s := t.Context(), clusterForHooks(t)
 	kubectl := func(args ...string) string {
 		t.Helper()
-		out, said, err := s.Kubectl(ctx, framework.Admin, "", args...)
-		if err != nil {
-			t.Fatalf("kubectl %v: %v: %s", args, err, said)
-		}
+		out, _, err := s.Kubectl(ctx, framework.Admin, "", args...)
+		framework.Must(t, err)
 		return out
 	}
 	kubectl("create", "namespace", chart.Namespace)
@@ -41,24 +39,24 @@ func TestChartUpgradesCRDs(t *testing.T) {
 	config := helmFor(t, s.Kubeconfig(framework.Admin), chart.Namespace)
 
 	first, err := loader.Load(firstChart)
-	must(t, err)
+	framework.Must(t, err)
 	install := action.NewInstall(config)
 	install.ReleaseName, install.Namespace = chart.ReleaseName, chart.Namespace
 	install.Timeout, install.WaitStrategy = 5*time.Minute, kube.HookOnlyStrategy
 	_, err = install.RunWithContext(ctx, first, map[string]any{"replicas": 0})
-	must(t, err)
-	framework.Eventually(t, timeout, "the first CRDs to take a Rollout", func(ctx context.Context) error {
+	framework.Must(t, err)
+	framework.Eventually(t, framework.DefaultTimeout, "the first CRDs to take a Rollout", func(ctx context.Context) error {
 		_, _, err := s.Kubectl(ctx, framework.Admin, "", "apply", "-f", "../../../docs/examples/01-default.yaml")
 		return err
 	})
 
 	current, err := loader.Load("../../../charts/weir")
-	must(t, err)
+	framework.Must(t, err)
 	upgrade := action.NewUpgrade(config)
 	upgrade.Namespace, upgrade.ReuseValues = chart.Namespace, true // The old values know nothing of the hook.
 	upgrade.Timeout, upgrade.WaitStrategy = install.Timeout, install.WaitStrategy
 	_, err = upgrade.RunWithContext(ctx, chart.ReleaseName, current, nil)
-	must(t, err)
+	framework.Must(t, err)
 	checkCRDs(t, s)
 	if left := kubectl("get", "jobs,serviceaccounts,clusterroles,clusterrolebindings,networkpolicies", "-A", "-o", "name", "--field-selector", "metadata.name=weir-crds"); left != "" {
 		t.Errorf("the hook has left behind:\n%s", left)
@@ -67,7 +65,7 @@ func TestChartUpgradesCRDs(t *testing.T) {
 	uninstall := action.NewUninstall(config)
 	uninstall.Timeout, uninstall.WaitStrategy = install.Timeout, install.WaitStrategy
 	_, err = uninstall.Run(chart.ReleaseName)
-	must(t, err)
+	framework.Must(t, err)
 	checkCRDs(t, s)
 	kubectl("get", "rollouts.weir.dev", "web")
 }
@@ -77,19 +75,17 @@ func TestChartUpgradesCRDs(t *testing.T) {
 func clusterForHooks(t *testing.T) *framework.Sandbox {
 	t.Helper()
 	weir, err := framework.Binary("weir")
-	must(t, err)
+	framework.Must(t, err)
 	program := filepath.Join(t.TempDir(), "weir")
-	must(t, os.WriteFile(program, nil, 0o700))
+	framework.Must(t, os.WriteFile(program, nil, 0o700))
 	flags := []string{"--no-prometheus", "--image=weir-dev/weir=" + program}
-	if withoutMutatingPolicies {
+	if framework.PausedMode() {
 		flags = append(flags, "--disable-mutating-policies")
 	}
-	s, err := framework.Up(t.Context(), "crds", flags...)
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Down(context.Background())) })
+	s := framework.NewSandbox(t, "crds", flags...)
 	inside := filepath.Join(filepath.Dir(s.Kubeconfig(framework.Admin)), "admin.yaml")
 	script := fmt.Sprintf("#!/bin/sh\nexec %q \"$@\" --kubeconfig %q --as system:serviceaccount:%s:weir-crds\n", weir, inside, chart.Namespace)
-	must(t, os.WriteFile(program, []byte(script), 0o700))
+	framework.Must(t, os.WriteFile(program, []byte(script), 0o700))
 	return s
 }
 
@@ -97,19 +93,19 @@ func clusterForHooks(t *testing.T) *framework.Sandbox {
 func checkCRDs(t *testing.T, s *framework.Sandbox) {
 	t.Helper()
 	c, err := s.Client(framework.Admin, client.Options{})
-	must(t, err)
+	framework.Must(t, err)
 	crds, err := chart.CRDs()
-	must(t, err)
+	framework.Must(t, err)
 	schema := func(crd *unstructured.Unstructured) string {
 		versions, _, err := unstructured.NestedSlice(crd.Object, "spec", "versions")
-		must(t, err)
+		framework.Must(t, err)
 		text, err := yaml.Marshal(versions[0].(map[string]any)["schema"])
-		must(t, err)
+		framework.Must(t, err)
 		return string(text)
 	}
 	for _, want := range crds {
 		got := want.DeepCopy()
-		must(t, c.Get(t.Context(), client.ObjectKeyFromObject(want), got))
+		framework.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(want), got))
 		if diff := cmp.Diff(schema(want), schema(got)); diff != "" || got.GetDeletionTimestamp() != nil {
 			t.Fatalf("CRD %s is outdated or being deleted: -chart, +cluster:\n%.2000s", want.GetName(), diff)
 		}

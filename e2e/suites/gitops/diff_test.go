@@ -27,29 +27,29 @@ func newKubectl() *kube.KubectlCmd {
 }
 
 // manifests are what Helm has applied last.
-func (s *story) manifests() []*unstructured.Unstructured {
-	s.t.Helper()
-	last, err := action.NewGet(s.config).Run(framework.Name)
-	must(s.t, err)
+func (h *helm) manifests() []*unstructured.Unstructured {
+	h.T.Helper()
+	last, err := action.NewGet(h.config).Run(framework.Name)
+	h.Must(err)
 	objects, err := kube.SplitYAML([]byte(last.(*release.Release).Manifest))
-	must(s.t, err)
+	h.Must(err)
 	for _, obj := range objects {
-		obj.SetNamespace(s.Namespace)
+		obj.SetNamespace(h.Namespace)
 	}
 	return objects
 }
 
 // noDrift checks that Argo CD finds the objects as they are in Git: by its default diff with
 // what the chart ships for it, and by that of the API server.
-func (s *story) noDrift(when string) {
-	s.t.Helper()
-	config, err := s.Config(framework.Admin)
-	must(s.t, err)
+func (h *helm) noDrift(when string) {
+	h.T.Helper()
+	config, err := h.Config(framework.Admin)
+	h.Must(err)
 	kubectl := newKubectl()
 	_, parser, err := kubectl.LoadOpenAPISchema(config)
-	must(s.t, err)
+	h.Must(err)
 	applier, cleanup, err := kubectl.ManageServerSideDiffDryRuns(config)
-	must(s.t, err)
+	h.Must(err)
 	defer cleanup()
 	ways := map[string][]diff.Option{
 		"the default diff": {},
@@ -59,12 +59,12 @@ func (s *story) noDrift(when string) {
 		},
 	}
 	read := func(wanted *unstructured.Unstructured) *unstructured.Unstructured {
-		live, err := kubectl.GetResource(s.t.Context(), config, wanted.GroupVersionKind(), wanted.GetName(), s.Namespace)
-		must(s.t, err)
+		live, err := kubectl.GetResource(h.T.Context(), config, wanted.GroupVersionKind(), wanted.GetName(), h.Namespace)
+		h.Must(err)
 		return live
 	}
-	settings := readArgoSettings(s.t)
-	for _, wanted := range s.manifests() {
+	settings := readArgoSettings(h.T)
+	for _, wanted := range h.manifests() {
 		for way, options := range ways {
 			live := read(wanted)
 			result, err := diff.Diff(wanted, live, append(options, diff.WithNormalizer(settings), diff.WithLogr(logr.Discard()))...)
@@ -74,9 +74,9 @@ func (s *story) noDrift(when string) {
 				result, err = diff.Diff(wanted, live, append(options, diff.WithNormalizer(settings), diff.WithLogr(logr.Discard()))...)
 			}
 			if err != nil {
-				s.t.Errorf("%s of %s fails %s: %v", way, wanted.GetKind(), when, err)
+				h.T.Errorf("%s of %s fails %s: %v", way, wanted.GetKind(), when, err)
 			} else if result.Modified {
-				s.t.Errorf("%s shows a drift of %s %s:\n%s", way, wanted.GetKind(), when,
+				h.T.Errorf("%s shows a drift of %s %s:\n%s", way, wanted.GetKind(), when,
 					cmp.Diff(string(result.PredictedLive), string(result.NormalizedLive)))
 			}
 		}
@@ -88,15 +88,15 @@ func (s *story) noDrift(when string) {
 func TestDefaultsAreNoDrift(t *testing.T) {
 	t.Parallel()
 	config, err := environment.Config(framework.Admin)
-	must(t, err)
+	framework.Must(t, err)
 	files, err := filepath.Glob("../../../docs/examples/*.yaml")
-	must(t, err)
+	framework.Must(t, err)
 	seen := 0
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		must(t, err)
+		framework.Must(t, err)
 		objects, err := kube.SplitYAML(text)
-		must(t, err)
+		framework.Must(t, err)
 		for _, wanted := range objects {
 			if wanted.GroupVersionKind().Group != v1alpha1.GroupVersion.Group {
 				continue
@@ -104,9 +104,9 @@ func TestDefaultsAreNoDrift(t *testing.T) {
 			seen++
 			live, err := newKubectl().CreateResource(t.Context(), config, wanted.GroupVersionKind(), wanted.GetName(), "default", wanted,
 				metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
-			must(t, err)
+			framework.Must(t, err)
 			result, err := diff.Diff(wanted, live, diff.WithNormalizer(readArgoSettings(t)), diff.WithLogr(logr.Discard()))
-			must(t, err)
+			framework.Must(t, err)
 			if result.Modified {
 				t.Errorf("%s: %s has a drift:\n%s", file, wanted.GetKind(), cmp.Diff(string(result.PredictedLive), string(result.NormalizedLive)))
 			}

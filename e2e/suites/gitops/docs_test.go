@@ -8,6 +8,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/charts"
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // page is the page of the docs whose snippets run here.
@@ -17,7 +18,7 @@ const page = "../../../docs/gitops.md"
 func snippet(t *testing.T, with string) string {
 	t.Helper()
 	text, err := os.ReadFile(page)
-	must(t, err)
+	framework.Must(t, err)
 	var found []string
 	for i, block := range strings.Split(string(text), "```") {
 		if i%2 == 0 || !strings.Contains(block, with) {
@@ -34,11 +35,11 @@ func snippet(t *testing.T, with string) string {
 }
 
 // shipped reads a file of the chart.
-func shipped(t *testing.T, name string, into any) string {
+func shipped(t testing.TB, name string, into any) string {
 	t.Helper()
 	text, err := charts.FS.ReadFile("weir/files/" + name)
-	must(t, err)
-	must(t, yaml.UnmarshalStrict(text, into))
+	framework.Must(t, err)
+	framework.Must(t, yaml.UnmarshalStrict(text, into))
 	return string(text)
 }
 

@@ -12,15 +12,17 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
+
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // object reads an object as it is in a cluster.
 func object(t *testing.T, text string) *unstructured.Unstructured {
 	t.Helper()
 	json, err := yaml.YAMLToJSON([]byte(text))
-	must(t, err)
+	framework.Must(t, err)
 	obj := &unstructured.Unstructured{}
-	must(t, obj.UnmarshalJSON(json))
+	framework.Must(t, obj.UnmarshalJSON(json))
 	return obj
 }
 
@@ -35,12 +37,12 @@ func fluxStatus(t *testing.T, obj *unstructured.Unstructured) status.Status {
 	}
 	shipped(t, "flux-wait.yaml", &kustomization)
 	checks, err := cel.NewStatusReader(kustomization.Spec.Checks)
-	must(t, err)
+	framework.Must(t, err)
 	mapper := meta.NewDefaultRESTMapper(nil)
 	mapper.Add(obj.GroupVersionKind(), meta.RESTScopeNamespace)
 	result, err := statusreaders.NewStatusReader(mapper, checks(mapper)).ReadStatusForObject(context.Background(), nil, obj)
-	must(t, err)
-	must(t, result.Error)
+	framework.Must(t, err)
+	framework.Must(t, result.Error)
 	return result.Status
 }
 
@@ -102,7 +104,7 @@ func TestDeploymentHealth(t *testing.T) {
 			t.Parallel()
 			obj := object(t, tc.deployment)
 			got, err := health.GetResourceHealth(obj, settings)
-			must(t, err)
+			framework.Must(t, err)
 			if got.Status != tc.argo {
 				t.Errorf("%s: for Argo CD it is %s (%s), not %s", tc.reason, got.Status, got.Message, tc.argo)
 			}
@@ -158,7 +160,7 @@ func TestRolloutHealth(t *testing.T) {
 			t.Parallel()
 			obj := object(t, tc.rollout)
 			got, err := health.GetResourceHealth(obj, settings)
-			must(t, err)
+			framework.Must(t, err)
 			if got.Status != tc.argo {
 				t.Errorf("%s: for Argo CD it is %s (%s), not %s", tc.reason, got.Status, got.Message, tc.argo)
 			}

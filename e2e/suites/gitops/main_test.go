@@ -6,25 +6,16 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
 // environment is shared by all tests; each has a namespace of its own.
 var environment *framework.Environment
 
-// withoutMutatingPolicies runs the tests on a cluster that does not know
-// MutatingAdmissionPolicy, where Deployments stay paused between releases.
-var withoutMutatingPolicies = os.Getenv("WEIR_E2E_HOLD") == string(v1alpha1.HoldPaused)
-
 // badImage runs the shop, which fails three requests of ten. A chart as Helm makes it sets
 // no environment by which another image could be told to.
 const badImage = "weir.dev/bad-shop"
-
-// timeout bounds each wait for a state of a release.
-const timeout = 90 * time.Second
 
 func TestMain(m *testing.M) {
 	os.Exit(run(m))
@@ -43,14 +34,14 @@ func run(m *testing.M) int {
 		return 1
 	}
 	flags := []string{"--scrape-interval=1s", "--image=" + badImage + "=" + program}
-	if withoutMutatingPolicies {
+	if framework.PausedMode() {
 		flags = append(flags, "--disable-mutating-policies")
 	}
 	return framework.Main(m, "gitops", flags, func(ctx context.Context, s *framework.Sandbox) (err error) {
 		if err := scrapeByMonitors(ctx, s, "helm-plain", "helm-careful"); err != nil {
 			return err
 		}
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: withoutMutatingPolicies})
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutMutatingPolicies: framework.PausedMode()})
 		return err
 	})
 }
@@ -64,11 +55,4 @@ func badShop(dir string) (string, error) {
 	path := filepath.Join(dir, "bad-shop")
 	script := "#!/bin/sh\nERROR_RATE=0.3 exec " + sandbox + " shop \"$@\"\n"
 	return path, os.WriteFile(path, []byte(script), 0o700)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -78,7 +78,7 @@ func scrapeByMonitors(ctx context.Context, s *framework.Sandbox, namespaces ...s
 	if err := admin.Create(ctx, &kind); err != nil {
 		return fmt.Errorf("cannot create the kind ServiceMonitor: %w", err)
 	}
-	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
+	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, framework.DefaultTimeout, true, func(ctx context.Context) (bool, error) {
 		err := admin.Get(ctx, client.ObjectKeyFromObject(&kind), &kind)
 		for _, c := range kind.Status.Conditions {
 			if c.Type == apiextensionsv1.Established && c.Status == apiextensionsv1.ConditionTrue {

@@ -1,8 +1,8 @@
 package gitops
 
 import (
+	"context"
 	"testing"
-	"time"
 
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/health"
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/sync"
@@ -31,106 +31,94 @@ metadata:
 
 // rendered is the chart as Argo CD applies it, and an object in a later wave.
 func (h *helm) rendered() []*unstructured.Unstructured {
-	h.t.Helper()
+	h.T.Helper()
 	install := action.NewInstall(h.config)
-	install.ReleaseName, install.Namespace, install.DryRunStrategy = framework.Name, h.shop.Namespace, action.DryRunClient
-	made, err := install.RunWithContext(h.t.Context(), h.chart, h.values)
-	must(h.t, err)
+	install.ReleaseName, install.Namespace, install.DryRunStrategy = framework.Name, h.Namespace, action.DryRunClient
+	made, err := install.RunWithContext(h.T.Context(), h.chart, h.values)
+	h.Must(err)
 	objects, err := kube.SplitYAML([]byte(made.(*release.Release).Manifest + "---" + lastWave))
-	must(h.t, err)
+	h.Must(err)
 	for _, obj := range objects {
-		obj.SetNamespace(h.shop.Namespace)
+		obj.SetNamespace(h.Namespace)
 	}
 	return objects
 }
 
-// sync applies objects as Argo CD does, wave by wave, and gives how that ended.
-func (h *helm) sync(objects []*unstructured.Unstructured, patience time.Duration) (common.OperationPhase, string) {
-	h.t.Helper()
+// sync applies objects as Argo CD does, wave by wave, and checks that the sync succeeds.
+func (h *helm) sync(what string) {
+	h.T.Helper()
 	var (
-		config, err = h.shop.Config(framework.Admin)
+		config, err = h.Config(framework.Admin)
+		objects     = h.rendered()
 		kubectl     = newKubectl()
 		began       = metav1.Now()
 		phase       = common.OperationRunning
 		message     string
 		results     []common.ResourceSyncResult
 	)
-	must(h.t, err)
-	for time.Since(began.Time) < patience && !phase.Completed() {
+	h.Must(err)
+	h.Eventually("the sync of "+what+" to end", func(context.Context) error {
 		seen := sync.ReconciliationResult{Target: objects}
 		for _, obj := range objects {
-			live, err := kubectl.GetResource(h.t.Context(), config, obj.GroupVersionKind(), obj.GetName(), h.shop.Namespace)
+			live, err := kubectl.GetResource(h.T.Context(), config, obj.GroupVersionKind(), obj.GetName(), h.Namespace)
 			if apierrors.IsNotFound(err) {
 				live, err = nil, nil
 			}
-			must(h.t, err)
+			h.Must(err)
 			seen.Live = append(seen.Live, live)
 		}
-		context, cleanup, err := sync.NewSyncContext("1", seen, config, config, kubectl, h.shop.Namespace,
-			sync.WithLogr(logr.Discard()), sync.WithHealthOverride(readArgoSettings(h.t)),
+		operation, cleanup, err := sync.NewSyncContext("1", seen, config, config, kubectl, h.Namespace,
+			sync.WithLogr(logr.Discard()), sync.WithHealthOverride(readArgoSettings(h.T)),
 			sync.WithInitialState(phase, message, results, began),
 			sync.WithSyncWaveHook(h.afterWave))
-		must(h.t, err)
-		context.Sync()
-		phase, message, results = context.GetState()
+		h.Must(err)
+		operation.Sync()
+		phase, message, results = operation.GetState()
 		cleanup()
-		time.Sleep(200 * time.Millisecond)
+		return framework.Expect(phase.Completed(), "it is %s: %s", phase, message)
+	})
+	if phase != common.OperationSucceeded {
+		h.T.Fatalf("the sync of %s is %s: %s", what, phase, message)
 	}
-	return phase, message
 }
 
-// afterWave waits as long as Argo CD does, so that controllers can look at what has changed. On a
-// busy machine Weir takes longer, and until then the Rollout is degraded for what the wave has mended.
+// afterWave waits until Weir has seen a wave, where Argo CD waits two seconds. Until then the
+// Rollout may be degraded for what the wave has mended.
 func (h *helm) afterWave(common.SyncPhase, int, bool) error {
-	time.Sleep(2 * time.Second)
-	_, err := h.shop.AwaitRollout(h.t.Context(), "Weir to see the wave", timeout, func(r *v1alpha1.Rollout) bool {
+	h.AwaitObserved()
+	h.Await("Weir to see the wave", func(r *v1alpha1.Rollout) bool {
 		return !meta.IsStatusConditionFalse(r.Status.Conditions, v1alpha1.ConditionReady)
 	})
-	return err
+	return nil
 }
 
 // TestArgoCDWaves: a sync with several waves ends while the release is under way, and also
 // brings the fix after a rollback.
 func TestArgoCDWaves(t *testing.T) {
 	t.Parallel()
-	shop, err := environment.NewNamespace(t.Context(), "waves")
-	must(t, err)
-	h := newHelm(t, shop)
-	s := &story{helm: h, Shop: shop}
-	s.set(sandboxValuesOf(shop))
-	s.set("{autoscaling: {enabled: false}, replicaCount: 2, rollout: {analysis: null, steps: [{weight: 50, gates: {hold: 1h}}]}}")
+	h := newHelm(t, "waves", plain)
+	h.set("{autoscaling: {enabled: false}, replicaCount: 2, rollout: {analysis: null, steps: [{weight: 50, gates: {hold: 1h}}]}}")
 
-	applied := func(what string) {
-		t.Helper()
-		if phase, message := s.sync(s.rendered(), time.Minute); phase != common.OperationSucceeded {
-			t.Fatalf("the sync of %s is %s: %s", what, phase, message)
-		}
-	}
 	healthIs := func(want health.HealthStatusCode) {
 		t.Helper()
-		r, err := s.Rollout(t.Context())
-		must(t, err)
+		r, err := h.Rollout(t.Context())
+		framework.Must(t, err)
 		obj, err := kube.ToUnstructured(r)
-		must(t, err)
+		framework.Must(t, err)
 		obj.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("Rollout"))
 		if got, err := health.GetResourceHealth(obj, readArgoSettings(t)); err != nil || got.Status != want {
 			t.Errorf("%s is %v for Argo CD (%v), not %s", framework.Describe(r), got, err, want)
 		}
 	}
-	applied("the first version")
-	s.await("the first version", framework.InState(v1alpha1.ReasonStable))
-	s.set(good("v2"))
-	applied("a version that takes an hour")
-	s.await("the first step", framework.AtStep(0))
+	h.sync("the first version")
+	h.Await("the first version", framework.InState(v1alpha1.ReasonStable))
+	h.set(good("v2"))
+	h.sync("a version that takes an hour")
+	h.Await("the first step", framework.AtStep(0))
 	healthIs(health.HealthStatusHealthy)
-	out, code, err := s.CLI(t.Context(), framework.Admin, "abort", framework.Name)
-	must(t, err)
-	if code != 0 {
-		t.Fatalf("abort leaves with %d: %s", code, out)
-	}
-	s.await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))
+	h.Abort()
 	healthIs(health.HealthStatusDegraded)
-	s.set(good("v3"))
-	applied("a fix after a rollback")
-	s.await("the first step of the fix", framework.AtStep(0))
+	h.set(good("v3"))
+	h.sync("a fix after a rollback")
+	h.Await("the first step of the fix", framework.AtStep(0))
 }
