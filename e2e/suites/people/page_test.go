@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
@@ -16,6 +17,9 @@ import (
 
 // TestPage: a screen on the wall shows the releases of the cluster, and lets nobody decide.
 func TestPage(t *testing.T) {
+	f := startRelease(t, "wall", teamChannel, asking(v1alpha1.ApprovalGate{Name: "leads"}))
+	f.Await("the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	f.Abort()
 	inside := control.NewClient(environment.Dir)
 	browser := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return inside.DialContext(ctx, network, pageAddress)
@@ -23,46 +27,44 @@ func TestPage(t *testing.T) {
 	defer browser.CloseIdleConnections()
 	read := func(ctx context.Context, url string) (int, string) {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
-		must(t, err)
+		f.Must(err)
 		response, err := browser.Do(request)
 		if err != nil {
 			return 0, err.Error()
 		}
 		defer func() { _ = response.Body.Close() }()
 		text, err := io.ReadAll(response.Body)
-		must(t, err)
+		f.Must(err)
 		return response.StatusCode, string(text)
 	}
-	framework.Eventually(t, patience, "the page to show the release", func(ctx context.Context) error {
+	f.Eventually("the page to show the release", func(ctx context.Context) error {
 		status, text := read(ctx, "http://weir.example.com/")
-		if status != http.StatusOK || !strings.Contains(text, "hello/hello") || !strings.Contains(text, "prod-eu, all namespaces") {
+		if status != http.StatusOK || !strings.Contains(text, "wall/shop") || !strings.Contains(text, "prod-eu, all namespaces") {
 			return fmt.Errorf("it answers %d: %s", status, text)
 		}
 		return nil
 	})
-	status, text := read(t.Context(), "http://weir.example.com/rollouts/hello/hello")
-	if status != http.StatusOK || !strings.Contains(text, "aborted by admin") || strings.Contains(text, `method="post"`) {
-		t.Errorf("the page of the release answers %d:\n%s", status, text)
-	}
+	f.Eventually("the release's page to show the abort, and no form", func(ctx context.Context) error {
+		status, text := read(ctx, "http://weir.example.com/rollouts/wall/shop")
+		return framework.Expect(status == http.StatusOK && strings.Contains(text, "aborted by admin") && !strings.Contains(text, `method="post"`), "it answers %d: %s", status, text)
+	})
 	if status, text := read(t.Context(), "http://weir.example.org/"); status != http.StatusMisdirectedRequest {
 		t.Errorf("a foreign name is answered with %d:\n%s", status, text)
 	}
 
 	warns := func(want bool) {
 		t.Helper()
-		framework.Eventually(t, patience, fmt.Sprintf("a warning about the controller: %t", want), func(ctx context.Context) error {
+		f.Eventually(fmt.Sprintf("a warning about the controller: %t", want), func(ctx context.Context) error {
 			if status, text := read(ctx, "http://weir.example.com/"); status != http.StatusOK || strings.Contains(text, "The controller has been down") != want {
 				return fmt.Errorf("it answers %d: %s", status, text)
 			}
 			return nil
 		})
 	}
-	_, err := environment.Run(t.Context(), "stop", framework.ControllerName)
-	must(t, err)
+	restart := f.Suspend("stop", "start", framework.ControllerName)
 	// This saves the minute that the page allows for a change of leader.
-	kubectl(t, framework.Admin, "-n", chart.Namespace, "patch", "lease/weir", "--type=merge", "-p", `{"spec": {"renewTime": "2020-01-01T00:00:00.000000Z"}}`)
+	f.MustKubectl(framework.Admin, "", "-n", chart.Namespace, "patch", "lease/weir", "--type=merge", "-p", `{"spec": {"renewTime": "2020-01-01T00:00:00.000000Z"}}`)
 	warns(true)
-	_, err = environment.Run(t.Context(), "start", framework.ControllerName)
-	must(t, err)
+	restart()
 	warns(false)
 }

@@ -1,7 +1,6 @@
 package people
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -9,18 +8,17 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/server"
 )
 
 // TestWhoMayNameOthers: the server alone decides in the name of others, and of persons only.
 func TestWhoMayNameOthers(t *testing.T) {
 	ns, err := environment.NewNamespace(t.Context(), "names")
-	must(t, err)
-	server := serverClient(t)
+	framework.Must(t, err)
 	decide := func(action v1alpha1.ApprovalAction, approver string) *v1alpha1.Approval {
 		a := &v1alpha1.Approval{
 			ObjectMeta: metav1.ObjectMeta{Namespace: ns.Namespace, GenerateName: "pay-"},
@@ -38,15 +36,21 @@ func TestWhoMayNameOthers(t *testing.T) {
 	}
 	user := func(u framework.User) client.Client {
 		c, err := environment.Client(u, client.Options{Scheme: framework.Scheme()})
-		must(t, err)
+		framework.Must(t, err)
 		return c
 	}
+	impersonate := func(name string, groups ...string) client.Client {
+		config, err := environment.Config(framework.Admin)
+		framework.Must(t, err)
+		config.Impersonate = rest.ImpersonationConfig{UserName: name, Groups: groups}
+		c, err := client.New(config, client.Options{Scheme: framework.Scheme()})
+		framework.Must(t, err)
+		return c
+	}
+	// With the server's own token, these requests would count in TestUsedRights.
+	asServer := impersonate(server.Username)
 	// Whoever may impersonate users could take such a name, and so could a careless login.
-	config, err := environment.Config(framework.Admin)
-	must(t, err)
-	config.Impersonate = rest.ImpersonationConfig{UserName: "channel:change-board", Groups: []string{"system:masters"}}
-	namesake, err := client.New(config, client.Options{Scheme: framework.Scheme()})
-	must(t, err)
+	namesake := impersonate("channel:change-board", "system:masters")
 	const approve, abort = v1alpha1.ActionApprove, v1alpha1.ActionAbort
 	cases := map[string]struct {
 		reason   string
@@ -55,13 +59,13 @@ func TestWhoMayNameOthers(t *testing.T) {
 		approver string
 		want     string
 	}{
-		"Person":     {"the server names who has pressed a button", server, approve, "alice", ""},
-		"Nobody":     {"it has to name somebody", server, approve, "", "spec.approver.username must be a person or a Channel"},
-		"Machine":    {"and no ServiceAccount, itself neither", server, approve, serverUser, "spec.approver.username must be a person or a Channel"},
+		"Person":     {"the server names who has pressed a button", asServer, approve, "alice", ""},
+		"Nobody":     {"it has to name somebody", asServer, approve, "", "spec.approver.username must be a person or a Channel"},
+		"Machine":    {"and no ServiceAccount, itself neither", asServer, approve, server.Username, "spec.approver.username must be a person or a Channel"},
 		"Carol":      {"nobody else may name others", user(framework.Carol), approve, "alice", "spec.approver.username must be you: carol"},
 		"Controller": {"the controller decides nothing of this kind", user(framework.Weir), approve, "alice", "cannot create resource"},
-		"System":     {"the server names the Channel whose system has answered", server, approve, "channel:change-board", ""},
-		"Command":    {"a system answers gates, and decides nothing else", server, abort, "channel:change-board", "a Channel can answer gates, and decide nothing else"},
+		"System":     {"the server names the Channel whose system has answered", asServer, approve, "channel:change-board", ""},
+		"Command":    {"a system answers gates, and decides nothing else", asServer, abort, "channel:change-board", "a Channel can answer gates, and decide nothing else"},
 		"Forged":     {"nobody else speaks for a system", user(framework.Carol), approve, "channel:change-board", "spec.approver.username must be you: carol"},
 		"ByAdmin":    {"whatever their rights", user(framework.Admin), approve, "channel:change-board", "spec.approver.username must be you: admin"},
 		"Namesake":   {"nor by having its name", namesake, approve, "channel:change-board", "names that begin with channel: are those of other systems"},
@@ -83,23 +87,8 @@ func TestWhoMayNameOthers(t *testing.T) {
 			},
 		},
 	}
-	must(t, server.Create(t.Context(), review))
+	framework.Must(t, asServer.Create(t.Context(), review))
 	if review.Status.Allowed {
 		t.Error("the server is told that carol may approve")
 	}
-}
-
-// serverClient acts as the server, by its ServiceAccount.
-func serverClient(t *testing.T) client.Client {
-	t.Helper()
-	inside, err := clientcmd.LoadFromFile(filepath.Join(environment.Dir, "kubeconfigs", serverName+".yaml"))
-	must(t, err)
-	config, err := environment.Config(framework.Weir)
-	must(t, err)
-	for _, user := range inside.AuthInfos {
-		config.BearerToken, config.BearerTokenFile = user.Token, ""
-	}
-	c, err := client.New(config, client.Options{Scheme: framework.Scheme()})
-	must(t, err)
-	return c
 }
