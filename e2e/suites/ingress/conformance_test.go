@@ -44,7 +44,7 @@ func TestPolicy(t *testing.T) {
 	type object = networkingv1.Ingress
 	weir, namespace := client.NewDryRunClient(asWeir(t)), newNamespace(t)
 	user := newIngress(namespace, "web", "silent", "policy.example.com", "/=web")
-	must(t, environment.Admin.Create(t.Context(), user))
+	framework.Must(t, environment.Admin.Create(t.Context(), user))
 	canary := newIngress(namespace, "weir-web-web", "silent", "policy.example.com", "/=web-canary")
 	canary.Labels = map[string]string{v1alpha1.ManagedLabel: "web"}
 	canary.Annotations = map[string]string{canaryAnnotation: "true", canaryAnnotation + "-weight": "0"}
@@ -57,9 +57,9 @@ func TestPolicy(t *testing.T) {
 	adopted.Name = user.Name
 	moved := canary.DeepCopy()
 	moved.Name = "weir-web-moved"
-	must(t, environment.Admin.Create(t.Context(), moved))
+	framework.Must(t, environment.Admin.Create(t.Context(), moved))
 	moved.Spec.IngressClassName = ptr.To("alb")
-	must(t, create(func(*object) {}))
+	framework.Must(t, create(func(*object) {}))
 	for name, err := range map[string]error{
 		"delete a user's": weir.Delete(t.Context(), user),
 		"adopt a user's":  weir.Patch(t.Context(), adopted, client.Merge),
@@ -81,9 +81,9 @@ func TestPolicy(t *testing.T) {
 func asWeir(t *testing.T) client.WithWatch {
 	t.Helper()
 	config, err := environment.Config(framework.Weir)
-	must(t, err)
+	framework.Must(t, err)
 	c, err := client.NewWithWatch(config, client.Options{Scheme: framework.Scheme()})
-	must(t, err)
+	framework.Must(t, err)
 	return c
 }
 
@@ -91,9 +91,9 @@ func asWeir(t *testing.T) client.WithWatch {
 func newNamespace(t *testing.T) string {
 	t.Helper()
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
-	must(t, environment.Admin.Create(t.Context(), namespace))
+	framework.Must(t, environment.Admin.Create(t.Context(), namespace))
 	t.Cleanup(func() {
-		must(t, environment.Admin.DeleteAllOf(context.Background(), &networkingv1.Ingress{}, client.InNamespace(namespace.Name)))
+		framework.Must(t, environment.Admin.DeleteAllOf(context.Background(), &networkingv1.Ingress{}, client.InNamespace(namespace.Name)))
 	})
 	return namespace.Name
 }

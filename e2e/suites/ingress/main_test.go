@@ -169,10 +169,3 @@ func startTraefik(ctx context.Context, class, version string) (*corev1.Pod, erro
 	}
 	return pod, environment.Admin.Create(ctx, pod)
 }
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

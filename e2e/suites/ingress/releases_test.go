@@ -10,9 +10,7 @@ import (
 	"testing"
 	"time"
 
-	eventsv1 "k8s.io/api/events/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -49,11 +47,11 @@ func testWeights(t *testing.T) {
 		s.wantShare(users, float64(weight), s.inForce(int32(i)))
 		s.wantOutput(fmt.Sprintf("Ingress/shop %d%%, in force", weight), "why", framework.Name)
 		tools.Round(t)
-		s.next()
+		s.EndStep(i)
 	}
-	s.await("the promotion", framework.Promoted(1))
+	s.Await("the promotion", framework.Promoted(1))
 	s.awaitNone(&networkingv1.IngressList{})
-	s.GivenBack(untyped(s.ingress()))
+	s.RouteRestored(untyped(s.ingress()))
 	s.NoneFailed()
 }
 
@@ -62,23 +60,22 @@ func testExample(t *testing.T) {
 	s := open(t, "shop", "nginx")
 	example, err := os.ReadFile("../../../docs/examples/18-ingress.yaml")
 	s.Must(err)
-	s.kubectl(string(example), "apply", "-f", "-")
+	s.ApplyYAML(string(example))
 	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Capacity = &v1alpha1.Capacity{ScaleDownDelay: "1s"} }))
-	s.await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
+	s.Await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
 	s.rate = 40
 	s.send(users, "")
-	s.Must(s.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.6"}))
-	s.await("the rollback", framework.RolledBack(1))
-	s.FoundBySignal(1)
+	s.Push("v2", map[string]string{"ERROR_RATE": "0.6"})
+	s.AwaitRollbackBySignal(1)
 	s.awaitNone(&networkingv1.IngressList{})
 
 	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[1].Gates = &v1alpha1.Gates{Hold: "1h"} }))
-	s.Must(s.Release(t.Context(), "v3", nil))
-	r := s.await("the first step to pass", framework.AtStep(1))
+	s.Push("v3", nil)
+	r := s.Await("the first step to pass", framework.AtStep(1))
 	t.Logf("%+v", r.Status.Analysis.Metrics)
 	// Weir writes what it has measured together with other news, such as a new generation.
 	s.logUntil(users, time.Now().Add(window))
-	framework.Eventually(t, patience, "the measured share", func(ctx context.Context) error {
+	s.Eventually("the measured share", func(ctx context.Context) error {
 		time.Sleep(time.Second)
 		var x v1alpha1.ExposureStatus
 		s.Must(s.EditRollout(ctx, func(r *v1alpha1.Rollout) {
@@ -97,19 +94,19 @@ func testTwoServices(t *testing.T) {
 	applyPay := func(version string) {
 		manifests, err := s.Manifests(version, false)
 		s.Must(err)
-		s.kubectl(strings.NewReplacer(": shop", ": pay", "replicas: 4", "replicas: 1").Replace(manifests), "apply", "-f", "-")
+		s.ApplyYAML(strings.NewReplacer(": shop", ": pay", "replicas: 4", "replicas: 1").Replace(manifests))
 	}
-	pay := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "pay"}, Spec: spec(70, 100)}
+	pay := &v1alpha1.Rollout{ObjectMeta: s.Meta("pay"), Spec: spec(70, 100)}
 	pay.Spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: "Deployment", Name: "pay"}
 	applyPay("v1")
-	s.kubectl("", "rollout", "status", "deployment/pay", "--timeout=90s")
+	s.AwaitDeploymentNamed("pay")
 	s.begin(s.ingress("/pay=pay"), spec(20, 100))
-	s.Must(s.Admin.Create(t.Context(), pay))
-	s.awaitOf(pay.Name, "pay to be stable", framework.InState(v1alpha1.ReasonStable))
+	s.Create(pay)
+	s.AwaitNamed(pay.Name, "pay to be stable", framework.InState(v1alpha1.ReasonStable))
 	s.send("payers", "/pay")
 	applyPay("v2")
 	s.inForce(0)
-	s.awaitOf(pay.Name, "the step of pay", framework.AtStep(0))
+	s.AwaitNamed(pay.Name, "the step of pay", framework.AtStep(0))
 	both := time.Now()
 	s.wantShare(users, 20, both)
 	s.wantShare("payers", 70, both)
@@ -126,7 +123,7 @@ func testTwoServices(t *testing.T) {
 // awaitCanaryPaths waits until the paths of all canary Ingresses are these.
 func (s *site) awaitCanaryPaths(want string) {
 	s.T.Helper()
-	framework.Eventually(s.T, patience, "the paths "+want, func(ctx context.Context) error {
+	s.Eventually("the paths "+want, func(ctx context.Context) error {
 		var list networkingv1.IngressList
 		s.Must(s.Admin.List(ctx, &list, client.InNamespace(s.Namespace), client.HasLabels{v1alpha1.ManagedLabel}))
 		var paths []string
@@ -145,12 +142,12 @@ func (s *site) awaitCanaryPaths(want string) {
 // A step matches a header, and the canary Ingress follows what users do during the release.
 func testEdits(t *testing.T) {
 	s := open(t, "edits", "nginx")
-	s.Must(s.Admin.Create(t.Context(), newIngress(s.Namespace, "partners", s.class, "partners.example.com", "/=shop")))
+	s.Create(newIngress(s.Namespace, "partners", s.class, "partners.example.com", "/=shop"))
 	steps := spec(0, 100)
 	steps.Steps[0].Matches = []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Type: v1alpha1.MatchRegularExpression, Name: "x-team", Value: "qa|dev"}}}}
-	s.Must(s.Admin.Create(t.Context(), s.ingress()))
-	s.Must(s.CreateRollout(t.Context(), steps))
-	s.Must(s.Release(t.Context(), "v2", nil))
+	s.Create(s.ingress())
+	s.Manage(steps)
+	s.Push("v2", nil)
 	s.inForce(0)
 	for team, share := range map[string]float64{"qa": 100, "qatar": 0} {
 		s.send(team, "", "x-team="+team)
@@ -158,11 +155,10 @@ func testEdits(t *testing.T) {
 		_, err := s.Loads[team].Stop(t.Context())
 		s.Must(err)
 	}
-	var events eventsv1.EventList
-	s.Must(s.Admin.List(t.Context(), &events, client.InNamespace(s.Namespace)))
-	if !strings.Contains(events.String(), "Ingress partners leads to the same Service and port") {
-		t.Error("no event names the other Ingress that is split")
-	}
+	s.Eventually("an event that names the other Ingress", func(context.Context) error {
+		events := s.MustKubectl(framework.Admin, "", "events")
+		return framework.Expect(strings.Contains(events, "Ingress partners leads to the same Service and port"), "there are:\n%s", events)
+	})
 
 	s.Must(s.GitOps.Update(t.Context(), s.ingress("/cart=shop")))
 	s.awaitCanaryPaths("weir-shop-shop /cart shop-canary, weir-shop-shop / shop-canary")
@@ -177,9 +173,9 @@ func testEdits(t *testing.T) {
 	s.Abort()
 	manifests, err := s.Manifests("v2", true)
 	s.Must(err)
-	s.kubectl(manifests[strings.LastIndex(manifests, "---"):], "apply", "-f", "-")
+	s.ApplyYAML(manifests[strings.LastIndex(manifests, "---"):])
 	s.Must(s.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Traffic = framework.RouteRefs() }))
-	s.Must(s.Release(t.Context(), "v3", nil))
-	s.await("a release on the HTTPRoute", func(r *v1alpha1.Rollout) bool { return r.Status.Traffic.Provider == v1alpha1.ProviderGatewayAPI })
+	s.Push("v3", nil)
+	s.Await("a release on the HTTPRoute", func(r *v1alpha1.Rollout) bool { return r.Status.Traffic.Provider == v1alpha1.ProviderGatewayAPI })
 	s.awaitCanaryPaths("")
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
 const (
@@ -33,7 +32,7 @@ const (
 
 // site is a shop behind the controller of a class.
 type site struct {
-	*scene.Scene
+	*framework.Fixture
 	class string
 	// rate of each load, and the tolerance of a share in percentage points. Traefik takes turns
 	// between the versions, and starts over whenever another test makes it reload.
@@ -45,32 +44,14 @@ func open(t *testing.T, namespace, class string) *site {
 	t.Helper()
 	// This Traefik uses a terminating pod until it exits, and then loses requests, with or without
 	// Weir. So v1 drains for longer than a test lasts after a promotion.
-	options := framework.ShopOptions{Replicas: 1, Template: func(pod *corev1.PodTemplateSpec) {
+	options := framework.ShopOptions{Replicas: 1, Native: true, Template: func(pod *corev1.PodTemplateSpec) {
 		pod.Spec.TerminationGracePeriodSeconds = ptr.To[int64](90)
 		pod.Spec.Containers[0].Env = append(pod.Spec.Containers[0].Env, corev1.EnvVar{Name: "DRAIN", Value: "60s"})
 	}}
-	return &site{Scene: scene.Open(t, environment, namespace, options), class: class, rate: 15, tolerance: 8}
-}
-
-// await waits for a lasting state of the shop's Rollout.
-func (s *site) await(what string, ok framework.Condition) *v1alpha1.Rollout {
-	s.T.Helper()
-	return s.awaitOf(framework.Name, what, ok)
-}
-
-// awaitOf waits for a lasting state of a Rollout. It polls slowly, to leave the machine to Traefik.
-func (s *site) awaitOf(name, what string, ok framework.Condition) *v1alpha1.Rollout {
-	s.T.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(300 * time.Millisecond) {
-		r := &v1alpha1.Rollout{}
-		s.Must(s.Admin.Get(s.T.Context(), client.ObjectKey{Namespace: s.Namespace, Name: name}, r))
-		if ok(r) {
-			return r
-		}
-		if time.Now().After(deadline) {
-			s.T.Fatalf("timed out waiting for %s: %s", what, framework.Describe(r))
-		}
-	}
+	s := &site{Fixture: environment.NewFixture(t, namespace), class: class, rate: 15, tolerance: 8}
+	s.Timeout = patience
+	s.Deploy(options)
+	return s
 }
 
 // newIngress has one host. Its paths are given as PATH=SERVICE.
@@ -98,35 +79,28 @@ func (s *site) ingress(paths ...string) *networkingv1.Ingress {
 	return newIngress(s.Namespace, framework.Name, s.class, s.Host(), append(paths, "/=shop")...)
 }
 
-// spec has steps that last until the test calls next.
+// spec returns a Rollout's spec with held steps.
 func spec(weights ...int) v1alpha1.RolloutSpec {
-	out := v1alpha1.RolloutSpec{Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "Ingress", Name: framework.Name}}}}
-	for _, weight := range weights {
-		out.Steps = append(out.Steps, framework.Hold(weight, "1h"))
+	return v1alpha1.RolloutSpec{
+		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "Ingress", Name: framework.Name}}},
+		Steps:   framework.HeldSteps(weights...),
 	}
-	return out
 }
 
 // begin creates an Ingress and a Rollout, starts the users' load and pushes v2.
 func (s *site) begin(ingress *networkingv1.Ingress, spec v1alpha1.RolloutSpec) {
 	s.T.Helper()
-	s.Must(s.Admin.Create(s.T.Context(), ingress))
-	s.Must(s.CreateRollout(s.T.Context(), spec))
+	s.Create(ingress)
+	s.Manage(spec)
 	s.send(users, "")
-	s.Must(s.Release(s.T.Context(), "v2", nil))
-}
-
-// next ends the current step.
-func (s *site) next() {
-	s.T.Helper()
-	s.Must(s.EditRollout(s.T.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[r.Status.Release.StepIndex].Gates.Hold = "1s" }))
+	s.Push("v2", nil)
 }
 
 // awaitServing waits until the controller serves the site.
 func (s *site) awaitServing() {
 	s.T.Helper()
 	inside := &http.Client{Timeout: 5 * time.Second, Transport: environment.Transport()}
-	framework.Eventually(s.T, patience, "Traefik to serve the site", func(ctx context.Context) error {
+	s.Eventually("Traefik to serve the site", func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addresses[s.class], nil)
 		s.Must(err)
 		request.Host = s.Host()
@@ -146,23 +120,20 @@ func (s *site) awaitServing() {
 func (s *site) send(name, path string, headers ...string) {
 	s.T.Helper()
 	s.awaitServing()
-	l, err := s.LoadThroughProxy(s.T.Context(), name, addresses[s.class]+path, s.Host(), load.HTTP, s.rate, headers...)
-	s.Load(name, l, err)
+	s.LoadProxy(name, addresses[s.class]+path, s.Host(), load.HTTP, s.rate, headers...)
 }
 
 // logUntil waits for a time, and returns the log of a load.
 func (s *site) logUntil(name string, until time.Time) *load.Log {
 	s.T.Helper()
 	s.Must(s.Loads[name].Until(s.T.Context(), until))
-	log, err := s.Loads[name].Log(s.T.Context())
-	s.Must(err)
-	return log
+	return s.Log(name)
 }
 
 // inForce waits for a step, and returns the time since which Weir says that its weight is in force.
 func (s *site) inForce(step int32) time.Time {
 	s.T.Helper()
-	return s.await("the step", framework.AtStep(step)).Status.Release.VerifiedAt.Time
+	return s.Await("the step", framework.AtStep(step)).Status.Release.VerifiedAt.Time
 }
 
 // wantShare checks the share of v2 since a time, exactly for 0 and 100. It counts for longer if
@@ -176,19 +147,17 @@ func (s *site) wantShare(name string, percent float64, from time.Time) {
 			return
 		}
 	}
-	s.T.Errorf("%s: the share is not %v%%", name, percent)
+	framework.Unsafe(s.T, "%s: the share is not %v%%", name, percent)
 }
 
-// wantEnd checks that v2 got no request later than a limit after an event.
-func (s *site) wantEnd(event string, at time.Time, limit time.Duration) {
+// awaitEnd waits until v1 alone has answered the users for a whole window.
+func (s *site) awaitEnd() {
 	s.T.Helper()
-	log := s.logUntil(users, at.Add(limit+2*time.Second))
-	last, _ := log.Last(time.Now(), func(r load.Response) bool { return r.Version == "v2" })
-	took := last.DueAt().Sub(at)
-	s.T.Logf("the last request for v2 came %s after %s", took.Round(time.Millisecond), event)
-	if stable := log.DueBetween(at.Add(limit), time.Now()).Of("v1").Total(); took > limit || stable == 0 {
-		s.T.Errorf("v1 is not alone after %s; it has answered %d requests since", limit, stable)
-	}
+	s.Eventually("v1 to serve alone", func(context.Context) error {
+		from, to := s.Sample(window)
+		counts := s.Log(users).DueBetween(from, to)
+		return framework.Expect(counts.Of("v1").Total() > 0 && counts.Of("v2").Total() == 0, "the answers are %v", counts)
+	})
 }
 
 // count is the number of objects that Weir has made for the shop, of the kind of a list.
@@ -201,7 +170,7 @@ func (s *site) count(list client.ObjectList) int {
 // awaitNone waits until there are no such objects.
 func (s *site) awaitNone(list client.ObjectList) {
 	s.T.Helper()
-	framework.Eventually(s.T, time.Minute, "Weir's objects to go", func(context.Context) error {
+	s.Eventually("Weir's objects to go", func(context.Context) error {
 		if n := s.count(list); n > 0 {
 			return fmt.Errorf("%d left in %T", n, list)
 		}
@@ -212,7 +181,7 @@ func (s *site) awaitNone(list client.ObjectList) {
 // awaitUnsupported waits until the Rollout is Unsupported with a message.
 func (s *site) awaitUnsupported(message string) *v1alpha1.Rollout {
 	s.T.Helper()
-	return s.await("the message "+message, func(r *v1alpha1.Rollout) bool {
+	return s.Await("the message "+message, func(r *v1alpha1.Rollout) bool {
 		return framework.State(r) == v1alpha1.ReasonUnsupported && strings.Contains(framework.Message(r), message)
 	})
 }
@@ -220,26 +189,18 @@ func (s *site) awaitUnsupported(message string) *v1alpha1.Rollout {
 // wantRefused checks that a message appears, and that no release starts.
 func (s *site) wantRefused(message string) {
 	s.T.Helper()
-	s.T.Log(framework.Message(s.awaitUnsupported(message)))
-	time.Sleep(time.Second) // The message may be older than the new template.
-	if r := s.awaitUnsupported(message); r.Status.Release.Number+int64(s.count(&appsv1.ReplicaSetList{})+s.count(&networkingv1.IngressList{})) > 0 {
-		s.T.Errorf("a release has started: %s", framework.Describe(r))
+	s.AwaitObserved() // An earlier message may be older than the new template.
+	s.awaitUnsupported(message)
+	s.Consistently("no release starts", time.Second, func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 0 })
+	if n := s.count(&appsv1.ReplicaSetList{}) + s.count(&networkingv1.IngressList{}); n > 0 {
+		framework.Unsafe(s.T, "Weir has created %d objects for a release that it refuses", n)
 	}
-}
-
-func (s *site) kubectl(stdin string, args ...string) string {
-	s.T.Helper()
-	out, _, err := s.Kubectl(s.T.Context(), framework.Admin, stdin, append(args, "-n", s.Namespace)...)
-	s.Must(err)
-	return out
 }
 
 // wantOutput runs a command of the plugin, and checks a part of its output.
 func (s *site) wantOutput(want string, args ...string) {
 	s.T.Helper()
-	out, code, err := s.CLI(s.T.Context(), framework.Admin, args...)
-	s.Must(err)
-	if code != 0 || !strings.Contains(out, want) {
-		s.T.Errorf("%v: exit code %d, want 0 and %q in:\n%s", args, code, want, out)
+	if out := s.Weir(0, framework.Admin, args...); !strings.Contains(out, want) {
+		s.T.Errorf("%v does not print %q:\n%s", args, want, out)
 	}
 }

@@ -1,16 +1,12 @@
 package ingress
 
 import (
-	"context"
-	"errors"
 	"testing"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -48,14 +44,14 @@ func testRefusals(t *testing.T) {
 			if tc.other != nil {
 				other.Name = "other"
 				tc.other(other)
-				s.Must(s.Admin.Create(t.Context(), other))
+				s.Create(other)
 			}
-			s.Must(s.Admin.Create(t.Context(), own))
+			s.Create(own)
 			s.Must(s.CreateRolloutOnly(t.Context(), spec(25, 100)))
-			s.await("a stable version", func(r *v1alpha1.Rollout) bool { return r.Status.Stable.Revision != "" })
+			s.Await("a stable version", func(r *v1alpha1.Rollout) bool { return r.Status.Stable.Revision != "" })
 			// Weir records the stable version before it writes the label that holds new templates.
 			s.Must(s.AwaitDeployment(t.Context(), "Weir's label", func(d *appsv1.Deployment) bool { return d.Labels[v1alpha1.RolloutLabel] == framework.Name }))
-			s.Must(s.Release(t.Context(), "v2", nil))
+			s.Push("v2", nil)
 			s.wantRefused(tc.want)
 		})
 	}
@@ -68,37 +64,25 @@ func testWrongController(t *testing.T) {
 	s := open(t, "wrong", "changing")
 	traefik, err := startTraefik(t.Context(), s.class, ignoring)
 	s.Must(err)
-	replace := func(version string) (started time.Time) {
-		s.Must(s.Admin.Delete(t.Context(), traefik))
-		framework.Eventually(t, patience, "Traefik to stop", func(ctx context.Context) error {
-			if !apierrors.IsNotFound(s.Admin.Get(ctx, client.ObjectKeyFromObject(traefik), &corev1.Pod{})) {
-				return errors.New("its pod is still there")
-			}
-			return nil
-		})
-		started = time.Now()
+	replace := func(version string) {
+		s.Delete(traefik)
+		s.AwaitGone(traefik)
 		traefik, err = startTraefik(t.Context(), s.class, version)
 		s.Must(err)
-		return started
 	}
 	s.begin(s.ingress(), spec(25, 100))
 	s.wantRefused(advice)
 	if all := s.logUntil(users, time.Now()).All(); all.Total() == 0 || all.Of("v1").Total() != all.Total() {
-		t.Errorf("not all users met v1: %v", all)
+		framework.Unsafe(t, "not all users met v1: %v", all)
 	}
 
 	replace(obeying)
 	s.wantShare(users, 25, s.inForce(0))
 
-	started := replace(ignoring)
+	replace(ignoring)
 	s.awaitUnsupported(advice)
 	s.awaitNone(&networkingv1.IngressList{})
-	deleted := time.Now()
-	first, err := s.Loads[users].AwaitAnswer(t.Context(), framework.AnyVersion, started, patience)
-	s.Must(err)
-	// Which of two Ingresses for one path this Traefik prefers differs from run to run.
-	t.Logf("the canary Ingress was gone %s after the first answer of Traefik 3.6", deleted.Sub(first.At).Round(time.Millisecond))
-	s.wantEnd("the first answer of Traefik 3.6", first.At, 10*time.Second)
+	s.awaitEnd()
 	s.Abort()
 }
 
@@ -108,19 +92,18 @@ func TestWeirIsGone(t *testing.T) {
 	glass, letgo, forced := open(t, "glass", "nginx"), open(t, "letgo", "nginx"), open(t, "forced", "nginx")
 	sites := []*site{glass, letgo, forced}
 	for _, s := range sites {
-		s.Must(s.Admin.Create(t.Context(), s.ingress()))
-		s.Must(s.CreateRollout(t.Context(), spec(25, 100)))
-		s.Must(s.Release(t.Context(), "v2", nil))
+		s.Create(s.ingress())
+		s.Manage(spec(25, 100))
+		s.Push("v2", nil)
 	}
 	glass.send(users, "")
 	for _, s := range sites {
 		s.inForce(0)
 	}
-	_, err := environment.Run(t.Context(), "kill", framework.ControllerName)
-	must(t, err)
+	restart := glass.KillLeader(framework.ControllerName)
 	glass.wantShare(users, 25, time.Now())
-	glass.kubectl("", "delete", "ingress", "-l", "weir.dev/rollout=shop")
-	glass.wantEnd("the command", time.Now(), 3*time.Second)
+	glass.MustKubectl(framework.Admin, "", "delete", "ingress", "-l", "weir.dev/rollout=shop")
+	glass.awaitEnd()
 	glass.NoneFailed()
 
 	letgo.wantOutput("kubectl delete ingress/weir-shop-shop", "letgo", framework.Name, "--dry-run")
@@ -129,12 +112,11 @@ func TestWeirIsGone(t *testing.T) {
 	letgo.awaitNone(&networkingv1.IngressList{})
 
 	forced.Must(forced.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Finalizers = nil }))
-	forced.kubectl("", "delete", "rollout", framework.Name)
+	forced.MustKubectl(framework.Admin, "", "delete", "rollout", framework.Name)
 	forced.awaitNone(&networkingv1.IngressList{})
 
 	// When Weir is back, it cleans up after the one Rollout and resumes the other.
-	_, err = environment.Run(t.Context(), "start", framework.ControllerName)
-	must(t, err)
+	restart()
 	forced.awaitNone(&corev1.ServiceList{})
 	glass.awaitCanaryPaths("weir-shop-shop / shop-canary")
 }

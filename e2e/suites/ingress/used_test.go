@@ -2,34 +2,55 @@ package ingress
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	networkingv1 "k8s.io/api/networking/v1"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 
+	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/audit"
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// TestUsedRights comes last. The controller has used exactly the rights that the value ingress
-// adds, and has never tried to write an Ingress of a user.
+// TestUsedRights has the controller use exactly the rights that the value ingress adds, and checks that
+// it never tried to write a user's Ingress. As the only parallel test it runs last, after all others.
 func TestUsedRights(t *testing.T) {
+	t.Parallel()
+	s := open(t, "rights", "nginx")
+	s.begin(s.ingress(), spec(25, 100))
+	s.inForce(0)
+	s.Abort()
+	s.awaitNone(&networkingv1.IngressList{})
+
 	rights := func(values map[string]any) map[audit.Right]bool {
 		objects, err := chart.Render(values, chart.Cluster{})
-		must(t, err)
+		framework.Must(t, err)
 		granted, err := audit.Granted(objects, chart.ReleaseName)
-		must(t, err)
+		framework.Must(t, err)
 		return granted
 	}
 	added := rights(values())
 	for right := range rights(nil) {
 		delete(added, right)
 	}
+	s.Eventually("the audit log to show the granted rights", func(context.Context) error {
+		used := usedRights(t)
+		diff := cmp.Diff(added, used)
+		return framework.Expect(diff == "" && len(used) > 0, "%d rights were used (-granted +used):\n%s", len(used), diff)
+	})
+}
+
+// usedRights returns the controller's rights on Ingresses in the audit log. It ends the test if the
+// controller was refused, or asked for a user's Ingress.
+func usedRights(t *testing.T) map[audit.Right]bool {
+	t.Helper()
 	log, err := os.ReadFile(environment.AuditLog)
-	must(t, err)
+	framework.Must(t, err)
 	used := map[audit.Right]bool{}
 	for line := range bytes.Lines(log) {
 		var e auditv1.Event
@@ -40,10 +61,8 @@ func TestUsedRights(t *testing.T) {
 		ref := e.ObjectRef
 		used[audit.Right(e.Verb+" "+ref.APIGroup+"/"+ref.Resource)] = true
 		if ref.Name != "" && !strings.HasPrefix(ref.Name, "weir-") || e.Annotations["authorization.k8s.io/decision"] != "allow" {
-			t.Errorf("the controller tried to %s Ingress %s/%s", e.Verb, ref.Namespace, ref.Name)
+			t.Fatalf("the controller tried to %s Ingress %s/%s", e.Verb, ref.Namespace, ref.Name)
 		}
 	}
-	if diff := cmp.Diff(added, used); diff != "" || len(used) == 0 {
-		t.Errorf("%d rights were used (-granted +used):\n%s", len(used), diff)
-	}
+	return used
 }

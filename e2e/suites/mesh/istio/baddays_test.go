@@ -1,20 +1,15 @@
 package istio
 
 import (
-	"context"
-	"slices"
 	"testing"
 	"time"
 
-	eventsv1 "k8s.io/api/events/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
@@ -27,23 +22,23 @@ func TestGitOpsWriters(t *testing.T) {
 	m.call("http")
 	conformance.StartGitOps(t, m.Admin, m.object(virtualService))
 	tools := conformance.StartGitOps(t, m.Admin, service)
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	m.Manage(v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
-		Steps:   append(scene.HeldSteps(10, 50), framework.Hold(100, "3s")),
-	}))
-	m.Must(m.Release(t.Context(), "v2", nil))
+		Steps:   append(framework.HeldSteps(10, 50), framework.Hold(100, "1s")),
+	})
+	m.Push("v2", nil)
 	for i, weight := range []float64{0.1, 0.5} {
 		m.awaitWeight(m.sidecar, int32(i), weight, 80)
-		from, to := m.During(int32(i), 4*time.Second)
+		from, to := m.During(int32(i), sample)
 		m.ShareIs("http", "v2", weight, from, to)
 		m.EndStep(i)
 	}
-	r := m.AwaitState("the promotion", framework.Promoted(1))
+	r := m.Await("the promotion", framework.Promoted(1))
 	if n := r.Status.Record.Lowerings; n > 0 {
-		t.Errorf("the tools have taken the exposure away %d times", n)
+		framework.Unsafe(t, "the tools have taken the exposure away %d times", n)
 	}
 	tools.Round(t)
-	m.GivenBack(written)
+	m.RouteRestored(written)
 	m.NoneFailed()
 }
 
@@ -53,7 +48,6 @@ func (m *mesh) service() *unstructured.Unstructured {
 	live := &unstructured.Unstructured{}
 	live.SetAPIVersion("v1")
 	live.SetKind("Service")
-	live.SetNamespace(m.Namespace)
 	live.SetName(framework.Name)
 	live = m.Live(live)
 	manifest := m.object("{apiVersion: v1, kind: Service, metadata: {name: shop}, spec: {}}")
@@ -72,29 +66,22 @@ func TestUndone(t *testing.T) {
 	m := open(t, "undone", virtualService)
 	written := m.Live(m.object(virtualService))
 	m.call("http")
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: scene.HeldSteps(50)}))
-	m.Must(m.Release(t.Context(), "v2", nil))
-	m.AwaitState("the step", framework.AtStep(0))
+	m.Manage(v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: framework.HeldSteps(50)})
+	m.Push("v2", nil)
+	m.Await("the step", framework.AtStep(0))
 
 	manifest := m.object(virtualService)
 	manifest.SetLabels(map[string]string{"weir.dev/split": "off"}) // Lets the write through as it is.
 	manifest.SetResourceVersion(m.Live(manifest).GetResourceVersion())
 	m.Must(m.Admin.Update(t.Context(), manifest, client.FieldOwner("argocd-controller")))
-	m.AwaitState("the loss to be seen", func(r *v1alpha1.Rollout) bool { return r.Status.Record.Lowerings == 1 })
-	const want = "argocd-controller has rewritten the split of VirtualService/shop, so the step restarts"
-	if err := wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, 10*time.Second, true, func(ctx context.Context) (bool, error) {
-		events := &eventsv1.EventList{}
-		err := m.Admin.List(ctx, events, client.InNamespace(m.Namespace))
-		return slices.ContainsFunc(events.Items, func(e eventsv1.Event) bool { return e.Note == want }), err
-	}); err != nil {
-		t.Errorf("no event says %q: %v", want, err)
-	}
+	m.Await("the loss to be seen", func(r *v1alpha1.Rollout) bool { return r.Status.Record.Lowerings == 1 })
+	m.AwaitEvent("RouteRewritten", "argocd-controller has rewritten the split of VirtualService/shop, so the step restarts")
 	m.awaitWeight(m.sidecar, 0, 0.5, 80)
-	from, to := m.During(0, 4*time.Second)
+	from, to := m.During(0, sample)
 	m.ShareIs("http", "v2", 0.5, from, to)
 	m.EndStep(0)
-	m.AwaitState("the promotion", framework.Promoted(1))
-	m.GivenBack(written)
+	m.Await("the promotion", framework.Promoted(1))
+	m.RouteRestored(written)
 	m.NoneFailed()
 }
 
@@ -128,25 +115,24 @@ func TestGateway(t *testing.T) {
 	t.Parallel()
 	m := open(t, "edge", gateway, edgeService)
 	written := m.Live(m.object(edgeService))
-	edge := m.Proxy(framework.Proxy{
+	edge := m.RunProxy(framework.Proxy{
 		Name: "edge", Image: "weir.dev/envoy", Args: []string{"--role=gateway"}, Labels: map[string]string{"app": "edge"},
 		ReadyPath: "/ready", ReadyPort: 15000,
 	})
-	l, err := m.LoadThroughProxy(t.Context(), "edge", edge+":80", "shop.example.com", load.HTTP, rate)
-	m.Load("edge", l, err)
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	m.LoadProxy("edge", edge+":80", "shop.example.com", load.HTTP, rate)
+	m.Manage(v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
-		Steps:   append(scene.HeldSteps(10, 50), framework.Hold(100, "3s")),
-	}))
-	m.Must(m.Release(t.Context(), "v2", nil))
+		Steps:   append(framework.HeldSteps(10, 50), framework.Hold(100, "1s")),
+	})
+	m.Push("v2", nil)
 	for i, weight := range []float64{0.1, 0.5} {
 		m.awaitWeight(edge, int32(i), weight, 80)
-		from, to := m.During(int32(i), 4*time.Second)
+		from, to := m.During(int32(i), sample)
 		m.ShareIs("edge", "v2", weight, from, to)
 		m.EndStep(i)
 	}
-	m.AwaitState("the promotion", framework.Promoted(1))
-	m.GivenBack(written)
+	m.Await("the promotion", framework.Promoted(1))
+	m.RouteRestored(written)
 	m.NoneFailed()
 }
 
@@ -167,21 +153,20 @@ func TestDestinationRule(t *testing.T) {
 	m := open(t, "policy", virtualService, destinationRule)
 	m.call("http")
 	m.Must(m.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: []v1alpha1.Step{framework.Hold(50, "2s")}}))
-	r := m.AwaitState("the refusal", framework.InState(v1alpha1.ReasonUnsupported))
+	r := m.Await("the refusal", framework.InState(v1alpha1.ReasonUnsupported))
 	const want = `DestinationRule/shop: spec.host: has a traffic policy for Service "shop" that does not apply to the canary: ` +
 		`add a DestinationRule with the same policy for host "shop-canary"; you can create it before the Service exists`
 	if got := framework.Message(r); got != want {
 		t.Errorf("the refusal says\n%s\nand not\n%s", got, want)
 	}
-	twin := m.object(destinationRule)
-	twin.SetName("shop-canary")
-	twin.Object["spec"].(map[string]any)["host"] = "shop-canary"
-	m.Must(m.Admin.Create(t.Context(), twin))
-	if _, err := m.AwaitRollout(t.Context(), "the Rollout to be stable", 2*time.Minute, framework.InState(v1alpha1.ReasonStable)); err != nil {
-		t.Fatal(err)
-	}
-	m.Must(m.Release(t.Context(), "v2", nil))
-	m.AwaitState("the promotion", framework.Promoted(1))
+	forCanary := m.object(destinationRule)
+	forCanary.SetName("shop-canary")
+	forCanary.Object["spec"].(map[string]any)["host"] = "shop-canary"
+	m.Create(forCanary)
+	m.Timeout = 2 * time.Minute // Weir does not watch DestinationRules.
+	m.Await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
+	m.Push("v2", nil)
+	m.Await("the promotion", framework.Promoted(1))
 	m.NoneFailed()
 }
 
@@ -190,7 +175,6 @@ func TestIstiodKilled(t *testing.T) {
 	m := open(t, "outage", virtualService)
 	written := m.Live(m.object(virtualService))
 	m.call("http")
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: scene.OutageSteps()}))
-	m.ThroughOutage("istiod", "http")
-	m.GivenBack(written)
+	m.ThroughOutage(byVirtualService(), "istiod", "http")
+	m.RouteRestored(written)
 }

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/weir-dev/weir/e2e/framework"
 )
@@ -75,8 +74,8 @@ func (d routeDump) shares(namespace string, port int) (shares []float64) {
 // port. Weir knows at most what istiod has sent, and Envoy may apply that seconds later.
 func (m *mesh) awaitWeight(proxy string, step int32, weight float64, ports ...int) {
 	m.T.Helper()
-	m.AwaitState("the step", framework.AtStep(step))
-	framework.Eventually(m.T, time.Minute, fmt.Sprintf("Envoy to have the weight %v", weight), func(ctx context.Context) error {
+	m.Await("the step", framework.AtStep(step))
+	m.Eventually(fmt.Sprintf("Envoy to have the weight %v", weight), func(ctx context.Context) error {
 		dump, err := dumpRoutes(ctx, proxy)
 		if err != nil {
 			return err

@@ -6,9 +6,9 @@ import (
 	"context"
 	"os"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -16,7 +16,6 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
 // environment is shared by all tests; each has a namespace of its own. Tests that disturb
@@ -36,13 +35,15 @@ func TestMain(m *testing.M) {
 const (
 	// rate of each load, in requests a second.
 	rate = 60
+	// sample is how long requests are counted at a step.
+	sample = 3 * time.Second
 	// grpcPort is where a caller's sidecar takes requests for Services' port 9000.
 	grpcPort = "15090"
 )
 
 // mesh is a shop in the mesh, with a caller that has a sidecar.
 type mesh struct {
-	*scene.Scene
+	*framework.Fixture
 	// sidecar is the address of the caller's.
 	sidecar string
 }
@@ -51,15 +52,16 @@ type mesh struct {
 // caller's sidecar.
 func open(t *testing.T, namespace string, objects ...string) *mesh {
 	t.Helper()
-	m := &mesh{Scene: scene.Open(t, environment, namespace, framework.ShopOptions{})}
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: framework.Name}}
+	m := &mesh{Fixture: environment.NewFixture(t, namespace)}
+	m.Deploy(framework.ShopOptions{Replicas: 2, Native: true})
+	service := &corev1.Service{ObjectMeta: m.Meta(framework.Name)}
 	m.Must(framework.Edit(t.Context(), m.Admin, service, func(s *corev1.Service) {
 		s.Spec.Ports = append(s.Spec.Ports, corev1.ServicePort{Name: "grpc", Port: 9000, TargetPort: s.Spec.Ports[0].TargetPort})
 	}))
 	for _, text := range objects {
-		m.Must(m.Admin.Create(t.Context(), m.object(text)))
+		m.Create(m.object(text))
 	}
-	m.sidecar = m.Proxy(framework.Sidecar("caller", grpcPort+"=9000"))
+	m.sidecar = m.RunProxy(framework.Sidecar("caller", grpcPort+"=9000"))
 	return m
 }
 
@@ -74,16 +76,14 @@ func (m *mesh) object(text string) *unstructured.Unstructured {
 // call starts a load of HTTP requests by way of the sidecar, with headers.
 func (m *mesh) call(name string, headers ...string) {
 	m.T.Helper()
-	l, err := m.LoadThroughProxy(m.T.Context(), name, m.sidecar+":"+framework.SidecarHTTP, framework.Name, load.HTTP, rate, headers...)
-	m.Load(name, l, err)
+	m.LoadProxy(name, m.sidecar+":"+framework.SidecarHTTP, framework.Name, load.HTTP, rate, headers...)
 }
 
 // callGRPC starts a load of gRPC calls on connections that stay, by way of the
 // sidecar.
 func (m *mesh) callGRPC(name string) {
 	m.T.Helper()
-	l, err := m.LoadThroughProxy(m.T.Context(), name, m.sidecar+":"+grpcPort, framework.Name+":9000", load.GRPC, rate)
-	m.Load(name, l, err)
+	m.LoadProxy(name, m.sidecar+":"+grpcPort, framework.Name+":9000", load.GRPC, rate)
 }
 
 // virtualService is a shop's, without retries that would hide failures.

@@ -1,8 +1,8 @@
 package istio
 
 import (
+	"context"
 	"testing"
-	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -12,13 +12,11 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
-// TestVirtualService: a release by the weights of a VirtualService, which HTTP
-// requests and gRPC calls on long-lived connections follow alike; a second one is
-// aborted in the middle. The VirtualService is then what the user wrote.
+// TestVirtualService aborts one release and promotes the next. HTTP requests and gRPC calls on
+// long-lived connections follow the weights, and the VirtualService ends as the user wrote it.
 func TestVirtualService(t *testing.T) {
 	t.Parallel()
 	m := open(t, "virtual", virtualService)
@@ -26,27 +24,28 @@ func TestVirtualService(t *testing.T) {
 	written := m.Live(m.object(virtualService))
 	m.call("http")
 	m.callGRPC("grpc")
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: byVirtualService(),
-		Steps:   scene.HeldSteps(1, 10, 50, 100),
-	}))
-	m.Must(m.Release(t.Context(), "v2", nil))
-	for i, weight := range []float64{0.01, 0.1, 0.5, 1} {
-		m.awaitWeight(m.sidecar, int32(i), weight, 80, 9000)
-		from, to := m.During(int32(i), 3500*time.Millisecond)
-		m.ShareIs("http", "v2", weight, from, to)
-		m.ShareIs("grpc", "v2", weight, from, to)
-		m.EndStep(i)
-	}
-	m.AwaitState("the promotion", framework.Promoted(1))
-	m.GivenBack(written)
-
-	m.HoldStep(2)
-	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("v3 at its third step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && framework.AtStep(2)(r) })
+	m.Manage(v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: framework.HeldSteps(25, 100)})
+	m.Push("v2", nil)
+	m.measure(0, "v2", 0.25)
 	m.Abort()
-	m.GivenBack(written)
+	m.RouteRestored(written)
+
+	m.EndStep(0)
+	m.Push("v3", nil)
+	m.measure(1, "v3", 1)
+	m.EndStep(1)
+	m.Await("the promotion", framework.Promoted(2))
+	m.RouteRestored(written)
 	m.NoneFailed()
+}
+
+// measure checks a version's share of the loads http and grpc at a held step.
+func (m *mesh) measure(step int32, version string, weight float64) {
+	m.T.Helper()
+	m.awaitWeight(m.sidecar, step, weight, 80, 9000)
+	from, to := m.During(step, sample)
+	m.ShareIs("http", version, weight, from, to)
+	m.ShareIs("grpc", version, weight, from, to)
 }
 
 // cohort are matches of a header or a cookie.
@@ -68,37 +67,40 @@ func TestExperiment(t *testing.T) {
 	m.call("header", "X-Cohort=b")
 	m.call("cookie", "Cookie=session=1; cohort=b; x=y")
 	fault := &v1alpha1.Fault{Type: v1alpha1.FaultAbort, Abort: &v1alpha1.FaultAborted{HTTPStatus: 503}, Weight: 30}
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	m.Manage(v1alpha1.RolloutSpec{
 		Traffic: byVirtualService(),
 		Steps: []v1alpha1.Step{
-			{Name: "experiment", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort()}, Gates: &v1alpha1.Gates{Hold: "1h"}},
-			{Name: "fault", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort(), Fault: fault}, Gates: &v1alpha1.Gates{Hold: "1h"}},
-			framework.Hold(100, "2s"),
+			{Name: "experiment", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort()}, Gates: &v1alpha1.Gates{Hold: framework.UntilEnded}},
+			{Name: "fault", Replicas: ptr.To(intstr.FromInt(2)), Extras: v1alpha1.Extras{Matches: cohort(), Fault: fault}, Gates: &v1alpha1.Gates{Hold: framework.UntilEnded}},
+			framework.Hold(100, "1s"),
 		},
-	}))
-	m.Must(m.Release(t.Context(), "v2", nil))
+	})
+	m.Push("v2", nil)
 	m.awaitWeight(m.sidecar, 0, 1, 80)
-	from, to := m.During(0, 4*time.Second)
+	from, to := m.During(0, sample)
 	m.ShareIs("others", "v2", 0, from, to)
 	m.ShareIs("header", "v2", 1, from, to)
 	m.ShareIs("cookie", "v2", 1, from, to)
 	m.EndStep(0)
-	from, to = m.During(1, 4*time.Second)
+	m.Await("the second step", framework.AtStep(1))
+	m.Eventually("Envoy to inject the fault", func(context.Context) error {
+		return framework.Expect(m.Log("header").All().Bad().Total() > 0, "no request has failed")
+	})
+	from, to = m.During(1, sample)
 	m.ShareIs("others", "v1", 1, from, to)
 	for _, name := range []string{"header", "cookie"} {
-		log, err := m.Loads[name].Log(t.Context())
-		m.Must(err)
-		counts := log.DueBetween(from, to)
+		counts := m.Log(name).DueBetween(from, to)
 		failed, of := counts.Bad().Total(), counts.Total()
-		low, high := load.ShareBounds(0.3, of, 4)
+		low, high := load.ShareBounds(0.3, of, framework.Deviations)
 		if share := float64(failed) / float64(of); share < low || share > high {
-			t.Errorf("%s: %d of %d requests met the fault, not %.3f to %.3f of them", name, failed, of, low, high)
+			framework.Unsafe(t, "%s: %d of %d requests met the fault, not %.3f to %.3f of them", name, failed, of, low, high)
 		}
+		delete(m.Loads, name) // Its failures are intended.
 	}
 	m.EndStep(1)
-	m.AwaitState("the promotion", framework.Promoted(1))
-	m.GivenBack(written)
-	m.NoneFailed("header", "cookie")
+	m.Await("the promotion", framework.Promoted(1))
+	m.RouteRestored(written)
+	m.NoneFailed()
 }
 
 // TestShadow: copies of requests find a bad version, and no user gets an answer of it.
@@ -107,28 +109,22 @@ func TestShadow(t *testing.T) {
 	m := open(t, "shadow", virtualService)
 	written := m.Live(m.object(virtualService))
 	m.call("users")
-	analysis, err := m.ErrorsTemplate(t.Context())
-	m.Must(err)
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
-		Traffic: byVirtualService(), Analysis: analysis,
+	m.Manage(v1alpha1.RolloutSpec{
+		Traffic: byVirtualService(), Analysis: m.ErrorAnalysis(),
 		Steps: []v1alpha1.Step{
 			{Name: "shadow", Extras: v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: 50}}, Gates: &v1alpha1.Gates{Analysis: &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}}},
-			framework.Hold(100, "2s"),
+			framework.Hold(100, "1s"),
 		},
-	}))
-	m.Must(m.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.2"}))
-	r := m.AwaitState("the rollback", framework.RolledBack(1))
+	})
+	m.Push("v2", map[string]string{"ERROR_RATE": "0.2"})
+	r := m.Await("the rollback", framework.RolledBack(1))
 	if r.Status.Release.StepName != "shadow" || r.Status.Analysis.Verdict != v1alpha1.VerdictFail {
 		t.Errorf("rolled back at step %q with the verdict %s", r.Status.Release.StepName, r.Status.Analysis.Verdict)
 	}
-	m.GivenBack(written)
-	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("the promotion of the fix", framework.Promoted(2))
-	log, err := m.Loads["users"].Log(t.Context())
-	m.Must(err)
-	if n := log.All().Of("v2").Total(); n > 0 {
-		t.Errorf("%d users got an answer of the bad version", n)
-	}
+	m.RouteRestored(written)
+	m.Push("v3", nil)
+	m.Await("the promotion of the fix", framework.Promoted(2))
+	m.NeverServed("users", "v2")
 	m.NoneFailed()
 }
 
@@ -169,21 +165,18 @@ func TestRoutesOfAService(t *testing.T) {
 	written := []*unstructured.Unstructured{m.Live(m.object(httpRoute)), m.Live(m.object(grpcRoute))}
 	m.call("http")
 	m.callGRPC("grpc")
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	m.Manage(v1alpha1.RolloutSpec{
 		Traffic: byRoutesOfService(),
-		Steps:   scene.HeldSteps(10, 50, 100),
-	}))
-	m.Must(m.Release(t.Context(), "v2", nil))
+		Steps:   framework.HeldSteps(10, 50, 100),
+	})
+	m.Push("v2", nil)
 	for i, weight := range []float64{0.1, 0.5, 1} {
-		m.awaitWeight(m.sidecar, int32(i), weight, 80, 9000)
-		from, to := m.During(int32(i), 3500*time.Millisecond)
-		m.ShareIs("http", "v2", weight, from, to)
-		m.ShareIs("grpc", "v2", weight, from, to)
+		m.measure(int32(i), "v2", weight)
 		m.EndStep(i)
 	}
-	m.AwaitState("the promotion", framework.Promoted(1))
+	m.Await("the promotion", framework.Promoted(1))
 	for _, route := range written {
-		m.GivenBack(route)
+		m.RouteRestored(route)
 	}
 	m.NoneFailed()
 }

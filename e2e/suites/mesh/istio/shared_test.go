@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
 // example of a Rollout that shares a VirtualService.
@@ -68,36 +66,38 @@ func TestSharedVirtualService(t *testing.T) {
 	t.Parallel()
 	m := open(t, "shared", sharedService)
 	written := m.Live(m.object(sharedService))
-	m.apply(m.cart("v1"))
-	m.kubectl("", "rollout", "status", "deployment/cart", "--timeout=60s")
+	m.ApplyYAML(m.cart("v1"))
+	m.AwaitDeploymentNamed("cart")
 	m.call("shop")
 	m.call("cart", "x-area=cart")
 	m.call("cart-admin", "x-area=cart-admin")
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	m.Manage(v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "VirtualService", Name: framework.Name, RuleNames: shopRules}}},
-		Steps:   append(scene.HeldSteps(20), framework.Hold(100, "3s")),
-	}))
+		Steps:   append(framework.HeldSteps(20), framework.Hold(100, "1s")),
+	})
 	text, err := os.ReadFile(filepath.Clean(example))
 	m.Must(err)
-	m.apply(strings.ReplaceAll(string(text), "hold: 10m", "hold: 5s"))
-	m.status("cart")
-	versions := m.versions(written)
+	m.ApplyYAML(strings.ReplaceAll(string(text), "hold: 10m", "hold: 2s"))
+	m.Weir(0, framework.Admin, "status", "cart", "--wait", "--timeout="+m.Timeout.String())
+	list := &unstructured.UnstructuredList{}
+	list.SetGroupVersionKind(written.GroupVersionKind().GroupVersion().WithKind("VirtualServiceList"))
+	versions, err := framework.Watch[*unstructured.Unstructured](t.Context(), m.Admin, list, client.InNamespace(m.Namespace))
+	m.Must(err)
 
-	m.apply(m.cart("v2"))
-	m.Must(m.Release(t.Context(), "v2", nil))
+	// The shop stays at its step for the whole release of cart.
+	m.Push("v2", nil)
 	m.awaitWeight(m.sidecar, 0, 0.2, 80)
-	from, to := m.During(0, 4*time.Second)
+	m.ApplyYAML(m.cart("v2"))
+	from, to := m.During(0, sample)
 	m.ShareIs("shop", "v2", 0.2, from, to)
+	m.AwaitNamed("cart", "the promotion of cart", framework.Promoted(1))
 	m.EndStep(0)
-	m.AwaitState("the promotion", framework.Promoted(1))
-	m.status("cart")
-	m.GivenBack(written)
+	m.Await("the promotion", framework.Promoted(1))
+	m.RouteRestored(written)
 	m.NoneFailed()
-	m.keptOthers(written, versions())
+	m.keptOthers(written, versions.Stop())
 	for _, name := range []string{"cart", "cart-admin"} {
-		log, err := m.Loads[name].Log(t.Context())
-		m.Must(err)
-		if all := log.All(); all.Of("v1").Total() == 0 || all.Of("v2").Total() == 0 {
+		if all := m.Log(name).All(); all.Of("v1").Total() == 0 || all.Of("v2").Total() == 0 {
 			t.Errorf("%s did not go from v1 to v2: %+v", name, all)
 		}
 	}
@@ -173,54 +173,10 @@ func withoutBackends(t testing.TB, of *unstructured.Unstructured) any {
 	return of.Object["spec"]
 }
 
-// versions notes each version of a VirtualService, until the function that it gives is
-// called for them.
-func (m *mesh) versions(of *unstructured.Unstructured) func() []*unstructured.Unstructured {
-	m.T.Helper()
-	list := &unstructured.UnstructuredList{}
-	list.SetGroupVersionKind(of.GroupVersionKind())
-	list.SetKind(of.GetKind() + "List")
-	events, err := m.Admin.Watch(m.T.Context(), list, client.InNamespace(m.Namespace))
-	m.Must(err)
-	seen := make(chan []*unstructured.Unstructured)
-	go func() {
-		var all []*unstructured.Unstructured
-		for event := range events.ResultChan() {
-			if u, ok := event.Object.(*unstructured.Unstructured); ok {
-				all = append(all, u)
-			}
-		}
-		seen <- all
-	}()
-	return func() []*unstructured.Unstructured {
-		events.Stop()
-		return <-seen
-	}
-}
-
 // cart is a second workload beside the shop, of the same program, at a version.
 func (m *mesh) cart(version string) string {
 	m.T.Helper()
 	text, err := m.Manifests(version, false)
 	m.Must(err)
 	return strings.NewReplacer(": "+framework.Name+"\n", ": cart\n", "replicas: 4\n", "replicas: 2\n").Replace(text)
-}
-
-func (m *mesh) apply(manifests string) { m.kubectl(manifests, "apply", "-f", "-") }
-
-// kubectl runs kubectl in the shop's namespace.
-func (m *mesh) kubectl(stdin string, args ...string) {
-	m.T.Helper()
-	_, _, err := m.Kubectl(m.T.Context(), framework.Admin, stdin, append(args, "-n", m.Namespace)...)
-	m.Must(err)
-}
-
-// status waits until a workload runs what it should.
-func (m *mesh) status(workload string) {
-	m.T.Helper()
-	out, code, err := m.CLI(m.T.Context(), framework.Admin, "status", workload, "--wait", "--timeout=90s")
-	m.Must(err)
-	if code != 0 {
-		m.T.Fatalf("status left with %d: %s", code, out)
-	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
-	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/prometheus"
 )
@@ -31,16 +30,14 @@ func TestGoldenSignals(t *testing.T) {
 	if !strings.Contains(string(example), hold) {
 		t.Fatalf("the example has no %q to be shortened", hold)
 	}
-	_, stderr, err := m.Kubectl(t.Context(), framework.Admin, strings.Replace(string(example), hold, "hold: 3s", 1), "apply", "-n", m.Namespace, "-f", "-")
-	if err != nil {
-		t.Fatalf("%v: %s", err, stderr)
-	}
-	m.AwaitState("the Rollout", framework.InState(v1alpha1.ReasonStable))
+	m.ApplyYAML(strings.Replace(string(example), hold, "hold: 1s", 1))
+	m.Await("the Rollout", framework.InState(v1alpha1.ReasonStable))
+	m.AwaitObserved()
 
-	m.Must(m.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.2"}))
-	m.FoundBySignal(1)
-	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("the promotion", framework.Promoted(2))
+	m.Push("v2", map[string]string{"ERROR_RATE": "0.2"})
+	m.AwaitRollbackBySignal(1)
+	m.Push("v3", nil)
+	m.Await("the promotion", framework.Promoted(2))
 }
 
 // steps that take as long as their analysis.
@@ -52,17 +49,17 @@ func TestSignalOfCalls(t *testing.T) {
 	t.Parallel()
 	m := open(t, "calls", httpRoute, grpcRoute)
 	m.callGRPC("grpc")
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byRoutesOfService(), Steps: steps(), Analysis: scene.GoldenSignals()}))
-	m.Must(m.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.5"}))
-	m.FoundBySignal(1)
+	m.Manage(v1alpha1.RolloutSpec{Traffic: byRoutesOfService(), Steps: steps(), Analysis: framework.GoldenSignals()})
+	m.Push("v2", map[string]string{"ERROR_RATE": "0.5"})
+	m.AwaitRollbackBySignal(1)
 	if n := m.counted(`istio_requests_total{request_protocol="grpc",response_code="200",grpc_response_status="13"}`); n == 0 {
 		t.Error("no call has failed with code 200: the test shows nothing")
 	}
 	if n := m.counted(`istio_requests_total{response_code=~"5.."}`); n > 0 {
 		t.Errorf("%v calls have failed by their code", n)
 	}
-	m.Must(m.Release(t.Context(), "v3", nil))
-	m.AwaitState("the promotion", framework.Promoted(2))
+	m.Push("v3", nil)
+	m.Await("the promotion", framework.Promoted(2))
 }
 
 // TestSignalOfUnconnected: a version that is ready and listens on a port that its
@@ -71,7 +68,7 @@ func TestSignalOfUnconnected(t *testing.T) {
 	t.Parallel()
 	m := open(t, "unconnected", virtualService)
 	m.call("http")
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: steps(), Analysis: scene.GoldenSignals()}))
+	m.Manage(v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: steps(), Analysis: framework.GoldenSignals()})
 	m.Must(m.EditDeployment(t.Context(), func(d *appsv1.Deployment) {
 		const elsewhere = 9999
 		container := &d.Spec.Template.Spec.Containers[0]
@@ -79,7 +76,7 @@ func TestSignalOfUnconnected(t *testing.T) {
 		container.Env = []corev1.EnvVar{{Name: "VERSION", Value: "v2"}, {Name: "PORT", Value: "9999"}}
 		container.ReadinessProbe.HTTPGet.Port = intstr.FromInt32(elsewhere)
 	}))
-	m.FoundBySignal(1)
+	m.AwaitRollbackBySignal(1)
 	if n := m.counted(`istio_requests_total{response_flags="UF"}`); n == 0 {
 		t.Error("the caller's proxy has counted no failure to connect")
 	}
@@ -119,21 +116,14 @@ func TestSignalIsRefused(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			shop, err := environment.NewShop(t.Context(), tc.namespace, framework.ShopOptions{Native: tc.native, Replicas: 1})
-			if err != nil {
-				t.Fatal(err)
-			}
-			spec := v1alpha1.RolloutSpec{Analysis: scene.GoldenSignals()}
+			f := environment.NewFixture(t, tc.namespace)
+			f.Deploy(framework.ShopOptions{Native: tc.native, Replicas: 1})
+			spec := v1alpha1.RolloutSpec{Analysis: framework.GoldenSignals()}
 			if !tc.native {
 				spec.Traffic = framework.RouteRefs()
 			}
-			if err := shop.CreateRolloutOnly(t.Context(), spec); err != nil {
-				t.Fatal(err)
-			}
-			r, err := shop.AwaitRollout(t.Context(), "the refusal", time.Minute, framework.InState(v1alpha1.ReasonInvalidSpec))
-			if err != nil {
-				t.Fatal(err)
-			}
+			f.Must(f.CreateRolloutOnly(t.Context(), spec))
+			r := f.Await("the refusal", framework.InState(v1alpha1.ReasonInvalidSpec))
 			if got := framework.Message(r); !strings.Contains(got, tc.want) || !strings.Contains(got, `signal RequestErrors of metric "request-errors"`) {
 				t.Errorf("%s: got %q, want it to say %q", tc.reason, got, tc.want)
 			}

@@ -7,7 +7,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
 )
 
 // users who keep cookies, and the rate of their requests: each has a turn every three
@@ -22,24 +21,24 @@ func TestSticky(t *testing.T) {
 	m := open(t, "sticky", virtualService)
 	written := m.Live(m.object(virtualService))
 	visitors, err := m.UsersThroughProxy(t.Context(), "users", m.sidecar+":"+framework.SidecarHTTP, framework.Name, users, usersRate)
-	m.Load("users", visitors, err)
+	m.AddLoad("users", visitors, err)
 	m.call("others")
 	traffic := byVirtualService()
 	traffic.SessionAffinity = &v1alpha1.SessionAffinity{CookieName: "shop-version", MaxAge: "1h"}
-	m.Must(m.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	m.Manage(v1alpha1.RolloutSpec{
 		Traffic: traffic,
-		Steps:   scene.HeldSteps(20, 60),
-	}))
-	m.Must(m.Release(t.Context(), "v2", nil))
+		Steps:   framework.HeldSteps(20, 60),
+	})
+	m.Push("v2", nil)
 	for i, weight := range []float64{0.2, 0.6} {
 		m.awaitWeight(m.sidecar, int32(i), weight, 80)
 		from, to := m.During(int32(i), 7500*time.Millisecond)
 		met, err := visitors.Users(t.Context(), "v2", from, to)
 		m.Must(err)
-		low, high := load.ShareBounds(weight, met.Of, 4)
+		low, high := load.ShareBounds(weight, met.Of, framework.Deviations)
 		t.Logf("weight %.2f: of %d users %d met v2, %d of them another version, too", weight, met.Of, met.With, met.Both)
 		if share := float64(met.With) / float64(met.Of); met.Both > 0 || met.Of < users*9/10 || share < low || share > high {
-			t.Errorf("of %d users %d met v2, not %.3f to %.3f of them, and %d met both versions", met.Of, met.With, low, high, met.Both)
+			framework.Unsafe(t, "of %d users %d met v2, not %.3f to %.3f of them, and %d met both versions", met.Of, met.With, low, high, met.Both)
 		}
 		m.ShareIs("others", "v2", weight, from, to)
 		if i == 0 { // The second step lasts until the abort.
@@ -49,15 +48,11 @@ func TestSticky(t *testing.T) {
 	back, err := visitors.Returned(t.Context(), "v2", time.Now())
 	m.Must(err)
 	if len(back) > 0 {
-		t.Errorf("%d users met another version after v2", len(back))
+		framework.Unsafe(t, "%d users met another version after v2", len(back))
 	}
 	m.Abort()
-	from := time.Now()
-	m.GivenBack(written)
-	log, err := visitors.Log(t.Context())
-	m.Must(err)
-	if late := log.DueBetween(from, time.Now()).Of("v2").Total(); late > 0 {
-		t.Errorf("%d users met v2 after its rollback", late)
-	}
+	m.RouteRestored(written)
+	from, to := m.Sample(time.Second)
+	m.ShareIs("users", "v2", 0, from, to)
 	m.NoneFailed()
 }

@@ -4,20 +4,20 @@ package linkerd
 
 import (
 	"context"
-	"log/slog"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
-	"github.com/weir-dev/weir/e2e/suites/mesh/scene"
+	"github.com/weir-dev/weir/e2e/sandbox/outbound"
 )
 
 // environment is shared by all tests; each has a namespace of its own.
@@ -35,28 +35,25 @@ func TestMain(m *testing.M) {
 
 // mesh is a shop whose callers have a proxy.
 type mesh struct {
-	*scene.Scene
-	authority string
-	streams   *destination.Client
+	*framework.Fixture
+	// authority is the shop's full host name, and proxy the address of the callers' proxy.
+	authority, proxy string
 }
 
 // open opens a shop with a profile and a load by way of the proxy.
 func open(t *testing.T, namespace, profile string) *mesh {
 	t.Helper()
-	m := &mesh{Scene: scene.Open(t, environment, namespace, framework.ShopOptions{}), authority: framework.Name + "." + namespace + ".svc.cluster.local"}
-	var err error
-	m.streams, err = destination.New(cluster.LinkerdAddress, control.NewClient(environment.Dir).DialContext, slog.New(slog.DiscardHandler))
-	m.Must(err)
-	t.Cleanup(func() {
-		if err := m.streams.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	m.Must(m.Admin.Create(t.Context(), m.profile(profile)))
-	address := m.Proxy(framework.Proxy{Name: "caller", Image: "weir.dev/linkerd-outbound", ReadyPath: "/ready", ReadyPort: 4191})
-	calls, err := m.LoadThroughProxy(t.Context(), "mesh", address+":4140", m.authority, load.HTTP, 100)
-	m.Load("mesh", calls, err)
+	m := &mesh{Fixture: environment.NewFixture(t, namespace), authority: framework.Name + "." + namespace + ".svc.cluster.local"}
+	m.Deploy(framework.ShopOptions{Replicas: 2, Native: true})
+	m.Create(m.profile(profile))
+	m.proxy = m.RunProxy(framework.Proxy{Name: "caller", Image: "weir.dev/linkerd-outbound", ReadyPath: "/ready", ReadyPort: 4191})
+	m.LoadProxy("mesh", m.proxy+":4140", m.authority, load.HTTP, 100)
 	return m
+}
+
+// byProfile refers to the shop's ServiceProfile.
+func (m *mesh) byProfile() *v1alpha1.Traffic {
+	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "ServiceProfile", Name: m.authority}}}
 }
 
 // profile of the shop, with a spec in JSON.
@@ -69,18 +66,21 @@ func (m *mesh) profile(spec string) *unstructured.Unstructured {
 	return u
 }
 
-// streamed waits until Linkerd streams a share of the whole for the canary.
-func (m *mesh) streamed(share float64) {
+// awaitWeight waits until Linkerd has told the proxy to send the canary a share of the requests.
+func (m *mesh) awaitWeight(share float64) {
 	m.T.Helper()
-	_, err := m.streams.AwaitTargets(m.T.Context(), m.authority+":80", func(targets []destination.Target) bool {
-		sum, part := uint32(0), uint32(0)
+	m.Eventually(fmt.Sprintf("the proxy to have the weight %v", share), func(ctx context.Context) error {
+		targets, err := outbound.InForce(ctx, control.NewClient(m.Dir).DialContext, m.proxy+":4191", m.authority+":80")
+		if err != nil {
+			return err
+		}
+		var sum, part float64
 		for _, target := range targets {
-			sum += target.Weight
+			sum += float64(target.Weight)
 			if strings.HasPrefix(target.Authority, framework.Name+"-canary.") {
-				part += target.Weight
+				part += float64(target.Weight)
 			}
 		}
-		return sum == 0 && share == 0 || sum > 0 && float64(part) == share*float64(sum)
+		return framework.Expect(sum > 0 && part == share*sum, "it has %+v", targets)
 	})
-	m.Must(err)
 }

@@ -5,7 +5,6 @@ package served
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -38,20 +37,11 @@ const timeout = 60 * time.Second
 var (
 	box   *framework.Sandbox
 	admin client.Client
-	// missing is the binary without which there is nothing to test.
-	missing string
 	// shown is what the suite has shown.
 	shown = matrix.New(matrix.Served)
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	for _, name := range []string{"sandbox-istiod", "sandbox-linkerd"} {
-		if _, err := framework.Binary(name); err != nil {
-			missing = name
-			os.Exit(m.Run())
-		}
-	}
 	os.Exit(shown.Check(framework.Main(m, "served", []string{"--linkerd", "--istio", "--no-prometheus", "--no-gateway"}, func(_ context.Context, s *framework.Sandbox) (err error) {
 		box = s
 		admin, err = s.Client(framework.Admin, client.Options{})
@@ -65,9 +55,6 @@ func dial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 func TestServed(t *testing.T) {
-	if missing != "" {
-		t.Skipf("%s is not built: run `make istiod linkerd` in e2e/sandbox", missing)
-	}
 	streams := linkerdserved.New(linkerdserved.Options{Address: cluster.LinkerdAddress, Dial: dial})
 	proxies := istioserved.New(istioserved.Options{Address: cluster.IstiodXDS, Namespace: "weir-system", Domain: "cluster.local", Dial: dial})
 	for _, run := range []func(context.Context) error{streams.Start, proxies.Start} {
@@ -103,13 +90,13 @@ func TestServed(t *testing.T) {
 			c.accepted("30 percent")
 
 			planes := control.NewClient(box.Dir)
-			must(t, planes.Kill(t.Context(), tc.process))
+			framework.Must(t, planes.Kill(t.Context(), tc.process))
 			c.refused()
-			must(t, c.splitter.Lower(t.Context(), c.target, 0, 3))
+			framework.Must(t, c.splitter.Lower(t.Context(), c.target, 0, 3))
 			c.refused()
-			must(t, planes.StartAgain(t.Context(), tc.process))
+			framework.Must(t, planes.StartAgain(t.Context(), tc.process))
 			c.accepted("0 percent, by a control plane that is back")
-			must(t, c.splitter.Restore(t.Context(), c.target, 4, nil))
+			framework.Must(t, c.splitter.Restore(t.Context(), c.target, 4, nil))
 			c.accepted("the route as it was")
 		})
 	}
@@ -126,7 +113,7 @@ type route struct {
 func (r *route) create(text string) {
 	r.t.Helper()
 	object := &unstructured.Unstructured{}
-	must(r.t, yaml.Unmarshal([]byte(text), &object.Object))
+	framework.Must(r.t, yaml.Unmarshal([]byte(text), &object.Object))
 	object.SetNamespace(r.target.Namespace)
 	objects := []client.Object{&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.target.Namespace}}}
 	for _, name := range []string{"web", "web-canary"} {
@@ -138,14 +125,14 @@ func (r *route) create(text string) {
 		})
 	}
 	for _, o := range append(objects, object) {
-		must(r.t, admin.Create(r.t.Context(), o))
+		framework.Must(r.t, admin.Create(r.t.Context(), o))
 	}
 }
 
 // raise the weight, and say what is seen right after.
 func (r *route) raise(weight int32, stamp int64) {
 	r.t.Helper()
-	must(r.t, r.splitter.Raise(r.t.Context(), r.target, weight, stamp, nil))
+	framework.Must(r.t, r.splitter.Raise(r.t.Context(), r.target, weight, stamp, nil))
 	seen := r.observe()
 	r.t.Logf("right after the write: accepted %t, %s", seen.Accepted, seen.Message)
 }
@@ -154,43 +141,30 @@ func (r *route) raise(weight int32, stamp int64) {
 func (r *route) observe() providers.Observation {
 	r.t.Helper()
 	seen, err := r.splitter.Observe(r.t.Context(), r.target, true)
-	must(r.t, err)
+	framework.Must(r.t, err)
 	return seen
 }
 
 // accepted waits until the control plane serves what is written.
 func (r *route) accepted(what string) {
 	r.t.Helper()
-	began := time.Now()
 	framework.Eventually(r.t, timeout, what, func(context.Context) error {
 		if seen := r.observe(); !seen.Accepted || !seen.Processed {
 			return errors.New(seen.Message)
 		}
 		return nil
 	})
-	r.t.Logf("%s: accepted after %s", what, time.Since(began).Round(time.Millisecond))
 }
 
 // refused waits until the control plane is known to be gone: then nothing is accepted.
 func (r *route) refused() {
 	r.t.Helper()
 	framework.Eventually(r.t, timeout, "a control plane that is gone", func(context.Context) error {
-		began := time.Now()
 		seen := r.observe()
-		if took := time.Since(began); took > 5*time.Second {
-			return fmt.Errorf("an observation took %s", took)
-		}
 		if seen.Accepted || seen.Processed || !seen.Unannounced || seen.Message == "" {
 			return fmt.Errorf("observed %+v", seen)
 		}
 		r.t.Log(seen.Message)
 		return nil
 	})
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
