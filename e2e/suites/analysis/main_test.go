@@ -14,34 +14,25 @@
 package analysis
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"os"
-	"sync"
 	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// environment is shared by all tests; each has a namespace of its own.
+// environment is shared by all tests; each has a namespace of its own. Tests that kill a shared
+// process are not parallel, and so run alone.
 var environment *framework.Environment
 
-// measuring is held by the releases that are measured, and by whoever takes Prometheus
-// away from all of them alone.
-var measuring sync.RWMutex
-
 func TestMain(m *testing.M) {
-	os.Exit(framework.Main(m, "analysis", []string{"--scrape-interval=1s"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{})
-		return err
-	}))
+	os.Exit(framework.MainWithWeir(m, &environment, "analysis", framework.Options{}))
 }
 
 const (
@@ -49,74 +40,44 @@ const (
 	rate = 200
 	// past is how long the stable pods serve before the first release: what they do then
 	// tells how much pods differ that run the same version.
-	past = 90 * time.Second
+	past = 15 * time.Second
 	// timeout bounds each wait for a state of a release.
-	timeout = 2 * time.Minute
+	timeout = 3 * time.Minute
 	// usual is how long answers take, which is longer than the stalls of a busy machine.
 	usual = "100ms*/2"
 )
 
-func must(t *testing.T, err error) {
+// open deploys a shop at v1 that fails a share of its requests, and gives it a Rollout that is judged
+// by the metrics. It returns when the shop has served for long enough.
+func open(t *testing.T, namespace string, rate int, errorRate string, steps []v1alpha1.Step, metrics ...v1alpha1.Metric) *framework.Fixture {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// scene is a shop whose releases are analysed, with its load.
-type scene struct {
-	*framework.Shop
-	t    *testing.T
-	load *framework.Load
-}
-
-// service is what a shop is like before its first release.
-type service struct {
-	// rate of its requests a second, of which this share fails.
-	rate      int
-	errorRate string
-	// past is how long it serves.
-	past time.Duration
-}
-
-// open opens a shop at v1, gives it a Rollout, and returns when it has its past.
-func open(t *testing.T, namespace string, service service, spec v1alpha1.RolloutSpec) *scene {
-	t.Helper()
-	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Template: func(pods *corev1.PodTemplateSpec) {
+	f := environment.NewFixture(t, namespace)
+	f.Timeout = timeout
+	f.Deploy(framework.ShopOptions{Template: func(pods *corev1.PodTemplateSpec) {
 		env := &pods.Spec.Containers[0].Env
-		for name, value := range behaviour(map[string]string{"ERROR_RATE": service.errorRate}) {
+		for name, value := range behaviour(map[string]string{"ERROR_RATE": errorRate}) {
 			*env = append(*env, corev1.EnvVar{Name: name, Value: value})
 		}
 	}})
-	must(t, err)
-	s := &scene{Shop: shop, t: t}
-	s.EndWith(t)
-	s.load, err = shop.LoadThroughGateway(t.Context(), service.rate)
-	must(t, err)
-	began := time.Now()
-	t.Cleanup(func() {
-		if _, err := s.load.Stop(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
-		}
-	})
-	spec.Traffic = framework.RouteRefs()
-	must(t, s.CreateRolloutOnly(t.Context(), spec))
-	// Another test may have killed the controller, which is then away for about a minute.
-	s.await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
-	must(t, s.load.Until(t.Context(), began.Add(service.past)))
-	return s
+	f.LoadGateway(rate)
+	f.Create(&v1alpha1.ClusterAnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Name: namespace}, Spec: v1alpha1.AnalysisTemplateSpec{Metrics: metrics}})
+	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: steps, Analysis: &v1alpha1.Analysis{
+		TemplateRefs: []v1alpha1.TemplateReference{{Kind: "ClusterAnalysisTemplate", Name: namespace}}, WarmUp: "1s",
+	}})
+	f.Sample(past)
+	return f
 }
 
-// template creates an AnalysisTemplate of the metrics, and gives the analysis that uses it.
-func template(t *testing.T, namespace string, list ...v1alpha1.Metric) *v1alpha1.Analysis {
+// holdAt returns a held step at a weight, and a last step.
+func holdAt(weight int) []v1alpha1.Step {
+	return append(framework.HeldSteps(weight), framework.Weight(100))
+}
+
+// part runs a subtest on the same shop. If it fails, the shop is not as the next one expects.
+func part(t *testing.T, f *framework.Fixture, name string, test func(*framework.Fixture)) {
 	t.Helper()
-	must(t, environment.Admin.Create(t.Context(), &v1alpha1.ClusterAnalysisTemplate{
-		ObjectMeta: metav1.ObjectMeta{Name: namespace},
-		Spec:       v1alpha1.AnalysisTemplateSpec{Metrics: list},
-	}))
-	return &v1alpha1.Analysis{
-		TemplateRefs: []v1alpha1.TemplateReference{{Kind: "ClusterAnalysisTemplate", Name: namespace}},
-		WarmUp:       "1s",
+	if !t.Run(name, func(t *testing.T) { test(f.For(t)) }) {
+		t.FailNow()
 	}
 }
 
@@ -142,70 +103,15 @@ func behaviour(env map[string]string) map[string]string {
 	return all
 }
 
-// await waits for a state of the Rollout.
-func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
-	s.t.Helper()
-	r, err := s.AwaitRollout(s.t.Context(), what, timeout, ok)
-	must(s.t, err)
-	return r
-}
-
 // versionOf a release: the first one is that of v2.
 func versionOf(release int64) string { return fmt.Sprintf("v%d", release+1) }
 
 // release writes the next version into the Deployment and gives the number of its release.
-func (s *scene) release(env map[string]string) int64 {
-	s.t.Helper()
-	r, err := s.Rollout(s.t.Context())
-	must(s.t, err)
+func release(f *framework.Fixture, env map[string]string) int64 {
+	f.T.Helper()
+	r, err := f.Rollout(f.T.Context())
+	f.Must(err)
 	n := r.Status.Release.Number + 1
-	must(s.t, s.Release(s.t.Context(), versionOf(n), behaviour(env)))
+	f.Push(versionOf(n), behaviour(env))
 	return n
-}
-
-// atFirstStep is met when a release has its first exposure verified, and not more.
-func atFirstStep(release int64) framework.Condition {
-	return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == release && framework.AtStep(0)(r) }
-}
-
-// records gives, when it is called in the end, all states that the Rollout has had since.
-func (s *scene) records() func() []v1alpha1.RolloutStatus {
-	s.t.Helper()
-	events, err := s.Admin.Watch(s.t.Context(), &v1alpha1.RolloutList{}, client.InNamespace(s.Namespace))
-	must(s.t, err)
-	seen := make(chan []v1alpha1.RolloutStatus)
-	go func() {
-		var list []v1alpha1.RolloutStatus
-		for event := range events.ResultChan() {
-			if r, ok := event.Object.(*v1alpha1.Rollout); ok {
-				list = append(list, r.Status)
-			}
-		}
-		seen <- list
-	}()
-	return func() []v1alpha1.RolloutStatus {
-		events.Stop()
-		return <-seen
-	}
-}
-
-// sandbox runs a command of the sandbox.
-func (s *scene) sandbox(args ...string) {
-	s.t.Helper()
-	_, err := s.Run(s.t.Context(), args...)
-	must(s.t, err)
-}
-
-// in runs a test with the shop as a part of this one.
-func (s *scene) in(name string, test func(s *scene)) {
-	s.t.Helper()
-	if !s.t.Run(name, func(t *testing.T) { test(&scene{Shop: s.Shop, t: t, load: s.load}) }) {
-		s.t.FailNow() // The shop is not as the next part presumes.
-	}
-}
-
-// measure has Prometheus there until the test ends.
-func (s *scene) measure() {
-	measuring.RLock()
-	s.t.Cleanup(measuring.RUnlock)
 }

@@ -20,25 +20,24 @@ const settled = 2 * time.Second
 
 // request is what the controller asks about a release, as one who sees nothing but the
 // Rollout and its pods can tell.
-func (s *scene) request(r *v1alpha1.Rollout) metrics.Request {
-	s.t.Helper()
+func request(f *framework.Fixture, r *v1alpha1.Rollout) metrics.Request {
+	f.T.Helper()
 	analysis := r.Spec.Analysis
 	var template v1alpha1.ClusterAnalysisTemplate
-	must(s.t, s.Admin.Get(s.t.Context(), client.ObjectKey{Name: analysis.TemplateRefs[0].Name}, &template))
+	f.Must(f.Admin.Get(f.T.Context(), client.ObjectKey{Name: analysis.TemplateRefs[0].Name}, &template))
 	return metrics.Request{
-		Namespace: s.Namespace, Workload: framework.Name, Release: r.Status.Release.Number,
+		Namespace: f.Namespace, Workload: framework.Name, Release: r.Status.Release.Number,
 		StableRevision: r.Status.Stable.Revision, CanaryRevision: r.Status.Canary.Revision,
-		StablePods: s.podNames(r.Status.Stable.Revision), CanaryPods: s.podNames(r.Status.Canary.Revision),
+		StablePods: podNames(f, r.Status.Stable.Revision), CanaryPods: podNames(f, r.Status.Canary.Revision),
 		Start: r.Status.Release.StartTime.Time, StepStart: r.Status.Release.VerifiedAt.Time,
 		Templates: []metrics.Template{{Ref: "ClusterAnalysisTemplate/" + template.Name, Spec: template.Spec}},
 		WarmUp:    analysis.WarmUp.Or(0),
 	}
 }
 
-func (s *scene) podNames(revision string) []string {
-	s.t.Helper()
-	pods, err := s.Pods(s.t.Context(), revision)
-	must(s.t, err)
+func podNames(f *framework.Fixture, revision string) []string {
+	f.T.Helper()
+	pods := f.PodsOf(revision)
 	names := make([]string, len(pods))
 	for i := range pods {
 		names[i] = pods[i].Name
@@ -47,8 +46,8 @@ func (s *scene) podNames(revision string) []string {
 }
 
 // judge evaluates a request with nothing but what Prometheus has.
-func (s *scene) judge(ctx context.Context, request metrics.Request) (metrics.Verdict, error) {
-	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: s.PrometheusURL}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext})
+func judge(ctx context.Context, request metrics.Request) (metrics.Verdict, error) {
+	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: environment.PrometheusURL}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext})
 	if err != nil {
 		return metrics.Verdict{}, err
 	}
@@ -58,12 +57,12 @@ func (s *scene) judge(ctx context.Context, request metrics.Request) (metrics.Ver
 
 // judged evaluates a request again and again until there is a failure, and gives that
 // with the request that led to it.
-func (s *scene) judged(request metrics.Request) (metrics.Request, metrics.Verdict) {
-	s.t.Helper()
+func judged(f *framework.Fixture, request metrics.Request) (metrics.Request, metrics.Verdict) {
+	f.T.Helper()
 	var verdict metrics.Verdict
-	framework.Eventually(s.t, timeout, "a failure, seen from outside", func(ctx context.Context) (err error) {
+	f.Eventually("a failure, seen from outside", func(ctx context.Context) (err error) {
 		request.Now = time.Now().Add(-settled)
-		if verdict, err = s.judge(ctx, request); err == nil && verdict.Value != v1alpha1.VerdictFail {
+		if verdict, err = judge(ctx, request); err == nil && verdict.Value != v1alpha1.VerdictFail {
 			err = fmt.Errorf("it is %s: %s", verdict.Value, verdict.Message)
 		}
 		return err

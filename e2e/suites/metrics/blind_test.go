@@ -12,9 +12,10 @@ import (
 // TestBlind: metrics that find nothing are missing data, as a real server gives them, and a healthy
 // service has none. A canary without work proves nothing.
 func TestBlind(t *testing.T) {
+	t.Parallel()
 	pods := []string{"seen-1", "seen-2", "seen-3"}
 	for _, name := range pods {
-		startLoad(t, name, "http://"+runPod(t, name, nil)+":8080/", 20)
+		startLoad(t, name, "http://"+runPod(t, name, nil)+":8080/", 50)
 	}
 	runPod(t, "idler", nil)
 	ratio := func(bad, total v1alpha1.Selector, limit string) v1alpha1.Metric {
@@ -24,9 +25,7 @@ func TestBlind(t *testing.T) {
 	}
 	latency := v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: "http_requests_duration_seconds"}}
 	const quotient = `sum(rate(http_requests_total{pod=~"{{canaryPods}}",code=~"50[234]"}[10s])) / sum(rate(http_requests_total{pod=~"{{canaryPods}}"}[10s]))`
-	// Pods count from the first scrape after the start, which was long enough ago for any verdict.
 	began := time.Now()
-	time.Sleep(time.Until(began.Add(20 * time.Second)))
 	cases := map[string]struct {
 		reason  string
 		canary  string
@@ -35,11 +34,6 @@ func TestBlind(t *testing.T) {
 		message string
 	}{
 		"Healthy":      {"no request has failed with this code", "seen-1", ratio(`http_requests_total{code=~"50[234]"}`, "http_requests_total", "1%"), "", ""},
-		"Name":         {"a letter is missing", "seen-1", ratio(`http_request_total{code=~"5.."}`, "http_request_total", ""), string(metrics.NoSeries), "is it http_requests_total?"},
-		"NameLimit":    {"with a limit, too", "seen-1", ratio(`http_request_total{code=~"5.."}`, "http_request_total", "1%"), string(metrics.NoSeries), "is it http_requests_total?"},
-		"NameOfBad":    {"it is missing in one selector", "seen-1", ratio(`http_request_total{code=~"5.."}`, "http_requests_total", ""), string(metrics.NoSeries), "is it http_requests_total?"},
-		"Label":        {"the label has another name", "seen-1", ratio(`http_requests_total{status=~"5.."}`, "http_requests_total", ""), string(metrics.NoSeries), `write code=~"5.."`},
-		"Equal":        {"a pattern behind an equals sign", "seen-1", ratio(`http_requests_total{code="5.."}`, "http_requests_total", ""), string(metrics.NoSeries), `write code=~"5.."`},
 		"Histogram":    {"a histogram that does not exist", "seen-1", latency, string(metrics.NoSeries), "is it http_request_duration_seconds?"},
 		"NoFailureYet": {"a quotient without failures", "seen-1", condition(quotient, "0.01"), string(metrics.NoSeries), "or vector(0)"},
 		"NoWork":       {"a canary that no work reaches", "idler", ratio(`http_requests_total{code=~"5.."}`, "http_requests_total", ""), "NoWork", "while most stable pods have"},

@@ -50,7 +50,7 @@ func firstFailure(t *testing.T, r metrics.Request, until time.Time) time.Time {
 	t.Helper()
 	for r.Now = r.Start; r.Now.Before(until); {
 		verdict, err := newEvaluator(t).Evaluate(t.Context(), r)
-		must(t, err)
+		framework.Must(t, err)
 		if verdict.Value == v1alpha1.VerdictFail {
 			return r.Now
 		}
@@ -67,7 +67,7 @@ func scrapesBetween(t *testing.T, pod string, from, to time.Time) int {
 	}
 	owners := metrics.Owners{Namespace: namespace, Names: []string{pod}}
 	series, err := newSource(t, timeout).Counters(t.Context(), `http_requests_total{code="200"}`, owners, from, to)
-	must(t, err)
+	framework.Must(t, err)
 	if len(series) == 0 {
 		return 0
 	}
@@ -78,6 +78,7 @@ func scrapesBetween(t *testing.T, pod string, from, to time.Time) int {
 // found within three scrapes of the moment at which the clients had seen enough;
 // another evaluator finds the same at the same time.
 func TestBadVersionFails(t *testing.T) {
+	t.Parallel()
 	// With random errors, the evidence can be enough between two scrapes and fade before the next.
 	address := runPod(t, "bad", map[string]string{"ERROR_RATE": "0.05", "EVEN": "true"})
 	// Requests before the first scrape would all fall into one window, which counts only so much.
@@ -88,7 +89,7 @@ func TestBadVersionFails(t *testing.T) {
 	verdict, found := watch(t, newEvaluator(t), r, "a failure", is(v1alpha1.VerdictFail))
 
 	// Scrapes cut the requests into other windows than the clients do, so either may be first.
-	must(t, log.WaitCovered(t.Context(), found.Add(3*scrape)))
+	framework.Must(t, log.WaitCovered(t.Context(), found.Add(3*scrape)))
 	enough := evidence(t, log, r.Start)
 	found = firstFailure(t, r, found)
 	t.Logf("evidence %s after the exposure, failure %s later: %s", enough.Sub(r.Start), found.Sub(enough), verdict.Message)
@@ -102,9 +103,9 @@ func TestBadVersionFails(t *testing.T) {
 
 	r.Now = found
 	first, err := newEvaluator(t).Evaluate(t.Context(), r)
-	must(t, err)
+	framework.Must(t, err)
 	second, err := newEvaluator(t).Evaluate(t.Context(), r)
-	must(t, err)
+	framework.Must(t, err)
 	if diff := cmp.Diff(first, second); diff != "" || first.Value != v1alpha1.VerdictFail {
 		t.Errorf("a restarted controller must see the same: got %s\n%s", first.Value, diff)
 	}
@@ -113,6 +114,7 @@ func TestBadVersionFails(t *testing.T) {
 // TestGoodVersionPasses: it passes its first step, and has to pass the next one
 // anew; its counts are those of its clients.
 func TestGoodVersionPasses(t *testing.T) {
+	t.Parallel()
 	address := runPod(t, "good", nil)
 	r := request([]string{"good"}, errorRate("1%"), condition(
 		`sum(rate(http_requests_total{namespace="{{namespace}}",pod=~"{{canaryPods}}",code=~"5.."}[10s]) or vector(0)) / sum(rate(http_requests_total{namespace="{{namespace}}",pod=~"{{canaryPods}}"}[10s]))`, "0.01"))
@@ -144,7 +146,7 @@ func TestGoodVersionPasses(t *testing.T) {
 // after it was read. A client may log an answer well after the pod has counted it.
 func clientsAgree(t *testing.T, log *load.Log, total int, scraped, read time.Time) {
 	t.Helper()
-	must(t, log.WaitCovered(t.Context(), read))
+	framework.Must(t, log.WaitCovered(t.Context(), read))
 	framework.Eventually(t, timeout, "the clients to have what was counted", func(context.Context) error {
 		if err := log.Refresh(); err != nil {
 			return err
@@ -178,6 +180,7 @@ func totalOf(t *testing.T, v metrics.Verdict) int {
 
 // TestIdleCanary: a canary without any request neither passes nor fails.
 func TestIdleCanary(t *testing.T) {
+	t.Parallel()
 	runPod(t, "idle", nil)
 	r := request([]string{"idle"}, errorRate("1%"))
 	verdict, _ := watch(t, newEvaluator(t), r, "an inconclusive verdict", func(v metrics.Verdict) bool { return v.Reason == evaluate.ReasonNoRequests })
@@ -188,6 +191,7 @@ func TestIdleCanary(t *testing.T) {
 
 // TestRestartedContainer: a counter that begins anew loses no evidence.
 func TestRestartedContainer(t *testing.T) {
+	t.Parallel()
 	address := runPod(t, "restarting", map[string]string{"CRASH_AFTER": "8s", "EXIT_CODE": "1"})
 	r := request([]string{"restarting"}, errorRate("50%"))
 	startLoad(t, "restarting", "http://"+address+":8080/", 50)
@@ -207,6 +211,7 @@ func TestRestartedContainer(t *testing.T) {
 // TestConditions: what a query may give besides a number, as a real server gives
 // it.
 func TestConditions(t *testing.T) {
+	t.Parallel()
 	address := runPod(t, "queried", nil)
 	runPod(t, "queried-2", nil)
 	pods := []string{"queried", "queried-2"}
@@ -239,7 +244,7 @@ func TestConditions(t *testing.T) {
 }
 
 // TestPrometheusGoesAway: while the server hangs, or is gone, data are missing;
-// when it is back, so are they, with all that was counted before.
+// when it is back, so are they, with all that was counted before. It is not parallel, and so runs alone.
 func TestPrometheusGoesAway(t *testing.T) {
 	address := runPod(t, "lasting", nil)
 	startLoad(t, "lasting", "http://"+address+":8080/", 50)
@@ -269,12 +274,13 @@ func TestPrometheusGoesAway(t *testing.T) {
 func run(t *testing.T, args ...string) {
 	t.Helper()
 	_, err := sandbox.Run(t.Context(), args...)
-	must(t, err)
+	framework.Must(t, err)
 }
 
 // TestMeasuredShare: the share at the gateway is that of the route's weights,
 // and is told from another.
 func TestMeasuredShare(t *testing.T) {
+	t.Parallel()
 	backends := []string{"share", "share-canary"}
 	route := &gatewayv1.HTTPRoute{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "share"},
@@ -293,14 +299,14 @@ func TestMeasuredShare(t *testing.T) {
 				Ports:    []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080)}},
 			},
 		}
-		must(t, admin.Create(t.Context(), service))
+		framework.Must(t, admin.Create(t.Context(), service))
 		t.Cleanup(func() { _ = admin.Delete(context.WithoutCancel(t.Context()), service) })
 		route.Spec.Rules[0].BackendRefs = append(route.Spec.Rules[0].BackendRefs, gatewayv1.HTTPBackendRef{BackendRef: gatewayv1.BackendRef{
 			BackendObjectReference: gatewayv1.BackendObjectReference{Name: gatewayv1.ObjectName(name), Port: ptr.To[gatewayv1.PortNumber](80)},
 			Weight:                 ptr.To([]int32{90, 10}[i]),
 		}})
 	}
-	must(t, admin.Create(t.Context(), route))
+	framework.Must(t, admin.Create(t.Context(), route))
 	t.Cleanup(func() { _ = admin.Delete(context.WithoutCancel(t.Context()), route) })
 	log := startLoad(t, "share", "http://10.0.0.3/", 200, "--host", "share.example.com")
 	source := newSource(t, timeout)
@@ -308,23 +314,18 @@ func TestMeasuredShare(t *testing.T) {
 	begin := time.Now()
 	var share evaluate.Share
 	// With 2,000 requests, chance fails this test about once in 10,000 runs.
-	for deadline := begin.Add(timeout); share.Total < 2000; {
-		if time.Now().After(deadline) {
-			t.Fatalf("only %v requests counted within %s", share.Total, timeout)
-		}
+	framework.Eventually(t, timeout, "2,000 requests to be counted", func(ctx context.Context) (err error) {
 		var ok bool
-		var err error
-		share, ok, err = evaluate.MeasureShare(t.Context(), source, namespace, backends[:1], backends[1:], begin, time.Now())
-		if err != nil || !ok {
-			t.Fatalf("got %t, %v", ok, err)
+		if share, ok, err = evaluate.MeasureShare(ctx, source, namespace, backends[:1], backends[1:], begin, time.Now()); err != nil {
+			return err
 		}
-		<-time.After(scrape)
-	}
+		return framework.Expect(ok && share.Total >= 2000, "there are %v (measurable: %t)", share.Total, ok)
+	})
 	t.Logf("%v of %v requests, %s", share.Canary, share.Total, v1alpha1.FormatWeight(share.Weight()))
 	if !share.Consistent(1000) || share.Consistent(2000) || share.Consistent(500) {
-		t.Errorf("%v of %v requests: plausible at 10 %%, not at 20 %% nor at 5 %%", share.Canary, share.Total)
+		framework.Unsafe(t, "%v of %v requests: plausible at 10 %%, not at 20 %% nor at 5 %%", share.Canary, share.Total)
 	}
-	must(t, log.WaitCovered(t.Context(), time.Now()))
+	framework.Must(t, log.WaitCovered(t.Context(), time.Now()))
 	if answers := log.All().Total(); share.Total > float64(answers) {
 		t.Errorf("counted %v requests, the clients had %d answers", share.Total, answers)
 	}

@@ -56,13 +56,6 @@ func TestMain(m *testing.M) {
 		}))
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // newSource is a client of the sandbox's Prometheus, which waits so long for an answer.
 func newSource(t *testing.T, patience time.Duration) *prometheus.Source {
 	t.Helper()
@@ -72,7 +65,7 @@ func newSource(t *testing.T, patience time.Duration) *prometheus.Source {
 			Total: "sandbox_gateway_requests_total", ServiceLabel: "service", NamespaceLabel: "namespace",
 		},
 	}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext, Timeout: patience})
-	must(t, err)
+	framework.Must(t, err)
 	t.Cleanup(source.Close)
 	return source
 }
@@ -107,37 +100,30 @@ func runPod(t *testing.T, name string, env map[string]string) string {
 	for _, k := range slices.Sorted(maps.Keys(env)) {
 		pod.Spec.Containers[0].Env = append(pod.Spec.Containers[0].Env, corev1.EnvVar{Name: k, Value: env[k]})
 	}
-	must(t, admin.Create(t.Context(), pod))
+	framework.Must(t, admin.Create(t.Context(), pod))
 	t.Cleanup(func() {
 		if err := admin.Delete(context.WithoutCancel(t.Context()), pod); err != nil {
 			t.Error(err)
 		}
 	})
-	framework.Eventually(t, timeout, "pod "+name+" is ready", func(ctx context.Context) error {
-		if err := admin.Get(ctx, client.ObjectKeyFromObject(pod), pod); err != nil {
-			return err
-		}
-		for _, c := range pod.Status.Conditions {
-			if c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
-				return nil
-			}
-		}
-		return fmt.Errorf("pod %s is not ready", name)
+	ready, err := framework.Await(t.Context(), admin, &corev1.PodList{}, client.ObjectKeyFromObject(pod), timeout, func(p *corev1.Pod) bool {
+		return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
 	})
-	return pod.Status.PodIP
+	framework.Must(t, err)
+	return ready.Status.PodIP
 }
 
 // startLoad sends requests until the test ends, and gives their log.
 func startLoad(t *testing.T, name, target string, rate int, flags ...string) *load.Log {
 	t.Helper()
 	binary, err := framework.Binary("sandbox")
-	must(t, err)
+	framework.Must(t, err)
 	path := filepath.Join(sandbox.Dir, "load-"+name+".log")
 	command := append([]string{
 		"start", "load-" + name, "--", binary, "load", "--target", target, "--rate", fmt.Sprint(rate), "--out", path, "--bind", "10.244.250.1",
 	}, flags...)
 	_, err = sandbox.Run(t.Context(), command...)
-	must(t, err)
+	framework.Must(t, err)
 	t.Cleanup(func() {
 		if _, err := sandbox.Run(context.WithoutCancel(t.Context()), "stop", "load-"+name); err != nil {
 			t.Error(err)
@@ -183,7 +169,7 @@ func watch(t *testing.T, e *evaluate.Evaluator, r metrics.Request, what string, 
 	for {
 		r.Now = time.Now()
 		verdict, err := e.Evaluate(t.Context(), r)
-		must(t, err)
+		framework.Must(t, err)
 		if verdict.Value != last.Value || verdict.Step != last.Step || verdict.Reason != last.Reason {
 			t.Logf("%s: %s, step %s, %s: %s", time.Since(r.Start).Round(100*time.Millisecond), verdict.Value, verdict.Step, verdict.Reason, verdict.Message)
 		}
@@ -194,7 +180,7 @@ func watch(t *testing.T, e *evaluate.Evaluator, r metrics.Request, what string, 
 		select {
 		case <-time.After(max(time.Until(verdict.NextLook), 100*time.Millisecond)):
 		case <-deadline:
-			t.Fatalf("%s: not within %s: %+v", what, timeout, verdict)
+			framework.Must(t, fmt.Errorf("%s: not within %s: %w: %+v", what, timeout, context.DeadlineExceeded, verdict))
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package monitoring
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -10,7 +9,6 @@ import (
 	prometheusv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -58,113 +56,80 @@ func TestScraped(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := open(t, tc.namespace, tc.labels, tc.annotations, tc.traffic)
-			s.release("v2", map[string]string{"ERROR_RATE": "0.5"})
-			r := s.await("the rollback", framework.RolledBack(1))
+			f := open(t, tc.namespace, tc.labels, tc.annotations, tc.traffic)
+			f.Push("v2", map[string]string{"ERROR_RATE": "0.5"})
+			r := f.Await("the rollback", framework.RolledBack(1))
 			if r.Status.Release.Cause != v1alpha1.CauseFailed || !strings.Contains(r.Status.Release.Message, "errors: ") {
 				t.Errorf("the analysis has not found the errors: %s: %s", r.Status.Release.Cause, r.Status.Release.Message)
 			}
-			s.scrapedBy(r.Status.Release.FailedRevision, tc.job)
-			s.release("v3", nil)
-			s.await("the promotion", framework.Promoted(2))
-			s.scrapedOnce()
+			scrapedBy(f, r.Status.Release.FailedRevision, tc.job)
+			f.Push("v3", nil)
+			f.Await("the promotion", framework.Promoted(2))
+			scrapedOnce(f)
 		})
 	}
 }
 
-// scene is a shop under load, whose errors are analysed.
-type scene struct {
-	*framework.Shop
-	t *testing.T
-}
-
-func open(t *testing.T, namespace string, labels, annotations map[string]string, edit func(*v1alpha1.Traffic)) *scene {
+// open deploys a shop under load, whose errors are analyzed.
+func open(t *testing.T, namespace string, labels, annotations map[string]string, edit func(*v1alpha1.Traffic)) *framework.Fixture {
 	t.Helper()
-	shop, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{})
-	must(t, err)
-	s := &scene{Shop: shop, t: t}
-	s.EndWith(t)
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: framework.Name}}
-	must(t, framework.Edit(t.Context(), s.Admin, service, func(service *corev1.Service) {
+	f := environment.NewFixture(t, namespace)
+	f.Timeout = timeout
+	f.Deploy(framework.ShopOptions{Replicas: 2})
+	f.Must(framework.Edit(t.Context(), f.Admin, &corev1.Service{ObjectMeta: f.Meta(framework.Name)}, func(service *corev1.Service) {
 		service.Labels, service.Annotations = labels, annotations
 	}))
-	load, err := shop.LoadThroughGateway(t.Context(), rate)
-	must(t, err)
-	t.Cleanup(func() {
-		if _, err := load.Stop(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
-		}
-	})
-	analysis, err := shop.ErrorsTemplate(t.Context())
-	must(t, err)
+	f.LoadGateway(rate)
+	analysis := f.ErrorAnalysis()
 	analysis.WarmUp = "1s"
 	traffic := framework.RouteRefs()
 	if edit != nil {
 		edit(traffic)
 	}
-	must(t, s.CreateRollout(t.Context(), v1alpha1.RolloutSpec{
+	f.Manage(v1alpha1.RolloutSpec{
 		Traffic: traffic, Analysis: analysis, Steps: []v1alpha1.Step{framework.Weight(50), framework.Weight(100)},
-	}))
-	return s
-}
-
-func (s *scene) release(version string, env map[string]string) {
-	s.t.Helper()
-	must(s.t, s.Release(s.t.Context(), version, env))
-}
-
-func (s *scene) await(what string, ok framework.Condition) *v1alpha1.Rollout {
-	s.t.Helper()
-	r, err := s.AwaitRollout(s.t.Context(), what, timeout, ok)
-	must(s.t, err)
-	return r
+	})
+	return f
 }
 
 // scrapedBy checks by which job the pods of a revision were scraped.
-func (s *scene) scrapedBy(revision, job string) {
-	s.t.Helper()
-	seen := s.query(`count by (job) (count_over_time(up{namespace="` + s.Namespace + `", pod=~".*-` + revision + `-.*"}[10m]))`)
+func scrapedBy(f *framework.Fixture, revision, job string) {
+	f.T.Helper()
+	seen := query(f, `count by (job) (count_over_time(up{namespace="`+f.Namespace+`", pod=~".*-`+revision+`-.*"}[10m]))`)
 	if len(seen) == 0 {
-		s.t.Errorf("no pod of revision %s was scraped", revision)
+		f.T.Errorf("no pod of revision %s was scraped", revision)
 	}
 	for _, sample := range seen {
 		if got := string(sample.Metric["job"]); got != job {
-			s.t.Errorf("pods of revision %s were scraped by job %q, not %q", revision, got, job)
+			f.T.Errorf("pods of revision %s were scraped by job %q, not %q", revision, got, job)
 		}
 	}
 }
 
 // scrapedOnce checks that no pod was scraped by two jobs, or through two Services.
-func (s *scene) scrapedOnce() {
-	s.t.Helper()
-	seen := s.query(`sum_over_time((count by (pod) (up{namespace="` + s.Namespace + `"}) > bool 1)[10m:1s])`)
+func scrapedOnce(f *framework.Fixture) {
+	f.T.Helper()
+	seen := query(f, `sum_over_time((count by (pod) (up{namespace="`+f.Namespace+`"}) > bool 1)[10m:1s])`)
 	if len(seen) == 0 {
-		s.t.Error("no pod was scraped")
+		f.T.Error("no pod was scraped")
 	}
 	for _, sample := range seen {
 		if twice := time.Duration(sample.Value) * time.Second; twice > overlap {
-			s.t.Errorf("pod %s was scraped twice for %s", sample.Metric["pod"], twice)
+			f.T.Errorf("pod %s was scraped twice for %s", sample.Metric["pod"], twice)
 		}
 	}
 }
 
 // query Prometheus.
-func (s *scene) query(text string) model.Vector {
-	s.t.Helper()
-	client, err := api.NewClient(api.Config{Address: s.PrometheusURL})
-	must(s.t, err)
-	value, _, _, err := prometheusv1.NewAPI(client).Query(s.t.Context(), text, time.Now())
-	must(s.t, err)
+func query(f *framework.Fixture, text string) model.Vector {
+	f.T.Helper()
+	client, err := api.NewClient(api.Config{Address: f.PrometheusURL})
+	f.Must(err)
+	value, _, _, err := prometheusv1.NewAPI(client).Query(f.T.Context(), text, time.Now())
+	f.Must(err)
 	vector, ok := value.(model.Vector)
 	if !ok {
-		s.t.Fatalf("%s gives %s", text, value.Type())
+		f.T.Fatalf("%s gives %s", text, value.Type())
 	}
 	return vector
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
