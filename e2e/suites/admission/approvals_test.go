@@ -25,13 +25,13 @@ func newPay(t *testing.T) (cluster, *v1alpha1.Rollout) {
 	t.Helper()
 	c := newNamespace(t)
 	example, err := os.ReadFile("../../../docs/examples/03-analysis-and-approval.yaml")
-	must(t, err)
+	framework.Must(t, err)
 	c.kubectl(t, framework.Admin, string(example), "apply", "-f", "-")
 	c.awaitRight(t, framework.Alice, approveGate)
 	c.awaitRight(t, framework.Alice, create)
 	c.awaitRight(t, framework.Carol, create)
 	r := &v1alpha1.Rollout{}
-	must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "pay"}, r))
+	framework.Must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "pay"}, r))
 	return c, r
 }
 
@@ -164,7 +164,7 @@ func TestApproverIsFilledIn(t *testing.T) {
 func TestApprovalIsImmutable(t *testing.T) {
 	c, pay := newPay(t)
 	a := approval(pay, v1alpha1.ActionApprove, "sre-leads", "alice")
-	must(t, c.client(t, framework.Alice).Create(t.Context(), a))
+	framework.Must(t, c.client(t, framework.Alice).Create(t.Context(), a))
 	changes := map[string]func(*v1alpha1.Approval){
 		"Release":  func(a *v1alpha1.Approval) { a.Spec.Release = 2 },
 		"Gate":     func(a *v1alpha1.Approval) { a.Spec.Gate = "product" },

@@ -52,7 +52,7 @@ func (c cluster) deploy(t *testing.T, before ...string) {
 		c.awaitRolled(t)
 	}
 	patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"weir.dev/rollout":"web"}}}`))
-	must(t, c.client(t, framework.Weir).Patch(t.Context(), c.deployment(t), patch))
+	framework.Must(t, c.client(t, framework.Weir).Patch(t.Context(), c.deployment(t), patch))
 }
 
 // awaitRolled waits until the Deployment's controller has made a ReplicaSet of
@@ -92,7 +92,7 @@ func image(d *appsv1.Deployment) string { return d.Spec.Template.Spec.Containers
 func (c cluster) hasSetOf(t *testing.T, d *appsv1.Deployment) bool {
 	t.Helper()
 	var sets appsv1.ReplicaSetList
-	must(t, c.client(t, framework.Admin).List(t.Context(), &sets, client.InNamespace(c.namespace)))
+	framework.Must(t, c.client(t, framework.Admin).List(t.Context(), &sets, client.InNamespace(c.namespace)))
 	for _, set := range sets.Items {
 		if set.Spec.Template.Spec.Containers[0].Image == image(d) {
 			return true
@@ -114,12 +114,12 @@ func (c cluster) hold(t *testing.T) {
 func (c cluster) versions(t *testing.T, after, upTo *appsv1.Deployment) []*appsv1.Deployment {
 	t.Helper()
 	config, err := c.Config(framework.Admin)
-	must(t, err)
+	framework.Must(t, err)
 	watcher, err := client.NewWithWatch(config, client.Options{Scheme: scheme})
-	must(t, err)
+	framework.Must(t, err)
 	w, err := watcher.Watch(t.Context(), &appsv1.DeploymentList{}, client.InNamespace(c.namespace),
 		&client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: after.ResourceVersion}})
-	must(t, err)
+	framework.Must(t, err)
 	defer w.Stop()
 	var seen []*appsv1.Deployment
 	for event := range w.ResultChan() {

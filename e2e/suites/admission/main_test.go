@@ -77,9 +77,9 @@ func newNamespaceOf(t *testing.T, s *framework.Sandbox) cluster {
 	admin := c.client(t, framework.Admin)
 	// It stays until the sandbox ends: deleting a namespace takes more requests than most tests.
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
-	must(t, admin.Create(t.Context(), ns))
+	framework.Must(t, admin.Create(t.Context(), ns))
 	c.namespace = ns.Name
-	must(t, admin.Create(t.Context(), &rbacv1.RoleBinding{
+	framework.Must(t, admin.Create(t.Context(), &rbacv1.RoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "devs"},
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "edit"},
 		Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: "devs"}},
@@ -94,7 +94,7 @@ func newNamespaceOf(t *testing.T, s *framework.Sandbox) cluster {
 func (c cluster) client(t *testing.T, u framework.User) client.Client {
 	t.Helper()
 	cl, err := c.Client(u, client.Options{Scheme: scheme})
-	must(t, err)
+	framework.Must(t, err)
 	return cl
 }
 
@@ -102,7 +102,7 @@ func (c cluster) client(t *testing.T, u framework.User) client.Client {
 func (c cluster) kubectl(t *testing.T, u framework.User, stdin string, args ...string) (stdout, stderr string) {
 	t.Helper()
 	stdout, stderr, err := c.Kubectl(t.Context(), u, stdin, append([]string{"--namespace", c.namespace}, args...)...)
-	must(t, err)
+	framework.Must(t, err)
 	return stdout, stderr
 }
 
@@ -121,7 +121,7 @@ func may(t *testing.T, user client.Client, namespace string, r right) bool {
 			Namespace: namespace, Verb: r.verb, Group: r.group, Resource: r.resource, Subresource: r.subresource, Name: r.name,
 		},
 	}}
-	must(t, user.Create(t.Context(), review))
+	framework.Must(t, user.Create(t.Context(), review))
 	return review.Status.Allowed
 }
 
@@ -140,7 +140,7 @@ func (c cluster) awaitRight(t *testing.T, u framework.User, r right) {
 func (c cluster) deployment(t *testing.T) *appsv1.Deployment {
 	t.Helper()
 	d := &appsv1.Deployment{}
-	must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "web"}, d))
+	framework.Must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "web"}, d))
 	return d
 }
 
@@ -148,12 +148,5 @@ func (c cluster) deployment(t *testing.T) *appsv1.Deployment {
 func (c cluster) edit(t *testing.T, u framework.User, change func(*appsv1.Deployment)) {
 	t.Helper()
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "web"}}
-	must(t, framework.Edit(t.Context(), c.client(t, u), d, change))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, framework.Edit(t.Context(), c.client(t, u), d, change))
 }

@@ -38,7 +38,7 @@ func checkManagersAreKept(t *testing.T, c cluster) {
 	s, d := managersOf(c.service(t)), managersOf(c.deployment(t))
 	c.patchService(t, `{"metadata":{"labels":{"weir.dev/pin":"abc","weir.dev/rollout":"web"}},"spec":{"selector":{"pod-template-hash":"abc"}}}`)
 	hold := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"weir.dev/rollout":"web"}},"spec":{"paused":true}}`))
-	must(t, c.client(t, framework.Weir).Patch(t.Context(), c.deployment(t), hold))
+	framework.Must(t, c.client(t, framework.Weir).Patch(t.Context(), c.deployment(t), hold))
 	if diff := cmp.Diff(s, managersOf(c.service(t))); diff != "" {
 		t.Errorf("managers of the Service (-before +after):\n%s", diff)
 	}

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"context"
 	"strings"
 	"testing"
 
@@ -18,16 +17,10 @@ import (
 // MutatingAdmissionPolicy. There the Deployment of a Rollout is paused for good,
 // and what the other mode puts right is refused.
 func TestWithoutMutatingPolicies(t *testing.T) {
-	old, err := framework.Up(t.Context(), "admission-paused", append(noTraffic, "--disable-mutating-policies")...)
-	must(t, err)
-	t.Cleanup(func() {
-		if err := old.Down(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
+	old := framework.NewSandbox(t, "admission-paused", append(noTraffic, "--disable-mutating-policies")...)
 	admin, err := old.Client(framework.Admin, client.Options{Scheme: scheme})
-	must(t, err)
-	must(t, chart.Install(t.Context(), admin, chart.InstallOptions{
+	framework.Must(t, err)
+	framework.Must(t, chart.Install(t.Context(), admin, chart.InstallOptions{
 		Values:            map[string]any{"mutatingAdmissionPolicy": map[string]any{"enabled": false}},
 		WithoutController: true,
 	}))
@@ -106,5 +99,5 @@ func testApproverMustBeGiven(t *testing.T, s *framework.Sandbox) {
 	if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "spec.approver.username must be you: carol") {
 		t.Errorf("want a refusal that says what to write, got %v", err)
 	}
-	must(t, carol.Create(t.Context(), approval(r, v1alpha1.ActionAbort, "", "carol")))
+	framework.Must(t, carol.Create(t.Context(), approval(r, v1alpha1.ActionAbort, "", "carol")))
 }

@@ -36,7 +36,7 @@ var (
 func (c cluster) service(t *testing.T) *corev1.Service {
 	t.Helper()
 	s := &corev1.Service{}
-	must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "web"}, s))
+	framework.Must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "web"}, s))
 	return s
 }
 
@@ -48,7 +48,7 @@ func narrowingOf(s *corev1.Service) narrowing {
 func (c cluster) patchService(t *testing.T, patch string) {
 	t.Helper()
 	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "web"}}
-	must(t, c.client(t, framework.Weir).Patch(t.Context(), s, client.RawPatch(types.MergePatchType, []byte(patch))))
+	framework.Must(t, c.client(t, framework.Weir).Patch(t.Context(), s, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
 const (

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -61,25 +62,25 @@ func TestControllersRights(t *testing.T) {
 // controller must be let in.
 func TestControllersPodIsRestricted(t *testing.T) {
 	objects, err := chart.Render(nil, chart.Cluster{})
-	must(t, err)
+	framework.Must(t, err)
 	for _, o := range objects {
 		if o.GetKind() != "Deployment" {
 			continue
 		}
 		var d appsv1.Deployment
-		must(t, runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &d))
+		framework.Must(t, runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &d))
 		pod := &corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: "probe", Labels: d.Spec.Template.Labels},
 			Spec:       d.Spec.Template.Spec,
 		}
 		admin := newNamespace(t).client(t, framework.Admin)
-		must(t, admin.Create(t.Context(), pod, client.DryRunAll))
+		framework.Must(t, admin.Create(t.Context(), pod, client.DryRunAll))
 
 		pod = pod.DeepCopy()
 		pod.ResourceVersion, pod.UID = "", ""
 		pod.Spec.Containers[0].SecurityContext = nil
-		if err := admin.Create(t.Context(), pod, client.DryRunAll); err == nil {
-			t.Error("a pod without its security context was let in: the namespace enforces nothing")
+		if err := admin.Create(t.Context(), pod, client.DryRunAll); err == nil || !strings.Contains(err.Error(), "violates PodSecurity") {
+			t.Errorf("want the namespace to refuse a pod without its security context, got %v", err)
 		}
 		return
 	}

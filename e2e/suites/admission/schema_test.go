@@ -21,7 +21,7 @@ import (
 // What the documentation shows must work as it stands.
 func TestExamplesAreAccepted(t *testing.T) {
 	examples, err := filepath.Glob("../../../docs/examples/*.yaml")
-	must(t, err)
+	framework.Must(t, err)
 	if len(examples) == 0 {
 		t.Fatal("there are no examples in docs/examples")
 	}
@@ -29,7 +29,7 @@ func TestExamplesAreAccepted(t *testing.T) {
 	for _, path := range examples {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
-			must(t, err)
+			framework.Must(t, err)
 			c.kubectl(t, framework.Admin, string(text), "apply", "--server-side", "--force-conflicts", "--dry-run=server", "-f", "-")
 		})
 	}
@@ -358,13 +358,13 @@ func TestLargestRolloutIsAccepted(t *testing.T) {
 		}
 		r.Spec.Steps = append(r.Spec.Steps, step)
 	}
-	must(t, c.client(t, framework.Admin).Create(t.Context(), r, client.DryRunAll))
+	framework.Must(t, c.client(t, framework.Admin).Create(t.Context(), r, client.DryRunAll))
 }
 
 func TestDefaults(t *testing.T) {
 	c := newNamespace(t)
 	r := object(t, c.namespace, "Rollout", "spec:\n  workloadRef: {kind: Deployment, name: web}\n  steps: [{weight: 1, gates: {approvals: [{name: a}]}}]")
-	must(t, c.client(t, framework.Admin).Create(t.Context(), r, client.DryRunAll))
+	framework.Must(t, c.client(t, framework.Admin).Create(t.Context(), r, client.DryRunAll))
 	want := map[string]any{
 		"workloadRef": map[string]any{"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"},
 		"steps": []any{map[string]any{"weight": int64(1), "gates": map[string]any{"approvals": []any{map[string]any{
@@ -417,10 +417,10 @@ func TestWhatMayChange(t *testing.T) {
 					Traffic:     &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}},
 				},
 			}
-			must(t, admin.Create(t.Context(), r))
+			framework.Must(t, admin.Create(t.Context(), r))
 			if tc.stage != "" {
 				r.Status.Release.Stage = tc.stage
-				must(t, admin.Status().Update(t.Context(), r))
+				framework.Must(t, admin.Status().Update(t.Context(), r))
 			}
 			tc.change(r)
 			err := admin.Update(t.Context(), r)

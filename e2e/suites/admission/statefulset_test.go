@@ -49,7 +49,7 @@ func partitioned(at int) string {
 func (c cluster) statefulSet(t *testing.T) *appsv1.StatefulSet {
 	t.Helper()
 	set := &appsv1.StatefulSet{}
-	must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "cassandra"}, set))
+	framework.Must(t, c.client(t, framework.Admin).Get(t.Context(), client.ObjectKey{Namespace: c.namespace, Name: "cassandra"}, set))
 	return set
 }
 
@@ -57,14 +57,14 @@ func (c cluster) statefulSet(t *testing.T) *appsv1.StatefulSet {
 func (c cluster) editSet(t *testing.T, u framework.User, change func(*appsv1.StatefulSet)) {
 	t.Helper()
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "cassandra"}}
-	must(t, framework.Edit(t.Context(), c.client(t, u), set, change))
+	framework.Must(t, framework.Edit(t.Context(), c.client(t, u), set, change))
 }
 
 // setPartition writes the partition and a stamp as Weir does.
 func (c cluster) setPartition(t *testing.T, at int32) {
 	t.Helper()
 	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"weir.dev/seq":"7"}},"spec":{"updateStrategy":{"rollingUpdate":{"partition":%d}}}}`, at)
-	must(t, c.client(t, framework.Weir).Patch(t.Context(), c.statefulSet(t), client.RawPatch(types.MergePatchType, patch)))
+	framework.Must(t, c.client(t, framework.Weir).Patch(t.Context(), c.statefulSet(t), client.RawPatch(types.MergePatchType, patch)))
 	if got := partition(c.statefulSet(t)); got != at {
 		t.Fatalf("Weir cannot set the partition: it is %d, want %d", got, at)
 	}
@@ -219,16 +219,16 @@ func testStatefulSetIsRefused(t *testing.T, s *framework.Sandbox) {
 		}
 	}
 	refused("creation without a partition", apply(ring("v1"), "apply"))
-	must(t, apply(ring("v1", partitioned(held)), "apply"))
-	must(t, apply(ring("v2", partitioned(held)), "apply"))
+	framework.Must(t, apply(ring("v1", partitioned(held)), "apply"))
+	framework.Must(t, apply(ring("v2", partitioned(held)), "apply"))
 	refused("a lower partition", apply(ring("v2", partitioned(0)), "apply"))
 	c.awaitObserved(t)
 	refused("a replace that drops it", apply(ring("v2"), "replace"))
 	c.setPartition(t, 2)
 	refused("a new template while pods are free", apply(ring("v3", partitioned(2)), "apply"))
-	must(t, apply(ring("v3", partitioned(held)), "apply"))
+	framework.Must(t, apply(ring("v3", partitioned(held)), "apply"))
 	c.kubectl(t, framework.GitOps, "", "label", "--overwrite", "statefulset/cassandra", "weir.dev/rollout=off")
-	must(t, apply(edit(ring("v3", partitioned(0)), "weir.dev/rollout: shop", `weir.dev/rollout: "off"`), "apply"))
+	framework.Must(t, apply(edit(ring("v3", partitioned(0)), "weir.dev/rollout: shop", `weir.dev/rollout: "off"`), "apply"))
 }
 
 func TestRevertRing(t *testing.T) { testRevertRing(t, sandbox) }
@@ -246,9 +246,9 @@ func testRevertRing(t *testing.T, s *framework.Sandbox) {
 	c.setPartition(t, 2)
 	owner := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "shop"}}
 	owner.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu-1", Selector: metav1.LabelSelector{MatchLabels: map[string]string{v1alpha1.RolloutLabel: "shop"}}}}
-	must(t, c.client(t, framework.GitOps).Create(t.Context(), owner))
+	framework.Must(t, c.client(t, framework.GitOps).Create(t.Context(), owner))
 	owner.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "eu-1", StatefulSets: []v1alpha1.StatefulSetStatus{recorded}}}
-	must(t, c.client(t, framework.Weir).Status().Update(t.Context(), owner))
+	framework.Must(t, c.client(t, framework.Weir).Status().Update(t.Context(), owner))
 
 	shop := &framework.Shop{Environment: &framework.Environment{Sandbox: s}, Namespace: c.namespace}
 	out, _, err := shop.CLI(t.Context(), framework.Carol, "abort", "shop", "--revert")
@@ -256,7 +256,7 @@ func testRevertRing(t *testing.T, s *framework.Sandbox) {
 		t.Errorf("without the kind: %v: %s", err, out)
 	}
 	out, code, err := shop.CLI(t.Context(), framework.Carol, "abort", "wcr/shop", "--revert")
-	must(t, err)
+	framework.Must(t, err)
 	set := c.statefulSet(t)
 	if image := set.Spec.Template.Spec.Containers[0].Image; code != 0 || image != "example/cassandra:v1" || partition(set) != held {
 		t.Errorf("exit code %d, image %s, partition %d: %s", code, image, partition(set), out)

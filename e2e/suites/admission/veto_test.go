@@ -23,7 +23,7 @@ func TestVetoKeepsTheDeploymentFromRolling(t *testing.T) {
 	patch := func(annotation string) {
 		t.Helper()
 		body := fmt.Sprintf(`{"metadata":{"annotations":{"weir.dev/handover":%s}},"spec":{"paused":false}}`, annotation)
-		must(t, weir.Patch(t.Context(), c.deployment(t), client.RawPatch(types.MergePatchType, []byte(body))))
+		framework.Must(t, weir.Patch(t.Context(), c.deployment(t), client.RawPatch(types.MergePatchType, []byte(body))))
 	}
 
 	patch(`"web"`)
@@ -57,7 +57,7 @@ func TestVetoIsNarrow(t *testing.T) {
 	set.Annotations = map[string]string{"team": "shop"}
 	set.Spec = appsv1.ReplicaSetSpec{Replicas: new(int32), Selector: d.Spec.Selector, Template: d.Spec.Template}
 	set.Spec.Template.Spec.Containers = []corev1.Container{{Name: "app", Image: "example/other"}}
-	must(t, c.client(t, framework.Weir).Create(t.Context(), set))
+	framework.Must(t, c.client(t, framework.Weir).Create(t.Context(), set))
 
 	set = &appsv1.ReplicaSet{ObjectMeta: set.ObjectMeta, Spec: set.Spec}
 	set.Name, set.ResourceVersion, set.UID = "", "", ""

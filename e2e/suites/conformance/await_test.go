@@ -21,9 +21,7 @@ import (
 func awaitRights(t *testing.T, s *framework.Sandbox, namespace string) {
 	t.Helper()
 	c, err := s.Client(framework.GitOps, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	framework.Eventually(t, patience, "the rights of "+string(framework.GitOps), func(ctx context.Context) error {
 		review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
 			ResourceAttributes: &authorizationv1.ResourceAttributes{

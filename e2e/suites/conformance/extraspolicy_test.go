@@ -19,9 +19,9 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// extrasScene is a route of one kind with three rules, two of them web's, of which
+// extrasRoute is a route of one kind with three rules, two of them web's, of which
 // every write is what the policy makes of a manifest.
-type extrasScene struct {
+type extrasRoute struct {
 	kind    string
 	dialect conformance.Dialect
 	list    string
@@ -34,8 +34,8 @@ type extrasScene struct {
 	mirror func(service string) map[string]any
 }
 
-func extrasScenes() []extrasScene {
-	return []extrasScene{{
+func extrasRoutes() []extrasRoute {
+	return []extrasRoute{{
 		kind: "HTTPRoute", dialect: gatewayRoutes{}, list: "rules", matches: "matches", backends: "backendRefs", mirrors: "filters",
 		provider: func(c client.Client) providers.Router { return split.New(c, c, gatewayapi.Part(c)) },
 		rule: func(name, value, service string) map[string]any {
@@ -65,19 +65,19 @@ func extrasScenes() []extrasScene {
 }
 
 // rules of an object, not copied.
-func (s extrasScene) rules(u *unstructured.Unstructured) []any {
+func (s extrasRoute) rules(u *unstructured.Unstructured) []any {
 	spec, _ := u.Object["spec"].(map[string]any)
 	list, _ := spec[s.list].([]any)
 	return list
 }
 
 // set the rules of an object.
-func (s extrasScene) set(u *unstructured.Unstructured, rules ...any) {
+func (s extrasRoute) set(u *unstructured.Unstructured, rules ...any) {
 	u.Object["spec"].(map[string]any)[s.list] = rules
 }
 
 // manifest of a route of three rules.
-func (s extrasScene) manifest(namespace string) *unstructured.Unstructured {
+func (s extrasRoute) manifest(namespace string) *unstructured.Unstructured {
 	u := s.dialect.Manifest(conformance.Route{Kind: s.kind, Namespace: namespace, Name: "shop"})
 	s.set(u, s.rule("web", "0", "web"), s.rule("pay", "1", "pay"), s.rule("web-too", "2", "web"))
 	return u
@@ -85,7 +85,7 @@ func (s extrasScene) manifest(namespace string) *unstructured.Unstructured {
 
 // outline of an object's rules: their names, in their order, with the Services that
 // they mirror to.
-func (s extrasScene) outline(u *unstructured.Unstructured) string {
+func (s extrasRoute) outline(u *unstructured.Unstructured) string {
 	var out []string
 	for _, item := range s.rules(u) {
 		rule, _ := item.(map[string]any)
@@ -107,7 +107,7 @@ func (s extrasScene) outline(u *unstructured.Unstructured) string {
 // extrasCase is one write of a manifest that has changed.
 type extrasCase struct {
 	reason string
-	change func(s extrasScene, u *unstructured.Unstructured)
+	change func(s extrasRoute, u *unstructured.Unstructured)
 	// matched and mirrored are the outlines with a step that has matches, and one that
 	// has a mirror, by the kind of the route.
 	matched, mirrored map[string]string
@@ -126,19 +126,19 @@ func alike(outline string) map[string]string { return placed(outline, outline) }
 func extrasCases() map[string]extrasCase {
 	all := placed("weir-0-web web pay weir-2-web web-too", "web pay web-too weir-0-web weir-2-web")
 	mirrored := alike("web>web-canary pay web-too>web-canary")
-	rule := func(s extrasScene, u *unstructured.Unstructured, i int) map[string]any {
+	rule := func(s extrasRoute, u *unstructured.Unstructured, i int) map[string]any {
 		return s.rules(u)[i].(map[string]any)
 	}
 	return map[string]extrasCase{
 		"Again": {reason: "the same manifest takes nothing away", matched: all, mirrored: mirrored},
 		"OtherEdit": {
 			reason:  "an edit that does not tell requests apart leaves what was made for the rule",
-			change:  func(s extrasScene, u *unstructured.Unstructured) { s.dialect.Annotate(u, "web", 1) },
+			change:  func(s extrasRoute, u *unstructured.Unstructured) { s.dialect.Annotate(u, "web", 1) },
 			matched: all, mirrored: mirrored,
 		},
 		"OtherMatch": {
 			reason: "what was made for a rule with other requests is out of date",
-			change: func(s extrasScene, u *unstructured.Unstructured) {
+			change: func(s extrasRoute, u *unstructured.Unstructured) {
 				rule(s, u, 0)[s.matches] = s.rule("", "9", "web")[s.matches]
 			},
 			matched:  placed("web pay weir-2-web web-too", "web pay web-too weir-2-web"),
@@ -146,7 +146,7 @@ func extrasCases() map[string]extrasCase {
 		},
 		"OtherBackend": {
 			reason: "a rule that does not go to the workload any more has nothing of its canary",
-			change: func(s extrasScene, u *unstructured.Unstructured) {
+			change: func(s extrasRoute, u *unstructured.Unstructured) {
 				rule(s, u, 2)[s.backends] = s.rule("", "", "pay")[s.backends]
 			},
 			matched:  placed("weir-0-web web pay web-too", "web pay web-too weir-0-web"),
@@ -154,13 +154,13 @@ func extrasCases() map[string]extrasCase {
 		},
 		"Renamed": {
 			reason:   "a name says which rules are split",
-			change:   func(s extrasScene, u *unstructured.Unstructured) { rule(s, u, 0)["name"] = "front" },
+			change:   func(s extrasRoute, u *unstructured.Unstructured) { rule(s, u, 0)["name"] = "front" },
 			matched:  placed("front pay weir-2-web web-too", "front pay web-too weir-2-web"),
 			mirrored: alike("front pay web-too>web-canary"),
 		},
 		"Inserted": {
 			reason: "rules that have moved are others, and those before them are not",
-			change: func(s extrasScene, u *unstructured.Unstructured) {
+			change: func(s extrasRoute, u *unstructured.Unstructured) {
 				s.set(u, slices.Insert(s.rules(u), 1, any(s.rule("new", "7", "pay")))...)
 			},
 			matched:  placed("weir-0-web web new pay web-too", "web new pay web-too weir-0-web"),
@@ -168,13 +168,13 @@ func extrasCases() map[string]extrasCase {
 		},
 		"Removed": {
 			reason:   "nothing comes back for a rule that is gone",
-			change:   func(s extrasScene, u *unstructured.Unstructured) { s.set(u, s.rules(u)[:2]...) },
+			change:   func(s extrasRoute, u *unstructured.Unstructured) { s.set(u, s.rules(u)[:2]...) },
 			matched:  placed("weir-0-web web pay", "web pay weir-0-web"),
 			mirrored: alike("web>web-canary pay"),
 		},
 		"OwnMirror": {
 			reason: "a mirror of the user's is the user's",
-			change: func(s extrasScene, u *unstructured.Unstructured) {
+			change: func(s extrasRoute, u *unstructured.Unstructured) {
 				rule(s, u, 0)[s.mirrors] = []any{s.mirror("audit")}
 			},
 			matched:  placed("weir-0-web web>audit pay weir-2-web web-too", "web>audit pay web-too weir-0-web weir-2-web"),
@@ -182,7 +182,7 @@ func extrasCases() map[string]extrasCase {
 		},
 		"Off": {
 			reason: "the label set to off lets every write through",
-			change: func(_ extrasScene, u *unstructured.Unstructured) {
+			change: func(_ extrasRoute, u *unstructured.Unstructured) {
 				u.SetLabels(map[string]string{v1alpha1.SplitAnnotation: "off"})
 			},
 			matched:  alike("web pay web-too"),
@@ -190,7 +190,7 @@ func extrasCases() map[string]extrasCase {
 		},
 		"NoRules": {
 			reason:   "a route may lose its rules",
-			change:   func(s extrasScene, u *unstructured.Unstructured) { delete(u.Object["spec"].(map[string]any), s.list) },
+			change:   func(s extrasRoute, u *unstructured.Unstructured) { delete(u.Object["spec"].(map[string]any), s.list) },
 			matched:  placed("", "<nil>"), // the API has a rule of its own
 			mirrored: placed("", "<nil>"),
 			refused:  true,
@@ -203,7 +203,7 @@ func extrasCases() map[string]extrasCase {
 func TestSplitPolicyOfExtras(t *testing.T) {
 	experiment := &v1alpha1.Extras{Matches: []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Name: "x-cohort", Value: "b"}}}}}
 	shadow := &v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: 20}}
-	for _, s := range extrasScenes() {
+	for _, s := range extrasRoutes() {
 		for name, tc := range extrasCases() {
 			t.Run(s.kind+"/"+name, func(t *testing.T) {
 				t.Parallel()
@@ -215,20 +215,16 @@ func TestSplitPolicyOfExtras(t *testing.T) {
 }
 
 // replaced checks what a manifest becomes that replaces a route with extras.
-func (s extrasScene) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extras, want string) {
+func (s extrasRoute) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extras, want string) {
 	t.Helper()
 	written := s.manifest(newNamespace(t, sandbox))
 	users, c := user(t, sandbox), weir(t, sandbox)
 	live := written.DeepCopy()
-	if err := users.Create(t.Context(), live); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, users.Create(t.Context(), live))
 	target := webOn(live.GetNamespace())
 	target.Routes[0].Kind = s.kind
 	target.Extras, target.Planned = extras, []*v1alpha1.Extras{extras}
-	if err := s.provider(c).Raise(t.Context(), target, 0, 1, nil); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, s.provider(c).Raise(t.Context(), target, 0, 1, nil))
 	if tc.change != nil {
 		tc.change(s, written)
 	}
@@ -237,9 +233,7 @@ func (s extrasScene) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extr
 		u.SetLabels(written.GetLabels())
 		u.SetAnnotations(nil)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	if diff := cmp.Diff(want, s.outline(live)); diff != "" {
 		t.Errorf("%s\nwith extras %+v (-want +got):\n%s", tc.reason, extras, diff)
 	}
@@ -254,7 +248,7 @@ func (s extrasScene) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extr
 // TestSplitPolicyHasNoRoomForRules: a route is not made larger than its API admits, so
 // that the edit which fills it is not refused.
 func TestSplitPolicyHasNoRoomForRules(t *testing.T) {
-	s := extrasScenes()[0]
+	s := extrasRoutes()[0]
 	cases := map[string]struct {
 		reason        string
 		rules, values int // rules that are added, and matches of each
@@ -269,15 +263,11 @@ func TestSplitPolicyHasNoRoomForRules(t *testing.T) {
 			t.Parallel()
 			written := s.manifest(newNamespace(t, sandbox))
 			users, c := user(t, sandbox), weir(t, sandbox)
-			if err := users.Create(t.Context(), written.DeepCopy()); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, users.Create(t.Context(), written.DeepCopy()))
 			target := webOn(written.GetNamespace())
 			target.Routes[0].Kind = s.kind
 			target.Extras = &v1alpha1.Extras{Matches: []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Name: "x-cohort", Value: "b"}}}}}
-			if err := s.provider(c).Raise(t.Context(), target, 0, 1, nil); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, s.provider(c).Raise(t.Context(), target, 0, 1, nil))
 			for i := range tc.rules {
 				rule := s.rule(fmt.Sprintf("more-%d", i), "", "pay")
 				var matches []any
@@ -302,10 +292,10 @@ func TestSplitPolicyHasNoRoomForRules(t *testing.T) {
 // TestSplitPolicyBesideMirror: an older field, beside which Istio admits no list of
 // mirrors, keeps the policy from giving the rule one.
 func TestSplitPolicyBesideMirror(t *testing.T) {
-	s := extrasScenes()[1]
+	s := extrasRoutes()[1]
 	s.replaced(t, extrasCase{
 		reason: "a VirtualService with both would be refused",
-		change: func(s extrasScene, u *unstructured.Unstructured) {
+		change: func(s extrasRoute, u *unstructured.Unstructured) {
 			s.rules(u)[0].(map[string]any)["mirror"] = map[string]any{"host": "audit"}
 		},
 		refused: true,

@@ -65,13 +65,9 @@ tcp:
 func virtualService(t *testing.T, namespace, spec string) *unstructured.Unstructured {
 	t.Helper()
 	raw, err := yaml.ToJSON([]byte(spec))
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	u := &unstructured.Unstructured{}
-	if err := u.UnmarshalJSON(fmt.Appendf(nil, `{"apiVersion": "networking.istio.io/v1", "kind": %q, "spec": %s}`, virtualServiceKind, raw)); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, u.UnmarshalJSON(fmt.Appendf(nil, `{"apiVersion": "networking.istio.io/v1", "kind": %q, "spec": %s}`, virtualServiceKind, raw)))
 	u.SetNamespace(namespace)
 	u.SetName("shop")
 	return u
@@ -120,19 +116,13 @@ func TestVirtualServiceByHand(t *testing.T) {
 	manifest := virtualService(t, ns, fmt.Sprintf(handwritten, ns))
 	users := user(t, sandbox)
 	start := manifest.DeepCopy()
-	if err := users.Create(t.Context(), start); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, users.Create(t.Context(), start))
 	c := weir(t, sandbox)
 	p := split.New(c, c, istio.Part(c, nil))
 	live := start.DeepCopy()
 	for i, weight := range []int32{10, 500, 777, 3333, 9900, 10000, 0} {
-		if err := p.Raise(t.Context(), webOn(ns), weight, int64(i+1), nil); err != nil {
-			t.Fatal(err)
-		}
-		if err := users.Get(t.Context(), client.ObjectKeyFromObject(live), live); err != nil {
-			t.Fatal(err)
-		}
+		framework.Must(t, p.Raise(t.Context(), webOn(ns), weight, int64(i+1), nil))
+		framework.Must(t, users.Get(t.Context(), client.ObjectKeyFromObject(live), live))
 		if weight == 500 {
 			if diff := cmp.Diff(byHandAtFivePercent(ns), destinations(live)); diff != "" {
 				t.Errorf("at 5 %% (-want +got):\n%s", diff)
@@ -142,12 +132,8 @@ func TestVirtualServiceByHand(t *testing.T) {
 			mustNotDrift(t, users, manifest, live, version, weight)
 		}
 	}
-	if err := p.Restore(t.Context(), webOn(ns), 9, nil); err != nil {
-		t.Fatal(err)
-	}
-	if err := users.Get(t.Context(), client.ObjectKeyFromObject(live), live); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, p.Restore(t.Context(), webOn(ns), 9, nil))
+	framework.Must(t, users.Get(t.Context(), client.ObjectKeyFromObject(live), live))
 	for what, u := range map[string]*unstructured.Unstructured{"stored": start, "manifest": manifest} {
 		if diff := cmp.Diff(u.Object["spec"], live.Object["spec"]); diff != "" {
 			t.Errorf("not given back as %s (-want +got):\n%s", what, diff)
@@ -183,13 +169,9 @@ func mustNotDrift(t *testing.T, c client.Client, manifest, live *unstructured.Un
 	applied.SetAPIVersion(istio.Group + "/" + version)
 	replaced := applied.DeepCopy()
 	err := c.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(applied), client.ForceOwnership, client.FieldOwner("gitops"), client.DryRunAll)
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	replaced.SetResourceVersion(live.GetResourceVersion())
-	if err := c.Update(t.Context(), replaced, client.DryRunAll); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, c.Update(t.Context(), replaced, client.DryRunAll))
 	for tool, u := range map[string]*unstructured.Unstructured{"server-side apply": applied, "replace": replaced} {
 		if diff := cmp.Diff(live.Object["spec"], u.Object["spec"]); diff != "" {
 			t.Errorf("at %d, %s of %s would change (-live +written):\n%s", weight, tool, version, diff)
@@ -281,16 +263,10 @@ tcp:
 			ns := newNamespace(t, sandbox)
 			u := virtualService(t, ns, written)
 			users := user(t, sandbox)
-			if err := users.Create(t.Context(), u); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, users.Create(t.Context(), u))
 			c := weir(t, sandbox)
-			if err := split.New(c, c, istio.Part(c, nil)).Raise(t.Context(), webOn(ns, tc.rules...), 500, 1, nil); err != nil {
-				t.Fatal(err)
-			}
-			if err := framework.Edit(t.Context(), users, u, tc.edit); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, split.New(c, c, istio.Part(c, nil)).Raise(t.Context(), webOn(ns, tc.rules...), 500, 1, nil))
+			framework.Must(t, framework.Edit(t.Context(), users, u, tc.edit))
 			if diff := cmp.Diff(tc.want, destinations(u)); diff != "" {
 				t.Errorf("\n%s\n-want +got:\n%s", tc.reason, diff)
 			}
@@ -325,18 +301,12 @@ func TestSplitPolicyOfManyRules(t *testing.T) {
 	manifest.Object["spec"] = map[string]any{"http": rules}
 	users := user(t, sandbox)
 	live := manifest.DeepCopy()
-	if err := users.Create(t.Context(), live); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, users.Create(t.Context(), live))
 	c := weir(t, sandbox)
 	target := webOn(ns)
 	target.Extras = &v1alpha1.Extras{Matches: []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Name: "x-cohort", Value: "b"}}}}}
-	if err := split.New(c, c, istio.Part(c, nil)).Raise(t.Context(), target, 777, 1, nil); err != nil {
-		t.Fatal(err)
-	}
-	if err := users.Get(t.Context(), client.ObjectKeyFromObject(live), live); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, split.New(c, c, istio.Part(c, nil)).Raise(t.Context(), target, 777, 1, nil))
+	framework.Must(t, users.Get(t.Context(), client.ObjectKeyFromObject(live), live))
 	got := destinations(live)
 	if diff := cmp.Diff([]string{"web-canary." + ns + ".svc.cluster.local 6993"}, got["http[1]"][2:]); diff != "" || len(got) != manyRules*3/2 {
 		t.Errorf("of %d rules, the canary of the first of the user's -want +got:\n%s", len(got), diff)

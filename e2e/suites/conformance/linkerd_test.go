@@ -38,9 +38,7 @@ func runLinkerd(t *testing.T, s *framework.Sandbox) {
 	t.Helper()
 	policy := hasPolicyFor(t, s, "serviceprofiles")
 	if policy {
-		if err := awaitSplit(t.Context(), s, profiles{}, serviceProfileKind().Kind); err != nil {
-			t.Fatal(err)
-		}
+		framework.Must(t, awaitSplit(t.Context(), s, profiles{}, serviceProfileKind().Kind))
 	}
 	for name, dialect := range map[string]profiles{"Written": {}, "Unwritten": {unwritten: true}} {
 		t.Run(name, func(t *testing.T) {
@@ -64,17 +62,13 @@ func runLinkerd(t *testing.T, s *framework.Sandbox) {
 func hasPolicyFor(t *testing.T, s *framework.Sandbox, resource string) bool {
 	t.Helper()
 	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	var list admissionregistrationv1.MutatingAdmissionPolicyList
 	err = admin.List(t.Context(), &list)
 	if meta.IsNoMatchError(err) {
 		return false
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	for _, policy := range list.Items {
 		for _, rule := range policy.Spec.MatchConstraints.ResourceRules {
 			if strings.Contains(strings.Join(rule.Resources, " "), resource) {

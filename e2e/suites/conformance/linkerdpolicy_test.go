@@ -21,9 +21,7 @@ import (
 func admin(t *testing.T) client.Client {
 	t.Helper()
 	c, err := sandbox.Client(framework.Admin, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	return c
 }
 
@@ -32,9 +30,7 @@ func profileOf(t *testing.T, namespace, spec string) *unstructured.Unstructured 
 	t.Helper()
 	u := &unstructured.Unstructured{Object: map[string]any{}}
 	text := fmt.Sprintf("{apiVersion: linkerd.io/v1alpha2, kind: ServiceProfile, spec: %s}", fmt.Sprintf(spec, namespace))
-	if err := yaml.Unmarshal([]byte(text), &u.Object); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, yaml.Unmarshal([]byte(text), &u.Object))
 	u.SetNamespace(namespace)
 	u.SetName("web." + namespace + ".svc.cluster.local")
 	return u
@@ -90,24 +86,16 @@ func TestSplitPolicyOfServiceProfile(t *testing.T) {
 			ns := newNamespace(t, sandbox)
 			manifest := profileOf(t, ns, tc.spec)
 			live := manifest.DeepCopy()
-			if err := c.Create(t.Context(), live); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, c.Create(t.Context(), live))
 			target := webOn(ns)
 			target.Routes[0].Kind, target.Routes[0].Name = "ServiceProfile", live.GetName()
 			w := weir(t, sandbox)
 			for i, weight := range []int32{10, 500, 777, 3333, 9900, 10000, 0} {
-				if err := split.New(w, w, linkerd.Part(w, nil)).Raise(t.Context(), target, weight, int64(i+1), nil); err != nil {
-					t.Fatal(err)
-				}
+				framework.Must(t, split.New(w, w, linkerd.Part(w, nil)).Raise(t.Context(), target, weight, int64(i+1), nil))
 				profileStays(t, c, manifest, weight)
 			}
-			if err := split.New(w, w, linkerd.Part(w, nil)).Restore(t.Context(), target, 9, nil); err != nil {
-				t.Fatal(err)
-			}
-			if err := c.Get(t.Context(), client.ObjectKeyFromObject(live), live); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, split.New(w, w, linkerd.Part(w, nil)).Restore(t.Context(), target, 9, nil))
+			framework.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(live), live))
 			if diff := cmp.Diff(manifest.Object["spec"], live.Object["spec"]); diff != "" {
 				t.Errorf("%s: not given back (-want +got):\n%s", tc.reason, diff)
 			}
@@ -120,20 +108,14 @@ func TestSplitPolicyOfServiceProfile(t *testing.T) {
 func profileStays(t *testing.T, c client.Client, manifest *unstructured.Unstructured, weight int32) {
 	t.Helper()
 	live := manifest.DeepCopy()
-	if err := c.Get(t.Context(), client.ObjectKeyFromObject(manifest), live); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(manifest), live))
 	applied, replaced, off := manifest.DeepCopy(), manifest.DeepCopy(), manifest.DeepCopy()
 	err := c.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(applied), client.ForceOwnership, client.FieldOwner("gitops"), client.DryRunAll)
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	off.SetLabels(map[string]string{v1alpha1.SplitAnnotation: "off"})
 	for _, u := range []*unstructured.Unstructured{replaced, off} {
 		u.SetResourceVersion(live.GetResourceVersion())
-		if err := c.Update(t.Context(), u, client.DryRunAll); err != nil {
-			t.Fatal(err)
-		}
+		framework.Must(t, c.Update(t.Context(), u, client.DryRunAll))
 	}
 	for tool, u := range map[string]*unstructured.Unstructured{"server-side apply": applied, "replace": replaced} {
 		if diff := cmp.Diff(live.Object["spec"], u.Object["spec"]); diff != "" {
@@ -168,15 +150,11 @@ func TestSplitPolicyOfServiceProfileByHand(t *testing.T) {
 			t.Parallel()
 			ns := newNamespace(t, sandbox)
 			u := profileOf(t, ns, "{opaquePorts: ['%s']}")
-			if err := c.Create(t.Context(), u); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, c.Create(t.Context(), u))
 			target := webOn(ns)
 			target.Routes[0].Kind, target.Routes[0].Name = "ServiceProfile", u.GetName()
 			w := weir(t, sandbox)
-			if err := split.New(w, w, linkerd.Part(w, nil)).Raise(t.Context(), target, 500, 1, nil); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, split.New(w, w, linkerd.Part(w, nil)).Raise(t.Context(), target, 500, 1, nil))
 			for _, item := range tc.written {
 				e, _ := item.(map[string]any)
 				e["authority"] = fmt.Sprintf(e["authority"].(string), ns)
@@ -187,9 +165,7 @@ func TestSplitPolicyOfServiceProfileByHand(t *testing.T) {
 					delete(spec, "dstOverrides")
 				}
 			})
-			if err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, err)
 			if diff := cmp.Diff(tc.want, overrides(u)); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}

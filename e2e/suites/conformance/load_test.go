@@ -37,30 +37,20 @@ var errNotYet = errors.New("not yet")
 // work, no change of weight loses a request, and each weight is what users get.
 func TestWeightsUnderLoad(t *testing.T) {
 	s, err := framework.Up(t.Context(), "conformance-load", "--no-prometheus", "--nodes=1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	t.Cleanup(func() {
 		if err := s.Down(context.Background()); err != nil {
 			t.Error(err)
 		}
 	})
 	environment, err := framework.NewEnvironment(t.Context(), s, framework.Options{WithoutController: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := awaitSplit(t.Context(), s, gatewayRoutes{}, gatewayRouteKinds()...); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
+	framework.Must(t, awaitSplit(t.Context(), s, gatewayRoutes{}, gatewayRouteKinds()...))
 	shop, err := environment.NewShop(t.Context(), "load", framework.ShopOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	openCanary(t, shop)
 	run, err := shop.LoadThroughGateway(t.Context(), loadRate)
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	git := conformance.StartGitOps(t, shop.Admin, manifestOf(t, shop))
 	git.Round(t)
 
@@ -83,9 +73,7 @@ func TestWeightsUnderLoad(t *testing.T) {
 	insist(t, func(ctx context.Context) error { return p.Restore(ctx, target, 9, nil) })
 	git.Round(t)
 	log, err := run.Stop(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	all := log.All()
 	t.Logf("%d requests, %d lost, %d failed; %+v", all.Total(), all.Lost().Total(), all.Bad().Total(), log.Totals())
 	if bad := all.Bad(); bad.Total() > 0 || all.Total() < loadRate*int(measureTime.Seconds()) {
@@ -97,13 +85,9 @@ func TestWeightsUnderLoad(t *testing.T) {
 func openCanary(t *testing.T, shop *framework.Shop) {
 	t.Helper()
 	stable, err := shop.Deployment(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	var service corev1.Service
-	if err := shop.Admin.Get(t.Context(), client.ObjectKeyFromObject(stable), &service); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, shop.Admin.Get(t.Context(), client.ObjectKeyFromObject(stable), &service))
 	labels := map[string]string{"app": canaryName}
 	d := &appsv1.Deployment{Spec: *stable.Spec.DeepCopy()}
 	d.Namespace, d.Name = shop.Namespace, canaryName
@@ -112,9 +96,7 @@ func openCanary(t *testing.T, shop *framework.Shop) {
 	twin := &corev1.Service{Spec: corev1.ServiceSpec{Selector: labels, Ports: service.Spec.Ports}}
 	twin.Namespace, twin.Name = shop.Namespace, canaryName
 	for _, o := range []client.Object{d, twin} {
-		if err := shop.Admin.Create(t.Context(), o); err != nil {
-			t.Fatal(err)
-		}
+		framework.Must(t, shop.Admin.Create(t.Context(), o))
 	}
 	framework.Eventually(t, patience, "the canary to serve", func(ctx context.Context) error {
 		pods, err := shop.ReadyEndpoints(ctx, d.Name)
@@ -130,9 +112,7 @@ func manifestOf(t *testing.T, shop *framework.Shop) *unstructured.Unstructured {
 	t.Helper()
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(gatewayRoutes{}.groupVersionKind("HTTPRoute"))
-	if err := shop.Admin.Get(t.Context(), client.ObjectKey{Namespace: shop.Namespace, Name: framework.Name}, live); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, shop.Admin.Get(t.Context(), client.ObjectKey{Namespace: shop.Namespace, Name: framework.Name}, live))
 	out := &unstructured.Unstructured{Object: map[string]any{"spec": live.Object["spec"]}}
 	out.SetGroupVersionKind(live.GroupVersionKind())
 	out.SetNamespace(live.GetNamespace())
@@ -173,9 +153,7 @@ func measure(t *testing.T, run *framework.Load, weight int32) {
 		return nil
 	})
 	log, err := run.Log(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	share, of := log.DueBetween(from, to).Share("v2")
 	low, high := load.ShareBounds(float64(weight)/float64(v1alpha1.FullWeight), of, deviations)
 	t.Logf("weight %s: %.2f%% of %d requests", v1alpha1.FormatWeight(weight), 100*share, of)

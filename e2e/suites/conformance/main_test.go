@@ -136,9 +136,7 @@ func newHarness(t *testing.T, s *framework.Sandbox) conformance.Harness {
 func weir(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	t.Helper()
 	config, err := s.Config(framework.Admin)
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	config.Impersonate = rest.ImpersonationConfig{UserName: chart.ControllerUsername}
 	return watching(t, config)
 }
@@ -147,9 +145,7 @@ func weir(t *testing.T, s *framework.Sandbox) client.WithWatch {
 func user(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	t.Helper()
 	config, err := s.Config(framework.GitOps)
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	return watching(t, config)
 }
 
@@ -157,9 +153,7 @@ func user(t *testing.T, s *framework.Sandbox) client.WithWatch {
 func watching(t *testing.T, config *rest.Config) client.WithWatch {
 	t.Helper()
 	c, err := client.NewWithWatch(config, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	return c
 }
 
@@ -167,14 +161,10 @@ func watching(t *testing.T, config *rest.Config) client.WithWatch {
 func newNamespace(t *testing.T, s *framework.Sandbox) string {
 	t.Helper()
 	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	// It stays until the sandbox ends: deleting a namespace takes more requests than most tests.
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "conformance-"}}
-	if err := admin.Create(t.Context(), ns); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, admin.Create(t.Context(), ns))
 	role := rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: "routes"}
 	for _, o := range []client.Object{
 		&rbacv1.Role{
@@ -194,9 +184,7 @@ func newNamespace(t *testing.T, s *framework.Sandbox) string {
 			Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: string(framework.GitOps)}},
 		},
 	} {
-		if err := admin.Create(t.Context(), o); err != nil {
-			t.Fatal(err)
-		}
+		framework.Must(t, admin.Create(t.Context(), o))
 	}
 	awaitRights(t, s, ns.Name)
 	return ns.Name

@@ -24,25 +24,19 @@ import (
 func TestOlderGatewayAPI(t *testing.T) {
 	ctx := context.Background() // Its end comes after that of the test.
 	s, err := framework.Up(ctx, "conformance-older", noTraffic...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	t.Cleanup(func() {
 		if err := s.Down(ctx); err != nil {
 			t.Error(err)
 		}
 	})
 	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	older := gatewayRoutes{older: true}
 	for _, kind := range gatewayRouteKinds() {
 		serveAs(t, admin, older.groupVersionKind(kind))
 	}
-	if err := errors.Join(install(ctx, s, true), awaitSplit(ctx, s, older, gatewayRouteKinds()...)); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, errors.Join(install(ctx, s, true), awaitSplit(ctx, s, older, gatewayRouteKinds()...)))
 	t.Run("Suite", func(t *testing.T) {
 		h := gatewayAPI(t, s, true)
 		h.Dialect, h.Shown = older, nil
@@ -59,9 +53,7 @@ func crdOf(t *testing.T, admin client.Client, kind schema.GroupVersionKind) *uns
 	crd := &unstructured.Unstructured{}
 	crd.SetGroupVersionKind(schema.GroupVersionKind{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"})
 	plural := map[string]string{"HTTPRoute": "httproutes", "GRPCRoute": "grpcroutes"}[kind.Kind]
-	if err := admin.Get(t.Context(), client.ObjectKey{Name: plural + "." + kind.Group}, crd); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, admin.Get(t.Context(), client.ObjectKey{Name: plural + "." + kind.Group}, crd))
 	return crd
 }
 
@@ -71,34 +63,24 @@ func serveAs(t *testing.T, admin client.Client, kind schema.GroupVersionKind) {
 	t.Helper()
 	crd := crdOf(t, admin, kind)
 	versions, _, err := unstructured.NestedSlice(crd.Object, "spec", "versions")
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	only, _ := versions[0].(map[string]any)
 	only["name"], only["served"], only["storage"] = kind.Version, true, true
 	fresh := &unstructured.Unstructured{Object: map[string]any{"spec": crd.Object["spec"]}}
 	fresh.SetGroupVersionKind(crd.GroupVersionKind())
 	fresh.SetName(crd.GetName())
 	fresh.SetAnnotations(crd.GetAnnotations()) // The API approves of the group by one.
-	if err := unstructured.SetNestedSlice(fresh.Object, []any{only}, "spec", "versions"); err != nil {
-		t.Fatal(err)
-	}
-	if err := admin.Delete(t.Context(), crd); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, unstructured.SetNestedSlice(fresh.Object, []any{only}, "spec", "versions"))
+	framework.Must(t, admin.Delete(t.Context(), crd))
 	framework.Eventually(t, patience, "the CRD to go and come", func(ctx context.Context) error {
 		err := admin.Create(ctx, fresh.DeepCopy())
 		if apierrors.IsAlreadyExists(err) { // The former one is on its way out.
 			return err
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		framework.Must(t, err)
 		return nil
 	})
-	if err := awaitKind(t.Context(), admin, kind); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, awaitKind(t.Context(), admin, kind))
 }
 
 // testNameless: where the schema of a kind does not know names of rules, by which Weir
@@ -107,9 +89,7 @@ func serveAs(t *testing.T, admin client.Client, kind schema.GroupVersionKind) {
 func testNameless(t *testing.T, s *framework.Sandbox, admin client.Client, kind schema.GroupVersionKind) {
 	crd := crdOf(t, admin, kind)
 	dropName(t, crd)
-	if err := admin.Update(t.Context(), crd); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, admin.Update(t.Context(), crd))
 	ns := newNamespace(t, s)
 	manifest := gatewayRoutes{older: true}.Manifest(conformance.Route{
 		Kind: kind.Kind, Namespace: ns, Name: "shop",
@@ -128,9 +108,7 @@ func testNameless(t *testing.T, s *framework.Sandbox, admin client.Client, kind 
 	})
 	route := manifest.DeepCopy()
 	delete(rulesOf(route)[0], "name")
-	if err := user(t, s).Create(t.Context(), route); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, user(t, s).Create(t.Context(), route))
 	c := weir(t, s)
 	p := split.New(c, c, gatewayapi.Part(c))
 	matches := &v1alpha1.Extras{Matches: []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Name: "x-cohort", Value: "b"}}}}}
@@ -149,9 +127,7 @@ func testNameless(t *testing.T, s *framework.Sandbox, admin client.Client, kind 
 	if err := p.Raise(t.Context(), target, 500, 2, nil); err != nil {
 		t.Error(err)
 	}
-	if err := admin.Get(t.Context(), client.ObjectKeyFromObject(route), route); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, admin.Get(t.Context(), client.ObjectKeyFromObject(route), route))
 	if rules := (gatewayRoutes{}).Rules(route); len(rules) != 1 || len(rules[0].Backends) != 2 {
 		t.Errorf("rules are %+v, want the user's with the canary's backend", rules)
 	}
@@ -162,14 +138,10 @@ func testNameless(t *testing.T, s *framework.Sandbox, admin client.Client, kind 
 func dropName(t *testing.T, crd *unstructured.Unstructured) {
 	t.Helper()
 	versions, _, err := unstructured.NestedSlice(crd.Object, "spec", "versions")
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	version, _ := versions[0].(map[string]any)
 	rules := []string{"schema", "openAPIV3Schema", "properties", "spec", "properties", "rules"}
 	unstructured.RemoveNestedField(version, append(rules, "x-kubernetes-validations")...)
 	unstructured.RemoveNestedField(version, append(rules, "items", "properties", "name")...)
-	if err := unstructured.SetNestedSlice(crd.Object, versions, "spec", "versions"); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, unstructured.SetNestedSlice(crd.Object, versions, "spec", "versions"))
 }

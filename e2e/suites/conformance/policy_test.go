@@ -25,9 +25,7 @@ func shop(t *testing.T, ns string) (*unstructured.Unstructured, *split.Splitter,
 		Kind: "HTTPRoute", Namespace: ns, Name: "shop",
 		Rules: []conformance.Rule{{Name: "web", Backends: []conformance.Backend{{Service: "web", Weight: 1}}}},
 	})
-	if err := user(t, sandbox).Create(t.Context(), route); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, user(t, sandbox).Create(t.Context(), route))
 	c := weir(t, sandbox)
 	p := split.New(c, c, gatewayapi.Part(c))
 	target := providers.Target{
@@ -35,9 +33,7 @@ func shop(t *testing.T, ns string) (*unstructured.Unstructured, *split.Splitter,
 		Routes: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "shop"}},
 		Pairs:  []providers.Pair{{Stable: "web", Canary: "web-canary"}},
 	}
-	if err := p.Raise(t.Context(), target, 500, 1, nil); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, p.Raise(t.Context(), target, 500, 1, nil))
 	return route, p, target
 }
 
@@ -119,9 +115,7 @@ func TestSplitPolicy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			route, _, _ := shop(t, newNamespace(t, sandbox))
 			c := user(t, sandbox)
-			if err := framework.Edit(t.Context(), c, route, tc.edit); err != nil {
-				t.Fatal(err)
-			}
+			framework.Must(t, framework.Edit(t.Context(), c, route, tc.edit))
 			if diff := cmp.Diff(tc.want, backends(route, 0)); diff != "" {
 				t.Errorf("\n%s\n-want +got:\n%s", tc.reason, diff)
 			}

@@ -5,6 +5,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -32,37 +33,27 @@ var leftovers = []struct{ manifest, manager, change string }{
 // their first release, though no Rollout knows of them.
 func TestSweep(t *testing.T) {
 	admin, err := sandbox.Client(framework.Admin, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	ns := newNamespace(t, sandbox)
 	apply := func(manifest string) (*unstructured.Unstructured, error) {
 		u := &unstructured.Unstructured{}
-		if err := yaml.Unmarshal([]byte(manifest), &u.Object); err != nil {
-			t.Fatal(err)
-		}
+		framework.Must(t, yaml.Unmarshal([]byte(manifest), &u.Object))
 		u.SetNamespace(ns)
 		return u, admin.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(u), client.FieldOwner("helm"))
 	}
 	for _, l := range leftovers {
 		u, err := apply(l.manifest)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := admin.Patch(t.Context(), u, client.RawPatch(types.MergePatchType, []byte(l.change)), client.FieldOwner(l.manager)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := apply(l.manifest); err == nil {
-			t.Errorf("%s: nothing was left that could be returned", u.GetKind())
+		framework.Must(t, err)
+		framework.Must(t, admin.Patch(t.Context(), u, client.RawPatch(types.MergePatchType, []byte(l.change)), client.FieldOwner(l.manager)))
+		if _, err := apply(l.manifest); !apierrors.IsConflict(err) {
+			t.Errorf("%s: want a conflict over the fields that were left, got %v", u.GetKind(), err)
 		}
 	}
 	w := weir(t, sandbox)
 	sweeper := &ownership.Sweeper{Live: w, Client: w, Kinds: []schema.GroupKind{
 		{Group: corev1.GroupName, Kind: "Service"}, {Group: appsv1.GroupName, Kind: "Deployment"}, {Group: gatewayv1.GroupName, Kind: "HTTPRoute"},
 	}}
-	if err := sweeper.Sweep(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, sweeper.Sweep(t.Context()))
 	for _, l := range leftovers {
 		if u, err := apply(l.manifest); err != nil {
 			t.Errorf("%s: %v", u.GetKind(), err)

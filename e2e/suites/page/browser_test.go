@@ -49,7 +49,7 @@ func openBrowser(t *testing.T, url string, width, height int64, scale float64, i
 	ctx, closePage := chromedp.NewContext(ctx)
 	t.Cleanup(closePage)
 	b := &browser{t: t, ctx: ctx}
-	must(t, chromedp.Listen(ctx, func(event any) {
+	framework.Must(t, chromedp.Listen(ctx, func(event any) {
 		switch e := event.(type) {
 		case *log.EventEntryAdded:
 			if e.Entry.Level == log.EntryLevelError || e.Entry.Level == log.EntryLevelWarning {
@@ -63,7 +63,7 @@ func openBrowser(t *testing.T, url string, width, height int64, scale float64, i
 	_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 	})
-	must(t, err)
+	framework.Must(t, err)
 	b.do(chromedp.EmulateViewport(width, height, chromedp.EmulateScale(scale)), chromedp.Navigate(url))
 	return b
 }
@@ -85,7 +85,7 @@ func (b *browser) do(actions ...chromedp.Action[chromedp.Void]) {
 func (b *browser) asks(script string) string {
 	b.t.Helper()
 	answer, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script))
-	must(b.t, err)
+	framework.Must(b.t, err)
 	return answer
 }
 
@@ -176,7 +176,7 @@ func (b *browser) pictures(name string) {
 		return
 	}
 	picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
-	must(b.t, err)
-	must(b.t, os.MkdirAll(dir, 0o750))
-	must(b.t, os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o600))
+	framework.Must(b.t, err)
+	framework.Must(b.t, os.MkdirAll(dir, 0o750))
+	framework.Must(b.t, os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o600))
 }

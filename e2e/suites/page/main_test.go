@@ -56,29 +56,18 @@ func letLeadsApprove(ctx context.Context) error {
 }
 
 // openShop opens a shop whose releases ask the leads, or are rolled back for their errors.
-func openShop(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, isAnalysed bool) *framework.Shop {
+func openShop(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, isAnalysed bool) *framework.Fixture {
 	t.Helper()
-	s, err := environment.NewShop(t.Context(), namespace, framework.ShopOptions{Replicas: 2})
-	must(t, err)
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(s.Situation(context.WithoutCancel(t.Context())))
-		}
-	})
+	f := environment.NewFixture(t, namespace)
+	f.Timeout = patience
+	f.Deploy(framework.ShopOptions{Replicas: 2})
 	spec.Traffic = framework.RouteRefs()
 	if isAnalysed {
-		spec.Analysis, err = s.ErrorsTemplate(t.Context())
-		must(t, err)
+		spec.Analysis = f.ErrorAnalysis()
+		f.LoadGateway(60)
 	}
-	load, err := s.LoadThroughGateway(t.Context(), 60)
-	must(t, err)
-	t.Cleanup(func() {
-		if _, err := load.Stop(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
-		}
-	})
-	must(t, s.CreateRollout(t.Context(), spec))
-	return s
+	f.Manage(spec)
+	return f
 }
 
 // serve runs the command as a user, with more arguments, and gives the URL that it prints. It ends
@@ -86,17 +75,17 @@ func openShop(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, isAnaly
 func serve(t *testing.T, user framework.User, args ...string) (url string, end func()) {
 	t.Helper()
 	binary, err := framework.Binary("weir")
-	must(t, err)
+	framework.Must(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	cmd := exec.CommandContext(ctx, binary, append([]string{"dashboard", "-A"}, args...)...)
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+environment.Kubeconfig(user))
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.StdoutPipe()
-	must(t, err)
+	framework.Must(t, err)
 	var complaints strings.Builder
 	cmd.Stderr = &complaints
-	must(t, cmd.Start())
+	framework.Must(t, cmd.Start())
 	line, err := bufio.NewReader(out).ReadString('\n')
 	go func() { _, _ = io.Copy(io.Discard, out) }()
 	end = sync.OnceFunc(func() {
@@ -111,11 +100,4 @@ func serve(t *testing.T, user framework.User, args ...string) (url string, end f
 		t.Fatalf("the command prints %q (%v): %s", line, err, complaints.String())
 	}
 	return url, end
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

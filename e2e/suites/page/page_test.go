@@ -34,8 +34,8 @@ func TestPage(t *testing.T) {
 			url, _ := serve(t, framework.Alice, "--prometheus", environment.PrometheusURL)
 			b := openBrowser(t, url, tc.width, tc.height, tc.scale, tc.isDark)
 			b.reads("stable")
-			must(t, bad.Release(t.Context(), "v2", map[string]string{"ERROR_RATE": "0.3"}))
-			must(t, good.Release(t.Context(), "v2", nil))
+			bad.Push("v2", map[string]string{"ERROR_RATE": "0.3"})
+			good.Push("v2", nil)
 			b.reads("Need a person", tc.good+"/shop", "waits for approval sre-leads, 0 of 1", "Rolled back", tc.bad+"/shop")
 			b.isSound()
 			b.pictures("all-" + name)
@@ -64,8 +64,7 @@ func TestPage(t *testing.T) {
 			b.asks(`changedAt = -Infinity; ""`)
 			b.presses(kb.Enter)
 			b.reads("Approve gate sre-leads of rollout shop, release 1", "by alice")
-			_, err := good.AwaitRollout(t.Context(), "the promotion", patience, framework.Promoted(1))
-			must(t, err)
+			good.Await("the promotion", framework.Promoted(1))
 			b.reads("It counts.", "Is Stable", "History", "Promoted", "alice")
 			b.isSound()
 			b.goes("All releases")
@@ -87,8 +86,8 @@ func TestPage(t *testing.T) {
 func TestRefused(t *testing.T) {
 	asks := framework.Weight(50)
 	asks.Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: leads}}}
-	s := openShop(t, "refused", v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{asks}}, false)
-	must(t, s.Release(t.Context(), "v2", nil))
+	f := openShop(t, "refused", v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{asks}}, false)
+	f.Push("v2", nil)
 	url, end := serve(t, framework.Carol)
 	b := openBrowser(t, url, 1100, 800, 1, false)
 	b.reads("refused/shop", "waits for approval sre-leads")
@@ -101,11 +100,10 @@ func TestRefused(t *testing.T) {
 	b.isSound()
 
 	// While the API server is away, the page shows what it knows, and since when.
-	_, err := environment.Run(t.Context(), "kill", "kube-apiserver")
-	must(t, err)
+	f.Control("kill", "kube-apiserver")
 	b.reads("Not up to date since", "Waits for approval")
-	_, err = environment.Run(t.Context(), "start", "kube-apiserver")
-	must(t, err)
+	f.Control("start", "kube-apiserver")
+	framework.Eventually(t, patience, "the API server", environment.AwaitAPIServer)
 	b.vanishes("Not up to date since")
 
 	end()

@@ -22,7 +22,7 @@ func TestOneNodeAfterTheOther(t *testing.T) {
 	for _, policy := range policies {
 		t.Run(string(policy), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, policy)
+			w := newRing(t, policy)
 			w.apply(t, hold)
 			before := w.observe(t)
 			w.push(t, "v2")
@@ -41,7 +41,7 @@ func TestOneNodeAfterTheOther(t *testing.T) {
 			w.refused(t, release(held, 2), unmet, "a pod that has restarted is another one")
 
 			// A pod that is lost returns with the template that it had.
-			must(t, w.admin.Delete(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "cassandra-0"}}))
+			framework.Must(t, w.Admin.Delete(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "cassandra-0"}}))
 			w.await(t, "the lost pod to be back", func(pods []decide.Pod) bool {
 				return revisions(from, from, to)(pods) && pods[0].UID != held.Pods[0].UID
 			})
@@ -67,7 +67,7 @@ func TestTakenBack(t *testing.T) {
 	for _, policy := range policies {
 		t.Run(string(policy), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, policy)
+			w := newRing(t, policy)
 			w.apply(t, hold)
 			w.push(t, "v2")
 			set := w.observed(t)
@@ -97,11 +97,11 @@ func TestTakenBack(t *testing.T) {
 			}
 			// It keeps what is written there while a pod ends, as one of Cassandra does for a while.
 			w.record(t)
-			ending := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "cassandra-1"}}
-			must(t, framework.Edit(t.Context(), w.admin, ending, func(p *corev1.Pod) { p.Finalizers = []string{"weir.dev/drains"} }))
+			ending := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "cassandra-1"}}
+			framework.Must(t, framework.Edit(t.Context(), w.Admin, ending, func(p *corev1.Pod) { p.Finalizers = []string{"weir.dev/drains"} }))
 			w.apply(t, remove(set.Pods[1], ""))
 			w.setRevision(t, from, false)
-			must(t, framework.Edit(t.Context(), w.admin, ending, func(p *corev1.Pod) { p.Finalizers = nil }))
+			framework.Must(t, framework.Edit(t.Context(), w.Admin, ending, func(p *corev1.Pod) { p.Finalizers = nil }))
 			w.await(t, "one pod to be old", revisions(to, from, to))
 		})
 	}
@@ -112,7 +112,7 @@ func TestCure(t *testing.T) {
 	for _, policy := range policies {
 		t.Run(string(policy), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, policy)
+			w := newRing(t, policy)
 			w.apply(t, hold)
 			w.push(t, "v2")
 			set := w.observed(t)
@@ -132,7 +132,7 @@ func TestCure(t *testing.T) {
 
 // TestFormerLeader: what rests on an older record is not written.
 func TestFormerLeader(t *testing.T) {
-	w := newWorld(t, appsv1.ParallelPodManagement)
+	w := newRing(t, appsv1.ParallelPodManagement)
 	w.push(t, "v2")
 	set := w.observed(t)
 	old := w.owner.DeepCopy()
@@ -145,9 +145,9 @@ func TestFormerLeader(t *testing.T) {
 	w.refused(t, remove(set.Pods[1], ""), fenced, "the pod has a newer stamp")
 	w.refused(t, remove(set.Pods[2], ""), fenced, "its StatefulSet has one")
 	w.owner = now
-	must(t, w.admin.Get(t.Context(), client.ObjectKeyFromObject(w.owner), old))
+	framework.Must(t, w.Admin.Get(t.Context(), client.ObjectKeyFromObject(w.owner), old))
 	old.Spec.Paused = true
-	must(t, w.admin.Update(t.Context(), old))
+	framework.Must(t, w.Admin.Update(t.Context(), old))
 	w.refused(t, release(set, 2), unmet, "somebody has edited the CassandraRollout")
 }
 
@@ -157,23 +157,23 @@ func TestFree(t *testing.T) {
 	for version, want := range map[string]int32{"v1": 0, "v2": decide.Held} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, appsv1.ParallelPodManagement)
+			w := newRing(t, appsv1.ParallelPodManagement)
 			w.apply(t, hold)
 			w.push(t, version)
 			free := decide.Effect{Kind: decide.EffectFree}
 			w.refused(t, free, unmet, "the CassandraRollout is there to stay")
 			w.owner.Finalizers = []string{v1alpha1.Finalizer}
-			must(t, w.admin.Update(t.Context(), w.owner))
-			must(t, w.admin.Delete(t.Context(), w.owner))
+			framework.Must(t, w.Admin.Update(t.Context(), w.owner))
+			framework.Must(t, w.Admin.Delete(t.Context(), w.owner))
 			w.record(t)
 			w.apply(t, free)
 			set := &appsv1.StatefulSet{}
-			must(t, w.admin.Get(t.Context(), client.ObjectKey{Namespace: w.namespace, Name: "cassandra"}, set))
+			framework.Must(t, w.Admin.Get(t.Context(), client.ObjectKey{Namespace: w.Namespace, Name: "cassandra"}, set))
 			if set.Labels[v1alpha1.RolloutLabel] != "" || *set.Spec.UpdateStrategy.RollingUpdate.Partition != want {
 				t.Errorf("labels %v, partition %d, want %d", set.Labels, *set.Spec.UpdateStrategy.RollingUpdate.Partition, want)
 			}
 			w.owner.Finalizers = nil
-			must(t, w.admin.Update(t.Context(), w.owner))
+			framework.Must(t, w.Admin.Update(t.Context(), w.owner))
 		})
 	}
 }

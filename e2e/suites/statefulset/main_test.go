@@ -17,15 +17,12 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/apimachinery/pkg/util/rand"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/chart"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/fence"
@@ -34,74 +31,51 @@ import (
 // patience bounds every wait for the control plane.
 const patience = 60 * time.Second
 
-var (
-	scheme  = runtime.NewScheme()
-	sandbox *framework.Sandbox
-)
-
-func init() {
-	utilruntime.Must(clientgoscheme.AddToScheme(scheme))
-	utilruntime.Must(v1alpha1.AddToScheme(scheme))
-}
+var environment *framework.Environment
 
 func TestMain(m *testing.M) {
 	// Pods run in name only.
 	flags := []string{"--no-prometheus", "--no-gateway", "--nodes=1", "--bulk-nodes=1"}
-	os.Exit(framework.Main(m, "statefulset", flags, func(ctx context.Context, s *framework.Sandbox) error {
-		sandbox = s
-		admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
-		if err != nil {
-			return err
-		}
-		return chart.Install(ctx, admin, chart.InstallOptions{WithoutController: true})
+	os.Exit(framework.Main(m, "statefulset", flags, func(ctx context.Context, s *framework.Sandbox) (err error) {
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutController: true})
+		return err
 	}))
 }
 
-// environment is a namespace with the StatefulSet cassandra and a CassandraRollout for it.
-type environment struct {
-	namespace           string
-	admin, gitops, weir client.Client
-	sets                *sets.Client
+// ring is a fixture with the StatefulSet cassandra and a CassandraRollout for it.
+type ring struct {
+	*framework.Fixture
+	// weir has the controller's name and rights, and sets writes as weir.
+	weir client.Client
+	sets *sets.Client
 	// owner as it was last recorded.
 	owner *v1alpha1.CassandraRollout
 }
 
-// newWorld makes a StatefulSet with three pods, which has the label from the beginning.
-func newWorld(t *testing.T, policy appsv1.PodManagementPolicyType) *environment {
+// newRing creates a StatefulSet with three pods, which has the label from the beginning.
+func newRing(t *testing.T, policy appsv1.PodManagementPolicyType) *ring {
 	t.Helper()
-	w := &environment{}
-	for user, c := range map[framework.User]*client.Client{framework.Admin: &w.admin, framework.GitOps: &w.gitops, framework.Weir: &w.weir} {
-		made, err := sandbox.Client(user, client.Options{Scheme: scheme})
-		must(t, err)
-		*c = made
-	}
-	w.sets = sets.New(w.weir, w.weir)
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
-	must(t, w.admin.Create(t.Context(), ns))
-	w.namespace = ns.Name
-	t.Cleanup(func() {
-		if err := w.admin.Delete(context.Background(), ns); err != nil {
-			t.Errorf("cannot delete namespace %s: %v", ns.Name, err)
-		}
-	})
+	weir, err := environment.Client(framework.Weir, client.Options{Scheme: framework.Scheme()})
+	framework.Must(t, err)
+	w := &ring{Fixture: environment.NewFixture(t, "test-"+rand.String(8)), weir: weir, sets: sets.New(weir, weir)}
 	w.owner = &v1alpha1.CassandraRollout{
-		ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "shop"},
+		ObjectMeta: w.Meta("shop"),
 		Spec: v1alpha1.CassandraRolloutSpec{Datacenters: []v1alpha1.CassandraDatacenter{
 			{Name: "eu-1", Selector: metav1.LabelSelector{MatchLabels: map[string]string{"app": "cassandra"}}},
 		}},
 	}
-	must(t, w.admin.Create(t.Context(), w.owner))
-	must(t, w.admin.Create(t.Context(), w.statefulSet("v1", policy)))
+	framework.Must(t, w.Admin.Create(t.Context(), w.owner))
+	framework.Must(t, w.Admin.Create(t.Context(), w.statefulSet("v1", policy)))
 	w.await(t, "three pods", func(pods []decide.Pod) bool { return len(pods) == 3 && allReady(pods) })
 	w.record(t)
 	return w
 }
 
 // statefulSet is a version of it as an operator makes it: whole, and without what others add.
-func (w *environment) statefulSet(version string, policy appsv1.PodManagementPolicyType) *appsv1.StatefulSet {
+func (w *ring) statefulSet(version string, policy appsv1.PodManagementPolicyType) *appsv1.StatefulSet {
 	labels, replicas := map[string]string{"app": "cassandra", v1alpha1.RolloutLabel: "shop"}, int32(3)
 	return &appsv1.StatefulSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "cassandra", Labels: labels},
+		ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "cassandra", Labels: labels},
 		Spec: appsv1.StatefulSetSpec{
 			Replicas: &replicas, ServiceName: "cassandra", PodManagementPolicy: policy,
 			Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "cassandra"}},
@@ -119,10 +93,10 @@ func (w *environment) statefulSet(version string, policy appsv1.PodManagementPol
 
 // push replaces the StatefulSet by a version of it, as operators do, and waits until its
 // controller has seen that.
-func (w *environment) push(t *testing.T, version string) {
+func (w *ring) push(t *testing.T, version string) {
 	t.Helper()
-	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "cassandra"}}
-	must(t, framework.Edit(t.Context(), w.gitops, set, func(set *appsv1.StatefulSet) {
+	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "cassandra"}}
+	framework.Must(t, framework.Edit(t.Context(), w.GitOps, set, func(set *appsv1.StatefulSet) {
 		made := w.statefulSet(version, set.Spec.PodManagementPolicy)
 		made.ResourceVersion = set.ResourceVersion
 		*set = *made
@@ -131,7 +105,7 @@ func (w *environment) push(t *testing.T, version string) {
 }
 
 // observed waits until the controller has acted on the newest generation.
-func (w *environment) observed(t *testing.T) decide.Set {
+func (w *ring) observed(t *testing.T) decide.Set {
 	t.Helper()
 	var set decide.Set
 	framework.Eventually(t, patience, "the StatefulSet's controller", func(context.Context) error {
@@ -146,7 +120,7 @@ func (w *environment) observed(t *testing.T) decide.Set {
 
 // counted waits until the controller's status counts the pods as they are, by the revisions
 // that it names. Then the controller has nothing more to write.
-func (w *environment) counted(t *testing.T) {
+func (w *ring) counted(t *testing.T) {
 	t.Helper()
 	framework.Eventually(t, patience, "the StatefulSet's controller to count its pods", func(ctx context.Context) error {
 		facts, err := w.sets.Observe(ctx, w.owner)
@@ -174,17 +148,17 @@ func (w *environment) counted(t *testing.T) {
 
 // setRevision gives held pods a revision, and waits until the controller goes by it. It writes
 // when the controller is at rest: a status that is on its way would overwrite the revision.
-func (w *environment) setRevision(t *testing.T, revision string, raise bool) {
+func (w *ring) setRevision(t *testing.T, revision string, raise bool) {
 	t.Helper()
 	w.counted(t)
 	w.apply(t, decide.Effect{Kind: decide.EffectSetRevision, Revision: revision, Raise: raise})
 	w.counted(t)
 }
 
-func (w *environment) observe(t *testing.T) decide.Set {
+func (w *ring) observe(t *testing.T) decide.Set {
 	t.Helper()
 	facts, err := w.sets.Observe(t.Context(), w.owner)
-	must(t, err)
+	framework.Must(t, err)
 	if len(facts.Problems) > 0 || len(facts.Sets) != 1 || len(facts.Members) != 3 {
 		t.Fatalf("observed %+v", facts)
 	}
@@ -192,7 +166,7 @@ func (w *environment) observe(t *testing.T) decide.Set {
 }
 
 // await pods in a state.
-func (w *environment) await(t *testing.T, what string, is func([]decide.Pod) bool) decide.Set {
+func (w *ring) await(t *testing.T, what string, is func([]decide.Pod) bool) decide.Set {
 	t.Helper()
 	var set decide.Set
 	framework.Eventually(t, patience, what, func(context.Context) error {
@@ -205,22 +179,22 @@ func (w *environment) await(t *testing.T, what string, is func([]decide.Pod) boo
 }
 
 // record writes the status, as the shell does before effects.
-func (w *environment) record(t *testing.T) {
+func (w *ring) record(t *testing.T) {
 	t.Helper()
-	must(t, w.weir.Get(t.Context(), client.ObjectKeyFromObject(w.owner), w.owner))
+	framework.Must(t, w.weir.Get(t.Context(), client.ObjectKeyFromObject(w.owner), w.owner))
 	w.owner.Status.Record.Seq++
-	must(t, w.weir.Status().Update(t.Context(), w.owner))
+	framework.Must(t, w.weir.Status().Update(t.Context(), w.owner))
 }
 
 // apply an effect, again where only the moment is wrong.
-func (w *environment) apply(t *testing.T, effect decide.Effect) {
+func (w *ring) apply(t *testing.T, effect decide.Effect) {
 	t.Helper()
 	effect.Set = "cassandra"
 	framework.Eventually(t, patience, string(effect.Kind), func(ctx context.Context) error { return w.sets.Apply(ctx, w.owner, effect) })
 }
 
 // refused performs an effect that must not be performed now.
-func (w *environment) refused(t *testing.T, effect decide.Effect, want error, reason string) {
+func (w *ring) refused(t *testing.T, effect decide.Effect, want error, reason string) {
 	t.Helper()
 	effect.Set = "cassandra"
 	if err := w.sets.Apply(t.Context(), w.owner, effect); !errors.Is(err, want) {
@@ -258,13 +232,6 @@ func uids(set decide.Set) []types.UID {
 		out = append(out, p.UID)
 	}
 	return out
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 var hold = decide.Effect{Kind: decide.EffectHold, Partition: decide.Held}

@@ -20,20 +20,20 @@ import (
 // reads, for every set and at every stage.
 func TestCache(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 2)
+	w := newWeb(t, environment, 2)
 	config, err := w.Config(framework.Weir)
-	must(t, err)
+	framework.Must(t, err)
 	strip := func(obj any) (any, error) { return template.StripReplicaSet(obj.(*appsv1.ReplicaSet)) }
 	informers, err := cache.New(config, cache.Options{
-		Scheme: scheme,
+		Scheme: framework.Scheme(),
 		ByObject: map[client.Object]cache.ByObject{
 			kind("Deployment"):   {Transform: template.StripDeployment},
 			&appsv1.ReplicaSet{}: {Transform: strip},
 		},
-		DefaultNamespaces: map[string]cache.Config{w.namespace: {}},
+		DefaultNamespaces: map[string]cache.Config{w.Namespace: {}},
 	})
-	must(t, err)
-	must(t, informers.IndexField(t.Context(), &appsv1.ReplicaSet{}, workload.OwnerIndex, workload.IndexOwners))
+	framework.Must(t, err)
+	framework.Must(t, informers.IndexField(t.Context(), &appsv1.ReplicaSet{}, workload.OwnerIndex, workload.IndexOwners))
 	go func() {
 		if err := informers.Start(t.Context()); err != nil {
 			t.Errorf("informers: %v", err)

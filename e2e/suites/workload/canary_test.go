@@ -26,7 +26,7 @@ import (
 // canary's; and the canary goes with all its pods.
 func TestCanaryStaysApart(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 4)
+	w := newWeb(t, environment, 4)
 	stable := w.pods.of(t, w.rollout.Status.Stable.Revision, 4)
 	w.push(t, "v2")
 	if d := w.deployment(t); !d.Spec.Paused {
@@ -37,7 +37,7 @@ func TestCanaryStaysApart(t *testing.T) {
 	w.awaitAvailable(t, revision, 3)
 
 	for _, size := range []int32{6, 4} {
-		must(t, w.scale(t.Context(), size))
+		framework.Must(t, w.scale(t.Context(), size))
 		w.pods.of(t, w.rollout.Status.Stable.Revision, size)
 	}
 	canary := w.canary(t, revision)
@@ -78,7 +78,7 @@ func TestCanaryStaysApart(t *testing.T) {
 	w.apply(t, decide.Effect{Kind: decide.EffectDeleteBackend, Name: "web-canary"})
 	w.pods.of(t, revision, 0)
 	service := &corev1.Service{}
-	must(t, w.admin.Get(t.Context(), w.key("web"), service))
+	framework.Must(t, w.Admin.Get(t.Context(), w.Key("web"), service))
 	if diff := cmp.Diff(w.newService().Spec.Selector, service.Spec.Selector); diff != "" || len(service.Labels)+len(service.Annotations) > 0 {
 		t.Errorf("the Service must be as its user wrote it: labels %v, annotations %v, selector (-want +got):\n%s", service.Labels, service.Annotations, diff)
 	}
@@ -95,7 +95,7 @@ func TestCanaryStaysApart(t *testing.T) {
 // its set nor the next canary of the same version.
 func TestSlowPods(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 2)
+	w := newWeb(t, environment, 2)
 	w.push(t, "v2")
 	revision := w.startRelease(t, 2)
 	canary := w.canary(t, revision)
@@ -105,11 +105,11 @@ func TestSlowPods(t *testing.T) {
 		if err := w.workload.Apply(ctx, w.basis(), decide.Effect{Kind: decide.EffectDeleteCanary, Name: canary.Name}); err != nil {
 			return err
 		}
-		return gone(w.admin.Get(ctx, w.key(canary.Name), &appsv1.ReplicaSet{}))
+		return gone(w.Admin.Get(ctx, w.Key(canary.Name), &appsv1.ReplicaSet{}))
 	})
 	w.apply(t, decide.Effect{Kind: decide.EffectCreateCanary, Revision: revision, Size: 1})
 	w.awaitAvailable(t, revision, 1)
-	must(t, w.admin.Get(t.Context(), w.key(slow), &corev1.Pod{}))
+	framework.Must(t, w.Admin.Get(t.Context(), w.Key(slow), &corev1.Pod{}))
 	w.letGo(t, slow)
 }
 
@@ -117,20 +117,20 @@ func TestSlowPods(t *testing.T) {
 const finalizer = "test.weir.dev/keep"
 
 // keep makes a pod stay when it is deleted.
-func (w *environment) keep(t *testing.T, name string) { w.setFinalizers(t, name, []string{finalizer}) }
+func (w *web) keep(t *testing.T, name string) { w.setFinalizers(t, name, []string{finalizer}) }
 
 // letGo lets a kept pod go.
-func (w *environment) letGo(t *testing.T, name string) { w.setFinalizers(t, name, nil) }
+func (w *web) letGo(t *testing.T, name string) { w.setFinalizers(t, name, nil) }
 
-func (w *environment) setFinalizers(t *testing.T, name string, finalizers []string) {
+func (w *web) setFinalizers(t *testing.T, name string, finalizers []string) {
 	t.Helper()
 	framework.Eventually(t, patience, "finalizers of "+name, func(ctx context.Context) error {
 		pod := &corev1.Pod{}
-		if err := w.admin.Get(ctx, w.key(name), pod); err != nil {
+		if err := w.Admin.Get(ctx, w.Key(name), pod); err != nil {
 			return client.IgnoreNotFound(err)
 		}
 		pod.Finalizers = finalizers
-		return w.admin.Update(ctx, pod)
+		return w.Admin.Update(ctx, pod)
 	})
 }
 
@@ -139,16 +139,16 @@ func (w *environment) setFinalizers(t *testing.T, name string, finalizers []stri
 // left is removed in order.
 func TestOwner(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 2)
+	w := newWeb(t, environment, 2)
 	w.push(t, "v2")
 	revision := w.startRelease(t, 2)
 	w.awaitAvailable(t, revision, 2)
-	must(t, w.admin.Delete(t.Context(), w.rollout, client.PropagationPolicy(metav1.DeletePropagationForeground)))
+	framework.Must(t, w.Admin.Delete(t.Context(), w.rollout, client.PropagationPolicy(metav1.DeletePropagationForeground)))
 	// In the foreground what it owns would go before it.
 	framework.Eventually(t, patience, "the Rollout to be gone", func(ctx context.Context) error {
-		return gone(w.admin.Get(ctx, w.key(w.rollout.Name), &v1alpha1.Rollout{}))
+		return gone(w.Admin.Get(ctx, w.Key(w.rollout.Name), &v1alpha1.Rollout{}))
 	})
-	must(t, w.admin.Get(t.Context(), w.key("web-canary"), &corev1.Service{}))
+	framework.Must(t, w.Admin.Get(t.Context(), w.Key("web-canary"), &corev1.Service{}))
 	if canary := w.canary(t, revision); canary.Available != 2 {
 		t.Errorf("serving pods must not go with the Rollout: %+v", canary)
 	}
@@ -157,10 +157,10 @@ func TestOwner(t *testing.T) {
 		if _, err := left.Forget(ctx, w.rollout.Namespace, w.rollout.Name); err != nil {
 			return err
 		}
-		return gone(w.admin.Get(ctx, w.key("web-canary"), &corev1.Service{}))
+		return gone(w.Admin.Get(ctx, w.Key("web-canary"), &corev1.Service{}))
 	})
 	service := &corev1.Service{}
-	must(t, w.admin.Get(t.Context(), w.key("web"), service))
+	framework.Must(t, w.Admin.Get(t.Context(), w.Key("web"), service))
 	if pin := service.Spec.Selector[workload.HashLabel]; pin != "" {
 		t.Errorf("the Service is still narrowed to %s", pin)
 	}
@@ -170,13 +170,13 @@ func TestOwner(t *testing.T) {
 // TestOwnerGone: the canary's pods and Services go with the Deployment.
 func TestOwnerGone(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 2)
+	w := newWeb(t, environment, 2)
 	w.push(t, "v2")
 	w.startRelease(t, 2)
-	must(t, w.admin.Delete(t.Context(), w.deployment(t), client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	framework.Must(t, w.Admin.Delete(t.Context(), w.deployment(t), client.PropagationPolicy(metav1.DeletePropagationBackground)))
 	w.pods.of(t, "", 0)
 	framework.Eventually(t, patience, "the canary's Service to be gone", func(ctx context.Context) error {
-		return gone(w.admin.Get(ctx, w.key("web-canary"), &corev1.Service{}))
+		return gone(w.Admin.Get(ctx, w.Key("web-canary"), &corev1.Service{}))
 	})
 }
 
@@ -192,7 +192,7 @@ func gone(err error) error {
 // whatever a robot applies meanwhile.
 func TestPin(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 4)
+	w := newWeb(t, environment, 4)
 	stable := w.rollout.Status.Stable.Revision
 	w.pods.of(t, stable, 4)
 	framework.Eventually(t, patience, "four endpoints", func(context.Context) error {
@@ -228,7 +228,7 @@ func TestPin(t *testing.T) {
 }
 
 // resync applies the Service as a robot does: with force, and by replacing it.
-func (w *environment) resync(t *testing.T) {
+func (w *web) resync(t *testing.T) {
 	t.Helper()
 	const manifest = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"web"},"spec":{"selector":{"app":"web"},"ports":[{"name":"http","port":80}]}}`
 	for _, args := range [][]string{
@@ -236,24 +236,24 @@ func (w *environment) resync(t *testing.T) {
 		{"replace", "-f", "-"},
 		{"apply", "-f", "-"},
 	} {
-		_, _, err := w.Kubectl(t.Context(), framework.GitOps, manifest, append([]string{"--namespace", w.namespace}, args...)...)
-		must(t, err)
+		_, _, err := w.Kubectl(t.Context(), framework.GitOps, manifest, append([]string{"--namespace", w.Namespace}, args...)...)
+		framework.Must(t, err)
 	}
 }
 
 // watchEndpoints gives the endpoints of the user's Service that came (+) and
 // went (-) since it was last asked.
-func (w *environment) watchEndpoints(t *testing.T) func() []string {
+func (w *web) watchEndpoints(t *testing.T) func() []string {
 	t.Helper()
-	ofService := []client.ListOption{client.InNamespace(w.namespace), client.MatchingLabels{discoveryv1.LabelServiceName: "web"}}
+	ofService := []client.ListOption{client.InNamespace(w.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: "web"}}
 	list := &discoveryv1.EndpointSliceList{}
-	must(t, w.admin.List(t.Context(), list, ofService...))
+	framework.Must(t, w.Admin.List(t.Context(), list, ofService...))
 	if len(list.Items) != 1 {
 		t.Fatalf("%d EndpointSlices, want one", len(list.Items))
 	}
 	before := readyEndpoints(&list.Items[0])
-	watcher, err := w.admin.Watch(t.Context(), &discoveryv1.EndpointSliceList{}, ofService...)
-	must(t, err)
+	watcher, err := w.Admin.Watch(t.Context(), &discoveryv1.EndpointSliceList{}, ofService...)
+	framework.Must(t, err)
 	t.Cleanup(watcher.Stop)
 	return func() []string {
 		var changes []string
@@ -299,7 +299,7 @@ func readyEndpoints(slice *discoveryv1.EndpointSlice) []string {
 // history that kubectl shows goes on.
 func TestTwinInHistory(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 3)
+	w := newWeb(t, environment, 3)
 	first := w.rollout.Status.Stable.Revision
 	w.release(t, "v2", 3)
 	second := w.rollout.Status.Stable.Revision
@@ -325,10 +325,10 @@ func TestTwinInHistory(t *testing.T) {
 }
 
 // history are the revision numbers that kubectl rollout history shows.
-func (w *environment) history(t *testing.T) []string {
+func (w *web) history(t *testing.T) []string {
 	t.Helper()
 	list := &appsv1.ReplicaSetList{}
-	must(t, w.admin.List(t.Context(), list, client.InNamespace(w.namespace), client.MatchingLabels{"app": "web"}))
+	framework.Must(t, w.Admin.List(t.Context(), list, client.InNamespace(w.Namespace), client.MatchingLabels{"app": "web"}))
 	var numbers []string
 	for _, rs := range list.Items {
 		numbers = append(numbers, rs.Annotations["deployment.kubernetes.io/revision"])
@@ -341,7 +341,7 @@ func (w *environment) history(t *testing.T) []string {
 // moment, as after a change of leader, one creates it and neither fails.
 func TestTwoCanariesAtOnce(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 2)
+	w := newWeb(t, environment, 2)
 	w.push(t, "v2")
 	revision := w.observe(t).Target.Revision
 	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = revision })

@@ -19,7 +19,7 @@ import (
 // restarted, and its history and undo work as ever.
 func TestHandOver(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 4)
+	w := newWeb(t, environment, 4)
 	first := w.rollout.Status.Stable.Revision
 	revision, verified := w.release(t, "v2", 4)
 	if kept := w.pods.survivors(verified); len(kept) != 4 {
@@ -39,13 +39,13 @@ func TestHandOver(t *testing.T) {
 		t.Errorf("revisions in history (-want +got):\n%s", diff)
 	}
 
-	stdout, _, err := w.Kubectl(t.Context(), framework.GitOps, "", "--namespace", w.namespace, "rollout", "history", "deployment/web")
-	must(t, err)
+	stdout, _, err := w.Kubectl(t.Context(), framework.GitOps, "", "--namespace", w.Namespace, "rollout", "history", "deployment/web")
+	framework.Must(t, err)
 	if !strings.Contains(stdout, "1 ") || !strings.Contains(stdout, "2 ") {
 		t.Errorf("kubectl rollout history prints %q", stdout)
 	}
-	_, _, err = w.Kubectl(t.Context(), framework.GitOps, "", "--namespace", w.namespace, "rollout", "undo", "deployment/web")
-	must(t, err)
+	_, _, err = w.Kubectl(t.Context(), framework.GitOps, "", "--namespace", w.Namespace, "rollout", "undo", "deployment/web")
+	framework.Must(t, err)
 	if image := w.deployment(t).Spec.Template.Spec.Containers[0].Image; image != "weir.dev/shop:v1" {
 		t.Errorf("after an undo the image is %q", image)
 	}
@@ -73,7 +73,7 @@ func TestHandOverUnderAutoscaler(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, uint64(i)))
 			from, to := int32(6), []int32{4, 9}[i%2]
-			w := newWorld(t, sandbox, from)
+			w := newWeb(t, environment, from)
 			w.push(t, "v2")
 			revision := w.startRelease(t, 1)
 			verified := w.grow(t, revision, from)
@@ -84,7 +84,7 @@ func TestHandOverUnderAutoscaler(t *testing.T) {
 			scaled := make(chan error, 1)
 			time.AfterFunc(delay, func() { scaled <- w.scale(t.Context(), to) })
 			w.handOver(t, revision, nil)
-			must(t, <-scaled)
+			framework.Must(t, <-scaled)
 			// A canary that was full before the autoscaler wrote is the controller's
 			// to scale by now.
 			w.awaitComplete(t, to)
@@ -112,14 +112,14 @@ func TestHandOverAfterCrash(t *testing.T) {
 		for _, to := range []int32{4, 3, 6} {
 			t.Run(fmt.Sprintf("%s/%d", kind, to), func(t *testing.T) {
 				t.Parallel()
-				w := newWorld(t, sandbox, 4)
+				w := newWeb(t, environment, 4)
 				w.push(t, "v2")
 				revision := w.startRelease(t, 1)
 				verified := w.grow(t, revision, 4)
 				w.startAdopting(t)
 				w.pods.reset()
 				w.handOver(t, revision, func(done decide.EffectKind) bool { return done == kind })
-				must(t, w.scale(t.Context(), to))
+				framework.Must(t, w.scale(t.Context(), to))
 				w.settle(t)
 				w.workload = w.newWorkload()
 				w.handOver(t, revision, nil)
@@ -142,7 +142,7 @@ func TestHandOverAfterCrash(t *testing.T) {
 // settle waits until the Deployment's controller has seen the newest size, and
 // all pods that it wants are there. (Its observedGeneration does not tell: while
 // it is refused a ReplicaSet, it does not get as far as to write it.)
-func (w *environment) settle(t *testing.T) {
+func (w *web) settle(t *testing.T) {
 	t.Helper()
 	framework.Eventually(t, patience, "the Deployment's controller to settle", func(context.Context) error {
 		facts := w.observe(t)
@@ -169,7 +169,7 @@ func TestNewTemplateInHandOver(t *testing.T) {
 	for _, kind := range []decide.EffectKind{decide.EffectBeginHandOver, decide.EffectAdopt} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, sandbox, 4)
+			w := newWeb(t, environment, 4)
 			stable := w.rollout.Status.Stable.Revision
 			old := w.pods.of(t, stable, 4)
 			w.push(t, "v2")
@@ -211,7 +211,7 @@ func TestNewTemplateInHandOver(t *testing.T) {
 // TestRelease after release: each leaves the Deployment as a plain one.
 func TestReleaseAfterRelease(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 3)
+	w := newWeb(t, environment, 3)
 	for i, version := range []string{"v2", "v3", "v2", "v4"} {
 		_, verified := w.release(t, version, 3)
 		if kept := w.pods.survivors(verified); len(kept) != 3 {

@@ -14,15 +14,10 @@ import (
 // the same; and a pin that a robot takes away is put back.
 func TestWithoutMutatingPolicies(t *testing.T) {
 	t.Parallel()
-	s, err := framework.Up(t.Context(), "workload-nopolicy", append(bulk, "--disable-mutating-policies")...)
-	must(t, err)
-	t.Cleanup(func() {
-		if err := s.Down(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
-	must(t, install(t.Context(), s, map[string]any{"mutatingAdmissionPolicy": map[string]any{"enabled": false}}))
-	w := newWorld(t, s, 3)
+	s := framework.NewSandbox(t, "workload-nopolicy", append(bulk, "--disable-mutating-policies")...)
+	old, err := framework.NewEnvironment(t.Context(), s, framework.Options{WithoutController: true, WithoutMutatingPolicies: true})
+	framework.Must(t, err)
+	w := newWeb(t, old, 3)
 	for _, version := range []string{"v2", "v3"} {
 		stable := w.rollout.Status.Stable.Revision
 		w.apply(t, decide.Effect{Kind: decide.EffectPause, Revision: stable})

@@ -32,7 +32,7 @@ func recordPods(t *testing.T, c client.WithWatch, namespace string) *podRecorder
 	t.Helper()
 	r := &podRecorder{pods: map[string]*corev1.Pod{}, gone: map[string]bool{}}
 	w, err := c.Watch(t.Context(), &corev1.PodList{}, client.InNamespace(namespace))
-	must(t, err)
+	framework.Must(t, err)
 	t.Cleanup(w.Stop)
 	go func() {
 		for event := range w.ResultChan() {

@@ -18,7 +18,7 @@ import (
 
 // startRelease brings a pushed template to a canary of the given size, with the
 // Service narrowed, and gives its revision.
-func (w *environment) startRelease(t *testing.T, size int32) string {
+func (w *web) startRelease(t *testing.T, size int32) string {
 	t.Helper()
 	revision := w.startCanary(t, size)
 	w.pods.of(t, revision, size)
@@ -26,7 +26,7 @@ func (w *environment) startRelease(t *testing.T, size int32) string {
 }
 
 // startCanary is startRelease without the wait for the canary's pods.
-func (w *environment) startCanary(t *testing.T, size int32) string {
+func (w *web) startCanary(t *testing.T, size int32) string {
 	t.Helper()
 	facts := w.observe(t)
 	revision := facts.Target.Revision
@@ -50,7 +50,7 @@ func (w *environment) startCanary(t *testing.T, size int32) string {
 }
 
 // canary is the set of the revision.
-func (w *environment) canary(t *testing.T, revision string) decide.Set {
+func (w *web) canary(t *testing.T, revision string) decide.Set {
 	t.Helper()
 	for _, set := range w.observe(t).Sets {
 		if set.Hash == revision {
@@ -63,7 +63,7 @@ func (w *environment) canary(t *testing.T, revision string) decide.Set {
 
 // awaitAvailable waits until the set of a revision has size available pods. Its controller counts
 // them some time after they are ready.
-func (w *environment) awaitAvailable(t *testing.T, revision string, size int32) {
+func (w *web) awaitAvailable(t *testing.T, revision string, size int32) {
 	t.Helper()
 	framework.Eventually(t, patience, fmt.Sprintf("%d available pods of %s", size, revision), func(context.Context) error {
 		if set := w.canary(t, revision); set.Available != size {
@@ -74,14 +74,14 @@ func (w *environment) awaitAvailable(t *testing.T, revision string, size int32) 
 }
 
 // grow scales the canary up to size and waits for its pods.
-func (w *environment) grow(t *testing.T, revision string, size int32) []string {
+func (w *web) grow(t *testing.T, revision string, size int32) []string {
 	t.Helper()
 	w.apply(t, decide.Effect{Kind: decide.EffectScaleCanary, Name: w.canary(t, revision).Name, Size: size, Raise: true})
 	return w.pods.of(t, revision, size)
 }
 
 // startAdopting records that the canary has passed, and widens the Service.
-func (w *environment) startAdopting(t *testing.T) {
+func (w *web) startAdopting(t *testing.T) {
 	t.Helper()
 	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Release.Stage = v1alpha1.StageAdopting })
 	w.apply(t, decide.Effect{Kind: decide.EffectWiden, Name: "web"})
@@ -118,7 +118,7 @@ func nextOfHandOver(facts workload.Facts, revision string) (effect decide.Effect
 
 // handOver performs the handover to its end. crash, if not nil, is asked after
 // each effect, and ends it there by returning true.
-func (w *environment) handOver(t *testing.T, revision string, crash func(decide.EffectKind) bool) {
+func (w *web) handOver(t *testing.T, revision string, crash func(decide.EffectKind) bool) {
 	t.Helper()
 	crashed := errors.New("crashed")
 	step := func(ctx context.Context) error {
@@ -151,7 +151,7 @@ func (w *environment) handOver(t *testing.T, revision string, crash func(decide.
 }
 
 // release brings a version to all pods without a pause between the steps.
-func (w *environment) release(t *testing.T, version string, size int32) (revision string, verified []string) {
+func (w *web) release(t *testing.T, version string, size int32) (revision string, verified []string) {
 	t.Helper()
 	w.push(t, version)
 	revision = w.startRelease(t, 1)
@@ -163,7 +163,7 @@ func (w *environment) release(t *testing.T, version string, size int32) (revisio
 }
 
 // finish waits until the revision is the only one, and records it as stable.
-func (w *environment) finish(t *testing.T, revision string, size int32) {
+func (w *web) finish(t *testing.T, revision string, size int32) {
 	t.Helper()
 	w.awaitComplete(t, size)
 	w.record(t, func(status *v1alpha1.RolloutStatus) {
@@ -174,10 +174,10 @@ func (w *environment) finish(t *testing.T, revision string, size int32) {
 }
 
 // ready counts the ready endpoints of a Service, of all versions.
-func (w *environment) ready(t *testing.T, service string) int {
+func (w *web) ready(t *testing.T, service string) int {
 	t.Helper()
 	list := &discoveryv1.EndpointSliceList{}
-	must(t, w.weir.List(t.Context(), list, client.InNamespace(w.namespace), client.MatchingLabels{discoveryv1.LabelServiceName: service}))
+	framework.Must(t, w.weir.List(t.Context(), list, client.InNamespace(w.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: service}))
 	n := 0
 	for i := range list.Items {
 		for _, e := range list.Items[i].Endpoints {

@@ -21,16 +21,16 @@ import (
 func TestSwitchConformance(t *testing.T) {
 	t.Parallel()
 	const stablePods, canaryPods = 3, 2
-	w := newWorld(t, sandbox, stablePods)
+	w := newWeb(t, environment, stablePods)
 	w.rollout.Spec.Traffic = &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: "web"}}}
-	must(t, w.admin.Update(t.Context(), w.rollout))
+	framework.Must(t, w.Admin.Update(t.Context(), w.rollout))
 	service := w.newService()
 	service.Spec.Ports[0].TargetPort = intstr.FromInt32(80)
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(service)
-	must(t, err)
+	framework.Must(t, err)
 	manifest := &unstructured.Unstructured{Object: content}
 	stored := manifest.DeepCopy()
-	must(t, w.admin.Get(t.Context(), w.key("web"), stored))
+	framework.Must(t, w.Admin.Get(t.Context(), w.Key("web"), stored))
 
 	w.push(t, "v2")
 	canary := w.startRelease(t, canaryPods)
@@ -51,7 +51,7 @@ func TestSwitchConformance(t *testing.T) {
 	w.refused(t, pin(conformance.Both, canaryPods+1), "the canary lacks pods")
 
 	conformance.RunSwitch(t, conformance.Switch{
-		Weir: w.weir, User: w.watchClient(t, framework.GitOps), Manifest: manifest, Stored: stored, Restore: w.startAdopting,
+		Weir: w.weir, User: w.GitOps, Manifest: manifest, Stored: stored, Restore: w.startAdopting,
 		Decide: func(t *testing.T) conformance.Move {
 			w.record(t, func(*v1alpha1.RolloutStatus) {})
 			basis := w.basis()

@@ -25,20 +25,20 @@ func TestTrouble(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		reason  string
-		prepare func(*testing.T, *environment)
+		prepare func(*testing.T, *web)
 		edit    func(*corev1.PodSpec)
 		want    func(decide.Set) bool
 	}{
 		"Quota": {
 			reason: "A quota with room for stable and one more.",
-			prepare: func(t *testing.T, w *environment) {
-				must(t, w.admin.Create(t.Context(), &corev1.ResourceQuota{
-					ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "pods"},
+			prepare: func(t *testing.T, w *web) {
+				framework.Must(t, w.Admin.Create(t.Context(), &corev1.ResourceQuota{
+					ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "pods"},
 					Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("3")}},
 				}))
 				framework.Eventually(t, patience, "the quota to be counted", func(ctx context.Context) error {
 					quota := &corev1.ResourceQuota{}
-					must(t, w.admin.Get(ctx, w.key("pods"), quota))
+					framework.Must(t, w.Admin.Get(ctx, w.Key("pods"), quota))
 					if used := quota.Status.Used[corev1.ResourcePods]; used.Value() != 2 {
 						return fmt.Errorf("used %s", used.String())
 					}
@@ -89,11 +89,11 @@ func TestTrouble(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, sandbox, 2)
+			w := newWeb(t, environment, 2)
 			if tc.prepare != nil {
 				tc.prepare(t, w)
 			}
-			must(t, framework.Edit(t.Context(), w.admin, w.deployment(t), func(d *appsv1.Deployment) {
+			framework.Must(t, framework.Edit(t.Context(), w.Admin, w.deployment(t), func(d *appsv1.Deployment) {
 				d.Spec.Template.Spec.Containers[0].Image = "weir.dev/shop:v2"
 				if tc.edit != nil {
 					tc.edit(&d.Spec.Template.Spec)
@@ -114,7 +114,7 @@ func TestTrouble(t *testing.T) {
 // Deployment gets the template of stable back and restarts no pod.
 func TestRevertTemplate(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 3)
+	w := newWeb(t, environment, 3)
 	stable := w.rollout.Status.Stable.Revision
 	pods := w.pods.of(t, stable, 3)
 	before := w.deployment(t).Spec.Template
@@ -122,10 +122,10 @@ func TestRevertTemplate(t *testing.T) {
 	revision := w.startRelease(t, 1)
 	w.refused(t, decide.Effect{Kind: decide.EffectRevertTemplate, Revision: stable}, "the Rollout is not being deleted")
 
-	must(t, w.admin.Get(t.Context(), client.ObjectKeyFromObject(w.rollout), w.rollout))
+	framework.Must(t, w.Admin.Get(t.Context(), client.ObjectKeyFromObject(w.rollout), w.rollout))
 	w.rollout.Finalizers = []string{v1alpha1.Finalizer}
-	must(t, w.admin.Update(t.Context(), w.rollout))
-	must(t, w.admin.Delete(t.Context(), w.rollout))
+	framework.Must(t, w.Admin.Update(t.Context(), w.rollout))
+	framework.Must(t, w.Admin.Delete(t.Context(), w.rollout))
 	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Release.Stage = v1alpha1.StageRollingBack })
 	w.apply(t, decide.Effect{Kind: decide.EffectDeleteCanary, Name: w.canary(t, revision).Name})
 	w.pods.of(t, revision, 0)
@@ -140,21 +140,21 @@ func TestRevertTemplate(t *testing.T) {
 		t.Errorf("of stable's pods %v only %v are left", pods, kept)
 	}
 	w.rollout.Finalizers = nil
-	must(t, w.admin.Update(t.Context(), w.rollout))
+	framework.Must(t, w.Admin.Update(t.Context(), w.rollout))
 }
 
 // TestAdopter: a Deployment whose selector only excludes is found, and the
 // canary that it would adopt is not made.
 func TestAdopter(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, sandbox, 2)
+	w := newWeb(t, environment, 2)
 	odd := w.newDeployment("v1", 1)
 	odd.Name = "odd"
 	odd.Spec.Template.Labels = map[string]string{"name": "odd"}
 	odd.Spec.Selector = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
 		{Key: "app", Operator: metav1.LabelSelectorOpDoesNotExist},
 	}}
-	must(t, w.admin.Create(t.Context(), odd))
+	framework.Must(t, w.Admin.Create(t.Context(), odd))
 	w.push(t, "v2")
 	// What is remembered of the namespace is from before the odd Deployment.
 	w.workload = w.newWorkload()
@@ -178,7 +178,7 @@ func TestAdopter(t *testing.T) {
 
 	// That it would: the Deployment's controller takes in a set with such labels.
 	set := &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "bait", Labels: map[string]string{v1alpha1.ManagedLabel: "web"}},
+		ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "bait", Labels: map[string]string{v1alpha1.ManagedLabel: "web"}},
 		Spec: appsv1.ReplicaSetSpec{
 			Replicas: new(int32),
 			Selector: &metav1.LabelSelector{MatchLabels: labels.Set{"bait": "1"}},
@@ -188,9 +188,9 @@ func TestAdopter(t *testing.T) {
 			},
 		},
 	}
-	must(t, w.admin.Create(t.Context(), set))
+	framework.Must(t, w.Admin.Create(t.Context(), set))
 	framework.Eventually(t, patience, "the bait to be taken", func(ctx context.Context) error {
-		must(t, w.admin.Get(ctx, w.key("bait"), set))
+		framework.Must(t, w.Admin.Get(ctx, w.Key("bait"), set))
 		if metav1.GetControllerOf(set) == nil {
 			return fmt.Errorf("owners %v", set.OwnerReferences)
 		}
