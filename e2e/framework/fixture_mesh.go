@@ -6,9 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/diff"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -53,8 +54,8 @@ func (f *Fixture) Live(like *unstructured.Unstructured) *unstructured.Unstructur
 func (f *Fixture) RouteRestored(written *unstructured.Unstructured) {
 	f.T.Helper()
 	now := f.Live(written)
-	if diff := cmp.Diff(written.Object["spec"], now.Object["spec"]); diff != "" {
-		Unsafe(f.T, "%s is not as it was written (-want +got):\n%s", written.GetName(), diff)
+	if want, got := written.Object["spec"], now.Object["spec"]; !equality.Semantic.DeepEqual(want, got) {
+		Unsafe(f.T, "%s is not as it was written (-want +got):\n%s", written.GetName(), diff.Diff(want, got))
 	}
 	for _, keys := range []map[string]string{now.GetAnnotations(), now.GetLabels()} {
 		for key := range keys {
