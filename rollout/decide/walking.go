@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -225,6 +226,8 @@ func (d *decider) advance() {
 		d.event(EventNormal, "Unproven", "RaiseExposure", fmt.Sprintf("Release %d: %s %s", d.st.Release.Number, d.stepText(), g.Message))
 	}
 	d.gates = nil
+	// The next step sizes the canary anew, and counts on the pods that it has now.
+	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.Kind == EffectScaleCanary && !e.Raise })
 	index, weight := d.st.Release.StepIndex, now.exposure(n, d.shielded)
 	edited := weight > allowed.DesiredWeight && d.grows(now, weight) || now.extras.ID() != "" && now.extras.ID() != allowed.DesiredExtras
 	if !edited { // Else it is the same step that goes on, at what it says by now.

@@ -80,11 +80,19 @@ func (w *World) checkFailure(p *process, old, now *v1alpha1.RolloutStatus) {
 	case lost && l.serviceDeleted && w.exempt(failedForDeletedService):
 	case enforced(&w.rollout.live().Spec) && (w.verdictFailed(p, old) || w.verdictMissed(p, old)):
 	case w.approvalMissed(p, old, now):
+	case w.sawFormerCrash(p, old) && w.exempt(crashOfFormerRollout):
 	case lost:
 		w.violate("H21", "release %d fails for pods that others took away", old.Release.Number)
 	default:
 		w.violate("H15", "release %d has failed without evidence: %s", old.Release.Number, now.Release.Message)
 	}
+}
+
+// sawFormerCrash reports whether the process has read a crashing set of the canary's revision that is gone.
+// Its stamp tells that apart within the life of a Rollout, but not after one was deleted by force.
+func (w *World) sawFormerCrash(p *process, old *v1alpha1.RolloutStatus) bool {
+	c := p.kept.sets.find(hashNamed(old.Canary.Revision))
+	return c != nil && c.crash && c.stamp >= old.Record.ReleaseSeq && w.sets.live().byID(c.id) == nil
 }
 
 // verdictFailed reports whether the analysis has shown a failure that may end the release.

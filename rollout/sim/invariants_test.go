@@ -313,6 +313,8 @@ func (w *World) checkWeight(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 	case e.Weight > allowed:
 		w.violate("H1", "route %d is raised to %s, %s is allowed", p.route, percent(e.Weight), percent(allowed))
 	case c != nil && c.size > 0 && c.available >= need:
+	case c != nil && c.size < min(need, p.needs(e.Weight, e.Extras)) && !w.stale(p): // Only Weir sizes the canary.
+		w.violate("H3", "route %d is raised to %s, and the canary is scaled to %d", p.route, percent(e.Weight), c.size)
 	case p.seenAvailable >= min(need, p.needs(e.Weight, e.Extras)) && w.exempt(podsChangedBeforeRaise):
 		w.ledger.inFlight = true
 	default:

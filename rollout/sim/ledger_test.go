@@ -309,7 +309,7 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	if now.Release.Number != old.Release.Number+1 {
 		w.violate("H8", "release %d follows release %d", now.Release.Number, old.Release.Number)
 	}
-	if stageOf(now) == v1alpha1.StageIdle && p.kept.target.replicas == 0 && !p.kept.target.paused {
+	if stageOf(now) == v1alpha1.StageIdle && p.kept.target.replicas == 0 {
 		return // It is promoted at once, without pods. H14 has checked the resume.
 	}
 	if now.Release.Command.Action == v1alpha1.ActionPromote {

@@ -104,9 +104,9 @@ func (w *World) checkServed(p *process, e *decide.Effect, before int32) {
 		// A Service that had to be narrowed since it was turned stays so when it is turned again.
 	case (e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectPin) && !e.Raise && walks(st) && l.edited && w.exempt(editedToLess):
 		// The steps were edited to less, which holds at once.
-	case e.Kind == decide.EffectPin && !e.Raise && (walks(st) || st.Record.Unmet) && l.leaked && w.exempt(leakClosed),
-		st.Record.Unmet && l.leaked && w.exempt(leakClosed):
-		// Users met the version past its gates, by a Service that lost its pin.
+	case e.Kind == decide.EffectPin && !e.Raise && walks(st) && l.leaked && w.exempt(leakClosed),
+		st.Record.Unmet && (l.leaked || w.cfg.OtherCallers == v1alpha1.OtherCallersShared) && w.exempt(leakClosed):
+		// Users met the version past its gates, by a Service without a pin.
 	case e.Kind == decide.EffectSetWeight && w.turnsNext(p) && w.exempt(weightBeforePin):
 		// Nothing keeps a rollback from taking weight away first, also while a Service leads to nobody.
 	default:

@@ -23,6 +23,7 @@ func (w *World) afterWrite(p *process, e *decide.Effect) {
 	case decide.EffectCreateCanary:
 		// Stable may have pods again before the Service is narrowed.
 		l.stripped = l.stripped || w.status().Record.StandIn == e.Revision
+		l.leaked = l.leaked || l.stripped
 	case decide.EffectRestoreRoute:
 		rs := w.routes.live()
 		l.stampedLate = l.stampedLate && slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.stamp != 0 })
