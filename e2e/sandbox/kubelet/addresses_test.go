@@ -95,7 +95,7 @@ func TestMakeNodes(t *testing.T) {
 			}
 		}
 	}
-	for _, invalid := range [][2]int{{0, 0}, {201, 0}, {1, -1}, {1, maxBulkNodes + 1}} {
+	for _, invalid := range [][2]int{{-1, 0}, {201, 0}, {1, -1}, {1, maxBulkNodes + 1}} {
 		if _, err := makeNodes(0, invalid[0], invalid[1]); err == nil {
 			t.Errorf("%d nodes and %d bulk nodes are accepted", invalid[0], invalid[1])
 		}

@@ -37,8 +37,8 @@ type node struct {
 // bulk node k has 10.0.64.k (going on in 10.0.65) and a /21 of 10.200.0.0/13.
 // In a region, the number of the cluster is added to the second byte.
 func makeNodes(cluster, count, bulk int) ([]node, error) {
-	if count < 1 || count > 200 {
-		return nil, fmt.Errorf("invalid --nodes %d: want 1 to 200", count)
+	if count < 0 || count > 200 {
+		return nil, fmt.Errorf("invalid --nodes %d: want 0 to 200", count)
 	}
 	if bulk < 0 || bulk > maxBulkNodes {
 		return nil, fmt.Errorf("invalid --bulk-nodes %d: want 0 to %d", bulk, maxBulkNodes)
