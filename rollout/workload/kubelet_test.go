@@ -1,0 +1,126 @@
+package workload
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/weir-dev/weir/rollout/decide"
+)
+
+// recordedPod returns a pod with a status that e2e/suites/node has recorded from a real kubelet.
+// The name is the file in testdata/kubelet, a slash, and the name of the status.
+func recordedPod(t *testing.T, name string) corev1.Pod {
+	t.Helper()
+	fault, status, _ := strings.Cut(name, "/")
+	data, err := os.ReadFile(filepath.Join("testdata", "kubelet", fault+".yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	type named struct {
+		Name   string           `json:"name"`
+		Status corev1.PodStatus `json:"status"`
+	}
+	var file struct {
+		Spec     corev1.PodSpec `json:"spec"`
+		Statuses []named        `json:"statuses"`
+	}
+	if err := yaml.UnmarshalStrict(data, &file); err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(file.Statuses, func(s named) bool { return s.Name == status })
+	if i < 0 {
+		t.Fatalf("%s has no status %q", fault, status)
+	}
+	return corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: "web-0", CreationTimestamp: metav1.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)},
+		Spec:       file.Spec,
+		Status:     file.Statuses[i].Status,
+	}
+}
+
+// recordedFacts returns the facts of a ReplicaSet whose only pod is a recordedPod.
+func recordedFacts(t *testing.T, name string) decide.Set {
+	t.Helper()
+	pod, rs := recordedPod(t, name), canarySet(1)
+	pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(rs, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))}
+	fact := decide.Set{Size: 1, Available: 1}
+	(&snapshot{rollout: rollout(), pods: []corev1.Pod{pod}}).podFacts(set{ReplicaSet: rs}, &fact)
+	return fact
+}
+
+func TestRecordedPodsThatServe(t *testing.T) {
+	for _, name := range []string{"crash-later/serving", "liveness-only/serving", "sidecar/serving", "resized/restarted", "resized/restarted twice"} {
+		if got := recordedFacts(t, name); got.Available != 1 || got.Crash != nil || got.Faltering || got.Stuck != "" || got.Obstacle != "" {
+			t.Errorf("%s: got %+v, want one available pod and no trouble", name, got)
+		}
+	}
+}
+
+func TestRecordedPodsThatCrash(t *testing.T) {
+	type crash struct {
+		Container, Reason string
+		Restarts          int32
+		EndsRelease       bool
+	}
+	for name, want := range map[string]crash{
+		"crash-later/exited":            {"web", "Error", 1, false},
+		"crash-later/CrashLoopBackOff":  {"web", "CrashLoopBackOff", 1, true},
+		"oom-later/exited":              {"web", "OOMKilled", 1, true},
+		"oom-later/CrashLoopBackOff":    {"web", "CrashLoopBackOff", 1, true},
+		"oom-no-probe/exited":           {"web", "OOMKilled", 1, true},
+		"oom-no-probe/CrashLoopBackOff": {"web", "CrashLoopBackOff", 1, true},
+		"sidecar/exited":                {"proxy", "Error", 1, false},
+		"sidecar/CrashLoopBackOff":      {"proxy", "CrashLoopBackOff", 1, true},
+		"liveness/unready":              {"web", "Completed", 1, false},
+	} {
+		got := recordedFacts(t, name)
+		if got.Available != 0 || got.Crash == nil {
+			t.Errorf("%s: got %+v, want a crash and no available pod", name, got)
+			continue
+		}
+		if diff := cmp.Diff(want, crash{got.Crash.Container, got.Crash.Reason, got.Crash.Restarts, got.Crash.Suffices()}); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+// A pod that has never served has not crashed. It is stuck through its version's fault, not the
+// cluster's, and the progress deadline runs from its start.
+func TestRecordedPodsThatNeverServe(t *testing.T) {
+	for name, cause := range map[string]string{
+		"claim/unschedulable":                   `persistentvolumeclaim "missing" not found`,
+		"command/RunContainerError":             "container web of pod web-0 cannot be started (RunContainerError)",
+		"command/CrashLoopBackOff":              "container web of pod web-0",
+		"image/ErrImagePull":                    `cannot get its image "127.0.0.1:1/missing:v1"`,
+		"image/ImagePullBackOff":                `cannot get its image "127.0.0.1:1/missing:v1"`,
+		"init/exited":                           "container setup of pod web-0 does not stay up (exit code 3)",
+		"init/CrashLoopBackOff":                 "container setup of pod web-0 does not stay up (exit code 3)",
+		"oom-at-start/exited":                   "container web of pod web-0 does not stay up",
+		"oom-at-start/CrashLoopBackOff":         "container web of pod web-0 does not stay up",
+		"post-start/CrashLoopBackOff":           "container web of pod web-0",
+		"secret-env/CreateContainerConfigError": "container web of pod web-0 cannot be started (CreateContainerConfigError)",
+	} {
+		got := recordedFacts(t, name)
+		if got.Available != 0 || got.Crash != nil || got.Obstacle != "" || got.Stalled.IsZero() || !strings.Contains(got.Stuck, cause) {
+			t.Errorf("%s: got %+v, want it stalled and stuck with %q", name, got, cause)
+		}
+	}
+}
+
+func TestRecordedPodsThatAreNotAvailable(t *testing.T) {
+	for _, name := range []string{"evicted-at-start/failed", "post-start/PostStartHookError", "refused/failed", "secret-volume/ContainerCreating"} {
+		if got := recordedFacts(t, name); got.Available != 0 || got.Obstacle != "" {
+			t.Errorf("%s: got %+v, want no available pod and no fault of the cluster", name, got)
+		}
+	}
+}
