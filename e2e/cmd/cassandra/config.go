@@ -47,6 +47,9 @@ commitlog_segment_size_in_mb: 8
 memtable_heap_space_in_mb: 48
 memtable_offheap_space_in_mb: 48
 hints_flush_period_in_ms: 1000
+# Every 10 seconds a node sends the hint files that are closed, and closes the others. With this
+# limit it closes a file at once, so that hints wait for one such round and not for two.
+max_hints_file_size_in_mb: 0
 concurrent_reads: 4
 concurrent_writes: 4
 native_transport_max_threads: 8
@@ -60,7 +63,7 @@ seed_provider:
 
 const logback = `<configuration>
   <appender name="OUT" class="ch.qos.logback.core.ConsoleAppender">
-    <encoder><pattern>%d{HH:mm:ss} %-5level %logger{0} %msg%n</pattern></encoder>
+    <encoder><pattern>%d{HH:mm:ss.SSS} %-5level %logger{0} %msg%n</pattern></encoder>
   </appender>
   <root level="INFO"><appender-ref ref="OUT"/></root>
 </configuration>

@@ -69,6 +69,10 @@ var frugal = []string{
 	"-Dcassandra.memtable_row_overhead_computation_step=100",
 	// A node still waits for its neighbours before it serves clients.
 	"-Dcassandra.skip_wait_for_gossip_to_settle=0",
+	// Without this, a start waits a second or more to learn whether its address is taken. No pod's is.
+	"-Dcassandra.allow_unsafe_join=true",
+	// Tests kill processes and not the machine, so files need not reach the disk.
+	"-Dcassandra.skip_sync=true",
 	"-Dcassandra.shutdown_announce_in_ms=500",
 	"-Dcassandra.superuser_setup_delay_ms=0",
 	"-Dcassandra.disable_tcactive_openssl=true",
