@@ -27,10 +27,10 @@ const (
 // ringDemo restarts a Cassandra ring with the real controller, at its normal pace.
 type ringDemo struct {
 	*testring.Ring
-	rollout *v1alpha1.CassandraRollout
-	witness *testring.Witness
-	began   time.Time
-	shown   int // restarts that have been printed
+	rollout  *v1alpha1.CassandraRollout
+	recorder *testring.Recorder
+	began    time.Time
+	shown    int // restarts that have been printed
 }
 
 // runCassandra shows a rolling restart of two datacenters under load, and a network cut that holds it.
@@ -55,7 +55,7 @@ func runCassandra(ctx context.Context, keep bool) (err error) {
 	if err != nil {
 		return err
 	}
-	faults := d.witness.Faults()
+	faults := d.recorder.Faults()
 	say("%d nodes restarted, %d of them while another was down\n%d requests were served, %d failed", d.shown, len(faults), served, len(failed))
 	if keep {
 		binary, _ := framework.Binary("weir") // It has run already.
@@ -73,7 +73,7 @@ func (d *ringDemo) prepare(ctx context.Context) (err error) {
 	if err := d.Start(ctx); err != nil {
 		return err
 	}
-	if d.witness, err = d.Watch(ctx); err != nil {
+	if d.recorder, err = d.Record(ctx); err != nil {
 		return err
 	}
 	if err := d.Admin.Create(ctx, d.rollout); err != nil {
@@ -140,7 +140,7 @@ func (d *ringDemo) isStable() bool { return testring.Ready(d.rollout).Reason == 
 // await prints restarts until a condition holds.
 func (d *ringDemo) await(ctx context.Context, holds func() bool) error {
 	err := wait.PollUntilContextTimeout(ctx, time.Second, ringTimeout, true, func(ctx context.Context) (bool, error) {
-		for _, id := range d.witness.Restarts()[d.shown:] {
+		for _, id := range d.recorder.Restarts()[d.shown:] {
 			d.note("%s restarts", path.Base(id))
 			d.shown++
 		}

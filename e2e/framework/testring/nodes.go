@@ -2,6 +2,7 @@ package testring
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/e2e/framework"
 )
 
 const (
@@ -22,11 +25,13 @@ const (
 	// ControllerGroup is the Unix group for a controller that is to be cut off. The StatefulSets
 	// run as the groups after it.
 	ControllerGroup = 20000
+	// All nodes have the label appLabel=app.
+	appLabel, app = "app", "cassandra"
 )
 
 // Labels select the StatefulSets and pods of a datacenter.
 func Labels(datacenter string) map[string]string {
-	return map[string]string{"app": "cassandra", "datacenter": datacenter}
+	return map[string]string{appLabel: app, "datacenter": datacenter}
 }
 
 // Data returns the directory that holds the nodes' files, by their IDs.
@@ -88,30 +93,48 @@ func (r *Ring) NewRack(datacenter, rack string) *appsv1.StatefulSet {
 
 // Prepare waits until all nodes are ready, and creates the table for the load.
 func (r *Ring) Prepare(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	if err := r.awaitNodes(ctx); err != nil {
+		return fmt.Errorf("the ring did not start: %w", err)
+	}
+	// A node serves clients before it knows all others, and nothing announces when it does.
 	var last error
-	err := wait.PollUntilContextTimeout(ctx, time.Second, startTimeout, true, func(ctx context.Context) (bool, error) {
-		nodes, err := r.Nodes(ctx)
-		if err != nil {
-			return false, err
-		}
-		ready := 0
-		for _, n := range nodes {
-			if n.Crashes() > 2 {
-				return false, fmt.Errorf("%s keeps crashing", n.ID())
-			}
-			if n.IsReady() {
-				ready++
-			}
-		}
-		if last = fmt.Errorf("%d nodes are ready", ready); ready == r.Layout.Nodes*len(r.Layout.Datacenters) {
+	err := wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
+		var nodes []Node
+		if nodes, last = r.Nodes(ctx); last == nil {
 			last = r.createTable(ctx, nodes)
 		}
 		return last == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("the ring did not start: %w (%w)", err, last)
+		return fmt.Errorf("cannot create the table: %w (%w)", err, last)
 	}
 	return nil
+}
+
+// awaitNodes waits until all nodes are ready, or one keeps crashing.
+func (r *Ring) awaitNodes(ctx context.Context) error {
+	recorder, err := r.Record(ctx)
+	if err != nil {
+		return err
+	}
+	var state error
+	err = recorder.Await(ctx, startTimeout, func(nodes map[string]Node) bool {
+		ready := 0
+		for id, n := range nodes {
+			if n.Crashes() > 2 {
+				state = fmt.Errorf("%s keeps crashing", id)
+				return true
+			}
+			if n.IsReady() {
+				ready++
+			}
+		}
+		state = framework.Expect(ready == r.Layout.Nodes*len(r.Layout.Datacenters), "%d nodes are ready", ready)
+		return state == nil
+	})
+	return errors.Join(err, state)
 }
 
 // Node is the pod of a Cassandra node.
@@ -123,15 +146,18 @@ func (n Node) Datacenter() string { return n.Labels["datacenter"] }
 // ID returns DATACENTER/POD. Pods in different clusters may have the same name.
 func (n Node) ID() string { return n.Datacenter() + "/" + n.Name }
 
-// IsReady reports whether the pod is ready and not terminating.
+// IsReady reports whether the node has a pod that is ready and not terminating.
 func (n Node) IsReady() bool {
-	return n.DeletionTimestamp == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.PodCondition) bool {
+	return n.Pod != nil && n.DeletionTimestamp == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
 // Crashes returns how often the kubelet has restarted a container of the pod.
 func (n Node) Crashes() (count int32) {
+	if n.Pod == nil {
+		return 0
+	}
 	for _, c := range n.Status.ContainerStatuses {
 		count += c.RestartCount
 	}

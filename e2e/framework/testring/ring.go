@@ -9,12 +9,10 @@ import (
 	"os"
 	"slices"
 
-	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -58,7 +56,7 @@ type Datacenter struct {
 // Cluster is one Kubernetes cluster of the sandbox.
 type Cluster struct {
 	*framework.Sandbox
-	Admin client.Client
+	Admin client.WithWatch
 }
 
 // Ring is a sandbox with Weir's chart and a Cassandra ring. The caller starts the controller.
@@ -73,15 +71,11 @@ type Ring struct {
 
 // Up starts a sandbox with the clusters of a layout, but no nodes yet. End it with Down.
 func Up(ctx context.Context, layout Layout) (*Ring, error) {
-	if os.Geteuid() != 0 {
-		return nil, errors.New("cannot run the Cassandra nodes as separate groups, which network cuts need: run as root")
-	}
-	log.SetLogger(logr.Discard())
-	node, err := framework.Binary("weir-cassandra")
+	image, err := ImageFlag()
 	if err != nil {
-		return nil, fmt.Errorf("%w (make cassandra)", err)
+		return nil, err
 	}
-	flags := []string{"--no-gateway", "--nodes=1", "--timeout=5m", "--image=" + Image + "=" + node}
+	flags := []string{"--no-gateway", "--no-audit", "--nodes=1", "--timeout=5m", image}
 	if layout.MetricsPort == "" {
 		flags = append(flags, "--no-prometheus")
 	}
@@ -94,24 +88,48 @@ func Up(ctx context.Context, layout Layout) (*Ring, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Ring{Layout: layout, Clusters: map[string]Cluster{}}
-	if err := r.install(ctx, sandbox); err != nil {
+	var r *Ring
+	environment, err := framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true})
+	if err == nil {
+		r, err = New(ctx, environment, layout)
+	}
+	if err != nil {
 		return nil, errors.Join(err, sandbox.Down(context.WithoutCancel(ctx)))
 	}
 	return r, nil
 }
 
-// install gives every cluster the chart and the namespace.
-func (r *Ring) install(ctx context.Context, sandbox *framework.Sandbox) (err error) {
-	if r.Environment, err = framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true}); err != nil {
-		return err
+// ImageFlag returns the flag of "sandbox up" that lets a sandbox run Image.
+func ImageFlag() (string, error) {
+	if os.Geteuid() != 0 {
+		return "", errors.New("cannot run the Cassandra nodes as separate groups, which network cuts need: run as root")
 	}
+	node, err := framework.Binary("weir-cassandra")
+	if err != nil {
+		return "", fmt.Errorf("%w (make cassandra)", err)
+	}
+	return "--image=" + Image + "=" + node, nil
+}
+
+// New prepares an environment for a ring, but starts no nodes. Its sandbox needs ImageFlag and the
+// regions of the layout.
+func New(ctx context.Context, environment *framework.Environment, layout Layout) (*Ring, error) {
+	r := &Ring{Environment: environment, Layout: layout, Clusters: map[string]Cluster{}}
+	return r, r.install(ctx)
+}
+
+// install creates the namespace in every cluster, and installs the chart in the regions.
+func (r *Ring) install(ctx context.Context) error {
 	for _, dc := range r.Layout.Datacenters {
-		c := Cluster{sandbox, r.Admin}
+		c := Cluster{r.Sandbox, r.Admin}
 		if dc.Region != "" {
-			c.Sandbox = &framework.Sandbox{Name: sandbox.Name, Dir: cluster.RegionDir(sandbox.Dir, dc.Region)}
-			if c.Admin, err = c.Client(framework.Admin, client.Options{Scheme: framework.Scheme()}); err != nil {
+			c.Sandbox = &framework.Sandbox{Name: r.Name, Dir: cluster.RegionDir(r.Dir, dc.Region)}
+			config, err := c.Config(framework.Admin)
+			if err != nil {
 				return err
+			}
+			if c.Admin, err = client.NewWithWatch(config, client.Options{Scheme: framework.Scheme()}); err != nil {
+				return fmt.Errorf("cannot make a client for region %s: %w", dc.Region, err)
 			}
 		}
 		for _, object := range []client.Object{
@@ -154,6 +172,12 @@ func Ready(r *v1alpha1.CassandraRollout) metav1.Condition {
 		return r.Status.Conditions[at]
 	}
 	return metav1.Condition{}
+}
+
+// Describe returns the state of a CassandraRollout as one line.
+func Describe(r *v1alpha1.CassandraRollout) string {
+	ready := Ready(r)
+	return fmt.Sprintf("%s %s: %s", ready.Reason, r.Status.Updated, ready.Message)
 }
 
 // CLI runs kubectl weir as a user in the ring's namespace.

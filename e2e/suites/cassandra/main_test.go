@@ -29,8 +29,8 @@ const asController = "WEIR_TEST_CONTROLLER"
 // hurried is the pace of the tests. Their nodes write hints to disk every second instead of every ten.
 var hurried = cassandra.Pace{
 	Timing: ring.Timing{Answer: 15 * time.Second, Gap: time.Second, Quiet: 40 * time.Second, Proof: 45 * time.Second, Hints: time.Minute, Return: 3 * time.Second},
-	Waits:  decide.Waits{Settle: 5 * time.Second, CatchUp: 20 * time.Second, Ill: 20 * time.Second},
-	Poll:   2 * time.Second,
+	Waits:  decide.Waits{Settle: 3 * time.Second, CatchUp: 20 * time.Second, Ill: 20 * time.Second},
+	Poll:   time.Second,
 }
 
 func TestMain(m *testing.M) {

@@ -3,7 +3,6 @@ package cassandra
 import (
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -22,129 +21,139 @@ const mostPods = 4
 // TestRestartAll: every node restarts once, datacenter after datacenter, although the controller
 // is killed whenever a node rejoins.
 func TestRestartAll(t *testing.T) {
-	s := shared(t)
-	s.begin()
-	s.weir("restart")
+	f := shared(t)
+	f.begin()
+	f.weir("restart")
 	all := []string{eu1, eu2, eu3, us1, us2, us3}
 	for _, id := range all {
-		s.awaitRestart(id)
-		s.awaitReady(id)
-		s.sandbox("kill", framework.ControllerName)
-		s.sandbox("start", framework.ControllerName)
+		f.AwaitRestart(id)
+		f.AwaitReady(id)
+		f.Control("kill", framework.ControllerName)
+		f.Control("start", framework.ControllerName)
 	}
-	s.awaitEnd()
-	s.expectRestarts(all...)
+	f.AwaitEnd()
+	f.ExpectRestarts(all...)
 }
 
 // TestBadConfiguration: one node tries it, and returns by itself with the old one.
 func TestBadConfiguration(t *testing.T) {
-	s := shared(t)
-	s.begin()
-	s.push(env("CONFIG", "no_such_setting: true"))
-	s.awaitReason(v1alpha1.ReasonRolledBack)
-	s.expectWhy(title(eu1), "cannot start with the new template")
-	if n := s.node(eu1); !n.IsReady() || n.Env("CONFIG") != "" {
+	f := shared(t)
+	f.begin()
+	f.push(env("CONFIG", "no_such_setting: true"))
+	f.AwaitReason(v1alpha1.ReasonRolledBack)
+	f.expectWhy(title(eu1), "cannot start with the new template")
+	if n := f.node(eu1); !n.IsReady() || n.Env("CONFIG") != "" {
 		t.Errorf("%s is not back with the old template", eu1)
 	}
-	restarts := s.expectOnly(eu1, mostPods)
-	s.push(env("CONFIG", ""))
-	s.awaitReason(v1alpha1.ReasonStable)
-	s.expectRestarts(restarts...)
+	restarts := f.expectOnly(eu1, mostPods)
+	f.push(env("CONFIG", ""))
+	f.AwaitReason(v1alpha1.ReasonStable)
+	f.ExpectRestarts(restarts...)
 }
 
-// TestCut: gossip reports two nodes as up that cannot reach each other. The release names them and
-// waits, both before a node's turn and while it restarts.
+// TestCut restarts one rack in each datacenter. The first node comes back unable to reach a node of
+// the other datacenter, although gossip reports both as up. The release names the two and waits, and
+// finishes when the network is back.
 func TestCut(t *testing.T) {
-	s := shared(t)
-	s.begin()
-	s.weir("pause") // A cut takes a few polls to show.
-	s.must(s.Cut(t.Context(), s.nodes(eu1), s.nodes(us1)))
-	s.restartTwo()
-	time.Sleep(aWhile)
-	s.weir("resume")
-	s.expectWhy("cannot restart yet", title(eu1), title(us1), "has received nothing")
-	s.expectStandstill()
-
-	proceed, second := s.delayStart(eu2), s.nodes(eu2)
-	s.must(s.Heal(t.Context()))
-	s.awaitRestart(eu2)
-	s.must(s.Cut(t.Context(), second, s.nodes(us2)))
+	f := shared(t)
+	f.begin()
+	proceed, first := f.DelayStart(eu1), f.nodes(eu1)
+	f.weir("restart", "--rack", "r1")
+	f.AwaitRestart(eu1)
+	f.Must(f.Cut(t.Context(), first, f.nodes(us2)))
 	proceed()
-	s.awaitReady(eu2)
-	s.expectWhy(title(eu2), title(us2), "has received nothing")
-	s.expectStandstill(eu1, eu2)
-	s.must(s.Heal(t.Context()))
-	s.awaitEnd()
-	s.expectRestarts(eu1, eu2)
+	f.AwaitReady(eu1)
+	f.expectWhy(title(eu1), title(us2), "has received nothing")
+	f.expectStandstill(eu1)
+	f.Must(f.Heal(t.Context()))
+	f.AwaitEnd()
+	f.ExpectRestarts(eu1, us1)
+}
+
+// TestCutBeforeRestart: two nodes that were connected lose each other. No node restarts until the
+// network is back.
+func TestCutBeforeRestart(t *testing.T) {
+	// Weir finds a cut when a node has tried to send across it. No status shows that during a pause.
+	const untilFound = 12 * time.Second
+	f := shared(t)
+	f.begin()
+	f.weir("check") // It returns when Weir has seen all nodes connected.
+	f.weir("pause")
+	f.Must(f.Cut(t.Context(), f.nodes(eu1), f.nodes(us1)))
+	f.weir("restart", "--datacenter", "eu-1", "--rack", "r1")
+	f.ExpectRestartsFor(untilFound)
+	f.weir("resume")
+	f.expectWhy("cannot restart yet", title(eu1), title(us1), "has received nothing")
+	f.expectStandstill()
+	f.Must(f.Heal(t.Context()))
+	f.AwaitEnd()
+	f.ExpectRestarts(eu1)
 }
 
 // TestNodeDiesMeanwhile: while a node restarts, one in the other datacenter dies. Nothing else
 // restarts until it is back.
 func TestNodeDiesMeanwhile(t *testing.T) {
-	s := shared(t)
-	s.begin()
-	proceed, revive := s.delayStart(eu1), s.delayStart(us2)
-	s.restartTwo()
-	s.awaitRestart(eu1)
-	s.await("the status to show the node as down", func() bool { return s.rollout.Status.Nodes[0].State == "DN" })
-	s.kill(us2)
+	f := shared(t)
+	f.begin()
+	proceed, revive := f.DelayStart(eu1), f.DelayStart(us2)
+	f.restartTwo()
+	f.AwaitRestart(eu1)
+	f.AwaitStatus("the status to show the node as down", func(now *status) bool { return now.Nodes[0].State == "DN" })
+	f.kill(us2)
 	proceed()
-	s.await("the first node to rejoin", func() bool { return s.rollout.Status.Restarting == nil })
-	s.expectWhy(title(us2), "down")
-	s.expectStandstill(eu1)
+	f.AwaitStatus("the first node to rejoin", func(now *status) bool { return now.Restarting == nil })
+	f.expectWhy(title(us2), "down")
+	f.expectStandstill(eu1)
 	revive()
-	s.awaitEnd()
-	s.expectRestarts(eu1, eu2)
+	f.AwaitEnd()
+	f.ExpectRestarts(eu1, eu2)
 }
 
 // TestBrokenConfigMap: the bad configuration is in a ConfigMap of constant name, so the old
 // template does not help. One node stays down, and is left alone until the ConfigMap is mended.
 func TestBrokenConfigMap(t *testing.T) {
-	s := shared(t)
-	s.begin()
+	f := shared(t)
+	f.begin()
 	configure := func(text string) {
-		s.must(s.GitOps.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: testring.Named(testring.ConfigMap), Data: map[string]string{"CONFIG": text}}))
-		s.push(func(set *appsv1.StatefulSet) {
+		f.Must(f.GitOps.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: testring.Named(testring.ConfigMap), Data: map[string]string{"CONFIG": text}}))
+		f.push(func(set *appsv1.StatefulSet) {
 			if set.Labels["rack"] != "r3" {
 				env("CHECKSUM", fmt.Sprintf("%x", sha256.Sum256([]byte(text))))(set)
 			}
 		}, "eu-1")
 	}
 	configure("concurrent_compactor: 1")
-	s.awaitEvent("ConfigurationNotHeld", testring.ConfigMap)
-	s.awaitEvent("ChangeNotAtFault", title(eu1))
-	s.expectWhy(title(eu1), "has been down")
-	restarts, crashes := s.expectOnly(eu1, mostPods), s.node(eu1).Crashes()
-	s.await("the node to crash again", func() bool { return s.node(eu1).Crashes() > crashes })
-	s.expectStandstill(restarts...)
+	f.awaitEvent("ConfigurationNotHeld", testring.ConfigMap)
+	f.awaitEvent("ChangeNotAtFault", title(eu1))
+	f.expectWhy(title(eu1), "has been down")
+	restarts, crashes := f.expectOnly(eu1, mostPods), f.node(eu1).Crashes()
+	f.AwaitNodes("the node to crash again", func(nodes map[string]testring.Node) bool { return nodes[eu1].Crashes() > crashes })
+	f.expectStandstill(restarts...)
 
 	configure("concurrent_compactors: 1")
-	s.awaitEnd()
-	s.expectRestarts(append(restarts, eu1, eu2)...)
+	f.AwaitEnd()
+	f.ExpectRestarts(append(restarts, eu1, eu2)...)
 }
 
 // TestSlowStart: a node needs three times the progress deadline. The release says so, and does not
 // end its process.
 func TestSlowStart(t *testing.T) {
-	const deadline = 10 * time.Second
-	s := shared(t)
-	s.rollout.Spec.ProgressDeadline = v1alpha1.Duration(deadline.String())
-	s.begin()
-	proceed, old := s.delayStart(eu1), s.node(eu1).UID
-	s.restartTwo()
-	s.awaitRestart(eu1)
-	overdue := time.After(3 * deadline)
+	const deadline = 5 * time.Second
+	f := shared(t)
+	f.Object.Spec.ProgressDeadline = v1alpha1.Duration(deadline.String())
+	f.begin()
+	proceed := f.DelayStart(eu1)
+	f.restartTwo()
+	f.AwaitRestart(eu1)
+	overdue := time.Now().Add(3 * deadline)
 	// While the old pod ends, Weir gives that as the reason.
-	s.await("the new pod", func() bool {
-		return slices.ContainsFunc(s.nodes(eu1), func(n testring.Node) bool { return n.UID != old })
-	})
-	s.expectWhy(v1alpha1.ReasonHeld, title(eu1), "replaying its commit log")
-	<-overdue
-	s.expectRestarts(eu1)
+	f.AwaitNodes("the new pod", func(nodes map[string]testring.Node) bool { return nodes[eu1].Pod != nil })
+	f.expectWhy(v1alpha1.ReasonHeld, title(eu1), "replaying its commit log")
+	f.ExpectRestartsFor(time.Until(overdue), eu1)
 	proceed()
-	s.awaitEnd()
-	s.expectRestarts(eu1, eu2)
-	if crashes := s.node(eu1).Crashes(); crashes > 0 {
+	f.AwaitEnd()
+	f.ExpectRestarts(eu1, eu2)
+	if crashes := f.node(eu1).Crashes(); crashes > 0 {
 		t.Errorf("the slow node's process started %d times, want once", crashes+1)
 	}
 }
@@ -152,35 +161,35 @@ func TestSlowStart(t *testing.T) {
 // TestAbortInSecondDatacenter: an abort takes back the datacenter that is being updated. The
 // finished one stays new until the templates are reverted. Nothing else starts the aborted template.
 func TestAbortInSecondDatacenter(t *testing.T) {
-	s := own(t, usual)
-	s.rollout.Spec.Between = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "next"}}}
-	s.begin()
-	s.push(version("5.0.6"))
-	s.awaitQuestion("next")
-	s.expectStandstill(eu1, eu2, eu3)
-	proceed := s.delayStart(us2)
-	s.approve("next")
-	s.awaitRestart(us2)
-	s.weir("abort")
-	s.awaitReason(v1alpha1.ReasonRollingBack)
+	f := own(t, usual)
+	f.Object.Spec.Between = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "next"}}}
+	f.begin()
+	f.push(version("5.0.6"))
+	f.awaitQuestion("next")
+	f.expectStandstill(eu1, eu2, eu3)
+	proceed := f.DelayStart(us2)
+	f.approve("next")
+	f.AwaitRestart(us2)
+	f.weir("abort")
+	f.AwaitReason(v1alpha1.ReasonRollingBack)
 	proceed()
-	s.awaitAborted()
-	s.expectWhy("3 nodes of eu-1")
-	s.expectVersion("5.0.6", eu1, eu2, eu3)
-	s.expectVersion("5.0.4", us1, us2, us3)
-	s.expectOrder(eu1, eu2, eu3, us1, us2, us1)
+	f.awaitAborted()
+	f.expectWhy("3 nodes of eu-1")
+	f.expectVersion("5.0.6", eu1, eu2, eu3)
+	f.expectVersion("5.0.4", us1, us2, us3)
+	f.expectOrder(eu1, eu2, eu3, us1, us2, us1)
 
-	s.expectText(s.weirAs(framework.Carol, 1, "restart", "--datacenter", "us-1"), "would release it again", "--revert")
-	restarts := s.witness.Restarts()
-	for _, remake := range []func(){s.orphan(us1), s.orphan(us2), s.orphan(us3)} {
-		s.awaitReason(v1alpha1.ReasonWorkloadNotFound)
+	f.expectText(f.weirAs(framework.Carol, 1, "restart", "--datacenter", "us-1"), "would release it again", "--revert")
+	restarts := f.Recorder.Restarts()
+	for _, remake := range []func(){f.orphan(us1), f.orphan(us2), f.orphan(us3)} {
+		f.AwaitReason(v1alpha1.ReasonWorkloadNotFound)
 		remake()
 	}
-	s.awaitReason(v1alpha1.ReasonRolledBack)
-	s.expectStandstill(restarts...)
+	f.AwaitReason(v1alpha1.ReasonRolledBack)
+	f.expectStandstill(restarts...)
 
-	s.weir("abort", "--revert")
-	s.awaitEnd()
-	s.expectVersion("5.0.4", eu1, eu2, eu3, us1, us2, us3)
-	s.expectRestarts(append(restarts, eu1, eu2, eu3)...)
+	f.weir("abort", "--revert")
+	f.AwaitEnd()
+	f.expectVersion("5.0.4", eu1, eu2, eu3, us1, us2, us3)
+	f.ExpectRestarts(append(restarts, eu1, eu2, eu3)...)
 }

@@ -26,65 +26,65 @@ const usAPIServer, usPods, apPods = "10.1.0.1", "10.245.0.0/16", "10.246.0.0/16"
 // name. One region is cut off in the middle. Weir reaches the last one by port forwarding only.
 func TestRegions(t *testing.T) {
 	us, ap := testring.Datacenter{Name: "us-1", Region: "us"}, testring.Datacenter{Name: "ap-1", Region: "ap"}
-	s := own(t, testring.Layout{Version: "5.0.6", Datacenters: []testring.Datacenter{{Name: "eu-1"}, us, ap}, Nodes: 3, OneSet: true})
+	f := own(t, testring.Layout{Version: "5.0.6", Datacenters: []testring.Datacenter{{Name: "eu-1"}, us, ap}, Nodes: 3, OneSet: true})
 	var order []string
-	for _, dc := range s.Layout.Datacenters {
+	for _, dc := range f.Layout.Datacenters {
 		order = append(order, dc.Name+"/cassandra-2", dc.Name+"/cassandra-1", dc.Name+"/cassandra-0")
 	}
-	s.register(us, v1alpha1.PodAccessDirect)
-	s.register(ap, v1alpha1.PodAccessPortForward)
-	s.must(s.CutController(t.Context(), apPods))
-	s.useExample("19-cassandra-regions.yaml")
-	s.begin()
+	f.register(us, v1alpha1.PodAccessDirect)
+	f.register(ap, v1alpha1.PodAccessPortForward)
+	f.Must(f.CutController(t.Context(), apPods))
+	f.useExample("19-cassandra-regions.yaml")
+	f.begin()
 
-	s.push(env("CONFIG", "concurrent_compactors: 1"))
-	s.awaitQuestion("next-region", "us-1")
-	s.expectStandstill(order[:3]...)
-	proceed := s.delayStart(order[3])
-	s.approve("next-region")
-	s.awaitRestart(order[3])
+	f.push(env("CONFIG", "concurrent_compactors: 1"))
+	f.awaitQuestion("next-region", "us-1")
+	f.expectStandstill(order[:3]...)
+	proceed := f.DelayStart(order[3])
+	f.approve("next-region")
+	f.AwaitRestart(order[3])
 
-	s.must(s.CutController(t.Context(), usAPIServer, usPods))
-	s.must(s.Cut(t.Context(), s.nodes("us-1"), slices.Concat(s.nodes("eu-1"), s.nodes("ap-1"))))
+	f.Must(f.CutController(t.Context(), usAPIServer, usPods))
+	f.Must(f.Cut(t.Context(), f.nodes("us-1"), slices.Concat(f.nodes("eu-1"), f.nodes("ap-1"))))
 	proceed()
-	s.expectWhy("cannot reach datacenter us-1")
-	s.awaitReady(order[3])
-	s.expectStandstill(order[:4]...)
-	s.must(s.Heal(t.Context()))
-	s.must(s.CutController(t.Context(), apPods))
+	f.expectWhy("cannot reach datacenter us-1")
+	f.AwaitReady(order[3])
+	f.expectStandstill(order[:4]...)
+	f.Must(f.Heal(t.Context()))
+	f.Must(f.CutController(t.Context(), apPods))
 
-	s.awaitQuestion("next-region", "ap-1")
-	s.expectStandstill(order[:6]...)
-	s.approve("next-region")
-	s.awaitEnd()
-	s.expectRestarts(order...)
+	f.awaitQuestion("next-region", "ap-1")
+	f.expectStandstill(order[:6]...)
+	f.approve("next-region")
+	f.AwaitEnd()
+	f.ExpectRestarts(order...)
 }
 
 // register creates a RemoteCluster with a token of the account that the chart makes there.
-func (s *scene) register(dc testring.Datacenter, access v1alpha1.PodAccess) {
-	s.t.Helper()
-	ctx, remote := s.t.Context(), s.Clusters[dc.Name]
+func (f *fixture) register(dc testring.Datacenter, access v1alpha1.PodAccess) {
+	f.T.Helper()
+	ctx, remote := f.T.Context(), f.Clusters[dc.Name]
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: "weir-remote"}}
 	token := &authenticationv1.TokenRequest{}
-	s.must(remote.Admin.SubResource("token").Create(ctx, account, token))
+	f.Must(remote.Admin.SubResource("token").Create(ctx, account, token))
 	config, err := clientcmd.LoadFromFile(cluster.Kubeconfig(remote.Dir, string(framework.Weir), false))
-	s.must(err)
+	f.Must(err)
 	config.AuthInfos[string(framework.Weir)].Token = token.Status.Token
 	text, err := clientcmd.Write(*config)
-	s.must(err)
-	s.must(s.Admin.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: dc.Region}, Data: map[string][]byte{"kubeconfig": text}}))
-	s.must(s.Admin.Create(ctx, &v1alpha1.RemoteCluster{
+	f.Must(err)
+	f.Must(f.Admin.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: chart.Namespace, Name: dc.Region}, Data: map[string][]byte{"kubeconfig": text}}))
+	f.Must(f.Admin.Create(ctx, &v1alpha1.RemoteCluster{
 		ObjectMeta: metav1.ObjectMeta{Name: dc.Region},
 		Spec:       v1alpha1.RemoteClusterSpec{KubeconfigSecretRef: v1alpha1.SecretReference{Name: dc.Region}, AllowedNamespaces: &metav1.LabelSelector{}, PodAccess: access},
 	}))
 }
 
 // useExample takes the spec from an example of the guide, and shortens its holds.
-func (s *scene) useExample(name string) {
-	s.t.Helper()
+func (f *fixture) useExample(name string) {
+	f.T.Helper()
 	text, err := os.ReadFile("../../../docs/examples/" + name)
-	s.must(err)
+	f.Must(err)
 	example := &v1alpha1.CassandraRollout{}
-	s.must(yaml.UnmarshalStrict(regexp.MustCompile(`hold: \w+`).ReplaceAll(text, []byte("hold: 1s")), example))
-	s.rollout.Spec = example.Spec
+	f.Must(yaml.UnmarshalStrict(regexp.MustCompile(`hold: \w+`).ReplaceAll(text, []byte("hold: 1s")), example))
+	f.Object.Spec = example.Spec
 }

@@ -19,55 +19,53 @@ import (
 // many. Then the chart's template sees the failures in Prometheus, and the node is taken back.
 func TestAnalysis(t *testing.T) {
 	const readLocally = "dynamic_snitch: false"
-	s := own(t, testring.Layout{Version: "5.0.6", Datacenters: oneDatacenter, Nodes: 3, JMX: true, MetricsPort: "9000", Env: []corev1.EnvVar{
+	f := own(t, testring.Layout{Version: "5.0.6", Datacenters: oneDatacenter, Nodes: 3, JMX: true, MetricsPort: "9000", Env: []corev1.EnvVar{
 		{Name: "JVM_OPTIONS", Value: jmxExporter(t, "9000")}, {Name: "CONFIG", Value: readLocally},
 	}})
 	values := map[string]any{"analysisTemplates": map[string]any{"cassandra": map[string]any{"create": true}}}
-	s.must(chart.Install(t.Context(), s.Admin, chart.InstallOptions{WithoutController: true, Values: values}))
-	s.cql(eu1, "CREATE TABLE shop.queue (id int, item int, PRIMARY KEY (id, item))")
+	f.Must(chart.Install(t.Context(), f.Admin, chart.InstallOptions{WithoutController: true, Values: values}))
+	f.cql(eu1, "CREATE TABLE shop.queue (id int, item int, PRIMARY KEY (id, item))")
 	var deletions []string
 	for item := range 20 {
 		deletions = append(deletions, fmt.Sprint("DELETE FROM shop.queue WHERE id = 0 AND item = ", item))
 	}
-	s.cql(eu1, deletions...)
-	s.useExample("20-cassandra-metrics.yaml")
-	s.rollout.Spec.Analysis.WarmUp = "10s"
-	s.rollout.Spec.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromInt32(1), Gates: &v1alpha1.Gates{
+	f.cql(eu1, deletions...)
+	f.useExample("20-cassandra-metrics.yaml")
+	f.Object.Spec.Analysis.WarmUp = "10s"
+	f.Object.Spec.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromInt32(1), Gates: &v1alpha1.Gates{
 		Hold: "30s", Analysis: &v1alpha1.AnalysisGate{Require: "NoFailure"}, Approvals: []v1alpha1.ApprovalGate{{Name: "rest"}},
 	}}}
-	s.begin()
-	s.push(env("CONFIG", readLocally+"\ntombstone_failure_threshold: 10"))
-	s.awaitQuestion("rest")
+	f.begin()
+	f.push(env("CONFIG", readLocally+"\ntombstone_failure_threshold: 10"))
+	f.awaitQuestion("rest")
 
-	client, err := s.Connect("eu-1", s.nodes(""))
-	s.must(err)
+	client, err := f.Connect("eu-1", f.nodes(""))
+	f.Must(err)
 	defer client.Close()
 	failed := 0
-	s.await("the analysis to fail", func() bool {
+	f.pollNodes("the analysis to fail", func() bool {
 		for range 12 {
 			if client.Query("SELECT item FROM shop.queue WHERE id = 0").Consistency(gocql.One).RetryPolicy(nil).ExecContext(t.Context()) != nil {
 				failed++
 			}
 		}
-		return s.rollout.Status.Release.Stage != v1alpha1.StageProgressing
+		now := &v1alpha1.CassandraRollout{}
+		f.Get(f.Object.Name, now)
+		return now.Status.Release.Stage != v1alpha1.StageProgressing
 	})
-	s.log("%d reads of the partition failed", failed)
-	s.awaitReason(v1alpha1.ReasonRolledBack)
-	s.expectWhy("analysis", "failures")
-	s.expectOrder(eu1)
-	s.cql(eu1, "SELECT item FROM shop.queue WHERE id = 0")
+	f.Logf("%d reads of the partition failed", failed)
+	f.AwaitReason(v1alpha1.ReasonRolledBack)
+	f.expectWhy("analysis", "failures")
+	f.expectOrder(eu1)
+	f.cql(eu1, "SELECT item FROM shop.queue WHERE id = 0")
 }
 
 // jmxExporter returns the JVM flag that loads Prometheus' JMX exporter.
 func jmxExporter(t *testing.T, port string) string {
 	t.Helper()
 	jar, err := framework.Binary("jmx_prometheus_javaagent.jar")
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	rules, err := filepath.Abs("testdata/jmx-exporter.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	framework.Must(t, err)
 	return "-javaagent:" + jar + "=$(POD_IP):" + port + ":" + rules
 }
