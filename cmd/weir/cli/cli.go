@@ -33,9 +33,6 @@ import (
 	wording "github.com/weir-dev/weir/rollout/explain"
 )
 
-// version is set at link time.
-var version = "dev"
-
 // Exit codes of the commands, for scripts.
 const (
 	// ExitError: the command could not do what it was asked.
@@ -234,17 +231,4 @@ func (s *session) completeNames(cmd *cobra.Command, args []string, _ string) ([]
 		names = append(names, list.Items[i].Name)
 	}
 	return names, cobra.ShellCompDirectiveNoFileComp
-}
-
-// versionCommand prints the version of this binary.
-func (s *session) versionCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version of this binary",
-		Args:  takes(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "weir", version)
-			return err
-		},
-	}
 }
