@@ -3,72 +3,34 @@ package main
 import (
 	"bytes"
 	"debug/buildinfo"
-	"fmt"
-	"io/fs"
-	"regexp"
 	"strings"
 
 	cdx "github.com/CycloneDX/cyclonedx-go"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/yaml"
 
-	"github.com/weir-dev/weir/charts"
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
 // chart packs the chart with the version, which is that of the image, too.
 func (r *release) chart() error {
-	version := semantic.FindStringSubmatch(r.version)[1]
-	var files []file
-	err := fs.WalkDir(charts.FS, "weir", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		data, err := fs.ReadFile(charts.FS, path)
-		if path == "weir/Chart.yaml" {
-			data = regexp.MustCompile(`(?m)^version: .*$`).ReplaceAll(data, []byte("version: "+version))
-			data = regexp.MustCompile(`(?m)^appVersion: .*$`).ReplaceAll(data, []byte("appVersion: "+r.version))
-		}
-		files = append(files, file{path, 0o644, data})
-		return err
-	})
+	published, err := chart.Files(r.version)
 	if err != nil {
 		return err
 	}
-	return r.writeTar("weir-"+version+".tgz", files)
+	var files []file
+	for _, f := range published {
+		files = append(files, file{"weir/" + f.Name, 0o644, f.Data})
+	}
+	return r.writeTar("weir-"+strings.TrimPrefix(r.version, "v")+".tgz", files)
 }
 
-// manifests writes what the chart makes, for those who install by kubectl: for clusters with
-// MutatingAdmissionPolicy, and for older ones.
+// manifests writes the files for those who install with kubectl.
 func (r *release) manifests() error {
-	for name, cluster := range map[string]struct {
-		version  string
-		policies bool
-	}{"install.yaml": {"v1.36.0", true}, "install-before-1.36.yaml": {"v1.30.0", false}} {
-		crds, err := chart.CRDs()
-		if err != nil {
-			return err
-		}
-		repository, tag := r.image, r.version
-		objects, err := chart.RenderVersion(r.version, map[string]any{
-			"image":                   map[string]any{"repository": repository, "tag": tag},
-			"mutatingAdmissionPolicy": map[string]any{"enabled": cluster.policies},
-		}, chart.Cluster{Version: cluster.version})
-		if err != nil {
-			return err
-		}
-		namespace := &unstructured.Unstructured{Object: map[string]any{
-			"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": chart.Namespace},
-		}}
-		var text bytes.Buffer
-		for _, object := range append(append([]*unstructured.Unstructured{namespace}, crds...), objects...) {
-			written, err := yaml.Marshal(object.Object)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(&text, "---\n%s", written)
-		}
-		if err := r.write(name, text.Bytes()); err != nil {
+	manifests, err := chart.Manifests(r.version, r.image)
+	if err != nil {
+		return err
+	}
+	for name, text := range manifests {
+		if err := r.write(name, text); err != nil {
 			return err
 		}
 	}

@@ -7,21 +7,16 @@ package chart
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"path"
-	"strings"
 
 	"helm.sh/helm/v4/pkg/chart/common"
 	"helm.sh/helm/v4/pkg/chart/common/util"
-	"helm.sh/helm/v4/pkg/chart/loader/archive"
 	chartv2 "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	"helm.sh/helm/v4/pkg/engine"
 	releaseutil "helm.sh/helm/v4/pkg/release/v1/util"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
-
-	"github.com/weir-dev/weir/charts"
 )
 
 const (
@@ -56,11 +51,11 @@ const (
 // would create them. Values are merged over the chart's own and checked against
 // its schema.
 func Render(values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
-	return RenderVersion("", values, cluster)
+	return renderVersion("", values, cluster)
 }
 
-// RenderVersion is Render for the chart as it is published with a version of Weir, such as v0.2.0.
-func RenderVersion(published string, values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
+// renderVersion is Render for the chart as it is published with a version of Weir, such as v0.2.0.
+func renderVersion(published string, values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
 	files, err := render(published, values, cluster)
 	if err != nil {
 		return nil, err
@@ -103,7 +98,7 @@ func Notes(values map[string]any, cluster Cluster) (string, error) {
 
 // CRDs gives the chart's CustomResourceDefinitions.
 func CRDs() ([]*unstructured.Unstructured, error) {
-	loaded, err := load()
+	loaded, err := load("")
 	if err != nil {
 		return nil, err
 	}
@@ -120,12 +115,9 @@ func CRDs() ([]*unstructured.Unstructured, error) {
 
 // render gives the text of every template by its path.
 func render(published string, values map[string]any, cluster Cluster) (map[string]string, error) {
-	loaded, err := load()
+	loaded, err := load(published)
 	if err != nil {
 		return nil, err
-	}
-	if published != "" {
-		loaded.Metadata.Version, loaded.Metadata.AppVersion = strings.TrimPrefix(published, "v"), published
 	}
 	capabilities := common.DefaultCapabilities.Copy()
 	if cluster.Version == "" {
@@ -157,20 +149,11 @@ func render(published string, values map[string]any, cluster Cluster) (map[strin
 	return files, nil
 }
 
-// load reads the embedded chart.
-func load() (*chartv2.Chart, error) {
-	const root = "weir"
-	var files []*archive.BufferedFile
-	err := fs.WalkDir(charts.FS, root, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		data, err := fs.ReadFile(charts.FS, name)
-		files = append(files, &archive.BufferedFile{Name: strings.TrimPrefix(name, root+"/"), Data: data})
-		return err
-	})
+// load parses the chart that Files returns.
+func load(published string) (*chartv2.Chart, error) {
+	files, err := Files(published)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the embedded chart: %w", err)
+		return nil, err
 	}
 	loaded, err := loader.LoadFiles(files)
 	if err != nil {
