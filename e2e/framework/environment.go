@@ -61,6 +61,8 @@ type Options struct {
 	WithoutMutatingPolicies bool
 	// WithoutController leaves starting it to the caller.
 	WithoutController bool
+	// Installed is for a sandbox in which the caller has installed Weir.
+	Installed bool
 	// GoldenSignals has the chart make its template of what a mesh counts.
 	GoldenSignals bool
 	// JobGates lets steps run Jobs.
@@ -128,8 +130,10 @@ func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment
 	if opts.JobGates {
 		opts.ControllerArgs = append(opts.ControllerArgs, "--job-gates")
 	}
-	if err := chart.Install(ctx, e.Admin, chart.InstallOptions{WithoutController: true, Values: opts.values()}); err != nil {
-		return nil, fmt.Errorf("cannot install the chart: %w", err)
+	if !opts.Installed {
+		if err := chart.Install(ctx, e.Admin, chart.InstallOptions{WithoutController: true, Values: opts.values()}); err != nil {
+			return nil, fmt.Errorf("cannot install the chart: %w", err)
+		}
 	}
 	if err := e.createMetricSource(ctx); err != nil {
 		return nil, err

@@ -1,0 +1,118 @@
+package versions
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/framework/chart"
+)
+
+// admin returns the administrator's client for the built-in kinds.
+func admin(t *testing.T, s *framework.Sandbox) client.WithWatch {
+	t.Helper()
+	config, err := s.Config(framework.Admin)
+	framework.Must(t, err)
+	c, err := client.NewWithWatch(config, client.Options{})
+	framework.Must(t, err)
+	return c
+}
+
+// checkInstallation checks a new installation, which has mutating policies or not.
+func checkInstallation(t *testing.T, s *framework.Sandbox, mutating bool) {
+	t.Helper()
+	c := admin(t, s)
+	checkController(t, c, mutating)
+	checkPolicyTypes(t, c)
+	checkHold(t, s, mutating)
+	// The API server takes a moment to serve new CRDs.
+	framework.Eventually(t, framework.DefaultTimeout, "the examples to be accepted", func(ctx context.Context) error {
+		_, _, err := s.Kubectl(ctx, framework.Admin, "", "apply", "--server-side", "--dry-run=server", "-f", "../../../docs/examples")
+		return err
+	})
+}
+
+// checkController checks that the controller's pods are admitted, and are told the right hold mode.
+func checkController(t *testing.T, c client.WithWatch, mutating bool) {
+	t.Helper()
+	key := client.ObjectKey{Namespace: chart.Namespace, Name: chart.ReleaseName}
+	d, err := framework.Await(t.Context(), c, &appsv1.DeploymentList{}, key, framework.DefaultTimeout, func(d *appsv1.Deployment) bool {
+		return d.Status.UpdatedReplicas == *d.Spec.Replicas
+	})
+	if err != nil {
+		framework.Must(t, fmt.Errorf("cannot wait for the controller's pods to be created: %w", err))
+	}
+	want := "--hold=Paused"
+	if mutating {
+		want = "--hold=AdmissionPolicy"
+	}
+	if args := d.Spec.Template.Spec.Containers[0].Args; !slices.Contains(args, want) {
+		t.Errorf("the controller has the arguments %q, want %s", args, want)
+	}
+}
+
+// checkPolicyTypes waits until the control plane has checked the validating policies, and reports what
+// it found. It does not check mutating policies.
+func checkPolicyTypes(t *testing.T, c client.WithWatch) {
+	t.Helper()
+	var policies admissionregistrationv1.ValidatingAdmissionPolicyList
+	framework.Must(t, c.List(t.Context(), &policies, client.MatchingLabels{"app.kubernetes.io/name": "weir"}))
+	if len(policies.Items) == 0 {
+		t.Error("there are no validating policies")
+	}
+	for _, policy := range policies.Items {
+		checked, err := framework.Await(t.Context(), c, &admissionregistrationv1.ValidatingAdmissionPolicyList{}, client.ObjectKeyFromObject(&policy), framework.DefaultTimeout,
+			func(p *admissionregistrationv1.ValidatingAdmissionPolicy) bool { return p.Status.TypeChecking != nil })
+		if err != nil {
+			framework.Must(t, fmt.Errorf("cannot wait for the type check of %s: %w", policy.Name, err))
+		}
+		for _, w := range checked.Status.TypeChecking.ExpressionWarnings {
+			t.Errorf("%s: %s: %s", policy.Name, w.FieldRef, w.Warning)
+		}
+	}
+}
+
+// heldDeployment is a Deployment whose new template is held.
+const heldDeployment = `apiVersion: apps/v1
+kind: Deployment
+metadata: {name: held, labels: {weir.dev/rollout: held}}
+spec:
+  replicas: 0
+  paused: true
+  selector: {matchLabels: {app: held}}
+  template:
+    metadata: {labels: {app: held}}
+    spec: {containers: [{name: app, image: example/held}]}
+`
+
+// checkHold checks that the policies let only Weir resume a Deployment.
+func checkHold(t *testing.T, s *framework.Sandbox, mutating bool) {
+	t.Helper()
+	_, _, err := s.Kubectl(t.Context(), framework.Admin, heldDeployment, "apply", "--server-side", "-f", "-")
+	framework.Must(t, err)
+	// resume prints spec.paused and the field managers.
+	resume := func(ctx context.Context, user framework.User) (string, error) {
+		out, _, err := s.Kubectl(ctx, user, "", "patch", "deployment/held", "--dry-run=server", "--field-manager=weir", "--show-managed-fields",
+			"-p", `{"spec":{"paused":false,"minReadySeconds":1}}`, "-o", "jsonpath={.spec.paused} {.metadata.managedFields[*].manager}")
+		return out, err
+	}
+	framework.Eventually(t, framework.DefaultTimeout, "the hold to be in force", func(ctx context.Context) error {
+		out, err := resume(ctx, framework.Admin)
+		if mutating && strings.HasPrefix(out, "true") || !mutating && strings.Contains(fmt.Sprint(err), "spec.paused must stay true") {
+			return nil
+		}
+		return fmt.Errorf("resuming gives %q, %v", out, err) //nolint:errorlint // The error may be nil.
+	})
+	out, err := resume(t.Context(), framework.Weir)
+	framework.Must(t, err)
+	if strings.HasPrefix(out, "true") || mutating && strings.Contains(out, "weir") {
+		t.Errorf("Weir's write leaves the Deployment paused, or makes Weir a field manager: %q", out)
+	}
+}
