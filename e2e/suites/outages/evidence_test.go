@@ -126,7 +126,7 @@ func TestPodsRefused(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := openIdle(t, "refused-"+name, framework.ShopOptions{Replicas: 2}, v1alpha1.RolloutSpec{ProgressDeadline: "10s"})
+			f := openIdle(t, "refused-"+name, framework.ShopOptions{Replicas: 2}, v1alpha1.RolloutSpec{ProgressDeadline: "25s"})
 			push(f, tc.change)
 			r := f.Await("the end of what can never start", framework.RolledBack(1))
 			if !strings.Contains(r.Status.Release.Message, tc.says) {
