@@ -5,11 +5,10 @@
 package rerun
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -19,52 +18,38 @@ const (
 	Attribute = "rerun"
 	// Allowed marks a test whose first failure is a timeout.
 	Allowed = "allowed"
-	// Forbidden overrules Allowed, for the whole top-level test.
+	// Forbidden overrules Allowed, also for subtests.
 	Forbidden = "forbidden"
 )
 
-// Results are the outcomes of one run. Tests are named as in "example.com/pkg.TestA/sub".
-type Results struct {
-	failed, skipped, allowed, forbidden map[string]bool
-}
-
-// Read parses the output of "go test -json". It ignores lines that are not events.
-func Read(r io.Reader) (*Results, error) {
-	results := &Results{failed: map[string]bool{}, skipped: map[string]bool{}, allowed: map[string]bool{}, forbidden: map[string]bool{}}
-	lines := bufio.NewScanner(r)
-	lines.Buffer(nil, 16<<20)
-	for lines.Scan() {
-		var event struct{ Action, Package, Test, Key, Value string }
-		if json.Unmarshal(lines.Bytes(), &event) != nil || event.Test == "" {
-			continue
+// Check returns nil if tests have failed in the events of one package, and all of them may run again.
+func Check(events []byte) error {
+	var failed []string
+	marks := map[string][]string{}
+	for line := range bytes.Lines(events) {
+		var event struct{ Action, Test, Key, Value string }
+		if err := json.Unmarshal(line, &event); err != nil {
+			return fmt.Errorf("cannot read the test event %q: %w", line, err)
 		}
-		name := event.Package + "." + event.Test
-		switch marked := event.Action == "attr" && event.Key == Attribute; {
-		case event.Action == "fail":
-			results.failed[name] = true
-		case event.Action == "skip":
-			results.skipped[name] = true
-		case marked && event.Value == Allowed:
-			results.allowed[name] = true
-		case marked && event.Value == Forbidden:
-			results.forbidden[name] = true
+		switch {
+		case event.Action == "fail" && event.Test != "":
+			failed = append(failed, event.Test)
+		case event.Action == "attr" && event.Key == Attribute:
+			marks[event.Test] = append(marks[event.Test], event.Value)
 		}
 	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("cannot read test events: %w", err)
+	if len(failed) == 0 {
+		return errors.New("the suite failed outside its tests")
 	}
-	return results, nil
-}
-
-// Skipped returns the tests that were skipped.
-func (r *Results) Skipped() []string { return slices.Sorted(maps.Keys(r.skipped)) }
-
-// Final returns the tests that failed and must not run again.
-func (r *Results) Final() []string {
-	failed := slices.Sorted(maps.Keys(r.failed))
-	return slices.DeleteFunc(slices.Clone(failed), func(name string) bool {
+	for _, name := range failed {
+		if slices.Contains(marks[name], Forbidden) {
+			return fmt.Errorf("%s lost a request or broke a guarantee", name)
+		}
 		// A test fails with its subtests, which are judged by themselves.
 		bySubtest := slices.ContainsFunc(failed, func(other string) bool { return strings.HasPrefix(other, name+"/") })
-		return !r.forbidden[name] && (r.allowed[name] || bySubtest)
-	})
+		if !bySubtest && !slices.Contains(marks[name], Allowed) {
+			return fmt.Errorf("%s did not fail by a timeout", name)
+		}
+	}
+	return nil
 }
