@@ -46,16 +46,6 @@ git ls-files '*go.mod' ':!e2e/sandbox/linkerd/go.mod' | xargs awk '
 # What the decision core depends on changes only on purpose.
 diff .tools/core-deps.txt <(.tools/core-deps.sh) || fail "the decision core has other dependencies than .tools/core-deps.txt: if that is meant, run 'make tidy'"
 
-# A filter that matches no test would pass in silence.
-listed() { # listed MODULE PACKAGE FILTER: how many tests the filter finds
-	go test -C "$1" -vet=off -list "$3" "$2" | grep -c '^Test' || true
-}
-words() { tr '|' '\n' <<<"$1" | wc -l; }
-for sim in ./rollout/sim ./rollout/cassandra/sim; do
-	[ "$(listed . $sim "$SIM_TEST")" = "$(words "$SIM_TEST")" ] || fail "SIM_TEST names a test that is not in $sim"
-done
-[ "$(listed e2e ./suites/release "$PAUSED_TESTS")" = "$(words "$PAUSED_TESTS")" ] || fail "PAUSED_TESTS names a test that is not there"
-
 # The sources speak of the project alone: not of where somebody works on it, nor
 # of trackers and registries, which come and go. Each pattern is written so that
 # it does not match itself.

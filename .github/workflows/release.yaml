@@ -1,14 +1,19 @@
-# Publishes a tag: the files of `make release`, and the image that install.yaml names. The repository
-# needs the variable IMAGE, such as registry.example.com/weir, and the secrets REGISTRY_USER and
-# REGISTRY_PASSWORD.
+# Publishes a tag once all tests have passed: the files of `make release`, and the image that
+# install.yaml names. The repository needs the variable IMAGE, such as registry.example.com/weir,
+# and the secrets REGISTRY_USER and REGISTRY_PASSWORD.
 name: release
 on:
   push:
     tags: ["v*"]
 permissions:
-  contents: write
+  contents: read
 jobs:
+  test-all:
+    uses: ./.github/workflows/test-all.yaml
   release:
+    needs: test-all
+    permissions:
+      contents: write
     runs-on: ubuntu-latest
     env:
       VERSION: ${{ github.ref_name }}

@@ -1,0 +1,49 @@
+# Runs the parts of `make test-all` side by side: every night, and before a tag is published.
+# The real node needs a runner with the label cgroup-v1, because GitHub's own use cgroup v2.
+name: test-all
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_call:
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  parts:
+    runs-on: ubuntu-latest
+    outputs:
+      list: ${{ steps.make.outputs.list }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: make
+        run: echo "list=$(make -s test-all-parts | jq -cR 'split(" ")')" >>"$GITHUB_OUTPUT"
+  test:
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.list) }}
+    runs-on: ${{ matrix.part == 'test-node' && 'cgroup-v1' || 'ubuntu-latest' }}
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+        with: {fetch-depth: 0} # The upgrade starts from an earlier commit.
+      - uses: actions/setup-go@v5
+        with: {go-version-file: go.mod, cache: false}
+      - uses: actions/setup-java@v4
+        with: {distribution: temurin, java-version: "17"}
+      - uses: mamba-org/setup-micromamba@v2
+        with: {init-shell: none}
+      - run: sudo .ci/install all
+      - run: sudo --preserve-env env "PATH=$PATH" make "$PART" ALL=1
+        env:
+          PART: ${{ matrix.part }}
+      - name: Report flaky tests
+        if: always()
+        run: find .out/tests -name '*.flaky' -exec sed 's/^/::warning title=Flaky test::/' {} +
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: ${{ matrix.part }}
+          path: .out/tests
+          include-hidden-files: true

@@ -1,0 +1,119 @@
+# The programs that tests run. Each is built or fetched once, into $(BIN).
+
+# PARTS are built at the same time, each by a target of its own. What they share,
+# which is most of the sandbox's own program, is compiled before, and only once.
+PARTS := controlplane prometheus kubectl
+
+.PHONY: sandbox runner controlplane kubectl prometheus
+sandbox: runner ## Build the sandbox: a real control plane, Prometheus, a gateway
+	@$(MAKE) -j 2 $(PARTS)
+
+runner:
+	@.tools/build.sh $(BIN)/sandbox "2 minutes" e2e/sandbox ./cmd/sandbox $(MAKE) -s -C e2e/sandbox BIN=$(BIN) sandbox
+
+controlplane:
+	@.tools/build.sh $(BIN)/sandbox-controlplane "5 minutes" e2e/sandbox/controlplane . $(MAKE) -s -C e2e/sandbox BIN=$(BIN) controlplane
+
+kubectl:
+	@.tools/build.sh $(BIN)/sandbox-kubectl "1 minute" e2e/sandbox/controlplane ./kubectl $(MAKE) -s -C e2e/sandbox BIN=$(BIN) kubectl
+
+prometheus:
+	@.tools/build.sh $(BIN)/sandbox-prometheus "2 minutes" e2e/sandbox/prometheus github.com/prometheus/prometheus/cmd/prometheus $(MAKE) -s -C e2e/sandbox BIN=$(BIN) prometheus
+
+# The meshes are parts that a sandbox may have: their real control planes, built from
+# their modules, and Envoy, which comes out of a Python package.
+.PHONY: meshes mesh-istio mesh-linkerd
+meshes: mesh-istio mesh-linkerd
+
+mesh-istio: sandbox
+	@.tools/build.sh $(BIN)/sandbox-istiod "4 minutes" e2e/sandbox/istiod istio.io/istio/pilot/cmd/pilot-discovery $(MAKE) -s -C e2e/sandbox BIN=$(BIN) istiod
+	@$(MAKE) -s -C e2e/sandbox BIN=$(BIN) envoy
+
+mesh-linkerd: sandbox
+	@.tools/build.sh $(BIN)/sandbox-linkerd "1 minute" e2e/sandbox/linkerd . $(MAKE) -s -C e2e/sandbox BIN=$(BIN) linkerd
+
+# Programs from conda-forge. Traefik 3.7 obeys canary annotations, and 3.6 does not.
+TRAEFIK_VERSIONS    := 3.7.1 3.6.12
+KUBERNETES_VERSIONS := 1.30.3 $(if $(STORY),,1.33.4 1.34.3)
+HELM_VERSIONS       := 3.19.0 4.2.0
+
+.PHONY: traefik kubernetes-versions
+traefik: $(TRAEFIK_VERSIONS:%=$(BIN)/traefik-%)
+kubernetes-versions: $(KUBERNETES_VERSIONS:%=$(BIN)/kubernetes-%) $(HELM_VERSIONS:%=$(BIN)/helm-%)
+
+$(BIN)/traefik-%:
+	$(call conda,traefik,bin/traefik)
+$(BIN)/kubernetes-%:
+	$(call conda,kubernetes-server,bin)
+$(BIN)/helm-%:
+	$(call conda,kubernetes-helm,bin/helm)
+
+# conda takes a file or folder out of a package.
+define conda
+@command -v micromamba >/dev/null || { echo "$(1) comes from conda-forge: install micromamba, or put $(2) of version $* at $@" >&2; exit 1; }
+@mkdir -p $(BIN) && rm -rf $@.part
+micromamba create --quiet --yes --no-deps --prefix $@.part --override-channels --channel conda-forge $(1)==$*
+@mv $@.part/$(2) $@ && rm -rf $@.part
+endef
+
+# The real node, and the release that the README installs on it.
+.PHONY: node
+node: sandbox
+	@e2e/framework/node/build.sh $(BIN)/node
+	@$(MAKE) -s release VERSION=v0.1.0 PLATFORMS=linux_amd64 >/dev/null
+
+.PHONY: browser
+browser:
+	@command -v chromium chromium-browser google-chrome >/dev/null || { echo "The browser is missing: install the package chromium" >&2; exit 1; }
+
+# Real Cassandra nodes, which run in the sandbox as they are: their jars come from Maven
+# Central, 66 MB a version.
+CASSANDRA_VERSIONS := 5.0.4 $(if $(ALL),4.0.18 4.1.10 5.0.6)
+MAVEN_PLUGIN := org.apache.maven.plugins:maven-dependency-plugin:2.8
+
+.PHONY: cassandra
+cassandra: $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) $(if $(ALL),$(BIN)/cass-operator $(BIN)/jmx_prometheus_javaagent.jar)
+	@command -v nft >/dev/null || { echo "Cutting the ring's network needs nft: install nftables" >&2; exit 1; }
+	@.tools/build.sh $(BIN)/weir-cassandra "1 minute" e2e ./cmd/cassandra go build -C e2e -o $(BIN)/weir-cassandra ./cmd/cassandra
+
+# Fetched once: a new clone must not replace the jars under a running ring.
+$(BIN)/cassandra/%:
+	@for p in java mvn; do command -v $$p >/dev/null || { echo "Cassandra needs Java 17 and Maven: install openjdk-17-jdk and maven" >&2; exit 1; }; done
+	@mkdir -p $(@D) && rm -rf $@.part
+	mvn -q -B -f e2e/cmd/cassandra/pom.xml $(MAVEN_PLUGIN):copy-dependencies -Dcassandra.version=$* -DincludeScope=runtime -DoutputDirectory=$@.part
+	@rm -rf $@ && mv $@.part $@
+
+$(BIN)/jmx_prometheus_javaagent.jar:
+	mvn -q -B -f e2e/cmd/cassandra/pom.xml $(MAVEN_PLUGIN):copy -Dartifact=io.prometheus.jmx:jmx_prometheus_javaagent:0.20.0 -Dmdep.stripVersion -DoutputDirectory=$(@D)
+
+$(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh
+	$< v1.30.0 $@
+
+# Tools are installed under their version, outside the project's modules.
+LINT      := $(BIN)/golangci-lint-v2.15.0
+GOTESTSUM := $(BIN)/gotestsum-v1.13.0
+APIDIFF   := $(BIN)/apidiff-v0.0.0-20261211212107-2c960c75c82f
+
+$(BIN)/golangci-lint-%:
+	@$(call install,github.com/golangci/golangci-lint/v2/cmd/golangci-lint,4 minutes)
+$(BIN)/gotestsum-%:
+	@$(call install,gotest.tools/gotestsum,10 seconds)
+$(BIN)/apidiff-%:
+	@$(call install,golang.org/x/exp/cmd/apidiff,10 seconds)
+
+install = .tools/build.sh $@ "$(2)" . "" env GOBIN=$@.part go install $(1)@$* && mv $@.part/* $@ && rmdir $@.part
+
+# The sources of the last release.
+PREVIOUS := $(CACHE)/releases/$(PREVIOUS_RELEASE)
+
+$(PREVIOUS):
+	@git cat-file -e $(PREVIOUS_RELEASE) 2>/dev/null || { echo "This clone lacks commit $(PREVIOUS_RELEASE): run 'git fetch --unshallow'" >&2; exit 1; }
+	@rm -rf $@.part && mkdir -p $@.part
+	git archive $(PREVIOUS_RELEASE) | tar -x -C $@.part
+	@mv $@.part $@
+
+# Its program and its chart, for the upgrade suite.
+.PHONY: previous
+previous: $(PREVIOUS)
+	@.tools/build.sh $(BIN)/previous/weir "2 minutes" $< ./cmd/weir go build -C $< -o $(BIN)/previous/weir ./cmd/weir
+	@rm -rf $(BIN)/previous/chart && cp -r $</charts/weir $(BIN)/previous/chart

@@ -1,0 +1,179 @@
+# The tests. docs/development.md describes them.
+
+export GOTESTSUM
+export RERUN := $(BIN)/weir-rerun
+
+# BESIDE are targets that only compute. They get the CPU time that the suites leave.
+BESIDE ?=
+beside = $(if $(2),.tools/beside.sh '$(MAKE) $(1)' '$(MAKE) -k $(2)',$(MAKE) $(1))
+
+.PHONY: test
+test: unit ## Run the quick tests, which need only Go: unit tests, short simulations, basic stories
+	@$(MAKE) programs SUITES="suite-basics $(WITH_SUITES)"
+	@$(call beside,suites SUITES="suite-basics $(WITH_SUITES)",$(BESIDE))
+	@echo "This leaves out most end-to-end suites, and all that need more than Go. 'make test-all' runs them."
+
+.PHONY: test-all
+test-all: unit ## Run every test: all suites, both hold modes, a million schedules of each kind
+	@$(MAKE) programs WITH="$(EXTRAS)" ALL=1
+	@$(call beside,suites WITH="$(EXTRAS)" ALL=1,sim)
+
+# The same tests in parts that do not depend on each other, for a matrix of jobs.
+.PHONY: test-all-parts
+test-all-parts:
+	@echo unit sim e2e $(EXTRAS:%=test-%)
+
+## Tests without a cluster
+
+unit race: export GOGC := 400
+
+.PHONY: unit
+unit: $(GOTESTSUM) ## Run the unit tests of all modules
+	@.tools/test.sh unit unit . ./...
+	@.tools/test.sh unit unit-e2e e2e ./framework/... ./cmd/...
+	@.tools/test.sh unit unit-sandbox e2e/sandbox ./...
+
+# The packages of the product that start goroutines or use package sync.
+CONCURRENT = $(sort $(dir $(shell git grep -lE '^\s+"sync(/atomic)?"|^\s+go |[.]Go[(]' -- '*.go' ':!*_test.go' ':!e2e' ':!.tools')))
+
+# The race detector needs cgo, so everything is compiled again. That is quicker without optimization.
+.PHONY: race
+race: $(GOTESTSUM) ## Run the unit tests of the concurrent packages with the race detector (needs a C compiler)
+	@CGO_ENABLED=1 .tools/test.sh unit race . -race '-gcflags=all=-dwarf=false -N -l' $(CONCURRENT:%=./%)
+
+# The number of schedules of Rollouts and of Cassandra rings, and the seed of the first.
+SCHEDULES      ?= 1000000
+RING_SCHEDULES ?= $(SCHEDULES)
+SEED           ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
+
+.PHONY: sim
+sim: $(GOTESTSUM) ## Simulate SCHEDULES of Rollouts and RING_SCHEDULES of rings, from SEED or a random seed
+	$(call simulate,sim,./rollout/sim,$(SCHEDULES))
+	$(call simulate,sim-cassandra,./rollout/cassandra/sim,$(RING_SCHEDULES))
+
+simulate = WEIR_SIM_SEED=$(SEED) WEIR_SIM_SCHEDULES=$(3) FORMAT=standard-verbose .tools/test.sh unit $(1) . -count=1 -timeout 0 -run '^TestSchedules$$' $(2)
+
+## Suites
+
+# The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
+EXTRAS := mesh ingress page versions node upgrade cassandra
+WITH   ?=
+$(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
+
+mesh.suites  := $(patsubst e2e/suites/mesh/%/,mesh-suite-%,$(sort $(dir $(wildcard e2e/suites/mesh/*/*_test.go)))) sandbox-meshes
+suites_of     = $(or $($(1).suites),suite-$(1))
+WITH_SUITES  := $(foreach w,$(WITH),$(call suites_of,$(w)))
+
+# The programs that a suite needs, besides the sandbox and weir.
+mesh-suite-istio.needs   := mesh-istio
+mesh-suite-linkerd.needs := mesh-linkerd
+mesh-suite-served.needs  := meshes
+sandbox-meshes.needs     := meshes
+suite-ingress.needs      := traefik
+suite-page.needs         := browser
+suite-versions.needs     := kubernetes-versions
+suite-node.needs         := node
+suite-upgrade.needs      := cassandra previous
+suite-cassandra.needs    := cassandra
+
+# paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
+paused-basics:  TESTS = Promote RollbackByMetric Native
+paused-release: TESTS = Abort Deletion GitOpsWriters ExtrasUnderGitOps BreakGlass
+
+GO_SUITES := $(addprefix suite-,$(filter-out $(EXTRAS),$(notdir $(wildcard e2e/suites/*)))) \
+	paused-basics paused-release paused-outages paused-gitops sandbox-tests
+SUITES := $(GO_SUITES) $(WITH_SUITES)
+
+.PHONY: e2e
+e2e: programs ## Run all end-to-end suites that need only Go
+	@$(MAKE) suites
+
+.PHONY: $(EXTRAS:%=test-%)
+test-mesh: ## Run the suites on Istio's and Linkerd's control planes (needs Python 3 with pip)
+test-ingress: ## Run releases through Ingresses with Traefik (needs micromamba)
+test-page: ## Use the dashboard by keys alone in a headless browser (needs Chromium)
+test-versions: ## Install on the API servers of older Kubernetes versions (needs micromamba)
+test-node: ## Install and release on a real kubelet with containerd (needs Debian, cgroup v1, micromamba and root)
+test-upgrade: ## Upgrade from the last release in the middle of releases (needs what test-cassandra needs)
+test-cassandra: ## Restart a real Cassandra ring under load (needs Java 17, Maven, nftables and root; ALL=1 for all scenarios)
+$(EXTRAS:%=test-%): test-%:
+	@$(MAKE) programs SUITES="$(call suites_of,$*)"
+	@$(MAKE) suites SUITES="$(call suites_of,$*)"
+
+# One short story on each real part that make test leaves out. STORY=1 selects it.
+STORY_SUITES := mesh-suite-istio mesh-suite-linkerd suite-versions suite-node suite-cassandra
+ifdef STORY
+mesh-suite-istio:   TESTS = VirtualService
+mesh-suite-linkerd: TESTS = Release
+suite-versions:     TESTS = Kubernetes130
+suite-node:         TESTS = InstallReleaseUpgrade
+SCENARIOS := Cut
+endif
+
+.PHONY: test-stories
+test-stories: ## Run one short story each on Istio, Linkerd, Kubernetes 1.30, a real node and Cassandra
+	@$(MAKE) programs STORY=1 SUITES="$(STORY_SUITES)"
+	@$(call beside,suites STORY=1 SUITES="$(STORY_SUITES)",$(BESIDE))
+
+# Everything is compiled before the first suite starts, so that no compiler slows one down.
+.PHONY: programs
+programs: sandbox build $(GOTESTSUM) $(sort $(foreach s,$(SUITES),$($(s).needs)))
+	@go build -C e2e -o $(RERUN) ./cmd/rerun
+	@for folder in $(wildcard $(sort $(foreach s,$(SUITES),$(call folder_of,$(s))))); do \
+		GOGC=400 go list -C $$folder -export -test . >/dev/null || exit 1; \
+	done
+	@$(if $(filter suite-monitoring %-gitops,$(SUITES)),GOGC=400 go list -C e2e/framework/monitoring/operator -export . >/dev/null)
+
+folder_of = e2e/suites/$(patsubst paused-%,%,$(patsubst suite-%,%,$(1:mesh-suite-%=mesh/%)))
+
+# Suites run in lanes, one after the other. Each suite of the busy lane can use two cores by itself,
+# and two of them at once starve their control planes. Those of the calm lane mostly wait, so the two
+# lanes run side by side unless LANES is 1. The suites of the last lane leave room for no other.
+LANES     ?= 2
+busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio,$(SUITES))
+last.lane := $(filter suite-node suite-upgrade suite-cassandra,$(SUITES))
+calm.lane := $(filter-out $(busy.lane) $(last.lane),$(SUITES))
+
+# With two lanes, make prints the output of each suite when it has ended.
+.PHONY: suites
+suites:
+	@$(MAKE) -k $(if $(and $(busy.lane),$(calm.lane)),-O -j $(LANES)) lane-busy lane-calm; failed=$$?; $(MAKE) lane-last && exit $$failed
+
+lane-%:
+	@failed=0; for suite in $($*.lane); do $(MAKE) $$suite || failed=1; done; exit $$failed
+
+# TESTS are names without the prefix Test, such as TESTS="Abort Pause". The default is all.
+TESTS    =
+PARALLEL = 4
+FLAGS    = -timeout 30m
+space   := $() $()
+suite    = EXPECT='$(TESTS:%=Test%)' .tools/test.sh suite $@ $(call folder_of,$@) -count=1 -parallel $(PARALLEL) $(FLAGS) \
+	$(if $(TESTS),-run '^Test($(subst $(space),|,$(strip $(TESTS))))$$')
+
+suite-%:
+	@$(suite)
+mesh-suite-%:
+	@$(suite)
+paused-%:
+	@WEIR_E2E_HOLD=Paused $(suite)
+module-%: suite-% ;
+
+suite-ingress: PARALLEL = 6
+
+# The pictures of the dashboard are left in .out/pictures. docs/pictures has copies for the manual.
+suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
+
+# e2e/cmd/cassandra/README.md lists the scenarios.
+SCENARIOS ?= $(if $(ALL),,Check|RestartAll|BadConfiguration|Cut|NodeDiesMeanwhile|BrokenConfigMap|SlowStart)
+suite-cassandra: TESTS = $(subst |, ,$(SCENARIOS))
+suite-cassandra: FLAGS = -timeout 2h -artifacts -outputdir $(CURDIR)/.out
+
+.PHONY: sandbox-tests sandbox-meshes
+sandbox-tests:
+	@$(call sandbox_suite,test,3)
+	@$(call sandbox_suite,gateway/test,3)
+sandbox-meshes:
+	@$(call sandbox_suite,test/mesh,4)
+	@$(call sandbox_suite,test/linkerd,4)
+
+sandbox_suite = WEIR_SANDBOX=$(BIN)/sandbox .tools/test.sh suite sandbox-$(subst /,-,$(1)) e2e/sandbox/$(1) -count=1 -parallel $(2) -tags e2e
