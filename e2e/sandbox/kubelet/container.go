@@ -22,19 +22,27 @@ const (
 	backoffReset = 10 * time.Minute
 )
 
+const (
+	// syncDelay is the pause between two tries to start a container.
+	syncDelay = time.Second
+	// crashLoopShown is the last part of a back-off. The real kubelet reports CrashLoopBackOff only
+	// when it next syncs the pod, which is often not before then.
+	crashLoopShown = 3 * time.Second
+)
+
 // container runs one container over all its restarts.
 type container struct {
 	worker *worker
 	spec   *corev1.Container
 	init   bool
+	// ended is the end of the latest run, until the next one begins. Only run and what it calls use it.
+	ended *corev1.ContainerStateTerminated
 
 	mu             sync.Mutex
 	state, last    corev1.ContainerState
 	restarts       int32
 	started, ready bool
-	// done is set when the container will not run again.
-	done        bool
-	startedOnce chan struct{} // closed when started for the first time
+	startedOnce    chan struct{} // closed when started for the first time
 }
 
 // newContainer makes a container, which goes on from the state an earlier
@@ -42,7 +50,7 @@ type container struct {
 func newContainer(w *worker, spec *corev1.Container, init bool, reported []corev1.ContainerStatus) *container {
 	c := &container{worker: w, spec: spec, init: init, startedOnce: make(chan struct{})}
 	reason := "ContainerCreating"
-	if !init && len(w.init) > 0 {
+	if len(w.pod.Spec.InitContainers) > 0 {
 		reason = "PodInitializing"
 	}
 	c.state.Waiting = &corev1.ContainerStateWaiting{Reason: reason}
@@ -72,12 +80,17 @@ func (c *container) restore(r corev1.ContainerStatus) {
 	case r.LastTerminationState.Terminated != nil:
 		c.state = r.LastTerminationState
 	}
+	c.ended = c.state.Terminated
 }
 
 // sidecar reports whether this is an init container that runs beside the main
 // ones.
 func (c *container) sidecar() bool {
-	return c.init && c.spec.RestartPolicy != nil && *c.spec.RestartPolicy == corev1.ContainerRestartPolicyAlways
+	return c.init && isSidecar(c.spec)
+}
+
+func isSidecar(init *corev1.Container) bool {
+	return init.RestartPolicy != nil && *init.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
 // again reports whether a container that ended with code is to be restarted.
@@ -99,86 +112,121 @@ func (c *container) again(code int32) bool {
 // or stop ends.
 func (c *container) run(stop context.Context) {
 	defer c.finish()
-	backoff := time.Duration(0)
-	if t := c.terminated(); t != nil {
-		if !c.again(t.ExitCode) {
-			return
-		}
-		c.countRestart()
+	if c.ended != nil && !c.again(c.ended.ExitCode) {
+		return
 	}
+	clock, backoff := c.worker.kubelet.clock, time.Duration(0)
 	for stop.Err() == nil {
-		began := time.Now()
-		failure := c.runOnce(stop)
-		if stop.Err() != nil {
+		previous, began := c.ended, clock.Now()
+		unhealthy, failure := c.runOnce(stop)
+		if failure != nil && failure.reason != reasonRunError {
+			c.retry(stop, failure)
+			continue
+		}
+		if stop.Err() != nil || !c.again(c.ended.ExitCode) {
 			return
 		}
-		if t := c.terminated(); t != nil && !c.again(t.ExitCode) {
-			return
-		}
-		if time.Since(began) > backoffReset {
+		if clock.Since(began) > backoffReset {
 			backoff = 0
 		}
-		if !c.pause(stop, backoff, failure) {
-			return
+		// The real kubelet kills an unhealthy container and starts the next one in a single sync, so
+		// no status shows the end. That sync counts the back-off from the end of the run before.
+		if unhealthy && previous == nil {
+			continue
+		}
+		if !unhealthy || clock.Since(previous.FinishedAt.Time) < backoff {
+			c.backOff(stop, backoff, failure)
 		}
 		backoff = min(max(2*backoff, firstBackoff), maxBackoff)
 	}
 }
 
-// pause waits before the next try and reports false when stop ended meanwhile.
-func (c *container) pause(stop context.Context, backoff time.Duration, failure *startError) bool {
-	if failure != nil {
-		c.set(func() { c.state = waiting(failure.retryReason(), failure.Error()) })
-		// Nothing was started, so a restart does not count; the real kubelet
-		// looks again after about this time.
-		backoff = max(backoff, time.Second)
-	} else if backoff > 0 {
-		message := fmt.Sprintf("back-off %s restarting failed container=%s", backoff, c.spec.Name)
-		c.set(func() {
-			c.last, c.state = c.state, waiting("CrashLoopBackOff", message)
-		})
-		c.event(corev1.EventTypeWarning, "BackOff", message)
+// retry reports why the container could not be created, and waits for the next try. That is no restart.
+func (c *container) retry(stop context.Context, failure *startError) {
+	if c.state.Waiting == nil || c.state.Waiting.Reason != failure.retryReason() {
+		c.wait(stop, syncDelay, failure.reason, failure.Error())
 	}
-	timer := time.NewTimer(backoff)
+	c.wait(stop, syncDelay, failure.retryReason(), failure.Error())
+}
+
+// backOff reports the end of a run, and waits for the restart.
+func (c *container) backOff(stop context.Context, backoff time.Duration, failure *startError) {
+	c.showEnd()
+	if failure != nil {
+		c.wait(stop, syncDelay, failure.reason, failure.Error())
+	}
+	if backoff == 0 {
+		return
+	}
+	message := fmt.Sprintf("back-off %s restarting failed container=%s", backoff, c.spec.Name)
+	c.event(corev1.EventTypeWarning, "BackOff", message)
+	if c.pause(stop, backoff-crashLoopShown) {
+		c.wait(stop, crashLoopShown, "CrashLoopBackOff", message)
+	}
+}
+
+// wait reports that the container waits for a reason, and returns after a period.
+func (c *container) wait(stop context.Context, period time.Duration, reason, message string) {
+	c.set(func() {
+		c.state, c.started, c.ready = waiting(reason, message), false, false
+		if c.ended != nil {
+			c.last = corev1.ContainerState{Terminated: c.ended}
+		}
+	})
+	c.pause(stop, period)
+}
+
+// pause reports false if stop ends before a period is over.
+func (c *container) pause(stop context.Context, period time.Duration) bool {
+	timer := c.worker.kubelet.clock.NewTimer(period)
 	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-timer.C():
+		return true
 	case <-stop.Done():
 		return false
 	}
-	if failure == nil {
-		c.countRestart()
-	}
-	return true
 }
 
-// countRestart moves a terminated state to the last one.
-func (c *container) countRestart() {
+// showEnd reports the end of the latest run.
+func (c *container) showEnd() {
+	c.set(func() { c.state, c.started, c.ready = corev1.ContainerState{Terminated: c.ended}, false, false })
+}
+
+// begin reports a new run, which is a restart unless it is the first.
+func (c *container) begin(state corev1.ContainerState) {
 	c.set(func() {
-		c.restarts++
-		if c.state.Terminated != nil {
-			c.last = c.state
+		if c.ended != nil {
+			c.restarts++
+			c.last, c.ended = corev1.ContainerState{Terminated: c.ended}, nil
 		}
+		c.state = state
+		c.started = state.Running != nil && c.spec.StartupProbe == nil
+		c.ready = c.started && c.spec.ReadinessProbe == nil
 	})
 }
 
-// runOnce runs the container's program once, with its probes, and returns when
-// it has ended. The error says why it could not be started.
-func (c *container) runOnce(stop context.Context) *startError {
+// runOnce runs the container's program once, with its probes, and sets c.ended. It reports whether a
+// probe had the program killed, or why the program could not be started.
+func (c *container) runOnce(stop context.Context) (killed bool, failure *startError) {
 	log, err := c.openLog()
 	if err != nil {
-		return &startError{reason: "CreateContainerError", err: err}
+		return false, &startError{reason: "CreateContainerError", err: err}
 	}
 	defer func() { _ = log.Close() }()
 	p, failure := c.worker.start(stop, c.spec, log)
+	began := c.now()
 	if failure != nil {
 		c.event(corev1.EventTypeWarning, "Failed", failure.Error())
-		return failure
+		if failure.reason == reasonRunError {
+			// The runtime has created this container, so it counts as a run.
+			end := &corev1.ContainerStateTerminated{ExitCode: 128, Reason: "StartError", Message: failure.Error(), FinishedAt: began}
+			c.begin(corev1.ContainerState{Terminated: end})
+			c.ended = end
+		}
+		return false, failure
 	}
-	began := metav1.Now()
-	c.set(func() {
-		c.state = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: began}}
-	})
+	c.begin(corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: began}})
 	c.event(corev1.EventTypeNormal, "Started", "Started container "+c.spec.Name)
 
 	// Probes of readiness go on while the container terminates.
@@ -189,6 +237,7 @@ func (c *container) runOnce(stop context.Context) *startError {
 	select {
 	case <-p.ended:
 	case grace := <-unhealthy:
+		killed = true
 		c.terminate(p, grace)
 	case <-stop.Done():
 		c.event(corev1.EventTypeNormal, "Killing", "Stopping container "+c.spec.Name)
@@ -198,12 +247,11 @@ func (c *container) runOnce(stop context.Context) *startError {
 	p.killAll()
 	endLife()
 	probes.Wait()
-	c.set(func() {
-		c.started, c.ready = false, false
-		c.state = corev1.ContainerState{Terminated: terminatedState(p, began)}
-	})
-	return nil
+	c.ended = terminatedState(p.code, began, c.now())
+	return killed, nil
 }
+
+func (c *container) now() metav1.Time { return metav1.NewTime(c.worker.kubelet.clock.Now()) }
 
 // terminate asks the program to end, after its preStop hook, and returns when it
 // has or when grace is over; the caller kills what is left.
@@ -241,10 +289,12 @@ func (c *container) runHook(ctx context.Context, hook *corev1.LifecycleHandler, 
 	}
 }
 
+// openLog opens the log of the next run.
 func (c *container) openLog() (*os.File, error) {
-	c.mu.Lock()
 	path := c.logPath(c.restarts)
-	c.mu.Unlock()
+	if c.ended != nil {
+		path = c.logPath(c.restarts + 1)
+	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create log: %w", err)
 	}
@@ -275,20 +325,18 @@ func (c *container) set(change func()) {
 	c.worker.notify()
 }
 
-func (c *container) finish() { c.set(func() { c.done = true }) }
-
-// terminated returns the end of the latest run, or nil when it runs or never
-// did.
-func (c *container) terminated() *corev1.ContainerStateTerminated {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.state.Terminated
+// finish reports the last run of a container that will not run again.
+func (c *container) finish() {
+	if c.ended != nil {
+		c.showEnd()
+	}
 }
 
 // succeeded reports whether the container is done with exit code 0.
 func (c *container) succeeded() bool {
-	t := c.terminated()
-	return t != nil && t.ExitCode == 0
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.state.Terminated != nil && c.state.Terminated.ExitCode == 0
 }
 
 // waitStarted waits until the container is started for the first time. It
@@ -310,15 +358,10 @@ func waiting(reason, message string) corev1.ContainerState {
 	return corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}
 }
 
-func terminatedState(p *process, began metav1.Time) *corev1.ContainerStateTerminated {
-	t := &corev1.ContainerStateTerminated{
-		ExitCode:   int32(p.code),
-		Signal:     int32(p.signal),
-		Reason:     "Error",
-		StartedAt:  began,
-		FinishedAt: metav1.Now(),
-	}
-	if p.code == 0 {
+// terminatedState has no signal, because container runtimes report only the exit code.
+func terminatedState(code int, began, ended metav1.Time) *corev1.ContainerStateTerminated {
+	t := &corev1.ContainerStateTerminated{ExitCode: int32(code), Reason: "Error", StartedAt: began, FinishedAt: ended}
+	if code == 0 {
 		t.Reason = "Completed"
 	}
 	return t

@@ -17,6 +17,7 @@ import (
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/record"
+	"k8s.io/utils/clock"
 )
 
 // kubelet runs the pods of all its nodes.
@@ -27,6 +28,7 @@ type kubelet struct {
 	events   record.EventRecorder
 	nodes    map[string]*playedNode
 	bulk     *bulk
+	clock    clock.Clock // of restarts
 
 	mu      sync.Mutex
 	workers map[types.UID]*worker
@@ -43,6 +45,7 @@ func newKubelet(client kubernetes.Interface, nodes []node, programs programs, di
 		client:   client,
 		programs: programs,
 		dir:      dir,
+		clock:    clock.RealClock{},
 		nodes:    map[string]*playedNode{},
 		workers:  map[types.UID]*worker{},
 	}

@@ -13,9 +13,9 @@ import (
 type process struct {
 	cmd   *exec.Cmd
 	ended chan struct{}
-	// code and signal are set when ended is closed. After a signal N the code
-	// is 128+N, as shells and runtimes have it.
-	code, signal int
+	// code is set when ended is closed. After a signal N it is 128+N, as shells
+	// and runtimes have it.
+	code int
 }
 
 // startProcess starts a program in a process group of its own, which dies with
@@ -38,8 +38,7 @@ func startProcess(path string, args, env []string, dir string, log io.Writer) (*
 		_ = cmd.Wait()
 		p.code = cmd.ProcessState.ExitCode()
 		if ws, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
-			p.signal = int(ws.Signal())
-			p.code = 128 + p.signal
+			p.code = 128 + int(ws.Signal())
 		}
 		close(p.ended)
 	}()

@@ -30,6 +30,9 @@ type programs struct {
 	images map[string]string
 }
 
+// reasonRunError is the reason of a container that was created, but whose program cannot be started.
+const reasonRunError = "RunContainerError"
+
 // startError says why a container could not be started.
 type startError struct {
 	// reason is what the container's waiting state says at first.
@@ -57,8 +60,7 @@ func (p programs) command(spec *corev1.Container) (path string, args []string, f
 	if len(spec.Command) > 0 {
 		path, err := exec.LookPath(spec.Command[0])
 		if err != nil {
-			// The code and reason of a container whose program is missing.
-			return "", nil, &startError{"RunContainerError", err}
+			return "", nil, &startError{reasonRunError, err}
 		}
 		return path, slices.Concat(spec.Command[1:], spec.Args), nil
 	}
@@ -113,7 +115,7 @@ func (w *worker) start(ctx context.Context, spec *corev1.Container, log *os.File
 	}
 	p, err := startProcess(path, args, env.list(), dir, log)
 	if err != nil {
-		return nil, &startError{"RunContainerError", err}
+		return nil, &startError{reasonRunError, err}
 	}
 	return p, nil
 }

@@ -192,9 +192,12 @@ func phase(s corev1.PodStatus, initialized, ended bool) corev1.PodPhase {
 // conditions makes the conditions that are the kubelet's to set.
 func conditions(pod *corev1.Pod, s corev1.PodStatus, initialized bool) []corev1.PodCondition {
 	containers := condition(corev1.ContainersReady, true, "", "")
-	if unready := unready(s); terminal(s.Phase) {
+	switch unready := unready(pod, s); {
+	case s.Phase == corev1.PodSucceeded:
 		containers = condition(corev1.ContainersReady, false, "PodCompleted", "")
-	} else if len(unready) > 0 {
+	case s.Phase == corev1.PodFailed:
+		containers = condition(corev1.ContainersReady, false, "PodFailed", "")
+	case len(unready) > 0:
 		containers = condition(corev1.ContainersReady, false, "ContainersNotReady",
 			fmt.Sprintf("containers with unready status: [%s]", strings.Join(unready, " ")))
 	}
@@ -219,9 +222,14 @@ func condition(kind corev1.PodConditionType, ok bool, reason, message string) co
 	return c
 }
 
-// unready names the containers that are not ready.
-func unready(s corev1.PodStatus) []string {
+// unready names the sidecars and containers that are not ready.
+func unready(pod *corev1.Pod, s corev1.PodStatus) []string {
 	var names []string
+	for i, c := range s.InitContainerStatuses {
+		if !c.Ready && isSidecar(&pod.Spec.InitContainers[i]) {
+			names = append(names, c.Name)
+		}
+	}
 	for _, c := range s.ContainerStatuses {
 		if !c.Ready {
 			names = append(names, c.Name)

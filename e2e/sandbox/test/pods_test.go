@@ -135,7 +135,7 @@ func TestPodStates(t *testing.T) {
 			name:   "crash loop",
 			reason: "after the first immediate restart the kubelet backs off and keeps the last exit code",
 			pod:    pod("crash-loop", "exit 7"),
-			want:   summary{Phase: corev1.PodRunning, Waiting: "CrashLoopBackOff", Exit: 7, Reason: "Error", Restarts: 1},
+			want:   summary{Phase: corev1.PodRunning, Exit: 7, Reason: "Error", Restarts: 1},
 		},
 		{
 			name:   "missing image",
@@ -179,7 +179,7 @@ func TestPodStates(t *testing.T) {
 				probe.FailureThreshold = 1
 				p.Spec.Containers[0].LivenessProbe = probe
 			}),
-			want: summary{Phase: corev1.PodRunning, Waiting: "CrashLoopBackOff", Exit: 143, Reason: "Error", Restarts: 1},
+			want: summary{Phase: corev1.PodRunning, Exit: 143, Reason: "Error", Restarts: 2},
 		},
 		{
 			name:   "sidecar",
