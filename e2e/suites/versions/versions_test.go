@@ -50,6 +50,14 @@ func TestKubernetes134(t *testing.T) {
 	t.Run("manifest", func(t *testing.T) { testManifest(t, s, olderManifest, false) })
 }
 
+// Kubernetes 1.34 is the oldest version that can evaluate Weir's mutating policies.
+func TestKubernetes134WithBetaAPI(t *testing.T) {
+	t.Parallel()
+	beta := []string{"--feature-gates=MutatingAdmissionPolicy=true", "--runtime-config=admissionregistration.k8s.io/v1beta1=true"}
+	s := start(t, "1.34", kubernetes134, append(beta, installOnly...)...)
+	testChart(t, s, helm3, true)
+}
+
 func TestKubernetes137(t *testing.T) {
 	t.Parallel()
 	s := start(t, "1.37", "", installOnly...)
