@@ -122,6 +122,6 @@ func (f *Fixture) ThroughOutage(traffic *v1alpha1.Traffic, controlPlane, load st
 		Unsafe(f.T, "the canary's pods were deleted while proxies sent them requests")
 	}
 	restart()
-	f.Await("the rollback", RolledBack(2))
+	f.Await("the rollback", InState(v1alpha1.ReasonRolledBack))
 	f.NoneFailed()
 }

@@ -189,9 +189,10 @@ func (s *site) awaitUnsupported(message string) *v1alpha1.Rollout {
 // wantRefused checks that a message appears, and that no release starts.
 func (s *site) wantRefused(message string) {
 	s.T.Helper()
-	s.AwaitObserved() // An earlier message may be older than the new template.
 	s.awaitUnsupported(message)
-	s.Consistently("no release starts", time.Second, func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 0 })
+	// The message may be older than the new template, which a refused Rollout does not acknowledge.
+	s.Consistently("no release starts", 2*time.Second, func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 0 })
+	s.awaitUnsupported(message)
 	if n := s.count(&appsv1.ReplicaSetList{}) + s.count(&networkingv1.IngressList{}); n > 0 {
 		framework.Unsafe(s.T, "Weir has created %d objects for a release that it refuses", n)
 	}

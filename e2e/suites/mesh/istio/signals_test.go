@@ -30,7 +30,7 @@ func TestGoldenSignals(t *testing.T) {
 	if !strings.Contains(string(example), hold) {
 		t.Fatalf("the example has no %q to be shortened", hold)
 	}
-	m.ApplyYAML(strings.Replace(string(example), hold, "hold: 1s", 1))
+	m.ApplyYAML(strings.Replace(string(example), hold, "hold: 3s", 1))
 	m.Await("the Rollout", framework.InState(v1alpha1.ReasonStable))
 	m.AwaitObserved()
 
