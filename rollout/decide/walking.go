@@ -49,6 +49,9 @@ func (d *decider) planWalking() {
 		case d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview()):
 			return
 		case (!d.outage || !d.passesForOutage()) && !d.awaitGates(), d.deferred:
+			if !d.stage.GoesUp() {
+				return // A gate has failed, and the rollback takes the traffic before anything else.
+			}
 			if d.deferred {
 				d.awaitSecondPod()
 			}

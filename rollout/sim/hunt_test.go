@@ -31,7 +31,7 @@ var hunts = []struct {
 	{NoStamp, 15999, "", "a process that was stopped writes over a newer decision"},
 	{NoSeal, 1, "", "a raise in flight lands after the rollback"},
 	{NoSweep, 1, "", "a set that was made too late stays"},
-	{NoSettleRule, 24098, "", "decisions rest on sets that the controller has not brought up to date"},
+	{NoSettleRule, 13061, "", "decisions rest on sets that the controller has not brought up to date"},
 	{NoCheckBeforeRaise, 1037, "", "weight goes to pods that are gone"},
 	{NoTerm, 0, "trap-takeover", "a process that was stopped takes pods from under a new weight"},
 	{UnpauseAnything, 1, "", "a template that came in between rolls out"},

@@ -42,7 +42,7 @@ type ledger struct {
 	// cleaned is the stable set, if the Deployment controller has deleted it from the history.
 	cleaned hash
 	// stripped means that the user's Service lost its pin and may still select the canary, and leaked
-	// that this has happened in this release.
+	// that this has happened in this release, or that a version has served for stable.
 	stripped, leaked bool
 	// backendDeleted means that a user deleted the canary's set or Service, and that one of them is still
 	// missing. setDeleted and serviceDeleted last until the next release.
@@ -250,6 +250,7 @@ func (w *World) noteStep(old, now *v1alpha1.RolloutStatus) {
 	} else if w.stepsEdited(old) {
 		l.edited = true
 	}
+	l.leaked = l.leaked || old.Record.StandIn != ""
 	l.verified = l.verified || now.Release.VerifiedAt != nil && (now.Record.DesiredWeight > 0 || now.Record.DesiredExtras != "")
 	for _, g := range approvals(w.gatesOf(now)) {
 		if _, ok := l.asked[g.Name]; !ok && g.Timeout != "" {
@@ -317,6 +318,9 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	}
 	w.checkSkipped(p, now, now, 0)
 	l.releases++
+	if stageOf(old) == v1alpha1.StageIdle && w.target.live().generation == p.kept.target.generation {
+		l.bypassed = false // A release begins only when the workload has come to rest.
+	}
 	l.forced = false // What was left has been cleared before.
 	rs := w.routes.live()
 	for i := range rs.n {

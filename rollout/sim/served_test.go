@@ -92,6 +92,7 @@ func (w *World) hasPods(pin hash) bool {
 // checkServed: O1, no write of Weir takes requests from pods that serve, and gives them to none.
 func (w *World) checkServed(p *process, e *decide.Effect, before int32) {
 	l, st := &w.ledger, w.status()
+	lowers := (e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectPin) && !e.Raise
 	switch after := w.served(); {
 	case after >= before || w.target.live().replicas == 0:
 	case w.replaced(st) && w.exempt(workloadReplaced):
@@ -100,13 +101,15 @@ func (w *World) checkServed(p *process, e *decide.Effect, before int32) {
 	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && w.exempt(backendDeleted):
 	case w.changedSince(p) && w.exempt(podsChangedBeforeWrite):
 	case p.kept.target.replicas != w.target.live().replicas && w.exempt(scaledBeforeWrite):
-	case w.cfg.Turns && w.cfg.OtherCallers == v1alpha1.OtherCallersShared && e.Kind == decide.EffectPin && w.exempt(sharedServicePinned):
+	case w.cfg.Turns && (w.cfg.OtherCallers == v1alpha1.OtherCallersShared || w.cfg.Switched && p.backends[0].Apart) && e.Kind == decide.EffectPin && w.exempt(sharedServicePinned):
 		// A Service that had to be narrowed since it was turned stays so when it is turned again.
-	case (e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectPin) && !e.Raise && walks(st) && l.edited && w.exempt(editedToLess):
+	case lowers && (walks(st) || st.Record.Unmet) && l.edited && w.exempt(editedToLess):
 		// The steps were edited to less, which holds at once.
+	case lowers && (walks(st) || st.Record.Unmet) && st.Record.Lowered && w.exempt(loweredLate):
+		// The canary has its pods again, but their loss is on record and the step restarts.
 	case e.Kind == decide.EffectPin && !e.Raise && walks(st) && l.leaked && w.exempt(leakClosed),
 		st.Record.Unmet && (l.leaked || w.cfg.OtherCallers == v1alpha1.OtherCallersShared) && w.exempt(leakClosed):
-		// Users met the version past its gates, by a Service without a pin.
+		// Users met the version past its gates, by a Service without a pin or while it served for stable.
 	case e.Kind == decide.EffectSetWeight && w.turnsNext(p) && w.exempt(weightBeforePin):
 		// Nothing keeps a rollback from taking weight away first, also while a Service leads to nobody.
 	default:

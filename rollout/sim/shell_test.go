@@ -49,6 +49,7 @@ type process struct {
 
 	verdict  gate.Verdict
 	looked   bool
+	lookedAt types.UID // the Rollout of the verdict
 	sets     [2 * maxTemplates]decide.Set
 	backends [2]decide.Backend
 	preview  decide.Backend
@@ -269,7 +270,7 @@ func (p *process) observe(fresh bool) decide.Input {
 	}
 	p.observeStable(&in)
 	p.observeJobs(&in)
-	if p.looked {
+	if p.looked && p.lookedAt == ro.UID {
 		in.Verdict = &p.verdict
 	}
 	return in

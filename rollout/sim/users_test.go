@@ -373,11 +373,11 @@ func (p *process) look() bool {
 		v.MissingSince, v.Message = faults.Epoch, "no series"
 	}
 	w.ledger.show(&v, w.Now)
-	if p.looked && p.verdict.Release == v.Release && p.verdict.Revision == v.Revision && p.verdict.StepStart.Equal(v.StepStart) && p.verdict.Value == v.Value && p.verdict.Step == v.Step && p.verdict.Lone == v.Lone {
+	if p.looked && p.lookedAt == ro.UID && p.verdict.Release == v.Release && p.verdict.Revision == v.Revision && p.verdict.StepStart.Equal(v.StepStart) && p.verdict.Value == v.Value && p.verdict.Step == v.Step && p.verdict.Lone == v.Lone {
 		p.verdict.PassAt, p.verdict.SoonestPass = v.PassAt, v.SoonestPass // Nobody is called for another estimate.
 		return false
 	}
-	p.verdict, p.looked = v, true
+	p.verdict, p.looked, p.lookedAt = v, true, ro.UID
 	p.Wake()
 	w.log("%s: analysis of release %d says %s, step %s", p.Term, v.Release, v.Value, v.Step)
 	return true
