@@ -41,13 +41,7 @@ func (e *Environment) NewFixture(t testing.TB, namespace string) *Fixture {
 
 // FixtureIn is like NewFixture, for a namespace that exists.
 func (e *Environment) FixtureIn(t testing.TB, namespace string) *Fixture {
-	shop := &Shop{Environment: e, Namespace: namespace}
-	shop.EndWith(t)
-	return &Fixture{Shop: shop, T: t, Timeout: DefaultTimeout, Loads: map[string]*Load{}}
-}
-
-// EndWith registers the cleanup of NewFixture.
-func (s *Shop) EndWith(t testing.TB) {
+	s := &Shop{Environment: e, Namespace: namespace}
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
 		if t.Failed() {
@@ -57,6 +51,7 @@ func (s *Shop) EndWith(t testing.TB) {
 			t.Errorf("cannot delete the Deployments of %s: %v", s.Namespace, err)
 		}
 	})
+	return &Fixture{Shop: s, T: t, Timeout: DefaultTimeout, Loads: map[string]*Load{}}
 }
 
 // For returns the same fixture for a subtest.
