@@ -164,7 +164,8 @@ func (h *Hook) post(ctx context.Context, id, kind string, data any) (*http.Respo
 
 // unreachable says why there is no response, or not all of it.
 func (h *Hook) unreachable(err error) error {
-	if late, ok := errors.AsType[net.Error](err); ok && late.Timeout() {
+	_, lookup := errors.AsType[*net.DNSError](err)
+	if late, ok := errors.AsType[net.Error](err); ok && late.Timeout() && !lookup {
 		return &people.Refusal{Reason: "Unreachable", Message: h.url.Hostname() + " does not answer in time"}
 	}
 	return &people.Refusal{Reason: "Unreachable", Message: fmt.Sprintf("cannot reach %s: %s", h.url.Hostname(), people.WithoutURL(err))}

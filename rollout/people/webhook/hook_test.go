@@ -9,8 +9,10 @@ import (
 	"encoding/pem"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -189,5 +191,13 @@ func TestNew(t *testing.T) {
 				t.Errorf("%s: want an error with %q, got %v", tc.reason, tc.want, err)
 			}
 		})
+	}
+}
+
+func TestDNSTimeoutDoesNotBlameTheServer(t *testing.T) {
+	h := &Hook{url: &url.URL{Host: "board.tools.svc"}}
+	err := h.unreachable(&net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Name: "board.tools.svc", Err: "i/o timeout", IsTimeout: true}})
+	if want := "lookup board.tools.svc: i/o timeout"; !strings.Contains(err.Error(), want) {
+		t.Errorf("got %q, want it to contain %q", err, want)
 	}
 }
