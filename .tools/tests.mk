@@ -78,7 +78,9 @@ suite-cassandra.needs    := cassandra
 
 # paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
 paused-basics:  TESTS = Promote RollbackByMetric Native
-paused-release: TESTS = Abort Deletion GitOpsWriters ExtrasUnderGitOps BreakGlass
+paused-release: TESTS = Deletion GitOpsWriters ExtrasUnderGitOps BreakGlass ServiceUnderGitOps
+paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
+paused-gitops:  TESTS = Helm
 
 GO_SUITES := $(addprefix suite-,$(filter-out $(EXTRAS),$(notdir $(wildcard e2e/suites/*)))) \
 	paused-basics paused-release paused-outages paused-gitops sandbox-tests
@@ -158,7 +160,8 @@ paused-%:
 	@WEIR_E2E_HOLD=Paused $(suite)
 module-%: suite-% ;
 
-suite-ingress: PARALLEL = 6
+suite-ingress:  PARALLEL = 6
+suite-versions: PARALLEL = 2
 
 # The pictures of the dashboard are left in .out/pictures. docs/pictures has copies for the manual.
 suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
@@ -166,7 +169,7 @@ suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
 # e2e/cmd/cassandra/README.md lists the scenarios.
 SCENARIOS ?= $(if $(ALL),,Check|RestartAll|BadConfiguration|Cut|NodeDiesMeanwhile|BrokenConfigMap|SlowStart)
 suite-cassandra: TESTS = $(subst |, ,$(SCENARIOS))
-suite-cassandra: FLAGS = -timeout 2h -artifacts -outputdir $(CURDIR)/.out
+suite-cassandra suite-upgrade: FLAGS = -timeout 2h -artifacts -outputdir $(CURDIR)/.out
 
 .PHONY: sandbox-tests sandbox-meshes
 sandbox-tests:

@@ -3,7 +3,6 @@ package framework
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -48,8 +47,6 @@ type Environment struct {
 	Admin, GitOps client.WithWatch
 	// Hold is how the controller holds new templates.
 	Hold v1alpha1.HoldMode
-	// dir holds the logs of loads.
-	dir string
 }
 
 // Options say what Weir is like in an environment.
@@ -106,10 +103,7 @@ func Scheme() *runtime.Scheme {
 func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment, error) {
 	// What the libraries log is no part of what is shown or measured.
 	log.SetLogger(logr.Discard())
-	e := &Environment{Sandbox: s, dir: filepath.Join(s.Dir, "loads")}
-	if err := os.MkdirAll(e.dir, 0o750); err != nil {
-		return nil, fmt.Errorf("cannot make a folder for logs: %w", err)
-	}
+	e := &Environment{Sandbox: s}
 	for user, c := range map[User]*client.WithWatch{Admin: &e.Admin, GitOps: &e.GitOps} {
 		watcher, err := e.client(user)
 		if err != nil {

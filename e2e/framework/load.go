@@ -118,7 +118,7 @@ func (s *Shop) startLoad(ctx context.Context, via string, rate int, flags ...str
 		return nil, err
 	}
 	l := &Load{shop: s, name: "load-" + s.Namespace + "-" + via}
-	path := filepath.Join(s.dir, l.name+".log")
+	path := filepath.Join(s.Dir, l.name+".log")
 	args := append([]string{"start", l.name, "--", binary, "load", "--name", l.name, "--rate", strconv.Itoa(rate), "--await", firstAnswer, "--out", path}, flags...)
 	if _, err := s.Run(ctx, args...); err != nil {
 		return nil, fmt.Errorf("cannot start load %s: %w", l.name, err)

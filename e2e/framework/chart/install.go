@@ -29,27 +29,20 @@ type InstallOptions struct {
 	// WithoutController leaves the controller's Deployment out, for a controller
 	// that runs elsewhere or not at all.
 	WithoutController bool
+	// Dir holds another version of the chart to install.
+	Dir string
 }
 
 // Install applies the namespace, the CRDs and the chart's objects, and returns
 // when the policies are in force. It may be repeated, but deletes nothing that
 // other values rendered before.
 func Install(ctx context.Context, c client.Client, opts InstallOptions) error {
-	if err := installCRDs(ctx, c); err != nil {
+	if err := installCRDs(ctx, c, source{dir: opts.Dir}); err != nil {
 		return err
 	}
-	cluster, err := capabilities(c)
+	objects, err := opts.objects(c)
 	if err != nil {
 		return err
-	}
-	objects, err := Render(opts.Values, cluster)
-	if err != nil {
-		return err
-	}
-	if opts.WithoutController {
-		objects = slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool {
-			return o.GetKind() == "Deployment" || o.GetKind() == "PodDisruptionBudget"
-		})
 	}
 	if err := apply(ctx, c, namespace()); err != nil {
 		return err
@@ -65,6 +58,18 @@ func Install(ctx context.Context, c client.Client, opts InstallOptions) error {
 		}
 	}
 	return awaitPolicies(ctx, c, objects)
+}
+
+// objects renders what Install applies after the CRDs.
+func (opts InstallOptions) objects(c client.Client) ([]*unstructured.Unstructured, error) {
+	cluster, err := capabilities(c)
+	if err != nil {
+		return nil, err
+	}
+	objects, err := renderObjects(source{dir: opts.Dir}, opts.Values, cluster)
+	return slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool {
+		return opts.WithoutController && (o.GetKind() == "Deployment" || o.GetKind() == "PodDisruptionBudget")
+	}), err
 }
 
 // capabilities asks the cluster what a rendering depends on.
@@ -94,8 +99,8 @@ func namespace() *unstructured.Unstructured {
 	return &ns
 }
 
-func installCRDs(ctx context.Context, c client.Client) error {
-	crds, err := CRDs()
+func installCRDs(ctx context.Context, c client.Client, from source) error {
+	crds, err := crdsOf(from)
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ func Manifests(version, repository string) (map[string][]byte, error) {
 		version  string
 		policies bool
 	}{"install.yaml": {"v1.36.0", true}, "install-before-1.36.yaml": {"v1.30.0", false}} {
-		objects, err := renderVersion(version, map[string]any{
+		objects, err := renderObjects(source{published: version}, map[string]any{
 			"image":                   map[string]any{"repository": repository, "tag": version},
 			"mutatingAdmissionPolicy": map[string]any{"enabled": cluster.policies},
 		}, Cluster{Version: cluster.version})

@@ -51,12 +51,19 @@ const (
 // would create them. Values are merged over the chart's own and checked against
 // its schema.
 func Render(values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
-	return renderVersion("", values, cluster)
+	return renderObjects(source{}, values, cluster)
 }
 
-// renderVersion is Render for the chart as it is published with a version of Weir, such as v0.2.0.
-func renderVersion(published string, values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
-	files, err := render(published, values, cluster)
+// A source selects a version of the chart. The zero value is the chart of this checkout.
+type source struct {
+	// published is the version of Weir to publish it with, such as v0.2.0.
+	published string
+	// dir holds another chart, such as that of an earlier release.
+	dir string
+}
+
+func renderObjects(from source, values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
+	files, err := render(from, values, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +91,7 @@ func renderVersion(published string, values map[string]any, cluster Cluster) ([]
 
 // Notes gives the text that helm prints after an installation.
 func Notes(values map[string]any, cluster Cluster) (string, error) {
-	files, err := render("", values, cluster)
+	files, err := render(source{}, values, cluster)
 	if err != nil {
 		return "", err
 	}
@@ -97,8 +104,10 @@ func Notes(values map[string]any, cluster Cluster) (string, error) {
 }
 
 // CRDs gives the chart's CustomResourceDefinitions.
-func CRDs() ([]*unstructured.Unstructured, error) {
-	loaded, err := load("")
+func CRDs() ([]*unstructured.Unstructured, error) { return crdsOf(source{}) }
+
+func crdsOf(from source) ([]*unstructured.Unstructured, error) {
+	loaded, err := load(from)
 	if err != nil {
 		return nil, err
 	}
@@ -114,8 +123,8 @@ func CRDs() ([]*unstructured.Unstructured, error) {
 }
 
 // render gives the text of every template by its path.
-func render(published string, values map[string]any, cluster Cluster) (map[string]string, error) {
-	loaded, err := load(published)
+func render(from source, values map[string]any, cluster Cluster) (map[string]string, error) {
+	loaded, err := load(from)
 	if err != nil {
 		return nil, err
 	}
@@ -149,9 +158,11 @@ func render(published string, values map[string]any, cluster Cluster) (map[strin
 	return files, nil
 }
 
-// load parses the chart that Files returns.
-func load(published string) (*chartv2.Chart, error) {
-	files, err := Files(published)
+func load(from source) (*chartv2.Chart, error) {
+	if from.dir != "" {
+		return loader.Load(from.dir)
+	}
+	files, err := Files(from.published)
 	if err != nil {
 		return nil, err
 	}

@@ -94,7 +94,6 @@ func TestInstallReleaseUpgrade(t *testing.T) {
 // newShop deploys the shop under load.
 func newShop(t *testing.T, n *node.Node) *framework.Fixture {
 	t.Helper()
-	t.Chdir(n.Dir) // The loads of this Environment log to the working directory.
 	environment := &framework.Environment{Sandbox: n.Sandbox, Admin: n.Admin, GitOps: n.Admin, Hold: v1alpha1.HoldAdmissionPolicy}
 	f := environment.NewFixture(t, "shop")
 	f.DeployUnderLoad(framework.ShopOptions{Replicas: 2, Template: func(template *corev1.PodTemplateSpec) {

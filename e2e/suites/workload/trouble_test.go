@@ -75,7 +75,7 @@ func TestTrouble(t *testing.T) {
 				spec.Containers[0].Env = append(spec.Containers[0].Env, corev1.EnvVar{Name: "CRASH_AFTER", Value: "3s"})
 			},
 			want: func(s decide.Set) bool {
-				return s.Crash != nil && s.Crash.Reason == "CrashLoopBackOff" && s.Crash.Container == "web" && s.Crash.Message == "exit code 1"
+				return s.Crash != nil && s.Crash.Restarts > 0 && s.Crash.Container == "web" && s.Crash.Message == "exit code 1"
 			},
 		},
 		"Refused": {

@@ -1,0 +1,90 @@
+package framework
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/e2e/framework/chart"
+)
+
+// PreviousControllerName is the supervised process that is the controller of the previous version.
+const PreviousControllerName = "weir-previous"
+
+// previous returns the path of a file that "make previous" has built.
+func previous(name string) (string, error) {
+	path, err := Binary(filepath.Join("previous", name))
+	if err != nil {
+		return "", fmt.Errorf("%w (make previous)", err)
+	}
+	return path, nil
+}
+
+// NewPreviousEnvironment is like [NewEnvironment], with the chart and the controller of the version
+// that upgrades are tested from.
+func NewPreviousEnvironment(ctx context.Context, s *Sandbox) (*Environment, error) {
+	binary, err := previous("weir")
+	if err != nil {
+		return nil, err
+	}
+	dir, err := previous("chart")
+	if err != nil {
+		return nil, err
+	}
+	admin, err := s.Client(Admin, client.Options{Scheme: Scheme()})
+	if err != nil {
+		return nil, err
+	}
+	if err := chart.Install(ctx, admin, chart.InstallOptions{Dir: dir, WithoutController: true}); err != nil {
+		return nil, fmt.Errorf("cannot install the previous chart: %w", err)
+	}
+	e, err := NewEnvironment(ctx, s, Options{Installed: true, WithoutController: true})
+	if err != nil {
+		return nil, err
+	}
+	// It leaves the usual ports to the current controller, which starts before this one ends.
+	_, err = e.Run(ctx, "start", PreviousControllerName, "--user", string(Weir), "--", binary, "controller", "--hold", string(e.Hold),
+		"--leader-election-namespace", chart.Namespace, "--metrics-bind-address=0", "--health-probe-bind-address=0")
+	return e, err
+}
+
+// PreviousWeir runs the command line of the previous version as a user. The command must succeed.
+func (f *Fixture) PreviousWeir(user User, args ...string) {
+	f.T.Helper()
+	binary, err := previous("weir")
+	f.Must(err)
+	args = append(args, "--namespace", f.Namespace, "--kubeconfig", f.Kubeconfig(user))
+	if out, err := exec.CommandContext(f.T.Context(), binary, args...).CombinedOutput(); err != nil { //nolint:gosec // the binary under test
+		f.T.Fatalf("the previous weir %v: %v: %s", args, err, out)
+	}
+}
+
+// UpgradeWeir upgrades an environment of [NewPreviousEnvironment] in the order of "helm upgrade".
+// The chart's hook applies the CRDs, and Helm applies the other objects. Then the Deployment starts
+// the new controller, and ends the old one when the new one is ready.
+func (f *Fixture) UpgradeWeir() {
+	f.T.Helper()
+	dir, err := previous("chart")
+	f.Must(err)
+	f.Weir(0, Admin, "apply-crds")
+	f.Must(chart.Upgrade(f.T.Context(), f.Admin, chart.InstallOptions{Dir: dir, WithoutController: true}, chart.InstallOptions{WithoutController: true}))
+	f.Must(f.StartController(f.T.Context(), ControllerName))
+	probe := &http.Client{Transport: f.Transport()}
+	f.Eventually("the new controller to be ready", func(ctx context.Context) error {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+controllerIP+":8081/readyz", nil)
+		if err != nil {
+			return err
+		}
+		response, err := probe.Do(request)
+		if err != nil {
+			return err
+		}
+		_ = response.Body.Close()
+		return Expect(response.StatusCode == http.StatusOK, "/readyz answers %s", response.Status)
+	})
+	f.Control("stop", PreviousControllerName)
+}
