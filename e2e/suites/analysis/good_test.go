@@ -14,7 +14,7 @@ func TestGood(t *testing.T) {
 	t.Parallel()
 	f := open(t, "good", rate, "", []v1alpha1.Step{framework.Weight(50), framework.Weight(100)}, health()...)
 	f.Timeout = 8 * time.Minute // A busy machine blurs durations, and the proof takes longer.
-	f.Sample(past) // Durations need a longer history than errors.
+	f.Sample(past)              // Durations need a longer history than errors.
 	next := f.Follow()
 	n := release(f, nil)
 	r := next("the second step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.StepIndex == 1 })
