@@ -15,6 +15,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/rand"
@@ -37,8 +38,10 @@ var environment *framework.Environment
 
 func TestMain(m *testing.M) {
 	os.Exit(framework.Main(m, "workload", bulk, func(ctx context.Context, s *framework.Sandbox) (err error) {
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutController: true})
-		return err
+		if environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutController: true}); err != nil {
+			return err
+		}
+		return autoscalingv1.AddToScheme(environment.Admin.Scheme()) // It has the kind Scale.
 	}))
 }
 
