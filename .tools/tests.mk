@@ -34,7 +34,7 @@ unit: $(GOTESTSUM) ## Run the unit tests of all modules
 	@.tools/test.sh unit unit-sandbox e2e/sandbox ./...
 
 # The packages of the product that start goroutines or use package sync.
-CONCURRENT = $(sort $(dir $(shell git grep -lE '^\s+"sync(/atomic)?"|^\s+go |[.]Go[(]' -- '*.go' ':!*_test.go' ':!e2e' ':!.tools')))
+CONCURRENT = $(sort $(dir $(shell git grep -lE '^\s+"sync(/atomic)?"|^\s+go |[.]Go\b' -- '*.go' ':!*_test.go' ':!e2e' ':!.tools')))
 
 # The race detector needs cgo, so everything is compiled again. That is quicker without optimization.
 .PHONY: race
@@ -78,9 +78,9 @@ suite-cassandra.needs    := cassandra
 
 # paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
 paused-basics:  TESTS = Promote RollbackByMetric Native
-paused-release: TESTS = Deletion GitOpsWriters ExtrasUnderGitOps BreakGlass ServiceUnderGitOps
+paused-release: TESTS = Abort NewTemplateMidRelease RevertToStable FirstDeployment Deletion GitOpsWriters ExtrasUnderGitOps BreakGlass ServiceUnderGitOps
 paused-outages: TESTS = UsersPause KnownBad MistypedRoute RemovedWithAPush
-paused-gitops:  TESTS = Helm
+paused-gitops:  TESTS = Helm ChartUpgradesCRDs
 
 GO_SUITES := $(addprefix suite-,$(filter-out $(EXTRAS),$(notdir $(wildcard e2e/suites/*)))) \
 	paused-basics paused-release paused-outages paused-gitops sandbox-tests

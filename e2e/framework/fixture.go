@@ -28,6 +28,8 @@ type Fixture struct {
 	Timeout time.Duration
 	// Loads are the running loads by name.
 	Loads map[string]*Load
+	// faulty are the versions that were pushed with an error rate. Subtests share the list.
+	faulty *[]string
 }
 
 // NewFixture creates an empty namespace for a test. When the test ends, the fixture logs the state of
@@ -51,7 +53,7 @@ func (e *Environment) FixtureIn(t testing.TB, namespace string) *Fixture {
 			t.Errorf("cannot delete the Deployments of %s: %v", s.Namespace, err)
 		}
 	})
-	return &Fixture{Shop: s, T: t, Timeout: DefaultTimeout, Loads: map[string]*Load{}}
+	return &Fixture{Shop: s, T: t, Timeout: DefaultTimeout, Loads: map[string]*Load{}, faulty: new([]string)}
 }
 
 // For returns the same fixture for a subtest.
@@ -93,6 +95,9 @@ func (f *Fixture) AwaitObserved() *v1alpha1.Rollout {
 // Push writes a new version into the Deployment.
 func (f *Fixture) Push(version string, env map[string]string) {
 	f.T.Helper()
+	if env["ERROR_RATE"] != "" {
+		*f.faulty = append(*f.faulty, version)
+	}
 	f.Must(f.Release(f.T.Context(), version, env))
 }
 

@@ -23,7 +23,7 @@ const (
 )
 
 // AddLoad keeps a load that was just started under a name, and stops it when the test ends.
-// A test whose load has lost a request never runs again.
+// A test with a failed request never runs again, unless a version was told to fail it.
 func (f *Fixture) AddLoad(name string, l *Load, err error) *Load {
 	f.T.Helper()
 	f.Must(err)
@@ -35,7 +35,7 @@ func (f *Fixture) AddLoad(name string, l *Load, err error) *Load {
 		if err != nil {
 			f.T.Log(err)
 		}
-		if f.T.Failed() && (err != nil || log.All().Bad().Of("").Total() > 0) {
+		if f.T.Failed() && (err != nil || failures(log.All(), *f.faulty).Total() > 0) {
 			f.T.Attr(rerun.Attribute, rerun.Forbidden)
 		}
 	})
@@ -76,7 +76,7 @@ func (f *Fixture) NoneFailed(except ...string) {
 		if all.Total() == 0 {
 			f.T.Errorf("load %s: no request was counted", name)
 		}
-		bad := all.Bad().Where(func(k load.Key) bool { return k.Version == "" || !slices.Contains(except, k.Version) })
+		bad := failures(all, except)
 		if bad.Total() > 0 {
 			Unsafe(f.T, "load %s: %d of %d requests failed: %+v", name, bad.Total(), all.Total(), bad)
 		}
@@ -120,4 +120,9 @@ func (f *Fixture) LoadHost(name, host string, protocol load.Protocol, rate int, 
 	f.T.Helper()
 	l, err := f.LoadOfHost(f.T.Context(), name, host, protocol, rate, headers...)
 	return f.AddLoad(name, l, err)
+}
+
+// failures returns the requests that were lost, or that failed in a version other than the given ones.
+func failures(all load.Counts, except []string) load.Counts {
+	return all.Bad().Where(func(k load.Key) bool { return k.Version == "" || !slices.Contains(except, k.Version) })
 }

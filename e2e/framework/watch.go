@@ -92,7 +92,7 @@ func (w *Watcher[T]) run(ctx context.Context, events watch.Interface, open func(
 func (w *Watcher[T]) add(object runtime.Object) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.versions = append(w.versions, object.(T)) //nolint:errcheck // Any other type is a mistake in the test.
+	w.versions = append(w.versions, object.(T))
 	close(w.added)
 	w.added = make(chan struct{})
 }

@@ -164,8 +164,11 @@ func (h *Hook) post(ctx context.Context, id, kind string, data any) (*http.Respo
 
 // unreachable says why there is no response, or not all of it.
 func (h *Hook) unreachable(err error) error {
-	_, lookup := errors.AsType[*net.DNSError](err)
-	if late, ok := errors.AsType[net.Error](err); ok && late.Timeout() && !lookup {
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok && !lookup.IsNotFound {
+		// The resolver's text is left out, because it names a local port that differs each time.
+		return &people.Refusal{Reason: "Unreachable", Message: "cannot resolve " + lookup.Name + ": DNS fails or does not answer"}
+	}
+	if late, ok := errors.AsType[net.Error](err); ok && late.Timeout() {
 		return &people.Refusal{Reason: "Unreachable", Message: h.url.Hostname() + " does not answer in time"}
 	}
 	return &people.Refusal{Reason: "Unreachable", Message: fmt.Sprintf("cannot reach %s: %s", h.url.Hostname(), people.WithoutURL(err))}

@@ -197,7 +197,7 @@ func TestNew(t *testing.T) {
 func TestDNSTimeoutDoesNotBlameTheServer(t *testing.T) {
 	h := &Hook{url: &url.URL{Host: "board.tools.svc"}}
 	err := h.unreachable(&net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Name: "board.tools.svc", Err: "i/o timeout", IsTimeout: true}})
-	if want := "lookup board.tools.svc: i/o timeout"; !strings.Contains(err.Error(), want) {
+	if want := "cannot resolve board.tools.svc"; !strings.Contains(err.Error(), want) {
 		t.Errorf("got %q, want it to contain %q", err, want)
 	}
 }

@@ -66,7 +66,7 @@ func (h hierarchy) enter(child string) error {
 			if err != nil {
 				return err
 			}
-			if err := os.WriteFile(h.path(child, file), value, 0); err != nil {
+			if err := os.WriteFile(h.path(child, file), value, 0); err != nil { //nolint:gosec // The path comes from the kernel.
 				return err
 			}
 		}
