@@ -1,5 +1,6 @@
 # Runs the parts of `make test-all` side by side: every night, and before a tag is published.
-# The real node needs a runner with the label cgroup-v1, because GitHub's own use cgroup v2.
+# The real node needs cgroup v1, which GitHub's runners lack. Set the variable NODE_RUNNER of the
+# repository to the label of a runner that has it.
 name: test-all
 on:
   schedule:
@@ -16,14 +17,22 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - id: make
-        run: echo "list=$(make -s test-all-parts | jq -cR 'split(" ")')" >>"$GITHUB_OUTPUT"
+        env:
+          NODE_RUNNER: ${{ vars.NODE_RUNNER }}
+        run: |
+          parts=$(make -s test-all-parts)
+          if [ -z "$NODE_RUNNER" ]; then
+            echo "::warning::The real node is not tested, because the variable NODE_RUNNER is not set."
+            parts=${parts/ test-node/}
+          fi
+          echo "list=$(jq -cR 'split(" ")' <<<"$parts")" >>"$GITHUB_OUTPUT"
   test:
     needs: parts
     strategy:
       fail-fast: false
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.list) }}
-    runs-on: ${{ matrix.part == 'test-node' && 'cgroup-v1' || 'ubuntu-latest' }}
+    runs-on: ${{ matrix.part == 'test-node' && vars.NODE_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4

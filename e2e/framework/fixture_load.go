@@ -126,3 +126,17 @@ func (f *Fixture) LoadHost(name, host string, protocol load.Protocol, rate int, 
 func failures(all load.Counts, except []string) load.Counts {
 	return all.Bad().Where(func(k load.Key) bool { return k.Version == "" || !slices.Contains(except, k.Version) })
 }
+
+// AwaitTraffic is like Eventually, for a check of where requests go. If that stays wrong, the
+// test never runs again.
+func (f *Fixture) AwaitTraffic(what string, check func(context.Context) error) {
+	f.T.Helper()
+	right := false
+	defer func() {
+		if !right {
+			f.T.Attr(rerun.Attribute, rerun.Forbidden)
+		}
+	}()
+	f.Eventually(what, check)
+	right = true
+}

@@ -14,8 +14,10 @@ import (
 )
 
 const (
-	// AppChannel is the Channel that CreateAppChannel creates, and AppRoom its ID in Slack.
-	AppChannel, AppRoom = "buttons", "C0000001"
+	// AppChannel is the Channel that CreateAppChannel creates.
+	AppChannel = "buttons"
+	// AppRoom is its ID in Slack.
+	AppRoom = "C0000001"
 	// SigningKey signs the requests of webhook Channels.
 	SigningKey = "kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk"
 )

@@ -153,7 +153,7 @@ func (s *site) wantShare(name string, percent float64, from time.Time) {
 // awaitEnd waits until v1 alone has answered the users for a whole window.
 func (s *site) awaitEnd() {
 	s.T.Helper()
-	s.Eventually("v1 to serve alone", func(context.Context) error {
+	s.AwaitTraffic("v1 to serve alone", func(context.Context) error {
 		from, to := s.Sample(window)
 		counts := s.Log(users).DueBetween(from, to)
 		return framework.Expect(counts.Of("v1").Total() > 0 && counts.Of("v2").Total() == 0, "the answers are %v", counts)

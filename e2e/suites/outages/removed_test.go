@@ -19,7 +19,7 @@ func TestRemovedWithAPush(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := openIdle(t, "removed-"+name, framework.ShopOptions{Replicas: 3}, v1alpha1.RolloutSpec{})
-			f.Push("v2", nil)
+			f.Push("v2", map[string]string{"START_DELAY": "3s"}) // It must not serve before the deletion.
 			time.Sleep(gap)
 			f.Delete(&v1alpha1.Rollout{ObjectMeta: f.Meta(framework.Name)})
 			rolled(f, "v2")

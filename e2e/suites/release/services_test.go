@@ -43,7 +43,7 @@ func gated(weight int, approval string) v1alpha1.Step {
 // awaitShare waits until a version has had its share of a load for two seconds.
 func awaitShare(f *framework.Fixture, name, version string, want float64) {
 	f.T.Helper()
-	f.Eventually("the share of "+version, func(ctx context.Context) error {
+	f.AwaitTraffic("the share of "+version, func(ctx context.Context) error {
 		now := time.Now()
 		log, err := f.Loads[name].Log(ctx)
 		if err != nil {

@@ -103,7 +103,7 @@ func (m *mesh) runs(version, template string, paused bool) {
 			d.Labels[v1alpha1.RolloutLabel] == "" && d.Status.ObservedGeneration == d.Generation &&
 			d.Status.Replicas == *d.Spec.Replicas && d.Status.AvailableReplicas == *d.Spec.Replicas
 	}))
-	m.Eventually("requests to meet "+version+" alone", func(context.Context) error {
+	m.AwaitTraffic("requests to meet "+version+" alone", func(context.Context) error {
 		from, to := m.Sample(time.Second)
 		share, of := m.Log("http").DueBetween(from, to).Share(version)
 		return framework.Expect(of > 0 && share == 1, "it answered %.2f of %d requests", share, of)
