@@ -15,6 +15,11 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
+// stillAborted reports whether the first release was aborted, and no other has begun.
+func stillAborted(r *v1alpha1.Rollout) bool {
+	return r.Status.Release.Number == 1 && r.Status.Release.Stage == v1alpha1.StageAborted
+}
+
 // TestRestartAfterRollback restarts the workload while the version that was rolled back is still its
 // template: the pods that serve are restarted, and the bad version is not released again.
 func TestRestartAfterRollback(t *testing.T) {
@@ -33,7 +38,7 @@ func TestRestartAfterRollback(t *testing.T) {
 		return framework.Expect(len(old) == 0, "%d old pods are left", len(old))
 	})
 	awaitReady(f, stable, len(before))
-	f.Consistently("the bad version to stay rolled back", time.Second, framework.RolledBack(1))
+	f.Consistently("the bad version to stay rolled back", time.Second, stillAborted)
 	f.NoneFailed()
 }
 
@@ -67,6 +72,6 @@ func TestReloadAfterRollback(t *testing.T) {
 	f.MustKubectl(framework.GitOps, "", "set", "env", "deployment/"+framework.Name, "STAKATER_DB_SECRET=5d41402a")
 	awaitReady(f, stable, 3)
 	f.AwaitAnswer(framework.ViaGateway, "v1", time.Now())
-	f.Await("the bad version to be still rolled back", framework.RolledBack(1))
+	f.Await("the bad version to be still rolled back", stillAborted)
 	f.ShareIs(framework.ViaGateway, "v2", 0, rolledBack, time.Now())
 }

@@ -93,8 +93,8 @@ func TestImpatientUser(t *testing.T) {
 		t.Fatal("a resume mid-release let the Deployment roll")
 	}
 
-	for _, command := range []string{"undo", "restart"} {
-		_, _, err = f.Kubectl(t.Context(), framework.GitOps, "", "rollout", command, "deployment/shop", "-n", f.Namespace)
+	for _, command := range []string{"undo --to-revision=1", "restart"} {
+		_, _, err = f.Kubectl(t.Context(), framework.GitOps, "", strings.Fields("rollout "+command+" deployment/shop -n "+f.Namespace)...)
 		if err == nil || !strings.Contains(err.Error(), "paused deployment") {
 			t.Errorf("kubectl rollout %s does not refuse the paused Deployment: %v", command, err)
 		}
