@@ -36,10 +36,10 @@ unit: $(GOTESTSUM) ## Run the unit tests of all modules
 # The packages of the product that start goroutines or use package sync.
 CONCURRENT = $(sort $(dir $(shell git grep -lE '^\s+"sync(/atomic)?"|^\s+go |[.]Go\b' -- '*.go' ':!*_test.go' ':!e2e' ':!.tools')))
 
-# The race detector needs cgo, so everything is compiled again. That is quicker without optimization.
+# The race detector needs cgo, so everything is compiled again. Libraries compile faster without optimization.
 .PHONY: race
 race: $(GOTESTSUM) ## Run the unit tests of the concurrent packages with the race detector (needs a C compiler)
-	@CGO_ENABLED=1 .tools/test.sh unit race . -race '-gcflags=all=-dwarf=false -N -l' $(CONCURRENT:%=./%)
+	@CGO_ENABLED=1 .tools/test.sh unit race . -race '-gcflags=all=-dwarf=false -N -l' -gcflags=./...=-dwarf=false $(CONCURRENT:%=./%)
 
 # The number of schedules of Rollouts and of Cassandra rings, and the seed of the first.
 SCHEDULES      ?= 1000000

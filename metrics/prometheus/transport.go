@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"regexp"
+	"sync"
 	"time"
 
 	"github.com/prometheus/common/config"
@@ -39,7 +40,7 @@ func newTransport(cfg config.HTTPClientConfig, dial Dial, timeout time.Duration,
 	}
 	if cfg.OAuth2 != nil {
 		// The library fetches tokens without the deadline of the request.
-		transport = prompt{next: transport}
+		transport = &prompt{next: transport}
 	}
 	return bounded{next: transport, maxBytes: maxBytes}, nil
 }
@@ -135,20 +136,32 @@ func (w *wholeBody) Read(p []byte) (int, error) {
 
 // prompt returns when the request's context ends, even if the transport below
 // is in something that does not know the context.
-type prompt struct{ next http.RoundTripper }
+type prompt struct {
+	next http.RoundTripper
+	// inUse is locked for reading during each round trip.
+	inUse sync.RWMutex
+}
 
-// CloseIdleConnections is what http.Client looks for.
-func (p prompt) CloseIdleConnections() { closeIdle(p.next) }
+// CloseIdleConnections is what http.Client looks for. The OAuth2 transport does not support it
+// during a round trip, so the connections are then left to expire.
+func (p *prompt) CloseIdleConnections() {
+	if p.inUse.TryLock() {
+		defer p.inUse.Unlock()
+		closeIdle(p.next)
+	}
+}
 
 // RoundTrip implements http.RoundTripper.
-func (p prompt) RoundTrip(request *http.Request) (*http.Response, error) {
+func (p *prompt) RoundTrip(request *http.Request) (*http.Response, error) {
 	type result struct {
 		response *http.Response
 		err      error
 	}
 	done := make(chan result, 1)
 	go func() {
+		p.inUse.RLock()
 		response, err := p.next.RoundTrip(request) //nolint:bodyclose // The reader of the channel closes it.
+		p.inUse.RUnlock()
 		done <- result{response, err}
 	}()
 	select {

@@ -51,7 +51,9 @@ func TestJoined(t *testing.T) {
 		}
 		ask("first")
 		time.Sleep(time.Millisecond)
+		r.mutex.Lock()
 		r.now = "second" // A list of before is under way, which does not have it.
+		r.mutex.Unlock()
 		for range 10 {
 			ask("second")
 		}
