@@ -259,7 +259,7 @@ func (c *closings) CloseIdleConnections() { c.count++ }
 // TestClose: what stands before the connections passes it on.
 func TestClose(t *testing.T) {
 	last := &closings{}
-	s := Source{closer: bounded{next: prompt{next: last}}}
+	s := Source{closer: bounded{next: &prompt{next: last}}}
 	s.Close()
 	if last.count != 1 {
 		t.Errorf("the idle connections were closed %d times, want once", last.count)
