@@ -70,11 +70,13 @@ func TestSlowNode(t *testing.T) {
 			t.Errorf("the silent node: %+v", silent)
 		}
 		time.Sleep(10 * time.Second)
+		synctest.Wait()
 		slow.takes = time.Hour
 		if b := c.Ask(t.Context(), targets)["b"]; b.Answer == nil || !b.At.Equal(began) {
 			t.Errorf("the late answer: %+v", b)
 		}
 		time.Sleep(slowest)
+		synctest.Wait()
 		if b := c.Ask(t.Context(), targets)["b"]; b.Answer == nil || !errors.Is(b.Err, context.DeadlineExceeded) || slow.closed != 1 {
 			t.Errorf("after a question without an answer: %+v, closed %d times", b, slow.closed)
 		}
