@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +19,7 @@ type fake struct {
 	takes  time.Duration
 	err    error
 	opened int
-	closed int
+	closed atomic.Int32
 	// closing is how long it takes to close the connection.
 	closing time.Duration
 }
@@ -33,7 +34,7 @@ func (f *fake) ask(ctx context.Context) (*ring.Answer, error) {
 }
 
 func (f *fake) close() {
-	f.closed++
+	f.closed.Add(1)
 	time.Sleep(f.closing)
 }
 
@@ -77,8 +78,8 @@ func TestSlowNode(t *testing.T) {
 		}
 		time.Sleep(slowest)
 		synctest.Wait()
-		if b := c.Ask(t.Context(), targets)["b"]; b.Answer == nil || !errors.Is(b.Err, context.DeadlineExceeded) || slow.closed != 1 {
-			t.Errorf("after a question without an answer: %+v, closed %d times", b, slow.closed)
+		if b := c.Ask(t.Context(), targets)["b"]; b.Answer == nil || !errors.Is(b.Err, context.DeadlineExceeded) || slow.closed.Load() != 1 {
+			t.Errorf("after a question without an answer: %+v, closed %d times", b, slow.closed.Load())
 		}
 		time.Sleep(slowest)
 	})
@@ -128,8 +129,8 @@ func TestAtRest(t *testing.T) {
 		c.Ask(t.Context(), []Target{{Pod: "a", IP: "1"}})
 		time.Sleep(idle + 2*time.Second)
 		synctest.Wait()
-		if node.closed != 1 || len(c.nodes) != 0 {
-			t.Errorf("after %s the connection was closed %d times, and %d nodes are known", idle, node.closed, len(c.nodes))
+		if node.closed.Load() != 1 || len(c.nodes) != 0 {
+			t.Errorf("after %s the connection was closed %d times, and %d nodes are known", idle, node.closed.Load(), len(c.nodes))
 		}
 	})
 }
@@ -141,11 +142,11 @@ func TestConnections(t *testing.T) {
 		node := &fake{}
 		c := clientOf(map[string]*fake{"1": node, "2": {}})
 		target := Target{Pod: "a", IP: "1"}
-		expect := func(opened, closed int) {
+		expect := func(opened int, closed int32) {
 			t.Helper()
 			synctest.Wait()
-			if node.opened != opened || node.closed != closed {
-				t.Errorf("opened %d and closed %d, want %d and %d", node.opened, node.closed, opened, closed)
+			if node.opened != opened || node.closed.Load() != closed {
+				t.Errorf("opened %d and closed %d, want %d and %d", node.opened, node.closed.Load(), opened, closed)
 			}
 		}
 		c.Ask(t.Context(), []Target{target})
