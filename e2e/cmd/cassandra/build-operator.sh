@@ -5,7 +5,7 @@
 # It uses Weir's versions of all libraries, which are compiled already.
 set -euo pipefail
 module=github.com/k8ssandra/cass-operator@$1 out=$2
-e2e=$(cd "$(dirname "$0")/.." && pwd)
+e2e=$(cd "$(dirname "$0")/../.." && pwd)
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 cd "$copy"
