@@ -31,6 +31,14 @@ type Record struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Core string `json:"core,omitempty"`
+	// stableCore is the same hash of the stable version.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	StableCore string `json:"stableCore,omitempty"`
+	// restartDeferred is true if the requested restart came with a release. Until that release is
+	// reverted, Weir replaces only those stable pods that do not serve.
+	// +optional
+	RestartDeferred bool `json:"restartDeferred,omitempty"`
 	// standIn is the version that serves traffic while the stable version has no pods. It is
 	// the canary, or a former canary that was rolled back or superseded.
 	// +optional

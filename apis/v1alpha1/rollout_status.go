@@ -83,7 +83,24 @@ type WorkloadStatus struct {
 	// hold is the method that keeps the workload from rolling out new templates by itself.
 	// +optional
 	Hold HoldMode `json:"hold,omitempty"`
+	// managedBy is the tool that applied the workload when the latest release began, if known.
+	// +optional
+	// +kubebuilder:validation:MaxLength=32
+	ManagedBy Tool `json:"managedBy,omitempty"`
 }
+
+// Tool is a program that applies manifests.
+type Tool string
+
+// The tools that Weir recognizes.
+const (
+	ToolArgoCD Tool = "Argo CD"
+	ToolFlux   Tool = "Flux"
+	ToolHelm   Tool = "Helm"
+)
+
+// SyncsFromGit reports whether the tool undoes changes that are made in the cluster.
+func (t Tool) SyncsFromGit() bool { return t == ToolArgoCD || t == ToolFlux }
 
 // RevisionStatus is one version of the workload.
 type RevisionStatus struct {
@@ -199,8 +216,7 @@ type ReleaseStatus struct {
 	// while the traffic is not verified.
 	// +optional
 	VerifiedAt *metav1.MicroTime `json:"verifiedAt,omitempty"`
-	// restartAt is when Weir began to restart the stable pods. It is set if someone requests a
-	// restart while another version is held.
+	// restartAt is when someone requested a restart that has not reached all stable pods yet.
 	// +optional
 	RestartAt *metav1.Time `json:"restartAt,omitempty"`
 	// stableDownSince is when the stable version lost its last available pod.
@@ -243,11 +259,40 @@ type ReleaseStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	ReportedFailure string `json:"reportedFailure,omitempty"`
+	// podFailures records the canary pods that did not stay up during this release.
+	// +optional
+	PodFailures PodFailures `json:"podFailures,omitzero"`
+	// pendingApprovals are the approval gates that the release has yet to pass.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=120
+	// +kubebuilder:validation:items:MaxLength=63
+	PendingApprovals []string `json:"pendingApprovals,omitempty"`
+	// skippedApprovals are the approval gates that were removed or skipped during the release.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=120
+	// +kubebuilder:validation:items:MaxLength=63
+	SkippedApprovals []string `json:"skippedApprovals,omitempty"`
 	// gates of the current step.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
 	Gates []GateStatus `json:"gates,omitempty"`
+}
+
+// PodFailures records restarts, evictions and refusals of canary pods.
+type PodFailures struct {
+	// count is the number of failures that the version caused. The third one fails the release.
+	// +optional
+	Count int32 `json:"count,omitempty"`
+	// lastTime is when the latest failure happened.
+	// +optional
+	LastTime *metav1.Time `json:"lastTime,omitempty"`
+	// message describes the latest failure, with the kubelet's reason.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	Message string `json:"message,omitempty"`
 }
 
 // CommandStatus is a decision of a person that was followed.
@@ -263,30 +308,6 @@ type CommandStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	Approval string `json:"approval,omitempty"`
-}
-
-// ExposureStatus is the share of the traffic that goes to the canary: four
-// different facts, as percentages.
-type ExposureStatus struct {
-	// desired is the share that the release currently allows.
-	// +optional
-	// +kubebuilder:validation:MaxLength=16
-	Desired string `json:"desired,omitempty"`
-	// configured is the share written in the routes. Without routes, it is the share of pods.
-	// +optional
-	// +kubebuilder:validation:MaxLength=16
-	Configured string `json:"configured,omitempty"`
-	// accepted is the share that the data plane has confirmed.
-	// +optional
-	// +kubebuilder:validation:MaxLength=16
-	Accepted string `json:"accepted,omitempty"`
-	// measured is the canary's share of the counted requests.
-	// +optional
-	// +kubebuilder:validation:MaxLength=16
-	Measured string `json:"measured,omitempty"`
-	// measuredRequests is the number of requests behind the measured share.
-	// +optional
-	MeasuredRequests int64 `json:"measuredRequests,omitempty"`
 }
 
 // VerdictValue is what an analysis says of a version.
@@ -360,49 +381,6 @@ type MetricStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=256
 	Message string `json:"message,omitempty"`
-}
-
-// ReleaseResult is how a release ended.
-//
-// +kubebuilder:validation:Enum=Promoted;RolledBack;Superseded;Aborted
-type ReleaseResult string
-
-// How a release may end.
-const (
-	ResultPromoted   ReleaseResult = "Promoted"
-	ResultRolledBack ReleaseResult = "RolledBack"
-	ResultSuperseded ReleaseResult = "Superseded"
-	ResultAborted    ReleaseResult = "Aborted"
-)
-
-// HistoryEntry is how one release ended.
-type HistoryEntry struct {
-	// number of the release.
-	// +required
-	Number int64 `json:"number"`
-	// revision that was released.
-	// +required
-	// +kubebuilder:validation:MaxLength=63
-	Revision string `json:"revision"`
-	// result of the release.
-	// +required
-	Result ReleaseResult `json:"result"`
-	// message explains the result.
-	// +optional
-	// +kubebuilder:validation:MaxLength=2048
-	Message string `json:"message,omitempty"`
-	// startTime of the release.
-	// +optional
-	StartTime *metav1.Time `json:"startTime,omitempty"`
-	// endTime of the release.
-	// +optional
-	EndTime *metav1.Time `json:"endTime,omitempty"`
-	// approvers are the people whose approvals counted.
-	// +optional
-	// +listType=set
-	// +kubebuilder:validation:MaxItems=16
-	// +kubebuilder:validation:items:MaxLength=512
-	Approvers []string `json:"approvers,omitempty"`
 }
 
 // Condition types of a Rollout, as kstatus reads them.

@@ -1346,6 +1346,26 @@ spec:
                       maxItems: 16
                       type: array
                       x-kubernetes-list-type: set
+                    bypassed:
+                      description: bypassed is true if the workload rolled the version
+                        out without Weir.
+                      type: boolean
+                    cause:
+                      description: cause says why the release was rolled back.
+                      enum:
+                      - Failed
+                      - UserAbort
+                      - DeadlineExceeded
+                      - Superseded
+                      - Reverted
+                      - TargetGone
+                      - Deleted
+                      type: string
+                    core:
+                      description: core is the hash of the template without its restart
+                        marks.
+                      maxLength: 63
+                      type: string
                     endTime:
                       description: endTime of the release.
                       format: date-time
@@ -1370,6 +1390,15 @@ spec:
                       description: revision that was released.
                       maxLength: 63
                       type: string
+                    skippedApprovals:
+                      description: skippedApprovals are the approval gates that were
+                        removed or skipped during the release.
+                      items:
+                        maxLength: 63
+                        type: string
+                      maxItems: 120
+                      type: array
+                      x-kubernetes-list-type: set
                     startTime:
                       description: startTime of the release.
                       format: date-time
@@ -1511,11 +1540,19 @@ spec:
                     description: releaseSeq is the seq at which the release started.
                     format: int64
                     type: integer
+                  restartDeferred:
+                    description: |-
+                      restartDeferred is true if the requested restart came with a release. Until that release is reverted, Weir replaces only those stable pods that do not serve.
+                    type: boolean
                   seq:
                     description: |-
                       seq counts the status writes that record a decision. Weir stamps every object it writes with the current seq, and never overwrites an object that has a higher stamp.
                     format: int64
                     type: integer
+                  stableCore:
+                    description: stableCore is the same hash of the stable version.
+                    maxLength: 63
+                    type: string
                   standIn:
                     description: |-
                       standIn is the version that serves traffic while the stable version has no pods. It is the canary, or a former canary that was rolled back or superseded.
@@ -1708,6 +1745,34 @@ spec:
                       retries. Approvals refer to it.
                     format: int64
                     type: integer
+                  pendingApprovals:
+                    description: pendingApprovals are the approval gates that the
+                      release has yet to pass.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 120
+                    type: array
+                    x-kubernetes-list-type: set
+                  podFailures:
+                    description: podFailures records the canary pods that did not
+                      stay up during this release.
+                    properties:
+                      count:
+                        description: count is the number of failures that the version
+                          caused. The third one fails the release.
+                        format: int32
+                        type: integer
+                      lastTime:
+                        description: lastTime is when the latest failure happened.
+                        format: date-time
+                        type: string
+                      message:
+                        description: message describes the latest failure, with the
+                          kubelet's reason.
+                        maxLength: 512
+                        type: string
+                    type: object
                   position:
                     description: position is the current step and the number of steps,
                       as in "3/5".
@@ -1719,8 +1784,8 @@ spec:
                     maxLength: 1024
                     type: string
                   restartAt:
-                    description: |-
-                      restartAt is when Weir began to restart the stable pods. It is set if someone requests a restart while another version is held.
+                    description: restartAt is when someone requested a restart that
+                      has not reached all stable pods yet.
                     format: date-time
                     type: string
                   revision:
@@ -1802,6 +1867,15 @@ spec:
                       secondPodAt is when Weir requested a second canary pod because the first one looked slightly worse than stable.
                     format: date-time
                     type: string
+                  skippedApprovals:
+                    description: skippedApprovals are the approval gates that were
+                      removed or skipped during the release.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 120
+                    type: array
+                    x-kubernetes-list-type: set
                   stableDownSince:
                     description: stableDownSince is when the stable version lost its
                       last available pod.

@@ -43,6 +43,14 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch]
+# A requested restart replaces stable pods, within their disruption budgets.
+- apiGroups: [""]
+  resources: [pods/eviction]
+  verbs: [create]
+# The kubelet reports failed probes and mounts only in events.
+- apiGroups: [""]
+  resources: [events]
+  verbs: [list]
 {{- if include "weir.cassandra" . }}
 {{ include "weir.cassandraRules" . }}
 {{- end }}

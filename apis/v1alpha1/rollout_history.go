@@ -1,0 +1,62 @@
+package v1alpha1
+
+import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+// ReleaseResult is how a release ended.
+//
+// +kubebuilder:validation:Enum=Promoted;RolledBack;Superseded;Aborted
+type ReleaseResult string
+
+// How a release may end.
+const (
+	ResultPromoted   ReleaseResult = "Promoted"
+	ResultRolledBack ReleaseResult = "RolledBack"
+	ResultSuperseded ReleaseResult = "Superseded"
+	ResultAborted    ReleaseResult = "Aborted"
+)
+
+// HistoryEntry is how one release ended.
+type HistoryEntry struct {
+	// number of the release.
+	// +required
+	Number int64 `json:"number"`
+	// revision that was released.
+	// +required
+	// +kubebuilder:validation:MaxLength=63
+	Revision string `json:"revision"`
+	// result of the release.
+	// +required
+	Result ReleaseResult `json:"result"`
+	// message explains the result.
+	// +optional
+	// +kubebuilder:validation:MaxLength=2048
+	Message string `json:"message,omitempty"`
+	// startTime of the release.
+	// +optional
+	StartTime *metav1.Time `json:"startTime,omitempty"`
+	// endTime of the release.
+	// +optional
+	EndTime *metav1.Time `json:"endTime,omitempty"`
+	// approvers are the people whose approvals counted.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MaxLength=512
+	Approvers []string `json:"approvers,omitempty"`
+	// skippedApprovals are the approval gates that were removed or skipped during the release.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=120
+	// +kubebuilder:validation:items:MaxLength=63
+	SkippedApprovals []string `json:"skippedApprovals,omitempty"`
+	// bypassed is true if the workload rolled the version out without Weir.
+	// +optional
+	Bypassed bool `json:"bypassed,omitempty"`
+	// cause says why the release was rolled back.
+	// +optional
+	Cause Cause `json:"cause,omitempty"`
+	// core is the hash of the template without its restart marks.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	Core string `json:"core,omitempty"`
+}
