@@ -2,7 +2,6 @@ package decide
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -35,6 +34,9 @@ func (d *decider) assess() conditions {
 		// Not stalled: that would fail the very apply that brings the fix, before anybody
 		// has looked at the fix.
 		c.ready, c.reason, c.message = metav1.ConditionFalse, v1alpha1.ReasonRolledBack, d.rolledBackText()
+		if d.isDownAfterRollback() {
+			c.reason = v1alpha1.ReasonServiceDown
+		}
 		return c
 	case d.stage != v1alpha1.StageIdle:
 		c.reason, c.message = d.state(), d.releaseText()
@@ -211,6 +213,9 @@ func (d *decider) releaseText() string {
 		if d.waiting.Reason == WaitStable {
 			text += "; waiting for " + d.waiting.Message
 		}
+		if p := d.routeProblem(); p != nil {
+			text += "; " + words.Clip(p.Message, words.MaxNote/2)
+		}
 		return text
 	}
 	if trouble := d.st.Stable.Trouble; trouble != "" {
@@ -278,19 +283,3 @@ func (d *decider) exposureText() string {
 
 // cannotStart introduces the trouble of the stable version in a message.
 const cannotStart = "; stable cannot start pods: "
-
-// rolledBackText says what a rollback has left, and what to do about it.
-func (d *decider) rolledBackText() string {
-	pods, serves := "Its pods are gone", "serves"
-	if d.keepsPods() {
-		pods = "Its pods are kept for debugging, without traffic"
-	}
-	if d.stable == nil || d.stable.Available == 0 {
-		serves = "has no available pod"
-	}
-	if trouble := d.st.Stable.Trouble; trouble != "" {
-		serves += cannotStart + trouble
-	}
-	return fmt.Sprintf("Revision %s was rolled back: %s. %s, and stable revision %s %s; revert the template, push a fix, or run %s or %s",
-		d.st.Release.FailedRevision, strings.TrimSuffix(d.st.Release.Message, "."), pods, d.st.Stable.Revision, serves, words.Command("abort", d.reference()+" --revert"), words.Command("retry", d.reference()))
-}

@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// maxRestarts of one container are a crash loop, whatever Kubernetes calls
-	// it.
-	maxRestarts = 3
 	// maxLowerings is the loss of exposure within one release that fails it.
 	maxLowerings = 3
 	// unwatched is how late a deadline may be noticed. Later than that this
@@ -34,6 +31,7 @@ func (d *decider) guard() {
 		}
 		return
 	}
+	d.countFailures()
 	switch end := d.ending(); {
 	case end.cause == "":
 	case end.live && !d.in.Fresh:
@@ -50,9 +48,21 @@ func (d *decider) guard() {
 		d.askSecondPod()
 	}
 	if d.isLate() && !d.overdue() {
-		d.edit().Release.Deadline = d.deadline
+		d.extendDeadline()
 	}
 	d.lower()
+}
+
+// extendDeadline moves a deadline that has passed without fault of the version. Pods that are
+// younger than the step get the rest of their own time, and no more.
+func (d *decider) extendDeadline() {
+	until := d.deadline
+	if c := d.canary; d.in.Fresh && c != nil && d.available < d.size() {
+		if own := micro(c.Stalled.Add(d.patience)); own.After(d.in.Now) && own.Before(until) {
+			until = own
+		}
+	}
+	d.edit().Release.Deadline = until
 }
 
 // ending is why a release has to be rolled back.
@@ -113,6 +123,9 @@ func (d *decider) ending() ending {
 	if c := d.crash(); c != nil {
 		return ending{cause: v1alpha1.CauseFailed, message: c.text()}
 	}
+	if failed := d.failuresText(); failed != "" {
+		return ending{cause: v1alpha1.CauseFailed, message: failed}
+	}
 	if lost := d.exposureLost(); lost != "" && st.Record.Lowerings >= maxLowerings-1 && d.isOwnLoss() {
 		return ending{cause: v1alpha1.CauseFailed, live: true,
 			message: fmt.Sprintf("the canary lost its traffic %d times, most recently because %s", maxLowerings, lost)}
@@ -165,29 +178,6 @@ func (d *decider) overdueText() string {
 		text += words.Because(d.canary.Stuck)
 	}
 	return text + "; set spec.progressDeadline if it needs longer"
-}
-
-// crash is evidence that the canary's pods do not stay up. It counts only on a
-// set that this release has made.
-func (d *decider) crash() *Crash {
-	if d.canary == nil || d.canary.Crash == nil || d.canary.Stamp < d.st.Record.ReleaseSeq {
-		return nil
-	}
-	if c := d.canary.Crash; c.Suffices() {
-		return c
-	}
-	return nil
-}
-
-// Suffices reports whether a crash ends a release: a single restart does not.
-func (c *Crash) Suffices() bool {
-	return c.Restarts >= maxRestarts || c.Reason == "CrashLoopBackOff" || c.Reason == "OOMKilled"
-}
-
-// text says what a crashing pod shows.
-func (c *Crash) text() string {
-	return fmt.Sprintf("container %s of canary pod %s does not stay up (%s, %s)%s",
-		c.Container, c.Pod, c.Reason, words.Count(c.Restarts, "restart"), words.Because(c.Message))
 }
 
 // exposureLost says in words what the canary's traffic has lost, while it serves by the
@@ -245,7 +235,7 @@ func (d *decider) rollBack(e ending) {
 	// A step that was interrupted has no VerifiedAt, but the routes or ExposureSeq tell of it.
 	pastSteps, was := d.stage != v1alpha1.StageProgressing, &d.st.Release
 	interrupted := d.st.Record.ExposureSeq > d.st.Record.ReleaseSeq || d.in.Route.exposes()
-	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted
+	tried := pastSteps || was.VerifiedAt != nil || was.StepIndex > 0 || interrupted || was.PodFailures.LastTime != nil
 	met := pastSteps || d.st.Record.DesiredWeight > 0 || d.st.Record.DesiredExtras != ""
 	st := d.enter(v1alpha1.StageRollingBack)
 	st.Record.Unmet = !met
@@ -253,14 +243,9 @@ func (d *decider) rollBack(e ending) {
 	r.Cause, r.Message, r.Command = e.cause, words.Clip(e.message, maxMessage), cmp.Or(e.command, r.Command)
 	r.VerifiedAt, r.DrainUntil, r.Deadline = nil, nil, d.deadline
 	kind := EventNormal
-	switch e.cause {
-	case v1alpha1.CauseFailed, v1alpha1.CauseUserAbort, v1alpha1.CauseDeadlineExceeded:
+	// A version that was not tried is let go with its Rollout: see leave.
+	if isFailure(e.cause) || e.cause == v1alpha1.CauseDeleted && tried {
 		r.FailedRevision = st.Canary.Revision
-	case v1alpha1.CauseDeleted:
-		if tried { // Else it is let go with the Rollout: see leave.
-			r.FailedRevision = st.Canary.Revision
-		}
-	default:
 	}
 	if e.cause != v1alpha1.CauseSuperseded && e.cause != v1alpha1.CauseReverted && e.cause != v1alpha1.CauseDeleted {
 		kind = EventWarning
@@ -287,6 +272,14 @@ func (d *decider) lower() {
 			d.st.Record.Lowerings++
 		}
 		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because "+lost)
+	} else if p := d.routeProblem(); p != nil && d.in.Route.exposes() && !d.st.Record.Lowered && d.stableAvailable > 0 {
+		if !d.in.Fresh {
+			d.needLive = true
+			return
+		}
+		d.stopClock()
+		d.st.Record.Lowered = true
+		d.event(EventWarning, "ExposureLowered", "LowerExposure", "The canary's traffic goes to stable because Weir cannot check the routes: "+p.Message)
 	} else if d.in.Target.Replicas == 0 && !d.st.Record.Asleep {
 		if !d.in.Fresh {
 			d.needLive = true // What counts for a hold may be gone, which the caches do not know.
@@ -299,10 +292,22 @@ func (d *decider) lower() {
 	}
 	if d.stage == v1alpha1.StageProgressing && d.st.Record.StepsGeneration != d.in.Rollout.Generation {
 		d.followSteps()
+		d.followApprovals()
 	}
 	if weight, extras := d.allowed(); d.in.Route.exceeds(weight, extras) {
 		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: extras, Why: "the route carries more than is allowed"})
 	}
+}
+
+// routeProblem returns a problem that keeps Weir from checking the routes, or nil.
+func (d *decider) routeProblem() *Problem {
+	i := slices.IndexFunc(d.in.Problems, func(p Problem) bool {
+		return p.Reason == v1alpha1.ReasonUnsupported && p.Field == "spec.traffic.routeRefs"
+	})
+	if i < 0 {
+		return nil
+	}
+	return &d.in.Problems[i]
 }
 
 // stopClock stops the clock of the step, since the allowed exposure goes down.

@@ -185,6 +185,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	st.Analysis, st.Exposure = v1alpha1.AnalysisStatus{}, v1alpha1.ExposureStatus{}
 	d.sawTarget()
 	d.findSets()
+	st.Release.PendingApprovals = d.openApprovals(0)
 	first := d.plan.at(0)
 	st.Release.StepName = first.name
 	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.shielded), first.extras.ID()

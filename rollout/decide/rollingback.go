@@ -122,6 +122,9 @@ func (d *decider) awaitDrain() bool {
 			// disruption budgets.
 			delay = 0
 		}
+		if d.routeProblem() != nil && d.in.Route != nil && len(d.in.Route.Routes) == 0 {
+			delay = 0 // Weir cannot read the routes, so the pods may have traffic for as long as they run.
+		}
 		until = micro(d.in.Now.Add(delay))
 		d.edit().Release.DrainUntil = until
 	}

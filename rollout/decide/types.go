@@ -51,6 +51,10 @@ type Input struct {
 	// Jobs that gates have run, and those that the gates of the step wait for, if what keeps them
 	// from being made is known.
 	Jobs []gate.Job
+	// Failures are those that the canary's pods show, oldest first. Only live reads have them.
+	Failures []PodFailure
+	// Restart is how far a requested restart has come. Only live reads have it.
+	Restart Restart
 	// Approvals that name the UID of the Rollout.
 	Approvals []v1alpha1.Approval
 	// Problems that keep the Rollout from working at all. Nothing is raised

@@ -46,7 +46,7 @@ func (d *decider) planWalking() {
 			return
 		// Before the exposure is verified all pods must be there. Afterwards too few
 		// of them, for instance after a scale-up, only keep the step from ending.
-		case d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview()):
+		case d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview() || !d.awaitQuiet()):
 			return
 		case (!d.outage || !d.passesForOutage()) && !d.awaitGates(), d.deferred:
 			if !d.stage.GoesUp() {
@@ -229,6 +229,7 @@ func (d *decider) advance() {
 		d.event(EventNormal, "Unproven", "RaiseExposure", fmt.Sprintf("Release %d: %s %s", d.st.Release.Number, d.stepText(), g.Message))
 	}
 	d.gates = nil
+	d.passApprovals()
 	// The next step sizes the canary anew, and counts on the pods that it has now.
 	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.Kind == EffectScaleCanary && !e.Raise })
 	index, weight := d.st.Release.StepIndex, now.exposure(n, d.shielded)
@@ -285,6 +286,7 @@ func (d *decider) promote(why string, command v1alpha1.CommandStatus) {
 
 // goToAll records a stage in which the canary may have all of the traffic.
 func (d *decider) goToAll(stage v1alpha1.Stage) {
+	d.skipApprovals()
 	st := d.enter(stage)
 	st.Release.Cause, st.Release.Message = "", ""
 	if stage == v1alpha1.StageAdopting {

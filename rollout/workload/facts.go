@@ -27,6 +27,8 @@ type Facts struct {
 	Preview  *decide.Backend
 	Jobs     []gate.Job
 	Problems []decide.Problem
+	Failures []decide.PodFailure
+	Restart  decide.Restart
 
 	// snapshot that they were taken from, nil if from the caches.
 	snapshot *snapshot

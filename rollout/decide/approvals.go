@@ -1,0 +1,103 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// maxApprovals is how many approval gates the steps of a Rollout can have.
+const maxApprovals = 120
+
+// openApprovals returns the approval gates, from the step at an index on, that lack approvals.
+func (d *decider) openApprovals(from int32) []string {
+	var names []string
+	for i := from; i < d.plan.count(); i++ {
+		if gates := d.plan.at(i).gates; gates != nil {
+			for j := range gates.Approvals {
+				if !d.approvals.HaveAll(gates.Approvals[j:j+1], d.st.Release.Gates) {
+					names = append(names, gates.Approvals[j].Name)
+				}
+			}
+		}
+	}
+	return names
+}
+
+// followApprovals records the approval gates that are ahead after an edit of the steps, and those
+// that the edit has removed.
+func (d *decider) followApprovals() {
+	r := &d.st.Release
+	open := d.openApprovals(r.StepIndex)
+	removed := without(r.PendingApprovals, append(d.approvedGates(), open...))
+	if len(removed) == 0 && slices.Equal(open, r.PendingApprovals) {
+		return
+	}
+	r = &d.edit().Release
+	r.PendingApprovals, r.SkippedApprovals = open, without(r.SkippedApprovals, open)
+	d.noteSkipped(removed, "ApprovalRemoved", "an edit of the Rollout has removed")
+}
+
+// passApprovals records that the current step's approvals have passed.
+func (d *decider) passApprovals() {
+	if r := &d.st.Release; len(r.PendingApprovals) > 0 {
+		d.edit().Release.PendingApprovals = d.openApprovals(r.StepIndex + 1)
+	}
+}
+
+// skipApprovals records the approvals that a release lacks when it leaves its steps.
+func (d *decider) skipApprovals() {
+	if d.stage == v1alpha1.StageProgressing {
+		d.noteSkipped(d.openApprovals(d.st.Release.StepIndex), "ApprovalSkipped", "the promotion skips")
+		d.edit().Release.PendingApprovals = nil
+	}
+}
+
+// approvedGates returns the gates that have their approvals, also if the spec lacks them by now.
+func (d *decider) approvedGates() []string {
+	var names []string
+	for _, g := range d.st.Release.Gates {
+		if g.Type == v1alpha1.GateApproval && g.State == v1alpha1.GatePassed {
+			names = append(names, g.Name)
+		}
+	}
+	for i := range d.plan.count() {
+		if gates := d.plan.at(i).gates; gates != nil {
+			for _, g := range gates.Approvals {
+				names = append(names, g.Name)
+			}
+		}
+	}
+	return without(names, d.openApprovals(0))
+}
+
+func (d *decider) noteSkipped(names []string, reason, how string) {
+	if len(names) == 0 {
+		return
+	}
+	r := &d.edit().Release
+	all := append(without(r.SkippedApprovals, names), names...)
+	r.SkippedApprovals = all[:min(len(all), maxApprovals)]
+	d.event(EventWarning, reason, "Observe", fmt.Sprintf("Release %d: %s %s", r.Number, how, approvalsText(names)))
+}
+
+// approvalsText names approval gates.
+func approvalsText(names []string) string {
+	if len(names) == 1 {
+		return "approval " + names[0]
+	}
+	return "approvals " + words.List(names, 8)
+}
+
+// without returns a new list of the names that are not among the others.
+func without(names, others []string) []string {
+	var rest []string
+	for _, name := range names {
+		if !slices.Contains(others, name) {
+			rest = append(rest, name)
+		}
+	}
+	return rest
+}

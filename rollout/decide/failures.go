@@ -1,0 +1,102 @@
+package decide
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// PodFailure is a restart, eviction or refusal of a canary pod. What the cluster is known to have
+// caused, such as a drain, is none.
+type PodFailure struct {
+	// Time is when it happened, by the node's clock.
+	Time time.Time
+	// Counts is true if the version has caused it. Otherwise it only shows that the pod did not stay up.
+	Counts bool
+	// Message names the pod and gives the kubelet's reason.
+	Message string
+}
+
+const (
+	// maxFailures is the number of failures that ends a release.
+	maxFailures = 3
+	// failureInterval is the period in which failures count as one. When a dependency goes down, the
+	// canary's pods may crash a moment before the stable pods show the same.
+	failureInterval = 10 * time.Second
+	// maxFailureMessage is how long status.release.podFailures.message may be.
+	maxFailureMessage = 512
+)
+
+// countFailures records the failures that are newer than the last recorded one, and restarts the
+// step if one happened during it. The record outlasts the pods and the controller.
+func (d *decider) countFailures() {
+	if d.canary == nil || d.canary.Stamp < d.st.Record.ReleaseSeq {
+		return
+	}
+	all, since, interrupted := d.st.Release.PodFailures, d.st.Release.VerifiedAt, false
+	for _, f := range d.in.Failures {
+		at, last := gate.Second(f.Time), all.LastTime
+		if last != nil && !at.After(last.Time) {
+			continue
+		}
+		if f.Counts && (all.Count == 0 || at.Truncate(failureInterval).After(last.Time)) {
+			all.Count++
+		}
+		all.LastTime, all.Message = at, words.Clip(f.Message, maxFailureMessage)
+		interrupted = interrupted || since != nil && (f.Counts || !at.Time.Before(since.Truncate(time.Second)))
+	}
+	if all == d.st.Release.PodFailures {
+		return
+	}
+	d.edit().Release.PodFailures = all
+	if interrupted && all.Count < maxFailures {
+		d.forgetClock()
+		d.event(EventWarning, "PodFailed", "RestartStep", "The step restarts because "+all.Message)
+	}
+}
+
+// failuresText returns why the recorded failures end the release, or "" if they do not.
+func (d *decider) failuresText() string {
+	f := &d.st.Release.PodFailures
+	if f.Count < maxFailures {
+		return ""
+	}
+	return fmt.Sprintf("canary pods failed %d times, most recently because %s", f.Count, f.Message)
+}
+
+// awaitQuiet waits until the second of the last failure has passed, so that the step sees each later
+// one as new. It reports whether it has passed.
+func (d *decider) awaitQuiet() bool {
+	last := d.st.Release.PodFailures.LastTime
+	if last == nil || !d.in.Now.Before(last.Add(time.Second)) {
+		return true
+	}
+	d.wake(last.Add(time.Second))
+	return d.await(WaitPods, "canary pods to stay up")
+}
+
+// crash returns evidence that the canary's pods do not stay up, or nil. It counts only on a
+// set that this release has made.
+func (d *decider) crash() *Crash {
+	if d.canary == nil || d.canary.Crash == nil || d.canary.Stamp < d.st.Record.ReleaseSeq {
+		return nil
+	}
+	if c := d.canary.Crash; c.Suffices() {
+		return c
+	}
+	return nil
+}
+
+// Suffices reports whether a crash ends a release: a single restart does not.
+func (c *Crash) Suffices() bool {
+	return c.Restarts >= maxFailures || c.Reason == "CrashLoopBackOff" || c.Reason == "OOMKilled"
+}
+
+// text says what a crashing pod shows.
+func (c *Crash) text() string {
+	return fmt.Sprintf("container %s of canary pod %s does not stay up (%s, %s)%s",
+		c.Container, c.Pod, c.Reason, words.Count(c.Restarts, "restart"), words.Because(c.Message))
+}

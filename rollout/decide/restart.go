@@ -1,0 +1,4 @@
+package decide
+
+// Restart is how far a requested restart of the stable pods has come.
+type Restart struct{}
