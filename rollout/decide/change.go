@@ -13,5 +13,8 @@ const (
 
 // changeOf is what a release of the workload's template changes, as it is recorded.
 func changeOf(t *Target) v1alpha1.ReleaseChange {
-	return v1alpha1.ReleaseChange{Change: words.Clip(t.Change.Change, maxChange), ChangeRef: words.Clip(t.Change.ChangeRef, maxChangeRef)}
+	return v1alpha1.ReleaseChange{
+		Change:    words.Clip(words.Line(t.Change.Change), maxChange),
+		ChangeRef: words.Clip(words.Line(t.Change.ChangeRef), maxChangeRef),
+	}
 }

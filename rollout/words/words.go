@@ -6,10 +6,28 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // MaxNote is how long the API server lets an event be.
 const MaxNote = 1024
+
+// ScaledToZero is part of the message about a StatefulSet that must not be scaled up as it is.
+const ScaledToZero = "has no pods and an unreleased template"
+
+// Line returns s on one line: white space becomes a space, and control characters, bidirectional
+// marks and other unprintable characters are dropped. It is for text that Weir did not write.
+func Line(s string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsSpace(r):
+			return ' '
+		case !unicode.IsPrint(r):
+			return -1
+		}
+		return r
+	}, s)
+}
 
 // Clip shortens a text to what its field may hold, in whole characters.
 func Clip(s string, n int) string {
@@ -34,12 +52,12 @@ func Since(t time.Time) string {
 	return " since " + Clock(t)
 }
 
-// Because adds a reason, if there is one.
+// Because adds a reason, if there is one, on one line.
 func Because(reason string) string {
 	if reason == "" {
 		return ""
 	}
-	return ": " + reason
+	return ": " + Line(reason)
 }
 
 // Headline is the first sentence of a text, without its full stop.

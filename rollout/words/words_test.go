@@ -16,6 +16,8 @@ func TestWords(t *testing.T) {
 		"None":      {"none are", Count(0, "pod"), "0 pods"},
 		"Headline":  {"one sentence", Headline("3 of 5 failed. That is a lot."), "3 of 5 failed"},
 		"NoSince":   {"an unknown time is not said", Since(time.Time{}), ""},
+		"Line":      {"text from outside cannot move the cursor", Line("a\nb\x1b[0m\u202e é"), "a b[0m é"},
+		"Because":   {"nor can a reason", Because("a\nb"), ": a b"},
 		"NoBecause": {"nor an unknown reason", Because(""), ""},
 	}
 	for name, c := range cases {

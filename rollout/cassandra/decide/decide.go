@@ -64,6 +64,7 @@ func (d *decider) run() {
 		return
 	}
 	d.ensureFinalizer()
+	d.noteRemovedApprovals()
 	d.observe()
 	d.watchMissing()
 	d.guard()
@@ -213,7 +214,7 @@ func (d *decider) wake(t time.Time) {
 
 // event adds an event, which is sent only if the pass also records something.
 func (d *decider) event(kind EventType, reason, action, message string) {
-	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(message, words.MaxNote)})
+	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(words.Line(message), words.MaxNote)})
 }
 
 // reference is the CassandraRollout as commands take it.

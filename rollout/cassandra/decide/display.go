@@ -56,6 +56,7 @@ func (d *decider) display() {
 	if d.gates != nil {
 		st.Release.Gates = gate.Statuses(d.gates)
 	}
+	st.Release.PendingApprovals = d.pendingApprovals()
 	d.showVerdict()
 	st.Nodes = d.nodeTable()
 	d.setConditions()

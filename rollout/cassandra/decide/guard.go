@@ -190,7 +190,7 @@ func (d *decider) fail(message string) {
 func (d *decider) stop(cause v1alpha1.Cause, message string) {
 	st := d.permit()
 	r := &st.Release
-	r.Stage, r.Cause, r.Message, r.VerifiedAt, r.Gates = v1alpha1.StageRollingBack, cause, words.Clip(message, 2048), nil, nil
+	r.Stage, r.Cause, r.Message, r.VerifiedAt, r.Gates = v1alpha1.StageRollingBack, cause, words.Clip(words.Line(message), 2048), nil, nil
 	for i := range st.Datacenters {
 		sets := st.Datacenters[i].StatefulSets
 		for j := range sets {

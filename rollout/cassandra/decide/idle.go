@@ -44,6 +44,7 @@ func (d *decider) begin() {
 			continue
 		}
 		r.ReleaseChange, r.ChangeAuthor, r.ChangedBy = s.Change, s.ChangeAuthor, s.ChangedBy
+		r.Change, r.ChangeRef = words.Line(r.Change), words.Line(r.ChangeRef)
 		break
 	}
 	d.enter(d.choose())
@@ -99,7 +100,7 @@ func (d *decider) record(result v1alpha1.ReleaseResult, message string) {
 	r := &d.st.Release
 	entry := v1alpha1.HistoryEntry{
 		Number: r.Number, Revision: r.Revision, Result: result, Message: words.Clip(message, 2048),
-		StartTime: r.StartTime, EndTime: gate.Second(d.in.Now), Approvers: d.approvals.Everyone(),
+		StartTime: r.StartTime, EndTime: gate.Second(d.in.Now), Approvers: d.approvals.Everyone(), SkippedApprovals: r.SkippedApprovals,
 	}
 	st := d.edit()
 	st.History = slices.Insert(slices.Clone(st.History), 0, entry)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // setName tells a StatefulSet from one of the same name in another cluster.
@@ -44,6 +45,18 @@ func (d *decider) watchMissing() {
 func (d *decider) miss(name setName, reason, why string) {
 	d.missing = append(d.missing, name)
 	d.problems = append(slices.Clip(d.problems), Problem{Reason: reason, Message: fmt.Sprintf("StatefulSet %s (%s) %s", name.name, name.datacenter, why)})
+}
+
+// missStopped notes a set that was scaled to zero with an unreleased template. No admission policy
+// can refuse the scale-up, so people are warned once, for the first such set.
+func (d *decider) missStopped(name setName) {
+	warned := strings.Contains(d.recorded(v1alpha1.ConditionReady).Message, words.ScaledToZero) ||
+		slices.ContainsFunc(d.problems, func(p Problem) bool { return strings.Contains(p.Message, words.ScaledToZero) })
+	d.miss(name, v1alpha1.ReasonBlocked,
+		words.ScaledToZero+", which all its nodes would get at once. Unless they all ran it before, put the old template back before you scale it up.")
+	if !warned {
+		d.event(EventWarning, "ScaledToZero", "Hold", d.problems[len(d.problems)-1].Message)
+	}
 }
 
 // set gives a StatefulSet that was read, or nil.

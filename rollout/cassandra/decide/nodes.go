@@ -212,8 +212,7 @@ func (d *decider) observe() {
 		k := d.known(s)
 		if k != nil && s.Replicas == 0 && s.UpdateRevision != cmp.Or(k.From, k.Revision) {
 			// Its controller forgets the old template with the last pod.
-			d.miss(setName{s.Datacenter, s.Name}, v1alpha1.ReasonBlocked,
-				"has no pods and an unreleased template, which all its nodes would get at once. Unless they all ran it before, put the old template back before you scale it up.")
+			d.missStopped(setName{s.Datacenter, s.Name})
 			continue
 		}
 		if k != nil && k.Revision == s.UpdateRevision {

@@ -53,7 +53,11 @@ func (d *decider) next(steps []v1alpha1.CassandraStep, index int32) {
 
 // pass is true when all gates of a step have passed.
 func (d *decider) pass(terms gate.Terms) bool {
-	if d.isPromoted() || !d.hasTemplateToTry() {
+	switch promoted := d.isPromoted(); {
+	case !d.hasTemplateToTry():
+		return true
+	case promoted:
+		d.notePromotedApprovals(terms.Approvals)
 		return true
 	}
 	if d.st.Release.VerifiedAt == nil {
