@@ -7,6 +7,8 @@
 //	explain.go     why a Rollout is where it is
 //	parts.go       the explanation, part by part
 //	next.go        what would change that: what Weir waits for, what a person can do
+//	notes.go       what got past the gates, and what happened to pods
+//	command.go     commands that people can paste
 //	summary.go     the same in a few words, and how much it needs people
 //	notice.go      the message about one event
 //	ring.go        why a CassandraRollout is where it is

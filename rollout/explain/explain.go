@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Explanation answers the question why a Rollout is where it is.
@@ -30,6 +31,10 @@ type Explanation struct {
 	Gates []v1alpha1.GateStatus `json:"gates,omitempty"`
 	// Evidence on which the newest decision rests.
 	Evidence []string `json:"evidence,omitempty"`
+	// Warnings say what got past the gates.
+	Warnings []string `json:"warnings,omitempty"`
+	// Pods says how often the canary's pods failed, and whether a restart is pending.
+	Pods []string `json:"pods,omitempty"`
 	// Next is what would change the state: what Weir waits for, and what a
 	// person can do.
 	Next []string `json:"next,omitempty"`
@@ -41,27 +46,31 @@ type Explanation struct {
 	Split string `json:"split,omitempty"`
 	// Obstacles are seen in the cluster now, such as pods that do not start.
 	Obstacles []string `json:"obstacles,omitempty"`
+	// Pending are the decisions that the controller has not carried out.
+	Pending []string `json:"pending,omitempty"`
 	// Unseen is what the user may not read.
 	Unseen []string `json:"unseen,omitempty"`
 }
 
 // New makes the explanation of a Rollout.
 func New(r *v1alpha1.Rollout, now time.Time) Explanation {
-	state, message := State(r)
+	s := SubjectOf(r)
 	e := Explanation{
 		Rollout:  r.Namespace + "/" + r.Name,
-		State:    state,
-		Message:  message,
+		State:    s.State,
+		Message:  s.Text(s.Message),
 		Position: r.Status.Release.Position,
-		Next:     next(r, state, now),
-		Evidence: Evidence(r),
+		Next:     s.texts(next(r, s.State, now)),
+		Evidence: s.texts(Evidence(r)),
+		Warnings: s.texts(s.warnings()),
+		Pods:     s.texts(podNotes(r)),
 	}
 	if r.Status.Release.Stage != v1alpha1.StageIdle {
 		e.Change = change(&r.Status.Release)
 	}
 	if r.Status.Release.Stage.UnderWay() {
 		e.Exposure = r.Status.Exposure
-		e.Gates = Gates(r)
+		e.Gates = s.gates()
 	}
 	return e
 }
@@ -84,7 +93,7 @@ func stateOf(kind string, conditions []metav1.Condition) (reason, message string
 	if ready == nil {
 		return unknown, "The controller has not looked at this " + kind + " yet. Check that it is running and watches this namespace."
 	}
-	return ready.Reason, ready.Message
+	return ready.Reason, words.Line(ready.Message)
 }
 
 // change names what a release changes and who made the change, as far as
@@ -100,12 +109,12 @@ func change(release *v1alpha1.ReleaseStatus) string {
 	if by := author(release); by != "" {
 		parts = append(parts, "by "+by)
 	}
-	return strings.Join(parts, ", ")
+	return words.Line(strings.Join(parts, ", "))
 }
 
 // author is the user who is named as the author, or else the one who wrote the template.
 func author(release *v1alpha1.ReleaseStatus) string {
-	return cmp.Or(release.ChangeAuthor, release.ChangedBy)
+	return words.Line(cmp.Or(release.ChangeAuthor, release.ChangedBy))
 }
 
 // Gates are those that the release waits at: in a rollback, none.

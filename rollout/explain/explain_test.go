@@ -53,7 +53,7 @@ func TestSystemIsNamed(t *testing.T) {
 	if got := SubjectOf(r).Notice(v1alpha1.EventWaiting, "sre-leads", noon).Details[1]; got != "Weir has asked Channel change-board and is waiting for its decision." {
 		t.Errorf("the message says %q", got)
 	}
-	want := "Gate sre-leads is waiting for Channel change-board. To see why, run 'kubectl events --for rollout/pay -n shop'. To approve it yourself, run 'kubectl weir approve pay sre-leads -n shop'."
+	want := "Gate sre-leads is waiting for Channel change-board. To see why, run 'kubectl events --for rollout/pay -n shop'. To approve it yourself, run 'kubectl weir approve pay sre-leads -n shop --release 7'."
 	if got := New(r, noon).Next[0]; got != want {
 		t.Errorf("the explanation is %q, want %q", got, want)
 	}
@@ -88,7 +88,7 @@ func TestNotice(t *testing.T) {
 			want: Notice{
 				Headline: "shop/pay waits for approval sre-leads, 0 of 2",
 				Details:  []string{release + " It has had 25% of the traffic for 18m.", "errors: Pass (canary 8/742, stable 7/6690)"},
-				Commands: []Command{{"To approve", "kubectl weir approve pay sre-leads -n shop"}, {"To see more", why}},
+				Commands: []Command{{"To approve", "kubectl weir approve pay sre-leads -n shop --release 7"}, {"To see more", why}},
 			},
 		},
 		"HeldWithoutPods": {
@@ -102,7 +102,7 @@ func TestNotice(t *testing.T) {
 			want: Notice{
 				Headline: "shop/pay is held",
 				Details:  []string{release + " It has 25% of the traffic.", "Waiting for: exceeded quota: pods."},
-				Commands: []Command{{"To see more", why}, {"To roll it back", "kubectl weir abort pay -n shop"}},
+				Commands: []Command{{"To see more", why}, {"To roll it back", "kubectl weir abort pay -n shop --release 7"}},
 			},
 		},
 		"HeldWithoutData": {
@@ -116,7 +116,7 @@ func TestNotice(t *testing.T) {
 			want: Notice{
 				Headline: "shop/pay is held",
 				Details:  []string{release + " It has had 25% of the traffic for 18m.", "Analysis: metrics are missing"},
-				Commands: []Command{{"To see more", why}, {"To skip the remaining steps", "kubectl weir promote pay -n shop"}, {"To roll it back", "kubectl weir abort pay -n shop"}},
+				Commands: []Command{{"To see more", why}, {"To skip the remaining steps", "kubectl weir promote pay -n shop --release 7"}, {"To roll it back", "kubectl weir abort pay -n shop --release 7"}},
 			},
 		},
 		"CannotRelease": {
@@ -151,7 +151,7 @@ func TestNotice(t *testing.T) {
 			event: v1alpha1.EventRolledBack,
 			want: Notice{
 				Headline: "shop/pay has rolled back release 7", Details: []string{release, "Reason: aborted by bob"},
-				Commands: []Command{{"To see more", why}, {"To release the same version again", "kubectl weir retry pay -n shop"}},
+				Commands: []Command{{"To see more", why}, {"To release the same version again", "kubectl weir retry pay -n shop --release 7"}},
 			},
 		},
 		"Promoted": {
@@ -197,7 +197,7 @@ func TestAdvice(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			next := strings.Join(New(pay(tc.change), noon).Next, "\n")
-			if got := strings.Contains(next, "'kubectl weir promote pay -n shop'"); got != tc.want {
+			if got := strings.Contains(next, "'kubectl weir promote pay -n shop --release 7'"); got != tc.want {
 				t.Errorf("%s: a promotion is advised: %t, want %t:\n%s", tc.reason, got, tc.want, next)
 			}
 		})

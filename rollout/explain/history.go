@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // HistoryHeader names what History says of each release.
@@ -27,8 +28,15 @@ func History(history []v1alpha1.HistoryEntry, now time.Time) [][]string {
 				took = duration.HumanDuration(h.EndTime.Sub(h.StartTime.Time))
 			}
 		}
+		result, approvers := string(h.Result), strings.Join(h.Approvers, ", ")
+		if h.Bypassed {
+			result += " (bypassed)"
+		}
+		if len(h.SkippedApprovals) > 0 {
+			approvers = strings.TrimSpace(approvers + " (skipped: " + strings.Join(h.SkippedApprovals, ", ") + ")")
+		}
 		rows = append(rows, []string{
-			strconv.FormatInt(h.Number, 10), h.Revision, string(h.Result), ended, took, strings.Join(h.Approvers, ", "), h.Message,
+			strconv.FormatInt(h.Number, 10), h.Revision, result, ended, took, words.Line(approvers), words.Line(h.Message),
 		})
 	}
 	return rows

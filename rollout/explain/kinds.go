@@ -20,7 +20,7 @@ func (r rollout) subject() *Subject {
 	s := &Subject{
 		ObjectMeta: &r.ObjectMeta, Kind: v1alpha1.KindRollout, Title: r.Namespace + "/" + r.Name, argument: r.Name, particulars: r,
 		Conditions: st.Conditions, IsPaused: r.Spec.Paused, IsLetGo: r.isLetGo(),
-		Release: &st.Release, Revision: Revision(r.Rollout), History: st.History, Analysis: &st.Analysis, Weight: st.Exposure.Configured,
+		Release: &st.Release, Revision: Revision(r.Rollout), History: st.History, Analysis: &st.Analysis, Weight: Weight(r.Rollout),
 		Gates: Gates(r.Rollout), Notifications: r.Spec.Notifications,
 	}
 	s.State, s.Message = State(r.Rollout)
@@ -28,6 +28,14 @@ func (r rollout) subject() *Subject {
 		s.Approvals = append(s.Approvals, approvalsOf(r.Spec.Steps[i].Gates)...)
 	}
 	return s
+}
+
+// Weight returns the canary's configured share of the traffic, or "" if that is not known.
+func Weight(r *v1alpha1.Rollout) string {
+	if !strings.Contains(r.Status.Exposure.Configured, "%") {
+		return ""
+	}
+	return r.Status.Exposure.Configured
 }
 
 // isLetGo reports whether the workload has the label that takes it away from Weir.
@@ -61,7 +69,7 @@ func (r rollout) Hold() (key, text string) {
 }
 
 func (r rollout) progress(now time.Time) string {
-	if r.Status.Exposure.Configured == "" {
+	if Weight(r.Rollout) == "" {
 		return ""
 	}
 	share := r.Status.Exposure.Configured + " of the traffic"

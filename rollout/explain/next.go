@@ -19,7 +19,6 @@ const overdue = 30 * time.Second
 
 // next says what would change the state.
 func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
-	revert := words.Command("abort", Reference(r)+" --revert")
 	switch state {
 	case v1alpha1.ReasonStable:
 		if r.Spec.Paused {
@@ -35,7 +34,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 		if !r.Status.Release.Stage.UnderWay() {
 			return []string{
 				quoted(r, "resume") + " starts the release of the new template.",
-				revert + " writes the stable template back into the workload instead.",
+				RevertHint(r),
 			}
 		}
 		return []string{
@@ -43,10 +42,11 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 			abortHint(r),
 		}
 	case v1alpha1.ReasonRolledBack:
-		return []string{
-			"Revert the change at its source, or push a fix.",
-			revert + " writes the stable template back into the workload.",
-			quoted(r, "retry") + " releases the same version again, from the first step.",
+		return afterRollback(r)
+	case v1alpha1.ReasonServiceDown:
+		if r.Status.Release.Stage == v1alpha1.StageAborted {
+			restart := quoted(r, "restart") + " replaces the pods of the stable version, none of which is available."
+			return append([]string{restart}, afterRollback(r)...)
 		}
 	case v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported:
 		if _, message := State(r); strings.Contains(message, "has the label "+v1alpha1.RolloutLabel+"=") {
@@ -55,6 +55,9 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 		return []string{"Fix the problem described above. Running pods are not affected. Weir holds new versions until then, unless the problem is in the workload itself."}
 	case v1alpha1.ReasonHeld:
 		if r.Status.Release.Stage == v1alpha1.StageRollingBack {
+			if r.Status.Stable.AvailableReplicas > 0 {
+				return []string{duringRollback(r)}
+			}
 			return []string{
 				"The stable pods must start first. Use 'kubectl get pods' and 'kubectl describe' to see why they do not.",
 				"Or push a fix to replace the version that is serving now.",
@@ -63,9 +66,43 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 	case v1alpha1.ReasonPromoting:
 		return []string{"Nothing to do: the workload is taking over the canary's pods."}
 	case v1alpha1.ReasonRollingBack:
-		return []string{"Nothing to do: Weir removes the canary's traffic first, then its pods."}
+		return []string{duringRollback(r)}
 	}
 	return nextOfGates(r, now)
+}
+
+// duringRollback says whether a rollback needs a person.
+func duringRollback(r *v1alpha1.Rollout) string {
+	// The reason for the rollback may name commands, too. What follows it is about the rollback itself.
+	_, message := State(r)
+	rest := strings.Replace(message, words.Line(r.Status.Release.Message), "", 1)
+	switch {
+	case strings.Contains(rest+r.Status.WaitingFor, "kubectl "):
+		return "The rollback may not finish by itself. The message above says what to run."
+	case strings.Contains(rest, "waiting for "):
+		return "The rollback continues when what it is waiting for has happened. See the message above."
+	}
+	return "Nothing to do: Weir removes the canary's traffic first, then its pods."
+}
+
+// afterRollback returns the ways out of a rollback.
+func afterRollback(r *v1alpha1.Rollout) []string {
+	return []string{
+		"Revert the change at its source, or push a fix.",
+		RevertHint(r),
+		quoted(r, "retry") + " releases the same version again, from the first step.",
+	}
+}
+
+// RevertHint says how to restore the stable template with the tool that manages the workload.
+func RevertHint(r *v1alpha1.Rollout) string {
+	switch tool := r.Status.Workload.ManagedBy; {
+	case tool.SyncsFromGit():
+		return fmt.Sprintf("To restore the stable template, revert the change in Git: %s undoes changes that are made in the cluster.", tool)
+	case tool == v1alpha1.ToolHelm:
+		return "To restore the stable template, run 'helm rollback', or 'helm upgrade' with the previous values: Helm manages the workload."
+	}
+	return SubjectOf(r).Text(words.Command("abort", Reference(r)+" --revert")) + " writes the stable template back into the workload."
 }
 
 // nextOfGates says what would open the gates of the current step.

@@ -33,15 +33,29 @@ const (
 
 // Notice words an event. For EventWaiting, gate is the gate that waits.
 func (s *Subject) Notice(event v1alpha1.ReleaseEvent, gate string, now time.Time) Notice {
-	n := Notice{Headline: s.Title + " " + s.headline(event, gate), Commands: s.commands(event, gate)}
-	if s.Release.Number > 0 {
+	n := Notice{Headline: words.Line(s.Title + " " + s.headline(event, gate)), Commands: s.commands(event, gate)}
+	if s.Release.Number > 0 && !s.isBypass(event) {
 		n.Details = append(n.Details, s.releaseLine(event, now))
 	}
 	n.Details = append(n.Details, s.details(event, gate)...)
 	for i := range n.Details {
-		n.Details[i] = words.Clip(n.Details[i], maxDetail)
+		n.Details[i] = s.Text(clipOutsideCommands(n.Details[i], maxDetail))
 	}
 	return n
+}
+
+// clipOutsideCommands shortens a text, and drops a command that would be cut in two.
+func clipOutsideCommands(text string, n int) string {
+	clipped := words.Clip(text, n)
+	if at := strings.LastIndex(clipped, "'kubectl "); clipped != text && at >= 0 && !strings.Contains(clipped[at+1:], "'") {
+		return clipped[:at] + "…"
+	}
+	return clipped
+}
+
+// isBypass reports whether an event is about a version that rolled out without Weir.
+func (s *Subject) isBypass(event v1alpha1.ReleaseEvent) bool {
+	return event == v1alpha1.EventPromoted && s.Bypass() != nil
 }
 
 // headline says what happened. It follows the title.
@@ -61,14 +75,22 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 		switch {
 		case s.IsLetGo:
 			return "is no longer managed by Weir"
+		case s.IsDown():
+			return "is down: no stable pod is available"
 		case Unable(s.State):
 			return "cannot release: " + s.State
 		}
 		return "is held" + where
 	case v1alpha1.EventRolledBack:
+		if s.failedBefore() {
+			return fmt.Sprintf("has refused release %d, because its version failed before", s.Release.Number)
+		}
 		headline, _ := s.rollback()
 		return headline
 	case v1alpha1.EventPromoted:
+		if s.isBypass(event) {
+			return "was bypassed: an unchecked version has rolled out"
+		}
 		return fmt.Sprintf("has promoted release %d", s.Release.Number)
 	}
 	return string(event)
@@ -122,13 +144,19 @@ func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 		case s.IsLetGo:
 			return []string{fmt.Sprintf("The workload has the label %s=%s and rolls out its template without steps. To hand it back to Weir, remove the label.",
 				v1alpha1.RolloutLabel, v1alpha1.RolloutOff)}
-		case Unable(s.State):
+		case s.IsDown(), Unable(s.State):
 			return []string{s.Message}
 		}
 		_, why := s.Hold()
 		return append([]string{why}, s.metrics()...)
 	case v1alpha1.EventRolledBack:
 		return s.aftermath()
+	case v1alpha1.EventPromoted:
+		lines := s.warnings()
+		if c := s.Release.Command; c.Action == v1alpha1.ActionPromote && !s.isBypass(event) {
+			lines = append(lines, "Promoted by "+c.Username+", who skipped the remaining steps.")
+		}
+		return lines
 	default:
 		return nil
 	}
@@ -195,15 +223,21 @@ func (s *Subject) commands(event v1alpha1.ReleaseEvent, gate string) []Command {
 	all := []Command{{"To see more", s.command("why")}}
 	switch event {
 	case v1alpha1.EventWaiting:
-		return append([]Command{{"To approve", s.command("approve", gate)}}, all...)
+		return append([]Command{{"To approve", s.DecisionCommand("approve", gate)}}, all...)
 	case v1alpha1.EventHeld, v1alpha1.EventRolledBack:
+		if s.IsDown() {
+			all = append([]Command{{"To restart the stable pods", s.command("restart")}}, all...)
+		}
 		for _, d := range s.Decisions() {
 			if purpose, ok := purposes[d.Action]; ok {
-				all = append(all, Command{purpose, s.command(strings.ToLower(string(d.Action)))})
+				all = append(all, Command{purpose, s.DecisionCommand(strings.ToLower(string(d.Action)))})
 			}
 		}
 		return all
 	case v1alpha1.EventPromoted:
+		if s.isBypass(event) {
+			return all
+		}
 		return nil
 	default:
 		return all

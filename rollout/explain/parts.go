@@ -1,10 +1,13 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Part is some of an explanation: lines under a title.
@@ -25,6 +28,8 @@ const (
 	RingGatesTitle = "Gates"
 )
 
+const pendingTitle = "Commands that have not been carried out"
+
 // Standing is where a Rollout stands, in a few words.
 func (e *Explanation) Standing() string {
 	if e.Position == "" || e.State == v1alpha1.ReasonStable {
@@ -43,7 +48,7 @@ func (e *Explanation) Shares() []Share {
 	if x.MeasuredRequests > 0 {
 		measured += fmt.Sprintf(" of %d requests", x.MeasuredRequests)
 	}
-	return []Share{{"allowed", x.Desired}, {"configured", orNone(x.Configured)}, {"accepted by the data plane", orNone(x.Accepted)}, {"measured", measured}}
+	return []Share{{"allowed", x.Desired}, {"configured", cmp.Or(x.Configured, "unknown")}, {"accepted by the data plane", cmp.Or(x.Accepted, "unknown")}, {"measured", measured}}
 }
 
 func orNone(s string) string {
@@ -56,8 +61,11 @@ func orNone(s string) string {
 // Parts are the rest of the explanation.
 func (e *Explanation) Parts() []Part {
 	return filled([]Part{
+		{Title: "Warnings", Lines: e.Warnings, IsProse: true},
 		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
+		{Title: "Pods", Lines: e.Pods, IsProse: true},
 		{Title: "Problems", Lines: e.Obstacles},
+		{Title: pendingTitle, Lines: e.Pending},
 		{Title: "Missing permissions", Lines: e.Unseen},
 		{Title: "Next steps", Lines: e.Next},
 	})
@@ -78,17 +86,25 @@ func (e *Ring) Parts() []Part {
 		found[i] = strings.TrimSuffix(fmt.Sprintf("%s %s: %s", check.Result, check.Name, check.Message), ": ")
 	}
 	return filled([]Part{
+		{Title: "Warnings", Lines: e.Warnings, IsProse: true},
 		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
 		{Title: "Checks", Lines: found, IsProse: true},
+		{Title: "Problems", Lines: e.Obstacles},
+		{Title: pendingTitle, Lines: e.Pending},
+		{Title: "Missing permissions", Lines: e.Unseen},
 		{Title: "Next steps", Lines: e.Next},
 	})
 }
 
-// filled are the parts that have something to say.
+// filled are the parts that have something to say, with each line on one line.
 func filled(parts []Part) []Part {
 	var all []Part
 	for _, p := range parts {
 		if len(p.Lines) > 0 {
+			p.Lines = slices.Clone(p.Lines)
+			for i := range p.Lines {
+				p.Lines[i] = words.Line(p.Lines[i])
+			}
 			all = append(all, p)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Right is what RBAC must allow for a decision, in the API group of Weir.
@@ -48,7 +49,7 @@ func Recorded(a *v1alpha1.Approval) string {
 	}
 	var by string
 	if a.Spec.Approver != nil {
-		by = " by " + a.Spec.Approver.Username
+		by = " by " + words.Line(a.Spec.Approver.Username)
 	}
 	return fmt.Sprintf("%s %s, release %d (revision %s): recorded in Approval %s%s", a.Spec.Action, about, a.Spec.Release, a.Spec.Revision, a.Name, by)
 }
@@ -61,5 +62,5 @@ func Outcome(accepted *metav1.Condition) string {
 	case accepted.Status == metav1.ConditionTrue:
 		return "It counts."
 	}
-	return "It does not count: " + accepted.Message
+	return "It does not count: " + words.Line(accepted.Message)
 }

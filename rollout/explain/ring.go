@@ -36,41 +36,45 @@ type Ring struct {
 	// Checks that did not pass.
 	Checks []v1alpha1.CassandraCheck `json:"checks,omitempty"`
 	Next   []string                  `json:"next,omitempty"`
+	// Warnings, Obstacles, Pending and Unseen are as in an Explanation.
+	Warnings  []string `json:"warnings,omitempty"`
+	Obstacles []string `json:"obstacles,omitempty"`
+	Pending   []string `json:"pending,omitempty"`
+	Unseen    []string `json:"unseen,omitempty"`
 }
 
 // NewRing makes the explanation of a CassandraRollout.
 func NewRing(r *v1alpha1.CassandraRollout) Ring {
-	state, message := RingState(r)
-	e := Ring{CassandraRollout: r.Namespace + "/" + r.Name, State: state, Message: message}
+	s := SubjectOf(r)
+	e := Ring{CassandraRollout: r.Namespace + "/" + r.Name, State: s.State, Message: s.Text(s.Message), Warnings: s.texts(s.warnings())}
 	release := &r.Status.Release
 	if release.Stage != v1alpha1.StageIdle && release.Stage != "" {
 		e.Release, e.Datacenter, e.Updated = release.Number, r.Status.Datacenter, r.Status.Updated
 	}
-	e.Gates = ringGatesNow(r)
+	e.Gates = s.gates()
 	for _, check := range r.Status.Checks {
 		// What Ready says need not be said twice.
-		if check.Result != v1alpha1.CheckPass && !strings.Contains(message, check.Message) {
+		if check.Result != v1alpha1.CheckPass && !strings.Contains(s.Message, words.Line(check.Message)) {
 			e.Checks = append(e.Checks, check)
 		}
 	}
-	s := SubjectOf(r)
 	if e.Release > 0 {
 		e.Evidence = s.metrics()
 	}
 	for _, gate := range s.Questions() {
 		if s.ChannelOf(gate) != "" {
-			e.Next = append(e.Next, s.approvalHint(gate, ""))
+			e.Next = append(e.Next, s.Text(s.approvalHint(gate, "")))
 			continue
 		}
-		e.Next = append(e.Next, fmt.Sprintf("To continue the release, run: kubectl weir approve %s %s", RingReference(r), gate))
+		e.Next = append(e.Next, "To continue the release, run: "+s.DecisionCommand("approve", gate))
 	}
 	switch {
 	case r.Spec.Paused:
 		e.Next = append(e.Next, "To let nodes restart again, run: kubectl weir resume "+RingReference(r))
 	case release.Stage == v1alpha1.StageProgressing:
-		e.Next = append(e.Next, "To roll back the updated nodes of this datacenter, run: kubectl weir abort "+RingReference(r))
+		e.Next = append(e.Next, "To roll back the updated nodes of this datacenter, run: "+s.DecisionCommand("abort"))
 	case release.Stage == v1alpha1.StageAborted:
-		e.Next = append(e.Next, "Push another template, or try this one again: kubectl weir retry "+RingReference(r))
+		e.Next = append(e.Next, "Push another template, or try this one again: "+s.DecisionCommand("retry"))
 	}
 	return e
 }

@@ -164,11 +164,6 @@ func (s *Subject) Ending() *v1alpha1.HistoryEntry {
 	return &s.History[0]
 }
 
-// command is a command that people can paste, whatever their current namespace is.
-func (s *Subject) command(verb string, args ...string) string {
-	return strings.Join(slices.Concat([]string{"kubectl weir", verb, s.argument}, args, []string{"-n", s.Namespace}), " ")
-}
-
 // approvalsOf returns the approvals among some gates, which may be nil.
 func approvalsOf(gates *v1alpha1.Gates) []*v1alpha1.ApprovalGate {
 	if gates == nil {

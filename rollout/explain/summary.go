@@ -53,7 +53,7 @@ func (s *Subject) Summary(now time.Time) (string, Attention) {
 	case what == "", s.State == v1alpha1.ReasonStable:
 		return "is " + s.State, attention
 	}
-	return "waits for " + what, attention
+	return "waits for " + s.Text(what), attention
 }
 
 // controllerDown is what an overdue release waits for.
@@ -65,7 +65,7 @@ func WaitingFor(r *v1alpha1.Rollout, now time.Time) string {
 	if s.isOverdue(now) {
 		return controllerDown
 	}
-	return s.waitingFor(now)
+	return s.Text(s.waitingFor(now))
 }
 
 // isOverdue reports whether a running controller would have changed the status by now.

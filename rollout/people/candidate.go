@@ -30,7 +30,7 @@ func (c *candidate) known() told {
 // isReplaced reports whether the card of an older release may still have buttons.
 func (c *candidate) isReplaced() bool {
 	return c.before != nil && c.before.Card != "" && c.before.Release != c.Release.Number &&
-		!slices.Contains(c.before.Told, string(v1alpha1.EventPromoted))
+		!slices.Contains(c.before.Told, string(v1alpha1.EventPromoted)) && !slices.Contains(c.before.Told, bypassed.key())
 }
 
 // isDue says whether there is something to send.
@@ -101,7 +101,7 @@ func (c *candidate) send(ctx context.Context, outlet Outlet, now time.Time) (*to
 
 // isMessage says whether the news is worth a message of its own: nobody is told of an edit.
 func (c *candidate) isMessage() bool {
-	return c.tell != nil && (c.tell.asks() || c.tell.event == v1alpha1.EventRolledBack)
+	return c.tell != nil && (c.tell.asks() || c.tell.event == v1alpha1.EventRolledBack || *c.tell == bypassed)
 }
 
 // edited is what is to be remembered after an edit of the card.
@@ -120,7 +120,7 @@ func (c *candidate) audience() Audience {
 	if c.tell.event == v1alpha1.EventRolledBack {
 		return Audience{Username: c.Author()}
 	}
-	return Audience{Asked: c.tell.asks()}
+	return Audience{Asked: c.tell.asks() || *c.tell == bypassed}
 }
 
 // after is what was told when the news is, too.
@@ -138,5 +138,5 @@ func greet(ctx context.Context, outlet Outlet, cluster, channel string, rollouts
 		_, err := board.Post(ctx, greetingCard(cluster, channel, text))
 		return err //nolint:wrapcheck // a refusal says what could not be done
 	}
-	return outlet.Send(ctx, plain.Replace(text)) //nolint:wrapcheck // a refusal says what could not be done
+	return outlet.Send(ctx, Plain(text)) //nolint:wrapcheck // a refusal says what could not be done
 }

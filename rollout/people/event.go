@@ -21,6 +21,8 @@ type Event struct {
 	Facts
 	// Gate that waits, if one does.
 	Gate string `json:"gate,omitempty"`
+	// Bypassed is true if the version was promoted because it rolled out without Weir.
+	Bypassed bool `json:"bypassed,omitempty"`
 	// Message says it to people.
 	Message string `json:"message"`
 }
@@ -44,7 +46,7 @@ func eventOf(cluster string, r *explain.Subject, n news, now time.Time) *Event {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %d", r.UID, r.Release.Number, n.key(), n.due.Unix()))
 	event := &Event{
 		ID: hex.EncodeToString(sum[:16]), Type: eventTypes[n.event], Facts: factsOf(cluster, r),
-		Message: strings.Join(append([]string{notice.Headline}, notice.Details...), "\n"),
+		Message: strings.Join(append([]string{notice.Headline}, notice.Details...), "\n"), Bypassed: n == bypassed,
 	}
 	if n.event == v1alpha1.EventWaiting {
 		event.Gate = n.about

@@ -59,7 +59,7 @@ func TestOwnGateIsExplained(t *testing.T) {
 	r := explain.SubjectOf(ringAsksItself(v1alpha1.GateRepaired, noon))
 	expect(t, "The message says what to do first.", []string{"prod-eu: CassandraRollout shop/pay waits for approval repaired in us-1\n" +
 		"Release 7: cassandra 5.0.5 to 5.0.6. Nodes updated in us-1: 1/3.\nRepair db-2.\n" +
-		"To approve: `kubectl weir approve wcr/pay repaired -n shop`\nTo see more: `kubectl weir why wcr/pay -n shop`",
+		"To approve: `kubectl weir approve wcr/pay repaired -n shop --release 7 --revision of-us-1 --asked-at 1772625600 --uid ring`\nTo see more: `kubectl weir why wcr/pay -n shop`",
 	}, []string{message("prod-eu", r, newsOf(r)[0], noon)})
 }
 

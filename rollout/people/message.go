@@ -8,23 +8,13 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// plain makes a text stand in a chat as it is written. Slack reads links, mentions and
-// formatting between angle brackets; Mattermost mentions everybody by these words.
-var plain = strings.NewReplacer(
-	"&", "&amp;", "<", "&lt;", ">", "&gt;",
-	"@all", "@\u2060all", "@channel", "@\u2060channel", "@here", "@\u2060here",
-)
-
-// Plain is a text as it stands in a chat, without links, mentions or formatting.
-func Plain(text string) string { return plain.Replace(text) }
-
 // message is a piece of news as the text of a chat. Commands stand in backticks, from
 // which they are copied unchanged.
 func message(cluster string, r *explain.Subject, n news, now time.Time) string {
 	notice := r.Notice(n.event, n.about, now)
 	lines := append([]string{cluster + ": " + notice.Headline}, notice.Details...)
 	for i := range lines {
-		lines[i] = plain.Replace(lines[i])
+		lines[i] = Plain(lines[i])
 	}
 	for _, c := range notice.Commands {
 		lines = append(lines, fmt.Sprintf("%s: `%s`", c.Purpose, c.Line))

@@ -55,6 +55,19 @@ func (n news) goesOn() bool {
 // letGo is the news that somebody has taken the workload away from Weir.
 var letGo = news{event: v1alpha1.EventHeld, about: "LetGo"}
 
+// bypassed is the news that a version has rolled out without Weir.
+var bypassed = news{event: v1alpha1.EventPromoted, about: "Bypassed"}
+
+// serviceDown is the news that no stable pod is available after a rollback.
+var serviceDown = news{event: v1alpha1.EventHeld, about: v1alpha1.ReasonServiceDown}
+
+// isReported reports whether n is for a listener who has chosen some events. Whoever wants to hear
+// of any trouble hears of a bypass and of an outage.
+func (n news) isReported(chosen []v1alpha1.ReleaseEvent) bool {
+	trouble := v1alpha1.EventHeld.Reported(chosen) || v1alpha1.EventRolledBack.Reported(chosen)
+	return n.event.Reported(chosen) || trouble && (n == bypassed || n == serviceDown)
+}
+
 // newsOf returns all that is true of a subject now, the most important first.
 func newsOf(r *explain.Subject) []news {
 	if r.IsLetGo {
@@ -63,7 +76,12 @@ func newsOf(r *explain.Subject) []news {
 		return []news{letGo}
 	}
 	var all []news
-	if explain.Unable(r.State) {
+	switch {
+	case r.IsDown():
+		all = append(all, serviceDown)
+	case r.IsScaledToZero(): // The warning has to arrive before somebody scales it up.
+		all = append(all, news{event: v1alpha1.EventHeld, about: "ScaledToZero"})
+	case explain.Unable(r.State):
 		all = append(all, news{event: v1alpha1.EventHeld, about: r.State, due: unableSince(r).Add(unableFor)})
 	}
 	for _, gate := range r.Questions() {
@@ -80,6 +98,8 @@ func newsOf(r *explain.Subject) []news {
 			all = append(all, news{event: v1alpha1.EventAdvanced, about: r.Release.Position, round: roundOf(r)})
 		}
 		all = append(all, news{event: v1alpha1.EventStarted})
+	case end != nil && end.Bypassed:
+		all = append(all, bypassed)
 	case end != nil && end.Result == v1alpha1.ResultPromoted:
 		all = append(all, news{event: v1alpha1.EventPromoted})
 	case stage == v1alpha1.StageRollingBack, stage == v1alpha1.StageAborted:
@@ -151,10 +171,12 @@ func (t *told) of(release int64) told {
 // release that was let go, or the promotion of one that nobody has heard of.
 func (t *told) covers(n news) bool {
 	has := func(n news) bool { return slices.Contains(t.Told, n.key()) }
-	switch n.event {
-	case v1alpha1.EventPromoted:
+	switch {
+	case n == bypassed:
+		return has(n)
+	case n.event == v1alpha1.EventPromoted:
 		return has(n) || has(letGo) || !has(news{event: v1alpha1.EventStarted})
-	case v1alpha1.EventRolledBack:
+	case n.event == v1alpha1.EventRolledBack:
 		return has(n) || has(letGo)
 	default:
 		return has(n)
@@ -176,7 +198,7 @@ func (l listener) wants(n news, r *explain.Subject, other *news) bool {
 	if l.isNew && (!n.asks() || !r.Release.Stage.UnderWay()) {
 		return false
 	}
-	return n.event.Reported(l.events) && (!n.goesOn() || other == nil)
+	return n.isReported(l.events) && (!n.goesOn() || other == nil)
 }
 
 // review is what there is to tell of a Rollout.
@@ -205,7 +227,8 @@ func reviewNews(r *explain.Subject, before *told, to listener, now time.Time) re
 			out.tell = &n
 		}
 	}
-	if out.tell != nil || r.State != v1alpha1.ReasonStable {
+	// A bypass needs no earlier message, so it would be told again if it were forgotten.
+	if out.tell != nil || r.State != v1alpha1.ReasonStable || r.Bypass() != nil {
 		out.told = &known
 	}
 	return out

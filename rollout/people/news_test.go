@@ -10,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
@@ -56,6 +57,10 @@ func TestReviewNews(t *testing.T) {
 	stable := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted)
 	aborted := rolloutIn("pay", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, failed)
 	invalid := rolloutIn("pay", v1alpha1.ReasonInvalidSpec, v1alpha1.StageIdle)
+	unchecked := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted, func(r *v1alpha1.Rollout) { r.Status.History[0].Bypassed = true })
+	down := rolloutIn("pay", v1alpha1.ReasonServiceDown, v1alpha1.StageAborted, failed)
+	stopped := rolloutIn("pay", v1alpha1.ReasonBlocked, v1alpha1.StageIdle, func(r *v1alpha1.Rollout) { r.Status.Conditions[0].Message = words.ScaledToZero })
+	rollbacks := []v1alpha1.ReleaseEvent{v1alpha1.EventRolledBack}
 	was := func(release int64, keys ...string) *told { return &told{Release: release, Told: keys} }
 	cases := map[string]struct {
 		reason  string
@@ -92,6 +97,11 @@ func TestReviewNews(t *testing.T) {
 		"NewInvalid":     {reason: "a Rollout that never worked is none of them", rollout: invalid, isNew: true, keep: was(7, "Held/InvalidSpec")},
 		"InvalidShortly": {reason: "Git may still be applying what is missing", rollout: invalid, keep: was(7), later: 4 * time.Minute},
 		"InvalidLong":    {reason: "after five minutes somebody has to look", rollout: invalid, now: 4 * time.Minute, tell: "Held/InvalidSpec", keep: was(7)},
+		"Bypassed":       {reason: "whoever listens for trouble hears of a bypass", rollout: unchecked, chosen: rollbacks, tell: "Promoted/Bypassed", keep: was(7)},
+		"BypassedOnce":   {reason: "which is remembered", rollout: unchecked, before: was(7, "Promoted/Bypassed"), keep: was(7, "Promoted/Bypassed")},
+		"Down":           {reason: "and of an outage after a rollback", rollout: down, chosen: rollbacks, before: was(7, "RolledBack"), tell: "Held/ServiceDown", keep: was(7, "RolledBack")},
+		"ScaledToZero":   {reason: "a scale-up may follow within seconds", rollout: stopped, tell: "Held/ScaledToZero", keep: was(7)},
+		"FailedBefore":   {reason: "a release that ends as it begins gets one message", rollout: aborted, before: was(6, "Started", "RolledBack"), tell: "RolledBack", keep: was(7)},
 		"Reminder": {
 			reason: "an approval after the timeout does not count, so people are asked again in time",
 			rollout: rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads"), func(r *v1alpha1.Rollout) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Facts are what another system reads of a release.
@@ -33,7 +34,7 @@ func factsOf(cluster string, r *explain.Subject) Facts {
 	release := r.Release
 	return Facts{
 		Cluster: cluster, Kind: r.Kind, Rollout: r.Namespace + "/" + r.Name, Release: release.Number,
-		Change: release.Change, ChangeRef: release.ChangeRef, ChangeAuthor: r.Author(),
+		Change: words.Line(release.Change), ChangeRef: words.Line(release.ChangeRef), ChangeAuthor: r.Author(),
 		Step: release.Position, Weight: r.Weight, Datacenter: r.Datacenter, Updated: r.Updated,
 	}
 }
@@ -72,7 +73,7 @@ func questionOf(cluster string, r *explain.Subject, gate string, now time.Time) 
 	if g == nil || channel == "" || r.IsPaused {
 		return nil, ""
 	}
-	q := &Question{Facts: factsOf(cluster, r), Gate: gate, Verdict: r.Analysis.Verdict, Message: r.Analysis.Message}
+	q := &Question{Facts: factsOf(cluster, r), Gate: gate, Verdict: r.Analysis.Verdict, Message: words.Line(r.Analysis.Message)}
 	if g.Deadline != nil {
 		q.Deadline = g.Deadline.UTC()
 		if now.After(q.Deadline) {

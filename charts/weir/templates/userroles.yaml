@@ -16,6 +16,11 @@ rules:
   - apiGroups: [weir.dev]
     resources: [rollouts, cassandrarollouts, analysistemplates, clusteranalysistemplates, metricsources, remoteclusters, approvals]
     verbs: [get, list, watch]
+  # kubectl weir tells from the controller's Lease whether it is running.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [weir]
+    verbs: [get, list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -69,3 +74,8 @@ rules:
   - apiGroups: [weir.dev]
     resources: [approvals]
     verbs: [get, list, watch, create]
+  # kubectl weir tells from the controller's Lease whether it is running.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [weir]
+    verbs: [get, list]

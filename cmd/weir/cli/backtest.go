@@ -166,7 +166,7 @@ func countedByPods(templates []metrics.Template, notes io.Writer) ([]metrics.Tem
 		spec.Metrics = slices.DeleteFunc(slices.Clone(spec.Metrics), func(m v1alpha1.Metric) bool {
 			signal := m.Ratio != nil && m.Ratio.Signal != "" || m.Latency != nil && m.Latency.Signal != ""
 			if signal {
-				_, _ = fmt.Fprintf(notes, "%s is left out: mesh proxies count per Service, not per pod\n", m.Name)
+				_ = printf(notes, "%s is left out: mesh proxies count per Service, not per pod\n", m.Name)
 			}
 			return signal
 		})

@@ -96,6 +96,5 @@ func printLooks(w io.Writer, looks []backtest.Look) error {
 		text = "The result is unknown because data is missing. Check that the pods ran for the whole --length."
 	default:
 	}
-	_, err := fmt.Fprintf(w, "\n%s\n", text)
-	return err
+	return printf(w, "\n%s\n", multiline(text))
 }

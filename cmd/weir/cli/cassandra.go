@@ -62,21 +62,6 @@ func cassandraOnly(cmd *cobra.Command, arg string) (string, error) {
 	return "", misuse(cmd, fmt.Errorf("%q is not a CassandraRollout: write wcr/%s", arg, arg))
 }
 
-// decideCassandra records one decision of the caller about the newest release.
-func (s *session) decideCassandra(ctx context.Context, name string, action v1alpha1.ApprovalAction, gate, reason string) error {
-	c, r, err := s.cassandra(ctx, name)
-	if err != nil {
-		return err
-	}
-	if err := wording.RingApplicable(r, action, gate); err != nil {
-		return err
-	}
-	return s.record(ctx, c, r.Namespace, v1alpha1.ApprovalSpec{
-		TargetRef: v1alpha1.TargetOf(v1alpha1.KindCassandraRollout, r), Release: r.Status.Release.Number, Revision: r.Status.Release.Revision,
-		Action: action, Gate: gate, Reason: reason,
-	})
-}
-
 // pauseCassandra holds further restarts, or lets them go on.
 func (s *session) pauseCassandra(ctx context.Context, name string, pause bool) error {
 	c, r, err := s.cassandra(ctx, name)
@@ -160,7 +145,7 @@ func (s *session) getCassandra(ctx context.Context, names []string, all bool, ou
 		}
 		rows = append(rows, row)
 	}
-	return table(s.out, header, rows)
+	return s.printStates(ctx, c, header, rows)
 }
 
 // cassandraNames splits the arguments of get: wcr alone stands for all. ok is false if they

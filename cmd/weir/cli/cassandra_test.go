@@ -65,8 +65,8 @@ Checks:
   - Warn drain-hook: StatefulSet c has no preStop hook.
 
 Next steps:
-  - To continue the release, run: kubectl weir approve wcr/shop -n shop next
-  - To roll back the updated nodes of this datacenter, run: kubectl weir abort wcr/shop -n shop
+  - To continue the release, run: kubectl weir approve wcr/shop next -n shop --release 7
+  - To roll back the updated nodes of this datacenter, run: kubectl weir abort wcr/shop -n shop --release 7
 `
 	if diff := cmp.Diff(want, ringText(&e)); diff != "" {
 		t.Errorf("the explanation: -want, +got:\n%s", diff)

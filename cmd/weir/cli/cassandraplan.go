@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -73,7 +72,7 @@ func (s *session) planCassandra(ctx context.Context, name string, out format) er
 	if done, err := printObject(s.out, out, p); done {
 		return err
 	}
-	return s.say("%s", p.text())
+	return s.say("%s", multiline(p.text()))
 }
 
 // startsOf returns how long each node of a StatefulSet last took to start, or 0 if that is unknown.
@@ -148,26 +147,26 @@ func (p *ringPlan) await(approvals []v1alpha1.ApprovalGate) {
 // text prints the plan for people.
 func (p *ringPlan) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "A release takes about %s, if all goes well:\n", words.Span(p.Total.Round(time.Minute)))
-	fmt.Fprintf(&b, "  before the first node: %s, until the templates have stopped changing\n", words.Span(p.Settle.Duration))
+	writef(&b, "A release takes about %s, if all goes well:\n", words.Span(p.Total.Round(time.Minute)))
+	writef(&b, "  before the first node: %s, until the templates have stopped changing\n", words.Span(p.Settle.Duration))
 	for _, d := range p.Datacenters {
 		basis := "based on their last starts"
 		if d.Assumed {
 			basis = "a guess: their start times are unknown"
 		}
-		fmt.Fprintf(&b, "  %s: %s, one after another: %s (%s); holds of %s\n",
+		writef(&b, "  %s: %s, one after another: %s (%s); holds of %s\n",
 			d.Name, words.Count(int32(d.Nodes), "node"), words.Span(d.Restarts.Round(time.Second)), basis, words.Span(d.Holds.Duration))
 	}
 	if p.Between.Duration > 0 {
-		fmt.Fprintf(&b, "  between datacenters: %s\n", words.Span(p.Between.Duration))
+		writef(&b, "  between datacenters: %s\n", words.Span(p.Between.Duration))
 	}
 	if len(p.Approvals) > 0 {
-		fmt.Fprintf(&b, "It also waits for people: %s.\n", strings.Join(p.Approvals, ", "))
+		writef(&b, "It also waits for people: %s.\n", strings.Join(p.Approvals, ", "))
 	}
 	if p.Analysed {
 		b.WriteString("A step takes longer than its hold if the analysis has no verdict by then.\n")
 	}
-	fmt.Fprintf(&b, "Only waits can be shortened or skipped. Nodes restart one at a time to keep the quorum, and\neach needs about %s after its start to show that it is connected to all the others.\n", words.Span(rejoin))
+	writef(&b, "Only waits can be shortened or skipped. Nodes restart one at a time to keep the quorum, and\neach needs about %s after its start to show that it is connected to all the others.\n", words.Span(rejoin))
 	b.WriteString("Add the time that each node takes to drain. In a large ring with little traffic, showing the\nconnections can take minutes.\n")
 	return b.String()
 }

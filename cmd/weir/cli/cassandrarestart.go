@@ -91,7 +91,7 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 		}
 		if r.Status.StatefulSet(sets[i].datacenter, sets[i].Name).HasFailed() {
 			return fmt.Errorf("StatefulSet %s (%s) has a template that failed or was aborted, and a restart would release it again: nothing was changed. "+
-				"To restart one node as it is, add --node. To restore the old template, run: kubectl weir abort %s --revert", sets[i].Name, sets[i].datacenter, wording.RingReference(r))
+				"To restart one node as it is, add --node. To restore the old template, run: %s", sets[i].Name, sets[i].datacenter, wording.SubjectOf(r).DecisionCommand("abort", "--revert"))
 		}
 	}
 	// The hold is in the same write, should anybody have taken it away.
@@ -214,16 +214,26 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 
 // abortAndRevertCassandra aborts the release, if one is under way, and writes the templates from
 // before it back into the StatefulSets.
-func (s *session) abortAndRevertCassandra(ctx context.Context, name, reason string) error {
+func (s *session) abortAndRevertCassandra(ctx context.Context, name string, d *decision) error {
 	c, r, err := s.ring(ctx, name)
 	if err != nil {
 		return err
 	}
-	if r.Status.Release.Stage == v1alpha1.StageProgressing {
-		if err := s.decideCassandra(ctx, name, v1alpha1.ActionAbort, "", reason); err != nil {
-			return err
-		}
+	if err := d.check(wording.SubjectOf(r)); err != nil {
+		return err
 	}
+	if r.Status.Release.Stage != v1alpha1.StageProgressing {
+		return s.revertCassandra(ctx, c, r)
+	}
+	approval, err := s.record(ctx, c.home(), r, d)
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.revertCassandra(ctx, c, r), s.awaitAnswer(ctx, c.home(), r, approval))
+}
+
+// revertCassandra writes the templates from before the latest release back into the StatefulSets.
+func (s *session) revertCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRollout) error {
 	var left error // A region that cannot be reverted must not hold up the others.
 	changed := 0
 	for i := range r.Status.Datacenters {

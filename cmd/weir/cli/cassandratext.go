@@ -14,6 +14,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // nodeTable prints the nodes of each datacenter as `nodetool status` does, with the version
@@ -23,15 +24,15 @@ func nodeTable(r *v1alpha1.CassandraRollout) string {
 	state, _ := wording.RingState(r)
 	b.WriteString(state)
 	if r.Status.Datacenter != "" && r.Status.Release.Stage != v1alpha1.StageIdle {
-		fmt.Fprintf(&b, ": %s %s", r.Status.Datacenter, r.Status.Updated)
+		writef(&b, ": %s %s", r.Status.Datacenter, r.Status.Updated)
 	}
 	b.WriteByte('\n')
 	for i := range r.Spec.Datacenters {
 		datacenter := r.Spec.Datacenters[i].Name
-		fmt.Fprintf(&b, "Datacenter: %s\n", datacenter)
+		writef(&b, "Datacenter: %s\n", datacenter)
 		w := tabwriter.NewWriter(&b, 0, 8, 2, ' ', 0)
 		for _, row := range append([][]string{wording.NodeHeader()}, wording.Nodes(r, datacenter)...) {
-			_, _ = fmt.Fprintln(w, strings.Join(row, "\t")) // A builder takes everything.
+			_, _ = fmt.Fprintln(w, cells(row)) // A builder takes everything.
 		}
 		_ = w.Flush()
 	}
@@ -55,7 +56,7 @@ func (s *session) cassandraStatus(ctx context.Context, name string, wait bool, t
 	}
 	done, err := printObject(s.out, out, r.Status)
 	if err == nil && !done {
-		err = s.say("%s", nodeTable(r))
+		err = s.say("%s", multiline(nodeTable(r)))
 	}
 	state, _ := wording.RingState(r)
 	switch {
@@ -93,7 +94,7 @@ func awaitCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRo
 		}
 		if line := strings.TrimSpace(r.Status.Datacenter + " " + r.Status.Updated + " " + state); line != said {
 			said = line
-			_, _ = fmt.Fprintf(progress, "%s: %s\n", r.Name, line) // The outcome is what counts.
+			_ = printf(progress, "%s: %s\n", r.Name, line) // The outcome is what counts.
 		}
 		select {
 		case <-ctx.Done():
@@ -127,11 +128,11 @@ func (s *session) followCassandra(ctx context.Context, name string, untilEnd boo
 	for {
 		view := nodeTable(r)
 		if _, message := wording.RingState(r); message != "" {
-			view += strings.Join(folded(message, textWidth), "\n") + "\n"
+			view += strings.Join(folded(wording.SubjectOf(r).Text(message), textWidth), "\n") + "\n"
 		}
 		answer, behind, err := cassandraStanding(ctx, c, r)
 		if err != nil {
-			view = err.Error() + "\n"
+			view = words.Line(err.Error()) + "\n"
 		}
 		if err := screen.draw(view + time.Now().Format(time.TimeOnly) + "\n"); err != nil {
 			return err
@@ -153,21 +154,23 @@ func (s *session) followCassandra(ctx context.Context, name string, untilEnd boo
 
 // cassandraWhy explains what a release waits for, and what would change that.
 func (s *session) cassandraWhy(ctx context.Context, name string, out format) error {
-	_, r, err := s.cassandra(ctx, name)
+	c, r, err := s.cassandra(ctx, name)
 	if err != nil {
 		return err
 	}
-	e := wording.NewRing(r)
+	e, subject := wording.NewRing(r), wording.SubjectOf(r)
+	b := readBacklog(ctx, c, subject)
+	e.Obstacles, e.Pending, e.Unseen, e.Next = b.outage, b.pending(), b.unseen, b.withoutRepeats(subject, e.Next)
 	if done, err := printObject(s.out, out, e); done {
 		return err
 	}
-	return s.say("%s", ringText(&e))
+	return s.say("%s", multiline(ringText(&e)))
 }
 
 // ringText prints the explanation of a CassandraRollout for people.
 func ringText(e *wording.Ring) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s is %s.\n%s\n", e.CassandraRollout, e.Standing(), strings.Join(folded(e.Message, textWidth), "\n"))
+	writef(&b, "%s is %s.\n%s\n", e.CassandraRollout, e.Standing(), wrapped(e.Message))
 	if len(e.Gates) > 0 {
 		b.WriteString("\n" + wording.RingGatesTitle + ":\n")
 		gateLines(&b, e.Gates)

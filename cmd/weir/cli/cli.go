@@ -71,6 +71,8 @@ type session struct {
 	overrides clientcmd.ConfigOverrides
 	rules     *clientcmd.ClientConfigLoadingRules
 	out       io.Writer
+	// errOut takes warnings.
+	errOut io.Writer
 }
 
 // Commands are the commands of the CLI, for a root command to carry.
@@ -90,6 +92,7 @@ func Commands() []*cobra.Command {
 	for _, c := range commands {
 		// An answer such as "rolled back" is no misuse: it comes without a page of flags.
 		c.SilenceUsage = true
+		cleanErrors(c)
 		c.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return misuse(cmd, err) })
 	}
 	return commands
@@ -140,7 +143,7 @@ func (s *session) bindFlags(c *cobra.Command) {
 	c.Flags().StringVar(&s.rules.ExplicitPath, "kubeconfig", "",
 		"path to the kubeconfig (default: $KUBECONFIG or ~/.kube/config); kubectl's other connection flags also work")
 	if c.PreRun == nil {
-		c.PreRun = func(cmd *cobra.Command, _ []string) { s.out = cmd.OutOrStdout() }
+		c.PreRun = func(cmd *cobra.Command, _ []string) { s.out, s.errOut = cmd.OutOrStdout(), cmd.ErrOrStderr() }
 	}
 	c.ValidArgsFunction = s.completeNames
 }

@@ -15,84 +15,84 @@ import (
 )
 
 func (s *session) approveCommand() *cobra.Command {
-	var reason string
+	d := &decision{action: v1alpha1.ActionApprove}
 	c := &cobra.Command{
 		Use:   "approve NAME GATE",
 		Short: "Approve a gate of the current release",
 		Args:  takes("NAME", "GATE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.decide(cmd.Context(), args[0], v1alpha1.ActionApprove, args[1], reason)
+			d.gate = args[1]
+			return s.decide(cmd.Context(), args[0], d)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "reason to record with the decision")
+	d.bind(c, "reason to record with the decision")
 	return c
 }
 
 func (s *session) rejectCommand() *cobra.Command {
-	var reason string
+	d := &decision{action: v1alpha1.ActionReject}
 	c := &cobra.Command{
 		Use:   "reject NAME GATE --reason WHY",
 		Short: "Reject a gate, which rolls the release back",
 		Args:  takes("NAME", "GATE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if reason == "" {
+			if d.reason == "" {
 				return errors.New("a rejection needs --reason: those who made the change will read it")
 			}
-			return s.decide(cmd.Context(), args[0], v1alpha1.ActionReject, args[1], reason)
+			d.gate = args[1]
+			return s.decide(cmd.Context(), args[0], d)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "reason to show to the authors of the change")
+	d.bind(c, "reason to show to the authors of the change")
 	return c
 }
 
 func (s *session) promoteCommand() *cobra.Command {
-	var reason string
+	d := &decision{action: v1alpha1.ActionPromote}
 	c := &cobra.Command{
 		Use:   "promote NAME",
 		Short: "Skip the remaining steps and their approvals (a failing analysis still rolls back)",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.decide(cmd.Context(), args[0], v1alpha1.ActionPromote, "", reason)
+			return s.decide(cmd.Context(), args[0], d)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "reason to record with the decision")
+	d.bind(c, "reason to record with the decision")
 	return c
 }
 
 func (s *session) retryCommand() *cobra.Command {
-	var reason string
+	d := &decision{action: v1alpha1.ActionRetry}
 	c := &cobra.Command{
 		Use:   "retry NAME",
 		Short: "Release the rolled-back version again, from the first step",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.decide(cmd.Context(), args[0], v1alpha1.ActionRetry, "", reason)
+			return s.decide(cmd.Context(), args[0], d)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "reason to record with the decision")
+	d.bind(c, "reason to record with the decision")
 	return c
 }
 
 func (s *session) abortCommand() *cobra.Command {
-	var (
-		reason string
-		revert bool
-	)
+	var revert bool
+	d := &decision{action: v1alpha1.ActionAbort}
 	c := &cobra.Command{
 		Use:   "abort NAME",
 		Short: "Roll the release back; with --revert, also restore the stable template",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if ring, ok := cassandraName(args[0]); ok && revert {
-				return s.abortAndRevertCassandra(cmd.Context(), ring, reason)
+				return s.abortAndRevertCassandra(cmd.Context(), ring, d)
 			}
 			if revert {
-				return s.abortAndRevert(cmd.Context(), args[0], reason)
+				return s.abortAndRevert(cmd.Context(), args[0], d)
 			}
-			return s.decide(cmd.Context(), args[0], v1alpha1.ActionAbort, "", reason)
+			return s.decide(cmd.Context(), args[0], d)
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "reason to record with the decision")
+	d.bind(c, "reason to record with the decision")
 	c.Flags().BoolVar(&revert, "revert", false, "write the stable version's template back into the workload")
 	return c
 }
@@ -127,37 +127,49 @@ func (s *session) pauseCommand(pause bool) *cobra.Command {
 	}
 }
 
-// say prints a line for people.
-func (s *session) say(text string, args ...any) error {
-	_, err := fmt.Fprintf(s.out, text, args...)
-	return err
-}
+// say prints for people. See printf.
+func (s *session) say(text string, args ...any) error { return printf(s.out, text, args...) }
 
-// decide records one decision of the caller as an Approval.
-func (s *session) decide(ctx context.Context, name string, action v1alpha1.ApprovalAction, gate, reason string) error {
+// decide records one decision of the caller as an Approval, and waits for the controller to act on it.
+func (s *session) decide(ctx context.Context, name string, d *decision) error {
+	var (
+		c      client.Client
+		target client.Object
+		err    error
+	)
 	if ring, ok := cassandraName(name); ok {
-		return s.decideCassandra(ctx, ring, action, gate, reason)
+		c, target, err = s.cassandra(ctx, ring)
+	} else {
+		c, target, err = s.rollout(ctx, name)
 	}
-	c, r, err := s.rollout(ctx, name)
 	if err != nil {
 		return err
 	}
-	if err := wording.Applicable(r, action, gate); err != nil {
+	approval, err := s.record(ctx, c, target, d)
+	if err != nil {
 		return err
 	}
-	return s.record(ctx, c, r.Namespace, v1alpha1.ApprovalSpec{
-		TargetRef: v1alpha1.TargetOf(v1alpha1.KindRollout, r), Release: r.Status.Release.Number, Revision: wording.Revision(r),
-		Action: action, Gate: gate, Reason: reason,
-	})
+	return s.awaitAnswer(ctx, c, target, approval)
 }
 
-// record writes a decision as an Approval in the caller's name, and says so.
-func (s *session) record(ctx context.Context, c client.Client, namespace string, decision v1alpha1.ApprovalSpec) error {
-	approval, err := recordDecision(ctx, c, namespace, decision)
-	if err != nil {
-		return err
+// record writes a decision about the latest release of target as an Approval in the caller's name,
+// and says so. The Approval names that release, so it cannot count for one that has begun since.
+func (s *session) record(ctx context.Context, c client.Client, target client.Object, d *decision) (*v1alpha1.Approval, error) {
+	subject := wording.SubjectOf(target)
+	if err := d.check(subject); err != nil {
+		return nil, err
 	}
-	return s.say("%s\n", wording.Recorded(approval))
+	if err := subject.Applicable(d.action, d.gate); err != nil {
+		return nil, err
+	}
+	approval, err := recordDecision(ctx, c, subject.Namespace, v1alpha1.ApprovalSpec{
+		TargetRef: v1alpha1.TargetOf(subject.Kind, target), Release: subject.Release.Number, Revision: subject.Revision,
+		Action: d.action, Gate: d.gate, Reason: d.reason,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return approval, s.say("%s\n", wording.Recorded(approval))
 }
 
 // recordDecision writes a decision as an Approval in the caller's name.

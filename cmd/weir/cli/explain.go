@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -39,19 +38,19 @@ const textWidth = 100
 // text prints the explanation for people.
 func (e *explanation) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s is %s.\n%s\n", e.Rollout, e.Standing(), strings.Join(folded(e.Message, textWidth), "\n"))
+	writef(&b, "%s is %s.\n%s\n", e.Rollout, e.Standing(), wrapped(e.Message))
 	if e.Change != "" {
-		fmt.Fprintf(&b, "Change: %s\n", e.Change)
+		writef(&b, "Change: %s\n", e.Change)
 	}
 	if shares := e.Shares(); len(shares) > 0 {
 		facts := make([]string, len(shares))
 		for i, share := range shares {
 			facts[i] = share.Name + " " + share.Value
 		}
-		fmt.Fprintf(&b, "\n%s: %s\n", wording.SharesTitle, strings.Join(facts, ", "))
+		writef(&b, "\n%s: %s\n", wording.SharesTitle, strings.Join(facts, ", "))
 	}
 	if e.Split != "" {
-		b.WriteString(e.Split + ".\n")
+		writef(&b, "%s.\n", e.Split)
 	}
 	if len(e.Gates) > 0 {
 		b.WriteString("\n" + wording.GatesTitle + ":\n")
@@ -78,7 +77,7 @@ func printParts(b *strings.Builder, parts []wording.Part) {
 func gateLines(b *strings.Builder, gates []v1alpha1.GateStatus) {
 	for i := range gates {
 		g := &gates[i]
-		fmt.Fprintf(b, "  %-8s %s\n", g.State, wording.GateLine(g))
+		writef(b, "  %-8s %s\n", g.State, wording.GateLine(g))
 	}
 }
 
@@ -86,9 +85,9 @@ func section(b *strings.Builder, title string, lines []string) {
 	if len(lines) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "\n%s:\n", title)
+	writef(b, "\n%s:\n", title)
 	for _, line := range lines {
-		fmt.Fprintf(b, "  - %s\n", line)
+		writef(b, "  - %s\n", multiline(line))
 	}
 }
 
@@ -110,7 +109,7 @@ func outcomeOf(r *v1alpha1.Rollout) outcome {
 	switch state, _ := wording.State(r); {
 	case state == v1alpha1.ReasonStable:
 		return outcomeDone
-	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonKnownBad, wording.IsRefusal(state):
+	case state == v1alpha1.ReasonRolledBack, state == v1alpha1.ReasonKnownBad, wording.SubjectOf(r).IsDown(), wording.IsRefusal(state):
 		return outcomeFailed
 	default:
 		return outcomeWaiting

@@ -68,7 +68,22 @@ func (s *session) get(ctx context.Context, names []string, all bool, out format)
 		return s.say("No rollouts %s.\n", where)
 	}
 	header, rows := rolloutTable(list.Items, all, out == formatWide, time.Now())
-	return table(s.out, header, rows)
+	return s.printStates(ctx, c, header, rows)
+}
+
+// printStates prints a table of states. If the controller is down, that is what all rows wait for.
+func (s *session) printStates(ctx context.Context, c client.Reader, header []string, rows [][]string) error {
+	outage := readLease(ctx, c).outage(time.Now())
+	if outage == "" {
+		return table(s.out, header, rows)
+	}
+	for _, row := range rows {
+		row[slices.Index(header, "WAITING FOR")] = "the controller, which may be down"
+	}
+	if err := table(s.out, header, rows); err != nil {
+		return err
+	}
+	return printf(s.errOut, "Warning: %s\n", outage)
 }
 
 // allFound says which of the names no Rollout has.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/ownership"
+	wording "github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -67,6 +69,9 @@ func (s *session) letGo(ctx context.Context, name string, dryRun bool) error {
 		back := ""
 		if r.Name != "" { // What is stable is known only from the Rollout.
 			back = " To go back first, run: kubectl weir abort " + words.Reference(namespace, r.Name) + " --revert"
+			if r.Status.Workload.ManagedBy != "" {
+				back = " " + wording.RevertHint(&r)
+			}
 		}
 		if err := s.say("Deployment %s will roll out its current template, tested or not.%s\n", name, back); err != nil {
 			return err
@@ -167,7 +172,7 @@ func (s *session) sayWhatIsLeft(r *v1alpha1.Rollout, d *appsv1.Deployment, servi
 			}
 		}
 	}
-	if weight := r.Status.Exposure.Configured; r.Status.Release.Stage.UnderWay() && weight != "" && r.Status.Traffic.Provider != v1alpha1.ProviderIngress {
+	if weight := cmp.Or(wording.Weight(r), "its share"); r.Status.Release.Stage.UnderWay() && r.Status.Traffic.Provider != v1alpha1.ProviderIngress {
 		for _, route := range r.Status.Traffic.Routes {
 			if err := s.say("If the controller is down, %s still sends the canary %s. Run this, then set the weights yourself: kubectl label %s %s=off --overwrite\n",
 				route, weight, words.Reference(r.Namespace, strings.ToLower(route)), v1alpha1.SplitAnnotation); err != nil {

@@ -4,12 +4,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/duration"
 	"sigs.k8s.io/yaml"
+
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // format is how a command prints.
@@ -48,9 +52,12 @@ func printObject(w io.Writer, f format, v any) (bool, error) {
 	switch f {
 	case formatJSON:
 		text, err = json.MarshalIndent(v, "", "  ")
-		text = append(text, '\n')
+		text = append(escapeJSON(text), '\n')
 	case formatYAML:
-		text, err = yaml.Marshal(v)
+		// JSON has escaped the ASCII control characters. YAML would refuse others, or print them as they are.
+		if text, err = json.Marshal(v); err == nil {
+			text, err = yaml.JSONToYAML([]byte(string(slices.DeleteFunc([]rune(string(text)), isHidden))))
+		}
 	default:
 		return false, nil
 	}
@@ -65,18 +72,30 @@ func printObject(w io.Writer, f format, v any) (bool, error) {
 func table(w io.Writer, header []string, rows [][]string) error {
 	tw := tabwriter.NewWriter(w, 0, 8, 3, ' ', 0)
 	for _, row := range append([][]string{header}, rows...) {
-		if _, err := fmt.Fprintln(tw, strings.Join(row, "\t")); err != nil {
+		if _, err := fmt.Fprintln(tw, cells(row)); err != nil {
 			return err
 		}
 	}
 	return tw.Flush()
 }
 
+// cells joins a row for a tabwriter, with each cell on one line.
+func cells(row []string) string {
+	clean := make([]string, len(row))
+	for i := range row {
+		clean[i] = words.Line(row[i])
+	}
+	return strings.Join(clean, "\t")
+}
+
+// unbreakable matches a word, or a quoted decision: half of one would lose its preconditions.
+var unbreakable = regexp.MustCompile(`'kubectl weir [^']* --release [^']*'\S*|\S+`)
+
 // folded breaks a text into lines of at most so many characters, between its words.
 func folded(text string, width int) []string {
 	var lines []string
 	line := ""
-	for _, word := range strings.Fields(text) {
+	for _, word := range unbreakable.FindAllString(words.Line(text), -1) {
 		if line != "" && len(line)+1+len(word) > width {
 			lines, line = append(lines, line), ""
 		}

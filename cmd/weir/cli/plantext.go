@@ -16,8 +16,7 @@ func printPlan(w io.Writer, p *plan.Plan) error {
 	if err := table(w, header, rows); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\n%s\n", strings.Join(planNotes(p), "\n"))
-	return err
+	return printf(w, "\n%s\n", multiline(strings.Join(planNotes(p), "\n")))
 }
 
 // planTable has a row for each metric of each step.

@@ -13,29 +13,48 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/ownership"
+	wording "github.com/weir-dev/weir/rollout/explain"
 )
 
 // abortAndRevert aborts the release, if one is under way, and writes the stable
 // version's template back into the workload, so that nothing is left that a
 // later resume could ship.
-func (s *session) abortAndRevert(ctx context.Context, name, reason string) error {
+func (s *session) abortAndRevert(ctx context.Context, name string, d *decision) error {
 	c, r, err := s.rollout(ctx, name)
 	if err != nil {
 		return err
 	}
+	if err := d.check(wording.SubjectOf(r)); err != nil {
+		return err
+	}
+	var approval *v1alpha1.Approval
 	switch stage := r.Status.Release.Stage; {
 	case stage == v1alpha1.StageAborted, stage == v1alpha1.StageRollingBack: // only the template is left to revert
 	case r.Spec.Paused && !stage.UnderWay(): // a template that waits for its release
 	default:
-		if err := s.decide(ctx, name, v1alpha1.ActionAbort, "", reason); err != nil {
+		if approval, err = s.record(ctx, c, r, d); err != nil {
 			return err
 		}
 	}
 	if err := revertTemplate(ctx, c, r); err != nil {
 		return err
 	}
-	return s.say("reverted the template of %s %s to the stable version %s; if it comes from Git, revert it there too\n",
-		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, r.Status.Stable.Revision)
+	if err := s.sayReverted(r); err != nil || approval == nil {
+		return err
+	}
+	return s.awaitAnswer(ctx, c, r, approval)
+}
+
+// sayReverted reports a revert, with a warning if the workload's manager may undo it.
+func (s *session) sayReverted(r *v1alpha1.Rollout) error {
+	if err := s.say("reverted the template of %s %s to the stable version %s; if it comes from Git, revert it there too\n",
+		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, r.Status.Stable.Revision); err != nil {
+		return err
+	}
+	if tool := r.Status.Workload.ManagedBy; tool != "" {
+		return printf(s.errOut, "Warning: %s still has the template that you reverted, and may apply it again. %s\n", tool, wording.RevertHint(r))
+	}
+	return nil
 }
 
 // revertTemplate replaces the Deployment's template by that of the stable

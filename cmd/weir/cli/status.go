@@ -81,7 +81,7 @@ func (s *session) printStatus(answer standing, out format) error {
 	state, message := wording.State(r)
 	done, err := printObject(s.out, out, r.Status)
 	if err == nil && !done {
-		err = s.say("%s: %s\n", state, message)
+		err = s.say("%s: %s\n", state, wording.SubjectOf(r).Text(message))
 	}
 	if err != nil {
 		return err
@@ -180,7 +180,7 @@ func progress(out io.Writer) func(standing) {
 		}
 		if line != said {
 			said = line
-			_, _ = fmt.Fprintf(out, "%s: %s\n", r.Name, line) // The outcome is what counts.
+			_ = printf(out, "%s: %s\n", r.Name, line) // The outcome is what counts.
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // watchInterval is how often the view is drawn.
@@ -56,7 +57,7 @@ func (s *session) follow(ctx context.Context, c client.Client, key client.Object
 		case ctx.Err() != nil:
 			return nil
 		case err != nil: // the API server may be away for a moment: say so and go on
-			view = err.Error() + "\n"
+			view = words.Line(err.Error()) + "\n"
 		}
 		if err := screen.draw(view); err != nil {
 			return err
@@ -98,26 +99,27 @@ func liveView(ctx context.Context, c client.Client, key client.ObjectKey) (view 
 // drawView is the text of the live view.
 func drawView(r *v1alpha1.Rollout, pods map[string]appsv1.ReplicaSetStatus, now time.Time) string {
 	var b strings.Builder
-	state, message := wording.State(r)
-	fmt.Fprintf(&b, "%s/%s  %s", r.Namespace, r.Name, state)
+	subject := wording.SubjectOf(r)
+	state, message := subject.State, subject.Text(subject.Message)
+	writef(&b, "%s/%s  %s", r.Namespace, r.Name, state)
 	if n := r.Status.Release.Number; n > 0 && state != v1alpha1.ReasonStable {
-		fmt.Fprintf(&b, "  release %d  step %s", n, orNone(r.Status.Release.Position))
+		writef(&b, "  release %d  step %s", n, orNone(r.Status.Release.Position))
 	}
-	fmt.Fprintf(&b, "\n%s\n\n", message)
+	writef(&b, "\n%s\n\n", message)
 	revisionLine(&b, "stable", r.Status.Stable.Revision, pods, "")
 	if r.Status.Release.Stage.UnderWay() {
 		exposure := fmt.Sprintf(", weight %s, measured %s", orNone(r.Status.Exposure.Configured), orNone(r.Status.Exposure.Measured))
 		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, exposure)
-		fmt.Fprintf(&b, "%s allowed\n", bar(r.Status.Record.DesiredWeight))
+		writef(&b, "%s allowed\n", bar(r.Status.Record.DesiredWeight))
 		gateLines(&b, gates(r))
 	}
 	for _, line := range evidence(r) {
-		fmt.Fprintf(&b, "  %s\n", line)
+		writef(&b, "  %s\n", line)
 	}
 	if wait := waitingFor(r, now); wait != "" {
-		fmt.Fprintf(&b, "waiting for %s\n", wait)
+		writef(&b, "waiting for %s\n", wait)
 	}
-	fmt.Fprintf(&b, "%s\n", now.Format(time.TimeOnly))
+	writef(&b, "%s\n", now.Format(time.TimeOnly))
 	return b.String()
 }
 
@@ -126,7 +128,7 @@ func revisionLine(b *strings.Builder, role, revision string, pods map[string]app
 		return
 	}
 	status := pods[revision]
-	fmt.Fprintf(b, "%-7s %-12s %d of %d pods available%s\n", role, revision, status.AvailableReplicas, status.Replicas, more)
+	writef(b, "%-7s %-12s %d of %d pods available%s\n", role, revision, status.AvailableReplicas, status.Replicas, more)
 }
 
 // barWidth is the length of the weight's bar, in characters.

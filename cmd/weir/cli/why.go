@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	wording "github.com/weir-dev/weir/rollout/explain"
 )
 
 // whyCommand explains where a release stands.
@@ -33,6 +34,10 @@ func (s *session) whyCommand() *cobra.Command {
 			if err := e.observe(cmd.Context(), c, r); err != nil {
 				return err
 			}
+			subject := wording.SubjectOf(r)
+			b := readBacklog(cmd.Context(), c, subject)
+			e.Obstacles, e.Unseen = append(b.outage, e.Obstacles...), append(e.Unseen, b.unseen...)
+			e.Pending, e.Next = b.pending(), b.withoutRepeats(subject, e.Next)
 			answer, err := standingOf(cmd.Context(), c, r)
 			if err != nil {
 				return err
@@ -43,7 +48,7 @@ func (s *session) whyCommand() *cobra.Command {
 			if done, err := printObject(s.out, out, e); done {
 				return err
 			}
-			return s.say("%s", e.text())
+			return s.say("%s", multiline(e.text()))
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json or yaml")

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
 
 	"sigs.k8s.io/json"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/people"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // maxAnswer is how long an answer may be.
@@ -40,7 +40,7 @@ func parseAnswer(body []byte) (people.Reply, error) {
 	if !known {
 		return people.Reply{}, unclear(`an unknown "answer"`)
 	}
-	reply := people.Reply{Action: action, Reason: printable(answer.Reason)}
+	reply := people.Reply{Action: action, Reason: strings.TrimSpace(words.Line(answer.Reason))}
 	if answer.RetryAfter != "" {
 		if reply.RetryAfter, err = time.ParseDuration(answer.RetryAfter); err != nil || reply.RetryAfter < 0 {
 			return people.Reply{}, unclear("a retryAfter that is not a duration such as 60s")
@@ -52,17 +52,4 @@ func parseAnswer(body []byte) (people.Reply, error) {
 // unclear is the refusal of an answer. It does not repeat it, since that may be anything.
 func unclear(what string) error {
 	return &people.Refusal{Reason: "Unclear", Message: "it answers with " + what + `: Weir expects {"answer": "allow"}, "deny" or "wait"`}
-}
-
-// printable is a text without what would move the cursor of a terminal.
-func printable(text string) string {
-	return strings.TrimSpace(strings.Map(func(r rune) rune {
-		switch {
-		case unicode.IsSpace(r):
-			return ' '
-		case !unicode.IsPrint(r):
-			return -1
-		}
-		return r
-	}, text))
 }

@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// backlog is what the controller has left undone, which the status cannot show.
+type backlog struct {
+	// outage says that the controller is down, and unseen what could not be read. Each has at most one line.
+	outage, unseen []string
+	// approvals are about the latest release and have no answer.
+	approvals []v1alpha1.Approval
+}
+
+// readBacklog reads the controller's Lease and the Approvals of a subject, as far as the caller may.
+func readBacklog(ctx context.Context, c client.Reader, s *wording.Subject) backlog {
+	var b backlog
+	if outage := readLease(ctx, c).outage(time.Now()); outage != "" {
+		b.outage = []string{outage}
+	}
+	var list v1alpha1.ApprovalList
+	if err := c.List(ctx, &list, client.InNamespace(s.Namespace)); err != nil {
+		b.unseen = []string{"cannot list the commands that have not been carried out: " + err.Error()}
+		return b
+	}
+	b.approvals = slices.DeleteFunc(list.Items, func(a v1alpha1.Approval) bool {
+		return a.Spec.TargetRef.UID != s.UID || a.Spec.Release != s.Release.Number || a.Spec.Approver == nil || a.Name == s.Release.Command.Approval ||
+			meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionAccepted) != nil
+	})
+	return b
+}
+
+// pending returns a line for each command that has not been carried out.
+func (b *backlog) pending() []string {
+	var lines []string
+	for i := range b.approvals {
+		a := &b.approvals[i]
+		lines = append(lines, fmt.Sprintf("%s by %s at %s (Approval %s)", strings.TrimSpace(strings.ToLower(string(a.Spec.Action))+" "+a.Spec.Gate),
+			a.Spec.Approver.Username, words.Clock(a.CreationTimestamp.Time), a.Name))
+	}
+	return lines
+}
+
+// withoutRepeats removes the advice to give a command that is pending. Gates may need more approvers.
+func (b *backlog) withoutRepeats(s *wording.Subject, advice []string) []string {
+	return slices.DeleteFunc(advice, func(line string) bool {
+		return slices.ContainsFunc(b.approvals, func(a v1alpha1.Approval) bool {
+			return a.Spec.Gate == "" && strings.Contains(line, s.DecisionCommand(strings.ToLower(string(a.Spec.Action))))
+		})
+	})
+}

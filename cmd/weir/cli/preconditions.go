@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// decision is what the caller asks for, and about what.
+type decision struct {
+	action       v1alpha1.ApprovalAction
+	gate, reason string
+
+	// The preconditions say what the caller has seen. Each counts only if its flag is set.
+	flags            *pflag.FlagSet
+	uid, revision    string
+	release, askedAt int64
+}
+
+// bind adds the flags of a decision to its command.
+func (d *decision) bind(c *cobra.Command, reasonUsage string) {
+	d.flags = c.Flags()
+	d.flags.StringVar(&d.reason, "reason", "", reasonUsage)
+	d.flags.Int64Var(&d.release, "release", 0, "refuse unless this is the number of the latest release")
+	d.flags.StringVar(&d.revision, "revision", "", "refuse unless the latest release is at this revision")
+	d.flags.StringVar(&d.uid, "uid", "", "refuse unless this is the UID of the Rollout or CassandraRollout")
+	if d.action == v1alpha1.ActionApprove || d.action == v1alpha1.ActionReject {
+		d.flags.Int64Var(&d.askedAt, "asked-at", 0, "refuse unless Weir's own gate of a CassandraRollout asked at this Unix time")
+	}
+}
+
+// check returns an error if the subject is not what the caller has seen.
+func (d *decision) check(s *wording.Subject) error {
+	var differs string
+	switch {
+	case d.flags.Changed("uid") && d.uid != string(s.UID):
+		return fmt.Errorf("--uid %s: %s has UID %s, so the command is for another cluster or for an object that was deleted. Nothing was changed: check your context",
+			d.uid, s.Title, s.UID)
+	case d.flags.Changed("release") && d.release != s.Release.Number:
+		differs = fmt.Sprintf("--release %d: the latest release of %s is release %d", d.release, s.Title, s.Release.Number)
+	case d.flags.Changed("revision") && d.revision != s.Revision:
+		differs = fmt.Sprintf("--revision %s: release %d of %s is now at revision %s", d.revision, s.Release.Number, s.Title, s.Revision)
+	case d.flags.Changed("asked-at") && d.askedAt != s.Occasion(d.gate):
+		differs = fmt.Sprintf("--asked-at %d: that question of gate %s is no longer open", d.askedAt, d.gate)
+	default:
+		return nil
+	}
+	return fmt.Errorf("%s. Nothing was changed: run %s and decide again", differs, words.Command("why", s.Reference()))
+}

@@ -1,0 +1,81 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// Bypass returns the newest history entry if its version rolled out without Weir, and otherwise nil.
+func (s *Subject) Bypass() *v1alpha1.HistoryEntry {
+	if len(s.History) == 0 || !s.History[0].Bypassed {
+		return nil
+	}
+	return &s.History[0]
+}
+
+// SkippedApprovals returns the approval gates that were removed or skipped during the latest release.
+func (s *Subject) SkippedApprovals() []string {
+	if end := s.Ending(); end != nil {
+		return end.SkippedApprovals
+	}
+	return s.Release.SkippedApprovals
+}
+
+// IsDown reports whether a release was rolled back and no stable pod is available.
+func (s *Subject) IsDown() bool {
+	return s.State == v1alpha1.ReasonServiceDown && s.Release.Stage == v1alpha1.StageAborted
+}
+
+// IsScaledToZero reports whether scaling a StatefulSet up would start all its nodes with a
+// template that was not released.
+func (s *Subject) IsScaledToZero() bool {
+	return s.State == v1alpha1.ReasonBlocked && strings.Contains(s.Message, words.ScaledToZero)
+}
+
+// failedBefore reports whether the latest release ended as it began, because an earlier release of
+// its version had failed.
+func (s *Subject) failedBefore() bool {
+	end := s.Ending()
+	if end == nil || end.StartTime != nil && !end.StartTime.Equal(end.EndTime) {
+		return false
+	}
+	return slices.ContainsFunc(s.History[1:], func(h v1alpha1.HistoryEntry) bool {
+		same := h.Revision == end.Revision || h.Core != "" && h.Core == end.Core
+		return same && (h.Result == v1alpha1.ResultRolledBack || h.Result == v1alpha1.ResultAborted)
+	})
+}
+
+// warnings says what got past the gates.
+func (s *Subject) warnings() []string {
+	var lines []string
+	if h := s.Bypass(); h != nil {
+		lines = append(lines, fmt.Sprintf("Release %d (revision %s) bypassed Weir and reached all users unchecked%s.",
+			h.Number, h.Revision, words.Because(strings.TrimSuffix(h.Message, "."))))
+	}
+	if gates := s.SkippedApprovals(); len(gates) > 0 {
+		lines = append(lines, fmt.Sprintf("Approvals that were removed or skipped in release %d: %s.", s.Release.Number, strings.Join(gates, ", ")))
+	}
+	return lines
+}
+
+// podNotes says what has happened to the canary's pods, and what has yet to happen to the stable ones.
+func podNotes(r *v1alpha1.Rollout) []string {
+	var lines []string
+	release := &r.Status.Release
+	if f := release.PodFailures; f.Count > 0 && release.Stage != v1alpha1.StageIdle {
+		lines = append(lines, fmt.Sprintf("The canary's pods failed %s in this release%s.",
+			words.Count(f.Count, "time"), words.Because(strings.TrimSuffix(f.Message, "."))))
+	}
+	if at := release.RestartAt; at != nil {
+		line := "The restart that was requested at " + words.Clock(at.Time) + " has not reached all stable pods."
+		if r.Status.Record.RestartDeferred {
+			line += " Weir replaces pods that still serve only if the release is reverted, or if you run " + quoted(r, "restart") + "."
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}

@@ -1,0 +1,98 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+func TestWhatPeopleRead(t *testing.T) {
+	ended := func(r *v1alpha1.Rollout, stage v1alpha1.Stage, state string, h ...v1alpha1.HistoryEntry) {
+		in(r, state, "Message.")
+		r.Status.Release.Stage, r.Status.History = stage, h
+	}
+	rolledBack := func(tool v1alpha1.Tool) func(*v1alpha1.Rollout) {
+		return func(r *v1alpha1.Rollout) {
+			ended(r, v1alpha1.StageAborted, v1alpha1.ReasonRolledBack)
+			r.Status.Workload.ManagedBy = tool
+		}
+	}
+	rollingBack := func(rest string) func(*v1alpha1.Rollout) {
+		return func(r *v1alpha1.Rollout) {
+			r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageRollingBack, "see 'kubectl logs job/smoke'"
+			in(r, v1alpha1.ReasonRollingBack, "Release 7 is rolled back: "+r.Status.Release.Message+rest)
+		}
+	}
+	for name, tc := range map[string]struct {
+		change func(*v1alpha1.Rollout)
+		event  v1alpha1.ReleaseEvent
+		want   []string
+		not    string
+	}{
+		"CommandInStatus": {
+			change: func(r *v1alpha1.Rollout) {
+				in(r, v1alpha1.ReasonHeld, "run 'kubectl weir promote pay -n shop' or 'kubectl weir abort other -n shop'")
+			},
+			want: []string{"'kubectl weir promote pay -n shop --release 7 --uid u' or 'kubectl weir abort other -n shop'"},
+		},
+		"ByHand": {change: rolledBack(""), want: []string{"abort pay -n shop --revert --release 7 --uid u'", "retry pay -n shop --release 7 --uid u'"}},
+		"ArgoCD": {change: rolledBack(v1alpha1.ToolArgoCD), want: []string{"revert the change in Git: Argo CD"}, not: "--revert"},
+		"Helm":   {change: rolledBack(v1alpha1.ToolHelm), want: []string{"helm rollback"}, not: "--revert"},
+		"Skipped": {
+			change: func(r *v1alpha1.Rollout) {
+				ended(r, v1alpha1.StageIdle, v1alpha1.ReasonStable, v1alpha1.HistoryEntry{Number: 7, SkippedApprovals: []string{"sre-leads"}})
+				r.Status.Release.Command = v1alpha1.CommandStatus{Action: v1alpha1.ActionPromote, Username: "bob"}
+			},
+			event: v1alpha1.EventPromoted, want: []string{"Warnings [Approvals that were removed or skipped in release 7: sre-leads.]", "(skipped: sre-leads)", "sre-leads. Promoted by bob"},
+		},
+		"Bypassed": {
+			change: func(r *v1alpha1.Rollout) {
+				ended(r, v1alpha1.StageIdle, v1alpha1.ReasonStable, v1alpha1.HistoryEntry{Number: 7, Result: v1alpha1.ResultPromoted, Bypassed: true, Message: "it was resumed"})
+			},
+			event: v1alpha1.EventPromoted, want: []string{"Warnings [Release 7", "unchecked: it was resumed.", "Promoted (bypassed)", "shop/pay was bypassed"}, not: "has promoted",
+		},
+		"FailedBefore": {
+			change: func(r *v1alpha1.Rollout) {
+				ended(r, v1alpha1.StageAborted, v1alpha1.ReasonRolledBack, v1alpha1.HistoryEntry{Number: 7, Revision: "w1", Result: v1alpha1.ResultAborted},
+					v1alpha1.HistoryEntry{Number: 5, Revision: "w1", Result: v1alpha1.ResultAborted})
+			},
+			event: v1alpha1.EventRolledBack, want: []string{"has refused release 7"},
+		},
+		"Down": {
+			change: func(r *v1alpha1.Rollout) { ended(r, v1alpha1.StageAborted, v1alpha1.ReasonServiceDown) },
+			event:  v1alpha1.EventHeld, want: []string{"Next steps ['kubectl weir restart pay -n shop'", "is down", "[{To restart the stable pods", "again kubectl weir retry"},
+		},
+		"Pods": {
+			change: func(r *v1alpha1.Rollout) {
+				r.Status.Release.PodFailures = v1alpha1.PodFailures{Count: 2, Message: "OOMKilled"}
+				r.Status.Release.RestartAt, r.Status.Record.RestartDeferred = &metav1.Time{Time: noon}, true
+			},
+			want: []string{"failed 2 times in this release: OOMKilled.", "has not reached all stable pods", "only if the release is reverted"},
+		},
+		"RollbackGoesOn":      {change: rollingBack(""), want: []string{"Nothing to do"}},
+		"RollbackNeedsPerson": {change: rollingBack("; run 'kubectl delete ingress x'"), want: []string{"says what to run"}, not: "Nothing to do"},
+		"UnknownWeight": {
+			change: func(r *v1alpha1.Rollout) { r.Status.Exposure.Configured = "unknown" },
+			event:  v1alpha1.EventWaiting, not: "unknown of the traffic",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := pay(tc.change)
+			r.UID = "u"
+			e := New(r, noon)
+			got := fmt.Sprintln(e.Message, e.Parts(), History(r.Status.History, noon), SubjectOf(r).Notice(tc.event, "", noon))
+			for _, want := range tc.want {
+				if !strings.Contains(got, want) {
+					t.Errorf("%q is missing in %s", want, got)
+				}
+			}
+			if tc.not != "" && strings.Contains(got, tc.not) {
+				t.Errorf("%q is in %s", tc.not, got)
+			}
+		})
+	}
+}
