@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -107,6 +108,8 @@ type Reconciler struct {
 
 	owners round.Owners[*v1alpha1.Rollout]
 	raises raises
+	// seen has the names of the Rollouts that this process has read, until nothing is left of them.
+	seen sync.Map
 }
 
 // Reconcile makes a pass over one Rollout, and further ones at once while
@@ -143,6 +146,7 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName, live, 
 	if err != nil {
 		return decide.Decision{}, err
 	}
+	r.seen.LoadOrStore(name, true)
 	o, err := r.observe(ctx, rollout, live)
 	if err != nil {
 		return decide.Decision{}, err

@@ -49,7 +49,7 @@ type Record struct {
 	// +optional
 	Lowered bool `json:"lowered,omitempty"`
 	// asleep is true if traffic was lowered because the workload was scaled to zero. When the
-	// workload scales up again, stable pods start first.
+	// workload scales up again, stable pods start first. They also do after a restore.
 	// +optional
 	Asleep bool `json:"asleep,omitempty"`
 	// unmet is true if the release was rolled back before any user could reach it.

@@ -299,6 +299,7 @@ func (d *decider) finishAdopting(s *Set) {
 	}
 	st.Release.Deadline = nil
 	d.remember(result, d.howPromoted(message))
+	st.History[0].Bypassed = result == v1alpha1.ResultPromoted && s.Hash != canary
 	switch {
 	case result != v1alpha1.ResultPromoted:
 		d.event(EventNormal, "Superseded", "Finish", fmt.Sprintf("Release %d of revision %s: %s", st.Release.Number, canary, message))
@@ -310,6 +311,7 @@ func (d *decider) finishAdopting(s *Set) {
 	st.Stable = v1alpha1.RevisionStatus{}
 	if s != nil {
 		st.Stable = v1alpha1.RevisionStatus{Revision: s.Hash, Replicas: s.Size, AvailableReplicas: s.Available}
+		st.Record.StableCore = s.Core
 		d.rename(s)
 	}
 	st.Release.Gates = nil
@@ -328,6 +330,9 @@ func (d *decider) howPromoted(message string) string {
 	var notes []string
 	if message != "" {
 		notes = append(notes, message)
+	}
+	if len(r.SkippedApprovals) > 0 {
+		notes = append(notes, "without "+approvalsText(r.SkippedApprovals))
 	}
 	if r.UnprovenSteps > 0 {
 		notes = append(notes, words.Count(r.UnprovenSteps, "step")+" continued without a verdict because the canary had too few requests or pods")

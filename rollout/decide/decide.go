@@ -264,6 +264,9 @@ func (d *decider) run() {
 	if len(d.in.Jobs) > 0 || d.st.Record.Jobs {
 		d.tidyJobs()
 	}
+	if d.st.Release.RestartAt != nil {
+		d.ensureRestarted()
+	}
 	if s := d.stable; s != nil && (s.Available < s.Size || d.st.Stable.Trouble != "") {
 		d.lookAtStable()
 	}

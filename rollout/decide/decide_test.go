@@ -221,7 +221,7 @@ func TestDecide(t *testing.T) {
 		},
 		"GatewayGone": {
 			reason: "What is gone sends nobody anything: the pods need only drain.",
-			change: rollingBack(time.Minute, func(in *Input) { in.Route.Processed = true }),
+			change: rollingBack(time.Minute, func(in *Input) { in.Route.Processed, in.Target.PausedBy = true, v1alpha1.PausedByRollback }),
 			want:   summary{Stage: v1alpha1.StageRollingBack, Cause: v1alpha1.CauseFailed, Waits: WaitDrain, Ready: v1alpha1.ReasonRollingBack},
 		},
 		"AnotherVersionRuns": {

@@ -27,14 +27,19 @@
 //
 //	decide.go       one decision: guard, stages, what people read
 //	guard.go        why a release ends, and how its traffic is taken away
+//	  failures.go   canary pods that do not stay up
+//	  approvals.go  approvals that are removed or skipped
 //	idle.go         between releases; where one starts, and where Weir lets go
+//	  stable.go     which version is stable, also after a restore or a bypass
 //	walking.go      the steps, and the way to all pods: Progressing, Promoting
 //	  prepare.go    what has to be there before a canary has pods
 //	  exposure.go   its pods and its weight, and whether they are in force
 //	  rewrites.go   what happens when a tool takes the weight away
 //	  switching.go  the weight of a Service without a route
 //	adopting.go     its pods become the workload's own
-//	rollingback.go  its traffic and its pods go; what failed stays held
+//	rollingback.go  its traffic and its pods go
+//	  failed.go     what failed stays held
+//	restart.go      restarts of the stable pods
 //	standin.go      who serves while stable has no pod
 //	clear.go        what a release leaves behind, taken away
 //	display.go      what people read, and conditions.go its words

@@ -14,6 +14,81 @@ func isFailure(cause v1alpha1.Cause) bool {
 	return cause == v1alpha1.CauseFailed || cause == v1alpha1.CauseUserAbort || cause == v1alpha1.CauseDeadlineExceeded
 }
 
+// IsRolledBack reports whether a Rollout holds a revision because it has failed.
+func IsRolledBack(status *v1alpha1.RolloutStatus, revision string) bool {
+	r := &status.Release
+	return r.Stage == v1alpha1.StageAborted || r.Stage == v1alpha1.StageRollingBack && isFailure(r.Cause) && revision == r.FailedRevision
+}
+
+// hasFailed reports whether the workload's template is, but for its restart marks, that of a version
+// that was rolled back.
+func (d *decider) hasFailed() bool {
+	failed := d.st.Release.FailedRevision
+	return failed != "" && d.isTarget(failed, d.st.Record.Core) || d.pastFailure() != nil
+}
+
+// isTarget reports whether a revision with a core is the version of the workload's template. Restarts
+// of the stable version share its core, and each is a version of its own.
+func (d *decider) isTarget(revision, core string) bool {
+	t := &d.in.Target
+	return t.Revision == revision || core != "" && core == t.Core && core != d.st.Record.StableCore
+}
+
+// pastFailure returns the latest verdict on the workload's template if that is a rollback, or else nil.
+func (d *decider) pastFailure() *v1alpha1.HistoryEntry {
+	if d.stage.UnderWay() && d.in.Target.Revision == d.st.Canary.Revision {
+		return nil // Somebody has asked for a retry.
+	}
+	for i := range d.st.History {
+		h := &d.st.History[i]
+		switch {
+		case !d.isTarget(h.Revision, h.Core), h.Bypassed:
+		case h.Result == v1alpha1.ResultPromoted:
+			return nil
+		case isFailure(h.Cause), h.Cause == "" && h.Result != v1alpha1.ResultSuperseded:
+			return h
+		}
+	}
+	return nil
+}
+
+// stillFailed is part of the message of a release that holdFailed has ended.
+const stillFailed = "it has failed before and was not started again"
+
+// holdFailed ends the release of a version that has failed before, without starting it. It reports
+// whether the workload's template is such a version.
+func (d *decider) holdFailed() bool {
+	t, past := &d.in.Target, d.pastFailure()
+	cause, message := v1alpha1.CauseFailed, ""
+	switch {
+	case past != nil && strings.HasPrefix(past.Message, stillFailed):
+		cause, message = past.Cause, past.Message
+	case past != nil:
+		cause, message = cmp.Or(past.Cause, cause), fmt.Sprintf("%s (release %d: %s)", stillFailed, past.Number, words.Clip(past.Message, maxMessage/2))
+	case t.PausedBy == v1alpha1.PausedByRollback && d.st.Release.Number == 0:
+		message = stillFailed + " (the workload is marked " + v1alpha1.PausedByAnnotation + "=" + t.PausedBy + ")"
+	default:
+		return false
+	}
+	d.number()
+	r := &d.st.Release
+	r.Cause, r.Message, r.FailedRevision = cause, message, t.Revision
+	d.ensureFinalizer()
+	d.end()
+	return true
+}
+
+// ensureMarked marks the workload's template as rolled back, and reports whether it is. Only the mark
+// outlasts a Rollout that is deleted by force or restored without its status.
+func (d *decider) ensureMarked() bool {
+	t := &d.in.Target
+	if t.PausedBy == v1alpha1.PausedByRollback || d.isPausedByOthers() {
+		return true
+	}
+	d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "it was rolled back"})
+	return false
+}
+
 // isDownAfterRollback reports whether the workload wants pods and no version has an available one.
 func (d *decider) isDownAfterRollback() bool {
 	return d.isStableDown() && d.st.Record.StandIn == "" && d.available == 0

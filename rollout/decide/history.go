@@ -17,9 +17,39 @@ func (d *decider) remember(result v1alpha1.ReleaseResult, message string) {
 		StartTime: st.Release.StartTime,
 		EndTime:   gate.Second(d.in.Now),
 		Approvers: d.approvals.Everyone(),
+		Cause:     st.Release.Cause,
+		Core:      st.Record.Core,
+
+		SkippedApprovals: st.Release.SkippedApprovals,
 	}
 	kept := min(len(st.History), maxHistory-1)
 	st.History = append([]v1alpha1.HistoryEntry{entry}, st.History[:kept]...)
+}
+
+// number gives the workload's template the next release number.
+func (d *decider) number() {
+	t, st := &d.in.Target, d.edit()
+	st.Canary = v1alpha1.RevisionStatus{Revision: t.Revision}
+	st.Release = v1alpha1.ReleaseStatus{
+		Number:        st.Release.Number + 1,
+		Stage:         v1alpha1.StageIdle,
+		StartTime:     gate.Second(d.in.Now),
+		ChangeAuthor:  words.Clip(t.ChangeAuthor, 253),
+		ChangedBy:     words.Clip(t.ChangedBy, 253),
+		ReleaseChange: changeOf(t),
+		RestartAt:     st.Release.RestartAt,
+	}
+	st.Record.Core, st.Workload.ManagedBy = t.Core, t.ManagedBy
+	st.Analysis, st.Exposure = v1alpha1.AnalysisStatus{}, v1alpha1.ExposureStatus{}
+	d.approvals = gate.Approvals{} // Those that were read are about an earlier release.
+}
+
+// rememberUnreleased records a set that has become stable without a release.
+func (d *decider) rememberUnreleased(s *Set, bypassed bool, message string) {
+	d.number()
+	d.st.Canary.Revision, d.st.Record.Core = s.Hash, s.Core
+	d.remember(v1alpha1.ResultPromoted, message)
+	d.st.History[0].Bypassed, d.st.Canary = bypassed, v1alpha1.RevisionStatus{}
 }
 
 // maxHistory is the number of ends of releases that are kept, and maxMessage how long

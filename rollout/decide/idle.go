@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -41,10 +40,8 @@ func (d *decider) planIdle() {
 		d.await(WaitWorkload, "Weir to label the workload and record who paused it")
 		return
 	}
-	if t.UID != d.st.Workload.UID {
-		// What was known is of another object of the same name.
-		d.edit().Workload = v1alpha1.WorkloadStatus{UID: t.UID}
-		d.callStable(v1alpha1.RevisionStatus{})
+	if !d.ensureKnown() {
+		return
 	}
 	if t.Generation > d.st.Workload.ObservedGeneration && d.observed && t.Revision == d.st.Stable.Revision {
 		d.edit() // People and pipelines compare the generation on record.
@@ -64,9 +61,12 @@ func (d *decider) planIdle() {
 		// Caches have no empty sets, so only live reads show that it is done.
 		d.needLive = !d.in.Fresh
 		d.await(WaitWorkload, "the workload to take its new template: it is scaled to zero")
-	case d.active > 1 || d.active == 0 && t.Replicas > 0 && d.observed && d.stable == nil:
-		// A roll of its own was under way when the template was held, or the
-		// stable set is gone. What is stable will be known when it runs alone.
+	case d.active > 1 && d.stable != nil && d.stable.Size > 0:
+		d.returnToStable()
+	case d.active > 1:
+		d.follow(d.heldStable()) // Two rolls without Weir have overlapped.
+	case d.active == 0 && t.Replicas > 0 && d.observed && d.stable == nil:
+		// The stable set is gone. What is stable will be known when it runs alone.
 		d.edit()
 		d.callStable(v1alpha1.RevisionStatus{})
 		d.awaitFirst()
@@ -88,13 +88,16 @@ func (d *decider) mayHold() bool {
 // nothing to hold another one for.
 func (d *decider) holdOnly() {
 	t, s := &d.in.Target, d.running()
+	if t.UID == "" || d.st.Workload.UID == "" && !d.isPausedByOthers() && !d.ensureKnown() {
+		return
+	}
 	up := s != nil && d.isComplete(s)
-	if up && d.st.Stable.Revision == "" && t.UID != "" {
+	if up && d.st.Stable.Revision == "" {
 		d.edit().Workload.UID = t.UID
 		d.follow(s) // Later it may be down, and is what others are held for all the same.
 	}
 	switch {
-	case t.UID == "" || !d.observed:
+	case !d.observed:
 	case !up && t.Paused && d.st.Stable.Revision == "" && !d.isPausedByOthers():
 		d.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "there is no stable version"})
 	case up && !t.Paused && t.Hold == v1alpha1.HoldPaused && s.Revision == t.Revision:
@@ -116,7 +119,8 @@ func (d *decider) begin() {
 	case d.st.Stable.Revision != d.old.Stable.Revision:
 		// What a template is called depends on what is stable, so its name has to
 		// be read again.
-		d.await(WaitWorkload, "a fresh read, because the stable version has changed")
+		d.await(WaitWorkload, awaitsNewStable)
+	case d.observed && !d.isPausedByOthers() && d.stable != nil && d.holdFailed():
 	case d.in.Rollout.Spec.Paused:
 		d.holdServices()
 		d.await(WaitPaused, "spec.paused to be false")
@@ -130,7 +134,7 @@ func (d *decider) begin() {
 		d.await(WaitWorkload, "the workload to take its new template at zero replicas: "+d.mayPromoteAtZero())
 	case d.active == 0 && t.Replicas > 0:
 		d.await(WaitWorkload, "the workload to run its stable version")
-	default:
+	case d.awaitRestored():
 		d.start(v1alpha1.CommandStatus{})
 	}
 }
@@ -162,27 +166,22 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 			}
 		}
 	}
-	st.Canary = v1alpha1.RevisionStatus{Revision: t.Revision}
-	st.Release = v1alpha1.ReleaseStatus{
-		Number:        st.Release.Number + 1,
-		StartTime:     gate.Second(d.in.Now),
-		ChangeAuthor:  words.Clip(t.ChangeAuthor, 253),
-		ChangedBy:     words.Clip(t.ChangedBy, 253),
-		ReleaseChange: changeOf(t),
-		Command:       command,
-		Deadline:      d.deadline,
+	if d.stable != nil && d.stable.Core != "" {
+		st.Record.StableCore = d.stable.Core
 	}
+	before := *st
+	d.number()
+	d.noteRestart(&before)
+	st.Release.Command, st.Release.Deadline = command, d.deadline
 	d.enter(v1alpha1.StageProgressing)
-	d.approvals = gate.Approvals{} // Those that were read are about an earlier release.
 	st.Record.ReleaseSeq, st.Record.ExposureSeq = st.Record.Seq, st.Record.Seq
 	asleep := t.Replicas == 0
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings = asleep, asleep, 0
-	st.Record.Unmet, st.Record.Core = false, t.Core
+	st.Record.Unmet = false
 	if asleep { // The steps begin when there are pods of the stable version again.
 		st.Release.Deadline = nil
 	}
 	st.Record.StepsGeneration = d.in.Rollout.Generation
-	st.Analysis, st.Exposure = v1alpha1.AnalysisStatus{}, v1alpha1.ExposureStatus{}
 	d.sawTarget()
 	d.findSets()
 	st.Release.PendingApprovals = d.openApprovals(0)
@@ -214,48 +213,32 @@ func (d *decider) running() *Set {
 	return nil
 }
 
-// isComplete reports whether a set has all the pods of the workload, and may be taken
-// for what is stable: the workload's template is its own, or another one is held.
-// Whoever had it held, before this Rollout or its status was there, did not want
-// it to roll by itself.
+// isComplete reports whether a set may be taken for what is stable: it has all the pods of the
+// workload's template, or it serves while another template is held.
 func (d *decider) isComplete(s *Set) bool {
 	t := &d.in.Target
-	return s.Size == t.Replicas && s.Available >= t.Replicas && (t.Paused || s.Revision == t.Revision)
+	if s.Revision != t.Revision {
+		return t.Paused && s.Available > 0
+	}
+	return s.Size == t.Replicas && s.Available >= t.Replicas
 }
 
 // awaitFirst waits for the first version, which has nothing to be compared with and
 // is rolled out by the workload itself.
 func (d *decider) awaitFirst() {
-	if t := &d.in.Target; d.isPausedByOthers() {
+	switch t, s := &d.in.Target, d.heldStable(); {
+	case d.isPausedByOthers():
 		d.await(WaitPaused, d.resumeText())
 		return
-	} else if t.Paused {
+	case !t.Paused:
+	case s != nil && s.Revision != t.Revision && s.Available > 0:
+		d.follow(s) // The template came while the workload was still rolling by itself.
+		d.await(WaitWorkload, awaitsNewStable)
+		return
+	default:
 		d.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "there is no stable version"})
 	}
 	d.await(WaitFirst, "the first version to be up: there is no stable version to compare it with")
-}
-
-// follow records what runs as stable.
-func (d *decider) follow(s *Set) {
-	before, st := d.st.Stable.Revision, d.edit()
-	failed := s.Revision != "" && (s.Revision == st.Release.FailedRevision || s.Revision == d.in.Target.Revision && d.hasFailed())
-	d.callStable(v1alpha1.RevisionStatus{Revision: s.Hash, Replicas: s.Size, AvailableReplicas: s.Available, FailedBefore: failed})
-	d.rename(s)
-	d.sawTarget()
-	switch {
-	case failed:
-		d.event(EventWarning, "KnownBad", "Observe", d.knownBadText())
-	case before == "":
-		d.event(EventNormal, "StableFound", "Observe", fmt.Sprintf("Revision %s is the stable version", s.Hash))
-	case d.in.Target.Replicas == 0:
-		st.Release = v1alpha1.ReleaseStatus{Number: st.Release.Number + 1, Stage: v1alpha1.StageIdle, StartTime: gate.Second(d.in.Now)}
-		st.Canary = v1alpha1.RevisionStatus{Revision: s.Hash}
-		d.remember(v1alpha1.ResultPromoted, "promoted at once, since the workload was scaled to zero")
-		st.Canary = v1alpha1.RevisionStatus{}
-	default:
-		d.event(EventWarning, "HoldBypassed", "Follow",
-			fmt.Sprintf("The workload went from revision %s to %s without a release: it was not held", before, s.Hash))
-	}
 }
 
 // isPausedByOthers reports whether somebody else than Weir has paused the workload. The label
@@ -288,27 +271,6 @@ func (d *decider) resumeText() string {
 		how = fmt.Sprintf("kubectl annotate deployment/%s %s=%s --overwrite", name, v1alpha1.PausedByAnnotation, v1alpha1.PausedByWeir)
 	}
 	return fmt.Sprintf("'%s', since %s has paused the workload", how, who)
-}
-
-// knownBadText says that the version which serves was rolled back once, and why.
-func (d *decider) knownBadText() string {
-	why := ""
-	for i := range d.st.History {
-		if h := &d.st.History[i]; h.Revision == d.st.Release.FailedRevision {
-			why = fmt.Sprintf(" (release %d: %s)", h.Number, words.Clip(h.Message, words.MaxNote/2))
-			break
-		}
-	}
-	return fmt.Sprintf("Revision %s is serving although it was rolled back before%s. There is no other version to run. Push a fix or the last good version; Weir releases it in steps",
-		d.st.Stable.Revision, why)
-}
-
-// rename calls the template of a set that has become stable by its new name, for
-// the rest of the pass.
-func (d *decider) rename(s *Set) {
-	if d.in.Target.Revision == s.Revision {
-		d.in.Target.Revision = s.Hash
-	}
 }
 
 // restAtStable is where a Rollout spends its life. The workload is not paused

@@ -29,9 +29,16 @@ func TestHoldsInSpiteOfProblems(t *testing.T) {
 			reason: "what mends a version that was never up is not held", problem: typo,
 			change: func(in *Input) {
 				in.Target.Label, in.Target.Paused, in.Target.PausedBy, in.Target.Revision = "web", true, v1alpha1.PausedByWeir, "wb"
-				in.Sets[0].Available = 0
+				in.Sets[0].Available, in.Rollout.Status.Workload.UID = 0, in.Target.UID
 			},
 			want: []EffectKind{EffectUnpause},
+		},
+		"Restored": {
+			reason: "a workload that comes with Weir's pause stays held while its pods start", problem: typo,
+			change: func(in *Input) {
+				in.Target.Label, in.Target.Paused, in.Target.PausedBy, in.Target.Revision = "web", true, v1alpha1.PausedByWeir, "wb"
+				in.Sets[0].Available = 0
+			},
 		},
 	}
 	for name, tc := range cases {

@@ -20,6 +20,9 @@ func (d *decider) ensurePrepared() bool {
 	if !d.ensurePaused() {
 		return false
 	}
+	if t := &d.in.Target; t.PausedBy == v1alpha1.PausedByRollback && t.Paused {
+		d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the mark of a rollback is not about this release"})
+	}
 	if d.removeOthers() {
 		return d.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
 	}

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -25,6 +24,9 @@ func (d *decider) planRollingBack() {
 		return
 	}
 	t := &d.in.Target
+	if t.Paused && t.UID == d.st.Workload.UID && !d.takenOut && IsRolledBack(d.st, t.Revision) {
+		d.ensureMarked()
+	}
 	if t.UID == d.st.Workload.UID && (d.rolled != nil || d.canary != nil && d.canary.Owner == OwnerTarget) {
 		// A handover in flight has landed after all. The pods are the workload's
 		// now, and only it can take them away.
@@ -160,12 +162,15 @@ func (d *decider) end() {
 	}
 	d.remember(result, r.Message)
 	d.sawTarget()
-	switch r.Cause {
-	case v1alpha1.CauseFailed, v1alpha1.CauseUserAbort, v1alpha1.CauseDeadlineExceeded:
+	switch {
+	case isFailure(r.Cause):
 		d.enter(v1alpha1.StageAborted)
 		d.event(EventWarning, "RolledBack", "Hold", d.rolledBackText())
-	case v1alpha1.CauseDeleted:
+	case r.Cause == v1alpha1.CauseDeleted:
 		d.enter(v1alpha1.StageAborted)
+	case r.Cause == v1alpha1.CauseReverted:
+		d.resumeRestart()
+		d.forgetCanary()
 	default:
 		d.forgetCanary()
 	}
@@ -213,56 +218,12 @@ func (d *decider) stayAborted() {
 		d.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
 	case d.replacement != nil:
 		d.leaveAborted()
-	case !d.awaitRestart():
-	case d.in.Target.PausedBy != v1alpha1.PausedByRollback && !d.isPausedByOthers():
-		// If the Rollout is deleted by force, only this tells that the version is not to be let go.
-		// An older version of Weir has held it without a word.
-		d.do(Effect{Kind: EffectPause, Revision: d.in.Target.Revision, Why: "it was rolled back"})
+	case !d.ensureMarked():
 		d.await(WaitRevert, d.rolledBackText())
 	case retry != nil && len(d.in.Problems) == 0 && !d.in.Rollout.Spec.Paused && d.in.Target.Replicas > 0 && d.observed:
 		d.start(gate.CommandOf(retry))
 	default:
 		d.await(WaitRevert, d.rolledBackText())
-	}
-}
-
-// hasFailed reports whether the workload's template is that of the version which was rolled back, but for
-// what restarts pods.
-func (d *decider) hasFailed() bool {
-	t, failed := &d.in.Target, d.st.Release.FailedRevision
-	return failed != "" && (t.Revision == failed || t.Core != "" && t.Core == d.st.Record.Core)
-}
-
-// isRestart reports whether somebody wants to restart the pods, and has changed the template that failed.
-func (d *decider) isRestart() bool {
-	t := &d.in.Target
-	return d.hasFailed() && t.Revision != d.st.Release.FailedRevision && t.Revision != d.st.Stable.Revision &&
-		t.Paused && t.UID == d.st.Workload.UID
-}
-
-// restartStable has a restart reach the stable version. The one that failed stays held.
-func (d *decider) restartStable() {
-	st := d.edit()
-	st.Release.FailedRevision, st.Release.RestartAt = d.in.Target.Revision, gate.Second(d.in.Now)
-	d.sawTarget()
-	d.event(EventNormal, "Restarting", "Restart", fmt.Sprintf(
-		"This change only restarts the version that was rolled back, so it stays held. Weir recreates the pods of stable revision %s if none of them is available; otherwise %s restarts them. If a restart fixes the failed version, %s releases it again",
-		st.Stable.Revision, words.Command("restart", d.reference()), words.Command("retry", d.reference())))
-}
-
-// awaitRestart restarts the pods of the stable version, if somebody has asked for it. It is true
-// when none is left to restart.
-func (d *decider) awaitRestart() bool {
-	at := d.st.Release.RestartAt
-	switch {
-	case at == nil:
-		return true
-	case d.stable == nil || d.stable.Size == 0 || !d.stable.Restarted.Before(at.Time):
-		d.edit().Release.RestartAt = nil
-		return true
-	default:
-		d.do(Effect{Kind: EffectRestart, Name: d.stable.Name, Revision: d.stable.Hash, Why: "somebody has asked for a restart"})
-		return d.await(WaitWorkload, "the pods of the stable version to be restarted")
 	}
 }
 

@@ -219,9 +219,6 @@ func (d *decider) awaitFix() bool {
 	if d.isRestart() {
 		d.restartStable()
 	}
-	if !d.awaitRestart() {
-		return false
-	}
 	switch t := &d.in.Target; {
 	case !d.isNews() || d.newsWaitFor() != "":
 	case d.deleting:

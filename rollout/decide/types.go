@@ -70,9 +70,13 @@ type Target struct {
 	Generation, ObservedGeneration int64
 	// Revision of spec.template.
 	Revision string
-	// Core is the revision of spec.template without what only restarts pods: annotations that name
-	// no configuration, and the variables of a reloader. It is known live.
-	Core string
+	// Core is the revision of spec.template without its restart marks, and HasRestartMark is true if it
+	// has any. Both are known live, and so is ManagedBy, the tool that applies the workload.
+	Core           string
+	HasRestartMark bool
+	ManagedBy      v1alpha1.Tool
+	// Created is when the workload was created.
+	Created time.Time
 	// Replicas that spec asks for.
 	Replicas int32
 	// MaxUnavailable of its rolling update, as a number of pods.
@@ -120,6 +124,8 @@ type Set struct {
 	// Revision of its template, by the rules in the package documentation: sets
 	// with equal templates have one revision.
 	Revision string
+	// Core is as that of Target. It is known live, for stable and the workload's sets with a size.
+	Core string
 	// Hash is its own label pod-template-hash: what a Service selects.
 	Hash  string
 	Owner Owner
@@ -323,6 +329,12 @@ const (
 	// EffectRestart has the pods of the set Name made anew, if none of them is available, and
 	// notes on the set that this was done for status.release.restartAt.
 	EffectRestart EffectKind = "Restart"
+	// EffectCreateSurge starts one more pod like those of the set Name, in a set of its own, so that
+	// a restart takes no capacity away. EffectDeleteSurge deletes that set.
+	EffectCreateSurge EffectKind = "CreateSurge"
+	EffectDeleteSurge EffectKind = "DeleteSurge"
+	// EffectEvict evicts the pod Name, if its disruption budget allows that.
+	EffectEvict EffectKind = "Evict"
 
 	// EffectBeginHandOver sets the handover annotation on the workload and clears
 	// spec.paused, in one write: from now on its controller may adopt, but not

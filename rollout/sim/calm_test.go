@@ -26,6 +26,10 @@ func (w *World) Breathe() bool {
 // natureMoves lets everything but Weir act once.
 func (w *World) natureMoves() bool {
 	moved := w.pruning
+	if w.Apart { // A transcript ends these by itself.
+		w.frozen = false
+		moved = w.finishRestore() || moved
+	}
 	if w.pruning {
 		w.prune()
 	}

@@ -77,6 +77,7 @@ type weather struct {
 	steps, rewrite, strip, remove         int
 	resume, policy, recreate, drift       int
 	drain, nodes, outage                  int
+	kubelet, restore, replace, freeze     int // out of 100 faults
 	lag                                   int // out of 10: how seldom caches advance
 	quiet                                 int // how much of the weather the leader has instead
 }
@@ -231,6 +232,14 @@ func randomConfig(rng *rand.Rand) Config {
 	if c.Tests {
 		c.Steps = tested(c.Steps)
 	}
+	seldom := func(most int) int {
+		if one(4) {
+			return 1 + rng.IntN(most)
+		}
+		return 0
+	}
+	we := &c.Weather
+	we.kubelet, we.restore, we.replace, we.freeze = seldom(40), seldom(4), seldom(8), seldom(8)
 	return c
 }
 

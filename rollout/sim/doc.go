@@ -24,7 +24,8 @@
 //	       needs, or unproven; a canary without work, beside stable pods that have some,
 //	       shows nothing
 //	H11 W  a step with an approval only if one names this release and gate
-//	H12 S  no backend with weight is missing or has no pods asked for
+//	H12 S  no backend with weight, in a route or in the data plane, is missing
+//	       or has no pods asked for
 //	H13 S  no caller beside the routes meets the canary before the adoption
 //	H14 W  the workload is resumed only at a template that may run
 //	H15 W  no rollback for a cause that never held, nor for what an analysis only reports
@@ -50,6 +51,11 @@
 //	H26 W  without a route, a selector moves to or from the canary only by way of both
 //	       versions, and only after the EndpointSlices have shown both
 //	H27 S  without a route, a step that waits has the selector that its weight means
+//	H28 W  a step is left only if its pods have stayed up for its hold
+//	H29 W  a release ends at the third failure that its version has caused
+//	H30 W  without a stable version on record, the workload is not resumed while an older
+//	       one serves, or was restored under Weir's hold (reported as H14)
+//	H31 W  a version that has failed starts again only after a retry
 //	E1  S  from the adoption on nobody meets the older version
 //	I13 S  no verified pod is lost to the promotion
 //	I14 S  no template that was not promoted is rolled out by the workload
@@ -72,5 +78,5 @@
 //
 // Many are races, because Kubernetes has no transaction over two objects. Most races
 // are one write that the next pass undoes. Others let the workload run a version that
-// was not promoted, and nothing undoes that: see Limits in docs/how-it-works.md.
+// was not promoted, and nothing undoes that: see Limits in docs/guarantees.md.
 package sim

@@ -321,7 +321,7 @@ func (w *World) performTarget(e *decide.Effect, on *basis) {
 		}
 	case decide.EffectPause:
 		t.paused, t.mark = true, byWeir
-		if w.stage() == v1alpha1.StageAborted {
+		if decide.IsRolledBack(w.status(), e.Revision) {
 			t.mark = byRollback
 		}
 	case decide.EffectUnpause:

@@ -64,15 +64,14 @@ var (
 
 // A version runs that was not promoted. The manual lists these as limits.
 var (
-	revivedFromZero       = limit(250, "I14: a scale-up from zero starts an older set")
-	revivedBesideStable   = limit(140, "I14: the Deployment controller starts a second set by an old cache")
-	rejectedPushedAgain   = limit(250, "H14: a rolled-back version is pushed again as its Rollout goes")
-	rejectedUnmarked      = limit(250, "H14: the Rollout goes before a rolled-back version is marked")
-	servedUnconfirmed     = limit(3500, "H14: the Rollout is deleted before the first step is confirmed")
-	nothingToReturnTo     = limit(400, "H14: the workload is resumed because the stable set is gone")
-	stableForgottenInRoll = limit(8500, "H14: stable is forgotten because two versions run")
-	stableForgottenGone   = limit(65, "H14: stable is forgotten because its set is gone")
-	rollFollowed          = limit(1000, "H7, H8, L2: Weir follows a roll that it did not start")
+	revivedFromZero     = limit(250, "I14: a scale-up from zero starts an older set")
+	revivedBesideStable = limit(140, "I14: the Deployment controller starts a second set by an old cache")
+	rejectedPushedAgain = limit(250, "H14: a rolled-back version is pushed again as its Rollout goes")
+	rejectedUnmarked    = limit(250, "H14: the Rollout goes before a rolled-back version is marked")
+	servedUnconfirmed   = limit(3500, "H14: the Rollout is deleted before the first step is confirmed")
+	nothingToReturnTo   = limit(400, "H14: the workload is resumed because the stable set is gone")
+	stableForgottenGone = limit(65, "H14: stable is forgotten because its set is gone")
+	rollFollowed        = limit(1000, "H7, H8, L2: Weir follows a roll that it did not start")
 )
 
 // Users, their tools or the Deployment controller have interfered.

@@ -43,6 +43,7 @@ func (w *World) noteRejection(old, now *v1alpha1.RolloutStatus) {
 func (w *World) checkNewStable(p *process, old, now *v1alpha1.RolloutStatus) {
 	l, stable := &w.ledger, hashNamed(now.Stable.Revision)
 	l.blessed[stable.template], l.cleaned = true, hash{}
+	l.restoredHeld = l.restoredHeld && stable.template == 0
 	if stable.template == l.rejected {
 		l.rejected = 0
 	}
@@ -50,28 +51,16 @@ func (w *World) checkNewStable(p *process, old, now *v1alpha1.RolloutStatus) {
 		return
 	}
 	switch seen := &p.kept.sets; {
-	case running(seen, p.kept.target.uid) > 1 && w.exempt(stableForgottenInRoll):
 	case seen.find(hashNamed(old.Stable.Revision)) == nil && w.exempt(stableForgottenGone):
 	default:
-		w.violate("H14", "stable %s is forgotten, and the workload runs no other version beside it", old.Stable.Revision)
+		w.violate("H14", "stable %s is forgotten, and its set is there", old.Stable.Revision)
 	}
-}
-
-// running returns the number of sets of a workload that have a size.
-func running(all *sets, uid int) int {
-	n := 0
-	for i := range all.n {
-		if s := &all.list[i]; s.owner == decide.OwnerTarget && s.ownerUID == uid && s.size > 0 {
-			n++
-		}
-	}
-	return n
 }
 
 // checkLetGo checks H14 and H24 for a workload whose Rollout is gone.
 func (w *World) checkLetGo(before, t *target) {
 	l := &w.ledger
-	l.leftPaused = t.paused
+	l.leftPaused, l.restoredHeld = t.paused, l.restoredHeld && t.paused
 	if !before.paused || t.paused {
 		return
 	}
@@ -119,8 +108,10 @@ func (w *World) mayResume(p *process, ro *v1alpha1.Rollout) bool {
 	stable, canary := hashNamed(st.Stable.Revision), hashNamed(st.Canary.Revision)
 	deleting, rejected := ro.DeletionTimestamp != nil, t.template == w.ledger.rejected
 	switch {
-	case t.template == stable.template, stable.template == 0:
+	case t.template == stable.template:
 		return true
+	case stable.template == 0:
+		return deleting || !w.hasOlderVersion(p)
 	case stageOf(st) == v1alpha1.StageAdopting:
 		return t.template == canary.template && (follows(w.sets.live(), st) || follows(&p.kept.sets, st))
 	case !deleting && t.replicas == 0:

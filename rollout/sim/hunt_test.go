@@ -72,6 +72,12 @@ var hunts = []struct {
 	{EarlyAnalysisAdvance, 985, "", "a step goes on before its analysis has had its time"},
 	{PromoteCarriesOver, 1, "", "a version skips its gates because the one before it was to be promoted"},
 	{EarlyApprovalRollback, 0, "gate-timeout-rollback", "a version is rolled back before people have had their time"},
+	{ReadyIsUp, 1, "", "a version is promoted that its liveness probe kills every minute"},
+	{FailuresGoWithPods, 1, "", "a version whose failed pods are replaced never fails"},
+	{RestoredIsNew, 1, "", "a restore ships the version that was held"},
+	{RevertForgets, 1, "", "a sync after a revert sends users to the failed version again"},
+	{MarkUnread, 1, "", "a restore releases the failed version again"},
+	{WrittenIsServed, 1, "", "a step counts time, or pods go, while the data plane has an old weight"},
 }
 
 // TestMutants shows that each defect would be found: it violates an invariant, or its transcript runs to

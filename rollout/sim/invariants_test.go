@@ -28,6 +28,7 @@ func (w *World) checkGates(p *process, old, now *v1alpha1.RolloutStatus) {
 		if hold := g.Hold.Or(0); hold > 0 && exposed < hold-tolerance {
 			w.violate("H7", "step %d is left after %s of exposure, its hold is %s", i, exposed, hold)
 		}
+		w.checkStayedUp(g.Hold.Or(0))
 		for j := range g.Approvals {
 			w.checkApproved(&g.Approvals[j], old)
 		}

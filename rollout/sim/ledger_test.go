@@ -117,11 +117,21 @@ type ledger struct {
 	opened bool
 	// two says that the canary has had two available pods, in the release under way.
 	two bool
+	// ownFailures counts the failures of canary pods that the version has caused in this release, and
+	// shownFailures those that Weir has read. lastFailure is the latest of any kind that it has read.
+	ownFailures, shownFailures int
+	lastFailure                time.Time
+	// restoring means that a restore has yet to create the Rollout. restoredHeld means that it has
+	// created the workload under Weir's hold, and that no stable version is recorded since.
+	restoring, restoredHeld bool
+	// failed has the release in which each template last failed.
+	failed [maxTemplates + 1]int64
 }
 
 // forget is called when the Rollout is made again.
 func (l *ledger) forget() {
 	l.firstWrite, l.inFlight, l.served = false, false, false
+	clear(l.failed[:])
 	l.everSaid, l.leftPaused, l.unguarded, l.rejected, l.stepsChanged = nil, false, false, 0, 0
 }
 
@@ -205,7 +215,7 @@ func (w *World) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	if now.Record.Seq <= old.Record.Seq || now.Record.Seq > max(old.Record.Seq, w.newestStamp(p))+1 {
 		w.violate("H8", "record %d follows record %d", now.Record.Seq, old.Record.Seq)
 	}
-	defer w.noteDeadline(old, now)
+	defer w.noteDeadline(p, old, now)
 	w.checkBeforeZero(p, old, now)
 	defer func() { l.beforeZero = time.Duration(now.Release.ExposedSeconds) * time.Second }()
 	if !w.routed() && now.Record.Lowered && !old.Record.Lowered {
@@ -226,6 +236,8 @@ func (w *World) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	}
 	w.checkStableDown(p, old, now)
 	w.noteStep(old, now)
+	w.checkFailures(p, old, now)
+	w.noteVerdict(old, now)
 	if now.Release.Number != old.Release.Number {
 		w.started(p, old, now)
 		return
@@ -291,9 +303,14 @@ func (w *World) newestStamp(p *process) int64 {
 }
 
 // noteDeadline remembers when the deadline began to run.
-func (w *World) noteDeadline(old, now *v1alpha1.RolloutStatus) {
+func (w *World) noteDeadline(p *process, old, now *v1alpha1.RolloutStatus) {
 	if d := now.Release.Deadline; d != nil && (old.Release.Deadline == nil || !d.Equal(old.Release.Deadline)) {
 		w.ledger.deadlineSet = w.Now
+		// Pods that are younger than the step get only the rest of their time.
+		length := w.rollout.live().Spec.ProgressDeadline.Or(10 * time.Minute)
+		if c := p.kept.sets.find(hashNamed(now.Canary.Revision)); c != nil && d.Time.Equal(c.moved.Add(length).Truncate(time.Microsecond)) {
+			w.ledger.deadlineSet = c.moved
+		}
 	}
 }
 
@@ -310,9 +327,12 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	if now.Release.Number != old.Release.Number+1 {
 		w.violate("H8", "release %d follows release %d", now.Release.Number, old.Release.Number)
 	}
-	if stageOf(now) == v1alpha1.StageIdle && p.kept.target.replicas == 0 {
-		return // It is promoted at once, without pods. H14 has checked the resume.
+	if !stageOf(now).UnderWay() {
+		// The version runs without a release, which H14 and I14 have checked, or it is held since it has failed.
+		return
 	}
+	w.checkNotFailed(p, now)
+	l.ownFailures, l.shownFailures, l.lastFailure = 0, 0, time.Time{}
 	if now.Release.Command.Action == v1alpha1.ActionPromote {
 		w.violate("H11", "release %d begins as promoted, by %s", now.Release.Number, now.Release.Command.Approval)
 	}

@@ -123,6 +123,18 @@ const (
 	PromoteCarriesOver
 	// EarlyApprovalRollback rolls back after a tenth of the timeout of an approval.
 	EarlyApprovalRollback
+	// ReadyIsUp overlooks the restarts of pods that are ready.
+	ReadyIsUp
+	// FailuresGoWithPods counts only the failures of pods that are still there.
+	FailuresGoWithPods
+	// RestoredIsNew takes a workload that was restored under Weir's hold for one that has never run.
+	RestoredIsNew
+	// RevertForgets forgets a failed version when its template is reverted.
+	RevertForgets
+	// MarkUnread overlooks that a restored workload is marked as rolled back.
+	MarkUnread
+	// WrittenIsServed takes a weight for served once it is in the route.
+	WrittenIsServed
 	mutants
 )
 
@@ -138,7 +150,8 @@ func (m Mutant) String() string {
 		"RollBackToNothing", "OldAtTheEnd", "EndedIsPassed",
 		"NarrowBeforeSlices", "WidenBeforeShrink", "NoServiceSeal",
 		"GoneForGood", "DeletionShipsFailed", "DeletionIgnoresKeepPaused", "EarlyHandover", "LetsGoFailed",
-		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback"}[m]
+		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback",
+		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed"}[m]
 }
 
 // mutateInput shows the core something other than what is there.
@@ -256,10 +269,32 @@ func (w *World) mutateInput(in *decide.Input) {
 	case DeletionShipsFailed, DeletionIgnoresKeepPaused, EarlyAnalysisRollback, EarlyAnalysisAdvance, EarlyApprovalRollback:
 		in.Rollout = in.Rollout.DeepCopy()
 		w.mutateSpec(&in.Rollout.Spec)
+	case ReadyIsUp, FailuresGoWithPods, RestoredIsNew, RevertForgets, MarkUnread, WrittenIsServed:
+		w.mutateProof(in)
 	case NoSettleRule:
 		in.Target.ObservedGeneration = in.Target.Generation
 	default:
 		w.mutateStamps(in, st)
+	}
+}
+
+// mutateProof hides from the core what speaks against going on.
+func (w *World) mutateProof(in *decide.Input) {
+	rollout := *in.Rollout
+	in.Rollout = &rollout
+	switch st, m := &rollout.Status, w.cfg.Mutant; {
+	case m == ReadyIsUp:
+		in.Failures = nil
+	case m == FailuresGoWithPods:
+		st.Release.PodFailures.Count = 0
+	case m == RestoredIsNew && in.Target.UID != st.Workload.UID && in.Target.Label != "":
+		in.Target.PausedBy = ""
+	case m == RevertForgets:
+		st.History = nil
+	case m == MarkUnread && st.Release.Number == 0 && in.Target.PausedBy == v1alpha1.PausedByRollback:
+		in.Target.PausedBy = v1alpha1.PausedByWeir
+	case m == WrittenIsServed && in.Route != nil:
+		in.Route.Accepted, in.Route.Processed = true, true
 	}
 }
 

@@ -180,11 +180,19 @@ func (s *slice) add(h hash, ready int32) {
 	s.n++
 }
 
+// freeze stops the data plane from following the routes, or lets it go on. It keeps what it has.
+func (w *World) freeze(frozen bool) {
+	w.frozen = frozen
+	w.log("the data plane follows the routes: %t", !frozen)
+}
+
 // stepGateway lets the gateway act on one route: it programs its data plane, and
 // later says so. It is false when it has nothing to do.
 func (w *World) stepGateway(i int) bool {
 	r := w.routes.live().list[i]
 	switch {
+	case w.frozen:
+		return false
 	case r.servedGeneration != r.generation:
 		n := &w.routes.next().list[i]
 		n.servedGeneration, n.served, n.servedExtras = r.generation, r.weight, r.extras

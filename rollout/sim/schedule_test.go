@@ -99,6 +99,9 @@ func (w *World) weather() {
 		w.disturbTests()
 		return
 	}
+	if w.disturb() {
+		return
+	}
 	we := &w.cfg.Weather
 	rates := [...]int{
 		we.killPod, we.metrics, we.deploy, we.revert, we.scale, we.zero, we.pause, we.abort, we.approve, we.retry,
@@ -111,6 +114,27 @@ func (w *World) weather() {
 			return
 		}
 	}
+}
+
+// disturb lets a kubelet, a backup, a tool or the data plane act. It reports whether one did.
+func (w *World) disturb() bool {
+	we := &w.cfg.Weather
+	often := func(percent int) bool { return percent > 0 && w.chance(percent, 100) }
+	switch {
+	case w.ledger.restoring && often(50):
+		w.finishRestore()
+	case often(we.kubelet):
+		w.disturbPods()
+	case often(we.restore):
+		w.restore()
+	case often(we.replace):
+		w.replaceTarget(template(1 + w.Rand.IntN(maxTemplates)))
+	case often(we.freeze):
+		w.freeze(!w.frozen)
+	default:
+		return false
+	}
+	return true
 }
 
 // act is what the i-th rate of weather is about.

@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -131,6 +132,12 @@ func (s *script) simple() map[string]func(arg func(int) string) {
 		"preview": func(func(int) string) { w.togglePreview() },
 		"kill":    func(arg func(int) string) { s.each(arg(0), w.killPod) },
 		"drain":   func(arg func(int) string) { s.each(arg(0), w.drainNode) },
+		"restart": func(arg func(int) string) { s.one(arg(0), w.restartPod) },
+		"evict":   func(arg func(int) string) { s.one(arg(0), func(i int) { w.evictPod(i, arg(1) == "own") }) },
+		"collect": func(arg func(int) string) { s.one(arg(0), w.collectPod) },
+		"restore": func(func(int) string) { w.restore() },
+		"replace": func(arg func(int) string) { w.replaceTarget(templateNamed(arg(0))) },
+		"gateway": func(arg func(int) string) { w.freeze(arg(0) == "down") },
 		"crash":   func(func(int) string) { w.log("%s crashes", w.leader.Term); w.NewLeader() },
 		"depose":  func(func(int) string) { s.old = w.leader; w.log("%s is stopped", s.old.Term); w.NewLeader() },
 		"nature":  func(func(int) string) { s.nature() },
@@ -222,6 +229,14 @@ func (s *script) each(name string, do func(set int)) {
 		for all := s.w.sets.live(); all.list[i].hash.String() == name && all.list[i].available > 0; all = s.w.sets.live() {
 			do(i)
 		}
+	}
+}
+
+// one does something to one pod of a set.
+func (s *script) one(name string, do func(set int)) {
+	all := s.w.sets.live()
+	if i := slices.IndexFunc(all.list[:all.n], func(s set) bool { return s.hash.String() == name }); i >= 0 {
+		do(i)
 	}
 }
 

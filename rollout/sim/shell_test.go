@@ -139,6 +139,9 @@ func (p *process) letGo(fresh bool) faults.Step {
 	switch {
 	case !labelled && !left:
 		return faults.Resting
+	case w.ledger.restoring && w.Now.Before(t.created.Add(decide.RestoreTime)):
+		p.WakeAt = p.Clock().Add(t.created.Add(decide.RestoreTime).Sub(w.Now))
+		return faults.Resting
 	case !fresh:
 		return faults.Reading
 	case labelled:
@@ -249,6 +252,10 @@ func (p *process) observe(fresh bool) decide.Input {
 			UID: types.UID(uids[t.uid%len(uids)]), Generation: t.generation, ObservedGeneration: t.observed,
 			Revision: names.revision(t.template), Replicas: t.replicas, MaxUnavailable: w.cfg.Unavailable,
 			Paused: t.paused, PausedBy: pausers[t.mark], ActsPaused: t.actsPaused, Vetoed: t.vetoed, Hold: w.cfg.Hold, ChangeAuthor: t.author,
+			Created: t.created,
+		}
+		if fresh {
+			in.Target.Core = hash{template: t.template, weir: true}.String()
 		}
 		if t.labelled {
 			in.Target.Label = "web"
@@ -258,6 +265,9 @@ func (p *process) observe(fresh bool) decide.Input {
 	}
 	for i := range all.n {
 		p.observeSet(&all.list[i], &p.sets[i], &p.crashes[i], &names)
+		if fresh {
+			p.sets[i].Core = hash{template: all.list[i].hash.template, weir: true}.String()
+		}
 	}
 	in.Sets = p.sets[:all.n]
 	if w.routed() {
@@ -270,6 +280,7 @@ func (p *process) observe(fresh bool) decide.Input {
 	}
 	p.observeStable(&in)
 	p.observeJobs(&in)
+	p.observeFailures(&in)
 	if p.looked && p.lookedAt == ro.UID {
 		in.Verdict = &p.verdict
 	}

@@ -118,8 +118,9 @@ func (w *World) checkBackends() {
 		l.backendDeleted = false
 		return
 	}
+	rs := w.routes.live()
 	switch {
-	case !w.anyWeight():
+	case !w.anyWeight() && !slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.served > 0 }):
 	case w.replaced(w.status()) && w.mayLag() && w.exempt(workloadReplaced):
 	case l.backendDeleted && w.mayLag() && w.exempt(backendDeleted):
 	case l.inFlight && w.mayLag() && w.exempt(raiseWithoutBackend):

@@ -78,6 +78,7 @@ func (w *World) hasRun() bool {
 
 // holdPolicy is the admission policy, at a write of somebody else than Weir.
 func holdPolicy(before, t *target) {
+	t.labelled = t.labelled || before.labelled
 	switch changed := t.template != before.template; {
 	case before.paused && !t.paused:
 		t.paused, t.mark = true, byWeir
@@ -332,7 +333,8 @@ func (w *World) recreate() {
 		return
 	}
 	t := w.target.next()
-	*t = target{uid: before.uid + 1, changes: before.changes, generation: 1, template: before.template, replicas: before.replicas, labelled: before.labelled}
+	*t = target{uid: before.uid + 1, changes: before.changes, generation: 1, template: before.template, replicas: before.replicas, labelled: before.labelled, created: w.Now}
+	w.ledger.restoredHeld = false
 	w.ledger.blessed[before.template] = true
 	w.ledger.wantsPause = false
 	w.touched = true

@@ -110,6 +110,7 @@ type target struct {
 	changes int
 	// statusReplicas as the controller last wrote it.
 	statusReplicas int32
+	created        time.Time
 }
 
 // pauser is who has paused the Deployment, as its annotation says.
@@ -144,6 +145,7 @@ type set struct {
 	faltering bool
 	moved     time.Time
 	ownerUID  int
+	failure   podFailure
 	// used says that it has had a pod. Pods take long to end, some for ever.
 	used bool
 	// late means that a process created it by a record that was no longer the newest.
@@ -291,6 +293,8 @@ type World struct {
 	// testsHang says that smoke tests do not end, and barredUntil how long none may begin.
 	testsHang   bool
 	barredUntil time.Time
+	// frozen means that the data plane does not follow the routes.
+	frozen bool
 	// resting says that nothing moves any more.
 	resting bool
 	// lookedAgain says that the calm goes on after the leader was called once more.

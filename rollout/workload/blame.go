@@ -1,21 +1,14 @@
 package workload
 
 import (
-	"context"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/apimachinery/pkg/labels"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // What keeps pods from running is either the cluster's doing, and another version would
@@ -100,10 +93,8 @@ func hasRoomTaken(message string) bool {
 // asksAsStable says whether a version asks of the nodes what stable does: one that no node
 // takes then is not to blame.
 func (s *snapshot) asksAsStable(of set) bool {
-	stable := slices.IndexFunc(s.sets, func(other set) bool {
-		return other.owner == decide.OwnerTarget && other.hash() == s.rollout.Status.Stable.Revision
-	})
-	return stable >= 0 && equality.Semantic.DeepEqual(demands(&of.Spec.Template.Spec), demands(&s.sets[stable].Spec.Template.Spec))
+	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
+	return ok && equality.Semantic.DeepEqual(demands(&of.Spec.Template.Spec), demands(&stable.Spec.Template.Spec))
 }
 
 // demands are the parts of a pod's spec that decide which nodes take it.
@@ -133,94 +124,4 @@ func hostPorts(ports []corev1.ContainerPort) (taken []corev1.ContainerPort) {
 		}
 	}
 	return taken
-}
-
-// excuseCrashes takes back the evidence of crashes that stable's pods show as well: of a
-// dependency that is down, a leak or a sidecar that both versions have. Some of stable's pods are
-// read for that, and only if the release would end.
-func (c *Client) excuseCrashes(ctx context.Context, s *snapshot, sets []decide.Set) error {
-	stable := s.rollout.Status.Stable.Revision
-	for i := range sets {
-		crash := sets[i].Crash
-		if crash == nil || !crash.Suffices() || stable == "" || sets[i].Hash == stable {
-			continue
-		}
-		var pods corev1.PodList
-		selector := client.MatchingLabelsSelector{Selector: labels.SelectorFromSet(labels.Set{HashLabel: stable})}
-		if err := c.live.List(ctx, &pods, client.InNamespace(s.rollout.Namespace), selector, client.Limit(fewPods)); err != nil {
-			return fmt.Errorf("cannot list the pods of revision %s: %w", stable, err)
-		}
-		crashing := slices.IndexFunc(s.pods, func(p corev1.Pod) bool { return p.Name == crash.Pod })
-		if crashing >= 0 && isCommon(pods.Items, crash, &s.pods[crashing], s.read) {
-			sets[i].Crash = nil
-		}
-	}
-	return nil
-}
-
-const (
-	// fewPods of a version tell what all of them do.
-	fewPods = 50
-	// leastCommon is how far back the crashes of two pods may be and count as of the same time.
-	leastCommon = time.Minute
-)
-
-// isCommon says whether most pods of a version crash as often as one of another does: the
-// same container of theirs is in a crash loop, or has last ended no longer ago than twice
-// the time that it has last stayed up there.
-func isCommon(pods []corev1.Pod, crash *decide.Crash, crashing *corev1.Pod, now time.Time) bool {
-	since := now.Add(-max(2*lastRun(crashing, crash.Container), leastCommon))
-	alike, all := 0, 0
-	for i := range pods {
-		if isEnding(&pods[i]) {
-			continue
-		}
-		all++
-		if endedSince(&pods[i], crash.Container, since) {
-			alike++
-		}
-	}
-	return alike > 0 && 2*alike >= all
-}
-
-// lastRun is how long a container of a pod was up before it last ended; 0 if it has not ended.
-func lastRun(pod *corev1.Pod, container string) time.Duration {
-	ends := endsOf(pod, container)
-	if len(ends) == 0 {
-		return 0
-	}
-	return ends[0].FinishedAt.Sub(ends[0].StartedAt.Time)
-}
-
-// endsOf a container of a pod that are known, the newest first.
-func endsOf(pod *corev1.Pod, container string) (ends []*corev1.ContainerStateTerminated) {
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		for _, state := range []corev1.ContainerState{status.State, status.LastTerminationState} {
-			if status.Name == container && state.Terminated != nil {
-				ends = append(ends, state.Terminated)
-			}
-		}
-	}
-	return ends
-}
-
-// noticed is how long a kubelet may take to call a pod unready whose container has ended.
-const noticed = 30 * time.Second
-
-// endedBefore says whether a container of a pod has last ended before a time, such as when it
-// took several tries to start.
-func endedBefore(pod *corev1.Pod, container string, at time.Time) bool {
-	ends := endsOf(pod, container)
-	return len(ends) > 0 && !ends[0].FinishedAt.IsZero() && ends[0].FinishedAt.Time.Before(at)
-}
-
-// endedSince says whether a container of a pod has ended since a time, or is in a crash loop.
-func endedSince(pod *corev1.Pod, container string, since time.Time) bool {
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		if w := status.State.Waiting; status.Name == container && w != nil && w.Reason == reasonCrashLoop {
-			return true
-		}
-	}
-	ends := endsOf(pod, container)
-	return len(ends) > 0 && ends[0].FinishedAt.After(since)
 }

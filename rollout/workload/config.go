@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
 // A new template often names a new ConfigMap or Secret, and whoever brings the two takes the old
@@ -144,7 +145,7 @@ func (c *Client) lookAtStable(ctx context.Context, s *snapshot, facts []decide.S
 		isNew := s.read.Sub(pod.CreationTimestamp.Time) < startTime
 		facts[at].Starting = facts[at].Starting || isNew
 		facts[at].Stuck = cmp.Or(facts[at].Stuck, lacks(pod))
-		if !isNew && isMounting(pod) {
+		if !isNew && podstatus.IsCreating(pod) {
 			facts[at].Stuck = cmp.Or(facts[at].Stuck, s.mountText())
 		}
 	}
@@ -177,15 +178,7 @@ func (c *Client) rememberLook(s *snapshot, facts []decide.Set) {
 	}
 }
 
-// isMounting is true for a pod that has a node, and whose containers wait for its volumes.
-func isMounting(pod *corev1.Pod) bool {
-	return pod.Spec.NodeName != "" && slices.ContainsFunc(slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses), func(s corev1.ContainerStatus) bool {
-		return s.State.Waiting != nil && s.State.Waiting.Reason == "ContainerCreating"
-	})
-}
-
-// mountText names what volumes may wait for. The kubelet says it in events alone, which Weir does
-// not read.
+// mountText names what volumes may wait for.
 func (s *snapshot) mountText() string {
 	if needed := s.stableNeeds(); len(needed) > 0 {
 		return "its volumes are not mounted: check that these exist: " + strings.Join(needed, ", ")
@@ -199,17 +192,14 @@ const startTime = 2 * time.Minute
 // lacks says what keeps a pod's container from being made, as the kubelet says it, such as a
 // Secret that does not exist. It does not name the pod, since the next one will lack the same.
 func lacks(pod *corev1.Pod) string {
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		switch w := status.State.Waiting; {
-		case w == nil:
-		case slices.Contains(startReasons, w.Reason):
-			return fmt.Sprintf("container %s: %s: %s", status.Name, w.Reason, w.Message)
-		case slices.Contains(imageReasons, w.Reason):
-			// The kubelet goes back and forth between two reasons, which is no news.
-			return fmt.Sprintf("container %s cannot get its image %q", status.Name, imageOf(pod, status.Name))
-		}
+	switch t := podstatus.Waiting(pod, nil); {
+	case t == nil || !t.Ended.IsZero():
+		return ""
+	case t.Blame == podstatus.Registry:
+		return fmt.Sprintf("container %s cannot get its image %q", t.Container, t.Detail)
+	default:
+		return fmt.Sprintf("container %s: %s: %s", t.Container, t.Reason, t.Detail)
 	}
-	return ""
 }
 
 // needWarnings are about what only the stable version needs: it may go with the push.

@@ -1,9 +1,7 @@
 package workload
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -94,6 +92,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		return Facts{}, err //nolint:wrapcheck // they say what could not be read
 	}
 	s.services = inFront
+	c.readEvents(ctx, s)
 	facts := Facts{Target: s.targetFacts(), Sets: s.setFacts(), Jobs: jobs}
 	if s.target != nil && (live || vetoed(s.target)) {
 		// Caches have what it takes to tell only for workloads in a handover.
@@ -114,6 +113,10 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	if err := c.excuseCrashes(ctx, s, facts.Sets); err != nil {
 		return Facts{}, err
 	}
+	facts.Failures = s.podFailures()
+	if facts.Restart, err = c.observeRestart(ctx, s); err != nil {
+		return Facts{}, err
+	}
 	facts.snapshot = s
 	facts.Problems, err = c.problems(ctx, s, found)
 	if err != nil {
@@ -132,6 +135,7 @@ func (s *snapshot) targetFacts() decide.Target {
 	if author == "" {
 		author = t.Annotations[v1alpha1.ChangedByAnnotation]
 	}
+	core, marked := s.coreOf(&t.Spec.Template)
 	return decide.Target{
 		UID:                t.UID,
 		Generation:         t.Generation,
@@ -143,7 +147,10 @@ func (s *snapshot) targetFacts() decide.Target {
 		MinReady:           time.Duration(t.Spec.MinReadySeconds) * time.Second,
 		Paused:             t.Spec.Paused,
 		ActsPaused:         t.Spec.Paused, // Observe knows more.
-		Core:               s.core(),
+		Core:               core,
+		HasRestartMark:     marked,
+		ManagedBy:          managedBy(t),
+		Created:            t.CreationTimestamp.Time,
 		PausedBy:           t.Annotations[v1alpha1.PausedByAnnotation],
 		Vetoed:             vetoed(t),
 		Label:              t.Labels[v1alpha1.RolloutLabel],
@@ -217,6 +224,9 @@ func (s *snapshot) setFacts() []decide.Set {
 			Restarted: restarted(set),
 			Labelled:  set.owner != decide.OwnerWeir,
 		}
+		if set.owner == decide.OwnerTarget && (fact.Size > 0 || set.hash() == s.rollout.Status.Stable.Revision) {
+			fact.Core, _ = s.coreOf(&set.Spec.Template)
+		}
 		if set.DeletionTimestamp != nil {
 			fact.Size = 0 // it makes no pods any more, whatever its spec says
 		}
@@ -226,75 +236,6 @@ func (s *snapshot) setFacts() []decide.Set {
 		facts = append(facts, fact)
 	}
 	return facts
-}
-
-// podFacts adds what the pods of a set tell. Its status is counted by another
-// controller a moment later than they change, so of the two numbers of
-// available pods the smaller one holds.
-func (s *snapshot) podFacts(set set, fact *decide.Set) {
-	var there, ready int32
-	// When the newest pod got ready, and since when the one waits that has waited longest.
-	var moved, waiting time.Time
-	var noImage string
-	if failure := createFailure(set.ReplicaSet); failure != nil {
-		waiting = failure.LastTransitionTime.Time
-		blame(fact, isOfCluster(failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))
-	}
-	for i := range s.pods {
-		pod := &s.pods[i]
-		if c := metav1.GetControllerOfNoCopy(pod); c == nil || c.UID != set.UID || isEnding(pod) {
-			continue
-		}
-		there++
-		h := historyOf(pod)
-		if h.ready {
-			ready++
-			if h.since.After(moved) {
-				moved = h.since
-			}
-			continue
-		}
-		if waiting.IsZero() || h.since.Before(waiting) {
-			waiting = h.since
-		}
-		if h.served {
-			fact.Faltering = fact.Faltering || hasFailing(pod)
-			if c := crashOf(pod); c != nil && !endedBefore(pod, c.Container, h.since.Add(-noticed)) {
-				fact.Crash = worse(fact.Crash, c)
-			}
-		}
-		if c := unschedulable(pod); c != nil {
-			why := fmt.Sprintf("%s: %s", c.Reason, c.Message)
-			if by := keepsApart(&set.Spec.Template); by != "" {
-				why += "; " + nodesText(by)
-			}
-			blame(fact, s.asksAsStable(set) || hasRoomTaken(c.Message), why)
-		}
-		noImage = cmp.Or(noImage, lacksImage(pod))
-		fact.Stuck = cmp.Or(fact.Stuck, stuck(pod))
-	}
-	fact.Available = min(fact.Available, ready)
-	if noImage != "" {
-		// Where others of the same version have their images it is the registry, or a node.
-		blame(fact, ready > 0, noImage)
-	}
-	switch {
-	case there < fact.Size && createFailure(set.ReplicaSet) == nil:
-		fact.Stalled = s.read // Somebody has just taken pods away, or asked for more.
-	case moved.After(waiting):
-		fact.Stalled = moved // As long as others get ready nothing is stalled.
-	default:
-		fact.Stalled = waiting
-	}
-}
-
-// blame says what keeps pods from running, and whether that is the cluster's doing.
-func blame(fact *decide.Set, cluster bool, why string) {
-	if cluster {
-		fact.Obstacle = cmp.Or(fact.Obstacle, why)
-	} else {
-		fact.Stuck = cmp.Or(fact.Stuck, why)
-	}
 }
 
 // vetoed is true for an object with the handover annotation.

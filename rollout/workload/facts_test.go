@@ -198,7 +198,7 @@ func TestSets(t *testing.T) {
 				})
 			},
 			want: with(func(s *decide.Set) {
-				s.Available, s.Faltering, s.Stuck = 0, true, "container web of pod web-"+v2+"-0 does not stay up (exit code 137)"
+				s.Available, s.Faltering, s.Stuck = 0, true, "container web of pod web-"+v2+"-0 does not stay up (OOMKilled, exit code 137)"
 				s.Crash = &decide.Crash{Pod: "web-" + v2 + "-0", Container: "web", Reason: "OOMKilled", Message: "exit code 137"}
 			}),
 		},

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
 // recordedPod returns a pod with a status that e2e/suites/node has recorded from a real kubelet.
@@ -51,11 +52,45 @@ func recordedPod(t *testing.T, name string) corev1.Pod {
 // recordedFacts returns the facts of a ReplicaSet whose only pod is a recordedPod.
 func recordedFacts(t *testing.T, name string) decide.Set {
 	t.Helper()
+	fact, _ := recordedInStep(t, name, nil)
+	return fact
+}
+
+// recordedInStep returns those facts and the failures, in a step that began at a time.
+func recordedInStep(t *testing.T, name string, step *metav1.MicroTime) (decide.Set, []decide.PodFailure) {
+	t.Helper()
 	pod, rs := recordedPod(t, name), canarySet(1)
 	pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(rs, appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))}
-	fact := decide.Set{Size: 1, Available: 1}
-	(&snapshot{rollout: rollout(), pods: []corev1.Pod{pod}}).podFacts(set{ReplicaSet: rs}, &fact)
-	return fact
+	if strings.HasPrefix(name, "resized/restarted") { // The recordings have no metadata.
+		pod.ManagedFields = []metav1.ManagedFieldsEntry{{Subresource: "resize", Time: new(metav1.NewTime(pod.CreationTimestamp.Add(11 * time.Second)))}}
+	}
+	fact, s := decide.Set{Size: 1, Available: 1}, &snapshot{rollout: rollout(), pods: []corev1.Pod{pod}, read: epoch}
+	s.rollout.Status.Release.VerifiedAt = step
+	s.podFacts(set{ReplicaSet: rs}, &fact)
+	return fact, s.podFailures()
+}
+
+// Pods that are ready again, or have ended, still show that they did not stay up.
+func TestRecordedFailures(t *testing.T) {
+	step := new(metav1.NewMicroTime(time.Date(2000, time.January, 1, 0, 0, 12, 0, time.UTC)))
+	for name, cause := range map[string]string{
+		"liveness-only/restarted": "container web of pod web-0 does not stay up (Completed, exit code 0)",
+		"liveness/restarted":      "container web of pod web-0 does not stay up (Completed, exit code 0)",
+		"crash-later/restarted":   "container web of pod web-0 does not stay up (exit code 3)",
+		"oom-later/restarted":     "container web of pod web-0 does not stay up (OOMKilled, exit code 137)",
+		"sidecar/restarted":       "container proxy of pod web-0 does not stay up (exit code 3)",
+		"refused/failed":          `pod web-0 has failed (SysctlForbidden): Pod was rejected: forbidden sysctl: "net.core.somaxconn" not allowlisted`,
+		"evicted-at-start/failed": `pod web-0 has failed (Evicted): Usage of EmptyDir volume "cache" exceeds the limit "1Mi"`,
+	} {
+		if _, got := recordedInStep(t, name, step); len(got) != 1 || !got[0].Counts || got[0].Message != cause {
+			t.Errorf("%s: got %+v, want one failure that counts: %s", name, got, cause)
+		}
+	}
+	for _, name := range []string{"resized/restarted", "resized/restarted twice", "liveness/serving"} {
+		if _, got := recordedInStep(t, name, step); len(got) != 0 {
+			t.Errorf("%s: got %+v, want no failure", name, got)
+		}
+	}
 }
 
 func TestRecordedPodsThatServe(t *testing.T) {
@@ -84,7 +119,7 @@ func TestRecordedPodsThatCrash(t *testing.T) {
 		"liveness/unready":              {"web", "Completed", 1, false},
 	} {
 		got := recordedFacts(t, name)
-		if got.Available != 0 || got.Crash == nil {
+		if got.Available != 0 || got.Crash == nil || !got.Faltering {
 			t.Errorf("%s: got %+v, want a crash and no available pod", name, got)
 			continue
 		}
@@ -105,22 +140,24 @@ func TestRecordedPodsThatNeverServe(t *testing.T) {
 		"image/ImagePullBackOff":                `cannot get its image "127.0.0.1:1/missing:v1"`,
 		"init/exited":                           "container setup of pod web-0 does not stay up (exit code 3)",
 		"init/CrashLoopBackOff":                 "container setup of pod web-0 does not stay up (exit code 3)",
-		"oom-at-start/exited":                   "container web of pod web-0 does not stay up",
+		"oom-at-start/exited":                   "container web of pod web-0 does not stay up (OOMKilled",
+		"post-start/PostStartHookError":         "(PostStartHookError)",
+		"refused/failed":                        "SysctlForbidden",
+		"evicted-at-start/failed":               "exceeds the limit",
 		"oom-at-start/CrashLoopBackOff":         "container web of pod web-0 does not stay up",
 		"post-start/CrashLoopBackOff":           "container web of pod web-0",
 		"secret-env/CreateContainerConfigError": "container web of pod web-0 cannot be started (CreateContainerConfigError)",
 	} {
 		got := recordedFacts(t, name)
-		if got.Available != 0 || got.Crash != nil || got.Obstacle != "" || got.Stalled.IsZero() || !strings.Contains(got.Stuck, cause) {
+		if got.Available != 0 || got.Crash != nil || got.Obstacle != "" || got.Stalled.Year() != 2000 || !strings.Contains(got.Stuck, cause) {
 			t.Errorf("%s: got %+v, want it stalled and stuck with %q", name, got, cause)
 		}
 	}
 }
 
-func TestRecordedPodsThatAreNotAvailable(t *testing.T) {
-	for _, name := range []string{"evicted-at-start/failed", "post-start/PostStartHookError", "refused/failed", "secret-volume/ContainerCreating"} {
-		if got := recordedFacts(t, name); got.Available != 0 || got.Obstacle != "" {
-			t.Errorf("%s: got %+v, want no available pod and no fault of the cluster", name, got)
-		}
+func TestRecordedPodThatWaitsForVolume(t *testing.T) {
+	pod := recordedPod(t, "secret-volume/ContainerCreating")
+	if got := recordedFacts(t, "secret-volume/ContainerCreating"); got.Available != 0 || got.Obstacle != "" || !podstatus.IsCreating(&pod) {
+		t.Errorf("got %+v, want a pod that is being created, and no fault of the cluster", got)
 	}
 }

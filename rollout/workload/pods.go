@@ -2,19 +2,18 @@ package workload
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/rollout/decide"
-)
-
-// Reasons of container states that count as evidence of a crash.
-const (
-	reasonCrashLoop = "CrashLoopBackOff"
-	reasonOOM       = "OOMKilled"
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
 // history is what the conditions of a pod tell of its past.
@@ -45,124 +44,157 @@ func historyOf(pod *corev1.Pod) history {
 	return h
 }
 
-// isEnding is true for a pod that somebody takes away, or that has ended for good.
-func isEnding(pod *corev1.Pod) bool {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue {
-			return true
+// noticed is how long a kubelet may take to call a pod unready whose container has ended.
+const noticed = 30 * time.Second
+
+// isDueTo reports whether the end of a container at a time can be why the pod is not ready.
+func (h history) isDueTo(ended time.Time) bool {
+	return !h.ready && !ended.Before(h.since.Add(-noticed))
+}
+
+// podsOfSet returns the pods in scope that a set controls.
+func (s *snapshot) podsOfSet(of set) []*corev1.Pod {
+	var pods []*corev1.Pod
+	for i := range s.pods {
+		if c := metav1.GetControllerOfNoCopy(&s.pods[i]); c != nil && c.UID == of.UID {
+			pods = append(pods, &s.pods[i])
 		}
 	}
-	return pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
+	return pods
 }
 
-// hasFailing is true for a pod with a container that is not ready. Where a node is lost the
-// pod is not ready, and what was last heard of its containers stays.
-func hasFailing(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return !c.Ready })
-}
-
-// crashOf is the worst evidence in one pod that it does not stay up: a
-// container in a crash loop, or killed for its memory, or restarted. Restarts
-// of a pod that a node shutdown ended are not told apart; how many it takes is
-// for the decision.
-func crashOf(pod *corev1.Pod) *decide.Crash {
-	var worst *decide.Crash
-	statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
-	for i := range statuses {
-		worst = worse(worst, crashOfContainer(pod, &statuses[i]))
-	}
-	return worst
-}
-
-// crashOfContainer is the evidence in one container, nil without any.
-func crashOfContainer(pod *corev1.Pod, status *corev1.ContainerStatus) *decide.Crash {
-	ended := status.State.Terminated
-	if ended == nil {
-		ended = status.LastTerminationState.Terminated
-	}
-	crash := &decide.Crash{Pod: pod.Name, Container: status.Name, Restarts: status.RestartCount}
-	if ended != nil {
-		crash.Reason = ended.Reason
-		crash.Message = fmt.Sprintf("exit code %d", ended.ExitCode)
-		if ended.Signal != 0 {
-			crash.Message = fmt.Sprintf("signal %d", ended.Signal)
+// podFacts adds what the pods of a set tell. Its status is counted by another
+// controller a moment later than they change, so of the two numbers of
+// available pods the smaller one holds.
+func (s *snapshot) podFacts(set set, fact *decide.Set) {
+	all := s.podsOfSet(set)
+	there := slices.DeleteFunc(slices.Clone(all), podstatus.IsEnding)
+	var ready int32
+	// When the newest pod got ready, and since when the one waits that has waited longest.
+	var moved, waiting time.Time
+	for _, pod := range there {
+		if h := historyOf(pod); h.ready {
+			ready++
+			moved = latest(moved, h.since)
 		}
 	}
-	if w := status.State.Waiting; w != nil && w.Reason == reasonCrashLoop {
-		crash.Reason = reasonCrashLoop
+	fact.Available = min(fact.Available, ready)
+	if failure := createFailure(set.ReplicaSet); failure != nil {
+		waiting = failure.LastTransitionTime.Time
+		blame(fact, isOfCluster(failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))
 	}
+	replaced := int32(len(there)) < fact.Size && waiting.IsZero()
+	for _, pod := range there {
+		if h := historyOf(pod); !h.ready {
+			waiting = earliest(waiting, h.since)
+			s.explainWait(set, pod, ready > 0, fact)
+		}
+	}
+	for _, pod := range all {
+		for _, end := range podstatus.Ends(pod, s.events[pod.UID]) {
+			end.Blame = s.resolve(end.Blame, set, ready > 0)
+			s.noteEnd(pod, &end, fact)
+			// A pod that takes the place of one that the version has ended gets no more time.
+			if end.Container == "" && end.Blame == podstatus.Version && pod.CreationTimestamp.After(moved) && ready < fact.Size {
+				waiting, replaced = earliest(waiting, pod.CreationTimestamp.Time), false
+				blame(fact, false, end.Text)
+			}
+		}
+	}
+	// As long as others get ready nothing is stalled.
+	if fact.Stalled = latest(moved, waiting); replaced {
+		fact.Stalled = s.read // Somebody has just taken pods away, or asked for more.
+	}
+}
+
+// explainWait adds why a pod is not ready. runs is true if another pod of its set is.
+func (s *snapshot) explainWait(set set, pod *corev1.Pod, runs bool, fact *decide.Set) {
+	if c := unschedulable(pod); c != nil {
+		why := fmt.Sprintf("%s: %s", c.Reason, c.Message)
+		if by := keepsApart(&set.Spec.Template); by != "" {
+			why += "; " + nodesText(by)
+		}
+		blame(fact, s.asksAsStable(set) || hasRoomTaken(c.Message), why)
+	}
+	if t := podstatus.Waiting(pod, s.events[pod.UID]); t != nil {
+		blame(fact, s.resolve(t.Blame, set, runs) != podstatus.Version, t.Text)
+	}
+	if h := historyOf(pod); h.served && podstatus.HasUnreadyContainer(pod) {
+		restarted := slices.ContainsFunc(podstatus.Ends(pod, nil), func(t podstatus.Trouble) bool {
+			return t.Blame == podstatus.Cluster && h.isDueTo(t.Ended)
+		})
+		fact.Faltering = fact.Faltering || !restarted
+	}
+}
+
+// resolve turns a blame that depends on other pods into Version or Cluster. runs is true if a pod
+// of the set is ready.
+func (s *snapshot) resolve(b podstatus.Blame, of set, runs bool) podstatus.Blame {
 	switch {
-	case crash.Reason == reasonCrashLoop, crash.Reason == reasonOOM, crash.Restarts > 0:
-		return crash
+	case b != podstatus.Node && b != podstatus.Registry:
+		return b
+	case runs, b == podstatus.Node && s.runsAsStable(of):
+		return podstatus.Cluster
 	default:
-		return nil
+		return podstatus.Version
 	}
 }
 
-// worse is the worse of two pieces of evidence. Of equal ones the first stays,
-// so that the message does not change from look to look.
-func worse(a, b *decide.Crash) *decide.Crash {
-	if a == nil || b != nil && severity(b) > severity(a) {
+// runsAsStable reports whether a set's pods need nothing of a kubelet that stable's do not.
+func (s *snapshot) runsAsStable(of set) bool {
+	needs := func(t *corev1.PodTemplateSpec) []any {
+		all := []any{t.Annotations, t.Spec.SecurityContext, t.Spec.Volumes, t.Spec.OS, t.Spec.HostUsers}
+		for _, c := range slices.Concat(t.Spec.InitContainers, t.Spec.Containers) {
+			all = append(all, c.SecurityContext, c.RestartPolicy)
+		}
+		return all
+	}
+	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
+	return ok && s.asksAsStable(of) && equality.Semantic.DeepEqual(needs(&of.Spec.Template), needs(&stable.Spec.Template))
+}
+
+const (
+	// eventsAfter is how long a pod may wait before its events are read.
+	eventsAfter = 20 * time.Second
+	// maxExplained is for how many pods they are read.
+	maxExplained = 3
+)
+
+// readEvents reads the events of a few pods that have just failed or have waited for long.
+func (c *Client) readEvents(ctx context.Context, s *snapshot) {
+	s.events = map[types.UID][]corev1.Event{}
+	for i := range s.pods {
+		pod := &s.pods[i]
+		h, ends := historyOf(pod), podstatus.Ends(pod, nil)
+		waits := !h.ready && unschedulable(pod) == nil && (len(ends) > 0 || s.read.Sub(h.since) > eventsAfter)
+		failed := slices.ContainsFunc(ends, func(t podstatus.Trouble) bool { return s.isNew(&t) && t.Blame != podstatus.Cluster })
+		if (waits || failed) && !podstatus.IsEnding(pod) && len(s.events) < maxExplained {
+			s.events[pod.UID] = podstatus.Events(ctx, c.live, pod)
+		}
+	}
+}
+
+// blame says what keeps pods from running, and whether that is the cluster's doing.
+func blame(fact *decide.Set, cluster bool, why string) {
+	if cluster {
+		fact.Obstacle = cmp.Or(fact.Obstacle, why)
+	} else {
+		fact.Stuck = cmp.Or(fact.Stuck, why)
+	}
+}
+
+// earliest returns the earlier of two times. A zero first one does not count.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || b.Before(a) {
 		return b
 	}
 	return a
 }
 
-// severity ranks evidence: by reason, then by restarts.
-func severity(c *decide.Crash) int64 {
-	rank := int64(0)
-	switch c.Reason {
-	case reasonCrashLoop:
-		rank = 2
-	case reasonOOM:
-		rank = 1
+// latest returns the later of two times.
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
 	}
-	return rank<<32 + int64(c.Restarts)
-}
-
-// Reasons of the kubelet for a container that waits: it cannot get its image, or cannot start.
-var (
-	imageReasons = []string{"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"}
-	startReasons = []string{"CreateContainerConfigError", "CreateContainerError", "RunContainerError"}
-)
-
-// lacksImage says which image a container of a pod cannot get, in words that stay the same from
-// one attempt of the kubelet to the next; empty when none is known not to.
-func lacksImage(pod *corev1.Pod) string {
-	container, _ := waitsFor(pod, imageReasons...)
-	if container == "" {
-		return ""
-	}
-	return fmt.Sprintf("container %s of pod %s cannot get its image %q", container, pod.Name, imageOf(pod, container))
-}
-
-// waitsFor is the first container of a pod that waits for one of some reasons.
-func waitsFor(pod *corev1.Pod, reasons ...string) (container, reason string) {
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		if w := status.State.Waiting; w != nil && slices.Contains(reasons, w.Reason) {
-			return status.Name, w.Reason
-		}
-	}
-	return "", ""
-}
-
-// stuck says in such words why else a container of a pod does not start, or stay up.
-func stuck(pod *corev1.Pod) string {
-	if container, reason := waitsFor(pod, startReasons...); container != "" {
-		return fmt.Sprintf("container %s of pod %s cannot be started (%s)", container, pod.Name, reason)
-	}
-	if c := crashOf(pod); c != nil {
-		return fmt.Sprintf("container %s of pod %s does not stay up (%s)", c.Container, c.Pod, cmp.Or(c.Message, c.Reason))
-	}
-	return ""
-}
-
-// imageOf is the image that a container is to run.
-func imageOf(pod *corev1.Pod, name string) string {
-	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-		if c.Name == name {
-			return c.Image
-		}
-	}
-	return ""
+	return a
 }

@@ -2,53 +2,113 @@ package workload
 
 import (
 	"context"
-	"maps"
-	"regexp"
-	"slices"
-	"strings"
+	"fmt"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// reloaderPrefix is of the variables by which Stakater's Reloader restarts pods.
-const reloaderPrefix = "STAKATER_"
+// surgeName returns the name of the ReplicaSet that adds one stable pod during a restart.
+func surgeName(rollout *v1alpha1.Rollout) string {
+	return bounded(rollout.Spec.WorkloadRef.Name, "-weir-restart", validation.DNS1123SubdomainMaxLength)
+}
 
-// namesConfig matches annotations that tell what is in a version's configuration, such as Helm's
-// checksum/config: another value may be what mends the version.
-var namesConfig = regexp.MustCompile(`(?i)checksum|hash`)
-
-// core is the revision of the workload's template without what only restarts pods. Caches hold no
-// templates.
-func (s *snapshot) core() string {
-	if !s.live || s.target == nil {
-		return ""
+// observeRestart reads how far a requested restart has come.
+func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restart, error) {
+	var r decide.Restart
+	at := s.rollout.Status.Release.RestartAt
+	if at == nil {
+		return r, nil
 	}
-	t := s.target.Spec.Template.DeepCopy()
-	maps.DeleteFunc(t.Annotations, func(name, _ string) bool { return !namesConfig.MatchString(name) })
-	if len(t.Annotations) == 0 {
-		t.Annotations = nil
+	surge := &appsv1.ReplicaSet{}
+	switch err := c.live.Get(ctx, key(s.rollout, surgeName(s.rollout)), surge); {
+	case err == nil && metav1.IsControlledBy(surge, s.rollout):
+		r.Surge, r.SurgeAvailable = surge.Spec.Template.Labels[HashLabel], surge.Status.AvailableReplicas > 0
+	case client.IgnoreNotFound(err) != nil:
+		return r, fmt.Errorf("cannot read ReplicaSet %q: %w", surgeName(s.rollout), err)
 	}
-	for _, list := range [][]corev1.Container{t.Spec.Containers, t.Spec.InitContainers} {
-		for i := range list {
-			list[i].Env = slices.DeleteFunc(list[i].Env, func(e corev1.EnvVar) bool { return strings.HasPrefix(e.Name, reloaderPrefix) })
+	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
+	if !ok {
+		return r, nil
+	}
+	var pods corev1.PodList
+	if err := c.live.List(ctx, &pods, client.InNamespace(s.rollout.Namespace), client.MatchingLabels{HashLabel: stable.hash()}); err != nil {
+		return r, fmt.Errorf("cannot list the pods of revision %s: %w", stable.hash(), err)
+	}
+	for i := range pods.Items {
+		pod := &pods.Items[i]
+		if !metav1.IsControlledBy(pod, stable) || podstatus.IsEnding(pod) {
+			continue
+		}
+		ready := historyOf(pod).ready
+		if ready {
+			r.Ready++
+		}
+		if pod.CreationTimestamp.Before(at) && (r.Pod == "" || r.PodReady && !ready) {
+			r.Pod, r.PodReady = pod.Name, ready
 		}
 	}
-	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(t)
+	return r, nil
+}
+
+// createSurge starts one more pod of the stable version. The Rollout controls its ReplicaSet, so
+// the Deployment does not adopt it, and it goes with the Rollout.
+func (c *Client) createSurge(ctx context.Context, basis Basis, effect decide.Effect) error {
+	stable, err := c.replicaSet(ctx, basis, effect.Name)
 	if err != nil {
-		return ""
+		return err
 	}
-	digest, err := template.Template(raw).Digest()
+	whole, err := c.digests.ReadWhole(ctx, replicaSetKind, stable)
 	if err != nil {
-		return "" // Then it is a version like any other.
+		return err
 	}
-	return template.Revision(digest)
+	surge := &unstructured.Unstructured{Object: map[string]any{"spec": whole.Object["spec"]}}
+	if err := unstructured.SetNestedField(surge.Object, int64(1), "spec", "replicas"); err != nil {
+		return fmt.Errorf("cannot copy ReplicaSet %q: %w", stable.Name, err)
+	}
+	surge.SetGroupVersionKind(replicaSetKind)
+	surge.SetNamespace(stable.Namespace)
+	surge.SetName(surgeName(basis.Rollout))
+	surge.SetLabels(canarySetLabels(basis.Rollout.Name, stable.Labels[template.HashLabel]))
+	surge.SetOwnerReferences([]metav1.OwnerReference{{
+		APIVersion: v1alpha1.GroupVersion.String(), Kind: v1alpha1.KindRollout,
+		Name: basis.Rollout.Name, UID: basis.Rollout.UID, Controller: new(true),
+	}})
+	return c.fence.Create(ctx, basis.confirm, surge)
+}
+
+// deleteSurge deletes the ReplicaSet of createSurge.
+func (c *Client) deleteSurge(ctx context.Context, basis Basis, _ decide.Effect) error {
+	surge, err := c.liveSet(ctx, basis, surgeName(basis.Rollout))
+	if err != nil {
+		return err
+	}
+	return c.fence.Delete(ctx, basis.confirm, surge, metav1.DeletePropagationBackground)
+}
+
+// evict asks the API server to evict a pod. If a disruption budget refuses, a later pass asks again.
+func (c *Client) evict(ctx context.Context, basis Basis, effect decide.Effect) error {
+	if err := basis.confirm(ctx); err != nil {
+		return err
+	}
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: basis.Rollout.Namespace, Name: effect.Name}}
+	err := c.fence.Writer.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{})
+	if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsTooManyRequests(err) {
+		return fmt.Errorf("cannot evict pod %q: %w", pod.Name, err)
+	}
+	return nil
 }
 
 // restarted is what the annotation of a set says, zero without it.
@@ -61,8 +121,7 @@ func restarted(set metav1.Object) time.Time {
 }
 
 // restart has the pods of a set made anew if none of them serves: the controller of a paused
-// workload scales the set up again. Pods that serve are left to people, since Weir may not take
-// pods away, and a set takes its newest ones first. Either way that is noted on the set.
+// workload scales the set up again. No disruption budget can refuse that. It is noted on the set.
 func (c *Client) restart(ctx context.Context, basis Basis, effect decide.Effect) error {
 	at := basis.Rollout.Status.Release.RestartAt
 	set, err := c.replicaSet(ctx, basis, effect.Name)

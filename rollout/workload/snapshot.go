@@ -15,10 +15,12 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -43,6 +45,11 @@ type snapshot struct {
 	pods   []corev1.Pod
 	scope  scope
 	podsOf string
+	// events are those of a few pods in trouble, by their UID. failures are the new ones of all pods,
+	// and crashed is the end behind the canary's Crash. Only Facts need them.
+	events   map[types.UID][]corev1.Event
+	failures []failure
+	crashed  podstatus.Trouble
 	// services of the namespace, by name; only for Facts.
 	services services
 }
@@ -228,7 +235,7 @@ func (s *snapshot) sort() {
 
 // ownerOf says to whom a set belongs, and false for one that is no business of
 // this Rollout. The owner reference tells canaries of this workload from those
-// of one that had its name before and is being collected.
+// of one that had its name before and is being collected. A restored one has none.
 func (s *snapshot) ownerOf(rs *appsv1.ReplicaSet) (decide.Owner, bool) {
 	managed := rs.Labels[v1alpha1.ManagedLabel] == s.rollout.Name
 	controller := metav1.GetControllerOfNoCopy(rs)
@@ -238,7 +245,7 @@ func (s *snapshot) ownerOf(rs *appsv1.ReplicaSet) (decide.Owner, bool) {
 	case controller != nil:
 		return decide.OwnerTarget, controller.UID == s.target.UID
 	case managed:
-		return decide.OwnerWeir, slices.Contains(IndexOwners(rs), string(s.target.UID))
+		return decide.OwnerWeir, len(rs.OwnerReferences) == 0 || slices.Contains(IndexOwners(rs), string(s.target.UID))
 	default:
 		return decide.OwnerNone, s.selector == nil || s.selector.Matches(labels.Set(rs.Labels))
 	}

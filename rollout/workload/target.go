@@ -81,7 +81,7 @@ func (c *Client) pause(ctx context.Context, basis Basis, effect decide.Effect) e
 		return err
 	}
 	by := v1alpha1.PausedByWeir
-	if basis.Rollout.Status.Release.Stage == v1alpha1.StageAborted {
+	if decide.IsRolledBack(&basis.Rollout.Status, effect.Revision) {
 		by = v1alpha1.PausedByRollback
 	}
 	return c.setPaused(ctx, basis, s.target, by)

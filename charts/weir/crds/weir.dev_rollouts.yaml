@@ -1240,7 +1240,7 @@ spec:
                 properties:
                   asleep:
                     description: |-
-                      asleep is true if traffic was lowered because the workload was scaled to zero. When the workload scales up again, stable pods start first.
+                      asleep is true if traffic was lowered because the workload was scaled to zero. When the workload scales up again, stable pods start first. They also do after a restore.
                     type: boolean
                   core:
                     description: core is the hash of the canary's template, ignoring

@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
 // podObstacles says which pods of the canary do not start, and why.
@@ -24,27 +25,41 @@ func podObstacles(ctx context.Context, c client.Client, r *v1alpha1.Rollout) ([]
 	}
 	var lines []string
 	for i := range pods.Items {
-		lines = append(lines, obstaclesOf(&pods.Items[i])...)
+		pod := &pods.Items[i]
+		if len(lines) >= maxObstacles {
+			return append(lines, fmt.Sprintf("%d more pods are not shown", len(pods.Items)-i)), nil
+		}
+		var events []corev1.Event
+		if !isReady(pod) || len(podstatus.Ends(pod, nil)) > 0 {
+			events = podstatus.Events(ctx, c, pod)
+		}
+		lines = append(lines, obstaclesOf(pod, events)...)
 	}
 	return lines, nil
 }
 
-// obstaclesOf says why one pod is not ready.
-func obstaclesOf(pod *corev1.Pod) []string {
+// maxObstacles bounds the lines about pods. A ReplicaSet makes hundreds if the kubelet refuses them.
+const maxObstacles = 10
+
+// obstaclesOf says why one pod is not ready, and why its containers have restarted.
+func obstaclesOf(pod *corev1.Pod, events []corev1.Event) []string {
 	var lines []string
 	for _, condition := range pod.Status.Conditions {
 		if condition.Type == corev1.PodScheduled && condition.Status == corev1.ConditionFalse {
 			lines = append(lines, fmt.Sprintf("pod %s: %s: %s", pod.Name, condition.Reason, condition.Message))
 		}
 	}
-	for i := range pod.Status.ContainerStatuses {
-		status := &pod.Status.ContainerStatuses[i]
-		if waiting := status.State.Waiting; waiting != nil {
-			lines = append(lines, fmt.Sprintf("pod %s, container %s: %s %s", pod.Name, status.Name, waiting.Reason, waiting.Message))
-		}
-		if last := status.LastTerminationState.Terminated; last != nil && status.RestartCount > 0 {
-			lines = append(lines, fmt.Sprintf("pod %s, container %s: restarted %d times, last exit code %d (%s)",
-				pod.Name, status.Name, status.RestartCount, last.ExitCode, last.Reason))
+	if t := podstatus.Waiting(pod, events); t != nil && t.Ended.IsZero() && !isReady(pod) {
+		lines = append(lines, t.Text)
+	}
+	for _, end := range podstatus.Ends(pod, events) {
+		switch {
+		case end.Container == "":
+			lines = append(lines, end.Text)
+		case end.BacksOff:
+			lines = append(lines, fmt.Sprintf("pod %s, container %s: %s after %d restarts (%s)", pod.Name, end.Container, podstatus.CrashLoopBackOff, end.Restarts, end.Cause()))
+		default:
+			lines = append(lines, fmt.Sprintf("pod %s, container %s: restarted %d times (%s)", pod.Name, end.Container, end.Restarts, end.Cause()))
 		}
 	}
 	return lines

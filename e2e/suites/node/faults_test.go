@@ -118,7 +118,7 @@ func has(p *corev1.Pod, condition corev1.PodConditionType, status corev1.Conditi
 	return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == condition && c.Status == status })
 }
 
-func (f fault) spec(t *testing.T) corev1.PodSpec {
+func (f fault) spec(t testing.TB) corev1.PodSpec {
 	t.Helper()
 	spec := corev1.PodSpec{Containers: make([]corev1.Container, 1)}
 	framework.Must(t, yaml.UnmarshalStrict([]byte(healthy), &spec.Containers[0]))

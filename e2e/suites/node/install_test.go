@@ -32,22 +32,10 @@ const (
 
 // TestInstallReleaseUpgrade follows the manual from the installation to an upgrade with Helm.
 func TestInstallReleaseUpgrade(t *testing.T) {
-	if _, err := os.Stat(filepath.Join(repository, imageArchive)); err != nil {
-		t.Fatalf("run `%s PLATFORMS=linux_amd64` first: %v", makeRelease, err)
-	}
-	install := commands(t, "README.md", "Install it on a cluster")
 	adopt := commands(t, "charts/weir/README.md", "Switch from install.yaml")
 	upgrade := commands(t, "charts/weir/README.md", "Upgrade")
 	n := start(t)
-	term := newTerminal(t, n)
-
-	for _, command := range install {
-		if archive, ok := strings.CutPrefix(command, "kind load image-archive "); ok {
-			framework.Must(t, n.Load(t.Context(), filepath.Join(term.dir, archive)))
-		} else if command != makeRelease {
-			term.run(command)
-		}
-	}
+	term := install(t, n)
 	if out := term.run("kubectl weir version"); !strings.Contains(out, version) {
 		t.Errorf("the plugin is not %s: %s", version, out)
 	}
@@ -91,11 +79,28 @@ func TestInstallReleaseUpgrade(t *testing.T) {
 	f.NeverServed(framework.ViaService, "v2")
 }
 
+// install installs Weir by the commands of the README, and returns the terminal that ran them.
+func install(t *testing.T, n *node.Node) *terminal {
+	t.Helper()
+	if _, err := os.Stat(filepath.Join(repository, imageArchive)); err != nil {
+		t.Fatalf("run `%s PLATFORMS=linux_amd64` first: %v", makeRelease, err)
+	}
+	term := newTerminal(t, n)
+
+	for _, command := range commands(t, "README.md", "Install it on a cluster") {
+		if archive, ok := strings.CutPrefix(command, "kind load image-archive "); ok {
+			framework.Must(t, n.Load(t.Context(), filepath.Join(term.dir, archive)))
+		} else if command != makeRelease {
+			term.run(command)
+		}
+	}
+	return term
+}
+
 // newShop deploys the shop under load.
 func newShop(t *testing.T, n *node.Node) *framework.Fixture {
 	t.Helper()
-	environment := &framework.Environment{Sandbox: n.Sandbox, Admin: n.Admin, GitOps: n.Admin, Hold: v1alpha1.HoldAdmissionPolicy}
-	f := environment.NewFixture(t, "shop")
+	f := environmentOf(n).NewFixture(t, "shop")
 	f.DeployUnderLoad(framework.ShopOptions{Replicas: 2, Template: func(template *corev1.PodTemplateSpec) {
 		// On a busy machine, a pod without a request gets too little CPU to answer.
 		shop := &template.Spec.Containers[0]

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/node"
 )
@@ -51,4 +52,9 @@ func start(t *testing.T) *node.Node {
 		}
 	})
 	return n
+}
+
+// environmentOf returns the environment of a node on which Weir is installed.
+func environmentOf(n *node.Node) *framework.Environment {
+	return &framework.Environment{Sandbox: n.Sandbox, Admin: n.Admin, GitOps: n.Admin, Hold: v1alpha1.HoldAdmissionPolicy}
 }

@@ -29,17 +29,42 @@ func TestRestartAfterRollback(t *testing.T) {
 	f.Push("v2", nil)
 	f.Await("v2 at its step", framework.AtStep(0))
 	stable := f.Abort().Status.Stable.Revision
+	restarts(f, stable, func() { f.Weir(0, framework.Admin, "restart", framework.Name) })
+	restarts(f, stable, func() {
+		f.MustKubectl(framework.GitOps, "", "set", "env", "deployment/"+framework.Name, "STAKATER_DB_SECRET=5d41402a")
+	})
+	f.Consistently("the bad version to stay rolled back", time.Second, stillAborted)
+	f.NoneFailed()
+}
+
+// TestRestartMarkRemoved restarts the workload, and removes the mark during its release, as Flux does.
+func TestRestartMarkRemoved(t *testing.T) {
+	t.Parallel()
+	f := openShop(t, "restart-mark-removed", framework.ShopOptions{})
+	manage(f, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(25)})
+	restarts(f, f.AwaitObserved().Status.Stable.Revision, func() {
+		f.Weir(0, framework.Admin, "restart", framework.Name)
+		f.Await("the restart at its step", framework.AtStep(0))
+		f.Must(f.EditDeployment(t.Context(), func(d *appsv1.Deployment) { delete(d.Spec.Template.Annotations, "kubectl.kubernetes.io/restartedAt") }))
+	})
+	f.Await("the stable state", framework.InState(v1alpha1.ReasonStable))
+	f.NoneFailed()
+}
+
+// restarts checks that a request replaces all pods of a revision, and leaves no others.
+func restarts(f *framework.Fixture, stable string, request func()) {
+	f.T.Helper()
 	before := f.PodsOf(stable)
-	f.Weir(0, framework.Admin, "restart", framework.Name)
+	time.Sleep(time.Second) // The times of pods and restarts are in whole seconds.
+	request()
 	f.Eventually("all pods to be replaced", func(context.Context) error {
 		old := slices.DeleteFunc(f.PodsOf(stable), func(p corev1.Pod) bool {
 			return !slices.ContainsFunc(before, func(was corev1.Pod) bool { return was.UID == p.UID })
 		})
 		return framework.Expect(len(old) == 0, "%d old pods are left", len(old))
 	})
+	f.Await("the restart to end", func(r *v1alpha1.Rollout) bool { return r.Status.Release.RestartAt == nil })
 	awaitReady(f, stable, len(before))
-	f.Consistently("the bad version to stay rolled back", time.Second, stillAborted)
-	f.NoneFailed()
 }
 
 // TestReloadAfterRollback changes a password, without which no stable pod is ready, while the version

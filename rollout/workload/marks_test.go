@@ -3,7 +3,11 @@ package workload
 import (
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
 // TestCore: what only restarts pods makes no other version.
@@ -11,7 +15,8 @@ func TestCore(t *testing.T) {
 	core := func(change func(*corev1.PodTemplateSpec)) string {
 		d := deployment()
 		change(&d.Spec.Template)
-		return (&snapshot{live: true, target: d}).core()
+		core, _ := (&snapshot{live: true}).coreOf(&d.Spec.Template)
+		return core
 	}
 	plain := core(func(*corev1.PodTemplateSpec) {})
 	cases := map[string]struct {
@@ -21,6 +26,12 @@ func TestCore(t *testing.T) {
 		"Annotation": {func(p *corev1.PodTemplateSpec) {
 			p.Annotations = map[string]string{"kubectl.kubernetes.io/restartedAt": "now"}
 		}, true},
+		"Vault": {func(p *corev1.PodTemplateSpec) {
+			p.Annotations = map[string]string{"vso.secrets.hashicorp.com/restartedAt": "now"}
+		}, true},
+		"Sidecar": {func(p *corev1.PodTemplateSpec) {
+			p.Annotations = map[string]string{"sidecar.istio.io/proxyMemoryLimit": "256Mi"}
+		}, false},
 		"Reloader": {func(p *corev1.PodTemplateSpec) {
 			p.Spec.Containers[0].Env = []corev1.EnvVar{{Name: "STAKATER_DB_SECRET", Value: "5d41402a"}}
 		}, true},
@@ -35,6 +46,20 @@ func TestCore(t *testing.T) {
 	for name, tc := range cases {
 		if same := core(tc.change) == plain; same != tc.same || plain == "" {
 			t.Errorf("%s: the same version %t, want %t", name, same, tc.same)
+		}
+	}
+}
+
+func TestManagedBy(t *testing.T) {
+	helm := map[string]string{"meta.helm.sh/release-name": "web"}
+	for want, meta := range map[v1alpha1.Tool]metav1.ObjectMeta{
+		"":                  {Labels: map[string]string{"app.kubernetes.io/instance": "web"}},
+		v1alpha1.ToolHelm:   {Annotations: helm},
+		v1alpha1.ToolFlux:   {Annotations: helm, Labels: map[string]string{"helm.toolkit.fluxcd.io/name": "web"}},
+		v1alpha1.ToolArgoCD: {ManagedFields: []metav1.ManagedFieldsEntry{{Manager: "argocd-controller"}}},
+	} {
+		if got := managedBy(&appsv1.Deployment{ObjectMeta: meta}); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -1,0 +1,39 @@
+package decide
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+func TestFailedVersionComesBack(t *testing.T) {
+	for tool, advice := range map[v1alpha1.Tool]string{"": "--revert", v1alpha1.ToolArgoCD: "in Git", v1alpha1.ToolFlux: "in Git", v1alpha1.ToolHelm: "helm rollback"} {
+		for _, revision := range []string{"wc", "wcr"} {
+			st := settled(atRest(revision, "cc", func(in *Input) {
+				history := atRest("wc", "cc", rolledBack).Rollout.Status.History
+				in.Rollout.Status.History, in.Target.ManagedBy = history, tool
+			}))
+			message := st.Conditions[0].Message
+			if st.Release.Stage != v1alpha1.StageAborted || !strings.Contains(message, "release 3: it crashed") ||
+				!strings.Contains(message, advice) || tool != "" && strings.Contains(message, "--revert") {
+				t.Errorf("%s by %q: got %s, %q, want it held with advice %q", revision, tool, st.Release.Stage, message, advice)
+			}
+		}
+	}
+}
+
+func TestUncheckedRoutes(t *testing.T) {
+	problem := []Problem{{Reason: v1alpha1.ReasonUnsupported, Field: "spec.traffic.routeRefs", Message: "delete the canary Ingress"}}
+	d := Decide(release(func(in *Input) { in.Problems = problem }))
+	if !d.Status.Record.Lowered || len(d.Effects) != 1 || d.Effects[0].Kind != EffectSetWeight || d.Effects[0].Weight != 0 {
+		t.Errorf("the canary keeps traffic that nobody checks: %+v", d.Effects)
+	}
+	d = Decide(release(rollingBack(time.Second, func(in *Input) {
+		in.Problems, in.Route, in.Target.PausedBy = problem, &Route{Processed: true, Stamp: 99, HighestStamp: 0}, v1alpha1.PausedByRollback
+	})))
+	if !strings.Contains(d.Status.Conditions[0].Message, problem[0].Message) || d.Status.Release.DrainUntil.After(now) {
+		t.Errorf("with routes that cannot be read, the pods stay until %s: %s", d.Status.Release.DrainUntil, d.Status.Conditions[0].Message)
+	}
+}

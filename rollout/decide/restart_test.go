@@ -1,0 +1,110 @@
+package decide
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// atRest returns an input without a release: the workload has the template of a revision with a core.
+func atRest(revision, core string, change func(*Input)) Input {
+	return release(func(in *Input) {
+		st := &in.Rollout.Status
+		st.Release, st.Canary = v1alpha1.ReleaseStatus{Number: 3, Stage: v1alpha1.StageIdle}, v1alpha1.RevisionStatus{}
+		st.Record.DesiredWeight, st.Record.StableCore = 0, "cs"
+		in.Target.Revision, in.Target.Core, in.Target.HasRestartMark = revision, core, strings.HasSuffix(revision, "r")
+		in.Target.Paused, in.Target.PausedBy = revision != "s1", v1alpha1.PausedByWeir
+		in.Sets, in.Backends = in.Sets[:1], []Backend{{Name: "web", Exists: true}}
+		in.Route = &Route{Accepted: true, Processed: true}
+		if change != nil {
+			change(in)
+		}
+	})
+}
+
+// rolledBack makes revision wc, with the core cc, the one that has just failed.
+func rolledBack(in *Input) {
+	st := &in.Rollout.Status
+	st.Release.Stage, st.Release.Cause, st.Release.FailedRevision, st.Release.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "wc", "it crashed"
+	st.Canary.Revision, st.Record.Core = "wc", "cc"
+	st.History = []v1alpha1.HistoryEntry{{Number: 3, Revision: "wc", Core: "cc", Result: v1alpha1.ResultRolledBack, Cause: v1alpha1.CauseFailed, Message: "it crashed"}}
+}
+
+func TestRestartIsRecorded(t *testing.T) {
+	type result struct {
+		Stage               v1alpha1.Stage
+		Requested, Deferred bool
+	}
+	flux := func(in *Input) { // It has removed the mark, and the canary is gone.
+		st := &in.Rollout.Status
+		st.Release.Stage, st.Release.Cause, st.Canary.Revision = v1alpha1.StageRollingBack, v1alpha1.CauseReverted, "wsr"
+		st.Release.RestartAt, st.Record.RestartDeferred, in.Restart = &metav1.Time{Time: now.Add(-time.Minute)}, true, Restart{Pod: "old", PodReady: true}
+		in.Route.Stamp = st.Record.ExposureSeq
+	}
+	for name, tc := range map[string]struct {
+		in   Input
+		want result
+	}{
+		"a restart of stable is released in steps":     {atRest("wsr", "cs", nil), result{v1alpha1.StageProgressing, true, true}},
+		"a version with an old mark is no restart":     {atRest("wdr", "cd", nil), result{v1alpha1.StageProgressing, false, false}},
+		"a restart outlasts the removal of its mark":   {atRest("s1", "cs", flux), result{v1alpha1.StageIdle, true, false}},
+		"a restart of a failed version goes to stable": {atRest("wcr", "cc", rolledBack), result{v1alpha1.StageAborted, true, false}},
+		"any other change of it is a version":          {atRest("wd", "cd", rolledBack), result{v1alpha1.StageProgressing, false, false}},
+		"a mark that is removed restarts nothing": {atRest("wc", "cc", func(in *Input) {
+			rolledBack(in)
+			in.Rollout.Status.Release.FailedRevision = "wcr"
+		}), result{v1alpha1.StageAborted, false, false}},
+		"after a restart that failed, the next one is tried": {atRest("wsr", "cs", func(in *Input) {
+			rolledBack(in)
+			in.Rollout.Status.Record.Core, in.Rollout.Status.History[0].Core = "cs", "cs"
+		}), result{v1alpha1.StageProgressing, true, true}},
+	} {
+		st := settled(tc.in)
+		if diff := cmp.Diff(tc.want, result{st.Release.Stage, st.Release.RestartAt != nil, st.Record.RestartDeferred}); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestRestartReachesStable(t *testing.T) {
+	for name, tc := range map[string]struct {
+		restart   Restart
+		available int32
+		deferred  bool
+		want      EffectKind
+		done      bool
+	}{
+		"one more pod comes first":         {restart: Restart{Pod: "old", PodReady: true, Ready: 10}, available: 10, want: EffectCreateSurge},
+		"it has to be available":           {restart: Restart{Pod: "old", PodReady: true, Ready: 10, Surge: "s1"}, available: 10},
+		"then an old pod goes":             {restart: Restart{Pod: "old", PodReady: true, Ready: 10, Surge: "s1", SurgeAvailable: true}, available: 10, want: EffectEvict},
+		"one at a time":                    {restart: Restart{Pod: "old", PodReady: true, Ready: 9, Surge: "s1", SurgeAvailable: true}, available: 10},
+		"the last new pod has to be ready": {restart: Restart{Ready: 9, Surge: "s1", SurgeAvailable: true}, available: 9},
+		"then the additional one goes":     {restart: Restart{Ready: 10, Surge: "s1", SurgeAvailable: true}, available: 10, want: EffectDeleteSurge},
+		"and the restart is done":          {restart: Restart{Ready: 10}, available: 10, done: true},
+		"without an available pod all go":  {restart: Restart{Pod: "old"}, want: EffectRestart},
+		"deferred, pods that serve stay":   {restart: Restart{Pod: "old", PodReady: true, Ready: 10}, available: 10, deferred: true},
+		"deferred, one that fails goes":    {restart: Restart{Pod: "old", Ready: 9}, available: 9, deferred: true, want: EffectEvict},
+	} {
+		in := atRest("wc", "cc", func(in *Input) {
+			rolledBack(in)
+			in.Rollout.Status.Release.RestartAt, in.Rollout.Status.Record.RestartDeferred = &metav1.Time{Time: now.Add(-time.Minute)}, tc.deferred
+			in.Target.PausedBy, in.Restart, in.Sets[0].Available = v1alpha1.PausedByRollback, tc.restart, tc.available
+		})
+		var got EffectKind
+		for _, e := range Decide(in).Effects {
+			got += e.Kind
+		}
+		st := settled(in)
+		if done := st.Release.RestartAt == nil; got != tc.want || done != tc.done {
+			t.Errorf("%s: got effect %q and done %t, want %q and %t", name, got, done, tc.want, tc.done)
+		}
+		if down := st.Conditions[0].Reason == v1alpha1.ReasonServiceDown; down != (tc.available == 0) {
+			t.Errorf("%s: the state is %s", name, st.Conditions[0].Reason)
+		}
+	}
+}

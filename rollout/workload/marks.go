@@ -1,0 +1,66 @@
+package workload
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/workload/template"
+)
+
+// restartAnnotation matches the annotations by which tools restart pods: those of kubectl, Argo CD and
+// the Vault Secrets Operator, of 1Password's operator, and of Stakater's Reloader.
+var restartAnnotation = regexp.MustCompile(`(?i)restarted-?at$|^operator\.1password\.io/last-restarted$|^reloader\.stakater\.com/last-reloaded-from$`)
+
+// reloaderPrefix begins the variables by which Reloader restarts pods.
+const reloaderPrefix = "STAKATER_"
+
+// coreOf returns the revision of a template without its restart marks, and reports whether it has
+// any. It returns "" for reads from the caches, which hold no templates.
+func (s *snapshot) coreOf(full *corev1.PodTemplateSpec) (core string, marked bool) {
+	if !s.live {
+		return "", false
+	}
+	t := full.DeepCopy()
+	maps.DeleteFunc(t.Annotations, func(name, _ string) bool { return restartAnnotation.MatchString(name) })
+	for _, list := range [][]corev1.Container{t.Spec.Containers, t.Spec.InitContainers} {
+		for i := range list {
+			list[i].Env = slices.DeleteFunc(list[i].Env, func(e corev1.EnvVar) bool { return strings.HasPrefix(e.Name, reloaderPrefix) })
+		}
+	}
+	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(t)
+	if err != nil {
+		return "", false
+	}
+	digest, err := template.Template(raw).Digest()
+	if err != nil {
+		return "", false // Then it is a version like any other.
+	}
+	return template.Revision(digest), !template.Equal(t, full)
+}
+
+// managedBy returns the tool that applies a Deployment, or "" if none has left its mark.
+func managedBy(d *appsv1.Deployment) v1alpha1.Tool {
+	wrote := func(managers ...string) bool {
+		return slices.ContainsFunc(d.ManagedFields, func(m metav1.ManagedFieldsEntry) bool { return slices.Contains(managers, m.Manager) })
+	}
+	switch {
+	case d.Annotations["argocd.argoproj.io/tracking-id"] != "", d.Labels["argocd.argoproj.io/instance"] != "",
+		wrote("argocd-controller", "argocd-application-controller"):
+		return v1alpha1.ToolArgoCD
+	case d.Labels["kustomize.toolkit.fluxcd.io/name"] != "", d.Labels["helm.toolkit.fluxcd.io/name"] != "",
+		wrote("kustomize-controller", "helm-controller"):
+		return v1alpha1.ToolFlux
+	case d.Annotations["meta.helm.sh/release-name"] != "":
+		return v1alpha1.ToolHelm
+	default:
+		return ""
+	}
+}

@@ -1,0 +1,164 @@
+package podstatus
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// Trouble is one reason why a pod is or was down.
+type Trouble struct {
+	// Container is empty if the trouble concerns the whole pod.
+	Container string
+	// Reason is the kubelet's, and Detail has what else it says, such as an exit code.
+	Reason, Detail string
+	// Text is a clause for people that names the pod.
+	Text  string
+	Blame Blame
+	// Started and Ended are the times of the run that has ended. Ended is zero for a pod that waits.
+	Started, Ended time.Time
+	// Restarts is the container's restart count, and BacksOff is true if it is in CrashLoopBackOff.
+	Restarts int32
+	BacksOff bool
+}
+
+// maxDetail is how much of the kubelet's message is kept.
+const maxDetail = 240
+
+// Ends returns why a failed pod has ended, or else the latest end of each container that should
+// not have ended. The pod's events, which may be nil, add failed probes and hooks.
+func Ends(pod *corev1.Pod, events []corev1.Event) []Trouble {
+	if pod.Status.Phase == corev1.PodFailed && pod.Status.Reason != "" {
+		return []Trouble{podEnd(pod)}
+	}
+	var ends []Trouble
+	for i, status := range statuses(pod) {
+		end := status.LastTerminationState.Terminated
+		if now := status.State.Terminated; now != nil && !IsEnding(pod) && !isDone(pod, i, &status) {
+			end = now
+		}
+		if end != nil && (end.ExitCode != 0 || !runsOnce(pod, i)) {
+			ends = append(ends, containerEnd(pod, &status, end, events))
+		}
+	}
+	return ends
+}
+
+func podEnd(pod *corev1.Pod) Trouble {
+	s := &pod.Status
+	t := Trouble{Reason: s.Reason, Detail: detail(s.Message), Blame: blameFor(s.Reason, s.Message, Node), Ended: pod.CreationTimestamp.Time}
+	if s.StartTime != nil {
+		t.Ended = s.StartTime.Time
+	}
+	for _, status := range statuses(pod) {
+		if end := status.State.Terminated; end != nil && end.FinishedAt.After(t.Ended) {
+			t.Ended = end.FinishedAt.Time
+		}
+	}
+	t.Text = fmt.Sprintf("pod %s has failed (%s)%s", pod.Name, t.Reason, words.Because(t.Detail))
+	return t
+}
+
+func containerEnd(pod *corev1.Pod, status *corev1.ContainerStatus, end *corev1.ContainerStateTerminated, events []corev1.Event) Trouble {
+	t := Trouble{
+		Container: status.Name, Reason: end.Reason, Restarts: status.RestartCount,
+		Started: end.StartedAt.Time, Ended: cmp.Or(end.FinishedAt.Time, readyChanged(pod)),
+		Detail:   fmt.Sprintf("exit code %d", end.ExitCode),
+		BacksOff: status.State.Waiting != nil && status.State.Waiting.Reason == CrashLoopBackOff,
+	}
+	if end.Signal != 0 {
+		t.Detail = fmt.Sprintf("signal %d", end.Signal)
+	}
+	killed := newest(events, func(e *corev1.Event) bool {
+		probe := e.Reason == "Killing" && strings.Contains(e.Message, " probe")
+		return (probe || e.Reason == "FailedPostStartHook") && isAbout(e, status.Name) && !timeOf(e).Before(t.Started)
+	})
+	switch {
+	case killed != nil:
+		t.Detail = detail(killed.Message) + "; " + t.Detail
+	case end.Reason == "StartError" || end.Reason == "ContainerCannotRun":
+		t.Detail = detail(end.Message) // Other messages are the container's own output.
+	case end.Reason != OOMKilled && isResized(pod, status.Name, t.Ended):
+		t.Reason = Resized
+	}
+	t.Blame = blameFor(t.Reason, "", Version)
+	t.Text = fmt.Sprintf("container %s of pod %s does not stay up (%s)", status.Name, pod.Name, t.Cause())
+	return t
+}
+
+// Cause returns the reason and the detail. It leaves out the reason Error, which says nothing.
+func (t *Trouble) Cause() string {
+	if t.Reason == "" || t.Reason == "Error" {
+		return t.Detail
+	}
+	return t.Reason + ", " + t.Detail
+}
+
+// resizeTime is how long the kubelet may take to act on a resize, besides the pod's grace period.
+const resizeTime = time.Minute
+
+// isResized reports whether a container that ended at a time was restarted for a resize. Only the
+// field managers record when a pod was last resized.
+func isResized(pod *corev1.Pod, container string, ended time.Time) bool {
+	restarts := slices.ContainsFunc(specOf(pod, container).ResizePolicy, func(p corev1.ContainerResizePolicy) bool {
+		return p.RestartPolicy == corev1.RestartContainer
+	})
+	limit := resizeTime
+	if grace := pod.Spec.TerminationGracePeriodSeconds; grace != nil {
+		limit += time.Duration(*grace) * time.Second
+	}
+	for _, m := range pod.ManagedFields {
+		if restarts && m.Subresource == "resize" && m.Time != nil && ended.Sub(m.Time.Time) <= limit {
+			return true
+		}
+	}
+	return false
+}
+
+// Waiting returns why a pod that is not ready does not start, or nil if the kubelet has not said.
+// The text stays the same from one attempt of the kubelet to the next. The events may be nil.
+func Waiting(pod *corev1.Pod, events []corev1.Event) *Trouble {
+	for _, status := range statuses(pod) {
+		w := status.State.Waiting
+		if w == nil || slices.Contains([]string{"", "ContainerCreating", "PodInitializing", CrashLoopBackOff}, w.Reason) {
+			continue
+		}
+		t := &Trouble{Container: status.Name, Reason: w.Reason, Blame: blameFor(w.Reason, w.Message, Version)}
+		if t.Blame == Registry {
+			t.Detail = specOf(pod, status.Name).Image
+			t.Text = fmt.Sprintf("container %s of pod %s cannot get its image %q", status.Name, pod.Name, t.Detail)
+			return t
+		}
+		if w.Reason != "PostStartHookError" { // That message has the hook's output, which may be secret.
+			t.Detail = detail(w.Message)
+		}
+		t.Text = fmt.Sprintf("container %s of pod %s cannot be started (%s)%s", status.Name, pod.Name, w.Reason, words.Because(t.Detail))
+		return t
+	}
+	for _, end := range Ends(pod, events) {
+		if end.Blame != Cluster {
+			return &end
+		}
+	}
+	e := newest(events, func(e *corev1.Event) bool {
+		const unknown = Blame(-1)
+		return blameFor(e.Reason, e.Message, unknown) != unknown && (e.Reason == "Unhealthy") != IsCreating(pod)
+	})
+	if e == nil {
+		return nil
+	}
+	t := &Trouble{Reason: e.Reason, Detail: detail(e.Message), Blame: blameFor(e.Reason, e.Message, Node)}
+	t.Text = fmt.Sprintf("pod %s does not become ready (%s): %s", pod.Name, t.Reason, t.Detail)
+	return t
+}
+
+// detail puts a message of the kubelet on one short line.
+func detail(message string) string {
+	return words.Clip(strings.TrimSuffix(strings.Join(strings.Fields(message), " "), "."), maxDetail)
+}
