@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,7 +40,9 @@ func TestBlind(t *testing.T) {
 		"NoFailureYet": {"a quotient without failures", "seen-1", condition(quotient, "0.01"), string(metrics.NoSeries), "or vector(0)"},
 		"NoWork":       {"a canary that no work reaches", "idler", ratio(`http_requests_total{code=~"5.."}`, "http_requests_total", ""), "NoWork", "while most stable pods have"},
 	}
-	for name, tc := range cases {
+	// Healthy comes first. After its Pass, Prometheus has the two samples that a rate needs.
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		tc := cases[name]
 		t.Run(name, func(t *testing.T) {
 			r := request([]string{tc.canary}, tc.metric)
 			r.StablePods = pods
