@@ -3,6 +3,7 @@ package decide
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -197,6 +198,11 @@ func (d *decider) restore() bool {
 	}
 	st := d.edit()
 	st.Record.Lowered, st.Record.Asleep = false, false
+	// The guard may have asked for the lowering again, if its first write did not land.
+	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.Kind == EffectSetWeight })
+	if weight, extras := d.allowed(); d.in.Route.exceeds(weight, extras) {
+		d.stampRoutes("the route carries more than is allowed")
+	}
 	st.Record.ExposureSeq = st.Record.Seq
 	d.ensureDeadline()
 	d.event(EventNormal, "ExposureRestored", "RaiseExposure", "The canary has pods again, so the step restarts")
