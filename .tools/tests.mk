@@ -46,9 +46,11 @@ SCHEDULES      ?= 1000000
 RING_SCHEDULES ?= $(SCHEDULES)
 SEED           ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 
-.PHONY: sim
-sim: $(GOTESTSUM) ## Simulate SCHEDULES of Rollouts and RING_SCHEDULES of rings, from SEED or a random seed
+.PHONY: sim sim-rollouts sim-rings
+sim: sim-rollouts sim-rings ## Simulate SCHEDULES of Rollouts and RING_SCHEDULES of rings, from SEED or a random seed
+sim-rollouts: $(GOTESTSUM)
 	$(call simulate,sim,./rollout/sim,$(SCHEDULES))
+sim-rings: $(GOTESTSUM)
 	$(call simulate,sim-cassandra,./rollout/cassandra/sim,$(RING_SCHEDULES))
 
 simulate = WEIR_SIM_SEED=$(SEED) WEIR_SIM_SCHEDULES=$(3) FORMAT=standard-verbose .tools/test.sh unit $(1) . -count=1 -timeout 0 -run '^TestSchedules$$' $(2)
@@ -132,7 +134,7 @@ folder_of = e2e/suites/$(patsubst paused-%,%,$(patsubst suite-%,%,$(1:mesh-suite
 # and two of them at once starve their control planes. Those of the calm lane mostly wait, so the two
 # lanes run side by side unless LANES is 1. The suites of the last lane leave room for no other.
 LANES     ?= 2
-busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio,$(SUITES))
+busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-ingress,$(SUITES))
 last.lane := $(filter suite-node suite-upgrade suite-cassandra,$(SUITES))
 calm.lane := $(filter-out $(busy.lane) $(last.lane),$(SUITES))
 
