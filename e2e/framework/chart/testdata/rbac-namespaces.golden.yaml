@@ -71,6 +71,15 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - coordination.k8s.io
+  resourceNames:
+  - weir
+  resources:
+  - leases
+  verbs:
+  - get
+  - list
 ---
 kind: ClusterRole
 labels:
@@ -143,6 +152,15 @@ rules:
   - list
   - watch
   - create
+- apiGroups:
+  - coordination.k8s.io
+  resourceNames:
+  - weir
+  resources:
+  - leases
+  verbs:
+  - get
+  - list
 ---
 kind: Role
 labels: {}
@@ -211,6 +229,18 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - ""
+  resources:
+  - pods/eviction
+  verbs:
+  - create
+- apiGroups:
+  - ""
+  resources:
+  - events
+  verbs:
+  - list
 - apiGroups:
   - apps
   resources:
@@ -415,6 +445,18 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - ""
+  resources:
+  - pods/eviction
+  verbs:
+  - create
+- apiGroups:
+  - ""
+  resources:
+  - events
+  verbs:
+  - list
 - apiGroups:
   - apps
   resources:

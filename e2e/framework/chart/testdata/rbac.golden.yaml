@@ -114,6 +114,18 @@ rules:
   - list
   - watch
 - apiGroups:
+  - ""
+  resources:
+  - pods/eviction
+  verbs:
+  - create
+- apiGroups:
+  - ""
+  resources:
+  - events
+  verbs:
+  - list
+- apiGroups:
   - apps
   resources:
   - statefulsets
@@ -269,6 +281,15 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - coordination.k8s.io
+  resourceNames:
+  - weir
+  resources:
+  - leases
+  verbs:
+  - get
+  - list
 ---
 kind: ClusterRole
 labels:
@@ -341,6 +362,15 @@ rules:
   - list
   - watch
   - create
+- apiGroups:
+  - coordination.k8s.io
+  resourceNames:
+  - weir
+  resources:
+  - leases
+  verbs:
+  - get
+  - list
 ---
 kind: Role
 labels: {}
