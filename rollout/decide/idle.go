@@ -34,6 +34,8 @@ func (d *decider) planIdle() {
 	case t.UID == "":
 		d.await(WaitWorkload, "the workload to exist")
 		return
+	case t.isHeld() && d.heldStable() != nil && !d.ensureKnown():
+		return // Services that fit only the stable version must not be cleared before that is known.
 	case !d.ensureClear() || !d.ensurePreview():
 		return
 	case t.UID != d.st.Workload.UID && t.Label == "" && d.isPausedByOthers():

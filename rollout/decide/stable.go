@@ -14,7 +14,7 @@ const RestoreTime = 5 * time.Minute
 // awaitsNewStable is the wait after the stable version has changed, which changes the names of templates.
 const awaitsNewStable = "a fresh read, because the stable version has changed"
 
-// ensureKnown records a workload that the status does not know yet, and reports whether it is recorded.
+// ensureKnown records a workload that the status does not know yet, and reports whether the pass may go on.
 // If Weir has paused it before, it comes from a backup or from an earlier Rollout. It then stays held
 // for the version that it runs, whether or not the pods of that one are ready.
 func (d *decider) ensureKnown() bool {
@@ -22,8 +22,7 @@ func (d *decider) ensureKnown() bool {
 	if t.UID == d.st.Workload.UID {
 		return true
 	}
-	held := t.Paused && (t.PausedBy == v1alpha1.PausedByWeir || t.PausedBy == v1alpha1.PausedByRollback)
-	s := d.heldStable()
+	held, s := t.isHeld(), d.heldStable()
 	if held && !d.in.Fresh {
 		d.needLive = true
 		return d.await(WaitLiveRead, "live reads")
@@ -38,8 +37,14 @@ func (d *decider) ensureKnown() bool {
 	if held && s != nil {
 		d.follow(s)
 		d.st.Record.Asleep = s.Available == 0
+		return d.await(WaitWorkload, awaitsNewStable)
 	}
 	return true
+}
+
+// isHeld reports whether Weir has paused the workload.
+func (t *Target) isHeld() bool {
+	return t.Paused && (t.PausedBy == v1alpha1.PausedByWeir || t.PausedBy == v1alpha1.PausedByRollback)
 }
 
 // awaitRestored lets the stable pods of a restored workload start before its first release does, which

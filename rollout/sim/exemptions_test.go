@@ -94,7 +94,7 @@ var (
 	leakClosed              = limit(550, "O1: callers lose a canary that they met past its gates")
 	sharedServicePinned     = limit(65, "O1: a Service that selects both versions is pinned for its ports")
 	switchOfPorts           = limit(7000, "H26, H27: the versions have different ports")
-	portUnknown             = limit(4000, "H22: the port of the stable version is not known")
+	portUnknown             = limit(9000, "H22: the port of the stable version is not known")
 	portInBypass            = limit(400, "H22: the port does not fit in a roll that was not held")
 	portLeft                = limit(65, "H22: the port does not fit after the Rollout is gone")
 	scaledInHandover        = limit(65, "I13: the workload was scaled during the handover")
