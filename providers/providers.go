@@ -147,6 +147,12 @@ type Observation struct {
 	// now. Where it has not, Message says which and why.
 	Accepted bool
 	Message  string
+	// Rejected is true when the data plane has seen a route as it is now and refuses all or part
+	// of it. Message is then about that route.
+	Rejected bool
+	// Unconfirmed says why Accepted and Processed are only assumed: the data plane does not report
+	// which weights it has, and cannot be asked. It is empty if they are known.
+	Unconfirmed string
 	// Unannounced is true when no event will tell that this changes: what carries the
 	// routes was asked, and has to be asked again.
 	Unannounced bool

@@ -93,9 +93,11 @@ analysisTemplates:
     metricSourceName: ""
 
 # Mesh control planes that Weir asks to confirm weights (see docs/meshes.md). If unset,
-# a weight counts as accepted once it is written.
+# weights are not confirmed, and the canary's Service stays after a release.
 linkerd:
-  # For example linkerd-dst.linkerd.svc:8086
+  # For HTTPRoutes and GRPCRoutes. Weir connects only if Linkerd serves one of its routes.
+  policy: linkerd-policy.linkerd.svc:8090
+  # For ServiceProfiles. For example linkerd-dst.linkerd.svc:8086
   destination: ""
 istio:
   # For example istiod.istio-system.svc:15012. Port 15012 uses TLS, with the CA in the
@@ -172,7 +174,7 @@ networkPolicy:
   metricsFrom: []
   # Egress rules for the controller. A rule must name the port of the pod, which may differ
   # from that of its Service. The chart adds the ports of metricSource.url,
-  # linkerd.destination and istio.istiod. Set [{}] to allow all egress.
+  # linkerd.policy, linkerd.destination and istio.istiod. Set [{}] to allow all egress.
   egress:
     # DNS. OpenShift uses 5353.
     - ports:

@@ -45,6 +45,11 @@ func newReport(object *unstructured.Unstructured) (*report, error) {
 			r.spec.ParentRefs = append(r.spec.ParentRefs, s.ParentRef)
 		}
 	}
+	// A Server of Linkerd only authorizes requests. It splits none, and never reports ResolvedRefs.
+	r.spec.ParentRefs = slices.DeleteFunc(r.spec.ParentRefs, func(p gatewayv1.ParentReference) bool {
+		k := r.parentKey(p)
+		return k.group == "policy.linkerd.io" && k.kind == "Server"
+	})
 	return r, nil
 }
 
@@ -66,6 +71,44 @@ func (r *report) accepted() (bool, string) {
 		return false, fmt.Sprintf("%s: has no parentRefs, and nobody has reported on it", r)
 	}
 	return true, ""
+}
+
+// rejection returns why a parent refuses the route as it is now, or "" if none does.
+func (r *report) rejection() string {
+	for _, parent := range r.spec.ParentRefs {
+		for _, s := range r.answersOf(parent) {
+			for i := range s.Conditions {
+				if c := &s.Conditions[i]; r.current(c) && isRefusal(c) {
+					return fmt.Sprintf("%s: %s: %s is %s: %s: %s", r, r.parentName(parent), c.Type, c.Status, c.Reason, c.Message)
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// isRefusal reports whether a condition says that all or part of a route is not served.
+func isRefusal(c *metav1.Condition) bool {
+	if c.Type == string(gatewayv1.RouteConditionPartiallyInvalid) {
+		return c.Status == metav1.ConditionTrue
+	}
+	return slices.Contains(awaited(), c.Type) && c.Status == metav1.ConditionFalse && c.Reason != string(gatewayv1.RouteReasonPending)
+}
+
+// unconfirmed returns the controllers whose conditions name no generation, for split.Status.
+func (r *report) unconfirmed() map[string]string {
+	var out map[string]string
+	for _, parent := range r.spec.ParentRefs {
+		for _, s := range r.answersOf(parent) {
+			if !slices.ContainsFunc(s.Conditions, func(c metav1.Condition) bool { return c.ObservedGeneration != 0 }) {
+				if out == nil {
+					out = map[string]string{}
+				}
+				out[string(s.ControllerName)] = string(s.ControllerName) + " reports no observedGeneration"
+			}
+		}
+	}
+	return out
 }
 
 // processed tells whether every parent has reported on the route as it is now,
@@ -220,8 +263,7 @@ func (r *report) holds(conditions []metav1.Condition, kind string) string {
 }
 
 // current is true when the condition is about the route as it is now. The API
-// demands observedGeneration, yet some implementations never set it; of theirs
-// no more can be known than what they say.
+// demands observedGeneration, yet some implementations never set it; see unconfirmed.
 func (r *report) current(c *metav1.Condition) bool {
 	return c.ObservedGeneration == 0 || c.ObservedGeneration >= r.object.GetGeneration()
 }

@@ -83,6 +83,11 @@ func TestReports(t *testing.T) {
 			reports: []any{report(1, ref{"group": "gateway.networking.k8s.io", "kind": "HTTPRoute", "namespace": "shop", "name": "all"})},
 			message: "HTTPRoute/ledger-http: HTTPRoute/all: has reported on generation 1, not yet on 2",
 		},
+		"LinkerdServer": {
+			reason:  "a Server splits nothing, so it is not waited for",
+			parents: []any{ref{"name": "edge"}, ref{"group": "policy.linkerd.io", "kind": "Server", "name": "ledger"}},
+			reports: []any{report(2, gateway(nil))},
+		},
 		"Nobody": {
 			reason:  "without parentRefs and reports nothing serves it",
 			message: "HTTPRoute/ledger-http: has no parentRefs, and nobody has reported on it",

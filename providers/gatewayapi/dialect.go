@@ -1,6 +1,7 @@
 package gatewayapi
 
 import (
+	"cmp"
 	"context"
 
 	"gomodules.xyz/jsonpatch/v2"
@@ -134,8 +135,10 @@ func (d dialect) Status(ctx context.Context, object *unstructured.Unstructured, 
 		d.parents.find(ctx, r)
 	}
 	ok, message := r.accepted()
+	rejection := r.rejection()
 	return split.Status{
-		Accepted: ok, Processed: r.processed() || r.unanswered() && d.parents.silence.over(object), Message: message, Carriers: r.carriers(),
-		NodePorts: isServedBy(object, awsController),
+		Accepted: ok, Processed: r.processed() || r.unanswered() && d.parents.silence.over(object),
+		Rejected: rejection != "", Message: cmp.Or(rejection, message), Unconfirmed: r.unconfirmed(),
+		Carriers: r.carriers(), NodePorts: isServedBy(object, awsController),
 	}
 }

@@ -143,16 +143,27 @@ func TestObserve(t *testing.T) {
 			},
 		},
 		"NoGeneration": {
-			reason:  "some implementations report no generation: theirs is taken for the present one",
+			reason:  "some implementations report no generation: they confirm nothing",
 			objects: []*unstructured.Unstructured{http(), withGeneration(accepted(grpc(), parentStatus("edge", 0, "True", "True")), 2)},
-			want:    providers.Observation{Accepted: true, Processed: true, Services: []string{"ledger"}, Routes: both},
+			want: providers.Observation{
+				Accepted: true, Processed: true, Services: []string{"ledger"}, Routes: both,
+				Unconfirmed: "GRPCRoute/ledger-grpc: example.com/gateway reports no observedGeneration",
+			},
 		},
 		"Refused": {
 			reason:  "a Gateway that refuses says why",
 			objects: []*unstructured.Unstructured{http(), accepted(grpc(), parentStatus("edge", 1, "False", "True"))},
 			want: providers.Observation{
 				Processed: true, Services: []string{"ledger"}, Routes: both,
-				Message: "GRPCRoute/ledger-grpc: Gateway/edge: Accepted is False: AcceptedFalse: as told",
+				Rejected: true, Message: "GRPCRoute/ledger-grpc: Gateway/edge: Accepted is False: AcceptedFalse: as told",
+			},
+		},
+		"RefusedBesideSlow": {
+			reason:  "a refusal is reported at once, although another route has no answer yet",
+			objects: []*unstructured.Unstructured{withGeneration(http(), 2), accepted(grpc(), parentStatus("edge", 1, "False", "True"))},
+			want: providers.Observation{
+				Services: []string{"ledger"}, Routes: both,
+				Rejected: true, Message: "GRPCRoute/ledger-grpc: Gateway/edge: Accepted is False: AcceptedFalse: as told",
 			},
 		},
 		"Unresolved": {
@@ -160,7 +171,7 @@ func TestObserve(t *testing.T) {
 			objects: []*unstructured.Unstructured{accepted(http(), parentStatus("edge", 1, "True", "False")), grpc()},
 			want: providers.Observation{
 				Services: []string{"ledger"}, Routes: both, Processed: true,
-				Message: "HTTPRoute/ledger-http: Gateway/edge: ResolvedRefs is False: ResolvedRefsFalse: as told",
+				Rejected: true, Message: "HTTPRoute/ledger-http: Gateway/edge: ResolvedRefs is False: ResolvedRefsFalse: as told",
 			},
 		},
 		"Silent": {

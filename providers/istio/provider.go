@@ -19,8 +19,9 @@ const (
 // mesh its policies are for routes of any kind. What istiod serves to proxies is
 // evidence that weights are in force; proxies may be nil.
 func Part(live client.Reader, proxies Proxies) split.Part {
+	d := dialect{proxies: proxies, live: live}
 	return split.Part{
-		Dialects: []split.Dialect{dialect{proxies: proxies, live: live}}, Attached: policies{live: live}.attached,
+		Dialects: []split.Dialect{d}, Attached: policies{live: live}.attached, Amend: d.markUnconfirmed,
 		Counters: map[string]evidence.RequestCounters{controllerName: Counters()},
 	}
 }

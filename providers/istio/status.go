@@ -49,7 +49,7 @@ func statusOf(object *unstructured.Unstructured) split.Status {
 	if problem == "" {
 		return split.Status{Accepted: true, Processed: true}
 	}
-	return split.Status{Processed: processed, Message: fmt.Sprintf("VirtualService/%s: %s", object.GetName(), problem)}
+	return split.Status{Processed: processed, Rejected: processed, Message: fmt.Sprintf("VirtualService/%s: %s", object.GetName(), problem)}
 }
 
 // problem says what Istio has against the object, empty for nothing, and whether

@@ -55,7 +55,7 @@ func TestStatus(t *testing.T) {
 		"Error": {
 			reason: "an error that was found is told, and proxies have the object nevertheless",
 			status: found("ERROR", "3"),
-			want:   split.Status{Processed: true, Message: "VirtualService/shop: Istio found ReferencedResourceNotFound (IST0101): see istioctl analyze"},
+			want:   split.Status{Processed: true, Rejected: true, Message: "VirtualService/shop: Istio found ReferencedResourceNotFound (IST0101): see istioctl analyze"},
 		},
 		"OldError":   {reason: "one that was found in an older generation may be mended", status: found("ERROR", "2"), want: accepted},
 		"Warning":    {reason: "a warning keeps nothing from working", status: found("WARNING", "3"), want: accepted},

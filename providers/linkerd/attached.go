@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -29,13 +27,7 @@ type routes struct{ live client.Reader }
 // are its own: on which it has reported.
 func (r routes) attached(ctx context.Context, target providers.Target, objects []*unstructured.Unstructured) error {
 	for _, route := range objects {
-		if route.GroupVersionKind().Group != gatewayv1.GroupName {
-			continue
-		}
-		services, err := meshed(route)
-		if err != nil {
-			return err
-		}
+		services := slices.DeleteFunc(meshed(route), func(p parent) bool { return p.Namespace != route.GetNamespace() })
 		if len(services) == 0 {
 			continue
 		}
@@ -50,26 +42,6 @@ func (r routes) attached(ctx context.Context, target providers.Target, objects [
 		}
 	}
 	return nil
-}
-
-// meshed are the Services of the route's namespace that are parents of a route on which
-// Linkerd has reported.
-func meshed(route *unstructured.Unstructured) ([]string, error) {
-	var r struct {
-		Status gatewayv1.RouteStatus `json:"status"`
-	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(route.Object, &r); err != nil {
-		return nil, fmt.Errorf("cannot read the status of %s: %w", nameOf(route), err)
-	}
-	var services []string
-	for _, p := range r.Status.Parents {
-		ref := p.ParentRef
-		elsewhere := ref.Namespace != nil && string(*ref.Namespace) != route.GetNamespace()
-		if p.ControllerName == controllerName && ref.Kind != nil && *ref.Kind == "Service" && !elsewhere {
-			services = append(services, string(ref.Name))
-		}
-	}
-	return services, nil
 }
 
 // nameOf a route is Kind/name.
@@ -130,39 +102,56 @@ func children(object any, field string) []map[string]any {
 	return out
 }
 
-// parents finds a Service whose requests Linkerd cannot route, and of which it reports
-// no more than that there is no matching parent: one without an address of its own.
-func (r routes) parents(ctx context.Context, route *unstructured.Unstructured, services []string) error {
-	for _, name := range services {
-		service := &corev1.Service{}
-		err := r.live.Get(ctx, client.ObjectKey{Namespace: route.GetNamespace(), Name: name}, service)
-		if apierrors.IsNotFound(err) {
-			continue // Of that the route's status tells.
-		}
+// parents finds a Service whose requests Linkerd does not route. Of one without a cluster IP it
+// reports only that there is no matching parent, and of an opaque port nothing at all.
+func (r routes) parents(ctx context.Context, route *unstructured.Unstructured, parents []parent) error {
+	for _, p := range parents {
+		service, err := readService(ctx, r.live, p.ObjectKey)
 		if err != nil {
-			return fmt.Errorf("cannot read Service %q, the parent of %s: %w", name, nameOf(route), err)
+			return err
 		}
+		remedy := "name a Service with a cluster IP for the same pods, which callers then use, or release without routes"
 		var problem string
 		switch {
 		case service.Spec.Type == corev1.ServiceTypeExternalName:
-			problem = "is of type ExternalName"
+			problem = "is of type ExternalName: Linkerd routes requests to Services with a cluster IP alone"
 		case strings.EqualFold(service.Spec.ClusterIP, corev1.ClusterIPNone):
-			problem = "is headless"
+			problem = "is headless: Linkerd routes requests to Services with a cluster IP alone"
 		default:
-			continue
+			problem, remedy = unrouted(service, p.port, route.GetKind())
 		}
-		return &providers.UnsupportedError{
-			Object: nameOf(route), Field: "spec.parentRefs",
-			Problem: fmt.Sprintf("names Service %q, which %s: Linkerd routes requests to Services with a cluster IP alone", name, problem),
-			Remedy:  "name a Service with a cluster IP for the same pods, which callers then use, or release without routes",
+		if problem != "" {
+			return &providers.UnsupportedError{
+				Object: nameOf(route), Field: "spec.parentRefs", Problem: fmt.Sprintf("names Service %q, which %s", p.Name, problem), Remedy: remedy,
+			}
 		}
 	}
 	return nil
 }
 
+// warnOfImpliedBackends warns of rules without backendRefs. Linkerd sends their requests to the
+// parent Service, so they have no weights to split.
+func warnOfImpliedBackends(_ context.Context, target providers.Target, route *unstructured.Unstructured, _ bool, status *split.Status) {
+	isSplit := func(p parent) bool {
+		return p.Namespace == target.Namespace && slices.ContainsFunc(target.Pairs, func(pair providers.Pair) bool { return pair.Stable == p.Name })
+	}
+	if !slices.ContainsFunc(meshed(route), isSplit) {
+		return
+	}
+	redirects := func(filter map[string]any) bool {
+		return filter["type"] == string(gatewayv1.HTTPRouteFilterRequestRedirect)
+	}
+	for i, rule := range children(route.Object["spec"], "rules") {
+		if len(children(rule, "backendRefs")) == 0 && !slices.ContainsFunc(children(rule, "filters"), redirects) {
+			status.Warnings = append(status.Warnings, fmt.Sprintf(
+				"%s: spec.rules[%d] has no backendRefs, so Linkerd sends its requests to the parent Service and the steps do not test them: name the Service as a backend", nameOf(route), i))
+		}
+	}
+}
+
 // profiles finds a ServiceProfile for one of the Services, beside which proxies pass
 // over the route.
-func (r routes) profiles(ctx context.Context, route *unstructured.Unstructured, services []string) error {
+func (r routes) profiles(ctx context.Context, route *unstructured.Unstructured, services []parent) error {
 	kind := profileKind()
 	list, err := split.Policies(ctx, r.live, route.GetNamespace(), kind.GroupKind(), kind.Version)
 	if err != nil {
@@ -170,7 +159,7 @@ func (r routes) profiles(ctx context.Context, route *unstructured.Unstructured, 
 	}
 	for _, p := range list {
 		service := serviceOf(p.GetName(), route.GetNamespace())
-		if slices.Contains(services, service) {
+		if slices.ContainsFunc(services, func(s parent) bool { return s.Name == service }) {
 			return &providers.UnsupportedError{
 				Object: "ServiceProfile/" + p.GetName(), Field: "metadata.name",
 				Problem: fmt.Sprintf("is for Service %q, so that proxies pass over %s %q", service, route.GetKind(), route.GetName()),

@@ -2,6 +2,7 @@ package linkerd
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
+	"github.com/weir-dev/weir/providers/split"
 )
 
 // The status of a route on which Linkerd has reported, as it writes that.
@@ -25,6 +27,11 @@ func TestPassedOver(t *testing.T) {
 	}
 	service := func(spec string) *unstructured.Unstructured {
 		return object(t, `{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: `+spec+`}`)
+	}
+	ports := func(opaque, list string) []*unstructured.Unstructured {
+		s := service("{ports: [" + list + "]}")
+		s.SetAnnotations(map[string]string{opaquePorts: opaque})
+		return []*unstructured.Unstructured{s}
 	}
 	plain := "{backendRefs: [" + backend + "]}"
 	mirror := []*v1alpha1.Extras{nil, {Mirror: &v1alpha1.Mirror{Weight: 10}}}
@@ -51,7 +58,15 @@ func TestPassedOver(t *testing.T) {
 		"NoPort":        {"so it does without a port", route(plain+", {backendRefs: ["+backend+", {name: other}]}", reported), nil, nil, "HTTPRoute/web spec.rules[1].backendRefs[1].port"},
 		"Headless":      {"Linkerd says only that no parent matches", route(plain, reported), []*unstructured.Unstructured{service("{clusterIP: None}")}, nil, "HTTPRoute/web spec.parentRefs"},
 		"ExternalName":  {"so it does of a name", route(plain, reported), []*unstructured.Unstructured{service("{type: ExternalName, externalName: example.com}")}, nil, "HTTPRoute/web spec.parentRefs"},
-		"Mirror":        {"it would keep the weights that it had", route(plain, reported), nil, mirror, "HTTPRoute/web spec.rules[].filters"},
+		"AppProtocol":   {"the port is opaque", route(plain, reported), ports("", "{port: 80, appProtocol: grpc}"), nil, "HTTPRoute/web spec.parentRefs"},
+		"Opaque":        {"so it is by the annotation", route(plain, reported), ports("25, 70-90", "{port: 80}"), nil, "HTTPRoute/web spec.parentRefs"},
+		"HTTP":          {"appProtocol overrides the annotation", route(plain, reported), ports("80", "{port: 80, appProtocol: HTTP}"), nil, ""},
+		"OneOfTwoPorts": {"a route for all ports needs only one", route(plain, reported), ports("25", "{port: 25}, {port: 80, appProtocol: kubernetes.io/h2c}"), nil, ""},
+		"NamedPort": {
+			"a route for one port needs that one", route(plain, strings.Replace(reported, "name: web", "name: web, port: 25", 1)),
+			ports("25", "{port: 25}, {port: 80}"), nil, "HTTPRoute/web spec.parentRefs",
+		},
+		"Mirror": {"it would keep the weights that it had", route(plain, reported), nil, mirror, "HTTPRoute/web spec.rules[].filters"},
 		"MirrorOfGateway": {
 			"others mirror", route("{filters: [{type: RequestMirror}], backendRefs: ["+backend+"]}", "{parents: []}"), nil, mirror, "",
 		},
@@ -78,5 +93,17 @@ func TestPassedOver(t *testing.T) {
 				t.Errorf("%q names no problem or no remedy", err)
 			}
 		})
+	}
+}
+
+func TestImpliedBackends(t *testing.T) {
+	const rules = "[{backendRefs: [{name: web, port: 80}]}, {filters: [{type: RequestRedirect}]}, {matches: [{path: {value: /api}}]}]"
+	for reports, want := range map[string]int{reported: 1, elsewhere: 0, "{}": 0} {
+		route := object(t, "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: web, namespace: shop}, spec: {rules: "+rules+"}, status: "+reports+"}")
+		var status split.Status
+		Part(nil, nil).Amend(t.Context(), target(), route, false, &status)
+		if got := status.Warnings; len(got) != want || want > 0 && !strings.Contains(got[0], "spec.rules[2]") {
+			t.Errorf("status %s: got warnings %q, want %d about the last rule", reports, got, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 // Package linkerd splits traffic by the dstOverrides of ServiceProfile, the way of
 // Linkerd before it took Gateway API, and knows what Linkerd makes of routes of
-// Gateway API with a Service as parent, which package gatewayapi writes.
+// Gateway API with a Service as parent, which package gatewayapi writes. PolicyPart
+// confirms their weights with Linkerd's policy controller.
 //
 // # What is written
 //

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/split"
@@ -25,8 +26,8 @@ const overrides = "/spec/dstOverrides"
 // Streams tells what Linkerd's destination controller streams to proxies.
 type Streams interface {
 	// Weights of an authority, by the authorities without port that its requests go to
-	// instead, in ten-thousandths of a quantity; empty for none. An error means that the
-	// controller cannot be asked.
+	// instead, in ten-thousandths of a quantity; empty for none. The authority may have a
+	// port, which defaults to 80. An error means that the controller cannot be asked.
 	Weights(ctx context.Context, authority string) (map[string]uint32, error)
 }
 
@@ -34,6 +35,7 @@ type Streams interface {
 type profile struct {
 	// streams are asked what is in force; nil where nobody can be.
 	streams Streams
+	live    client.Reader
 }
 
 var _ split.Dialect = profile{}
@@ -171,11 +173,17 @@ func refuseExtras(rule split.Rule, what string) *split.Refusal {
 	}
 }
 
-// Refuse what could not be given back as it was.
+// Refuse what proxies would not follow, or what could not be given back as it was.
 func (profile) Refuse(object *unstructured.Unstructured, rules []split.Rule) *split.Refusal {
 	spec, _ := object.Object["spec"].(map[string]any)
 	if list, there := spec["dstOverrides"].([]any); there && len(list) == 0 {
 		return &split.Refusal{Field: "spec.dstOverrides", Problem: "is an empty list, which could not be given back as it is", Remedy: "take the field out"}
+	}
+	if routes, _ := spec["routes"].([]any); len(routes) == 0 && spec["dstOverrides"] == nil {
+		return &split.Refusal{
+			Field: "spec.routes", Problem: "is empty, so proxies that are busy with this Service ignore the profile and any weights added to it",
+			Remedy: "add a route, and then restart the callers",
+		}
 	}
 	for _, r := range rules {
 		for _, b := range r.Backends {
@@ -190,23 +198,30 @@ func (profile) Refuse(object *unstructured.Unstructured, rules []split.Rule) *sp
 	return nil
 }
 
-// streamTimeout bounds a question to the destination controller. A pass waits for it.
+// streamTimeout bounds a question to the control plane. A pass waits for it.
 const streamTimeout = 2 * time.Second
 
-// Status of a profile is what the destination controller streams to proxies. Where
-// nobody can be asked, what is written is taken for what is in force; so is a profile
-// at rest, but for those who read live, since they are about to act on it.
+// Status of a profile is what the destination controller streams to proxies. A profile at
+// rest is asked about only by those who read live, since they are about to act on it.
 func (p profile) Status(ctx context.Context, object *unstructured.Unstructured, live bool) split.Status {
-	if p.streams == nil || !live && !split.Stamped(object) {
+	if p.streams == nil {
+		return split.Status{Accepted: true, Processed: true, Unconfirmed: map[string]string{
+			destinationController: "Weir does not ask Linkerd's destination controller (chart value linkerd.destination)",
+		}}
+	}
+	if !live && !split.Stamped(object) {
 		return split.Status{Accepted: true, Processed: true}
 	}
 	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
 	defer cancel()
-	said, err := p.streams.Weights(ctx, object.GetName())
 	pending := func(problem string) split.Status {
 		return split.Status{Unannounced: true, Message: "ServiceProfile/" + object.GetName() + ": " + problem}
 	}
-	switch {
+	authority, err := p.authority(ctx, object)
+	if err != nil {
+		return pending(err.Error())
+	}
+	switch said, err := p.streams.Weights(ctx, authority); {
 	case err != nil:
 		return pending(fmt.Sprintf("Linkerd's destination controller cannot be asked: %v", err))
 	case !maps.Equal(said, streamed(object)):
@@ -214,6 +229,20 @@ func (p profile) Status(ctx context.Context, object *unstructured.Unstructured, 
 	default:
 		return split.Status{Accepted: true, Processed: true}
 	}
+}
+
+// authority returns the name of a profile with a port of its Service. For any other port, the
+// destination controller answers with an empty profile.
+func (p profile) authority(ctx context.Context, object *unstructured.Unstructured) (string, error) {
+	name := serviceOf(object.GetName(), object.GetNamespace())
+	if name == "" {
+		return object.GetName(), nil
+	}
+	service, err := readService(ctx, p.live, client.ObjectKey{Namespace: object.GetNamespace(), Name: name})
+	if ports := tcpPorts(service, 0); len(ports) > 0 {
+		return fmt.Sprintf("%s:%d", object.GetName(), ports[0].Port), nil
+	}
+	return object.GetName(), err
 }
 
 // streamed is what the destination controller ought to stream for a profile: each

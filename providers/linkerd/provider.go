@@ -20,5 +20,8 @@ func profileKind() schema.GroupVersionKind {
 // that says where Linkerd would pass over those. What the destination controller
 // streams is evidence that weights are in force; streams may be nil.
 func Part(live client.Reader, streams Streams) split.Part {
-	return split.Part{Dialects: []split.Dialect{profile{streams: streams}}, Attached: routes{live: live}.attached, Counters: counters()}
+	return split.Part{
+		Dialects: []split.Dialect{profile{streams: streams, live: live}},
+		Attached: routes{live: live}.attached, Amend: warnOfImpliedBackends, Counters: counters(),
+	}
 }

@@ -1,6 +1,7 @@
 package linkerd
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -20,6 +21,9 @@ func alone(c client.Client) *split.Splitter { return split.New(c, c, Part(c, nil
 
 // name of the profile in the tests.
 const name = "web.shop.svc.cluster.local"
+
+// oneRoute makes proxies use a profile.
+const oneRoute = "routes: [{name: buy, condition: {pathRegex: /buy}, timeout: 2s}]"
 
 // target is the workload web, split in its profile.
 func target() providers.Target {
@@ -64,7 +68,6 @@ func spec(t *testing.T, c client.Client) any {
 // TestLife: what a profile says in the life of a split, and that it is given back as
 // it was.
 func TestLife(t *testing.T) {
-	const routes = "routes: [{name: buy, condition: {pathRegex: /buy}, timeout: 2s}]"
 	const stable, canary = "{authority: " + name + ", weight: ", "{authority: web-canary.shop.svc.cluster.local, weight: "
 	cases := map[string]struct {
 		reason, spec string
@@ -72,15 +75,11 @@ func TestLife(t *testing.T) {
 		five, all string
 	}{
 		"Plain": {
-			"without overrides the Service stands for itself", "{" + routes + "}",
-			stable + "95m}, " + canary + "5m}", stable + "'0'}, " + canary + "1m}",
-		},
-		"NoSpec": {
-			"a profile need not say anything", "{}",
+			"without overrides the Service stands for itself", "{" + oneRoute + "}",
 			stable + "95m}, " + canary + "5m}", stable + "'0'}, " + canary + "1m}",
 		},
 		"Mixed": {
-			"a user's weights keep their ratio", "{" + routes + ", dstOverrides: [" + stable + "900m}, {authority: other.shop.svc.cluster.local, weight: 100m}]}",
+			"a user's weights keep their ratio", "{" + oneRoute + ", dstOverrides: [" + stable + "900m}, {authority: other.shop.svc.cluster.local, weight: 100m}]}",
 			stable + "855m}, {authority: other.shop.svc.cluster.local, weight: 100m}, " + canary + "45m}",
 			stable + "'0'}, {authority: other.shop.svc.cluster.local, weight: 100m}, " + canary + "900m}",
 		},
@@ -132,12 +131,13 @@ func TestRefused(t *testing.T) {
 		planned      *v1alpha1.Extras
 		want         string
 	}{
-		"Other":   {"nothing goes to the workload", "{dstOverrides: [{authority: pay.shop.svc.cluster.local, weight: '1'}]}", nil, "spec.dstOverrides"},
-		"Empty":   {"an empty list would come back as none", "{dstOverrides: []}", nil, "spec.dstOverrides"},
-		"Number":  {"a number would come back as a text", "{dstOverrides: [{authority: " + name + ", weight: 1}]}", nil, "spec.dstOverrides[].weight"},
-		"Decimal": {"so would a fraction in another form", "{dstOverrides: [{authority: " + name + ", weight: '0.5'}]}", nil, "spec.dstOverrides[].weight"},
-		"Mirror":  {"Linkerd mirrors nothing", "{}", mirrored, "spec.dstOverrides"},
-		"Matches": {"a profile is for all requests", "{}", matched, "spec.dstOverrides"},
+		"Other":    {"nothing goes to the workload", "{dstOverrides: [{authority: pay.shop.svc.cluster.local, weight: '1'}]}", nil, "spec.dstOverrides"},
+		"Empty":    {"an empty list would come back as none", "{dstOverrides: []}", nil, "spec.dstOverrides"},
+		"Number":   {"a number would come back as a text", "{dstOverrides: [{authority: " + name + ", weight: 1}]}", nil, "spec.dstOverrides[].weight"},
+		"Decimal":  {"so would a fraction in another form", "{dstOverrides: [{authority: " + name + ", weight: '0.5'}]}", nil, "spec.dstOverrides[].weight"},
+		"Mirror":   {"Linkerd mirrors nothing", "{" + oneRoute + "}", mirrored, "spec.dstOverrides"},
+		"Matches":  {"a profile is for all requests", "{" + oneRoute + "}", matched, "spec.dstOverrides"},
+		"NoRoutes": {"busy proxies never look at it again", "{}", nil, "spec.routes"},
 	}
 	for reason, tc := range cases {
 		t.Run(reason, func(t *testing.T) {
@@ -163,5 +163,30 @@ func TestServiceOf(t *testing.T) {
 		if got := serviceOf(authority, "shop"); got != want {
 			t.Errorf("%q: got %q, want %q", authority, got, want)
 		}
+	}
+}
+
+// onPort streams weights for one port of a Service, and an empty profile for any other.
+type onPort string
+
+func (p onPort) Weights(_ context.Context, authority string) (map[string]uint32, error) {
+	if authority != name+":"+string(p) {
+		return nil, nil
+	}
+	return map[string]uint32{name: 10000}, nil
+}
+
+// A profile is asked for at a TCP port of its Service, and is unconfirmed if nobody is asked.
+func TestProfileStatus(t *testing.T) {
+	c := fake.NewClientBuilder().WithObjects(
+		profileWith(t, "{dstOverrides: [{authority: "+name+", weight: '1'}]}"),
+		object(t, "{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {ports: [{port: 53, protocol: UDP}, {port: 8080}]}}"),
+	).Build()
+	seen, err := split.New(c, c, Part(c, onPort("8080"))).Observe(t.Context(), target(), true)
+	if err != nil || !seen.Accepted || seen.Unconfirmed != "" {
+		t.Errorf("with a controller: %+v, error %v", seen, err)
+	}
+	if seen, err = alone(c).Observe(t.Context(), target(), true); err != nil || seen.Unconfirmed == "" {
+		t.Errorf("without a controller: %+v, error %v", seen, err)
 	}
 }

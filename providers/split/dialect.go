@@ -127,12 +127,16 @@ type Refusal struct{ Field, Problem, Remedy string }
 
 // Status is what the data plane says of one route; see providers.Observation.
 type Status struct {
-	Accepted, Processed, Unannounced, NodePorts bool
+	Accepted, Processed, Rejected, Unannounced, NodePorts bool
 	// Message says who has not accepted it and why, where that is so.
 	Message string
 	// Carriers are who carries the object; none while not all are known, or where the
 	// kind says it.
 	Carriers []string
+	// Unconfirmed maps each controller that does not report which weights it has to an explanation.
+	Unconfirmed map[string]string
+	// Warnings are reported when a release starts.
+	Warnings []string
 }
 
 // Stamped tells whether Weir has written an object and not given it back. One that is

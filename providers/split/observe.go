@@ -1,13 +1,26 @@
 package split
 
 import (
+	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/providers"
 )
+
+// status returns what the data plane says of a route.
+func (p *Splitter) status(ctx context.Context, target providers.Target, r *route, live bool) Status {
+	status := r.dialect.Status(ctx, r.object, live)
+	for _, part := range p.parts {
+		if part.Amend != nil {
+			part.Amend(ctx, target, r.object, live, &status)
+		}
+	}
+	return status
+}
 
 // summary gathers an observation over several routes: of everything the worst.
 type summary struct {
@@ -21,6 +34,13 @@ type summary struct {
 // add a route that was read, and what its data plane says of it.
 func (s *summary) add(r *route, status Status) {
 	s.accept(status.Accepted, status.Message)
+	if status.Rejected && !s.Rejected {
+		s.Rejected, s.Message = true, status.Message
+	}
+	if names := slices.Sorted(maps.Keys(status.Unconfirmed)); len(names) > 0 && s.Unconfirmed == "" {
+		s.Unconfirmed = r.String() + ": " + status.Unconfirmed[names[0]]
+	}
+	s.Warnings = append(s.Warnings, status.Warnings...)
 	s.Unannounced = s.Unannounced || status.Unannounced
 	s.NodePorts = s.NodePorts || status.NodePorts
 	s.Processed = status.Processed && (s.routes == 0 || s.Processed)

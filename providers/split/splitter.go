@@ -40,6 +40,8 @@ type Part struct {
 	Dialects []Dialect
 	// Attached is asked about routes of every kind; it may be nil.
 	Attached Attached
+	// Amend corrects the status of a route of any kind with what the provider knows. It may be nil.
+	Amend func(ctx context.Context, target providers.Target, route *unstructured.Unstructured, live bool, status *Status)
 	// Counters are the series in which a carrier of routes counts requests, by its name:
 	// that of a controller, as in the status of routes.
 	Counters map[string]evidence.RequestCounters
@@ -56,19 +58,16 @@ type Splitter struct {
 	cached   client.Client
 	live     client.Reader
 	dialects []Dialect
-	policies []Attached
+	parts    []Part
 	counters map[string]evidence.RequestCounters
 }
 
 // New makes a splitter of the parts of providers, that reads from the cache of c,
 // or from live where it must know, and writes through c.
 func New(c client.Client, live client.Reader, parts ...Part) *Splitter {
-	p := &Splitter{cached: c, live: live, counters: map[string]evidence.RequestCounters{}}
+	p := &Splitter{cached: c, live: live, parts: parts, counters: map[string]evidence.RequestCounters{}}
 	for _, part := range parts {
 		p.dialects = append(p.dialects, part.Dialects...)
-		if part.Attached != nil {
-			p.policies = append(p.policies, part.Attached)
-		}
 		maps.Copy(p.counters, part.Counters)
 	}
 	return p
@@ -76,8 +75,11 @@ func New(c client.Client, live client.Reader, parts ...Part) *Splitter {
 
 // attached asks all who know policies, until one finds one or cannot tell.
 func (p *Splitter) attached(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error {
-	for _, find := range p.policies {
-		if err := find(ctx, target, routes); err != nil {
+	for _, part := range p.parts {
+		if part.Attached == nil {
+			continue
+		}
+		if err := part.Attached(ctx, target, routes); err != nil {
 			return err
 		}
 	}
@@ -120,7 +122,7 @@ func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bo
 		r, err := p.read(ctx, reader, target, ref)
 		if err == nil {
 			routes = append(routes, r.object)
-			s.add(r, r.dialect.Status(ctx, r.object, live))
+			s.add(r, p.status(ctx, target, r, live))
 			err = r.unsupported(0)
 		} else {
 			s.missing(err)

@@ -60,6 +60,9 @@ spec:
             {{- if include "weir.jobGates" . }}
             - --job-gates
             {{- end }}
+            {{- if and (hasKey .Values.linkerd "policy") (ne .Values.linkerd.policy "linkerd-policy.linkerd.svc:8090") }}
+            - --linkerd-policy={{ .Values.linkerd.policy }}
+            {{- end }}
             {{- with .Values.linkerd.destination }}
             - --linkerd-destination={{ . }}
             {{- end }}

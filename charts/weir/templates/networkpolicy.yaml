@@ -23,7 +23,15 @@ spec:
         - {protocol: TCP, port: check-stable}
         - {protocol: TCP, port: check-canary}
     {{- end }}
-  egress: {{- toYaml .Values.networkPolicy.egress | nindent 4 }}
+  egress:
+    {{- with .Values.networkPolicy.egress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+    {{- /* An upgrade with --reuse-values has no such value, and the controller uses its default. */}}
+    {{- with dig "policy" ":8090" .Values.linkerd }}
+    - ports:
+        - {protocol: TCP, port: {{ splitList ":" . | last }}}
+    {{- end }}
     {{- if .Values.metricSource.create }}
     {{- $url := urlParse .Values.metricSource.url }}
     - ports:

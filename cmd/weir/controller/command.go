@@ -66,6 +66,8 @@ type Options struct {
 type Meshes struct {
 	// LinkerdDestination is Linkerd's destination controller.
 	LinkerdDestination string
+	// LinkerdPolicy is Linkerd's policy controller. It is asked only about routes that it has reported on.
+	LinkerdPolicy string
 	// Istiod is Istio's control plane. IstiodCA and IstiodToken are the files with what
 	// its certificate is signed by, and with Weir's token; without them it is plain text.
 	Istiod, IstiodCA, IstiodToken string
@@ -74,16 +76,18 @@ type Meshes struct {
 // bind declares the flags with their defaults.
 func (m *Meshes) bind(flags *pflag.FlagSet) {
 	flags.StringVar(&m.LinkerdDestination, "linkerd-destination", "",
-		"HOST:PORT of Linkerd's destination controller, to confirm the weights of ServiceProfiles (default: a weight is accepted once written)")
+		"HOST:PORT of Linkerd's destination controller, to confirm the weights of ServiceProfiles (default: weights are not confirmed)")
+	flags.StringVar(&m.LinkerdPolicy, "linkerd-policy", "linkerd-policy.linkerd.svc:8090",
+		"HOST:PORT of Linkerd's policy controller, to confirm the weights of the HTTPRoutes and GRPCRoutes that it serves; if empty, they are not confirmed")
 	flags.StringVar(&m.Istiod, "istiod", "",
-		"HOST:PORT of istiod, to confirm the routes of VirtualServices (default: a route is accepted once written)")
+		"HOST:PORT of istiod, to confirm the routes of VirtualServices (default: routes are not confirmed)")
 	flags.StringVar(&m.IstiodCA, "istiod-ca", "", "file with the CA certificates for istiod (default: connect without TLS)")
 	flags.StringVar(&m.IstiodToken, "istiod-token", "", "file with a service account token from the controller's namespace, for the audience istio-ca")
 }
 
 // validate refuses values that cannot be meant.
 func (m *Meshes) validate() error {
-	for flag, address := range map[string]string{"--linkerd-destination": m.LinkerdDestination, "--istiod": m.Istiod} {
+	for flag, address := range map[string]string{"--linkerd-destination": m.LinkerdDestination, "--linkerd-policy": m.LinkerdPolicy, "--istiod": m.Istiod} {
 		if address == "" {
 			continue
 		}

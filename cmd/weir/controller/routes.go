@@ -46,12 +46,21 @@ func newRouter(mgr manager.Manager, options Options) (*split.Splitter, error) {
 		}
 		proxies = asked
 	}
-	return routerOf(mgr.GetClient(), mgr.GetAPIReader(), streams, proxies), nil
+	var policy split.Part
+	if options.LinkerdPolicy != "" {
+		asked := linkerdserved.NewPolicyClient(linkerdserved.Options{Address: options.LinkerdPolicy})
+		if err := mgr.Add(asked); err != nil {
+			return nil, fmt.Errorf("cannot ask Linkerd's policy controller: %w", err)
+		}
+		policy = linkerd.PolicyPart(mgr.GetAPIReader(), asked, clusterDomain(resolverConfig))
+	}
+	return routerOf(mgr.GetClient(), mgr.GetAPIReader(), streams, proxies, policy), nil
 }
 
 // routerOf makes the router of what it needs.
-func routerOf(c client.Client, live client.Reader, streams linkerd.Streams, proxies istio.Proxies) *split.Splitter {
-	return split.New(c, live, gatewayapi.Part(live), istio.Part(live, proxies), linkerd.Part(live, streams))
+func routerOf(c client.Client, live client.Reader, streams linkerd.Streams, proxies istio.Proxies, more ...split.Part) *split.Splitter {
+	parts := []split.Part{gatewayapi.Part(live), istio.Part(live, proxies), linkerd.Part(live, streams)}
+	return split.New(c, live, append(parts, more...)...)
 }
 
 const (

@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +20,7 @@ func TestMeshes(t *testing.T) {
 		reason, linkerd, istiod string
 		want                    result
 	}{
-		"Nobody":  {reason: "nobody is asked unless told so"},
+		"Nobody":  {reason: "the defaults need no flag"},
 		"Linkerd": {"Linkerd is asked in plain text", "linkerd-dst.linkerd.svc:8086", "", result{[]string{"--linkerd-destination=linkerd-dst.linkerd.svc:8086"}, nil, []int{8086}}},
 		"Plain":   {"the plain port of istiod needs no files", "", "istiod.istio-system.svc:15010", result{[]string{"--istiod=istiod.istio-system.svc:15010"}, nil, []int{15010}}},
 		"TLS": {"the other one needs the CA and a token", "", "istiod.istio-system.svc:15012", result{
@@ -51,6 +52,28 @@ func TestMeshes(t *testing.T) {
 	for _, value := range []string{"istiod", "https://istiod:15012", "istiod:port"} {
 		if _, err := Render(map[string]any{"istio": map[string]any{"istiod": value}}, modern); err == nil {
 			t.Errorf("istio.istiod %q is taken", value)
+		}
+	}
+}
+
+// Linkerd's policy controller can be moved or turned off.
+func TestLinkerdPolicy(t *testing.T) {
+	for address, want := range map[string][]int{"linkerd-policy.mesh.svc:8091": {8091}, "": nil} {
+		objects := mustRender(t, map[string]any{"linkerd": map[string]any{"policy": address}}, modern)
+		args := find[appsv1.Deployment](t, objects, "Deployment", "weir").Spec.Template.Spec.Containers[0].Args
+		if !slices.Contains(args, "--linkerd-policy="+address) {
+			t.Errorf("linkerd.policy %q: the arguments are %q", address, args)
+		}
+		var got []int
+		for _, rule := range egress(t, objects, "weir") {
+			for _, p := range rule.Ports {
+				if port := p.Port.IntValue(); port == 8090 || port == 8091 {
+					got = append(got, port)
+				}
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("linkerd.policy %q: the open ports are %v, want %v", address, got, want)
 		}
 	}
 }

@@ -41,6 +41,7 @@ func TestDefaultEgress(t *testing.T) {
 		"API server of MicroK8s":    {destination{tcp, 16443, "", nil}, true, true},
 		"Prometheus":                {destination{tcp, 9090, "monitoring", nil}, true, false},
 		"gateway of Mimir":          {destination{tcp, 8080, "mimir", nil}, true, false},
+		"Linkerd's policies":        {destination{tcp, 8090, "linkerd", nil}, true, false},
 		"Cassandra":                 {destination{tcp, 9042, "shop", nil}, true, false},
 	} {
 		for policy, want := range map[string]bool{"weir": tc.controller, "weir-server": tc.server} {

@@ -50,7 +50,7 @@ func overrides(u *unstructured.Unstructured) []string {
 // awaitProfilePolicy waits until the split policy is in force for profiles.
 func awaitProfilePolicy(t *testing.T, c client.Client) {
 	t.Helper()
-	u := profileOf(t, newNamespace(t, sandbox), "{opaquePorts: ['%s']}")
+	u := profileOf(t, newNamespace(t, sandbox), "{routes: [{name: '%s', condition: {pathRegex: /}}]}")
 	u.SetLabels(map[string]string{v1alpha1.SplitAnnotation: "active"})
 	u.SetAnnotations(map[string]string{v1alpha1.SplitAnnotation: "web web web-canary 500 *"})
 	framework.Eventually(t, patience, "the kind of profiles", func(ctx context.Context) error { return c.Create(ctx, u) })

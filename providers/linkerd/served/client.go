@@ -1,7 +1,8 @@
-// Package served asks Linkerd's destination controller what it streams to proxies.
+// Package served asks Linkerd's destination controller and policy controller what they
+// serve to proxies.
 //
-// A question is what a proxy asks at the first request to a Service: GetProfile of
-// its authority, of which the first message is the profile as it is now. Nothing is
+// A question is what a proxy asks at the first request to a Service: its outbound policy, or
+// GetProfile of its authority, of which the first message is the profile as it is now. Nothing is
 // kept open between questions. A stream for each ServiceProfile would make both sides
 // hold thousands for objects that change for minutes of a month, and one question
 // takes both together less than a tenth of a millisecond (BenchmarkWeights). Of the
@@ -46,8 +47,8 @@ import (
 )
 
 const (
-	// port that is asked for. A ServiceProfile is for all ports of a Service.
-	port = "80"
+	// defaultPort is asked for where an authority has none.
+	defaultPort = "80"
 	// Pauses between attempts to connect. Weir asks each second.
 	firstPause, maxPause = 100 * time.Millisecond, time.Second
 	// connectTimeout bounds one attempt.
@@ -67,13 +68,13 @@ var errClosed = errors.New("the client is closed")
 
 // Options of a client.
 type Options struct {
-	// Address of the destination controller, HOST:PORT.
+	// Address of the controller, HOST:PORT.
 	Address string
 	// Dial opens connections; nil for the network.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
-// Client asks one destination controller. It is safe for concurrent use.
+// Client asks one controller. It is safe for concurrent use.
 type Client struct {
 	options Options
 
@@ -89,11 +90,12 @@ type Client struct {
 
 var _ linkerd.Streams = &Client{}
 
-// New makes a client, which connects when it is first asked.
-func New(options Options) *Client {
-	return &Client{options: options, outage: outage.Outage{
-		Name: "Linkerd's destination controller", Factor: backoffFactor, Max: maxBackoff,
-	}}
+// New makes a client of the destination controller, which connects when it is first asked.
+func New(options Options) *Client { return named("Linkerd's destination controller", options) }
+
+// named returns a client of the controller that messages call name.
+func named(name string, options Options) *Client {
+	return &Client{options: options, outage: outage.Outage{Name: name, Factor: backoffFactor, Max: maxBackoff}}
 }
 
 // Start closes the connection when the context ends.
@@ -108,16 +110,29 @@ func (c *Client) Start(ctx context.Context) error {
 
 // Weights of an authority, as package linkerd wants them.
 func (c *Client) Weights(ctx context.Context, authority string) (map[string]uint32, error) {
+	if !strings.Contains(authority, ":") {
+		authority += ":" + defaultPort
+	}
+	var weights map[string]uint32
+	err := c.call(func(conn *grpc.ClientConn) (err error) {
+		weights, err = ask(ctx, conn, authority)
+		return err
+	})
+	return weights, err
+}
+
+// call asks one question. It fails while proxies may be without the controller.
+func (c *Client) call(question func(*grpc.ClientConn) error) error {
 	conn, err := c.admit()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	weights, err := ask(ctx, conn, authority)
+	err = question(conn)
 	c.note(conn, err)
-	if err == nil {
-		err = c.settling()
+	if err != nil {
+		return err
 	}
-	return weights, err
+	return c.settling()
 }
 
 // admit lets a question through, unless another one is finding out whether there is
@@ -213,7 +228,7 @@ func (o Options) connect() (*grpc.ClientConn, error) {
 func ask(ctx context.Context, conn *grpc.ClientConn, authority string) (map[string]uint32, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := pb.NewDestinationClient(conn).GetProfile(ctx, &pb.GetDestination{Scheme: "k8s", Path: authority + ":" + port})
+	stream, err := pb.NewDestinationClient(conn).GetProfile(ctx, &pb.GetDestination{Scheme: "k8s", Path: authority})
 	if err != nil {
 		return nil, fmt.Errorf("cannot ask for the profile: %w", err)
 	}

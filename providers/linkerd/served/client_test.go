@@ -158,6 +158,19 @@ func TestWeights(t *testing.T) {
 	}
 }
 
+func TestPort(t *testing.T) {
+	n := &network{}
+	n.start(t, func(r *pb.GetDestination, s pb.Destination_GetProfileServer) error {
+		if r.GetPath() != authority+":8080" {
+			return status.Errorf(codes.InvalidArgument, "asked for %v", r)
+		}
+		return streams(nil)(r, s)
+	})
+	if _, err := newClient(t, n).Weights(t.Context(), authority+":8080"); err != nil {
+		t.Error(err)
+	}
+}
+
 // A controller that is gone is said so at once, and asked again when it is back.
 func TestReconnect(t *testing.T) {
 	n := &network{}

@@ -28,10 +28,13 @@ var shown = matrix.New(matrix.Linkerd)
 
 func TestMain(m *testing.M) {
 	os.Exit(shown.Check(framework.Main(m, "linkerd", []string{"--scrape-interval=1s", "--linkerd"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ControllerArgs: []string{"--linkerd-destination", cluster.LinkerdAddress}})
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ControllerArgs: []string{"--linkerd-destination", cluster.LinkerdAddress, "--linkerd-policy="}})
 		return err
 	})))
 }
+
+// oneRoute is the spec of the least profile that proxies follow.
+const oneRoute = `{"routes": [{"name": "buy", "condition": {"pathRegex": "/buy"}}]}`
 
 // mesh is a shop whose callers have a proxy.
 type mesh struct {

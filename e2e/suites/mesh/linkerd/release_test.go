@@ -46,8 +46,8 @@ func TestRelease(t *testing.T) {
 // TestControllerKilled: without Linkerd's destination controller the release holds, and
 // goes on when it is back.
 func TestControllerKilled(t *testing.T) {
-	m := open(t, "outage", "{}")
-	written := m.Live(m.profile("{}"))
+	m := open(t, "outage", oneRoute)
+	written := m.Live(m.profile(oneRoute))
 	m.ThroughOutage(m.byProfile(), cluster.LinkerdDestination, "mesh")
 	m.awaitWeight(0)
 	m.RouteRestored(written)

@@ -11,7 +11,7 @@ import (
 // have counted, and one without is promoted.
 func TestGoldenSignals(t *testing.T) {
 	t.Parallel()
-	m := open(t, "signals", "{}")
+	m := open(t, "signals", oneRoute)
 	m.Manage(v1alpha1.RolloutSpec{
 		Traffic:  m.byProfile(),
 		Steps:    []v1alpha1.Step{framework.Weight(20), framework.Weight(100)},

@@ -33,11 +33,21 @@ func (m *mesh) meshRoute() *gatewayv1.HTTPRoute {
 // controller would do that, but does not run in the sandbox.
 func (m *mesh) acceptRoute(route *gatewayv1.HTTPRoute) {
 	m.T.Helper()
+	m.reportOn(route, func(*gatewayv1.HTTPRoute, *metav1.Condition) {})
+}
+
+// reportOn is like acceptRoute, but lets edit change each condition.
+func (m *mesh) reportOn(route *gatewayv1.HTTPRoute, edit func(*gatewayv1.HTTPRoute, *metav1.Condition)) {
+	m.T.Helper()
 	ctx := m.T.Context()
 	versions, err := framework.Watch[*gatewayv1.HTTPRoute](ctx, m.Admin, &gatewayv1.HTTPRouteList{}, framework.Named(m.Key(route.Name))...)
 	m.Must(err)
 	isNew := func(r *gatewayv1.HTTPRoute) bool {
-		return len(r.Status.Parents) == 0 || r.Status.Parents[0].Conditions[0].ObservedGeneration != r.Generation
+		if len(r.Status.Parents) == 0 {
+			return true
+		}
+		observed := r.Status.Parents[0].Conditions[0].ObservedGeneration
+		return observed != 0 && observed != r.Generation
 	}
 	var running sync.WaitGroup
 	m.T.Cleanup(running.Wait)
@@ -49,9 +59,11 @@ func (m *mesh) acceptRoute(route *gatewayv1.HTTPRoute) {
 			}
 			status := gatewayv1.RouteParentStatus{ParentRef: now.Spec.ParentRefs[0], ControllerName: "linkerd.io/policy-controller"}
 			for _, kind := range []string{"Accepted", "ResolvedRefs"} {
-				status.Conditions = append(status.Conditions, metav1.Condition{
+				condition := metav1.Condition{
 					Type: kind, Status: metav1.ConditionTrue, Reason: kind, ObservedGeneration: now.Generation, LastTransitionTime: metav1.Now(),
-				})
+				}
+				edit(now, &condition)
+				status.Conditions = append(status.Conditions, condition)
 			}
 			now.Status.Parents = []gatewayv1.RouteParentStatus{status}
 			// After a conflict, the watch delivers the newer version.
@@ -68,9 +80,8 @@ func (m *mesh) acceptRoute(route *gatewayv1.HTTPRoute) {
 // that, the HTTPRoute is what the user wrote, too.
 func TestSwitchToHTTPRoute(t *testing.T) {
 	t.Parallel()
-	const empty = `{"routes": [{"name": "buy", "condition": {"pathRegex": "/buy"}}]}`
-	m := open(t, "switch", empty)
-	profile := m.Live(m.profile(empty))
+	m := open(t, "switch", oneRoute)
+	profile := m.Live(m.profile(oneRoute))
 	byRoute := &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "shop-http"}}}
 	to := func(r *v1alpha1.Rollout) { r.Spec.Traffic = byRoute }
 	m.Manage(v1alpha1.RolloutSpec{Traffic: m.byProfile(), Steps: framework.HeldSteps(30)})

@@ -66,7 +66,7 @@ func TestServed(t *testing.T) {
 	}{
 		"Linkerd": {
 			cluster.LinkerdDestination, "ServiceProfile", "web.served-linkerd.svc.cluster.local",
-			"{apiVersion: linkerd.io/v1alpha2, kind: ServiceProfile, metadata: {name: web.served-linkerd.svc.cluster.local}, spec: {}}",
+			"{apiVersion: linkerd.io/v1alpha2, kind: ServiceProfile, metadata: {name: web.served-linkerd.svc.cluster.local}, spec: {routes: [{name: buy, condition: {pathRegex: /buy}}]}}",
 			linkerd.Part(admin, streams),
 		},
 		"Istio": {
