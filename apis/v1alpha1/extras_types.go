@@ -63,8 +63,7 @@ type MatchType string
 const (
 	// MatchExact compares the whole value.
 	MatchExact MatchType = "Exact"
-	// MatchRegularExpression is for the whole value, in the language of the data
-	// plane, which most often is RE2.
+	// MatchRegularExpression is for the whole value, in RE2 syntax.
 	MatchRegularExpression MatchType = "RegularExpression"
 )
 
@@ -80,7 +79,7 @@ type ValueMatch struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +kubebuilder:validation:Pattern=`^[-A-Za-z0-9!#$%&'*+.^_\x60|~]+$`
 	Name string `json:"name"`
-	// value is the value or regular expression to match.
+	// value is the value to match, or a regular expression in RE2 syntax.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256

@@ -2,6 +2,9 @@ package v1alpha1
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -38,6 +41,34 @@ func ValidateSpec(spec *RolloutSpec) field.ErrorList {
 			errs = append(errs, validateReplicas(spec.Steps[i-1].Replicas, step.Replicas, path.Index(i).Child("replicas"))...)
 		}
 		errs = append(errs, validateGates(step.Gates, path.Index(i).Child("gates"))...)
+		for j := range step.Matches {
+			m, at := &step.Matches[j], path.Index(i).Child("matches").Index(j)
+			errs = append(errs, validateValues(m.Headers, at.Child("headers"), true)...)
+			errs = append(errs, validateValues(m.Cookies, at.Child("cookies"), true)...)
+			errs = append(errs, validateValues(m.QueryParams, at.Child("queryParams"), false)...)
+		}
+	}
+	return errs
+}
+
+// validateValues finds values for which a gateway may reject the whole route.
+func validateValues(matches []ValueMatch, path *field.Path, inHeader bool) field.ErrorList {
+	var errs field.ErrorList
+	for i, m := range matches {
+		at := path.Index(i).Child("value")
+		if inHeader && strings.ContainsFunc(m.Value, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }) {
+			errs = append(errs, field.Invalid(at, m.Value, "a header cannot contain line breaks or other control characters: remove them"))
+		}
+		if m.Type != MatchRegularExpression {
+			continue
+		}
+		_, err := regexp.Compile(m.Value)
+		if err == nil { // Routes put it in a group, whose end an open \Q would quote.
+			_, err = regexp.Compile("(?:" + m.Value + ")")
+		}
+		if err != nil {
+			errs = append(errs, field.Invalid(at, m.Value, err.Error()+": use RE2 syntax, in which .* matches any text"))
+		}
 	}
 	return errs
 }

@@ -54,6 +54,20 @@ func TestValidateSpec(t *testing.T) {
 				return spec
 			}(),
 		},
+		"Matches": {
+			reason: "a gateway may reject the whole route for one such value",
+			spec: &RolloutSpec{Steps: []Step{{Extras: Extras{Matches: []Match{{
+				Headers: []ValueMatch{
+					{Type: MatchRegularExpression, Value: "*Firefox*"}, {Value: "*Firefox*"}, {Type: MatchRegularExpression, Value: ".*Firefox.*"}, {Value: "qa\n"},
+				},
+				Cookies:     []ValueMatch{{Type: MatchRegularExpression, Value: `\Qa`}},
+				QueryParams: []ValueMatch{{Type: MatchRegularExpression, Value: "(?!a)"}},
+			}}}}}},
+			want: []string{
+				"spec.steps[0].matches[0].headers[0].value", "spec.steps[0].matches[0].headers[3].value",
+				"spec.steps[0].matches[0].cookies[0].value", "spec.steps[0].matches[0].queryParams[0].value",
+			},
+		},
 		"Hold": {
 			reason: "a hold that is no duration is named by its path",
 			spec:   &RolloutSpec{Steps: []Step{{Gates: &Gates{Hold: "soon"}}}},
