@@ -205,6 +205,7 @@ func route(seen providers.Observation, routes int, extras *v1alpha1.Extras) *dec
 		Split: seen.Split, Weight: seen.Weight, LowestWeight: seen.LowestWeight,
 		Accepted: seen.Accepted, Processed: seen.Processed, Message: seen.Message, Stamp: seen.Stamp, HighestStamp: seen.HighestStamp,
 		ForeignWriter: seen.ForeignWriter, Routes: seen.Routes, Unannounced: seen.Unannounced,
+		Rejected: seen.Rejected, Unconfirmed: seen.Unconfirmed,
 		Whole: seen.Whole, Stray: seen.Stray, Loose: seen.Loose, Sticky: seen.Sticky,
 	}
 	if seen.Extras {

@@ -32,8 +32,8 @@ const (
 	// OtherCallersStable narrows the user's Service to the stable version for
 	// the length of a release.
 	OtherCallersStable OtherCallers = "Stable"
-	// OtherCallersShared leaves the Service as it is: such callers meet the
-	// new version by its share of the pods.
+	// OtherCallersShared leaves the Service as it is: all that reaches it, also
+	// through a route, meets the new version by its share of the pods.
 	OtherCallersShared OtherCallers = "Shared"
 )
 
@@ -63,7 +63,9 @@ type Traffic struct {
 	SessionAffinity *SessionAffinity `json:"sessionAffinity,omitempty"`
 
 	// otherCallers selects the version for clients that call the Service directly and bypass the
-	// routes: Stable, or Shared for both versions. It requires routeRefs. Defaults to Stable.
+	// routes: Stable, or Shared for both versions. With Shared, the weights do not limit the
+	// canary's traffic: it also gets its share by pods of what the routes send to the Service.
+	// It requires routeRefs. Defaults to Stable.
 	// +optional
 	OtherCallers OtherCallers `json:"otherCallers,omitempty"`
 

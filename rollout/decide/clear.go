@@ -41,7 +41,11 @@ const (
 // hasServices reports whether a Service is not as it was before the release.
 func (d *decider) hasServices() bool {
 	for i := range d.in.Backends {
-		if b := &d.in.Backends[i]; b.Exists && (b.Canary || b.Revision != "" && b.Revision != d.home(b)) {
+		b := &d.in.Backends[i]
+		if d.keepsTwin(b) && b.Revision == d.twinRevision(b) {
+			continue
+		}
+		if b.Exists && (b.Canary || b.Revision != "" && b.Revision != d.home(b)) {
 			return true
 		}
 	}
@@ -50,11 +54,12 @@ func (d *decider) hasServices() bool {
 
 // awaitProcessed waits until the data plane has taken note of the routes as they
 // are, for what that is to bring. One that is gone never will, which
-// only live reads show, and no event.
+// only live reads show, and no event. Where that is only assumed, traffic has left the canary
+// when its Services select other pods.
 func (d *decider) awaitProcessed(what string) bool {
 	r := d.in.Route
 	if r == nil || r.Processed {
-		return true
+		return what != awaitsNoTraffic || d.ensureKeptTwins()
 	}
 	if since := d.waitsSince(); !d.in.Fresh && !since.IsZero() && d.in.Now.Sub(since) >= shortWait {
 		d.needLive = true
@@ -68,6 +73,9 @@ func (d *decider) awaitProcessed(what string) bool {
 
 // clearPods deletes the sets that Weir made.
 func (d *decider) clearPods() bool {
+	if slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir }) && !d.ensureKeptTwins() {
+		return false
+	}
 	gone := true
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
@@ -94,8 +102,9 @@ func (d *decider) clearRoutes() bool {
 	}
 	d.ensureHome()
 	d.widenPreview()
+	d.ensureKeptTwins()
 	for i := range d.twins {
-		if b := &d.twins[i]; b.Exists {
+		if b := &d.twins[i]; b.Exists && !d.keepsTwin(b) {
 			d.do(Effect{Kind: EffectDeleteBackend, Name: b.Name, Revision: b.Revision, Why: "its release is over"})
 		}
 	}

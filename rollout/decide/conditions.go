@@ -33,14 +33,14 @@ func (d *decider) assess() conditions {
 	case d.stage == v1alpha1.StageAborted:
 		// Not stalled: that would fail the very apply that brings the fix, before anybody
 		// has looked at the fix.
-		c.ready, c.reason, c.message = metav1.ConditionFalse, v1alpha1.ReasonRolledBack, d.rolledBackText()
+		c.ready, c.reason, c.message = metav1.ConditionFalse, v1alpha1.ReasonRolledBack, d.rolledBackText()+d.keptText()
 		if d.isDownAfterRollback() {
 			c.reason = v1alpha1.ReasonServiceDown
 		}
 		return c
 	case d.stage != v1alpha1.StageIdle:
-		c.reason, c.message = d.state(), d.releaseText()
-		if c.reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable {
+		c.reason, c.message = d.state(), d.releaseText()+d.routeNote()
+		if c.reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected {
 			c.ready = metav1.ConditionFalse
 		}
 		return c
@@ -61,7 +61,7 @@ func (d *decider) assess() conditions {
 		case d.st.Stable.FailedBefore:
 			c.reason, c.message = v1alpha1.ReasonKnownBad, d.knownBadText()
 		default:
-			c.reason, c.message = v1alpha1.ReasonStable, "Revision "+d.st.Stable.Revision+" is stable"
+			c.reason, c.message = v1alpha1.ReasonStable, "Revision "+d.st.Stable.Revision+" is stable"+d.keptText()
 		}
 	case WaitHoldBypassed:
 		c.message = "The hold was bypassed: the workload is rolling out its template without Weir"
@@ -112,7 +112,7 @@ func (d *decider) state() string {
 		return v1alpha1.ReasonWaitingForApproval
 	case WaitAnalysis, WaitShare, WaitJob:
 		return v1alpha1.ReasonWaitingForEvidence
-	case WaitMissingData, WaitTimedOut, WaitObstacle, WaitJobBarred:
+	case WaitMissingData, WaitTimedOut, WaitObstacle, WaitJobBarred, WaitRejected:
 		return v1alpha1.ReasonHeld
 	case WaitPaused:
 		return v1alpha1.ReasonPaused
@@ -264,7 +264,12 @@ func (d *decider) exposureText() string {
 	if !d.routed {
 		return fmt.Sprintf("%s beside %d", words.Count(d.size(), "pod"), d.in.Target.Replicas)
 	}
-	text := v1alpha1.FormatWeight(AllowedWeight(d.st)) + " of the traffic"
+	weight := AllowedWeight(d.st)
+	share := d.effectiveWeight(weight, d.size())
+	text := v1alpha1.FormatWeight(share) + " of the traffic"
+	if share != weight {
+		text += " (a weight of " + v1alpha1.FormatWeight(weight) + " plus its share of the pods, because otherCallers is Shared)"
+	}
 	if r := &d.st.Record; r.Lowered || r.DesiredExtras == "" || r.DesiredExtras != d.step().extras.ID() {
 		return text
 	}

@@ -2,7 +2,6 @@ package decide
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -48,7 +47,7 @@ func (d *decider) display() {
 
 // show writes what people read into the status.
 func (d *decider) show() {
-	st, t, r := d.edit(), &d.in.Target, d.in.Route
+	st, t := d.edit(), &d.in.Target
 	st.ObservedGeneration, st.WaitingFor, st.Workload.Hold = d.in.Rollout.Generation, d.waitingFor(), t.Hold
 	if d.stage.GoesUp() {
 		st.Record.StepsGeneration = d.in.Rollout.Generation
@@ -71,29 +70,7 @@ func (d *decider) show() {
 	}
 	x, a := &st.Exposure, &st.Analysis
 	before := x.Configured
-	if r != nil {
-		x.Configured = v1alpha1.FormatWeight(r.Weight)
-		if r.Extras != "" {
-			x.Configured += d.extrasMark()
-		}
-		if r.Accepted {
-			x.Accepted = x.Configured
-		}
-	} else if !d.routed {
-		all := int64(0)
-		for i := range d.in.Sets {
-			all += int64(d.in.Sets[i].Available)
-		}
-		share := int32(int64(d.available) * int64(v1alpha1.FullWeight) / max(all, 1))
-		if d.switched {
-			share = d.switchedWeight(share)
-		}
-		x.Configured = v1alpha1.FormatWeight(share)
-		x.Accepted = x.Configured
-	}
-	if d.outage && d.standsIn() && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
-		x.Accepted = v1alpha1.FormatWeight(v1alpha1.FullWeight) // Whatever the route says, both its ways lead there.
-	}
+	*x = d.shares()
 	switch m, since := d.in.Measured, d.old.Release.VerifiedAt; {
 	case m != nil && m.Total > 0 && since != nil && !m.Start.Before(since.Time):
 		x.Measured, x.MeasuredRequests = v1alpha1.FormatWeight(int32(m.Canary*10000/m.Total)), m.Total
@@ -107,6 +84,7 @@ func (d *decider) show() {
 		*x, st.Release.Position = v1alpha1.ExposureStatus{}, ""
 	case v1alpha1.StageRollingBack, v1alpha1.StageAborted:
 		x.Desired = v1alpha1.FormatWeight(0) // Whatever the step allowed that it was at.
+		x.Rejection, x.RejectedGeneration = "", 0
 	case v1alpha1.StageProgressing:
 		x.Desired, st.Release.Position = v1alpha1.FormatWeight(weight), d.plan.position(d.st.Release.StepIndex)
 	default:
@@ -147,12 +125,12 @@ func (d *decider) awaitNews() bool {
 	if d.in.Fresh && words.Clip(d.trouble, maxTrouble) != d.st.Stable.Trouble {
 		return true
 	}
-	if d.stage.GoesUp() && d.down != d.saidStableDown() || d.awaitEvidence() || drained {
+	if d.stage.GoesUp() && d.down != d.saidStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() {
 		return true
 	}
 	switch d.waiting.Reason {
 	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused,
-		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable:
+		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected:
 		// These last until people or the evidence end them.
 		if d.waitingFor() != d.st.WaitingFor || d.hasNewAnswers() {
 			return true

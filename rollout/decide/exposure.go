@@ -31,7 +31,7 @@ func (d *decider) allowed() (weight int32, extras string) {
 // clock of the step runs it must also be accepted by the data plane, or without
 // routes the pods must be there. Later neither a new generation of the route
 // that keeps the weight, nor rules for sessions that are gone, nor missing pods
-// interrupt it.
+// interrupt it, but a rejection does.
 func (d *decider) isInForce() bool {
 	r, c, verified := d.in.Route, d.canary, d.st.Release.VerifiedAt != nil
 	weight, extras := d.allowed()
@@ -48,7 +48,7 @@ func (d *decider) isInForce() bool {
 	case weight == 0 && extras == "":
 		return !d.isUnsealed() && (r.Processed || verified)
 	default:
-		return r.Stamp >= d.st.Record.ExposureSeq && (r.Accepted && !r.Loose || verified)
+		return r.Stamp >= d.st.Record.ExposureSeq && !r.Rejected && (r.Accepted && !r.Loose || verified)
 	}
 }
 
@@ -186,6 +186,9 @@ func (d *decider) awaitPreview() bool {
 
 // restore ends a lowering when the pods are back. It is true when it has ended.
 func (d *decider) restore() bool {
+	if d.st.Exposure.Rejection != "" {
+		return d.awaitRejection()
+	}
 	if d.in.Target.Replicas == 0 {
 		return d.await(WaitScaledToZero, "the workload to be scaled up from zero")
 	}
@@ -236,6 +239,8 @@ func (d *decider) weigh() {
 		ready = ready && (d.twins[i].Beside || d.twins[i].Exists && d.twins[i].ReadyCanary > 0)
 	}
 	switch {
+	case r.Rejected:
+		d.awaitRejection()
 	case !r.Accepted:
 		if r.Unannounced {
 			d.wake(d.in.Now.Add(acceptInterval))
@@ -298,10 +303,8 @@ func (d *decider) shareOff(m *Measured) string {
 		return ""
 	}
 	want := float64(weight) / float64(v1alpha1.FullWeight)
-	if d.sharedCallers && d.stable != nil && d.stable.Available > 0 {
-		// The stable backend is the wide Service, with the canary's pods in it.
-		pods := float64(d.available) / float64(d.available+d.stable.Available)
-		want += (1 - want) * pods
+	if d.stableAvailable > 0 {
+		want = float64(d.effectiveWeight(weight, d.available)) / float64(v1alpha1.FullWeight)
 	}
 	got := float64(m.Canary) / float64(m.Total)
 	if math.Abs(got-want) <= 5*math.Sqrt(want*(1-want)/float64(m.Total))+want/10 {

@@ -25,6 +25,10 @@ type Route struct {
 	// where not, Message says which and why.
 	Accepted bool
 	Message  string
+	// Rejected says that the data plane has seen a route as it is now, and refuses all or part of it.
+	Rejected bool
+	// Unconfirmed says why Accepted and Processed are only assumed. It is empty if they are known.
+	Unconfirmed string
 	// Unannounced says that no event will tell when the data plane has accepted the
 	// routes: it has to be asked again.
 	Unannounced bool
@@ -71,6 +75,9 @@ type Backend struct {
 	Seen string
 	// ReadyCanary are the ready endpoints of the canary.
 	ReadyCanary int32
+	// ReadyOthers are the other ready pods of a user's Service. They are counted only live, and
+	// only if otherCallers is Shared.
+	ReadyOthers int32
 	// Stamp on the Service; 0 when it has none.
 	Stamp int64
 	// Outdated says that the twin has not taken over what the user's Service has now; of

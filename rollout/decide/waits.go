@@ -23,6 +23,8 @@ const (
 	WaitScaledToZero WaitReason = "ScaledToZero"
 	WaitProblem      WaitReason = "Problem"
 	WaitHoldBypassed WaitReason = "HoldBypassed"
+	// WaitRejected is for routes that the data plane rejects, or has rejected with Weir's change.
+	WaitRejected WaitReason = "Rejected"
 	// WaitStable is for a stable version without pods, while one that is rolled back serves.
 	WaitStable WaitReason = "Stable"
 

@@ -17,6 +17,9 @@ func (d *decider) planWalking() {
 		d.followBypass()
 		return
 	}
+	if d.undoRejected(); d.needLive {
+		return
+	}
 	if d.in.Rollout.Spec.Paused || len(d.in.Problems) > 0 {
 		d.awaitResume()
 		return
@@ -110,6 +113,9 @@ func (d *decider) regain() {
 	}
 	if d.st.Release.VerifiedAt != nil {
 		d.forgetClock()
+		if d.isRejected() {
+			d.st.Record.ExposureSeq = d.st.Record.Seq // So that the rejection is not taken for one of a raise.
+		}
 	}
 	if rewritten {
 		d.countRewrite()
@@ -154,7 +160,7 @@ func (d *decider) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
 	}
-	idle := d.in.Target.Replicas == 0 || d.obstacle() != "" || d.outage && d.awaitsStart()
+	idle := d.in.Target.Replicas == 0 || d.obstacle() != "" || d.outage && d.awaitsStart() || d.isRejected() && d.available >= d.size()
 	switch {
 	case idle && d.st.Release.Deadline != nil:
 		d.edit().Release.Deadline = nil
@@ -289,6 +295,7 @@ func (d *decider) goToAll(stage v1alpha1.Stage) {
 	d.skipApprovals()
 	st := d.enter(stage)
 	st.Release.Cause, st.Release.Message = "", ""
+	st.Exposure.RejectedGeneration = 0 // A promotion writes other routes than the step did.
 	if stage == v1alpha1.StageAdopting {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves everybody from here on.
 	}

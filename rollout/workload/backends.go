@@ -283,6 +283,9 @@ func (s *snapshot) userFact(service *corev1.Service, endpointSlices []discoveryv
 		return fact
 	}
 	fact.Ports = portLines(service)
+	if shared(s.rollout) {
+		fact.ReadyOthers = int32(len(readyPods(endpointSlices))) - fact.ReadyCanary
+	}
 	if stable := s.rollout.Status.Stable.Revision; stable != "" {
 		fact.Apart = !s.fit(service, stable).equal(s.fit(service, ""))
 	}

@@ -137,7 +137,7 @@ func TestBackends(t *testing.T) {
 			reason:  "A Service that is not narrowed loses nobody.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Spec.Traffic.OtherCallers = v1alpha1.OtherCallersShared }),
 			objs:    []client.Object{foreign, service(), slice("web", "", append(stablePods, foreign)...)},
-			want:    []decide.Backend{{Name: "web", Exists: true}, absent},
+			want:    []decide.Backend{{Name: "web", Exists: true, ReadyOthers: 5}, absent},
 		},
 	}
 	for name, tc := range cases {

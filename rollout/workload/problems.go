@@ -133,7 +133,8 @@ func (s *snapshot) serviceProblems(found frontage) []decide.Problem {
 	}
 	for _, name := range slices.Sorted(maps.Keys(found.strangers)) {
 		problems = append(problems, unsupported("spec.traffic.otherCallers",
-			"Service %q also selects pod %q, which does not belong to Deployment %q and would lose its traffic during a release: narrow the Service's selector, or set otherCallers to Shared",
+			"Service %q also selects pod %q, which does not belong to Deployment %q and would lose its traffic during a release: narrow the Service's selector, "+
+				"or set otherCallers to Shared, with which the canary gets its share of the Service's pods on top of each step's weight",
 			name, found.strangers[name], s.target.Name))
 	}
 	return problems

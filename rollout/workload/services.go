@@ -177,6 +177,9 @@ func (c *Client) ensureBackend(ctx context.Context, basis Basis, effect decide.E
 	if err := openNodePorts(ctx, basis, user, want); err != nil {
 		return err
 	}
+	if effect.Revision != basis.Rollout.Status.Canary.Revision {
+		hideFromMonitoring(want)
+	}
 	fit := s.fit(user, effect.Revision)
 	fit.put(want, fit)
 	basis.stamp(want)
@@ -203,6 +206,14 @@ func (c *Client) ensureBackend(ctx context.Context, basis Basis, effect decide.E
 	have.OwnerReferences = want.OwnerReferences
 	basis.stamp(have)
 	return c.patch(ctx, basis, before, have)
+}
+
+// hideFromMonitoring removes what monitoring finds a twin by, which would scrape the pods of the
+// user's Service twice.
+func hideFromMonitoring(twin *corev1.Service) {
+	kept := append([]string{v1alpha1.GroupVersion.Group}, steering...)
+	twin.Labels = only(twin.Labels, func(key, _ string) bool { return inDomain(key, kept) })
+	twin.Annotations = only(twin.Annotations, func(key, _ string) bool { return !scraped(key) })
 }
 
 // openNodePorts makes the twin of a NodePort Service one as well, if the gateway needs that.

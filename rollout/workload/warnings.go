@@ -27,7 +27,16 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	}
 	budgets, budgetsErr := c.budgetWarnings(ctx, s.target)
 	autoscalers, autoscalersErr := c.autoscalerWarnings(ctx, s.target)
-	return slices.Concat(s.needWarnings(), s.nodeWarnings(), turnWarnings(rollout, facts), budgets, autoscalers), errors.Join(budgetsErr, autoscalersErr)
+	return slices.Concat(s.needWarnings(), s.nodeWarnings(), turnWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers), errors.Join(budgetsErr, autoscalersErr)
+}
+
+// sharedWarnings returns a warning if the routes' stable backend includes the canary's pods.
+func sharedWarnings(rollout *v1alpha1.Rollout) []string {
+	if !shared(rollout) {
+		return nil
+	}
+	return []string{"spec.traffic.otherCallers is Shared, so the canary gets its share of the Service's pods on top of each step's weight, " +
+		"also through the routes: give the workload a Service of its own and remove the setting"}
 }
 
 // turnWarnings are about Services that no step can share between the two versions: without routes

@@ -8,6 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
 func TestWarnings(t *testing.T) {
@@ -22,8 +24,16 @@ func TestWarnings(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		objs   []client.Object
+		others v1alpha1.OtherCallers
 		want   []string
 	}{
+		"Shared": {
+			reason: "The weights do not hold.",
+			objs:   []client.Object{deployment()},
+			others: v1alpha1.OtherCallersShared,
+			want: []string{"spec.traffic.otherCallers is Shared, so the canary gets its share of the Service's pods on top of each step's weight, " +
+				"also through the routes: give the workload a Service of its own and remove the setting"},
+		},
 		"Integer": {
 			reason: "A whole number counts the canary's pods too.",
 			objs:   []client.Object{deployment(), budget("web", intstr.FromInt32(3))},
@@ -51,7 +61,7 @@ func TestWarnings(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := c.Warnings(t.Context(), rollout(), facts)
+			got, err := c.Warnings(t.Context(), rollout(func(r *v1alpha1.Rollout) { r.Spec.Traffic.OtherCallers = tc.others }), facts)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -595,8 +595,8 @@ spec:
                                   - RegularExpression
                                   type: string
                                 value:
-                                  description: value is the value or regular expression
-                                    to match.
+                                  description: value is the value to match, or a regular
+                                    expression in RE2 syntax.
                                   maxLength: 256
                                   minLength: 1
                                   type: string
@@ -631,8 +631,8 @@ spec:
                                   - RegularExpression
                                   type: string
                                 value:
-                                  description: value is the value or regular expression
-                                    to match.
+                                  description: value is the value to match, or a regular
+                                    expression in RE2 syntax.
                                   maxLength: 256
                                   minLength: 1
                                   type: string
@@ -667,8 +667,8 @@ spec:
                                   - RegularExpression
                                   type: string
                                 value:
-                                  description: value is the value or regular expression
-                                    to match.
+                                  description: value is the value to match, or a regular
+                                    expression in RE2 syntax.
                                   maxLength: 256
                                   minLength: 1
                                   type: string
@@ -772,7 +772,7 @@ spec:
                 properties:
                   otherCallers:
                     description: |-
-                      otherCallers selects the version for clients that call the Service directly and bypass the routes: Stable, or Shared for both versions. It requires routeRefs. Defaults to Stable.
+                      otherCallers selects the version for clients that call the Service directly and bypass the routes: Stable, or Shared for both versions. With Shared, the weights do not limit the canary's traffic: it also gets its share by pods of what the routes send to the Service. It requires routeRefs. Defaults to Stable.
                     enum:
                     - Stable
                     - Shared
@@ -1128,12 +1128,13 @@ spec:
                   canary.
                 properties:
                   accepted:
-                    description: accepted is the share that the data plane has confirmed.
+                    description: |-
+                      accepted is the share that the data plane has confirmed. It is "unknown" if Weir cannot tell which share the data plane has now.
                     maxLength: 16
                     type: string
                   configured:
-                    description: configured is the share written in the routes. Without
-                      routes, it is the share of pods.
+                    description: |-
+                      configured is the share written in the routes. Without routes, it is the share of pods. With otherCallers set to Shared, it includes the canary's share of the pods behind the Service. It is empty if Weir cannot read the routes.
                     maxLength: 16
                     type: string
                   desired:
@@ -1149,6 +1150,21 @@ spec:
                       the measured share.
                     format: int64
                     type: integer
+                  message:
+                    description: message says why the data plane has not confirmed
+                      the configured share.
+                    maxLength: 2048
+                    type: string
+                  rejectedGeneration:
+                    description: rejectedGeneration is the Rollout's generation at
+                      the time of the rejection.
+                    format: int64
+                    type: integer
+                  rejection:
+                    description: |-
+                      rejection is the data plane's answer to a change of the routes that Weir has therefore undone. The release is held until the Rollout's spec changes.
+                    maxLength: 2048
+                    type: string
                 type: object
               history:
                 description: history lists the results of recent releases, newest

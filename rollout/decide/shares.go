@@ -1,0 +1,86 @@
+package decide
+
+import (
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// unknownShare is shown as the accepted share if Weir cannot tell what the data plane has.
+const unknownShare = "unknown"
+
+// shares returns the recorded exposure with the configured and accepted shares as they are now.
+func (d *decider) shares() v1alpha1.ExposureStatus {
+	x, r, problem := d.st.Exposure, d.in.Route, d.routeProblem()
+	x.Message = ""
+	switch {
+	case r == nil && !d.routed:
+		all := int64(0)
+		for i := range d.in.Sets {
+			all += int64(d.in.Sets[i].Available)
+		}
+		share := int32(int64(d.available) * int64(v1alpha1.FullWeight) / max(all, 1))
+		if d.switched {
+			share = d.switchedWeight(share)
+		}
+		x.Configured = v1alpha1.FormatWeight(share)
+		x.Accepted = x.Configured
+	case r == nil, len(r.Routes) == 0 && len(d.in.Problems) > 0:
+		x.Configured, x.Accepted, x.Message = "", unknownShare, "Weir cannot read the routes"
+	default:
+		x.Configured = v1alpha1.FormatWeight(d.effectiveWeight(r.Weight, d.available))
+		if r.Extras != "" {
+			x.Configured += d.extrasMark()
+		}
+		switch {
+		case problem != nil:
+			x.Accepted, x.Message = unknownShare, problem.Message
+		case !r.Accepted && x.Accepted == "" && !r.Unannounced:
+			x.Message = r.Message // It stays empty until the data plane has answered once.
+		case !r.Accepted:
+			x.Accepted, x.Message = unknownShare, r.Message
+		case r.Unconfirmed != "":
+			x.Accepted, x.Message = unknownShare, r.Unconfirmed
+		default:
+			x.Accepted = x.Configured
+		}
+	}
+	if d.outage && d.standsIn() && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
+		x.Accepted = v1alpha1.FormatWeight(v1alpha1.FullWeight) // Whatever the route says, both its ways lead there.
+	}
+	x.Message = words.Clip(x.Message, maxMessage)
+	return x
+}
+
+// hasStaleShares reports whether a release that may wait for long shows other shares than its routes have.
+func (d *decider) hasStaleShares() bool {
+	lasts := d.st.Release.VerifiedAt != nil || slices.Contains([]WaitReason{WaitRejected, WaitProblem, WaitPaused}, d.waiting.Reason)
+	if !d.routed || !d.stage.GoesUp() || !lasts {
+		return false
+	}
+	was, is := d.st.Exposure, d.shares()
+	if d.sharedCallers && !d.in.Fresh { // The caches do not have the endpoints of the user's Services.
+		return (was.Accepted == unknownShare) != (is.Accepted == unknownShare)
+	}
+	return was.Accepted != "" && (was.Configured != is.Configured || was.Accepted != is.Accepted) || d.waiting.Reason == WaitRejected && was.Message != is.Message
+}
+
+// effectiveWeight returns the share of the routes' traffic that a canary with a number of pods gets at
+// a weight. If otherCallers is Shared, the stable backend includes those pods. Of several Services,
+// the one with the fewest other pods counts.
+func (d *decider) effectiveWeight(weight, pods int32) int32 {
+	if !d.sharedCallers || pods == 0 {
+		return weight
+	}
+	others := int32(0)
+	for i := range d.users {
+		if b := &d.users[i]; !b.Beside && b.ReadyOthers > 0 && (others == 0 || b.ReadyOthers < others) {
+			others = b.ReadyOthers
+		}
+	}
+	if others == 0 {
+		others = d.stableAvailable
+	}
+	return weight + int32(int64(v1alpha1.FullWeight-weight)*int64(pods)/int64(pods+others))
+}
