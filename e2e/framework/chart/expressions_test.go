@@ -62,6 +62,7 @@ func compilePolicy(t *testing.T, policy *unstructured.Unstructured, env *environ
 		t.Fatal(err)
 	}
 	options := plugincel.OptionalVariableDeclarations{HasAuthorizer: true, HasPatchTypes: policy.GetKind() == "MutatingAdmissionPolicy"}
+	_, options.HasParams, _ = unstructured.NestedMap(policy.Object, "spec", "paramKind")
 	compiled := 0
 	for _, in := range []struct {
 		list string

@@ -230,6 +230,7 @@ func TestOtherWritesAreNotHeld(t *testing.T) {
 		}
 	}
 	// A Deployment that Weir does not know is nobody's business.
+	c.kubectl(t, framework.GitOps, "", "label", "--overwrite", "deployment/web", "weir.dev/rollout=off")
 	c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
 	c.kubectl(t, framework.GitOps, manifest("v2"), "apply", "-f", "-")
 	if c.deployment(t).Spec.Paused {
@@ -309,13 +310,13 @@ func TestWeirUnpausesAndReverts(t *testing.T) {
 func TestLabelOffEndsTheHold(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
-	c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
+	c.kubectl(t, framework.GitOps, "", "label", "--overwrite", "deployment/web", "weir.dev/rollout=off")
 	if !c.deployment(t).Spec.Paused {
-		t.Error("taking the label off un-paused the Deployment; that is a step of its own")
+		t.Error("the value off un-paused the Deployment; that is a step of its own")
 	}
 	c.kubectl(t, framework.GitOps, "", "rollout", "resume", "deployment/web")
 	if c.deployment(t).Spec.Paused {
-		t.Error("without the label the Deployment cannot be resumed")
+		t.Error("with the value off the Deployment cannot be resumed")
 	}
 	c.awaitRolled(t)
 }

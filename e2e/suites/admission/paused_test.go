@@ -17,6 +17,7 @@ import (
 // MutatingAdmissionPolicy. There the Deployment of a Rollout is paused for good,
 // and what the other mode puts right is refused.
 func TestWithoutMutatingPolicies(t *testing.T) {
+	t.Parallel()
 	old := framework.NewSandbox(t, "admission-paused", append(noTraffic, "--disable-mutating-policies")...)
 	admin, err := old.Client(framework.Admin, client.Options{Scheme: scheme})
 	framework.Must(t, err)
@@ -25,11 +26,26 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 		WithoutController: true,
 	}))
 
-	t.Run("Unpause", func(t *testing.T) { testUnpauseIsRefused(t, old) })
-	t.Run("Label", func(t *testing.T) { testLabelOffEndsThePause(t, old) })
-	t.Run("Approver", func(t *testing.T) { testApproverMustBeGiven(t, old) })
-	t.Run("StatefulSet", func(t *testing.T) { testStatefulSetIsRefused(t, old) })
-	t.Run("RevertRing", func(t *testing.T) { testRevertRing(t, old) })
+	for name, test := range map[string]func(*testing.T, *framework.Sandbox){
+		"Unpause":           testUnpauseIsRefused,
+		"Label":             testLabelOffEndsThePause,
+		"KeepLabel":         testLabelChangeIsRefused,
+		"KeepAnnotations":   testAnnotationChangeIsRefused,
+		"KeepUnpaused":      testUnpausedTemplateIsRefused,
+		"KeepStatus":        testStatusKeepsTheHold,
+		"KeepStrategy":      testStrategyIsKept,
+		"OrphanDeployment":  testOrphanDeployment,
+		"OrphanStatefulSet": testOrphanStatefulSetIsRefused,
+		"Types":             checkPolicyTypes,
+		"Approver":          testApproverMustBeGiven,
+		"StatefulSet":       testStatefulSetIsRefused,
+		"RevertRing":        testRevertRing,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, old)
+		})
+	}
 }
 
 // newPaused makes the Deployment web, labelled and paused by Weir.
@@ -83,10 +99,10 @@ func testLabelOffEndsThePause(t *testing.T, s *framework.Sandbox) {
 	}
 
 	c = newPaused(t, s)
-	c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
+	c.kubectl(t, framework.GitOps, "", "label", "--overwrite", "deployment/web", "weir.dev/rollout=off")
 	c.kubectl(t, framework.GitOps, "", "rollout", "resume", "deployment/web")
 	if c.deployment(t).Spec.Paused {
-		t.Error("without the label the Deployment cannot be resumed")
+		t.Error("with the value off the Deployment cannot be resumed")
 	}
 }
 

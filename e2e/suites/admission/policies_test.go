@@ -13,8 +13,11 @@ import (
 
 // A field that is misspelt in an expression is found when the expression is
 // evaluated: too late. The control plane checks the types beforehand.
-func TestValidatingPoliciesHaveNoTypeErrors(t *testing.T) {
-	admin := newNamespace(t).client(t, framework.Admin)
+func TestValidatingPoliciesHaveNoTypeErrors(t *testing.T) { checkPolicyTypes(t, sandbox) }
+
+func checkPolicyTypes(t *testing.T, s *framework.Sandbox) {
+	t.Helper()
+	admin := newNamespaceOf(t, s).client(t, framework.Admin)
 	var policies admissionregistrationv1.ValidatingAdmissionPolicyList
 	framework.Eventually(t, patience, "the policies to be checked", func(ctx context.Context) error {
 		if err := admin.List(ctx, &policies, client.MatchingLabels{"app.kubernetes.io/name": "weir"}); err != nil {

@@ -125,8 +125,8 @@ func TestStatefulSetIsHeld(t *testing.T) {
 		"Higher": {"people may hold more", 2, func(t *testing.T, c cluster) {
 			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) { set.Spec.UpdateStrategy.RollingUpdate.Partition = ptr.To[int32](7) })
 		}, 7, false},
-		"OnDeleteAndBack": {"another strategy held it in another way", held, func(t *testing.T, c cluster) {
-			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) {
+		"OnDeleteAndBack": {"another strategy had no partition", held, func(t *testing.T, c cluster) {
+			c.editSet(t, framework.Weir, func(set *appsv1.StatefulSet) {
 				set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
 			})
 			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) {
@@ -137,9 +137,12 @@ func TestStatefulSetIsHeld(t *testing.T) {
 			c.kubectl(t, framework.Carol, "", "label", "--overwrite", "statefulset/cassandra", "weir.dev/rollout=off")
 			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) { set.Spec.UpdateStrategy.RollingUpdate.Partition = ptr.To[int32](0) })
 		}, 0, true},
-		"LabelOff": {"a write that does no more may take the label off", held, func(t *testing.T, c cluster) {
+		"LabelRemoved": {"the label stays", held, func(t *testing.T, c cluster) {
 			c.kubectl(t, framework.Carol, "", "label", "statefulset/cassandra", "weir.dev/rollout-")
-		}, held, true},
+		}, held, false},
+		"LabelRenamed": {"and keeps its value", held, func(t *testing.T, c cluster) {
+			c.kubectl(t, framework.Carol, "", "label", "--overwrite", "statefulset/cassandra", "weir.dev/rollout=other")
+		}, held, false},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -167,6 +170,7 @@ func TestStatefulSetIsHeld(t *testing.T) {
 
 // TestScaleToZeroForgetsTheTemplate: so that is refused while the pods have another one.
 func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
+	t.Parallel()
 	c := newNamespace(t)
 	c.kubectl(t, framework.GitOps, edit(ring("v1"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
 	c.awaitObserved(t)
@@ -184,11 +188,22 @@ func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
 	c.kubectl(t, framework.GitOps, edit(ring("v2"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
 	c.awaitObserved(t)
 	refused("while a new template is held", zero("v2"))
+	scale := func(ctx context.Context, replicas string) error {
+		_, _, err := c.Kubectl(ctx, framework.GitOps, "", "--namespace", c.namespace, "scale", "statefulset/cassandra", "--dry-run=server", "--replicas", replicas)
+		return err
+	}
+	// The policy of the subresource reads the StatefulSet from a cache.
+	framework.Eventually(t, patience, "kubectl scale to be refused", func(ctx context.Context) error {
+		return refusal(scale(ctx, "0"), "put the old template back first")
+	})
+	framework.Must(t, scale(t.Context(), "2"))
 	c.kubectl(t, framework.GitOps, edit(ring("v1"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
 	c.awaitObserved(t)
 	if err := zero("v1"); err != nil {
 		t.Errorf("with the old template back: %v", err)
 	}
+	c.kubectl(t, framework.GitOps, "", "scale", "statefulset/cassandra", "--replicas=1")
+	framework.Eventually(t, patience, "kubectl scale to pass", func(ctx context.Context) error { return scale(ctx, "0") })
 }
 
 // awaitObserved waits until the controller of the StatefulSet has seen it. kubectl replace

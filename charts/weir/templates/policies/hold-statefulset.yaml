@@ -1,17 +1,4 @@
-{{- /* A partition above every ordinal: no pod takes a new template. */}}
-{{- $held := 1000000 }}
-{{- /* The partitions before and after a write. Without one all pods are free, and with
-another strategy they are held in another way. */}}
-{{- define "weir.partitions" -}}
-- name: after
-  expression: >-
-    object.spec.updateStrategy.?type.orValue('RollingUpdate') != 'RollingUpdate' ? {{ . }}
-    : object.spec.updateStrategy.?rollingUpdate.?partition.orValue(0)
-- name: before
-  expression: >-
-    variables.changed || oldObject.spec.updateStrategy.?type.orValue('RollingUpdate') != 'RollingUpdate' ? {{ . }}
-    : oldObject.spec.updateStrategy.?rollingUpdate.?partition.orValue(0)
-{{- end }}
+{{- $held := include "weir.heldPartition" . }}
 {{- if include "weir.cassandra" . }}
 {{- with include "weir.mutatingAPIVersion" . }}
 # The hold of StatefulSets: one with a CassandraRollout gets the partition {{ $held }} in the
@@ -23,8 +10,7 @@ another strategy they are held in another way. */}}
 #
 # It selects by label, which matches the old and the new object: a write that drops the
 # label does not escape. Operators replace whole objects, and drop label, partition and
-# stamp by the way. Where such a write would set pods free, the label stays; to take it
-# off, a write must do that alone.
+# stamp by the way. The label stays when others remove it or give it any value but off.
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:
@@ -34,9 +20,7 @@ spec:
   failurePolicy: Fail
   reinvocationPolicy: IfNeeded
   matchConstraints:
-    objectSelector:
-      # The value off takes a StatefulSet out of Weir's hands.
-      matchExpressions: [{key: weir.dev/rollout, operator: Exists}, {key: weir.dev/rollout, operator: NotIn, values: ["off"]}]
+    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
     resourceRules:
       - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [CREATE, UPDATE]}
   variables:
@@ -60,8 +44,7 @@ spec:
       expression: "oldObject == null ? '' : oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
     - name: unlabelled
       expression: >-
-        !variables.byWeir && (variables.changed || variables.lowered)
-        && variables.label != '' && !object.metadata.?labels['weir.dev/rollout'].hasValue()
+        !variables.byWeir && {{ include "weir.celUnlabelled" $ }}
   mutations:
     - patchType: JSONPatch
       jsonPatch:
@@ -86,6 +69,45 @@ spec:
     {{- include "weir.keepManagers" $ | nindent 4 }}
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-hold-statefulset") }}
+---
+# A StatefulSet that a CassandraRollout of its cluster knows by name is held when it is created
+# again, even from a manifest without the label.
+apiVersion: {{ . }}
+kind: MutatingAdmissionPolicy
+metadata:
+  name: weir-recreated-statefulset
+  labels: {{- include "weir.labels" $ | nindent 4 }}
+spec:
+  failurePolicy: Ignore # It sees StatefulSets that are none of Weir's business.
+  reinvocationPolicy: IfNeeded
+  paramKind: {apiVersion: weir.dev/v1alpha1, kind: CassandraRollout}
+  matchConstraints:
+    objectSelector:
+      matchExpressions: [{key: weir.dev/rollout, operator: DoesNotExist}]
+    resourceRules:
+      - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [CREATE]}
+  variables:
+    - name: known
+      expression: >-
+        !has(params.metadata.deletionTimestamp) && params.?status.?datacenters.orValue([]).exists(d,
+        d.?statefulSets.orValue([]).exists(s, s.name == request.name)
+        && params.spec.datacenters.exists(local, local.name == d.name && !has(local.clusterRef)))
+    - name: rolls
+      expression: object.spec.updateStrategy.?type.orValue('RollingUpdate') == 'RollingUpdate'
+  mutations:
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: >-
+          !variables.known ? [] :
+          (has(object.metadata.labels) ? [] : [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}])
+          + [JSONPatch{op: 'add', path: '/metadata/labels/weir.dev~1rollout', value: params.metadata.name}]
+          + (variables.rolls && !has(object.spec.updateStrategy.rollingUpdate)
+          ? [JSONPatch{op: 'add', path: '/spec/updateStrategy/rollingUpdate', value: {}}] : [])
+          + (variables.rolls
+          ? [JSONPatch{op: 'add', path: '/spec/updateStrategy/rollingUpdate/partition', value: {{ $held }}}] : [])
+---
+{{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-recreated-statefulset") }}
+  paramRef: {selector: {}, parameterNotFoundAction: Allow}
 {{- else }}
 # Without MutatingAdmissionPolicy a write that would set pods of a StatefulSet with a
 # CassandraRollout free is refused rather than corrected. Its manifest has to name the
@@ -98,9 +120,7 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
-    objectSelector:
-      # The value off takes a StatefulSet out of Weir's hands.
-      matchExpressions: [{key: weir.dev/rollout, operator: Exists}, {key: weir.dev/rollout, operator: NotIn, values: ["off"]}]
+    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
     resourceRules:
       - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [CREATE, UPDATE]}
   matchConditions:
@@ -111,6 +131,14 @@ spec:
     - name: changed
       expression: oldObject == null || object.spec.template != oldObject.spec.template
     {{- include "weir.partitions" $held | nindent 4 }}
+    - name: label
+      expression: "oldObject == null ? '' : oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
+    # A write of a whole manifest has to pass without the label, which Weir then puts
+    # back. It is known by the annotation that it drops as well.
+    - name: replaced
+      expression: >-
+        oldObject != null && !object.metadata.?labels['weir.dev/rollout'].hasValue()
+        && oldObject.metadata.?annotations['weir.dev/seq'].hasValue() && !object.metadata.?annotations['weir.dev/seq'].hasValue()
   validations:
     - expression: variables.after >= variables.before
       # cass-operator deletes and re-creates a StatefulSet if an update fails as Invalid.
@@ -120,6 +148,10 @@ spec:
         + ': Weir restarts the nodes of this StatefulSet one by one, and lowers the partition itself.'
         + ' Add this to the manifest: updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: {{ $held }}}}.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then lower the partition.'
+    - expression: >-
+        variables.replaced || !({{ include "weir.celUnlabelled" . }})
+      reason: Forbidden
+      messageExpression: {{ include "weir.celLabelMessage" . | quote }}
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold-statefulset" "actions" (list "Deny")) }}
 {{- end }}
@@ -135,8 +167,7 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
-    objectSelector:
-      matchExpressions: [{key: weir.dev/rollout, operator: Exists}, {key: weir.dev/rollout, operator: NotIn, values: ["off"]}]
+    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
     resourceRules:
       - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [UPDATE]}
   validations:
@@ -145,9 +176,33 @@ spec:
         || object.spec.template == oldObject.spec.template
         && oldObject.?status.?currentRevision.orValue('') == oldObject.?status.?updateRevision.orValue('')
       reason: Forbidden # Not Invalid, which makes cass-operator re-create the StatefulSet.
-      message: >-
-        spec.replicas may not become 0 while the nodes do not have the template of the StatefulSet, since it would forget theirs
-        and later start all nodes with the new one at once: put the old template back first, or set the label weir.dev/rollout to off
+      message: {{ include "weir.scaleToZeroMessage" . | quote }}
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-scale-to-zero" "actions" (list "Deny")) }}
+---
+# The same for kubectl scale. A Scale has neither labels nor revisions, so the labelled
+# StatefulSets of the namespace are the policy's parameters.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: weir-scale-statefulset
+  labels: {{- include "weir.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Ignore # It sees StatefulSets that are none of Weir's business.
+  paramKind: {apiVersion: apps/v1, kind: StatefulSet}
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets/scale], operations: [UPDATE]}
+  validations:
+    - expression: >-
+        params.metadata.uid != oldObject.metadata.uid
+        || object.?spec.?replicas.orValue(0) != 0 || oldObject.?spec.?replicas.orValue(0) == 0
+        || params.?status.?currentRevision.orValue('') == params.?status.?updateRevision.orValue('')
+      reason: Forbidden
+      message: {{ include "weir.scaleToZeroMessage" . | quote }}
+---
+{{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-scale-statefulset" "actions" (list "Deny")) }}
+  paramRef:
+    selector: {{- include "weir.heldSelector" . | nindent 6 }}
+    parameterNotFoundAction: Allow
 {{- end }}

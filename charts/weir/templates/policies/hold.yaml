@@ -8,9 +8,7 @@
 # matchConditions: a policy that was skipped is not reinvoked when another
 # policy changes the template after it.
 #
-# A write that replaces the whole object drops the label by the way. Where it
-# brings a new template or un-pauses, the label stays; to take it off, a write
-# must do that alone.
+# The label stays when others remove it or give it any value but off.
 #
 # Three annotations come with it. paused-by tells the hold from a pause that somebody
 # wants: Weir leaves that one alone. Who ends it gives it to Weir, which un-pauses when
@@ -27,9 +25,7 @@ spec:
   failurePolicy: Fail
   reinvocationPolicy: IfNeeded
   matchConstraints:
-    objectSelector:
-      # The value off takes a Deployment out of Weir's hands.
-      matchExpressions: [{key: weir.dev/rollout, operator: Exists}, {key: weir.dev/rollout, operator: NotIn, values: ["off"]}]
+    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
     resourceRules:
       - {apiGroups: [apps], apiVersions: [v1], resources: [deployments], operations: [UPDATE]}
   variables:
@@ -54,9 +50,11 @@ spec:
     - name: theirs
       expression: "!(variables.mark in ['', 'weir', 'weir-rollback'])"
     # On a reinvocation the hold is in place already, and the annotation says weir.
+    # Only a new template ends the mark of a rollback.
     - name: pausedBy
       expression: >-
         !variables.paused && !variables.changed && !variables.resumed ? ''
+        : variables.was && !variables.changed && variables.mark == 'weir-rollback' ? variables.mark
         : variables.resumed || variables.new[?'weir.dev/paused-by'].orValue('') == 'weir' ? 'weir'
         : !variables.was && variables.paused ? request.userInfo.username
         : variables.changed && !variables.theirs ? 'weir' : variables.mark
@@ -70,10 +68,8 @@ spec:
       expression: "oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
     - name: unlabelled
       expression: >-
-        !variables.byWeir && (variables.changed || variables.resumed)
-        && variables.label != '' && !object.metadata.?labels['weir.dev/rollout'].hasValue()
-    # The veto on new ReplicaSets ends when Weir says so, and not by a write that
-    # replaces the object.
+        !variables.byWeir && {{ include "weir.celUnlabelled" $ }}
+    # The veto on new ReplicaSets begins and ends when Weir says so.
     - name: handover
       expression: "variables.byWeir ? '' : variables.old[?'weir.dev/handover'].orValue('')"
     - name: forgotten
@@ -104,7 +100,9 @@ spec:
           : 'weir.dev/paused-by' in variables.new
           ? [JSONPatch{op: 'remove', path: '/metadata/annotations/weir.dev~1paused-by'}] : [])
           + (variables.handover != ''
-          ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1handover', value: variables.handover}] : [])
+          ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1handover', value: variables.handover}]
+          : 'weir.dev/handover' in variables.new
+          ? [JSONPatch{op: 'remove', path: '/metadata/annotations/weir.dev~1handover'}] : [])
           + (variables.refused != ''
           ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1resume-refused', value: variables.refused}] : []))
     {{- include "weir.keepManagers" $ | nindent 4 }}
@@ -123,9 +121,7 @@ metadata:
 spec:
   failurePolicy: Ignore
   matchConstraints:
-    objectSelector:
-      # The value off takes a Deployment out of Weir's hands.
-      matchExpressions: [{key: weir.dev/rollout, operator: Exists}, {key: weir.dev/rollout, operator: NotIn, values: ["off"]}]
+    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
     resourceRules:
       - {apiGroups: [apps], apiVersions: [v1], resources: [deployments], operations: [UPDATE]}
   matchConditions:
@@ -151,6 +147,10 @@ spec:
         + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + ' -n ' + request.namespace + '.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then resume.'
     - expression: >-
+        variables.manager != 'kubectl-label' || object.metadata.?labels.orValue({}) != oldObject.metadata.?labels.orValue({})
+      message: >-
+        no label has changed. The label weir.dev/rollout cannot be removed or renamed: to go on without Weir, set it to off.
+    - expression: >-
         !(variables.imperative && object.spec.?paused.orValue(false) && object.spec.template != oldObject.spec.template)
       messageExpression: >-
         'held: Rollout ' + variables.rollout + ' releases the new template in steps, as it does for a rollout undo or restart.'
@@ -170,24 +170,64 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
-    objectSelector:
-      # The value off takes a Deployment out of Weir's hands.
-      matchExpressions: [{key: weir.dev/rollout, operator: Exists}, {key: weir.dev/rollout, operator: NotIn, values: ["off"]}]
+    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
     resourceRules:
       - {apiGroups: [apps], apiVersions: [v1], resources: [deployments], operations: [UPDATE]}
+  matchConditions:
+    - name: not-weir
+      expression: request.userInfo.username != {{ include "weir.celUsername" . }}
   variables:
     - name: rollout
       expression: >-
         object.metadata.?labels['weir.dev/rollout'].orValue(oldObject.metadata.?labels['weir.dev/rollout'].orValue(''))
+    - name: label
+      expression: "oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
+    - name: changed
+      expression: object.spec.template != oldObject.spec.template
+    - name: paused
+      expression: object.spec.?paused.orValue(false)
+    - name: old
+      expression: oldObject.metadata.?annotations.orValue({})
+    - name: new
+      expression: object.metadata.?annotations.orValue({})
+    # A write of a whole manifest has to pass without the label, which Weir then puts
+    # back. It is known by the annotations that it drops as well.
+    - name: replaced
+      expression: >-
+        variables.paused && !object.metadata.?labels['weir.dev/rollout'].hasValue() && !('weir.dev/paused-by' in variables.new)
+        && ('weir.dev/paused-by' in variables.old || !('deployment.kubernetes.io/revision' in variables.new))
+    - name: handover
+      expression: variables.old[?'weir.dev/handover'].orValue('')
   validations:
-    - expression: >-
-        request.userInfo.username == {{ include "weir.celUsername" . }}
-        || !oldObject.spec.?paused.orValue(false) || object.spec.?paused.orValue(false)
+    - expression: variables.paused || !oldObject.spec.?paused.orValue(false)
       messageExpression: >-
         'spec.paused must stay true: Rollout ' + variables.rollout + ' releases this Deployment in steps, and Weir alone'
         + ' un-pauses it. Leave spec.paused out of what you apply, or set it to true.'
         + ' To go back, run: kubectl weir abort ' + variables.rollout + ' --revert -n ' + request.namespace + '.'
         + ' To go on without Weir, set the label weir.dev/rollout to off, then resume.'
+    - expression: >-
+        variables.replaced || !({{ include "weir.celUnlabelled" . }})
+      messageExpression: {{ include "weir.celLabelMessage" . | quote }}
+    # Weir resumes a Deployment to let it finish a rolling update. The first version,
+    # and the fix for one that never became available, need no hold.
+    - expression: >-
+        variables.paused || !variables.changed || variables.handover != '' || variables.label in ['', 'off']
+        || oldObject.?status.?availableReplicas.orValue(0) == 0
+      messageExpression: >-
+        'spec.paused must be true for a new template: Rollout ' + variables.rollout + ' releases this Deployment in steps,'
+        + ' and Weir has not paused it yet. Set spec.paused to true in the same write, or try again when it is paused.'
+    - expression: >-
+        variables.new[?'weir.dev/handover'].orValue('') == variables.handover
+        || variables.paused && !('weir.dev/handover' in variables.new) || variables.label in ['', 'off']
+      message: >-
+        the annotation weir.dev/handover is Weir's: leave it as it is, or set spec.paused to true and leave it out.
+        To go on without Weir, set the label weir.dev/rollout to off first.
+    - expression: >-
+        variables.old[?'weir.dev/paused-by'].orValue('') != 'weir-rollback' || variables.changed || variables.label in ['', 'off']
+        || variables.new[?'weir.dev/paused-by'].orValue('weir-rollback') == 'weir-rollback'
+      messageExpression: >-
+        'the annotation weir.dev/paused-by must stay weir-rollback, because this template was rolled back.'
+        + ' To release it again, run: kubectl weir retry ' + variables.rollout + ' -n ' + request.namespace + '.'
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold" "actions" (list "Deny")) }}
 {{- end }}
