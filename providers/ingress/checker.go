@@ -59,3 +59,6 @@ type Report struct {
 	// Trouble explains what keeps the check from making progress, if anything does.
 	Trouble string
 }
+
+// mayBeTraefik reports whether nothing rules out that Traefik serves the subject.
+func (r Report) mayBeTraefik() bool { return r.Controller != NGINX }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -19,12 +20,15 @@ import (
 // Observe implements providers.Router.
 func (p *Provider) Observe(ctx context.Context, target providers.Target, live bool) (providers.Observation, error) {
 	o := providers.Observation{Accepted: true, Processed: true, Stamp: math.MaxInt64}
-	if p.Checker == nil {
-		return o, notEnabled(target)
-	}
 	v, reader := &view{Target: target}, client.Reader(p.Client)
 	if live {
 		reader = p.Live
+	}
+	if p.Checker == nil {
+		if err := v.awaitTerminating(ctx, reader, &o); err != nil {
+			return providers.Observation{}, err
+		}
+		return o, notEnabled(target)
 	}
 	if err := v.read(ctx, reader); err != nil {
 		return providers.Observation{}, err
@@ -43,20 +47,27 @@ func (p *Provider) Observe(ctx context.Context, target providers.Target, live bo
 			v.addUser(&o, user)
 		}
 	}
-	mayBeTraefik := slices.ContainsFunc(reports, func(r Report) bool { return r.Verdict != Unchecked && r.Controller != NGINX })
-	if mayBeTraefik && o.Processed && !o.Exposes() && !target.Releasing {
-		terminating, err := hasTerminating(ctx, reader, target)
-		if err != nil {
+	if slices.ContainsFunc(reports, Report.mayBeTraefik) {
+		if err := v.awaitTerminating(ctx, reader, &o); err != nil {
 			return providers.Observation{}, err
-		}
-		if terminating {
-			o.Processed, o.Unannounced, o.Message = false, true, "canary pods are still terminating, and Traefik would use them"
 		}
 	}
 	o.LowestWeight = min(o.LowestWeight, o.Weight)
 	o.Services, o.Warnings = unique(o.Services), unique(o.Warnings)
 	o.Requests, o.Uncounted = v.counters(reports)
 	return o, p.problems(ctx, v)
+}
+
+// awaitTerminating keeps a rollback from ending while a terminating canary pod is ready.
+func (v *view) awaitTerminating(ctx context.Context, reader client.Reader, o *providers.Observation) error {
+	if !o.Processed || o.Exposes() || v.Releasing {
+		return nil
+	}
+	terminating, err := hasTerminating(ctx, reader, v.Target)
+	if terminating {
+		o.Processed, o.Unannounced, o.Message = false, true, "canary pods are still terminating, and Traefik would use them"
+	}
+	return err
 }
 
 // addCanary adds a canary Ingress, or the lack of one, to an observation.
@@ -93,6 +104,9 @@ func (v *view) addUser(o *providers.Observation, user *networkingv1.Ingress) {
 func (p *Provider) follow(ctx context.Context, v *view, name string) (class string, report Report) {
 	class = classOf(cmp.Or(v.canaries[name], v.users[name]))
 	if !p.Checker.Knows(class) {
+		if canary := v.canaries[name]; canary != nil && !maps.Equal(routingOf(canary), routing(0, nil)) {
+			return class, Report{Trouble: "Weir cannot check the controller of IngressClass " + class}
+		}
 		// Nothing is raised for this class, and a rollback must not wait for an answer forever.
 		return class, Report{InForce: true}
 	}

@@ -35,6 +35,7 @@ type Provider struct {
 }
 
 // Lower implements providers.Router. It creates nothing, so a rollback is safe with any controller.
+// At weight 0 it deletes a canary Ingress whose controller Weir can no longer check.
 func (p *Provider) Lower(ctx context.Context, target providers.Target, weight int32, stamp int64) error {
 	if p.Checker == nil {
 		return nil
@@ -46,6 +47,11 @@ func (p *Provider) Lower(ctx context.Context, target providers.Target, weight in
 	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) { return w.lowered(name, weight), nil })
 	if weight == 0 && target.Extras == nil && isFromWebhook(err) {
 		err = w.changeAll(ctx, deleted)
+	}
+	for _, name := range w.names() {
+		if canary := w.canaries[name]; weight == 0 && canary != nil && !p.Checker.Knows(classOf(canary)) {
+			err = errors.Join(err, w.change(ctx, name, deleted))
+		}
 	}
 	for _, ref := range target.Routes {
 		if w.users[canaryName(target.Owner, ref.Name)] == nil {
@@ -136,12 +142,8 @@ func deleted(string) (*networkingv1.Ingress, error) { return nil, nil }
 
 // Splits reports whether a Rollout, which may be gone, has a canary Ingress.
 func (p *Provider) Splits(ctx context.Context, namespace, rollout string) (bool, error) {
-	if p.Checker == nil {
-		return false, nil
-	}
-	v := &view{Target: providers.Target{Namespace: namespace, Owner: rollout}}
-	err := v.read(ctx, p.Live)
-	return len(v.canaries) > 0, err
+	canaries, err := p.Abandoned(ctx, namespace, rollout)
+	return len(canaries) > 0, err
 }
 
 // Withdraw deletes all of Weir's canary Ingresses of a class. It is for a controller that ignores

@@ -31,7 +31,7 @@ func refuse(ingress, field, problem, remedy string) error {
 
 // notEnabled is the problem of every Ingress where Weir has no rights on Ingresses.
 func notEnabled(target providers.Target) error {
-	return refuse(target.Routes[0].Name, classField, "Weir does not know the address of any Ingress controller",
+	return refuse(target.Routes[0].Name, classField, "Weir does not know the address of any Ingress controller, and can neither see nor change a weight",
 		"for ingress-nginx or Traefik, set ingress.CLASS in Weir's chart to the controller's URL. Otherwise "+useHTTPRoute+orByPods+
 			". If that value was removed during a release, run: kubectl delete ingress -n "+target.Namespace+" -l "+v1alpha1.RolloutLabel+"="+target.Owner)
 }
@@ -59,6 +59,8 @@ func (p *Provider) problem(ctx context.Context, v *view, ref v1alpha1.RouteRefer
 	case report.Verdict != Obeys && canary == nil: // With a canary Ingress, silence only delays the next step.
 		return refuse(user.Name, classField, cmp.Or(report.Trouble, fmt.Sprintf("the controller of IngressClass %s has not been checked yet", class)),
 			fmt.Sprintf("check ingress.%s in Weir's chart, and any NetworkPolicy between Weir and the controller", class))
+	case report.Verdict == Obeys && report.mayBeTraefik():
+		return v.priorityProblem(ctx, p.Client, user)
 	}
 	return nil
 }
@@ -102,9 +104,9 @@ func (v *view) specProblem(user *networkingv1.Ingress) error {
 		return refuse(user.Name, "metadata.annotations", "Weir cannot set cookies through an Ingress",
 			"remove spec.traffic.sessionAffinity and annotate the Ingress with "+affinityAnnotation+": cookie")
 	}
-	for _, extras := range append([]*v1alpha1.Extras{v.Extras}, v.Planned...) {
-		if extras.ID() != "" && headerOf(extras) == nil {
-			return refuse(user.Name, rulesField, "a step can match one header, and cannot mirror or inject faults", "use an HTTPRoute or a VirtualService")
+	for _, extras := range v.extras() {
+		if err := ValidateExtras(user.Name, extras); err != nil {
+			return err
 		}
 	}
 	return nil

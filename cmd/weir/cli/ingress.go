@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -19,7 +20,10 @@ func splitByIngress(status *v1alpha1.RolloutStatus) string {
 		return ""
 	}
 	state := "in force"
-	if x.Accepted != x.Configured {
+	switch ready := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionReady); {
+	case ready != nil && ready.Reason == v1alpha1.ReasonUnsupported:
+		state = "not confirmed by the Ingress controller"
+	case x.Accepted != x.Configured:
 		state = "waiting for the Ingress controller to apply it"
 	}
 	return fmt.Sprintf("%s %s, %s", strings.Join(status.Traffic.Routes, " and "), x.Configured, state)

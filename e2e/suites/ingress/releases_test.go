@@ -164,6 +164,7 @@ func testEdits(t *testing.T) {
 	s.awaitCanaryPaths("weir-shop-shop /cart shop-canary, weir-shop-shop / shop-canary")
 	s.Must(s.GitOps.Update(t.Context(), s.ingress("/cart=cart")))
 	s.awaitCanaryPaths("weir-shop-shop / shop-canary")
+	s.awaitUnsupported("/cart of Ingress " + s.Namespace + "/shop") // Requests for it with the header would reach the canary.
 	s.Must(s.GitOps.Delete(t.Context(), s.ingress()))
 	s.awaitCanaryPaths("")
 	s.Must(s.GitOps.Create(t.Context(), s.ingress()))
