@@ -132,7 +132,7 @@ func (r *Reconciler) warnLeft(ctx context.Context, name types.NamespacedName) er
 			continue
 		}
 		r.Events.Eventf(set, nil, string(decide.EventWarning), "HeldByNobody", "Hold",
-			"The label %s=%s holds this StatefulSet, so its pods get no new template, but there is no CassandraRollout %s in this cluster. If it is in another cluster, ignore this. Otherwise create it, or remove the label, also from the manifest, and then set spec.updateStrategy.rollingUpdate.partition to 0",
+			"The label %s=%s holds this StatefulSet, so its pods get no new template, but there is no CassandraRollout %s in this cluster. If it is in another cluster, ignore this. Otherwise create it, or set the label to off, also in the manifest, and then set spec.updateStrategy.rollingUpdate.partition to 0",
 			v1alpha1.RolloutLabel, name.Name, name.Name)
 	}
 	return nil

@@ -128,8 +128,12 @@ func (d *decider) ensureBackends() bool {
 
 // takenOutText says that the workload is not in the hands of the Rollout.
 func (d *decider) takenOutText() string {
-	return fmt.Sprintf("the workload has the label %s=%s, so this Rollout does not manage it: remove the label to hand it back to Weir",
-		v1alpha1.RolloutLabel, d.in.Target.Label)
+	how := "remove the label"
+	if d.in.Target.Label != v1alpha1.RolloutOff {
+		how = "set the label to off and then remove it"
+	}
+	return fmt.Sprintf("the workload has the label %s=%s, so this Rollout does not manage it: %s to hand it back to Weir",
+		v1alpha1.RolloutLabel, d.in.Target.Label, how)
 }
 
 // removeStrays deletes the sets that Weir made for other releases: one of them may have stood in

@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"fmt"
 	"slices"
 
 	networkingv1 "k8s.io/api/networking/v1"
@@ -14,6 +15,13 @@ import (
 func ingressProblems(r *v1alpha1.Rollout, objects []Object) []string {
 	var texts []string
 	refs := references(r)
+	if at := slices.IndexFunc(refs, func(ref reference) bool { return ref.kind == ingress.Kind }); at >= 0 {
+		for i := range r.Spec.Steps {
+			if err := ingress.ValidateExtras(refs[at].name, &r.Spec.Steps[i].Extras); err != nil {
+				texts = append(texts, fmt.Sprintf("spec.steps[%d]: %v", i, err))
+			}
+		}
+	}
 	for _, o := range objects {
 		var user networkingv1.Ingress
 		named := slices.ContainsFunc(refs, func(ref reference) bool { return ref.kind == o.GetKind() && ref.name == o.GetName() })
