@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/client-go/discovery"
@@ -60,6 +61,7 @@ func (c *creator) files(ctx context.Context, files fs.FS, pattern string) error 
 	if err != nil {
 		return fmt.Errorf("cannot list %s: %w", pattern, err)
 	}
+	var crds []string
 	for _, name := range names {
 		f, err := files.Open(name)
 		if err != nil {
@@ -74,9 +76,36 @@ func (c *creator) files(ctx context.Context, files fs.FS, pattern string) error 
 			if err := c.create(ctx, o); err != nil {
 				return fmt.Errorf("cannot create %s %s: %w", o.GetKind(), o.GetName(), err)
 			}
+			if o.GetKind() == "CustomResourceDefinition" {
+				crds = append(crds, o.GetName())
+			}
+		}
+	}
+	for _, name := range crds {
+		if err := c.awaitEstablished(ctx, name); err != nil {
+			return fmt.Errorf("CRD %s is not established: %w", name, err)
 		}
 	}
 	return nil
+}
+
+// awaitEstablished waits until discovery lists a CRD's kind. After a conflict, the API server tries
+// again only when the CRD changes, so this changes one that is late.
+func (c *creator) awaitEstablished(ctx context.Context, name string) error {
+	crds := c.client.Resource(schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"})
+	changed := time.Now()
+	return wait.PollUntilContextCancel(ctx, poll, true, func(ctx context.Context) (bool, error) {
+		crd, err := crds.Get(ctx, name, metav1.GetOptions{})
+		if err != nil || isTrue(crd, "Established") {
+			return err == nil, err
+		}
+		if time.Since(changed) > 3*time.Second {
+			changed = time.Now()
+			patch := fmt.Appendf(nil, `{"metadata": {"annotations": {"sandbox.weir.dev/changed": %q}}}`, changed)
+			_, err = crds.Patch(ctx, name, types.MergePatchType, patch, metav1.PatchOptions{})
+		}
+		return false, err
+	})
 }
 
 func decode(r io.Reader) ([]*unstructured.Unstructured, error) {
@@ -124,11 +153,16 @@ func (c *creator) programmed(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("cannot read the Gateway: %w", err)
 	}
-	conditions, _, err := unstructured.NestedSlice(g.Object, "status", "conditions")
+	return isTrue(g, "Programmed"), nil
+}
+
+// isTrue reports whether an object has a condition with the status True.
+func isTrue(o *unstructured.Unstructured, condition string) bool {
+	conditions, _, _ := unstructured.NestedSlice(o.Object, "status", "conditions")
 	for _, c := range conditions {
-		if c, ok := c.(map[string]any); ok && c["type"] == "Programmed" {
-			return c["status"] == "True", nil
+		if c, ok := c.(map[string]any); ok && c["type"] == condition {
+			return c["status"] == "True"
 		}
 	}
-	return false, err
+	return false
 }
