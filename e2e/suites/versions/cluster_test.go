@@ -110,6 +110,11 @@ func applyManifest(t *testing.T, s *framework.Sandbox, name string) {
 // when the rule is new, so the next installation must create the CRDs again.
 func uninstall(t *testing.T, s *framework.Sandbox, helm string) {
 	t.Helper()
+	const crds = "../../../charts/weir/crds"
 	run(t, s, helm, "uninstall", "weir", "--namespace=weir-system")
-	kubectl(t, s, "delete", "-f", "../../../charts/weir/crds")
+	// The API server's first list of a kind fails while its cache starts. If that list is the one
+	// by which it deletes the CRD, the deletion can hang.
+	kubectl(t, s, "get", "--all-namespaces", strings.Join(strings.Fields(
+		kubectl(t, s, "get", "-f", crds, "-o", "jsonpath={.items[*].metadata.name}")), ","))
+	kubectl(t, s, "delete", "-f", crds)
 }
