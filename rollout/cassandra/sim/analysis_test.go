@@ -34,6 +34,9 @@ func (w *World) checkVerdict(s *shell, old, now *v1alpha1.CassandraRolloutStatus
 	if w.cfg.OnFailure == "" || was.VerifiedAt == nil || was.StepIndex < 0 || is.StepIndex <= was.StepIndex || is.Revision != was.Revision {
 		return
 	}
+	if len(now.History) > 0 && now.History[0].Number == was.Number {
+		return // The release has ended, and the step is one of the next.
+	}
 	for _, g := range was.Gates {
 		if g.Type == v1alpha1.GateAnalysis && g.State != v1alpha1.GatePassed && (s.verdict.Step != v1alpha1.VerdictPass || !s.verdict.StepStart.Equal(was.VerifiedAt.Time)) &&
 			(!w.ledger.promoted || !w.exempt(promoted)) {
