@@ -55,6 +55,9 @@ type Record struct {
 	// unmet is true if the release was rolled back before any user could reach it.
 	// +optional
 	Unmet bool `json:"unmet,omitempty"`
+	// bypassed is true if the workload began to roll the version out before its gates had passed.
+	// +optional
+	Bypassed bool `json:"bypassed,omitempty"`
 	// lowerings counts how often traffic was lowered in this release. The third time fails the
 	// release.
 	// +optional

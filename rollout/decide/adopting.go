@@ -299,7 +299,7 @@ func (d *decider) finishAdopting(s *Set) {
 	}
 	st.Release.Deadline = nil
 	d.remember(result, d.howPromoted(message))
-	st.History[0].Bypassed = result == v1alpha1.ResultPromoted && s.Hash != canary
+	st.History[0].Bypassed = result == v1alpha1.ResultPromoted && st.Record.Bypassed
 	switch {
 	case result != v1alpha1.ResultPromoted:
 		d.event(EventNormal, "Superseded", "Finish", fmt.Sprintf("Release %d of revision %s: %s", st.Release.Number, canary, message))

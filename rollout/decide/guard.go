@@ -161,7 +161,7 @@ func (d *decider) overdue() bool {
 	case d.available >= d.size():
 		r := d.in.Route
 		silent := r != nil && !r.Processed && d.st.Exposure.Accepted == ""
-		refused := r != nil && r.Processed && !r.Accepted
+		refused := r != nil && r.Processed && !r.Accepted && !d.isRejected()
 		return d.size() > 0 && refused || silent
 	default:
 		return c.Stalled.IsZero() || !d.in.Now.Before(c.Stalled.Add(d.patience))

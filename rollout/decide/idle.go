@@ -179,7 +179,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	st.Record.ReleaseSeq, st.Record.ExposureSeq = st.Record.Seq, st.Record.Seq
 	asleep := t.Replicas == 0
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings = asleep, asleep, 0
-	st.Record.Unmet = false
+	st.Record.Unmet, st.Record.Bypassed = false, false
 	if asleep { // The steps begin when there are pods of the stable version again.
 		st.Release.Deadline = nil
 	}

@@ -30,6 +30,7 @@ func (d *decider) planRollingBack() {
 	if t.UID == d.st.Workload.UID && (d.rolled != nil || d.canary != nil && d.canary.Owner == OwnerTarget) {
 		// A handover in flight has landed after all. The pods are the workload's
 		// now, and only it can take them away.
+		d.edit().Record.Bypassed = d.rolled != nil
 		d.goToAll(v1alpha1.StageAdopting)
 		d.event(EventWarning, "AlreadyAdopted", "Follow", "The workload already has the canary's template and pods, so Weir completes the release")
 		return

@@ -98,6 +98,7 @@ func (d *decider) followBypass() {
 		d.needLive = true
 		return
 	}
+	d.edit().Record.Bypassed = d.stage == v1alpha1.StageProgressing
 	d.goToAll(v1alpha1.StageAdopting)
 	d.event(EventWarning, "HoldBypassed", "Follow",
 		"The hold was removed, so the release is over: the workload is rolling out the new template without Weir")

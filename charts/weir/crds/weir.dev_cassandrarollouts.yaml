@@ -1504,6 +1504,10 @@ spec:
                     description: |-
                       asleep is true if traffic was lowered because the workload was scaled to zero. When the workload scales up again, stable pods start first. They also do after a restore.
                     type: boolean
+                  bypassed:
+                    description: bypassed is true if the workload began to roll the
+                      version out before its gates had passed.
+                    type: boolean
                   core:
                     description: core is the hash of the canary's template, ignoring
                       changes that only restart pods.
