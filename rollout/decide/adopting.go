@@ -314,6 +314,9 @@ func (d *decider) finishAdopting(s *Set) {
 		st.Record.StableCore = s.Core
 		d.rename(s)
 	}
+	if result == v1alpha1.ResultPromoted && st.Record.RestartDeferred {
+		st.Release.RestartAt, st.Record.RestartDeferred = nil, false // The release has replaced all pods.
+	}
 	st.Release.Gates = nil
 	st.Record.DesiredWeight, st.Record.DesiredExtras = 0, ""
 	d.sawTarget()
