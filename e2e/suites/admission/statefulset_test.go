@@ -126,9 +126,8 @@ func TestStatefulSetIsHeld(t *testing.T) {
 			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) { set.Spec.UpdateStrategy.RollingUpdate.Partition = ptr.To[int32](7) })
 		}, 7, false},
 		"OnDeleteAndBack": {"another strategy had no partition", held, func(t *testing.T, c cluster) {
-			c.editSet(t, framework.Weir, func(set *appsv1.StatefulSet) {
-				set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
-			})
+			onDelete := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}`))
+			framework.Must(t, c.client(t, framework.Weir).Patch(t.Context(), c.statefulSet(t), onDelete))
 			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) {
 				set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType}
 			})

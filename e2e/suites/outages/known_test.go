@@ -30,6 +30,9 @@ func TestKnownBad(t *testing.T) {
 	if !strings.Contains(framework.Message(r), "half of the requests fail") {
 		t.Errorf("the state does not say why v2 was rolled back: %s", framework.Message(r))
 	}
+	if h := r.Status.History[0]; !h.Bypassed || h.Number != 2 {
+		t.Errorf("the history does not say that v2 got past its gates: %+v", h)
+	}
 	f.Push("v3", nil)
-	f.Await("the fix at its step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 && framework.AtStep(0)(r) })
+	f.Await("the fix at its step", framework.ReleaseAtStep(3, 0))
 }

@@ -66,7 +66,7 @@ func TestUpgrade(t *testing.T) {
 
 	native.EndStep(middle)
 	native.expectPromoted()
-	native.expectSteps(0, 1, 2, 3)
+	native.expectSteps(0, 1, 2) // The third step has all pods already.
 
 	// The approval from before the upgrade counts, so this one is the last.
 	approved.Weir(0, framework.Bob, "approve", framework.Name, gate)
