@@ -225,6 +225,9 @@ func (d *decider) run() {
 	if d.in.Fresh {
 		d.outrunStamps()
 	}
+	if d.stage != v1alpha1.StageIdle {
+		d.updateCores()
+	}
 	if d.takenOut && len(d.in.Problems) == 0 {
 		d.in.Problems = []Problem{{Reason: v1alpha1.ReasonUnsupported, Message: d.takenOutText()}}
 	}

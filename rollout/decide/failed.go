@@ -43,13 +43,27 @@ func (d *decider) pastFailure() *v1alpha1.HistoryEntry {
 		h := &d.st.History[i]
 		switch {
 		case !d.isTarget(h.Revision, h.Core), h.Bypassed:
-		case h.Result == v1alpha1.ResultPromoted:
-			return nil
-		case isFailure(h.Cause), h.Cause == "" && h.Result != v1alpha1.ResultSuperseded:
+		case h.Result == v1alpha1.ResultPromoted, h.Result == v1alpha1.ResultSuperseded:
+			return nil // If it has failed earlier, somebody has asked for a retry since.
+		case isFailure(h.Cause), h.Cause == "":
 			return h
 		}
 	}
 	return nil
+}
+
+// updateCores records the cores of a release that an earlier Weir began, which computed them differently.
+func (d *decider) updateCores() {
+	t, s := &d.in.Target, d.stable
+	if d.st.Record.StableCore != "" || s == nil || t.Revision != cmp.Or(d.st.Release.FailedRevision, d.st.Canary.Revision) {
+		return
+	}
+	if !d.in.Fresh {
+		d.needLive = d.needLive || d.stage == v1alpha1.StageAborted // No other live read may come before a restart.
+	} else if s.Core != "" {
+		st := d.edit()
+		st.Record.Core, st.Record.StableCore = t.Core, s.Core
+	}
 }
 
 // stillFailed is part of the message of a release that holdFailed has ended.

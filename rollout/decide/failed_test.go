@@ -37,3 +37,31 @@ func TestUncheckedRoutes(t *testing.T) {
 		t.Errorf("with routes that cannot be read, the pods stay until %s: %s", d.Status.Release.DrainUntil, d.Status.Conditions[0].Message)
 	}
 }
+
+// The stable version has not failed if a restart of it has, so it can be released again later.
+func TestFailedRestartBlamesNoVersion(t *testing.T) {
+	st := settled(atRest("wsr", "cs", func(in *Input) {
+		st := &in.Rollout.Status
+		st.Release.Stage, st.Release.Cause, st.Release.FailedRevision = v1alpha1.StageRollingBack, v1alpha1.CauseFailed, "wsr"
+		st.Canary.Revision, st.Record.Core, in.Route.Stamp = "wsr", "cs", st.Record.ExposureSeq
+	}))
+	if len(st.History) != 1 || st.History[0].Core != "" {
+		t.Errorf("the history is %+v, want one entry without a core", st.History)
+	}
+}
+
+// An earlier Weir has left out all annotations from the core.
+func TestCoreOfEarlierWeir(t *testing.T) {
+	in := atRest("wc", "cc", func(in *Input) {
+		rolledBack(in)
+		in.Rollout.Status.Record.Core, in.Rollout.Status.Record.StableCore, in.Sets[0].Core = "other", "", "cs"
+		in.Target.PausedBy = v1alpha1.PausedByRollback
+	})
+	in.Rollout.Status.Conditions, in.Rollout.Status.WaitingFor = settled(in).Conditions, ""
+	if got := settled(in).Record.Core; got != "cc" {
+		t.Errorf("the core is %q, want cc", got)
+	}
+	if in.Fresh = false; !Decide(in).ReadLive {
+		t.Error("the caches have no core, and no live read follows")
+	}
+}

@@ -77,14 +77,14 @@ type ending struct {
 
 // ending finds why the release under way has to be rolled back, the first
 // reason in the order of precedence: what people did to the Rollout and the workload, what
-// they decided, what the canary shows.
+// they or the analysis decided, a new template, what the canary's pods show.
 func (d *decider) ending() ending {
 	t, st := &d.in.Target, d.st
 	// A template is news only in a generation after the one that was recorded.
 	// Names of revisions also rest on the sets, so in the same generation only
 	// live reads count.
 	known := t.Generation <= st.Workload.ObservedGeneration
-	switch {
+	switch refused := d.refusal(); {
 	case d.deleting:
 		return ending{cause: v1alpha1.CauseDeleted, message: "the Rollout is being deleted"}
 	case t.UID == "":
@@ -93,6 +93,8 @@ func (d *decider) ending() ending {
 		return ending{cause: v1alpha1.CauseTargetGone, message: "the workload was deleted and created again", live: true}
 	case d.takenOut:
 		return ending{cause: v1alpha1.CauseUserAbort, message: d.takenOutText()}
+	case refused.cause != "":
+		return refused // Or a revert in the same moment would hide that the version has failed.
 	case t.Revision == st.Stable.Revision:
 		return ending{cause: v1alpha1.CauseReverted, message: "the template was reverted to the stable version", live: known}
 	case t.Revision != st.Canary.Revision:
@@ -105,17 +107,6 @@ func (d *decider) ending() ending {
 		return ending{cause: v1alpha1.CauseSuperseded, message: "the canary's ReplicaSet was deleted", live: true}
 	case d.stage == v1alpha1.StageAdopting:
 		return ending{} // It has passed all its steps: nothing else ends it any more.
-	}
-	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil {
-		return ending{cause: v1alpha1.CauseUserAbort, command: gate.CommandOf(a),
-			message: "aborted by " + a.Spec.Approver.Username + words.Because(a.Spec.Reason)}
-	}
-	if v := d.verdict; v != nil && v.Value == v1alpha1.VerdictFail && !d.in.Rollout.Spec.Analysis.Reports() && !d.mayClear() {
-		return ending{cause: v1alpha1.CauseFailed, message: "the analysis failed: " + v.Message}
-	}
-	if a := d.approvals.Rejection(st.Release.StepIndex); a != nil {
-		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),
-			message: fmt.Sprintf("gate %s was rejected by %s%s", a.Spec.Gate, a.Spec.Approver.Username, words.Because(a.Spec.Reason))}
 	}
 	if failed := d.failedJob(); failed != "" {
 		return ending{cause: v1alpha1.CauseFailed, message: failed, live: true} // At zero replicas it would not count.
@@ -132,6 +123,25 @@ func (d *decider) ending() ending {
 	}
 	if d.isLate() && d.overdue() {
 		return ending{cause: v1alpha1.CauseDeadlineExceeded, live: true, message: d.overdueText()}
+	}
+	return ending{}
+}
+
+// refusal returns the ending for an abort, a failed analysis or a rejected gate, if there is one.
+func (d *decider) refusal() ending {
+	if d.stage == v1alpha1.StageAdopting {
+		return ending{}
+	}
+	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil {
+		return ending{cause: v1alpha1.CauseUserAbort, command: gate.CommandOf(a),
+			message: "aborted by " + a.Spec.Approver.Username + words.Because(a.Spec.Reason)}
+	}
+	if v := d.verdict; v != nil && v.Value == v1alpha1.VerdictFail && !d.in.Rollout.Spec.Analysis.Reports() && !d.mayClear() {
+		return ending{cause: v1alpha1.CauseFailed, message: "the analysis failed: " + v.Message}
+	}
+	if a := d.approvals.Rejection(d.st.Release.StepIndex); a != nil {
+		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),
+			message: fmt.Sprintf("gate %s was rejected by %s%s", a.Spec.Gate, a.Spec.Approver.Username, words.Because(a.Spec.Reason))}
 	}
 	return ending{}
 }

@@ -22,6 +22,9 @@ func (d *decider) remember(result v1alpha1.ReleaseResult, message string) {
 
 		SkippedApprovals: st.Release.SkippedApprovals,
 	}
+	if result != v1alpha1.ResultPromoted && entry.Core == st.Record.StableCore {
+		entry.Core = "" // A restart of the stable version has failed, and not that version.
+	}
 	kept := min(len(st.History), maxHistory-1)
 	st.History = append([]v1alpha1.HistoryEntry{entry}, st.History[:kept]...)
 }

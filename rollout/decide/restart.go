@@ -26,7 +26,8 @@ type Restart struct {
 	SurgeAvailable bool
 }
 
-// restartInterval is how often a restart in progress is checked. No event tells of the additional pod.
+// restartInterval is how often a restart is checked at first. No event tells of the additional pod
+// or of a disruption budget.
 const restartInterval = 2 * time.Second
 
 // isRestart reports whether the template that failed has changed only in its restart marks.
@@ -60,10 +61,10 @@ func (d *decider) noteRestart(before *v1alpha1.RolloutStatus) {
 	}
 }
 
-// resumeRestart takes over the restart of a release that was reverted, for example by Flux, which
-// removes what kubectl has written.
+// resumeRestart takes over the restart that began a release which was reverted, for example by Flux,
+// which removes what kubectl has written. One that an earlier release has failed to deliver stays deferred.
 func (d *decider) resumeRestart() {
-	if st := d.st; st.Release.RestartAt != nil && st.Record.RestartDeferred {
+	if st := d.st; st.Release.RestartAt != nil && st.Record.RestartDeferred && !st.Release.RestartAt.Before(st.Release.StartTime) {
 		st.Record.RestartDeferred = false
 		d.event(EventNormal, "Restarting", "Restart", fmt.Sprintf(
 			"The restart mark was removed before its release ended, so Weir restarts the pods of stable revision %s itself", st.Stable.Revision))
@@ -71,7 +72,7 @@ func (d *decider) resumeRestart() {
 }
 
 // ensureRestarted replaces the stable pods that are older than a requested restart. It replaces one
-// that serves only while all others and an additional one are available.
+// that serves only while all others are available, and an additional one unless the workload can spare it.
 func (d *decider) ensureRestarted() {
 	r, s, at := &d.in.Restart, d.stable, d.st.Release.RestartAt
 	held := d.takenOut || d.deleting || d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting
@@ -83,12 +84,12 @@ func (d *decider) ensureRestarted() {
 		return
 	}
 	if !deferred {
-		d.wake(d.in.Now.Add(restartInterval))
+		d.wake(d.in.Now.Add(min(max(restartInterval, d.in.Now.Sub(at.Time)/20), problemInterval)))
 	}
 	if !at.Equal(d.old.Release.RestartAt) || d.st.Stable.Revision != d.old.Stable.Revision {
 		return // The pods were read for another record.
 	}
-	full := s != nil && min(s.Available, r.Ready) >= s.Size
+	full, spare := s != nil && min(s.Available, r.Ready) >= s.Size, d.in.Target.MaxUnavailable > 0
 	switch {
 	case r.Surge != "" && (deferred || s == nil || r.Surge != s.Hash || r.Pod == "" && full):
 		d.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
@@ -100,9 +101,9 @@ func (d *decider) ensureRestarted() {
 	case held:
 	case s.Available == 0 && s.Restarted.Before(at.Time):
 		d.do(Effect{Kind: EffectRestart, Name: s.Name, Revision: s.Hash, Why: "no stable pod serves"})
-	case !r.PodReady || r.SurgeAvailable && full:
+	case !r.PodReady || full && !deferred && (r.SurgeAvailable || spare):
 		d.do(Effect{Kind: EffectEvict, Name: r.Pod, Revision: s.Hash, Why: "it is older than the restart"})
-	case !deferred && r.Surge == "":
+	case !deferred && !spare && r.Surge == "":
 		d.do(Effect{Kind: EffectCreateSurge, Name: s.Name, Revision: s.Hash, Why: "the restart must not take capacity away"})
 	}
 }

@@ -59,6 +59,15 @@ func TestRestartIsRecorded(t *testing.T) {
 			rolledBack(in)
 			in.Rollout.Status.Release.FailedRevision = "wcr"
 		}), result{v1alpha1.StageAborted, false, false}},
+		"a restart that has failed is not resumed by a later revert": {atRest("s1", "cs", func(in *Input) {
+			flux(in)
+			in.Rollout.Status.Release.StartTime = &metav1.Time{Time: now}
+		}), result{v1alpha1.StageIdle, true, true}},
+		"a restart during a retry is released": {atRest("wcr", "cc", func(in *Input) {
+			st := &in.Rollout.Status
+			st.Release.Cause, st.Record.Core = v1alpha1.CauseSuperseded, "cc"
+			st.History = []v1alpha1.HistoryEntry{{Revision: "wc", Core: "cc", Result: v1alpha1.ResultSuperseded}, {Revision: "wc", Core: "cc", Result: v1alpha1.ResultRolledBack}}
+		}), result{v1alpha1.StageProgressing, true, true}},
 		"after a restart that failed, the next one is tried": {atRest("wsr", "cs", func(in *Input) {
 			rolledBack(in)
 			in.Rollout.Status.Record.Core, in.Rollout.Status.History[0].Core = "cs", "cs"
@@ -76,23 +85,26 @@ func TestRestartReachesStable(t *testing.T) {
 		restart   Restart
 		available int32
 		deferred  bool
+		spare     int32
 		want      EffectKind
 		done      bool
 	}{
-		"one more pod comes first":         {restart: Restart{Pod: "old", PodReady: true, Ready: 10}, available: 10, want: EffectCreateSurge},
-		"it has to be available":           {restart: Restart{Pod: "old", PodReady: true, Ready: 10, Surge: "s1"}, available: 10},
-		"then an old pod goes":             {restart: Restart{Pod: "old", PodReady: true, Ready: 10, Surge: "s1", SurgeAvailable: true}, available: 10, want: EffectEvict},
-		"one at a time":                    {restart: Restart{Pod: "old", PodReady: true, Ready: 9, Surge: "s1", SurgeAvailable: true}, available: 10},
-		"the last new pod has to be ready": {restart: Restart{Ready: 9, Surge: "s1", SurgeAvailable: true}, available: 9},
-		"then the additional one goes":     {restart: Restart{Ready: 10, Surge: "s1", SurgeAvailable: true}, available: 10, want: EffectDeleteSurge},
-		"and the restart is done":          {restart: Restart{Ready: 10}, available: 10, done: true},
-		"without an available pod all go":  {restart: Restart{Pod: "old"}, want: EffectRestart},
-		"deferred, pods that serve stay":   {restart: Restart{Pod: "old", PodReady: true, Ready: 10}, available: 10, deferred: true},
-		"deferred, one that fails goes":    {restart: Restart{Pod: "old", Ready: 9}, available: 9, deferred: true, want: EffectEvict},
+		"one more pod comes first":          {restart: Restart{Pod: "old", PodReady: true, Ready: 10}, available: 10, want: EffectCreateSurge},
+		"unless the workload can spare one": {restart: Restart{Pod: "old", PodReady: true, Ready: 10}, available: 10, spare: 1, want: EffectEvict},
+		"it has to be available":            {restart: Restart{Pod: "old", PodReady: true, Ready: 10, Surge: "s1"}, available: 10},
+		"then an old pod goes":              {restart: Restart{Pod: "old", PodReady: true, Ready: 10, Surge: "s1", SurgeAvailable: true}, available: 10, want: EffectEvict},
+		"one at a time":                     {restart: Restart{Pod: "old", PodReady: true, Ready: 9, Surge: "s1", SurgeAvailable: true}, available: 10},
+		"the last new pod has to be ready":  {restart: Restart{Ready: 9, Surge: "s1", SurgeAvailable: true}, available: 9},
+		"then the additional one goes":      {restart: Restart{Ready: 10, Surge: "s1", SurgeAvailable: true}, available: 10, want: EffectDeleteSurge},
+		"and the restart is done":           {restart: Restart{Ready: 10}, available: 10, done: true},
+		"without an available pod all go":   {restart: Restart{Pod: "old"}, want: EffectRestart},
+		"deferred, pods that serve stay":    {restart: Restart{Pod: "old", PodReady: true, Ready: 10}, available: 10, spare: 1, deferred: true},
+		"deferred, one that fails goes":     {restart: Restart{Pod: "old", Ready: 9}, available: 9, deferred: true, want: EffectEvict},
 	} {
 		in := atRest("wc", "cc", func(in *Input) {
 			rolledBack(in)
 			in.Rollout.Status.Release.RestartAt, in.Rollout.Status.Record.RestartDeferred = &metav1.Time{Time: now.Add(-time.Minute)}, tc.deferred
+			in.Target.MaxUnavailable = tc.spare
 			in.Target.PausedBy, in.Restart, in.Sets[0].Available = v1alpha1.PausedByRollback, tc.restart, tc.available
 		})
 		var got EffectKind

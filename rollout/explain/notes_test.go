@@ -71,7 +71,7 @@ func TestWhatPeopleRead(t *testing.T) {
 				r.Status.Release.PodFailures = v1alpha1.PodFailures{Count: 2, Message: "OOMKilled"}
 				r.Status.Release.RestartAt, r.Status.Record.RestartDeferred = &metav1.Time{Time: noon}, true
 			},
-			want: []string{"failed 2 times in this release: OOMKilled.", "has not reached all stable pods", "only if the release is reverted"},
+			want: []string{"failed 2 times in this release: OOMKilled.", "has not reached all stable pods", "only if its mark is removed"},
 		},
 		"RollbackGoesOn":      {change: rollingBack(""), want: []string{"Nothing to do"}},
 		"RollbackNeedsPerson": {change: rollingBack("; run 'kubectl delete ingress x'"), want: []string{"says what to run"}, not: "Nothing to do"},

@@ -92,6 +92,7 @@ func (w *World) noteVerdict(old, now *v1alpha1.RolloutStatus) {
 // checkNotFailed checks H31 for a release that starts: a version that has failed needs a retry.
 func (w *World) checkNotFailed(p *process, now *v1alpha1.RolloutStatus) {
 	if now.Release.Command.Action == v1alpha1.ActionRetry {
+		w.ledger.failed[hashNamed(now.Canary.Revision).template] = 0
 		return
 	}
 	if now.Release.Number == 1 && p.kept.target.mark == byRollback {

@@ -44,7 +44,9 @@ func TestFailedPods(t *testing.T) {
 		{"ReasonOfNextYear", "", Node},
 	} {
 		pod := &corev1.Pod{Status: corev1.PodStatus{Phase: corev1.PodFailed, Reason: tc.reason, Message: tc.message}}
-		if ends := Ends(pod, nil); len(ends) != 1 || ends[0].Blame != tc.want || ends[0].Reason != tc.reason {
+		pod.Status.StartTime = new(metav1.NewTime(epoch.Add(-time.Hour)))
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, LastTransitionTime: metav1.NewTime(epoch)}}
+		if ends := Ends(pod, nil); len(ends) != 1 || ends[0].Blame != tc.want || ends[0].Reason != tc.reason || !ends[0].Ended.Equal(epoch) {
 			t.Errorf("%s %q: got %+v, want blame %d", tc.reason, tc.message, ends, tc.want)
 		}
 	}

@@ -52,15 +52,18 @@ func Ends(pod *corev1.Pod, events []corev1.Event) []Trouble {
 
 func podEnd(pod *corev1.Pod) Trouble {
 	s := &pod.Status
-	t := Trouble{Reason: s.Reason, Detail: detail(s.Message), Blame: blameFor(s.Reason, s.Message, Node), Ended: pod.CreationTimestamp.Time}
+	t := Trouble{Reason: s.Reason, Detail: detail(s.Message), Blame: blameFor(s.Reason, s.Message, Node)}
+	// The status has no time for this, and the containers have none if the kubelet has removed them.
+	times := []time.Time{readyChanged(pod)}
 	if s.StartTime != nil {
-		t.Ended = s.StartTime.Time
+		times = append(times, s.StartTime.Time)
 	}
 	for _, status := range statuses(pod) {
-		if end := status.State.Terminated; end != nil && end.FinishedAt.After(t.Ended) {
-			t.Ended = end.FinishedAt.Time
+		if end := status.State.Terminated; end != nil {
+			times = append(times, end.FinishedAt.Time)
 		}
 	}
+	t.Ended = slices.MaxFunc(times, time.Time.Compare)
 	t.Text = fmt.Sprintf("pod %s has failed (%s)%s", pod.Name, t.Reason, words.Because(t.Detail))
 	return t
 }
