@@ -35,5 +35,5 @@ func TestAbortWithoutController(t *testing.T) {
 		t.Errorf("why does not name the outage and the pending abort:\n%s", out)
 	}
 	restart()
-	f.Await("the rollback", framework.RolledBack(1))
+	f.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))
 }
