@@ -66,7 +66,8 @@ func unused() map[audit.Right]string {
 		"get weir.dev/remoteclusters":                       ring,
 		"update weir.dev/remoteclusters/status":             ring,
 		"list control.k8ssandra.io/cassandratasks":          ring,
-		"get nodes": ring,
+		"get nodes":            ring,
+		"create pods/eviction": "asked for in a restart: suites/outages does one with these roles",
 		"get gateway.networking.k8s.io/gatewayclasses": "asked for where two controllers have answered for a Gateway",
 	}
 }
@@ -79,6 +80,7 @@ func occasional() map[audit.Right]string {
 		"list weir.dev/analysistemplates":        informer,
 		"list weir.dev/clusteranalysistemplates": informer,
 		"list weir.dev/metricsources":            informer,
+		"list events":                            "read for a canary pod that fails, or is slow to start",
 		"patch events.k8s.io/events":             "an event that comes again is written as a series",
 	}
 }

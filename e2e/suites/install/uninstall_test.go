@@ -70,7 +70,8 @@ func TestUninstall(t *testing.T) {
 	releasing.Weir(0, framework.Admin, "promote", framework.Name)
 	releasing.Await("the promotion of the release that was under way", framework.Promoted(1))
 	idle.Await("the version that rolled meanwhile to be stable", func(r *v1alpha1.Rollout) bool {
-		return framework.State(r) == v1alpha1.ReasonStable && r.Status.Release.Number == 0 && r.Status.Stable.Revision != before.Status.Stable.Revision
+		return framework.State(r) == v1alpha1.ReasonStable && r.Status.Stable.Revision != before.Status.Stable.Revision &&
+			len(r.Status.History) == 1 && r.Status.History[0].Bypassed
 	})
 	// As the documentation says: Rollouts go first, then the chart.
 	for name, shop := range shops {
