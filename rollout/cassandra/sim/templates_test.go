@@ -144,8 +144,10 @@ func (w *World) created(node int, seen *set, t template) {
 	old := k != nil && templateNamed(k.From) == t
 	// The controller may still hold the revision of a set that was complete when its rollback began.
 	late := held && purpose == v1alpha1.RestartTakeBack && !wanted
+	// The status names the older template as the newest until the controller has written it.
+	newest := t == seen.update && before != seen.template
 
-	if held && t == seen.update && k != nil && !old && !wanted && !w.exempt(w.outOfControl(node, seen)) && (!late || !w.exempt(lateRollback)) {
+	if held && newest && k != nil && !old && !wanted && !w.exempt(w.outOfControl(node, seen)) && (!late || !w.exempt(lateRollback)) {
 		w.Violate("K4", "%s was held, and returns with the new template %s", w.podName(node), t)
 	}
 	if f := l.failed[at.set]; f.template == t {
