@@ -52,6 +52,12 @@ func (d *decider) planIdle() {
 	if s := d.running(); s != nil && s.Hash != d.st.Stable.Revision && (d.st.Stable.Revision != "" || d.isComplete(s)) {
 		d.follow(s)
 	}
+	d.planTemplate()
+}
+
+// planTemplate decides what becomes of the workload's template, once the stable version is up to date.
+func (d *decider) planTemplate() {
+	t := &d.in.Target
 	switch stable := d.st.Stable.Revision; {
 	case stable == "":
 		d.awaitFirst()

@@ -89,7 +89,7 @@ func (d *decider) ensureRestarted() {
 	if !at.Equal(d.old.Release.RestartAt) || d.st.Stable.Revision != d.old.Stable.Revision {
 		return // The pods were read for another record.
 	}
-	full, spare := s != nil && min(s.Available, r.Ready) >= s.Size, d.in.Target.MaxUnavailable > 0
+	full := s != nil && min(s.Available, r.Ready) >= s.Size
 	switch {
 	case r.Surge != "" && (deferred || s == nil || r.Surge != s.Hash || r.Pod == "" && full):
 		d.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
@@ -98,7 +98,16 @@ func (d *decider) ensureRestarted() {
 			st := d.edit()
 			st.Release.RestartAt, st.Record.RestartDeferred = nil, false
 		}
-	case held:
+	case !held:
+		d.replacePod(full, deferred)
+	}
+}
+
+// replacePod takes the next step toward replacing an old stable pod. full is true if all stable pods
+// are available. If deferred is true, pods that serve stay.
+func (d *decider) replacePod(full, deferred bool) {
+	r, s, spare := &d.in.Restart, d.stable, d.in.Target.MaxUnavailable > 0
+	switch at := d.st.Release.RestartAt; {
 	case s.Available == 0 && s.Restarted.Before(at.Time):
 		d.do(Effect{Kind: EffectRestart, Name: s.Name, Revision: s.Hash, Why: "no stable pod serves"})
 	case !r.PodReady || full && !deferred && (r.SurgeAvailable || spare):
