@@ -36,7 +36,7 @@ func testOrphanDeployment(t *testing.T, s *framework.Sandbox) {
 	c.awaitSeen(t)
 	for name, options := range map[string]metav1.DeleteOptions{
 		"propagationPolicy": orphan,
-		"orphanDependents":  {OrphanDependents: new(true)}, //nolint:staticcheck // The API server still obeys it.
+		"orphanDependents":  {OrphanDependents: new(true)},
 		"finalizer":         {},
 	} {
 		if err := refusal(remove(options), "may not be deleted without its ReplicaSets"); err != nil {
