@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -105,7 +106,7 @@ func (d *decider) ensureMarked() bool {
 
 // isDownAfterRollback reports whether the workload wants pods and no version has an available one.
 func (d *decider) isDownAfterRollback() bool {
-	return d.isStableDown() && d.st.Record.StandIn == "" && d.available == 0
+	return d.in.Target.Replicas > 0 && !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Available > 0 })
 }
 
 // rolledBackText says what a rollback has left, and what to do about it.

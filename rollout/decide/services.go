@@ -96,10 +96,15 @@ func (d *decider) lookAgain(b *Backend) {
 // stands in for it.
 func (d *decider) pinToStable(b *Backend) {
 	// What a rollback is to take away is worse than any other, also while the workload rolls to a third version.
-	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both) && (d.stableAvailable > 0 || d.replacement != nil)
+	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both || d.isOfWeir(b.Revision)) && (d.stableAvailable > 0 || d.replacement != nil)
 	if stable := d.base(); !b.Mixed && (d.st.Record.StandIn != "" || d.active == 0 || d.lone != nil && d.lone.Hash == stable || goes) {
 		d.pin(b, Effect{Revision: stable, Why: "its callers get " + d.baseText()})
 	}
+}
+
+// isOfWeir reports whether Weir has made the set of a revision, and the workload has not adopted it.
+func (d *decider) isOfWeir(revision string) bool {
+	return slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir && s.Hash == revision })
 }
 
 // pin moves the selector of a Service toward the revision of an effect.

@@ -61,7 +61,8 @@ func (d *decider) hasStaleShares() bool {
 	}
 	was, is := d.st.Exposure, d.shares()
 	if d.sharedCallers && !d.in.Fresh { // The caches do not have the endpoints of the user's Services.
-		return (was.Accepted == unknownShare) != (is.Accepted == unknownShare)
+		podsChanged := d.st.Canary.AvailableReplicas != d.available || d.st.Stable.AvailableReplicas != d.stableAvailable
+		return podsChanged || (was.Accepted == unknownShare) != (is.Accepted == unknownShare)
 	}
 	return was.Accepted != "" && (was.Configured != is.Configured || was.Accepted != is.Accepted) || d.waiting.Reason == WaitRejected && was.Message != is.Message
 }

@@ -27,6 +27,9 @@ func (d *decider) ensureKnown() bool {
 		d.needLive = true
 		return d.await(WaitLiveRead, "live reads")
 	}
+	if held && s == nil && !d.observed {
+		return d.await(WaitWorkload, awaitsObservation)
+	}
 	if until := t.Created.Add(RestoreTime); held && s == nil && d.in.Now.Before(until) {
 		d.wake(until)
 		return d.await(WaitFirst, "the ReplicaSets of the workload, which was created with a pause of Weir's, to be restored")

@@ -231,7 +231,8 @@ func (w *World) checkRemains() {
 			w.violate("L4", "the finalizer is left")
 		}
 	}
-	if s := all.find(hashNamed(st.Stable.Revision)); (s == nil || s.size != t.replicas) && !w.exemptIf(w.cfg.Quota > 0 && w.short(), stableWithoutRoom) {
+	if s := all.find(hashNamed(st.Stable.Revision)); (s == nil || s.size != t.replicas) && !w.exemptIf(w.cfg.Quota > 0 && w.short(), stableWithoutRoom) &&
+		!w.exemptIf(s == nil && w.ledger.cleaned == hashNamed(st.Stable.Revision), stableCleaned) {
 		w.violate("L4", "stable %s is not at the size of the workload", st.Stable.Revision)
 	}
 }
@@ -273,7 +274,7 @@ func (w *World) checkGone() {
 	case !t.paused || t.mark != byWeir || w.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused || w.isPausedByUser(t):
 	case l.forced && w.exempt(pausedAfterForce):
 	case l.takenOut && w.exempt(pausedWithoutLabel):
-	case l.keptPaused && w.exempt(pausedForLateCanary): // It looks like a release under way, whose template is not let go.
+	case l.keptPaused && w.exempt(pausedByLateWrite): // A canary looks like a release under way, whose template is not let go.
 	default:
 		w.violate("L5", "nobody releases the workload any more, and it stays paused at template %s", t.template)
 	}

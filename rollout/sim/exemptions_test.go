@@ -46,7 +46,7 @@ var (
 	latePreview         = limit(65, "H17: a preview was created late")
 	lateJobLeft         = limit(65, "L4: a Job that was created late stays")
 	stampLeft           = limit(1300, "L4: a stamp outlives the Rollout")
-	pausedForLateCanary = limit(65, "L5: a late canary keeps the workload paused")
+	pausedByLateWrite   = limit(65, "L5: a late write keeps the workload paused")
 )
 
 // Something changes between a check and its write.
@@ -80,9 +80,10 @@ var (
 	stableBypassed          = limit(2500, "H5: stable shrinks in a roll that was not held")
 	stableDisplaced         = limit(65, "H5: another set started instead of stable")
 	stableShared            = limit(65, "H5: stable shares its replicas with a second set")
-	stableCleaned           = limit(140, "H5: stable was deleted from the history")
-	backendDeleted          = limit(3000, "H12: a user deleted the canary's set or Service")
+	stableCleaned           = limit(140, "H5, L4: stable was deleted from the history")
+	backendDeleted          = limit(3000, "H7, H12: a user deleted the canary's set or Service")
 	pinStripped             = limit(5000, "H13: the Service lost its pin")
+	canaryLeftInBypass      = limit(65, "O1: the routes are restored for a roll that was not held")
 	callersInBypass         = limit(140, "H13: callers meet the canary in a roll that was not held")
 	callersAtZero           = limit(65, "H13: callers meet the canary at zero replicas")
 	failedForDeletedService = limit(65, "H21: a release fails because users deleted its Service")

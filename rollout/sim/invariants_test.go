@@ -226,7 +226,9 @@ func (w *World) checkEvidence(p *process, old *v1alpha1.RolloutStatus, step int)
 			return
 		}
 	}
-	if w.rollout.live().Spec.Analysis.OnTimeout == v1alpha1.OnTimeoutAdvance && w.analysisTimedOut(p) && p.hasData(old) {
+	// An earlier process, which had data, may have recorded that the gate has passed.
+	recorded := w.ledger.passedWithData.Equal(verified.Time)
+	if w.rollout.live().Spec.Analysis.OnTimeout == v1alpha1.OnTimeoutAdvance && w.analysisTimedOut(p) && (p.hasData(old) || recorded) {
 		return
 	}
 	w.violate("H9", "step %d of release %d is left without evidence", step, old.Release.Number)

@@ -77,7 +77,7 @@ type ledger struct {
 	takenOut bool
 	// forced means that the Rollout was deleted by force, and unguarded that it had no finalizer.
 	forced, unguarded bool
-	// keptPaused means that a late canary made Weir leave the workload paused when its Rollout was gone.
+	// keptPaused means that a late canary or a late pause left the workload paused when its Rollout was gone.
 	keptPaused bool
 	// stampedLate means that a stopped process has stamped a route after a newer record.
 	stampedLate                    bool
@@ -124,6 +124,13 @@ type ledger struct {
 	// restoring means that a restore has yet to create the Rollout. restoredHeld means that it has
 	// created the workload under Weir's hold, and that no stable version is recorded since.
 	restoring, restoredHeld bool
+	// decided is when the newest record was decided, and skew is that of its writer's clock.
+	decided time.Time
+	skew    time.Duration
+	// recreated means that a user has deleted the workload and created it again since the last restore.
+	recreated bool
+	// passedWithData is the start of the last step whose analysis gate a process with data has recorded as passed.
+	passedWithData time.Time
 	// failed has the release in which each template last failed.
 	failed [maxTemplates + 1]int64
 }
@@ -201,8 +208,8 @@ func (w *World) trackExposure() {
 		// A step at the same exposure begins when it is decided, which is before it
 		// is recorded. An edit of the steps at the same exposure begins nothing.
 		l.exposedStep = st.Release.StepIndex
-		if v := st.Release.VerifiedAt; v == nil || !v.Time.Before(w.leader.decided.Add(-w.leader.Skew-time.Second)) {
-			l.exposedSince = w.leader.decided
+		if v := st.Release.VerifiedAt; v == nil || !v.Time.Before(l.decided.Add(-l.skew-time.Second)) {
+			l.exposedSince = l.decided
 		}
 	}
 }
@@ -210,6 +217,7 @@ func (w *World) trackExposure() {
 // recorded checks the invariants of a record.
 func (w *World) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	l := &w.ledger
+	l.decided, l.skew = p.decided, p.Skew
 	l.records++
 	l.writes++
 	if now.Record.Seq <= old.Record.Seq || now.Record.Seq > max(old.Record.Seq, w.newestStamp(p))+1 {
@@ -238,6 +246,11 @@ func (w *World) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	w.noteStep(old, now)
 	w.checkFailures(p, old, now)
 	w.noteVerdict(old, now)
+	for _, g := range now.Release.Gates {
+		if g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GatePassed && p.hasData(now) {
+			l.passedWithData = now.Release.VerifiedAt.Time
+		}
+	}
 	if now.Release.Number != old.Release.Number {
 		w.started(p, old, now)
 		return
@@ -281,7 +294,7 @@ func (w *World) checkBeforeZero(p *process, old, now *v1alpha1.RolloutStatus) {
 	if kept == time.Duration(old.Release.ExposedSeconds)*time.Second {
 		return
 	}
-	if exposed := w.exposed(p); kept > exposed+tolerance {
+	if exposed := w.exposed(p); kept > exposed+tolerance && !w.exemptIf(w.ledger.setDeleted && p.kept.sets.find(hashNamed(old.Canary.Revision)) != nil, backendDeleted) {
 		w.violate("H7", "%s of exposure are kept, it was %s", kept, exposed)
 	}
 	if kept > 0 && w.target.at(p.View[kindTarget]).replicas > 0 {
@@ -336,7 +349,9 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	if now.Release.Command.Action == v1alpha1.ActionPromote {
 		w.violate("H11", "release %d begins as promoted, by %s", now.Release.Number, now.Release.Command.Approval)
 	}
-	w.checkSkipped(p, now, now, 0)
+	if stageOf(now) != v1alpha1.StageAdopting || !w.rollsByItself(p, now) {
+		w.checkSkipped(p, now, now, 0)
+	}
 	l.releases++
 	if stageOf(old) == v1alpha1.StageIdle && w.target.live().generation == p.kept.target.generation {
 		l.bypassed = false // A release begins only when the workload has come to rest.

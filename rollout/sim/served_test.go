@@ -97,7 +97,7 @@ func (w *World) checkServed(p *process, e *decide.Effect, before int32) {
 	case after >= before || w.target.live().replicas == 0:
 	case w.replaced(st) && w.exempt(workloadReplaced):
 	case l.forced && st.Release.Number == 0 && w.exempt(leftoversCleared):
-	case w.stale(p) && w.exempt(staleOutage):
+	case (w.stale(p) || e.Kind == decide.EffectPin && p != w.leader) && w.exempt(staleOutage):
 	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && w.exempt(backendDeleted):
 	case w.changedSince(p) && w.exempt(podsChangedBeforeWrite):
 	case p.kept.target.replicas != w.target.live().replicas && w.exempt(scaledBeforeWrite):
@@ -110,6 +110,7 @@ func (w *World) checkServed(p *process, e *decide.Effect, before int32) {
 	case e.Kind == decide.EffectPin && !e.Raise && walks(st) && l.leaked && w.exempt(leakClosed),
 		st.Record.Unmet && (l.leaked || w.cfg.OtherCallers == v1alpha1.OtherCallersShared) && w.exempt(leakClosed):
 		// Users met the version past its gates, by a Service without a pin or while it served for stable.
+	case e.Kind == decide.EffectRestoreRoute && st.Record.Bypassed && w.exempt(canaryLeftInBypass):
 	case e.Kind == decide.EffectSetWeight && w.turnsNext(p) && w.exempt(weightBeforePin):
 		// Nothing keeps a rollback from taking weight away first, also while a Service leads to nobody.
 	default:

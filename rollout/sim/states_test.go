@@ -24,6 +24,10 @@ func (w *World) afterWrite(p *process, e *decide.Effect) {
 		// Stable may have pods again before the Service is narrowed.
 		l.stripped = l.stripped || w.status().Record.StandIn == e.Revision
 		l.leaked = l.leaked || l.stripped
+	case decide.EffectWiden:
+		l.leaked = l.leaked || w.canaryOfWeir() != nil && w.stage() == v1alpha1.StageRollingBack && p.kept.sets.find(w.canaryOfWeir().hash) == nil
+	case decide.EffectPause:
+		l.keptPaused = l.keptPaused || !w.rollout.live().exists
 	case decide.EffectRestoreRoute:
 		rs := w.routes.live()
 		l.stampedLate = l.stampedLate && slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.stamp != 0 })
@@ -121,7 +125,7 @@ func (w *World) checkBackends() {
 	rs := w.routes.live()
 	switch {
 	case !w.anyWeight() && !slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.served > 0 }):
-	case w.replaced(w.status()) && w.mayLag() && w.exempt(workloadReplaced):
+	case (w.replaced(w.status()) || l.recreated && w.status().Workload.UID == "") && w.mayLag() && w.exempt(workloadReplaced):
 	case l.backendDeleted && w.mayLag() && w.exempt(backendDeleted):
 	case l.inFlight && w.mayLag() && w.exempt(raiseWithoutBackend):
 	case !canary.exists:

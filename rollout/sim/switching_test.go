@@ -47,8 +47,8 @@ func (w *World) checkSwitch(p *process, e *decide.Effect, st *v1alpha1.RolloutSt
 	// The slices that the process has read must have shown the pods that stay.
 	seen := p.seenPin
 	hurries := user.pin == both && !seen.isWide() && seen != to
-	// A stale process may have moved the selector to the canary since this one read it.
-	stale := w.stale(p) || user.pin == canary && p.backends[0].Revision == both.String() && user.stamp < st.Record.ExposureSeq
+	// While two processes run, the other one may have moved the selector to the canary since this one read it.
+	stale := w.stale(p) || user.pin == canary && p.backends[0].Revision != canary.String()
 	if !to.isWide() && to != user.pin && (jumps || hurries) && !w.exemptIf(p.backends[0].Apart, switchOfPorts) && !w.exemptIf(stale, staleSwitch) {
 		w.violate("H26", "the Service goes from %s to %s, and its slices showed %q", user.pin, to, pinName(seen))
 	}

@@ -38,6 +38,7 @@ func (w *World) userTarget(change func(*target)) {
 	if policy && (before.labelled || t.labelled) {
 		holdPolicy(&before, t)
 	}
+	w.ledger.restoredHeld = w.ledger.restoredHeld && t.paused
 	// That is the way to take a paused workload out of Weir's hands.
 	w.ledger.takenOut = !t.labelled && (before.labelled || w.ledger.takenOut)
 	if t.template != before.template || t.replicas != before.replicas || t.paused != before.paused {
@@ -334,7 +335,7 @@ func (w *World) recreate() {
 	}
 	t := w.target.next()
 	*t = target{uid: before.uid + 1, changes: before.changes, generation: 1, template: before.template, replicas: before.replicas, labelled: before.labelled, created: w.Now}
-	w.ledger.restoredHeld = false
+	w.ledger.restoredHeld, w.ledger.recreated = false, true
 	w.ledger.blessed[before.template] = true
 	w.ledger.wantsPause = false
 	w.touched = true
