@@ -320,6 +320,9 @@ func state(p *corev1.Pod, gone bool) string {
 	if p.DeletionTimestamp != nil {
 		s += "terminating "
 	}
+	if p.Status.Phase == corev1.PodFailed { // A pod that the kubelet refuses has no status of containers.
+		s += "failed "
+	}
 	for _, c := range p.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			s += c.Reason + " "

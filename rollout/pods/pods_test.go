@@ -63,6 +63,7 @@ func TestTrouble(t *testing.T) {
 		"Starting":      {reason: "every pod waits for its image", after: newPod("p", "w1", waiting("ContainerCreating")), calls: 0},
 		"Crash":         {reason: "a restart is trouble", before: newPod("p", "w1"), after: newPod("p", "w1", restarted(1)), calls: 1},
 		"CrashAgain":    {reason: "so is every further one", before: newPod("p", "w1", restarted(1)), after: newPod("p", "w1", restarted(2)), calls: 1},
+		"Refused":       {reason: "so is a pod that the kubelet refuses", before: newPod("p", "w1"), after: newPod("p", "w1", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed }), calls: 1},
 		"Same":          {reason: "an update that changes no trouble is no news", before: newPod("p", "w1", restarted(1)), after: newPod("p", "w1", restarted(1)), calls: 0},
 		"Image":         {reason: "an image that cannot be pulled is trouble", after: newPod("p", "w1", waiting("ImagePullBackOff")), calls: 1},
 		"Unschedulable": {reason: "a pod that no node takes is trouble", after: newPod("p", "w1", unschedulable), calls: 1},

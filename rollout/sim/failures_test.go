@@ -80,6 +80,14 @@ func (w *World) disturbPods() {
 	}
 }
 
+// hasUnreadFailure reports whether a new process has to read live, as the first list of its watch on
+// the canary's pods makes it do if one has failed.
+func (p *process) hasUnreadFailure(fresh bool) bool {
+	c := p.w.sets.live().find(hashNamed(p.w.status().Canary.Revision))
+	p.listed = p.listed || fresh
+	return !p.listed && c != nil && !c.failure.at.IsZero()
+}
+
 // observeFailures shows the failure of the canary's pods to a live read.
 func (p *process) observeFailures(in *decide.Input) {
 	c := p.w.sets.at(p.View[kindSets]).find(hashNamed(in.Rollout.Status.Canary.Revision))

@@ -47,6 +47,8 @@ type process struct {
 	raisedSeq int64
 	raisedUID types.UID
 
+	// listed means that the process has read the canary's pods.
+	listed   bool
 	verdict  gate.Verdict
 	looked   bool
 	lookedAt types.UID // the Rollout of the verdict
@@ -85,6 +87,9 @@ func (p *process) Decide(fresh bool) faults.Step {
 	fresh = fresh || w.cfg.Mutant == NoLiveRead
 	if ro := w.rollout.at(p.View[kindRollout]); !ro.exists {
 		return p.letGo(fresh)
+	}
+	if p.hasUnreadFailure(fresh) {
+		return faults.Reading
 	}
 	in := p.observe(fresh)
 	w.mutateInput(&in)
