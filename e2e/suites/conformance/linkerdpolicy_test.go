@@ -149,7 +149,7 @@ func TestSplitPolicyOfServiceProfileByHand(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ns := newNamespace(t, sandbox)
-			u := profileOf(t, ns, "{opaquePorts: ['%s']}")
+			u := profileOf(t, ns, "{routes: [{name: '%s', condition: {pathRegex: /}}]}")
 			framework.Must(t, c.Create(t.Context(), u))
 			target := webOn(ns)
 			target.Routes[0].Kind, target.Routes[0].Name = "ServiceProfile", u.GetName()
