@@ -10,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // Each setup that cannot work is explained before a release starts. A controller that fails the
@@ -115,8 +116,10 @@ func TestWeirIsGone(t *testing.T) {
 	forced.MustKubectl(framework.Admin, "", "delete", "rollout", framework.Name)
 	forced.awaitNone(&networkingv1.IngressList{})
 
-	// When Weir is back, it cleans up after the one Rollout and resumes the other.
+	// When Weir is back, it resumes the one Rollout and cleans up after the other. It did not see
+	// that one go, so it first waits whether a restore brings it.
 	restart()
-	forced.awaitNone(&corev1.ServiceList{})
 	glass.awaitCanaryPaths("weir-shop-shop / shop-canary")
+	forced.Timeout += decide.RestoreTime
+	forced.awaitNone(&corev1.ServiceList{})
 }
