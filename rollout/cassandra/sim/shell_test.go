@@ -39,9 +39,9 @@ type shell struct {
 	last  faults.View
 	// idleAt is the time of the last pass, if that read live and found nothing to do.
 	idleAt time.Time
-	// polledCalm and polledPods describe the world at the last poll.
-	polledCalm bool
-	polledPods faults.Version
+	// polledCalm, polledPods and polledSets describe the world at the last poll.
+	polledCalm             bool
+	polledPods, polledSets faults.Version
 }
 
 // maxQuiet is how many polls without any news there are before only events count.
@@ -70,11 +70,11 @@ func (s *shell) Decide(fresh bool) faults.Step {
 		if w.Now.Sub(s.answers.asked) > time.Minute {
 			s.quiet = min(s.quiet, 2) // One poll alone shows no pair.
 		}
-		// In the calm, nodes say nothing new unless time passes or a pod changes.
-		if !w.cfg.Brisk || !s.polledCalm || due || s.polledPods != w.pods.Head() {
+		// In the calm, nodes say nothing new unless time passes, or a pod or a set changes.
+		if !w.cfg.Brisk || !s.polledCalm || due || s.polledPods != w.pods.Head() || s.polledSets != s.View[kindSets] {
 			s.ring.Hear(s.mutatePoll(s.ask()))
 		}
-		s.polledCalm, s.polledPods = w.Calm, w.pods.Head()
+		s.polledCalm, s.polledPods, s.polledSets = w.Calm, w.pods.Head(), s.View[kindSets]
 	}
 	in := s.observe(o, fresh)
 	w.mutateInput(&in)
