@@ -20,15 +20,20 @@ var (
 	droppedInPattern = regexp.MustCompile(`[^[:alnum:]._~/:^$()\[\]{}*+?|&=\\-]`)
 )
 
-// ValidateExtras returns an error if the canary annotations cannot express the extras of a step.
-// The error names the given Ingress.
-func ValidateExtras(ingress string, extras *v1alpha1.Extras) error {
-	if extras.ID() == "" {
-		return nil
+// validateExtras returns an error if the canary annotations cannot express the extras of a step.
+func validateExtras(ingress string, extras *v1alpha1.Extras) error {
+	if extras.ID() != "" && headerOf(extras) == nil {
+		return refuse(ingress, rulesField, "a step can match one header, and cannot mirror or inject faults", "use an HTTPRoute or a VirtualService")
 	}
+	return ValidateHeader(ingress, extras)
+}
+
+// ValidateHeader returns an error if a step matches one header that the canary annotations cannot
+// hold. The error names the given Ingress.
+func ValidateHeader(ingress string, extras *v1alpha1.Extras) error {
 	header := headerOf(extras)
 	if header == nil {
-		return refuse(ingress, rulesField, "a step can match one header, and cannot mirror or inject faults", "use an HTTPRoute or a VirtualService")
+		return nil
 	}
 	if c := droppedInText.FindString(header.Name); c != "" {
 		return refuse(ingress, rulesField, fmt.Sprintf("a step matches the header %q, and ingress-nginx ignores a name with %q", header.Name, c),

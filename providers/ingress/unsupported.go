@@ -105,7 +105,7 @@ func (v *view) specProblem(user *networkingv1.Ingress) error {
 			"remove spec.traffic.sessionAffinity and annotate the Ingress with "+affinityAnnotation+": cookie")
 	}
 	for _, extras := range v.extras() {
-		if err := ValidateExtras(user.Name, extras); err != nil {
+		if err := validateExtras(user.Name, extras); err != nil {
 			return err
 		}
 	}

@@ -17,7 +17,7 @@ func ingressProblems(r *v1alpha1.Rollout, objects []Object) []string {
 	refs := references(r)
 	if at := slices.IndexFunc(refs, func(ref reference) bool { return ref.kind == ingress.Kind }); at >= 0 {
 		for i := range r.Spec.Steps {
-			if err := ingress.ValidateExtras(refs[at].name, &r.Spec.Steps[i].Extras); err != nil {
+			if err := ingress.ValidateHeader(refs[at].name, &r.Spec.Steps[i].Extras); err != nil {
 				texts = append(texts, fmt.Sprintf("spec.steps[%d]: %v", i, err))
 			}
 		}
