@@ -63,6 +63,7 @@ WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
 mesh.suites  := $(patsubst e2e/suites/mesh/%/,mesh-suite-%,$(sort $(dir $(wildcard e2e/suites/mesh/*/*_test.go)))) sandbox-meshes
+cassandra.suites := suite-cassandra $(if $(ALL),$(if $(SCENARIOS),,other-rings))
 suites_of     = $(or $($(1).suites),suite-$(1))
 WITH_SUITES  := $(foreach w,$(WITH),$(call suites_of,$(w)))
 
@@ -77,6 +78,7 @@ suite-versions.needs     := kubernetes-versions
 suite-node.needs         := node
 suite-upgrade.needs      := cassandra previous
 suite-cassandra.needs    := cassandra
+other-rings.needs        := cassandra
 
 # paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
 paused-basics:  TESTS = Promote RollbackByMetric Native
@@ -128,20 +130,23 @@ programs: sandbox build $(GOTESTSUM) $(sort $(foreach s,$(SUITES),$($(s).needs))
 	done
 	@$(if $(filter suite-monitoring %-gitops,$(SUITES)),GOGC=400 go list -C e2e/framework/monitoring/operator -export . >/dev/null)
 
-folder_of = e2e/suites/$(patsubst paused-%,%,$(patsubst suite-%,%,$(1:mesh-suite-%=mesh/%)))
+folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(patsubst suite-%,%,$(1:mesh-suite-%=mesh/%))))
 
-# Suites run in lanes, one after the other. Each suite of the busy lane can use two cores by itself,
-# and two of them at once starve their control planes. Those of the calm lane mostly wait, so the two
-# lanes run side by side unless LANES is 1. The suites of the last lane leave room for no other.
-LANES     ?= 2
-busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-ingress,$(SUITES))
-last.lane := $(filter suite-node suite-upgrade suite-cassandra,$(SUITES))
-calm.lane := $(filter-out $(busy.lane) $(last.lane),$(SUITES))
+# Suites run in lanes, one after the other, and two lanes side by side unless LANES is 1. Each suite of
+# the busy lane can use two cores by itself, and two of them at once starve their control planes. Those
+# of the calm lane mostly wait. Real nodes and rings would starve a busy suite too, so they come last.
+LANES      ?= 2
+busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-ingress,$(SUITES))
+real.lane  := $(filter suite-node suite-upgrade suite-cassandra,$(SUITES))
+rings.lane := $(filter other-rings,$(SUITES))
+calm.lane  := $(filter-out $(busy.lane) $(real.lane) $(rings.lane),$(SUITES))
 
 # With two lanes, make prints the output of each suite when it has ended.
+lanes = $(MAKE) -k $(if $(and $($(1).lane),$($(2).lane)),-O -j $(LANES)) lane-$(1) lane-$(2)
+
 .PHONY: suites
 suites:
-	@$(MAKE) -k $(if $(and $(busy.lane),$(calm.lane)),-O -j $(LANES)) lane-busy lane-calm; failed=$$?; $(MAKE) lane-last && exit $$failed
+	+@$(call lanes,busy,calm); failed=$$?; $(call lanes,real,rings) && exit $$failed
 
 lane-%:
 	@failed=0; for suite in $($*.lane); do $(MAKE) $$suite || failed=1; done; exit $$failed
@@ -151,8 +156,9 @@ TESTS    =
 PARALLEL = 4
 FLAGS    = -timeout 30m
 space   := $() $()
+pattern  = ^Test($(subst $(space),|,$(strip $(1))))$$
 suite    = EXPECT='$(TESTS:%=Test%)' .tools/test.sh suite $@ $(call folder_of,$@) -count=1 -parallel $(PARALLEL) $(FLAGS) \
-	$(if $(TESTS),-run '^Test($(subst $(space),|,$(strip $(TESTS))))$$')
+	$(if $(TESTS),-run '$(call pattern,$(TESTS))')
 
 suite-%:
 	@$(suite)
@@ -168,10 +174,15 @@ suite-versions: PARALLEL = 2
 # The pictures of the dashboard are left in .out/pictures. docs/pictures has copies for the manual.
 suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
 
-# e2e/cmd/cassandra/README.md lists the scenarios.
-SCENARIOS ?= $(if $(ALL),,Check|RestartAll|BadConfiguration|Cut|NodeDiesMeanwhile|BrokenConfigMap|SlowStart)
-suite-cassandra: TESTS = $(subst |, ,$(SCENARIOS))
-suite-cassandra suite-upgrade: FLAGS = -timeout 2h -artifacts -outputdir $(CURDIR)/.out
+# e2e/cmd/cassandra/README.md lists the scenarios. ALL=1 runs all, in two halves of about the same length.
+MAIN_SCENARIOS := Check RestartAll BadConfiguration Cut NodeDiesMeanwhile BrokenConfigMap SlowStart
+FIRST_HALF     := $(MAIN_SCENARIOS) BadInput CutBeforeRestart AbortInSecondDatacenter DayAfter
+suite-cassandra: TESTS = $(or $(subst |, ,$(SCENARIOS)),$(if $(ALL),$(FIRST_HALF),$(MAIN_SCENARIOS)))
+suite-cassandra suite-upgrade other-rings: FLAGS = -timeout 2h -artifacts -outputdir $(CURDIR)/.out
+
+.PHONY: other-rings
+other-rings:
+	@$(suite) -skip '$(call pattern,$(FIRST_HALF))'
 
 .PHONY: sandbox-tests sandbox-meshes
 sandbox-tests:
