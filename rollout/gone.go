@@ -61,8 +61,8 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 		}
 	}
 	serves := slices.ContainsFunc(left.sets, func(s appsv1.ReplicaSet) bool { return s.Status.Replicas > 0 })
-	if routes, ok := r.Routes.(abandoner); ok && len(left.routes) > 0 && !serves {
-		if err := routes.DeleteAbandoned(ctx, name.Namespace, name.Name); err != nil {
+	if len(left.routes) > 0 && !serves {
+		if err := r.RouteOwner.DeleteAbandoned(ctx, name.Namespace, name.Name); err != nil {
 			return reconcile.Result{}, fmt.Errorf("cannot delete the routes that are left of the Rollout: %w", err)
 		}
 	}
@@ -73,10 +73,11 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 	return result, err
 }
 
-// abandoner is implemented by Routes that create objects of their own.
-type abandoner interface {
-	// Abandoned returns those that were made for a Rollout, and DeleteAbandoned deletes them.
+// RouteOwner creates routes of its own, which can outlast their Rollout.
+type RouteOwner interface {
+	// Abandoned returns the routes that were created for a Rollout.
 	Abandoned(ctx context.Context, namespace, rollout string) ([]client.Object, error)
+	// DeleteAbandoned deletes them.
 	DeleteAbandoned(ctx context.Context, namespace, rollout string) error
 }
 
@@ -107,9 +108,9 @@ func (r *Reconciler) leftovers(ctx context.Context, name types.NamespacedName) (
 		_ = meta.EachListItem(list, note) // Neither fails on a list.
 	}
 	left.workloads, left.sets = workloads.Items, sets.Items
-	if routes, ok := r.Routes.(abandoner); ok {
+	if r.RouteOwner != nil {
 		var err error
-		if left.routes, err = routes.Abandoned(ctx, name.Namespace, name.Name); err != nil {
+		if left.routes, err = r.RouteOwner.Abandoned(ctx, name.Namespace, name.Name); err != nil {
 			return left, fmt.Errorf("cannot list the routes that are left of the Rollout: %w", err)
 		}
 	}

@@ -84,7 +84,7 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Reconciler makes passes over Rollouts. All fields are required.
+// Reconciler makes passes over Rollouts. All fields but RouteOwner are required.
 type Reconciler struct {
 	// Decide is decide.Decide.
 	Decide func(decide.Input) decide.Decision
@@ -94,6 +94,7 @@ type Reconciler struct {
 	Writer       client.Client
 	Workload     Workload
 	Routes       Routes
+	RouteOwner   RouteOwner
 	Templates    Templates
 	Analyses     Analyses
 	Pods         Pods

@@ -52,6 +52,9 @@ type HistoryEntry struct {
 	// bypassed is true if the workload rolled the version out without Weir.
 	// +optional
 	Bypassed bool `json:"bypassed,omitempty"`
+	// refused is true if the release was not started, because its version had failed before.
+	// +optional
+	Refused bool `json:"refused,omitempty"`
 	// cause says why the release was rolled back.
 	// +optional
 	Cause Cause `json:"cause,omitempty"`

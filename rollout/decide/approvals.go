@@ -5,22 +5,16 @@ import (
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
-
-// maxApprovals is how many approval gates the steps of a Rollout can have.
-const maxApprovals = 120
 
 // openApprovals returns the approval gates, from the step at an index on, that lack approvals.
 func (d *decider) openApprovals(from int32) []string {
 	var names []string
 	for i := from; i < d.plan.count(); i++ {
 		if gates := d.plan.at(i).gates; gates != nil {
-			for j := range gates.Approvals {
-				if !d.approvals.HaveAll(gates.Approvals[j:j+1], d.st.Release.Gates) {
-					names = append(names, gates.Approvals[j].Name)
-				}
-			}
+			names = append(names, d.approvals.Lacking(gates.Approvals, d.st.Release.Gates)...)
 		}
 	}
 	return names
@@ -31,13 +25,13 @@ func (d *decider) openApprovals(from int32) []string {
 func (d *decider) followApprovals() {
 	r := &d.st.Release
 	open := d.openApprovals(r.StepIndex)
-	removed := without(r.PendingApprovals, append(d.approvedGates(), open...))
+	removed := gate.Without(r.PendingApprovals, append(d.approvedGates(), open...))
 	if len(removed) == 0 && slices.Equal(open, r.PendingApprovals) {
 		return
 	}
 	r = &d.edit().Release
-	r.PendingApprovals, r.SkippedApprovals = open, without(r.SkippedApprovals, open)
-	d.noteSkipped(removed, "ApprovalRemoved", "an edit of the Rollout has removed")
+	r.PendingApprovals, r.SkippedApprovals = open, gate.Without(r.SkippedApprovals, open)
+	d.noteSkipped(removed, gate.ReasonApprovalRemoved, "an edit of the Rollout has removed")
 }
 
 // passApprovals records that the current step's approvals have passed.
@@ -50,7 +44,7 @@ func (d *decider) passApprovals() {
 // skipApprovals records the approvals that a release lacks when it leaves its steps.
 func (d *decider) skipApprovals() {
 	if d.stage == v1alpha1.StageProgressing {
-		d.noteSkipped(d.openApprovals(d.st.Release.StepIndex), "ApprovalSkipped", "the promotion skips")
+		d.noteSkipped(d.openApprovals(d.st.Release.StepIndex), gate.ReasonApprovalSkipped, "the promotion skips")
 		d.edit().Release.PendingApprovals = nil
 	}
 }
@@ -70,7 +64,7 @@ func (d *decider) approvedGates() []string {
 			}
 		}
 	}
-	return without(names, d.openApprovals(0))
+	return gate.Without(names, d.openApprovals(0))
 }
 
 func (d *decider) noteSkipped(names []string, reason, how string) {
@@ -78,8 +72,7 @@ func (d *decider) noteSkipped(names []string, reason, how string) {
 		return
 	}
 	r := &d.edit().Release
-	all := append(without(r.SkippedApprovals, names), names...)
-	r.SkippedApprovals = all[:min(len(all), maxApprovals)]
+	r.SkippedApprovals = gate.AddNames(r.SkippedApprovals, names...)
 	d.event(EventWarning, reason, "Observe", fmt.Sprintf("Release %d: %s %s", r.Number, how, approvalsText(names)))
 }
 
@@ -89,15 +82,4 @@ func approvalsText(names []string) string {
 		return "approval " + names[0]
 	}
 	return "approvals " + words.List(names, 8)
-}
-
-// without returns a new list of the names that are not among the others.
-func without(names, others []string) []string {
-	var rest []string
-	for _, name := range names {
-		if !slices.Contains(others, name) {
-			rest = append(rest, name)
-		}
-	}
-	return rest
 }

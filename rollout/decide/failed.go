@@ -67,16 +67,14 @@ func (d *decider) updateCores() {
 	}
 }
 
-// stillFailed is part of the message of a release that holdFailed has ended.
-const stillFailed = "it has failed before and was not started again"
-
 // holdFailed ends the release of a version that has failed before, without starting it. It reports
 // whether the workload's template is such a version.
 func (d *decider) holdFailed() bool {
+	const stillFailed = "it has failed before and was not started again"
 	t, past := &d.in.Target, d.pastFailure()
 	cause, message := v1alpha1.CauseFailed, ""
 	switch {
-	case past != nil && strings.HasPrefix(past.Message, stillFailed):
+	case past != nil && past.Refused:
 		cause, message = past.Cause, past.Message
 	case past != nil:
 		cause, message = cmp.Or(past.Cause, cause), fmt.Sprintf("%s (release %d: %s)", stillFailed, past.Number, words.Clip(past.Message, maxMessage/2))
@@ -90,6 +88,7 @@ func (d *decider) holdFailed() bool {
 	r.Cause, r.Message, r.FailedRevision = cause, message, t.Revision
 	d.ensureFinalizer()
 	d.end()
+	d.st.History[0].Refused = true
 	return true
 }
 

@@ -2,7 +2,6 @@ package explain
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -34,19 +33,6 @@ func (s *Subject) IsDown() bool {
 // template that was not released.
 func (s *Subject) IsScaledToZero() bool {
 	return s.State == v1alpha1.ReasonBlocked && strings.Contains(s.Message, words.ScaledToZero)
-}
-
-// failedBefore reports whether the latest release ended as it began, because an earlier release of
-// its version had failed.
-func (s *Subject) failedBefore() bool {
-	end := s.Ending()
-	if end == nil || end.StartTime != nil && !end.StartTime.Equal(end.EndTime) {
-		return false
-	}
-	return slices.ContainsFunc(s.History[1:], func(h v1alpha1.HistoryEntry) bool {
-		same := h.Revision == end.Revision || h.Core != "" && h.Core == end.Core
-		return same && (h.Result == v1alpha1.ResultRolledBack || h.Result == v1alpha1.ResultAborted)
-	})
 }
 
 // warnings says what got past the gates.

@@ -57,8 +57,7 @@ func TestWhatPeopleRead(t *testing.T) {
 		},
 		"FailedBefore": {
 			change: func(r *v1alpha1.Rollout) {
-				ended(r, v1alpha1.StageAborted, v1alpha1.ReasonRolledBack, v1alpha1.HistoryEntry{Number: 7, Revision: "w1", Result: v1alpha1.ResultAborted},
-					v1alpha1.HistoryEntry{Number: 5, Revision: "w1", Result: v1alpha1.ResultAborted})
+				ended(r, v1alpha1.StageAborted, v1alpha1.ReasonRolledBack, v1alpha1.HistoryEntry{Number: 7, Revision: "w1", Result: v1alpha1.ResultAborted, Refused: true})
 			},
 			event: v1alpha1.EventRolledBack, want: []string{"has refused release 7"},
 		},

@@ -82,7 +82,7 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 		}
 		return "is held" + where
 	case v1alpha1.EventRolledBack:
-		if s.failedBefore() {
+		if end := s.Ending(); end != nil && end.Refused {
 			return fmt.Sprintf("has refused release %d, because its version failed before", s.Release.Number)
 		}
 		headline, _ := s.rollback()

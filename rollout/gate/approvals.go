@@ -163,12 +163,7 @@ func needed(g *v1alpha1.ApprovalGate) int { return int(max(g.MinApprovals, 1)) }
 
 // HaveAll reports whether people have approved all gates, maybe before they were asked.
 func (a *Approvals) HaveAll(gates []v1alpha1.ApprovalGate, onRecord []v1alpha1.GateStatus) bool {
-	for i := range gates {
-		if len(a.by(&gates[i], recorded(onRecord, v1alpha1.GateApproval, gates[i].Name))) < needed(&gates[i]) {
-			return false
-		}
-	}
-	return true
+	return len(a.Lacking(gates, onRecord)) == 0
 }
 
 // Everyone who approved a gate of the release.

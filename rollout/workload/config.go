@@ -126,19 +126,17 @@ func (c *Client) lookAtStable(ctx context.Context, s *snapshot, facts []decide.S
 	if at < 0 || facts[at].Available >= facts[at].Size || s.templateOf(stable) == s.templateOf("") {
 		return nil
 	}
-	var pods corev1.PodList
-	err := c.live.List(ctx, &pods, client.InNamespace(s.rollout.Namespace), client.MatchingLabels{HashLabel: stable},
-		client.MatchingFields{phaseField: string(corev1.PodPending)}, client.Limit(fewWaiting))
+	pods, err := c.listPods(ctx, s, stable, client.MatchingFields{phaseField: string(corev1.PodPending)}, client.Limit(fewWaiting))
 	if err != nil {
-		return fmt.Errorf("cannot list the pods of revision %s: %w", stable, err)
+		return err
 	}
 	if set, ok := s.ownSet(stable); ok {
 		if refused := createFailure(set.ReplicaSet); refused != nil {
 			facts[at].Stuck = refused.Reason + ": " + refused.Message
 		}
 	}
-	for i := range pods.Items {
-		pod := &pods.Items[i]
+	for i := range pods {
+		pod := &pods[i]
 		if pod.DeletionTimestamp != nil {
 			continue
 		}

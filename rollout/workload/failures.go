@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -105,16 +104,16 @@ func (c *Client) excuseCrashes(ctx context.Context, s *snapshot, sets []decide.S
 	if crashed < 0 && !counts || stable == "" || stable == s.podsOf {
 		return nil
 	}
-	var pods corev1.PodList
-	if err := c.live.List(ctx, &pods, client.InNamespace(s.rollout.Namespace), client.MatchingLabels{HashLabel: stable}, client.Limit(fewPods)); err != nil {
-		return fmt.Errorf("cannot list the pods of revision %s: %w", stable, err)
+	pods, err := c.listPods(ctx, s, stable, client.Limit(fewPods))
+	if err != nil {
+		return err
 	}
-	if crashed >= 0 && isCommon(pods.Items, &s.crashed) {
+	if crashed >= 0 && isCommon(pods, &s.crashed) {
 		sets[crashed].Crash = nil
 	}
 	for i := range s.failures {
 		f := &s.failures[i]
-		f.counts = f.counts && (f.Container == "" || !isCommon(pods.Items, &f.Trouble))
+		f.counts = f.counts && (f.Container == "" || !isCommon(pods, &f.Trouble))
 	}
 	return nil
 }

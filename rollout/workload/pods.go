@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
@@ -159,6 +160,16 @@ const (
 	// maxExplained is for how many pods they are read.
 	maxExplained = 3
 )
+
+// listPods returns the pods of a revision from the API server.
+func (c *Client) listPods(ctx context.Context, s *snapshot, revision string, opts ...client.ListOption) ([]corev1.Pod, error) {
+	var pods corev1.PodList
+	opts = append(opts, client.InNamespace(s.rollout.Namespace), client.MatchingLabels{HashLabel: revision})
+	if err := c.live.List(ctx, &pods, opts...); err != nil {
+		return nil, fmt.Errorf("cannot list the pods of revision %s: %w", revision, err)
+	}
+	return pods.Items, nil
+}
 
 // readEvents reads the events of a few pods that have just failed or have waited for long.
 func (c *Client) readEvents(ctx context.Context, s *snapshot) {

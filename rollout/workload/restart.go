@@ -43,12 +43,12 @@ func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restar
 	if !ok {
 		return r, nil
 	}
-	var pods corev1.PodList
-	if err := c.live.List(ctx, &pods, client.InNamespace(s.rollout.Namespace), client.MatchingLabels{HashLabel: stable.hash()}); err != nil {
-		return r, fmt.Errorf("cannot list the pods of revision %s: %w", stable.hash(), err)
+	pods, err := c.listPods(ctx, s, stable.hash())
+	if err != nil {
+		return r, err
 	}
-	for i := range pods.Items {
-		pod := &pods.Items[i]
+	for i := range pods {
+		pod := &pods[i]
 		if !metav1.IsControlledBy(pod, stable) || podstatus.IsEnding(pod) {
 			continue
 		}

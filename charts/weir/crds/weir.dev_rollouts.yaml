@@ -1212,6 +1212,10 @@ spec:
                       description: number of the release.
                       format: int64
                       type: integer
+                    refused:
+                      description: refused is true if the release was not started,
+                        because its version had failed before.
+                      type: boolean
                     result:
                       description: result of the release.
                       enum:

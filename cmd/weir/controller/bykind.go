@@ -6,8 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/ingress"
@@ -18,15 +16,7 @@ import (
 // only if its Rollout was moved from one kind to the other after a rollback, while the old
 // routes may still have to be cleaned up.
 type kindRouter struct {
-	ingresses ingressRoutes
-	others    rollout.Routes
-}
-
-// ingressRoutes is a router whose splits are objects of their own, which can outlast their Rollout.
-type ingressRoutes interface {
-	rollout.Routes
-	Abandoned(ctx context.Context, namespace, name string) ([]client.Object, error)
-	DeleteAbandoned(ctx context.Context, namespace, name string) error
+	ingresses, others rollout.Routes
 }
 
 // each calls every router that has routes of the target, with those routes.
@@ -87,16 +77,6 @@ func (k kindRouter) Splits(ctx context.Context, namespace, name string) (bool, e
 		return split, err
 	}
 	return k.others.Splits(ctx, namespace, name)
-}
-
-// Abandoned returns the canary Ingresses of a Rollout that is gone.
-func (k kindRouter) Abandoned(ctx context.Context, namespace, name string) ([]client.Object, error) {
-	return k.ingresses.Abandoned(ctx, namespace, name)
-}
-
-// DeleteAbandoned deletes the canary Ingresses of a Rollout that is gone.
-func (k kindRouter) DeleteAbandoned(ctx context.Context, namespace, name string) error {
-	return k.ingresses.DeleteAbandoned(ctx, namespace, name)
 }
 
 // worstOf combines what a cleanup needs of two observations.

@@ -261,20 +261,21 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, cou
 		return err
 	}
 	reconciler := &rollout.Reconciler{
-		Decide:    decide.Decide,
-		Cached:    mgr.GetCache(),
-		Live:      live,
-		Writer:    mgr.GetClient(),
-		Workload:  deployments,
-		Routes:    kindRouter{ingresses: ingresses, others: routes},
-		Templates: evidence.catalog,
-		Analyses:  runner,
-		Pods:      watcher,
-		Events:    mgr.GetEventRecorder(name),
-		Telemetry: counts,
-		Hold:      self.hold,
-		Term:      self.term,
-		Now:       time.Now,
+		Decide:     decide.Decide,
+		Cached:     mgr.GetCache(),
+		Live:       live,
+		Writer:     mgr.GetClient(),
+		Workload:   deployments,
+		Routes:     kindRouter{ingresses: ingresses, others: routes},
+		RouteOwner: ingresses,
+		Templates:  evidence.catalog,
+		Analyses:   runner,
+		Pods:       watcher,
+		Events:     mgr.GetEventRecorder(name),
+		Telemetry:  counts,
+		Hold:       self.hold,
+		Term:       self.term,
+		Now:        time.Now,
 	}
 	passes := reconcile.Reconciler(reconciler)
 	if options.LeaderElection {

@@ -5,11 +5,9 @@ import (
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
-
-// maxApprovalNames is how many names pendingApprovals and skippedApprovals may have.
-const maxApprovalNames = 120
 
 // pendingApprovals returns the approval gates of the spec that the release has yet to pass, in
 // this datacenter and in later ones. It reads only the status, so a lost region changes nothing.
@@ -27,8 +25,8 @@ func (d *decider) pendingApprovals() []string {
 			passed := slices.ContainsFunc(recorded, func(g v1alpha1.GateStatus) bool {
 				return g.Type == v1alpha1.GateApproval && g.Name == name && g.State == v1alpha1.GatePassed
 			})
-			if !passed && !slices.Contains(names, name) && len(names) < maxApprovalNames {
-				names = append(names, name)
+			if !passed {
+				names = gate.AddNames(names, name)
 			}
 		}
 	}
@@ -64,27 +62,22 @@ func (d *decider) noteRemovedApprovals() {
 	if d.stage() != v1alpha1.StageProgressing || d.st.ObservedGeneration == d.in.Rollout.Generation {
 		return
 	}
-	left := d.pendingApprovals()
-	for _, name := range d.st.Release.PendingApprovals {
-		if !slices.Contains(left, name) {
-			d.skip(name, "a change of the spec removed it")
-		}
+	for _, name := range gate.Without(d.st.Release.PendingApprovals, d.pendingApprovals()) {
+		d.skip(name, gate.ReasonApprovalRemoved, "a change of the spec removed it")
 	}
 }
 
 // notePromotedApprovals records those of a step's gates that only the promotion lets the release pass.
 func (d *decider) notePromotedApprovals(gates []v1alpha1.ApprovalGate) {
-	for i := range gates {
-		if !d.approvals.HaveAll(gates[i:i+1], d.st.Release.Gates) {
-			d.skip(gates[i].Name, words.Line(d.st.Release.Command.Username)+" promoted the release")
-		}
+	for _, name := range d.approvals.Lacking(gates, d.st.Release.Gates) {
+		d.skip(name, gate.ReasonApprovalSkipped, words.Line(d.st.Release.Command.Username)+" promoted the release")
 	}
 }
 
 // skip records that the release goes on without an approval.
-func (d *decider) skip(name, why string) {
-	if skipped := d.st.Release.SkippedApprovals; !slices.Contains(skipped, name) && len(skipped) < maxApprovalNames {
-		d.edit().Release.SkippedApprovals = append(slices.Clip(skipped), name)
-		d.event(EventWarning, "ApprovalSkipped", "Release", fmt.Sprintf("Release %d continues without approval %s: %s", d.st.Release.Number, name, why))
+func (d *decider) skip(name, reason, why string) {
+	if all := gate.AddNames(d.st.Release.SkippedApprovals, name); len(all) > len(d.st.Release.SkippedApprovals) {
+		d.edit().Release.SkippedApprovals = all
+		d.event(EventWarning, reason, "Release", fmt.Sprintf("Release %d continues without approval %s: %s", d.st.Release.Number, name, why))
 	}
 }

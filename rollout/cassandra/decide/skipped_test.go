@@ -25,7 +25,7 @@ func TestRemovedApprovalIsRecorded(t *testing.T) {
 		tc.change(in.Rollout)
 		in.Rollout.Generation++
 		d := decide.Decide(in)
-		warned := slices.ContainsFunc(d.Events, func(e decide.Event) bool { return e.Reason == "ApprovalSkipped" })
+		warned := slices.ContainsFunc(d.Events, func(e decide.Event) bool { return e.Reason == "ApprovalRemoved" })
 		if got := d.Status.Release.SkippedApprovals; !slices.Equal(got, tc.want) || warned != (tc.want != nil) {
 			t.Errorf("%s: skipped %v with events %v, want %v", name, got, d.Events, tc.want)
 		}

@@ -1,0 +1,52 @@
+package gate
+
+import (
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// The reasons of the Events about a release that goes on without an approval.
+const (
+	// ReasonApprovalRemoved means that a change of the spec has removed the gate.
+	ReasonApprovalRemoved = "ApprovalRemoved"
+	// ReasonApprovalSkipped means that a promotion has skipped it.
+	ReasonApprovalSkipped = "ApprovalSkipped"
+)
+
+// maxNames is how many names pendingApprovals and skippedApprovals may have.
+const maxNames = 120
+
+// Lacking returns the names of the gates that do not have their approvals yet.
+func (a *Approvals) Lacking(gates []v1alpha1.ApprovalGate, onRecord []v1alpha1.GateStatus) []string {
+	var names []string
+	for i := range gates {
+		if len(a.by(&gates[i], recorded(onRecord, v1alpha1.GateApproval, gates[i].Name))) < needed(&gates[i]) {
+			names = append(names, gates[i].Name)
+		}
+	}
+	return names
+}
+
+// AddNames returns a new list of gate names that also has more, without repeats and as far as a
+// status has room for them.
+func AddNames(names []string, more ...string) []string {
+	names = slices.Clone(names)
+	for _, name := range more {
+		if !slices.Contains(names, name) && len(names) < maxNames {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Without returns a new list of the gate names that are not among the others.
+func Without(names, others []string) []string {
+	var rest []string
+	for _, name := range names {
+		if !slices.Contains(others, name) {
+			rest = append(rest, name)
+		}
+	}
+	return rest
+}
