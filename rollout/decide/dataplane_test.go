@@ -80,6 +80,16 @@ func TestRejectedLater(t *testing.T) {
 	expectPass(t, &in, "once it is stamped", WaitHold)
 }
 
+// The step has begun on the strength of a status that was about the route before the raise.
+func TestRejectedWithoutConfirmation(t *testing.T) {
+	in := release(func(in *Input) {
+		in.Route.Accepted, in.Route.Processed, in.Route.Rejected, in.Route.Unconfirmed = false, true, true, "no observedGeneration"
+	})
+	expectPass(t, &in, "during the step", WaitRejected, EffectSetWeight)
+	in.Route.Weight, in.Route.LowestWeight = 0, 0
+	expectPass(t, &in, "still rejected without weight", WaitRejected, EffectRestoreRoute)
+}
+
 // Without a confirmation, a rollback turns the canary's Service to stable and keeps it.
 func TestUnconfirmedRollback(t *testing.T) {
 	in := release(rollingBack(0, func(in *Input) {

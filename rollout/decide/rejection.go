@@ -38,8 +38,12 @@ func (d *decider) undoRejected() {
 
 // isRaiseRejected reports whether the data plane has answered the step's raise with a rejection.
 // Only accepted routes are raised. What is rejected once the step is in force, others have changed.
+// A data plane that does not say which write it reports on may answer at any later time.
 func (d *decider) isRaiseRejected() bool {
 	r := d.in.Route
+	if r.Unconfirmed != "" {
+		return r.Rejected && r.exposes()
+	}
 	weight, extras := d.allowed()
 	raised := r.exposes() && r.Weight == weight && r.Extras == extras && r.HighestStamp >= d.st.Record.ExposureSeq
 	return r.Rejected && raised && d.st.Release.VerifiedAt == nil
