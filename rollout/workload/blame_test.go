@@ -212,6 +212,23 @@ func TestCrashes(t *testing.T) {
 	}
 }
 
+// Only without the scheduler is it the template's fault if a pod does not fit its node.
+func TestRefusedForLackOfRoom(t *testing.T) {
+	for node, want := range map[string]bool{"": false, "node-1": true} {
+		stable, canary := owned(stableHash, "v1", 1), canarySet(1)
+		canary.Spec.Template.Spec.NodeName = node
+		refused := podsOf(canary, 1, func(p *corev1.Pod) { p.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "OutOfcpu"} })
+		c, _ := newTestClient(t, append(refused, rollout(), deployment(), stable, canary)...)
+		facts, err := c.Observe(t.Context(), rollout(), []string{"web"}, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := len(facts.Failures) == 1 && facts.Failures[0].Counts; got != want {
+			t.Errorf("nodeName %q: got failures %+v, want one that counts: %t", node, facts.Failures, want)
+		}
+	}
+}
+
 // TestStalled: pods are late by what they wait for themselves, and not as long as others get
 // ready.
 func TestStalled(t *testing.T) {

@@ -132,6 +132,10 @@ func (s *snapshot) explainWait(set set, pod *corev1.Pod, runs bool, fact *decide
 // of the set is ready.
 func (s *snapshot) resolve(b podstatus.Blame, of set, runs bool) podstatus.Blame {
 	switch {
+	case b == podstatus.Placement && of.Spec.Template.Spec.NodeName == "":
+		return podstatus.Cluster
+	case b == podstatus.Placement:
+		return s.resolve(podstatus.Node, of, runs)
 	case b != podstatus.Node && b != podstatus.Registry:
 		return b
 	case runs, b == podstatus.Node && s.runsAsStable(of):

@@ -15,6 +15,9 @@ const (
 	Node
 	// Registry means that an image cannot be pulled. The version is to blame unless it runs elsewhere.
 	Registry
+	// Placement means that the pod does not fit its node. If the scheduler chose the node, it has
+	// changed since. If the template names it, this is the same as Node.
+	Placement
 	// Unclear means that the pod and its neighbors have caused it together.
 	Unclear
 	// Cluster means that any version would have had it.
@@ -63,6 +66,8 @@ var rules = []struct {
 
 	// The kubelet has ended the pod.
 	{"Evicted", "has larger consumption of", Unclear}, // The node ran short, and the pod used more than it requests.
+	{"Evicted", "The node was low on resource: memory", Cluster},
+	{"Evicted", "The node was low on resource", Unclear}, // The kubelet does not say who used up PIDs or inodes.
 	{"Evicted", "The node ", Cluster},
 	{"Evicted", "", Version}, // It exceeded a storage limit of its own.
 	{"DeadlineExceeded", "", Version},
@@ -71,13 +76,13 @@ var rules = []struct {
 	{"Shutdown", "", Cluster},
 	{"NodeLost", "", Cluster},
 
-	// The kubelet has refused the pod. The scheduler had checked the first group, so the node has changed since.
-	{"OutOf*", "", Cluster},
-	{"NodeAffinity", "", Cluster},
-	{"NodeName", "", Cluster},
-	{"NodePorts", "", Cluster},
-	{"TaintToleration", "", Cluster},
-	{"VolumeAttachmentLimitExceeded", "", Cluster},
+	// The kubelet has refused the pod.
+	{"OutOf*", "", Placement},
+	{"NodeAffinity", "", Placement},
+	{"NodeName", "", Placement},
+	{"NodePorts", "", Placement},
+	{"TaintToleration", "", Placement},
+	{"VolumeAttachmentLimitExceeded", "", Placement},
 	{"NodeShutdown", "", Cluster},
 	{"InvalidNodeInfo", "", Cluster},
 	{"UnexpectedAdmissionError", "", Cluster},
