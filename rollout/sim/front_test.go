@@ -120,6 +120,7 @@ func (w *World) checkReached() {
 	}
 	switch {
 	case !serves:
+	case !known && w.ledger.restored && w.exempt(portLostInRestore):
 	case !known && w.exempt(portUnknown):
 	case w.leader.decision.Waiting.Reason == decide.WaitHoldBypassed && w.exempt(portInBypass):
 	case (w.ledger.leftPaused || w.ledger.forced) && !w.rollout.live().exists && w.exempt(portLeft):

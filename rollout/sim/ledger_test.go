@@ -127,6 +127,8 @@ type ledger struct {
 	// decided is when the newest record was decided, and skew is that of its writer's clock.
 	decided time.Time
 	skew    time.Duration
+	// restored means that there has been a restore.
+	restored bool
 	// recreated means that a user has deleted the workload and created it again since the last restore.
 	recreated bool
 	// passedWithData is the start of the last step whose analysis gate a process with data has recorded as passed.

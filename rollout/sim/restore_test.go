@@ -35,7 +35,7 @@ func (w *World) restore() {
 	}
 	w.rollout.next().exists = false
 	l := &w.ledger
-	l.forced, l.restoring, l.recreated = true, true, l.recreated && !sv.canary.exists
+	l.forced, l.restoring, l.restored, l.recreated = true, true, true, l.recreated && !sv.canary.exists
 	l.restoredHeld = t.paused && (t.mark == byWeir || t.mark == byRollback) && w.hasRun()
 	w.touched = true
 	w.log("backup: restores all but the Rollout")
