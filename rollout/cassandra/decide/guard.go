@@ -169,7 +169,7 @@ func (d *decider) retryNode(asked time.Time) bool {
 
 // abort ends the release as a person wants. Its nodes in this datacenter go back.
 func (d *decider) abort(a *v1alpha1.Approval, how string) {
-	d.stop(v1alpha1.CauseUserAbort, how+words.Because(a.Spec.Reason))
+	d.stop(v1alpha1.CauseUserAbort, how+words.Because(words.Plain(a.Spec.Reason)))
 	d.st.Release.Command = gate.CommandOf(a)
 	if d.st.Restarting != nil {
 		d.turnBack()

@@ -18,7 +18,7 @@ func (d *decider) planIdle() {
 		d.rest() // A template has arrived without a release. The next abort must not go back beyond it.
 	}
 	switch {
-	case d.hasOld():
+	case d.hasOld(), d.hasOnlyFailed():
 		d.begin()
 	case len(d.problems) > 0:
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
@@ -48,8 +48,10 @@ func (d *decider) begin() {
 		break
 	}
 	d.enter(d.choose())
-	d.event(EventNormal, "ReleaseStarted", "Release", fmt.Sprintf("Release %d begins in %s", r.Number, st.Datacenter))
-	d.warnUnheld()
+	if !d.hasOnlyFailed() {
+		d.event(EventNormal, "ReleaseStarted", "Release", fmt.Sprintf("Release %d begins in %s", r.Number, st.Datacenter))
+		d.warnUnheld()
+	}
 }
 
 // warnUnheld names the configuration that can change under nodes which keep their old template.
@@ -78,7 +80,7 @@ func (d *decider) finish(result v1alpha1.ReleaseResult, message string) {
 	r.Stage, r.Cause, r.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "other StatefulSets still have a template that failed earlier"
 }
 
-// rest forgets what only a release needs.
+// rest forgets what only a release needs. A template stays failed unless all nodes run it.
 func (d *decider) rest() {
 	st := d.edit()
 	r := &st.Release
@@ -87,7 +89,9 @@ func (d *decider) rest() {
 	for i := range st.Datacenters {
 		for j := range st.Datacenters[i].StatefulSets {
 			k := &st.Datacenters[i].StatefulSets[j]
-			k.From, k.FailedRevision = "", ""
+			if k.From = ""; k.HasFailed() {
+				k.FailedRevision = ""
+			}
 		}
 	}
 }

@@ -221,9 +221,6 @@ func (d *decider) observe() {
 		d.permit()
 		k = d.remember(s)
 		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
-		if k.FailedRevision == s.UpdateRevision {
-			k.FailedRevision = "" // Somebody has pushed it again.
-		}
 		for j := range d.st.Ill {
 			if ill := &d.st.Ill[j]; ill.Datacenter == s.Datacenter && ill.TriedRevision == s.UpdateRevision {
 				ill.TriedRevision = ""

@@ -47,6 +47,29 @@ func (d *decider) missedTakeBack(n *node, r *v1alpha1.RestartingNode) {
 	}
 }
 
+// hasOnlyFailed reports whether templates have changed, and all of them to one that has failed before.
+func (d *decider) hasOnlyFailed() bool {
+	failed := false
+	for i := range d.in.Sets {
+		switch k := d.known(&d.in.Sets[i]); {
+		case k.HasFailed():
+			failed = true
+		case k != nil && k.From != "":
+			return false
+		}
+	}
+	return failed
+}
+
+// refuse ends a release that has only templates which have failed before.
+func (d *decider) refuse() {
+	r := &d.edit().Release
+	r.Stage, r.Cause, r.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "its template has failed before and was not started again"
+	d.record(v1alpha1.ResultRolledBack, r.Message)
+	d.st.History[0].Refused = true
+	d.event(EventWarning, "ReleaseStopped", "Hold", fmt.Sprintf("Release %d ends: %s", r.Number, r.Message))
+}
+
 // forgetFailures lets templates that have failed be released again.
 func (d *decider) forgetFailures() {
 	st := d.edit()

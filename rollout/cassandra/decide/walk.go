@@ -30,7 +30,11 @@ func (d *decider) planProgressing() {
 			return
 		}
 	}
-	if d.isOver() {
+	switch over := d.isOver(); {
+	case over && d.hasOnlyFailed():
+		d.refuse()
+		return
+	case over:
 		d.finish(v1alpha1.ResultPromoted, "")
 		return
 	}

@@ -90,11 +90,8 @@ func (w *World) changedRevision(i int, seen *set, t template) {
 	}
 }
 
-// pushed notes that a user has written a template, which may then be tried again in that set.
+// pushed notes that a user has written a template.
 func (w *World) pushed(i int, t template) {
-	if f := &w.ledger.failed[i]; f.template == t {
-		*f = failure{}
-	}
 	if w.sets.Live()[i].current == t {
 		w.openWindow(i, pushedAgain)
 	}
@@ -194,7 +191,7 @@ func (w *World) checkSpread(node int, t template, watched bool) {
 func (w *World) trackFailures(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 	l := &w.ledger
 	to := stageOf(now)
-	if to == v1alpha1.StageIdle || isRetry(old, now) && l.since == now.Release.Number {
+	if isRetry(old, now) && l.since == now.Release.Number {
 		l.failed = [maxSets]failure{}
 	}
 	if was := old.Restarting; was != nil && hasResumed(old, now) {
@@ -217,6 +214,9 @@ func (w *World) trackFailures(s *shell, old, now *v1alpha1.CassandraRolloutStatu
 			continue
 		}
 		newest := templateNamed(k.Revision)
+		if to == v1alpha1.StageIdle && l.failed[i].template == newest && k.From == "" {
+			l.failed[i] = failure{} // All nodes run it.
+		}
 		if stops && k.From != "" && k.From != k.Revision && (to != v1alpha1.StageProgressing || !isRetry(old, now)) {
 			l.failed[i] = failure{newest, now.Record.Seq}
 		}
