@@ -62,6 +62,7 @@ func TestPassedOver(t *testing.T) {
 		"Opaque":        {"so it is by the annotation", route(plain, reported), ports("25, 70-90", "{port: 80}"), nil, "HTTPRoute/web spec.parentRefs"},
 		"HTTP":          {"appProtocol overrides the annotation", route(plain, reported), ports("80", "{port: 80, appProtocol: HTTP}"), nil, ""},
 		"OneOfTwoPorts": {"a route for all ports needs only one", route(plain, reported), ports("25", "{port: 25}, {port: 80, appProtocol: kubernetes.io/h2c}"), nil, ""},
+		"OtherPort":     {"but that has to be the backend's", route(plain, reported), ports("", "{port: 25}, {port: 80, appProtocol: grpc}"), nil, "HTTPRoute/web spec.parentRefs"},
 		"NamedPort": {
 			"a route for one port needs that one", route(plain, strings.Replace(reported, "name: web", "name: web, port: 25", 1)),
 			ports("25", "{port: 25}, {port: 80}"), nil, "HTTPRoute/web spec.parentRefs",

@@ -32,8 +32,26 @@ func meshed(route *unstructured.Unstructured) []parent {
 		ref, _ := status["parentRef"].(map[string]any)
 		if status["controllerName"] == controllerName && ref["kind"] == "Service" {
 			port, _ := ref["port"].(int64)
-			parents = append(parents, parent{keyOf(ref, route), int32(port)})
+			parents = append(parents, parent{keyOf(ref, route), int32(port)}.used(route)...)
 		}
+	}
+	return parents
+}
+
+// used returns a parent at the ports that matter. For one without a port, those are the ports at
+// which the route's backends name the same Service, if they do.
+func (p parent) used(route *unstructured.Unstructured) []parent {
+	var parents []parent
+	for _, rule := range children(route.Object["spec"], "rules") {
+		for _, backend := range children(rule, "backendRefs") {
+			port, _ := backend["port"].(int64)
+			if at := (parent{keyOf(backend, route), int32(port)}); at.ObjectKey == p.ObjectKey && port != 0 && !slices.Contains(parents, at) {
+				parents = append(parents, at)
+			}
+		}
+	}
+	if p.port != 0 || len(parents) == 0 {
+		return []parent{p}
 	}
 	return parents
 }
