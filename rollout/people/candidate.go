@@ -101,7 +101,7 @@ func (c *candidate) send(ctx context.Context, outlet Outlet, now time.Time) (*to
 
 // isMessage says whether the news is worth a message of its own: nobody is told of an edit.
 func (c *candidate) isMessage() bool {
-	return c.tell != nil && (c.tell.asks() || c.tell.event == v1alpha1.EventRolledBack || *c.tell == bypassed)
+	return c.tell != nil && (c.tell.asks() || c.tell.event == v1alpha1.EventRolledBack || c.tell.isUnchecked)
 }
 
 // edited is what is to be remembered after an edit of the card.
@@ -120,7 +120,7 @@ func (c *candidate) audience() Audience {
 	if c.tell.event == v1alpha1.EventRolledBack {
 		return Audience{Username: c.Author()}
 	}
-	return Audience{Asked: c.tell.asks() || *c.tell == bypassed}
+	return Audience{Asked: c.tell.asks() || c.tell.isUnchecked}
 }
 
 // after is what was told when the news is, too.

@@ -30,6 +30,8 @@ type news struct {
 	due time.Time
 	// isReminder says that it was told before.
 	isReminder bool
+	// isUnchecked is true for a promotion that skipped an approval or all gates.
+	isUnchecked bool
 }
 
 // key by which it is remembered.
@@ -56,16 +58,16 @@ func (n news) goesOn() bool {
 var letGo = news{event: v1alpha1.EventHeld, about: "LetGo"}
 
 // bypassed is the news that a version has rolled out without Weir.
-var bypassed = news{event: v1alpha1.EventPromoted, about: "Bypassed"}
+var bypassed = news{event: v1alpha1.EventPromoted, about: "Bypassed", isUnchecked: true}
 
 // serviceDown is the news that no stable pod is available after a rollback.
 var serviceDown = news{event: v1alpha1.EventHeld, about: v1alpha1.ReasonServiceDown}
 
 // isReported reports whether n is for a listener who has chosen some events. Whoever wants to hear
-// of any trouble hears of a bypass and of an outage.
+// of any trouble hears of an unchecked promotion and of an outage.
 func (n news) isReported(chosen []v1alpha1.ReleaseEvent) bool {
 	trouble := v1alpha1.EventHeld.Reported(chosen) || v1alpha1.EventRolledBack.Reported(chosen)
-	return n.event.Reported(chosen) || trouble && (n == bypassed || n == serviceDown)
+	return n.event.Reported(chosen) || trouble && (n.isUnchecked || n == serviceDown)
 }
 
 // newsOf returns all that is true of a subject now, the most important first.
@@ -101,7 +103,7 @@ func newsOf(r *explain.Subject) []news {
 	case end != nil && end.Bypassed:
 		all = append(all, bypassed)
 	case end != nil && end.Result == v1alpha1.ResultPromoted:
-		all = append(all, news{event: v1alpha1.EventPromoted})
+		all = append(all, news{event: v1alpha1.EventPromoted, isUnchecked: len(end.SkippedApprovals) > 0})
 	case stage == v1alpha1.StageRollingBack, stage == v1alpha1.StageAborted:
 		if cause := r.Release.Cause; cause == v1alpha1.CauseFailed || cause == v1alpha1.CauseDeadlineExceeded || cause == v1alpha1.CauseUserAbort {
 			all = append(all, news{event: v1alpha1.EventRolledBack})

@@ -58,6 +58,7 @@ func TestReviewNews(t *testing.T) {
 	aborted := rolloutIn("pay", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, failed)
 	invalid := rolloutIn("pay", v1alpha1.ReasonInvalidSpec, v1alpha1.StageIdle)
 	unchecked := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted, func(r *v1alpha1.Rollout) { r.Status.History[0].Bypassed = true })
+	skipped := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted, func(r *v1alpha1.Rollout) { r.Status.History[0].SkippedApprovals = []string{"leads"} })
 	down := rolloutIn("pay", v1alpha1.ReasonServiceDown, v1alpha1.StageAborted, failed)
 	stopped := rolloutIn("pay", v1alpha1.ReasonBlocked, v1alpha1.StageIdle, func(r *v1alpha1.Rollout) { r.Status.Conditions[0].Message = words.ScaledToZero })
 	rollbacks := []v1alpha1.ReleaseEvent{v1alpha1.EventRolledBack}
@@ -99,6 +100,7 @@ func TestReviewNews(t *testing.T) {
 		"InvalidLong":    {reason: "after five minutes somebody has to look", rollout: invalid, now: 4 * time.Minute, tell: "Held/InvalidSpec", keep: was(7)},
 		"Bypassed":       {reason: "whoever listens for trouble hears of a bypass", rollout: unchecked, chosen: rollbacks, tell: "Promoted/Bypassed", keep: was(7)},
 		"BypassedOnce":   {reason: "which is remembered", rollout: unchecked, before: was(7, "Promoted/Bypassed"), keep: was(7, "Promoted/Bypassed")},
+		"Skipped":        {reason: "and of a skipped approval", rollout: skipped, chosen: rollbacks, before: was(7, "Started"), tell: "Promoted", keep: was(7, "Started")},
 		"Down":           {reason: "and of an outage after a rollback", rollout: down, chosen: rollbacks, before: was(7, "RolledBack"), tell: "Held/ServiceDown", keep: was(7, "RolledBack")},
 		"ScaledToZero":   {reason: "a scale-up may follow within seconds", rollout: stopped, tell: "Held/ScaledToZero", keep: was(7)},
 		"FailedBefore":   {reason: "a release that ends as it begins gets one message", rollout: aborted, before: was(6, "Started", "RolledBack"), tell: "RolledBack", keep: was(7)},
