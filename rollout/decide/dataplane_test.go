@@ -180,3 +180,19 @@ func TestShares(t *testing.T) {
 		}
 	}
 }
+
+// Behind a shared Service the failed version serves until its pods go, so nothing drains.
+func TestSharedRollback(t *testing.T) {
+	for callers, want := range map[v1alpha1.OtherCallers]bool{"": true, v1alpha1.OtherCallersShared: false} {
+		in := release(rollingBack(0, func(in *Input) {
+			in.Rollout.Spec.Traffic = &v1alpha1.Traffic{OtherCallers: callers}
+			in.Route.Accepted, in.Route.Processed, in.Target.PausedBy = true, true, v1alpha1.PausedByRollback
+			if !want {
+				in.Backends[0].Revision, in.Backends[0].Seen = "", ""
+			}
+		}))
+		if d := Decide(in); d.Status == nil || d.Status.Release.DrainUntil == nil || d.Status.Release.DrainUntil.After(now) != want {
+			t.Errorf("otherCallers %q: waits for %+v, want a drain: %t", callers, d.Waiting, want)
+		}
+	}
+}

@@ -125,8 +125,10 @@ func (d *decider) awaitDrain() bool {
 			// disruption budgets.
 			delay = 0
 		}
-		if d.routeProblem() != nil && d.in.Route != nil && len(d.in.Route.Routes) == 0 {
-			delay = 0 // Weir cannot read the routes, so the pods may have traffic for as long as they run.
+		if d.sharedCallers || d.routeProblem() != nil && d.in.Route != nil && len(d.in.Route.Routes) == 0 {
+			// Behind a shared Service, or routes that Weir cannot read, the pods get new requests for
+			// as long as they run.
+			delay = 0
 		}
 		until = micro(d.in.Now.Add(delay))
 		d.edit().Release.DrainUntil = until
