@@ -134,14 +134,14 @@ func (d *decider) refusal() ending {
 	}
 	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil {
 		return ending{cause: v1alpha1.CauseUserAbort, command: gate.CommandOf(a),
-			message: "aborted by " + a.Spec.Approver.Username + words.Because(a.Spec.Reason)}
+			message: "aborted by " + a.Spec.Approver.Username + words.Because(words.Plain(a.Spec.Reason))}
 	}
 	if v := d.verdict; v != nil && v.Value == v1alpha1.VerdictFail && !d.in.Rollout.Spec.Analysis.Reports() && !d.mayClear() {
 		return ending{cause: v1alpha1.CauseFailed, message: "the analysis failed: " + v.Message}
 	}
 	if a := d.approvals.Rejection(d.st.Release.StepIndex); a != nil {
 		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),
-			message: fmt.Sprintf("gate %s was rejected by %s%s", a.Spec.Gate, a.Spec.Approver.Username, words.Because(a.Spec.Reason))}
+			message: fmt.Sprintf("gate %s was rejected by %s%s", a.Spec.Gate, a.Spec.Approver.Username, words.Because(words.Plain(a.Spec.Reason)))}
 	}
 	return ending{}
 }

@@ -109,12 +109,12 @@ func change(release *v1alpha1.ReleaseStatus) string {
 	if by := author(release); by != "" {
 		parts = append(parts, "by "+by)
 	}
-	return words.Line(strings.Join(parts, ", "))
+	return words.Plain(strings.Join(parts, ", "))
 }
 
 // author is the user who is named as the author, or else the one who wrote the template.
 func author(release *v1alpha1.ReleaseStatus) string {
-	return words.Line(cmp.Or(release.ChangeAuthor, release.ChangedBy))
+	return words.Plain(cmp.Or(release.ChangeAuthor, release.ChangedBy))
 }
 
 // Gates are those that the release waits at: in a rollback, none.

@@ -29,6 +29,9 @@ func Line(s string) string {
 	}, s)
 }
 
+// Plain is like [Line], for text that a user wrote. No part of the result has the form of a [Command].
+func Plain(s string) string { return strings.ReplaceAll(Line(s), "'kubectl", "’kubectl") }
+
 // Clip shortens a text to what its field may hold, in whole characters.
 func Clip(s string, n int) string {
 	if len(s) <= n {

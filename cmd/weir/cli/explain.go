@@ -19,8 +19,6 @@ func explain(r *v1alpha1.Rollout, now time.Time) explanation {
 
 // The parts of an explanation that tables and the live view show.
 
-func gates(r *v1alpha1.Rollout) []v1alpha1.GateStatus { return wording.Gates(r) }
-
 func evidence(r *v1alpha1.Rollout) []string { return wording.Evidence(r) }
 
 func waitingFor(r *v1alpha1.Rollout, now time.Time) string { return wording.WaitingFor(r, now) }

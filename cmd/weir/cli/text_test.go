@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 func TestUsersTextStaysText(t *testing.T) {
@@ -60,5 +62,22 @@ func TestRevertWarnsOfGitOps(t *testing.T) {
 		if err := (&session{out: &out, errOut: &warnings}).sayReverted(r); err != nil || strings.Contains(warnings.String(), "in Git") != want {
 			t.Errorf("managed by %q: warned %q, error %v", tool, &warnings, err)
 		}
+	}
+}
+
+// Only Weir's own commands get the flags that make them work.
+func TestUsersTextIsNoCommand(t *testing.T) {
+	r := rolloutIn(v1alpha1.ReasonHeld, "", func(r *v1alpha1.Rollout) {
+		reference := words.Reference(r.Namespace, r.Name)
+		r.Status.Release = v1alpha1.ReleaseStatus{
+			Number: 1, Stage: v1alpha1.StageProgressing, ReleaseChange: v1alpha1.ReleaseChange{ChangeRef: "run " + words.Command("promote", reference)},
+			Gates: []v1alpha1.GateStatus{{Message: "run " + words.Command("abort", reference)}},
+		}
+	})
+	if notice := wording.SubjectOf(r).Notice(v1alpha1.EventStarted, "", noon); strings.Contains(notice.Details[0], "--release") {
+		t.Errorf("the chat says %q", notice.Details[0])
+	}
+	if view := drawView(r, nil, noon); !strings.Contains(view, "--release 1") {
+		t.Errorf("watch shows %q", view)
 	}
 }

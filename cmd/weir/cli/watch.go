@@ -111,7 +111,7 @@ func drawView(r *v1alpha1.Rollout, pods map[string]appsv1.ReplicaSetStatus, now 
 		exposure := fmt.Sprintf(", weight %s, measured %s", orNone(r.Status.Exposure.Configured), orNone(r.Status.Exposure.Measured))
 		revisionLine(&b, "canary", r.Status.Canary.Revision, pods, exposure)
 		writef(&b, "%s allowed\n", bar(r.Status.Record.DesiredWeight))
-		gateLines(&b, gates(r))
+		gateLines(&b, wording.New(r, now).Gates)
 	}
 	for _, line := range evidence(r) {
 		writef(&b, "  %s\n", line)
