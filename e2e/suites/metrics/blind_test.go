@@ -1,8 +1,6 @@
 package metrics
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,7 +24,10 @@ func TestBlind(t *testing.T) {
 		return m
 	}
 	latency := v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: "http_requests_duration_seconds"}}
-	const quotient = `sum(rate(http_requests_total{pod=~"{{canaryPods}}",code=~"50[234]"}[10s])) / sum(rate(http_requests_total{pod=~"{{canaryPods}}"}[10s]))`
+	const (
+		rate     = `sum(rate(http_requests_total{pod=~"{{canaryPods}}"}[10s]))`
+		quotient = `sum(rate(http_requests_total{pod=~"{{canaryPods}}",code=~"50[234]"}[10s])) / ` + rate
+	)
 	began := time.Now()
 	cases := map[string]struct {
 		reason  string
@@ -40,9 +41,9 @@ func TestBlind(t *testing.T) {
 		"NoFailureYet": {"a quotient without failures", "seen-1", condition(quotient, "0.01"), string(metrics.NoSeries), "or vector(0)"},
 		"NoWork":       {"a canary that no work reaches", "idler", ratio(`http_requests_total{code=~"5.."}`, "http_requests_total", ""), "NoWork", "while most stable pods have"},
 	}
-	// Healthy comes first. After its Pass, Prometheus has the two samples that a rate needs.
-	for _, name := range slices.Sorted(maps.Keys(cases)) {
-		tc := cases[name]
+	// The advice for the quotient depends on its divisor, which has no value until the second scrape.
+	watch(t, newEvaluator(t), request(pods[:1], condition(rate, "1000")), "a rate", is(v1alpha1.VerdictPass))
+	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			r := request([]string{tc.canary}, tc.metric)
 			r.StablePods = pods
