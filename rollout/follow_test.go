@@ -2,11 +2,13 @@ package rollout
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -15,6 +17,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // TestSubject: what the Rollout says of its analysis goes to the evaluator.
@@ -88,6 +91,47 @@ func TestGone(t *testing.T) {
 	}
 	if diff := cmp.Diff(map[string]string{"app": "web"}, got.Labels); diff != "" || !got.Spec.Paused {
 		t.Errorf("only the label goes, and nothing is unpaused: paused %t, -want, +got:\n%s", got.Spec.Paused, diff)
+	}
+}
+
+// canaryIngresses is a RouteOwner with the Ingresses of one Rollout.
+type canaryIngresses []client.Object
+
+func (c *canaryIngresses) Abandoned(context.Context, string, string) ([]client.Object, error) {
+	return *c, nil
+}
+
+func (c *canaryIngresses) DeleteAbandoned(context.Context, string, string) error {
+	*c = nil
+	return nil
+}
+
+// A restore has brought back a canary Ingress, but not its Rollout.
+func TestGoneBeforeRestore(t *testing.T) {
+	serving := &appsv1.ReplicaSet{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web-w1", Labels: map[string]string{v1alpha1.ManagedLabel: "web"}},
+		Status:     appsv1.ReplicaSetStatus{Replicas: 1},
+	}
+	for name, tc := range map[string]struct {
+		age           time.Duration
+		objects       []client.Object
+		warned, stays bool
+	}{
+		"the Rollout may still come": {age: time.Minute, warned: true, stays: true},
+		"it has not":                 {age: decide.RestoreTime},
+		"the canary has pods":        {age: decide.RestoreTime, objects: []client.Object{serving}, stays: true},
+	} {
+		ingresses := canaryIngresses{&networkingv1.Ingress{ObjectMeta: metav1.ObjectMeta{Name: "weir-web", CreationTimestamp: metav1.NewTime(began.Add(-tc.age))}}}
+		s := newShell(t, tc.objects...)
+		s.RouteOwner = &ingresses
+		result, err := s.reconcile()
+		if err != nil {
+			t.Fatal(err)
+		}
+		warned := strings.Contains(strings.Join(s.log, "\n"), "kubectl delete ingress weir-web -n shop")
+		if warned != tc.warned || (len(ingresses) > 0) != tc.stays || result.RequeueAfter != decide.RestoreTime-tc.age {
+			t.Errorf("%s: got %+v with %d Ingresses after %q", name, result, len(ingresses), s.log)
+		}
 	}
 }
 

@@ -52,6 +52,24 @@ func TestLateExposure(t *testing.T) {
 	}
 }
 
+// A pod that was created a second after its step began gets that second, and not a second deadline.
+func TestDeadlineFiresOnce(t *testing.T) {
+	in := release(func(in *Input) {
+		r := &in.Rollout.Status.Release
+		r.VerifiedAt, r.Deadline = nil, micro(now)
+		in.Route.Weight, in.Route.LowestWeight, in.Route.Processed = 0, 0, true
+		in.Sets[1].Available, in.Sets[1].Stalled = 0, now.Add(time.Second-defaultProgressDeadline)
+	})
+	r := &in.Rollout.Status.Release
+	if decideAndRecord(&in); r.Cause != "" {
+		t.Fatalf("the release has ended early: %s", r.Message)
+	}
+	in.Now = now.Add(time.Second)
+	if decideAndRecord(&in); r.Cause != v1alpha1.CauseDeadlineExceeded {
+		t.Errorf("the release goes on until %s", r.Deadline)
+	}
+}
+
 // TestLateAtZero: no version is rolled back for a deadline while the workload is scaled to zero, also
 // when no pass has seen that before it ran out.
 func TestLateAtZero(t *testing.T) {

@@ -70,16 +70,24 @@ func TestStableLacksVolume(t *testing.T) {
 		configured(&rs.Spec.Template, "v1")
 		rs.Status.AvailableReplicas = 3
 	})
-	for age, want := range map[time.Duration]string{
-		startTime / 2: "",
-		startTime:     "its volumes are not mounted: check that these exist: ConfigMap env-v1, ConfigMap files-v1, Secret key-v1",
+	const unmounted = "its volumes are not mounted: check that these exist: ConfigMap env-v1, ConfigMap files-v1, Secret key-v1"
+	for _, tc := range []struct {
+		age          time.Duration
+		reason, want string
+	}{
+		{startTime / 2, "ContainerCreating", ""},
+		{startTime, "ContainerCreating", unmounted},
+		{startTime, "PodInitializing", unmounted}, // The pod has an init container.
 	} {
+		age, want := tc.age, tc.want
 		waiting := podsOf(old, 1, func(p *corev1.Pod) {
 			p.CreationTimestamp.Time, p.Spec.NodeName = epoch.Add(-age), "n1"
 			p.Status.Conditions, p.Status.Phase = nil, corev1.PodPending
-			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "web", State: corev1.ContainerState{
-				Waiting: &corev1.ContainerStateWaiting{Reason: "ContainerCreating"},
-			}}}
+			state := corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: tc.reason}}
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "web", State: state}}
+			if tc.reason == "PodInitializing" {
+				p.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "setup", State: state}}
+			}
 		})
 		facts := observe(t, rollout(), append(waiting, d, old, service())...)
 		for _, set := range facts.Sets {

@@ -30,7 +30,7 @@ func TestIngressHeaderValue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const step = "  steps:\n    - {weight: 0, duration: 1m, matches: [{headers: [{name: x-user, value: alice@example.com}]}]}\n"
+	const step = "  steps:\n    - {weight: 0, matches: [{headers: [{name: x-user, value: alice@example.com}]}]}\n"
 	findings, _ := check(t, newLinter(t), strings.NewReader(strings.Replace(string(example), "  steps:\n", step, 1)))
 	if !strings.Contains(fmt.Sprint(findings), `ingress-nginx ignores a value with "@"`) {
 		t.Errorf("got %v", findings)
