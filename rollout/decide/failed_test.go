@@ -65,3 +65,14 @@ func TestCoreOfEarlierWeir(t *testing.T) {
 		t.Error("the caches have no core, and no live read follows")
 	}
 }
+
+// The backup was made just as the workload woke from zero replicas, so its stable set is empty.
+func TestRestoredWithEmptySet(t *testing.T) {
+	d := Decide(atRest("wc", "cc", func(in *Input) {
+		in.Rollout.Status = v1alpha1.RolloutStatus{}
+		in.Target.Created, in.Sets[0].Size, in.Sets[0].Available = now.Add(-RestoreTime), 0, 0
+	}))
+	if got := summarise(d).Effects; len(got) > 0 || d.Waiting.Reason != WaitWorkload {
+		t.Errorf("waits for %+v with effects %v, want it to wait for the workload", d.Waiting, got)
+	}
+}

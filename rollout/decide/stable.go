@@ -2,6 +2,7 @@ package decide
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -27,7 +28,8 @@ func (d *decider) ensureKnown() bool {
 		d.needLive = true
 		return d.await(WaitLiveRead, "live reads")
 	}
-	if held && s == nil && !d.observed {
+	// If all its sets are empty, the Deployment controller has yet to scale one up.
+	if held && s == nil && (!d.observed || slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Owner == OwnerTarget })) {
 		return d.await(WaitWorkload, awaitsObservation)
 	}
 	if until := t.Created.Add(RestoreTime); held && s == nil && d.in.Now.Before(until) {
