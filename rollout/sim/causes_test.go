@@ -60,7 +60,7 @@ func (w *World) checkDeadline(p *process, old *v1alpha1.RolloutStatus) {
 	switch {
 	case c == nil || c.available >= c.size || w.Now.Sub(c.moved) >= length-tolerance-maxAge:
 	case edited && w.exempt(deadlineAfterEdit):
-	case l.stripped && w.exempt(deadlineWithSparePods): // A canary that was to serve for stable has more pods than its step needs.
+	case l.leaked && w.exempt(deadlineWithSparePods): // A canary that was to serve for stable has more pods than its step needs.
 	default:
 		w.violate("H21", "the deadline of %s fires %s after pods were taken away or came", length, w.Now.Sub(c.moved))
 	}
@@ -120,7 +120,8 @@ func (w *World) verdictMissed(p *process, old *v1alpha1.RolloutStatus) bool {
 
 // analysisTimedOut reports whether the step has been exposed for the timeout of the analysis.
 func (w *World) analysisTimedOut(p *process) bool {
-	return w.exposed(p) >= w.rollout.live().Spec.Analysis.Timeout.Or(30*time.Minute)-tolerance
+	l, timeout := &w.ledger, w.rollout.live().Spec.Analysis.Timeout.Or(30*time.Minute)-tolerance
+	return w.exposed(p) >= timeout || w.changedSince(p) && l.lostAt.Sub(l.lastSince) >= timeout && w.exempt(timeoutBeforeLoss)
 }
 
 // hasVerdict reports whether the process decided with a verdict on the step of a record.

@@ -96,7 +96,7 @@ var (
 	sharedServicePinned     = limit(65, "O1: a Service that selects both versions is pinned for its ports")
 	switchOfPorts           = limit(7000, "H26, H27: the versions have different ports")
 	portUnknown             = limit(4000, "H22: the port of the stable version is not known")
-	portLostInRestore       = limit(6000, "H22: a restore has lost the record of the stable version's port")
+	portLostInRestore       = limit(4000, "H22: a restore has lost the record of the stable version's port")
 	portInBypass            = limit(400, "H22: the port does not fit in a roll that was not held")
 	portLeft                = limit(65, "H22: the port does not fit after the Rollout is gone")
 	scaledInHandover        = limit(65, "I13: the workload was scaled during the handover")
@@ -109,6 +109,7 @@ var (
 // The Rollout was deleted by force, or the workload lost its label.
 var (
 	leftoversCleared     = limit(65, "O1: a new Rollout removes what the former one left")
+	timeoutBeforeLoss    = limit(65, "H15: the canary loses its pods just as its analysis times out")
 	crashOfFormerRollout = limit(65, "H15: the cache shows a crash from the former Rollout")
 	pausedAfterForce     = limit(1700, "L5: the workload stays paused after a forced deletion")
 	labelMissing         = limit(65, "I14: a set grows while the workload has no label")

@@ -51,9 +51,13 @@ func (w *World) checkSkipped(p *process, old, now *v1alpha1.RolloutStatus, from 
 		for j := range approvals(g) {
 			w.checkApproved(&g.Approvals[j], old)
 		}
-		waits := g == nil && !enforced(&w.rollout.live().Spec) || g != nil && (g.Hold.Or(0) > 0 || len(g.Jobs) > 0)
-		if waits && !w.exemptIf(w.hurries(p, old), outageSkipsGates) {
+		waits := g == nil && !enforced(&w.rollout.live().Spec) || g != nil && g.Hold.Or(0) > 0
+		switch {
+		case !waits && (g == nil || len(g.Jobs) == 0), w.exemptIf(w.hurries(p, old), outageSkipsGates):
+		case waits:
 			w.violate("H7", "step %d of release %d is skipped", i, now.Release.Number)
+		default:
+			w.checkTested(g, old) // An edit may have moved a test here that has passed.
 		}
 	}
 }

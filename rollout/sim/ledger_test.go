@@ -448,7 +448,7 @@ func (w *World) moved(p *process, old, now *v1alpha1.RolloutStatus, from, to v1a
 	if from != v1alpha1.StageProgressing || now.Release.Cause != "" {
 		return
 	}
-	if now.Release.Command != old.Release.Command {
+	if now.Release.Command != old.Release.Command && now.Release.Command.Action == v1alpha1.ActionPromote {
 		if !w.wasSaid(v1alpha1.ActionPromote, old) {
 			w.violate("H11", "release %d skips its steps, and nobody promoted it", old.Release.Number)
 		}

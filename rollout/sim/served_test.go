@@ -107,7 +107,7 @@ func (w *World) checkServed(p *process, e *decide.Effect, before int32) {
 		// The steps were edited to less, which holds at once.
 	case lowers && (walks(st) || st.Record.Unmet) && st.Record.Lowered && w.exempt(loweredLate):
 		// The canary has its pods again, but their loss is on record and the step restarts.
-	case e.Kind == decide.EffectPin && !e.Raise && walks(st) && l.leaked && w.exempt(leakClosed),
+	case e.Kind == decide.EffectPin && !e.Raise && (walks(st) || st.Release.DrainUntil != nil) && l.leaked && w.exempt(leakClosed),
 		st.Record.Unmet && (l.leaked || w.cfg.OtherCallers == v1alpha1.OtherCallersShared) && w.exempt(leakClosed):
 		// Users met the version past its gates, by a Service without a pin or while it served for stable.
 	case e.Kind == decide.EffectRestoreRoute && st.Record.Bypassed && w.exempt(canaryLeftInBypass):

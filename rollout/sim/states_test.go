@@ -23,7 +23,7 @@ func (w *World) afterWrite(p *process, e *decide.Effect) {
 	case decide.EffectCreateCanary:
 		// Stable may have pods again before the Service is narrowed.
 		l.stripped = l.stripped || w.status().Record.StandIn == e.Revision
-		l.leaked = l.leaked || l.stripped
+		l.leaked = l.leaked || l.stripped || w.stale(p) && w.stage() == v1alpha1.StageRollingBack
 	case decide.EffectWiden:
 		l.leaked = l.leaked || w.canaryOfWeir() != nil && w.stage() == v1alpha1.StageRollingBack && p.kept.sets.find(w.canaryOfWeir().hash) == nil
 	case decide.EffectPause:
