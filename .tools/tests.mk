@@ -134,19 +134,21 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 
 # Suites run in lanes, one after the other, and two lanes side by side unless LANES is 1. Each suite of
 # the busy lane can use two cores by itself, and two of them at once starve their control planes. Those
-# of the calm lane mostly wait. Real nodes and rings would starve a busy suite too, so they come last.
+# of the calm lane mostly wait. Real rings would starve a busy suite too, so they come after those. The
+# real node runs all its faults at once, and leaves room for no other suite.
 LANES      ?= 2
 busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-ingress,$(SUITES))
-real.lane  := $(filter suite-node suite-upgrade suite-cassandra,$(SUITES))
-rings.lane := $(filter other-rings,$(SUITES))
-calm.lane  := $(filter-out $(busy.lane) $(real.lane) $(rings.lane),$(SUITES))
+ring1.lane := $(filter suite-cassandra,$(SUITES))
+ring2.lane := $(filter other-rings suite-upgrade,$(SUITES))
+node.lane  := $(filter suite-node,$(SUITES))
+calm.lane  := $(filter-out $(busy.lane) $(ring1.lane) $(ring2.lane) $(node.lane),$(SUITES))
 
 # With two lanes, make prints the output of each suite when it has ended.
 lanes = $(MAKE) -k $(if $(and $($(1).lane),$($(2).lane)),-O -j $(LANES)) lane-$(1) lane-$(2)
 
 .PHONY: suites
 suites:
-	+@$(call lanes,busy,calm); failed=$$?; $(call lanes,real,rings) && exit $$failed
+	+@$(call lanes,busy,calm); failed=$$?; $(call lanes,ring1,ring2) || failed=1; $(MAKE) lane-node && exit $$failed
 
 lane-%:
 	@failed=0; for suite in $($*.lane); do $(MAKE) $$suite || failed=1; done; exit $$failed
