@@ -148,8 +148,8 @@ func (w *World) safe(e *decide.Effect) bool {
 	if st := w.status(); st.Record.StandIn != "" && st.Record.StandIn == st.Canary.Revision {
 		return true
 	}
-	stable := hashNamed(cmp.Or(w.status().Record.StandIn, w.status().Stable.Revision))
-	return w.services.live().user.pin == stable && w.slices.live().user.seen == stable
+	pin := w.services.live().user.pin
+	return !pin.isWide() && pin != both && pin != hashNamed(w.status().Canary.Revision) && w.slices.live().user.seen == pin
 }
 
 func (w *World) fitsRollout(e *decide.Effect) bool {

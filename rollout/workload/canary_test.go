@@ -112,6 +112,21 @@ func TestCanaryObject(t *testing.T) {
 	}
 }
 
+// A Service keeps the canary out with any other revision, such as one that runs in place of stable.
+func TestCreateBehindService(t *testing.T) {
+	v2 := revisionOf(podTemplate("v2"))
+	for revision, want := range map[string]bool{"6b5c4d8f9": true, v2: false} {
+		c, api := newTestClient(t, rollout(), deployment(), owned(stableHash, "v1", 0), service(pinned(revision)), slice("web", revision))
+		basis := Basis{Rollout: &v1alpha1.Rollout{}, Services: []string{"web"}, Routes: routesAre(usersOwn)}
+		if err := api.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "web"}, basis.Rollout); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Apply(t.Context(), basis, decide.Effect{Kind: decide.EffectCreateCanary, Revision: v2, Size: 2}); (err == nil) != want {
+			t.Errorf("narrowed to %s: got %v, want a canary: %t", revision, err, want)
+		}
+	}
+}
+
 func TestDeleteAndSeal(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	remove := decide.Effect{Kind: decide.EffectDeleteCanary, Name: "web-" + v2}

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -312,7 +311,7 @@ func (c *Client) deleteBackend(ctx context.Context, basis Basis, effect decide.E
 }
 
 // checkPinned makes sure that no caller beside the routes can meet the canary:
-// every Service of the user's is narrowed to stable, and the endpoint
+// every Service of the user's is narrowed to another version, and the endpoint
 // controller has acted on it.
 func (c *Client) checkPinned(ctx context.Context, basis Basis) error {
 	status := &basis.Rollout.Status
@@ -327,18 +326,23 @@ func (c *Client) checkPinned(ctx context.Context, basis Basis) error {
 	if status.Record.StandIn == status.Canary.Revision && status.Record.StandIn != "" {
 		return nil // They are to meet it, since nobody else serves them.
 	}
-	return c.checkNarrowed(ctx, basis, cmp.Or(status.Record.StandIn, status.Stable.Revision))
+	// That is stable, unless the workload has started another set in its place.
+	return c.checkNarrowed(ctx, basis, func(revision string) bool {
+		return revision != "" && revision != v1alpha1.PinBoth && revision != status.Canary.Revision
+	})
 }
 
 // checkGivenBack makes sure that every Service of the user's takes the canary's pods: it is
 // wide, or has turned to them.
 func (c *Client) checkGivenBack(ctx context.Context, basis Basis) error {
-	return c.checkNarrowed(ctx, basis, "", basis.Rollout.Status.Canary.Revision)
+	return c.checkNarrowed(ctx, basis, func(revision string) bool {
+		return revision == "" || revision == basis.Rollout.Status.Canary.Revision
+	})
 }
 
-// checkNarrowed makes sure that every Service of the user's is narrowed to one of the
-// revisions, or wide if that is empty, and that its endpoints show it.
-func (c *Client) checkNarrowed(ctx context.Context, basis Basis, revisions ...string) error {
+// checkNarrowed makes sure that every Service of the user's is narrowed to a revision that fits,
+// and that its endpoints show it. The revision of a wide Service is empty.
+func (c *Client) checkNarrowed(ctx context.Context, basis Basis, fits func(revision string) bool) error {
 	names := slices.Concat(basis.Services, basis.Beside)
 	slicesOf, err := c.endpointSlices(ctx, &snapshot{rollout: basis.Rollout, live: true}, names)
 	if err != nil {
@@ -349,8 +353,8 @@ func (c *Client) checkNarrowed(ctx context.Context, basis Basis, revisions ...st
 		if err := c.live.Get(ctx, key(basis.Rollout, name), service); err != nil {
 			return fmt.Errorf("cannot read Service %q: %w", name, err)
 		}
-		if have, shown := pinOf(service), seen(slicesOf[name]); have != shown || !slices.Contains(revisions, have) {
-			return unmet("Service %q is narrowed to %q and its endpoints to %q, not to %q", name, have, shown, revisions)
+		if have, shown := pinOf(service), seen(slicesOf[name]); have != shown || !fits(have) {
+			return unmet("Service %q is narrowed to %q and its endpoints to %q, which does not fit the release", name, have, shown)
 		}
 	}
 	return nil

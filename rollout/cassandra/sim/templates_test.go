@@ -203,6 +203,9 @@ func (w *World) trackFailures(s *shell, old, now *v1alpha1.CassandraRolloutStatu
 			}
 		}
 	}
+	if was := old.Restarting; was != nil && s.readPods[w.nodeOf(was.Datacenter, was.Pod)].uid == 0 && (now.Restarting == nil || now.Restarting.Pod != was.Pod) {
+		l.attempts[templateNamed(was.Revision)][w.nodeOf(was.Datacenter, was.Pod)].exemption = interrupted
+	}
 	if r := now.Restarting; r != nil && r.Cancelled {
 		l.attempts[templateNamed(r.Revision)][w.nodeOf(r.Datacenter, r.Pod)].exemption = interrupted
 	}
