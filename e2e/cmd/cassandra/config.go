@@ -21,8 +21,12 @@ func (n *node) configure() (string, error) {
 	if err := os.MkdirAll(conf, 0o750); err != nil {
 		return "", fmt.Errorf("cannot make the directory of the configuration: %w", err)
 	}
+	yaml := strings.NewReplacer("$IP", n.ip, "$SEEDS", seeds).Replace(settings)
+	if !strings.HasPrefix(n.version, "4.") {
+		yaml += quickHints
+	}
 	for name, text := range map[string]string{
-		"cassandra.yaml":              strings.NewReplacer("$IP", n.ip, "$SEEDS", seeds).Replace(settings) + n.config + "\n",
+		"cassandra.yaml":              yaml + n.config + "\n",
 		"cassandra-rackdc.properties": "dc=" + n.datacenter + "\nrack=" + n.rack + "\n",
 		"logback.xml":                 logback,
 		"hosts":                       "127.0.0.1 localhost " + host + "\n", // The sandbox has no DNS.
@@ -47,9 +51,6 @@ commitlog_segment_size_in_mb: 8
 memtable_heap_space_in_mb: 48
 memtable_offheap_space_in_mb: 48
 hints_flush_period_in_ms: 1000
-# Every 10 seconds a node sends the hint files that are closed, and closes the others. With this
-# limit it closes a file at once, so that hints wait for one such round and not for two.
-max_hints_file_size_in_mb: 0
 concurrent_reads: 4
 concurrent_writes: 4
 native_transport_max_threads: 8
@@ -60,6 +61,11 @@ seed_provider:
 - class_name: org.apache.cassandra.locator.SimpleSeedProvider
   parameters: [{seeds: "$SEEDS"}]
 `
+
+// quickHints makes a node close a hint file at once. Every 10 seconds it sends the closed files and
+// closes the others, so hints wait for one such round and not for two. With this limit, 4.x writes
+// hundreds of files a second.
+const quickHints = "max_hints_file_size_in_mb: 0\n"
 
 const logback = `<configuration>
   <appender name="OUT" class="ch.qos.logback.core.ConsoleAppender">
