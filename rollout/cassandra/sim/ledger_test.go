@@ -171,7 +171,7 @@ func (w *World) checkFailure(s *shell, old, now *v1alpha1.CassandraRolloutStatus
 	if !hasStopped(old, now) || now.Release.Cause != v1alpha1.CauseFailed || now.Release.Command.Action == v1alpha1.ActionAbort || s.verdict.Value == v1alpha1.VerdictFail {
 		return
 	}
-	if stageOf(now) == v1alpha1.StageAborted && now.History[0].Refused && w.hasFailedTemplate() {
+	if stageOf(now) == v1alpha1.StageAborted && now.History[0].Refused {
 		return // Nothing is rolled back.
 	}
 	if r := old.Restarting; r == nil || !s.readPods[w.nodeOf(r.Datacenter, r.Pod)].cannotStart() {
