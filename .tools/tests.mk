@@ -138,8 +138,8 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # real node runs all its faults at once, and leaves room for no other suite.
 LANES      ?= 2
 busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-ingress,$(SUITES))
-ring1.lane := $(filter suite-cassandra,$(SUITES))
-ring2.lane := $(filter other-rings suite-upgrade,$(SUITES))
+ring1.lane := $(filter suite-upgrade suite-cassandra,$(SUITES))
+ring2.lane := $(filter other-rings,$(SUITES))
 node.lane  := $(filter suite-node,$(SUITES))
 calm.lane  := $(filter-out $(busy.lane) $(ring1.lane) $(ring2.lane) $(node.lane),$(SUITES))
 
