@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -226,6 +227,21 @@ func TestRefusedForLackOfRoom(t *testing.T) {
 		if got := len(facts.Failures) == 1 && facts.Failures[0].Counts; got != want {
 			t.Errorf("nodeName %q: got failures %+v, want one that counts: %t", node, facts.Failures, want)
 		}
+	}
+}
+
+func TestEvictionExplainsMost(t *testing.T) {
+	canary := canarySet(1)
+	pods := podsOf(canary, 2, func(p *corev1.Pod) {
+		p.CreationTimestamp.Time, p.Status.Conditions = epoch, nil
+		p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "web", State: corev1.ContainerState{
+			Waiting: &corev1.ContainerStateWaiting{Reason: "RunContainerError"},
+		}}}
+	})
+	pods[1].(*corev1.Pod).Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: "its volume exceeds the limit"}
+	facts := observe(t, rollout(), append(pods, deployment(), service(), canary)...)
+	if got := facts.Sets[0].Stuck; !strings.Contains(got, "exceeds the limit") {
+		t.Errorf("the set is stuck because %q", got)
 	}
 }
 

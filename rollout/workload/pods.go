@@ -85,12 +85,6 @@ func (s *snapshot) podFacts(set set, fact *decide.Set) {
 		blame(fact, isOfCluster(failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))
 	}
 	replaced := int32(len(there)) < fact.Size && waiting.IsZero()
-	for _, pod := range there {
-		if h := historyOf(pod); !h.ready {
-			waiting = earliest(waiting, h.since)
-			s.explainWait(set, pod, ready > 0, fact)
-		}
-	}
 	for _, pod := range all {
 		for _, end := range podstatus.Ends(pod, s.events[pod.UID]) {
 			end.Blame = s.resolve(end.Blame, set, ready > 0)
@@ -100,6 +94,13 @@ func (s *snapshot) podFacts(set set, fact *decide.Set) {
 				waiting, replaced = earliest(waiting, pod.CreationTimestamp.Time), false
 				blame(fact, false, end.Text)
 			}
+		}
+	}
+	// These come second: why the kubelet has ended a pod says more than why the next one is not ready.
+	for _, pod := range there {
+		if h := historyOf(pod); !h.ready {
+			waiting = earliest(waiting, h.since)
+			s.explainWait(set, pod, ready > 0, fact)
 		}
 	}
 	// As long as others get ready nothing is stalled.
