@@ -21,6 +21,8 @@ export CGO_ENABLED := 0
 # Binaries that know no paths are the same in each clone, and so are built only once.
 # They have no data for debuggers, which is an eighth of a compiler's work and more.
 export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-s
+# Compilers and linkers live for seconds, so collecting their garbage pays only where memory runs out.
+GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=2GiB'
 MAKEFLAGS += --no-print-directory
 
 .DEFAULT_GOAL := help

@@ -61,7 +61,5 @@ if [ ! -x "$binary" ]; then
 		total=$(go list -C "$folder" -deps "$package" | wc -l)
 	fi
 fi
-# Compilers live for seconds: they spend a fifth of their time on collecting garbage,
-# which pays only where memory runs out.
-GOGC=off GOMEMLIMIT=2GiB GOFLAGS="$(go env GOFLAGS) -v" "$@" 2>&1 | compiling
+GOFLAGS="$(go env GOFLAGS) -v" "$@" 2>&1 | compiling
 if ((SECONDS - began >= 5)); then echo "built $name in $((SECONDS - began)) s"; fi

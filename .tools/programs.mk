@@ -90,18 +90,30 @@ $(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh
 	$< v1.30.0 $@
 
 # Tools are installed under their version, outside the project's modules.
-LINT      := $(BIN)/golangci-lint-v2.15.0
+LINT      := $(BIN)/golangci-lint-v2.12.2
 GOTESTSUM := $(BIN)/gotestsum-v1.13.0
 APIDIFF   := $(BIN)/apidiff-v0.0.0-20261211212107-2c960c75c82f
 
+ifneq ($(shell command -v micromamba),)
+$(BIN)/golangci-lint-v%:
+	$(call conda,golangci-lint,bin/golangci-lint)
+else
 $(BIN)/golangci-lint-%:
 	@$(call install,github.com/golangci/golangci-lint/v2/cmd/golangci-lint,4 minutes)
+endif
 $(BIN)/gotestsum-%:
 	@$(call install,gotest.tools/gotestsum,10 seconds)
 $(BIN)/apidiff-%:
 	@$(call install,golang.org/x/exp/cmd/apidiff,10 seconds)
 
 install = .tools/build.sh $@ "$(2)" . "" env GOBIN=$@.part go install $(1)@$* && mv $@.part/* $@ && rmdir $@.part
+
+# What the stories and the checks would download first. CI gets it while the compilers are busy.
+.PHONY: downloads
+downloads: kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) $(LINT)
+	@e2e/framework/node/fetch.sh $(BIN)/node/packages
+	@$(MAKE) -s -C e2e/sandbox BIN=$(BIN) envoy
+	@for file in $$(git ls-files '*go.mod'); do go mod download -C $$(dirname $$file) || exit 1; done
 
 # The sources of the last release.
 PREVIOUS := $(CACHE)/releases/$(PREVIOUS_RELEASE)

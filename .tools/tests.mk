@@ -126,9 +126,9 @@ test-stories: ## Run one short story each on Istio, Linkerd, Kubernetes 1.30, a 
 programs: sandbox build $(GOTESTSUM) $(sort $(foreach s,$(SUITES),$($(s).needs)))
 	@go build -C e2e -o $(RERUN) ./cmd/rerun
 	@for folder in $(wildcard $(sort $(foreach s,$(SUITES),$(call folder_of,$(s))))); do \
-		GOGC=400 go list -C $$folder -export -test . >/dev/null || exit 1; \
+		go list -C $$folder -export -test . >/dev/null || exit 1; \
 	done
-	@$(if $(filter suite-monitoring %-gitops,$(SUITES)),GOGC=400 go list -C e2e/framework/monitoring/operator -export . >/dev/null)
+	@$(if $(filter suite-monitoring %-gitops,$(SUITES)),go list -C e2e/framework/monitoring/operator -export . >/dev/null)
 
 folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(patsubst suite-%,%,$(1:mesh-suite-%=mesh/%))))
 
