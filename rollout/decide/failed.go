@@ -87,8 +87,9 @@ func (d *decider) holdFailed() bool {
 	r := &d.st.Release
 	r.Cause, r.Message, r.FailedRevision = cause, message, t.Revision
 	d.ensureFinalizer()
-	d.end()
+	d.recordEnd()
 	d.st.History[0].Refused = true
+	d.enterAborted()
 	return true
 }
 
@@ -128,6 +129,9 @@ func (d *decider) rolledBackText() string {
 	case tool == v1alpha1.ToolHelm:
 		advice = "run 'helm rollback', upgrade to a fix, or run " + retry
 	}
-	return fmt.Sprintf("Revision %s was rolled back: %s. %s, and stable revision %s %s; %s", cmp.Or(d.st.Canary.Revision, d.st.Release.FailedRevision),
-		strings.TrimSuffix(d.st.Release.Message, "."), pods, d.st.Stable.Revision, serves, advice)
+	revision, why := cmp.Or(d.st.Canary.Revision, d.st.Release.FailedRevision), strings.TrimSuffix(d.st.Release.Message, ".")
+	if h := d.st.History; len(h) > 0 && h[0].Refused {
+		return fmt.Sprintf("Revision %s is held: %s. Stable revision %s %s; %s", revision, why, d.st.Stable.Revision, serves, advice)
+	}
+	return fmt.Sprintf("Revision %s was rolled back: %s. %s, and stable revision %s %s; %s", revision, why, pods, d.st.Stable.Revision, serves, advice)
 }

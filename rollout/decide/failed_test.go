@@ -16,7 +16,7 @@ func TestFailedVersionComesBack(t *testing.T) {
 				in.Rollout.Status.History, in.Target.ManagedBy = history, tool
 			}))
 			message := st.Conditions[0].Message
-			if st.Release.Stage != v1alpha1.StageAborted || !st.History[0].Refused || !strings.Contains(message, "release 3: it crashed") ||
+			if st.Release.Stage != v1alpha1.StageAborted || !st.History[0].Refused || !strings.Contains(message, "release 3: it crashed") || strings.Contains(message, "Its pods") ||
 				!strings.Contains(message, advice) || tool != "" && strings.Contains(message, "--revert") {
 				t.Errorf("%s by %q: got %s, %q, want it held with advice %q", revision, tool, st.Release.Stage, message, advice)
 			}

@@ -152,6 +152,22 @@ func (d *decider) awaitFinalizer() bool {
 
 // end records the end of a rollback.
 func (d *decider) end() {
+	d.recordEnd()
+	switch r := &d.st.Release; {
+	case isFailure(r.Cause):
+		d.enterAborted()
+	case r.Cause == v1alpha1.CauseDeleted:
+		d.enter(v1alpha1.StageAborted)
+	case r.Cause == v1alpha1.CauseReverted:
+		d.resumeRestart()
+		d.forgetCanary()
+	default:
+		d.forgetCanary()
+	}
+}
+
+// recordEnd adds the release to the history.
+func (d *decider) recordEnd() {
 	st := d.edit()
 	r := &st.Release
 	r.VerifiedAt, r.Deadline, r.DrainUntil, r.Gates = nil, nil, nil, nil
@@ -165,18 +181,12 @@ func (d *decider) end() {
 	}
 	d.remember(result, r.Message)
 	d.sawTarget()
-	switch {
-	case isFailure(r.Cause):
-		d.enter(v1alpha1.StageAborted)
-		d.event(EventWarning, "RolledBack", "Hold", d.rolledBackText())
-	case r.Cause == v1alpha1.CauseDeleted:
-		d.enter(v1alpha1.StageAborted)
-	case r.Cause == v1alpha1.CauseReverted:
-		d.resumeRestart()
-		d.forgetCanary()
-	default:
-		d.forgetCanary()
-	}
+}
+
+// enterAborted holds a version that has failed, and says so.
+func (d *decider) enterAborted() {
+	d.enter(v1alpha1.StageAborted)
+	d.event(EventWarning, "RolledBack", "Hold", d.rolledBackText())
 }
 
 // forgetCanary goes back to rest: nothing of the release is left.

@@ -153,7 +153,7 @@ spec:
     - expression: >-
         !(variables.imperative && object.spec.?paused.orValue(false) && object.spec.template != oldObject.spec.template)
       messageExpression: >-
-        'held: Rollout ' + variables.rollout + ' releases the new template in steps, as it does for a rollout undo or restart.'
+        'held: Rollout ' + variables.rollout + ' releases the new template in steps, unless that version has failed before.'
         + ' To watch it, run: kubectl weir watch ' + variables.rollout + ' -n ' + request.namespace + '.'
         + ' To skip the steps, run: kubectl weir promote ' + variables.rollout + ' -n ' + request.namespace + '.'
 ---
