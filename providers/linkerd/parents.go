@@ -41,16 +41,19 @@ func meshed(route *unstructured.Unstructured) []parent {
 // used returns a parent at the ports that matter. For one without a port, those are the ports at
 // which the route's backends name the same Service, if they do.
 func (p parent) used(route *unstructured.Unstructured) []parent {
+	if p.port != 0 {
+		return []parent{p}
+	}
 	var parents []parent
 	for _, rule := range children(route.Object["spec"], "rules") {
 		for _, backend := range children(rule, "backendRefs") {
 			port, _ := backend["port"].(int64)
-			if at := (parent{keyOf(backend, route), int32(port)}); at.ObjectKey == p.ObjectKey && port != 0 && !slices.Contains(parents, at) {
+			if at := (parent{backendService(backend, route), int32(port)}); at.ObjectKey == p.ObjectKey && port != 0 && !slices.Contains(parents, at) {
 				parents = append(parents, at)
 			}
 		}
 	}
-	if p.port != 0 || len(parents) == 0 {
+	if len(parents) == 0 {
 		return []parent{p}
 	}
 	return parents
@@ -64,6 +67,15 @@ func keyOf(ref map[string]any, route *unstructured.Unstructured) client.ObjectKe
 		key.Namespace = namespace
 	}
 	return key
+}
+
+// backendService returns the Service that a backend of a route names, or an empty key for another kind.
+func backendService(backend map[string]any, route *unstructured.Unstructured) client.ObjectKey {
+	group, _ := backend["group"].(string)
+	if kind := backend["kind"]; kind != nil && kind != "Service" || group != "" && group != "core" {
+		return client.ObjectKey{}
+	}
+	return keyOf(backend, route)
 }
 
 // readService returns a Service, which is empty if it does not exist.

@@ -114,17 +114,12 @@ func writtenWeights(route *unstructured.Unstructured) []map[client.ObjectKey]int
 	for _, rule := range children(route.Object["spec"], "rules") {
 		weights := map[client.ObjectKey]int64{}
 		for _, backend := range children(rule, "backendRefs") {
-			var key client.ObjectKey
-			group, _ := backend["group"].(string)
-			if kind := backend["kind"]; (kind == nil || kind == "Service") && (group == "" || group == "core") {
-				key = keyOf(backend, route)
-			}
 			weight, isSet := backend["weight"].(int64)
 			if !isSet {
 				weight = 1
 			}
 			if weight > 0 {
-				weights[key] += weight
+				weights[backendService(backend, route)] += weight
 			}
 		}
 		rules = append(rules, weights)

@@ -64,8 +64,8 @@ func (d *decider) hasOnlyFailed() bool {
 // refuse ends a release that has only templates which have failed before.
 func (d *decider) refuse() {
 	r := &d.edit().Release
-	r.Stage, r.Cause, r.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "its template has failed before and was not started again"
-	d.record(v1alpha1.ResultRolledBack, r.Message)
+	r.Cause, r.Message = v1alpha1.CauseFailed, "its template has failed before and was not started again"
+	d.endRollback()
 	d.st.History[0].Refused = true
 	d.event(EventWarning, "ReleaseStopped", "Hold", fmt.Sprintf("Release %d ends: %s", r.Number, r.Message))
 }
