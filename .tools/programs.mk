@@ -94,6 +94,7 @@ LINT      := $(BIN)/golangci-lint-v2.12.2
 GOTESTSUM := $(BIN)/gotestsum-v1.13.0
 APIDIFF   := $(BIN)/apidiff-v0.0.0-20261211212107-2c960c75c82f
 
+# The linter takes minutes to compile, so use a version that conda-forge has.
 ifneq ($(shell command -v micromamba),)
 $(BIN)/golangci-lint-v%:
 	$(call conda,golangci-lint,bin/golangci-lint)

@@ -62,8 +62,8 @@ func (d *decider) hasStaleShares() bool {
 	was, is := d.st.Exposure, d.shares()
 	if d.sharedCallers && !d.in.Fresh { // The caches do not have the endpoints of the user's Services.
 		podsChanged := d.st.Canary.AvailableReplicas != d.available || d.st.Stable.AvailableReplicas != d.stableAvailable
-		weight, _ := d.allowed()
-		rewritten := d.in.Route != nil && d.in.Route.Weight != weight
+		// This includes a lowered release, whose record was written before its route.
+		rewritten := d.in.Route != nil && d.in.Route.Weight != d.st.Record.DesiredWeight
 		return podsChanged || rewritten || (was.Accepted == unknownShare) != (is.Accepted == unknownShare)
 	}
 	return was.Accepted != "" && (was.Configured != is.Configured || was.Accepted != is.Accepted) || d.waiting.Reason == WaitRejected && was.Message != is.Message

@@ -145,6 +145,7 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 	w.trackRelease(s, old, now)
 	w.trackFailures(s, old, now)
 	w.checkFailure(s, old, now)
+	w.checkRefusal(old, now)
 	w.checkMissing(s, old)
 	w.checkFreeze(old, now)
 	w.checkVerdict(s, old, now)
@@ -256,5 +257,22 @@ func (w *World) CheckState() {
 		default:
 			w.Violate("K4", "the partition of %s is %d, and the record allows %d", w.setName(i), s.partition, w.allowed(i))
 		}
+	}
+}
+
+// checkRefusal checks that a release is refused only if all its templates have failed before, and
+// nobody has asked for a retry.
+func (w *World) checkRefusal(old, now *v1alpha1.CassandraRolloutStatus) {
+	if !hasEnded(old, now) || !now.History[0].Refused {
+		return
+	}
+	failed, untried := false, false
+	for i := range w.nsets {
+		was, is := w.knownIn(old, i), w.knownIn(now, i)
+		again := was != nil && is != nil && was.FailedRevision != "" && was.FailedRevision == is.Revision
+		failed, untried = failed || again, untried || !again && isChanged(is)
+	}
+	if !failed || untried || stageOf(old) == v1alpha1.StageAborted && isRetry(old, now) {
+		w.Violate("K7", "release %d is refused, although a template may be tried", now.History[0].Number)
 	}
 }
