@@ -8,11 +8,13 @@ verify: ## Fail when generated files, module files or texts are not as they shou
 # all of Kubernetes, and gigabytes.
 LINT_MODULES := . e2e e2e/sandbox $(patsubst %/go.mod,%,$(wildcard e2e/suites/*/go.mod))
 
+# The linter analyzes all libraries again for each module, unless a workspace joins them.
 .PHONY: lint linter
 linter: $(LINT)
 lint: export GOGC := 400
 lint: linter ## Run the linters, the import rule among them
-	@for module in $(LINT_MODULES); do (cd $$module && $(LINT) run --config $(CURDIR)/.golangci.yml ./...) || exit 1; done
+	@export GOWORK=$(CURDIR)/.out/lint.work && mkdir -p .out && rm -f $$GOWORK && go work init $(abspath $(LINT_MODULES)) && \
+		$(LINT) run $(LINT_MODULES:%=./%/...)
 	@.tools/import-rule.sh $(LINT)
 
 .PHONY: apidiff
