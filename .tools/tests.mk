@@ -137,7 +137,7 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # of the calm lane mostly wait. Real rings would starve a busy suite too, so they come after those. The
 # real node runs all its faults at once, and leaves room for no other suite.
 LANES      ?= 2
-busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-ingress,$(SUITES))
+busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress,$(SUITES))
 ring1.lane := $(filter suite-upgrade suite-cassandra,$(SUITES))
 ring2.lane := $(filter other-rings,$(SUITES))
 node.lane  := $(filter suite-node,$(SUITES))
