@@ -98,6 +98,7 @@ var (
 	portUnknown             = limit(4000, "H22: the port of the stable version is not known")
 	portLostInRestore       = limit(4000, "H22: a restore has lost the record of the stable version's port")
 	portInBypass            = limit(400, "H22: the port does not fit in a roll that was not held")
+	portInPausedRoll        = limit(65, "H22: the port does not fit in a roll that a user has paused midway")
 	portLeft                = limit(65, "H22: the port does not fit after the Rollout is gone")
 	scaledInHandover        = limit(65, "I13: the workload was scaled during the handover")
 	heldInHandover          = limit(65, "I13: the workload was held during the handover")

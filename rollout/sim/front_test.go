@@ -107,9 +107,12 @@ func (w *World) checkReached() {
 	if !w.resting || !w.shielded() || !s.exists || t.replicas == 0 || !s.asked.reaches(t.template) {
 		return
 	}
-	serves := false
+	serves, active := false, 0
 	for i := range all.n {
 		o := &all.list[i]
+		if o.owner == decide.OwnerTarget && o.size > 0 {
+			active++
+		}
 		if o.available == 0 {
 			continue
 		}
@@ -123,6 +126,7 @@ func (w *World) checkReached() {
 	case !known && w.ledger.restored && w.exempt(portLostInRestore):
 	case !known && w.exempt(portUnknown):
 	case w.leader.decision.Waiting.Reason == decide.WaitHoldBypassed && w.exempt(portInBypass):
+	case active > 1 && w.leader.decision.Waiting.Reason == decide.WaitPaused && w.exempt(portInPausedRoll):
 	case (w.ledger.leftPaused || w.ledger.forced) && !w.rollout.live().exists && w.exempt(portLeft):
 	case s.pin == hashNamed(w.status().Stable.Revision) && !w.hasPods(s.pin) && w.exempt(pinnedWithoutPods):
 	case w.mayLag():

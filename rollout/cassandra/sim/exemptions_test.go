@@ -11,6 +11,9 @@ const (
 	unmanaged = "the StatefulSet is not managed"
 	loosened  = "a user has lowered the partition"
 
+	// K3: the StatefulSet controller deletes pods by name, and its cache still has an earlier pod.
+	outdatedPod = "the controller deletes the successor of the pod that it sees"
+
 	// K4, K7: the record has withdrawn a partition, and the write that raises it has not landed.
 	holdInFlight = "the partition is about to be raised"
 
@@ -70,6 +73,7 @@ var limits = simtest.Limits{
 	scaledDown:          1_000,
 	unmanaged:           160_000,
 	loosened:            200_000,
+	outdatedPod:         65,
 	holdInFlight:        550_000,
 	recreated:           12_000,
 	scaledToZero:        14_000,

@@ -129,7 +129,10 @@ func (c *sync) delete(ordinal int, replace bool) {
 	if p.uid == 0 || p.terminating {
 		return
 	}
-	if replace && !w.exempt(w.rollsNatively(c.i, &c.set)) {
+	switch {
+	case !replace, w.exempt(w.rollsNatively(c.i, &c.set)):
+	case c.pods[ordinal].uid != p.uid && !w.isRestarting(node) && w.exempt(outdatedPod):
+	default:
 		w.takenDown(node, "the controller of "+w.setName(c.i))
 	}
 	w.Log("controller: replaces %s", w.podName(node))
