@@ -126,7 +126,7 @@ func (w *World) checkReached() {
 	case !known && w.ledger.restored && w.exempt(portLostInRestore):
 	case !known && w.exempt(portUnknown):
 	case w.leader.decision.Waiting.Reason == decide.WaitHoldBypassed && w.exempt(portInBypass):
-	case active > 1 && w.leader.decision.Waiting.Reason == decide.WaitPaused && w.exempt(portInPausedRoll):
+	case (active > 1 || w.stage() == v1alpha1.StageAdopting) && w.leader.decision.Waiting.Reason == decide.WaitPaused && w.exempt(portInPausedRoll):
 	case (w.ledger.leftPaused || w.ledger.forced) && !w.rollout.live().exists && w.exempt(portLeft):
 	case s.pin == hashNamed(w.status().Stable.Revision) && !w.hasPods(s.pin) && w.exempt(pinnedWithoutPods):
 	case w.mayLag():

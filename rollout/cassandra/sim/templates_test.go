@@ -138,6 +138,9 @@ func (w *World) created(node int, seen *set, t template) {
 		l.attempts[before][node].exemption = interrupted
 	}
 	k, held := w.known(at.set), at.ordinal < seen.partition
+	if !held && w.rollsNatively(at.set, seen) == unmanaged {
+		w.openWindow(at.set, unmanaged) // Weir has yet to see this pod, which currentRevision does not fit.
+	}
 	old := k != nil && templateNamed(k.From) == t
 	// The controller may still hold the revision of a set that was complete when its rollback began.
 	late := held && purpose == v1alpha1.RestartTakeBack && !wanted
