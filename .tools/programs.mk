@@ -90,18 +90,12 @@ $(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh
 	$< v1.30.0 $@
 
 # Tools are installed under their version, outside the project's modules.
-LINT      := $(BIN)/golangci-lint-v2.12.2
+LINT      := $(BIN)/golangci-lint-v2.15.0
 GOTESTSUM := $(BIN)/gotestsum-v1.13.0
 APIDIFF   := $(BIN)/apidiff-v0.0.0-20261211212107-2c960c75c82f
 
-# The linter takes minutes to compile, so use a version that conda-forge has.
-ifneq ($(shell command -v micromamba),)
-$(BIN)/golangci-lint-v%:
-	$(call conda,golangci-lint,bin/golangci-lint)
-else
 $(BIN)/golangci-lint-%:
 	@$(call install,github.com/golangci/golangci-lint/v2/cmd/golangci-lint,4 minutes)
-endif
 $(BIN)/gotestsum-%:
 	@$(call install,gotest.tools/gotestsum,10 seconds)
 $(BIN)/apidiff-%:
@@ -111,7 +105,7 @@ install = .tools/build.sh $@ "$(2)" . "" env GOBIN=$@.part go install $(1)@$* &&
 
 # What the stories and the checks would download first. CI gets it while the compilers are busy.
 .PHONY: downloads
-downloads: kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) $(LINT)
+downloads: kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%)
 	@e2e/framework/node/fetch.sh $(BIN)/node/packages
 	@$(MAKE) -s -C e2e/sandbox BIN=$(BIN) envoy
 	@for file in $$(git ls-files '*go.mod'); do go mod download -C $$(dirname $$file) || exit 1; done

@@ -54,7 +54,7 @@ func connect(t *testing.T, s *Slack, answerer *people.Answerer) *client.Socket {
 	go func() { ended <- socket.Listen(ctx) }()
 	t.Cleanup(func() {
 		cancel()
-		<-ended
+		<-ended //nolint:errcheck // it is the end of the context
 	})
 	for deadline := time.Now().Add(10 * time.Second); !s.Connected(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
