@@ -1,9 +1,12 @@
 package main
 
 import (
-	"maps"
+	"cmp"
 	"math"
 	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/metrics/judge"
 )
 
 // Figures are what was measured.
@@ -16,7 +19,7 @@ type Figures struct {
 }
 
 // Row is one judge in one scenario. Medians are of all runs: one in which nothing
-// happened counts with the whole length of the release.
+// happened counts with the longest time that a release may take.
 type Row struct {
 	Group             string  `json:"group"`
 	Scenario          string  `json:"scenario"`
@@ -24,19 +27,22 @@ type Row struct {
 	Good              bool    `json:"good"`
 	Runs              int     `json:"runs"`
 	CanaryPercent     float64 `json:"canary_error_percent"`
+	Promoted          Share   `json:"promoted"`
+	WithinAnHour      Share   `json:"promoted_within_an_hour"`
 	RolledBack        Share   `json:"rolled_back"`
-	Passed            Share   `json:"passed"`
-	Unproven          Share   `json:"unproven"`
 	Held              Share   `json:"held"`
-	NoVerdict         Share   `json:"no_verdict_with_3_metrics"`
+	Unproven          Share   `json:"unproven"`
 	SecondPod         Share   `json:"second_pod"`
+	Repeated          Share   `json:"released_again"`
+	Reported          Share   `json:"reported"`
 	SecondsToRollback float64 `json:"median_seconds_to_rollback"`
-	SecondsToPass     float64 `json:"median_seconds_to_pass"`
-	Requests          float64 `json:"median_canary_requests"`
-	Bound             float64 `json:"bound_requests,omitempty"`
-	Failed            float64 `json:"median_failed_requests"`
-	MeanFailed        float64 `json:"mean_failed_requests"`
-	Record            string  `json:"record"`
+	SecondsToPromote  float64 `json:"median_seconds_to_promotion"`
+	SecondsToReport   float64 `json:"median_seconds_to_report"`
+	// SecondsOfSteps are the means of the releases that were promoted.
+	SecondsOfSteps []float64 `json:"mean_seconds_of_steps,omitempty"`
+	Requests       float64   `json:"median_canary_requests"`
+	Failed         float64   `json:"median_failed_requests"`
+	MeanFailed     float64   `json:"mean_failed_requests"`
 }
 
 // Share of runs, with its exact confidence interval of 95 %.
@@ -47,63 +53,69 @@ type Share struct {
 }
 
 // row sums the runs of one judge up.
-func (c *cell) row(judge int, runs []outcome) Row {
-	n := len(runs)
-	s := c.Release(0).Scenario()
-	passed, unproven, rolledBack, held, failed := 0, 0, 0, 0, 0.0
-	rollbacks, passes := make([]float64, n), make([]float64, n)
-	requests, bad := make([]float64, n), make([]float64, n)
-	second, three, undecided := 0, 0, 0
-	records := map[string]int{}
-	for i, o := range runs {
-		rollbacks[i], passes[i] = s.Length.Seconds(), s.Length.Seconds()
-		if o.rollback > 0 {
-			rolledBack++
-			rollbacks[i] = o.rollback.Seconds()
-		}
-		if o.held && o.rollback == 0 {
-			held++
-		}
-		if o.second {
-			second++
-		}
-		if o.metrics == 3 {
-			three++
-			if o.rollback == 0 && (o.held || o.unproven > 0) {
-				undecided++
+func (c *cell) row(index int, runs []outcome) Row {
+	shareOf := func(is func(o *outcome) bool) Share {
+		k := 0
+		for i := range runs {
+			if is(&runs[i]) {
+				k++
 			}
 		}
-		if o.pass > 0 {
-			passes[i] = o.pass.Seconds()
-			if o.unproven > 0 {
-				unproven++
-			} else {
-				passed++
-			}
+		return share(k, len(runs))
+	}
+	all := func(of func(o *outcome) float64) []float64 {
+		values := make([]float64, len(runs))
+		for i := range runs {
+			values[i] = of(&runs[i])
 		}
-		requests[i], bad[i] = o.requests, o.failed
-		failed += o.failed
-		records[o.record()]++
+		return values
+	}
+	seconds := func(of func(o *outcome) time.Duration) float64 {
+		return median(all(func(o *outcome) float64 { return cmp.Or(of(o), longest).Seconds() }))
+	}
+	failed, sum := all(func(o *outcome) float64 { return o.failed }), 0.0
+	for _, n := range failed {
+		sum += n
 	}
 	return Row{
-		Group: string(c.group), Scenario: c.Name, Judge: c.judges[judge].Name(), Good: c.Good(), Runs: n,
-		CanaryPercent: 100 * c.Canary, RolledBack: share(rolledBack, n), Passed: share(passed, n), Unproven: share(unproven, n), Held: share(held, n),
-		NoVerdict: share(undecided, max(1, three)), SecondPod: share(second, n),
-		SecondsToRollback: median(rollbacks), SecondsToPass: median(passes),
-		Requests: median(requests), Bound: math.Round(bound(s, falseRollbacks/float64(s.Metrics))), Failed: median(bad), MeanFailed: math.Round(100*failed/float64(n)) / 100,
-		Record: mostly(records),
+		Group: string(c.group), Scenario: c.Name, Judge: c.judges[index].Name(), Good: c.Good(), Runs: len(runs), CanaryPercent: 100 * c.Canary,
+		Promoted:          shareOf(func(o *outcome) bool { return o.promotion > 0 }),
+		WithinAnHour:      shareOf(func(o *outcome) bool { return o.promotion > 0 && o.promotion <= time.Hour }),
+		RolledBack:        shareOf(func(o *outcome) bool { return o.rollback > 0 }),
+		Held:              shareOf(func(o *outcome) bool { return o.promotion == 0 && o.rollback == 0 }),
+		Unproven:          shareOf(func(o *outcome) bool { return o.promotion > 0 && o.unproven }),
+		SecondPod:         shareOf(func(o *outcome) bool { return o.secondPod }),
+		Repeated:          shareOf(func(o *outcome) bool { return o.repeated }),
+		Reported:          shareOf(func(o *outcome) bool { return o.report > 0 }),
+		SecondsToRollback: seconds(func(o *outcome) time.Duration { return o.rollback }),
+		SecondsToPromote:  seconds(func(o *outcome) time.Duration { return o.promotion }),
+		SecondsToReport:   seconds(func(o *outcome) time.Duration { return o.report }),
+		SecondsOfSteps:    meanSteps(runs),
+		Requests:          median(all(func(o *outcome) float64 { return o.requests })),
+		Failed:            median(failed),
+		MeanFailed:        math.Round(sum / float64(len(runs))),
 	}
 }
 
-// mostly is the record that most runs have; of equal ones, the first by name.
-func mostly(records map[string]int) string {
-	most := ""
-	for _, record := range slices.Sorted(maps.Keys(records)) {
-		if records[record] > records[most] {
-			most = record
+// meanSteps is how many seconds each step of the promoted releases took on average.
+func meanSteps(runs []outcome) []float64 {
+	var sums []float64
+	promoted := 0.0
+	for _, o := range runs {
+		if o.promotion == 0 {
+			continue
+		}
+		if promoted++; sums == nil {
+			sums = make([]float64, len(o.steps))
+		}
+		for i, step := range o.steps {
+			sums[i] += step.Seconds()
 		}
 	}
-	return most
+	for i := range sums {
+		sums[i] = math.Round(sums[i] / promoted)
+	}
+	return sums
 }
 
 // median is the lower one of the two in the middle, so that it is a value that was
@@ -113,42 +125,8 @@ func median(values []float64) float64 {
 	return values[(len(values)-1)/2]
 }
 
-// share has the interval of Clopper and Pearson.
+// share of k in n, with the interval of Clopper and Pearson.
 func share(k, n int) Share {
-	s := Share{Percent: 100 * float64(k) / float64(n), High: 100}
-	if k > 0 {
-		s.Low = 100 * solve(func(p float64) bool { return atLeast(k, n, p) < 0.025 })
-	}
-	if k < n {
-		s.High = 100 * solve(func(p float64) bool { return 1-atLeast(k+1, n, p) > 0.025 })
-	}
-	return s
-}
-
-// solve finds the p up to which below is true.
-func solve(below func(p float64) bool) float64 {
-	low, high := 0.0, 1.0
-	for range 40 {
-		if mid := (low + high) / 2; below(mid) {
-			low = mid
-		} else {
-			high = mid
-		}
-	}
-	return low
-}
-
-// atLeast is the probability of k or more of n, each with probability p.
-func atLeast(k, n int, p float64) float64 {
-	if p*float64(n) > float64(k) { // the sum below is exact where it is small
-		return 1 - atLeast(n-k+1, n, 1-p)
-	}
-	lgamma := func(i int) float64 { v, _ := math.Lgamma(float64(i + 1)); return v }
-	term := math.Exp(lgamma(n) - lgamma(k) - lgamma(n-k) + float64(k)*math.Log(p) + float64(n-k)*math.Log1p(-p))
-	sum := term
-	for i := k; i < n; i++ {
-		term *= float64(n-i) / float64(i+1) * p / (1 - p)
-		sum += term
-	}
-	return sum
+	low, high := judge.Counts{Bad: float64(k), Total: float64(n)}.Interval(judge.Errors)
+	return Share{Percent: 100 * float64(k) / float64(n), Low: 100 * low, High: 100 * high}
 }

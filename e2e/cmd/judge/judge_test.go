@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/weir-dev/weir/e2e/cmd/judge/rival"
 	"github.com/weir-dev/weir/e2e/cmd/judge/world"
@@ -41,8 +42,8 @@ func TestShare(t *testing.T) {
 // script is a judge with a verdict for each look; the last one is repeated.
 type script []rival.Verdict
 
-func (s script) Name() string                                         { return "script" }
-func (s script) Begin([][]world.Scrape, world.Scenario) rival.Session { return &s }
+func (s script) Name() string            { return "script" }
+func (s script) Begin(int) rival.Session { return &s }
 
 func (s *script) Look(time.Duration, []world.Scrape) rival.Verdict {
 	verdict := (*s)[0]
@@ -52,35 +53,49 @@ func (s *script) Look(time.Duration, []world.Scrape) rival.Verdict {
 	return verdict
 }
 
-// TestPlay has what becomes of verdicts.
-func TestPlay(t *testing.T) {
+// TestOther has what becomes of the verdicts of another controller.
+func TestOther(t *testing.T) {
 	const wait, back, pass = rival.Undecided, rival.Rollback, rival.Pass
 	cases := map[string]struct {
-		judge    script
-		steps    bool
-		rollback time.Duration
-		pass     time.Duration
-		reason   string
+		judge               script
+		rollback, promotion time.Duration
 	}{
-		"Rollback":       {script{wait, back}, false, 30 * time.Second, 0, "at the second scrape"},
-		"PassAndRegret":  {script{pass, pass, back}, false, 45 * time.Second, 15 * time.Second, "the first pass counts, and does not end it"},
-		"Undecided":      {script{wait}, false, 0, 0, "nothing happens until the end"},
-		"FourSteps":      {script{pass, wait, pass}, true, 0, 75 * time.Second, "four passes, and one look without"},
-		"RollbackInStep": {script{pass, wait, back}, true, 45 * time.Second, 0, "at the second step"},
+		"Rollback":  {judge: script{pass, wait, back}, rollback: 45 * time.Second},
+		"Undecided": {judge: script{wait}},
+		"Promotion": {judge: script{pass, wait, pass}, promotion: 90 * time.Second},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := healthy(name)
-			var got outcome
-			if c.steps {
-				got = stepwise(s, c.judge, 1, 0)
-			} else {
-				got = together(s, []rival.Judge{c.judge}, 1)[0]
-			}
-			if got.rollback != c.rollback || got.pass != c.pass {
-				t.Errorf("rolled back after %s and passed after %s, want %s and %s: %s", got.rollback, got.pass, c.rollback, c.pass, c.reason)
+			got := (&cell{Scenario: healthy(name)}).run(other{c.judge, defaultWeights}, 1)
+			if got.rollback != c.rollback || got.promotion != c.promotion {
+				t.Errorf("rolled back after %s and promoted after %s, want %s and %s", got.rollback, got.promotion, c.rollback, c.promotion)
 			}
 		})
+	}
+}
+
+// TestAftermath counts the requests that a bad version fails after its promotion.
+func TestAftermath(t *testing.T) {
+	s := healthy("")
+	s.Canary, s.AfterPromotion = 0.5, true
+	got := (&cell{Scenario: s}).run(other{script{rival.Pass}, []float64{0.01}}, 1)
+	if want := 0.5 * usualRate * aftermath.Seconds(); math.Abs(got.failed/want-1) > 0.02 {
+		t.Errorf("%g requests failed, want about %g", got.failed, want)
+	}
+}
+
+// TestTargets has the worst row, and how many miss.
+func TestTargets(t *testing.T) {
+	f := Figures{Rows: []Row{
+		{Group: "noise", Scenario: "one", Judge: "Weir", Good: true, RolledBack: Share{High: 0.4}},
+		{Group: "noise", Scenario: "two", Judge: "Weir", Good: true, RolledBack: Share{Low: 2, High: 3}},
+		{Group: "noise", Scenario: "two", Judge: "Argo", Good: true, RolledBack: Share{Low: 90, High: 100}},
+		{Group: "noise", Scenario: "three", Judge: "Weir", Good: true, RolledBack: Share{Low: 1.5, High: 2}},
+		{Group: "errors", Scenario: "20 % errors", Judge: "Weir", SecondsToRollback: 45, RolledBack: Share{Percent: 100}},
+	}}
+	want := []Target{{Measured: "2.00-3.00 % (two), and 1 more above"}, {Measured: "45s", Kept: true}}
+	if diff := cmp.Diff(want, f.targets(), cmpopts.IgnoreFields(Target{}, "Target")); diff != "" {
+		t.Error(diff)
 	}
 }
 
@@ -90,7 +105,7 @@ func TestRepeatable(t *testing.T) {
 	var runs [2]Figures
 	for i := range runs {
 		last := group("")
-		for _, c := range cells(6) {
+		for _, c := range cells(2) {
 			if c.group == last && c.group != groupMixed {
 				continue
 			}

@@ -1,5 +1,6 @@
-// Command judge compares judges of canaries on simulated releases: how many good
-// ones they roll back, and how many requests a bad one fails until they do.
+// Command judge takes simulated releases through Weir's analysis and gates, and through the rules
+// of other controllers: how many bad versions are promoted, how many good ones are rolled back, and
+// how long a good release takes.
 // docs/figures.md describes the figures.
 package main
 
@@ -11,10 +12,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"time"
-
-	"github.com/weir-dev/weir/e2e/cmd/judge/rival"
 )
 
 // version of what is measured, from the build.
@@ -30,16 +30,16 @@ func main() {
 	o := options{only: regexp.MustCompile("")}
 	flag.StringVar(&o.out, "out", "", "file for the figures, as JSON")
 	flag.StringVar(&o.plots, "plots", "", "folder for plots, as SVG")
-	flag.IntVar(&o.runs, "runs", 3000, "releases of each good scenario; others have fewer")
+	flag.IntVar(&o.runs, "runs", 300, "releases of each good scenario; others have fewer")
 	flag.IntVar(&o.seed, "seed", 0, "seed of the first release: tune on other seeds than those that you report")
-	long := flag.Bool("long", false, "20000 runs, for narrower intervals: it takes hours")
+	long := flag.Bool("long", false, "3000 runs, for narrower intervals: it takes hours")
 	flag.Func("only", "pattern of what to run, in texts like \"good/clumps/Flagger\"", func(pattern string) (err error) {
 		o.only, err = regexp.Compile(pattern)
 		return err
 	})
 	flag.Parse()
 	if *long {
-		o.runs = 20000
+		o.runs = 3000
 	}
 	if o.runs < 1 || o.seed < 0 {
 		fmt.Fprintln(os.Stderr, "judge: --runs must be at least 1, and --seed at least 0")
@@ -52,9 +52,10 @@ func main() {
 }
 
 func run(o options) error {
+	debug.SetGCPercent(400) // A release leaves much garbage, and keeps little.
 	f := Figures{Version: version, Runs: o.runs}
 	for _, c := range cells(o.runs) {
-		c.judges = slices.DeleteFunc(slices.Clone(c.judges), func(j rival.Judge) bool {
+		c.judges = slices.DeleteFunc(slices.Clone(c.judges), func(j controller) bool {
 			return !o.only.MatchString(string(c.group) + "/" + c.Name + "/" + j.Name())
 		})
 		if len(c.judges) == 0 {

@@ -11,7 +11,7 @@ func (f *Figures) costs() chart {
 		title: "What a judge costs, and what it saves, by its threshold",
 		x:     "good releases of 1000 that are rolled back", y: "failed requests of a bad release, mean",
 		xTicks: []tick{{0.1, "0"}, {1, "1"}, {10, "10"}, {100, "100"}, {1000, "1000"}},
-		yTicks: []tick{{10, "10"}, {30, "30"}, {100, "100"}, {300, "300"}, {1000, "1000"}},
+		yTicks: []tick{{10, "10"}, {30, "30"}, {100, "100"}, {300, "300"}, {1000, "1000"}, {3000, "3000"}},
 	}
 	for _, b := range f.balances() {
 		// Judges that differ only in their threshold, the end of the name, are one line.
@@ -50,7 +50,7 @@ func (f *Figures) balances() []balance {
 // delays compares how long judges take for more and fewer errors. Those that differ
 // little are left out.
 func (f *Figures) delays() chart {
-	shown := []string{weir().Name(), "Weir, warmUp 0s", "Argo x1 >1%", "Argo x3 >1%", "Flagger x5 >1%", "Kayenta 10 min"}
+	shown := []string{weirName, "Weir, warmUp 0s", "Argo x1 >1%", "Argo x3 >1%", "Flagger x5 >1%", "Kayenta 10 min"}
 	c := chart{
 		title: "How soon a bad release is rolled back (100 rps, 10 % to the canary)",
 		x:     "errors of the canary, where stable has 0.1 %", y: "median time to a rollback",

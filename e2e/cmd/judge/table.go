@@ -22,35 +22,31 @@ type column struct {
 }
 
 var (
+	promoted   = column{"promoted", func(r *Row) string { return percent(r.Promoted.Percent) }}
 	rolledBack = column{"rolled back", func(r *Row) string { return percent(r.RolledBack.Percent) }}
 	surely     = column{"95 % sure", func(r *Row) string { return r.RolledBack.interval() }}
+	held       = column{"held", func(r *Row) string { return percent(r.Held.Percent) }}
 	unproven   = column{"unproven", func(r *Row) string { return percent(r.Unproven.Percent) }}
 	secondPod  = column{"second pod", func(r *Row) string { return percent(r.SecondPod.Percent) }}
+	repeated   = column{"released again", func(r *Row) string { return percent(r.Repeated.Percent) }}
+	reported   = column{"reported", func(r *Row) string { return percent(r.Reported.Percent) }}
 	after      = column{"after", func(r *Row) string { return usually(r.SecondsToRollback, r.RolledBack.Percent) }}
+	takes      = column{"takes", func(r *Row) string { return usually(r.SecondsToPromote, r.Promoted.Percent) }}
 	requests   = column{"canary requests", func(r *Row) string { return fmt.Sprintf("%.0f", r.Requests) }}
-	least      = column{"bound", (*Row).boundText}
 	failures   = column{"failed", func(r *Row) string { return fmt.Sprintf("%.0f", r.Failed) }}
 )
 
 var tables = []table{
-	{groupGood, "Good releases, 10 metrics, one hour: who rolls them back?", []column{rolledBack, surely}},
-	{groupErrors, "Bad releases, where stable has 0.1 % errors: how soon are they rolled back? (medians)", []column{rolledBack, after, requests, least, failures}},
-	{groupHard, "Bad releases that are hard to see (medians)", []column{rolledBack, after, requests, failures}},
-	{groupMargin, "Releases just too bad to promote: who passes them within an hour?", []column{
-		{"passed", func(r *Row) string { return percent(r.Passed.Percent) }},
-		{"95 % sure", func(r *Row) string { return r.Passed.interval() }}, unproven, rolledBack,
+	{groupBad, "Bad versions: who promotes them, and how many requests do they fail? (medians)", []column{promoted, rolledBack, held, after, failures, reported}},
+	{groupGood, "Good versions in everyday noise, three metrics: how long does a release take? (medians, steps on average)", []column{
+		rolledBack, held, unproven, {"within an hour", func(r *Row) string { return percent(r.WithinAnHour.Percent) }}, takes, {"steps", (*Row).stepsText},
 	}},
-	{groupTimes, "Slower releases, by the histogram that there is (thresholds: 99th percentile above 500 ms)", []column{rolledBack, surely, after, requests, least}},
-	{groupSteps, "Releases in steps, as each judge has them by default, for up to six hours (medians)", []column{
-		{"promoted", func(r *Row) string { return percent(r.promoted()) }},
-		{"after", func(r *Row) string { return usually(r.SecondsToPass, r.promoted()) }},
-		rolledBack, after, requests, failures, {"on record", func(r *Row) string { return r.Record }},
-	}},
-	{groupEveryone, "Whole releases of services with 2 to 50 pods and 1 to 10 metrics, and the hour after them", []column{
-		rolledBack, surely, {"held", func(r *Row) string { return percent(r.Held.Percent) }}, unproven,
-		{"either, 3 metrics", func(r *Row) string { return percent(r.NoVerdict.Percent) }}, secondPod, after, requests,
-	}},
-	{groupSecondPod, "One canary pod at 10 %: what does a second pod cost, and what does it save?", []column{rolledBack, surely, secondPod, after, requests, failures}},
+	{groupNoise, "Good versions by the kind of noise, three metrics, 2 to 50 pods: who marks them as failed?", []column{rolledBack, surely, held, secondPod, repeated, takes}},
+	{groupFaults, "Bad versions by the kind of noise, 2 to 50 pods (medians)", []column{promoted, rolledBack, after, requests}},
+	{groupWatch, "The half hour after a promotion", []column{promoted, reported, {"after", func(r *Row) string { return usually(r.SecondsToReport, r.Reported.Percent) }}}},
+	{groupErrors, "An hour at 10 %, where stable has 0.1 % errors: how soon is a bad version rolled back? (medians)", []column{rolledBack, after, requests, failures}},
+	{groupHard, "The same with faults that are hard to see", []column{rolledBack, after, requests, failures}},
+	{groupTimes, "The same with slower versions (thresholds: 99th percentile above 500 ms)", []column{rolledBack, after, requests}},
 }
 
 // print all tables that have rows.
@@ -154,16 +150,14 @@ func percent(p float64) string { return fmt.Sprintf("%.1f %%", p) }
 
 func (s Share) interval() string { return fmt.Sprintf("%.2f-%.2f %%", s.Low, s.High) }
 
-// boundText is empty where the bound is not known.
-func (r *Row) boundText() string {
-	if r.Bound == 0 {
-		return ""
+// stepsText has the time of each step.
+func (r *Row) stepsText() string {
+	texts := make([]string, len(r.SecondsOfSteps))
+	for i, seconds := range r.SecondsOfSteps {
+		texts[i] = duration(seconds)
 	}
-	return fmt.Sprintf("%.0f", r.Bound)
+	return strings.Join(texts, " ")
 }
-
-// promoted is the percentage that got all traffic, with or without a verdict.
-func (r *Row) promoted() float64 { return r.Passed.Percent + r.Unproven.Percent }
 
 // usually is the duration of what at least half of the runs came to.
 func usually(seconds, percent float64) string {

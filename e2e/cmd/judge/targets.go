@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weir-dev/weir/e2e/cmd/judge/world"
@@ -15,78 +16,46 @@ type Target struct {
 	Kept     bool   `json:"kept"`
 }
 
-// goal is a Target for rows of one judge, of which the worst counts.
+// goal is a Target for some of Weir's rows, of which the worst counts.
 type goal struct {
-	target, judge string
-	of            func(*Row) bool
+	target string
+	of     func(*Row) bool
 	// off is the measured value as a part of the one that is wanted: above 1 it is missed.
 	off  func(*Row) float64
 	text func(*Row) string
 }
 
-// oneScrape is how many requests the canary serves between two scrapes in the table of
-// errors.
-const oneScrape = 150
-
 func goals() []goal {
-	is := func(g group, scenario string) func(*Row) bool {
-		return func(r *Row) bool { return r.Group == string(g) && r.Scenario == scenario }
+	is := func(g group, scenarios ...string) func(*Row) bool {
+		return func(r *Row) bool {
+			return r.Group == string(g) && (len(scenarios) == 0 || slices.Contains(scenarios, r.Scenario))
+		}
 	}
-	within := func(seconds float64) func(*Row) float64 {
-		return func(r *Row) float64 { return r.SecondsToRollback / seconds }
+	atMost := func(percent float64) func(*Row) float64 {
+		return func(r *Row) float64 { return r.Promoted.Percent / percent }
 	}
-	name, rollback := weir().Name(), (*Row).rollbackText
 	return []goal{
+		{"5 % errors or three times the latency, at full load only: at most 2 % promoted", is(groupBad, errorsAtFullLoad, slowAtFullLoad), atMost(2), promoted.text},
+		{"1 % errors at 5 rps: at most 10 % promoted", is(groupBad, errorsAtFiveRPS), atMost(10), promoted.text},
 		{
-			"good releases, each kind of noise: surely at most 1 % rolled back", name,
-			func(r *Row) bool { return r.Good && (r.Group == string(groupGood) || r.Group == string(groupTimes)) },
-			func(r *Row) float64 { return r.RolledBack.High / (100 * falseRollbacks) },
-			func(r *Row) string { return r.RolledBack.interval() },
-		},
-		{
-			"everybody's noise, whole releases: not surely above 1 % rolled back, or 2 % where single pods are hit", name,
-			func(r *Row) bool { return r.Good && r.Group == string(groupEveryone) },
+			"good versions: not surely above 1 % marked as failed, or 2 % where single pods are hit", is(groupNoise),
 			func(r *Row) float64 {
-				limit := 100 * falseRollbacks
 				if hitsSinglePods(r.Scenario) {
-					limit *= 2
+					return r.RolledBack.Low / 2
 				}
-				return r.RolledBack.Low / limit
+				return r.RolledBack.Low
 			},
-			func(r *Row) string { return r.RolledBack.interval() },
+			surely.text,
 		},
 		{
-			"the same, with three metrics: at most 3 % without a verdict within the timeout", name,
-			func(r *Row) bool { return r.Good && r.Group == string(groupEveryone) },
-			func(r *Row) float64 { return r.NoVerdict.Percent / 3 },
-			func(r *Row) string { return percent(r.NoVerdict.Percent) },
+			"20 % errors: rolled back within three scrapes", is(groupErrors, "20 % errors"),
+			func(r *Row) float64 { return r.SecondsToRollback / (3 * world.Interval.Seconds()) }, after.text,
 		},
 		{
-			"1 % errors: rolled back within 120 s and 1400 canary requests", name, is(groupErrors, "1 % errors"),
-			func(r *Row) float64 { return max(r.SecondsToRollback/120, r.Requests/1400) }, rollback,
-		},
-		{
-			"the same by the test alone: 1.6 times the bound and one scrape", kernel().Name(), is(groupErrors, "1 % errors"),
-			func(r *Row) float64 { return r.Requests / (1.6*r.Bound + oneScrape) },
-			func(r *Row) string { return fmt.Sprintf("%s, the bound is %.0f", r.rollbackText(), r.Bound) },
-		},
-		{"20 % errors: rolled back within 3 scrapes", name, is(groupErrors, "20 % errors"), within(3 * world.Interval.Seconds()), rollback},
-		{"all requests 20 % slower, native histograms: rolled back within 90 s", name, is(groupTimes, "all +20 %, native"), within(90), rollback},
-		{
-			"a good release at 100 rps: all traffic within 10 minutes", name, is(groupSteps, "100 rps, 0.1 % errors"),
-			func(r *Row) float64 { return r.SecondsToPass / 600 },
-			func(r *Row) string { return duration(r.SecondsToPass) },
-		},
-		{
-			"just too bad to promote: at most 5 % get the verdict Pass", name,
-			func(r *Row) bool { return r.Group == string(groupMargin) },
-			func(r *Row) float64 { return r.Passed.Percent / (100 * falsePasses) },
-			func(r *Row) string { return r.Passed.interval() },
-		},
-		{
-			"the same, independent errors: at most 5 % go on without a verdict", name, is(groupMargin, marginName(world.Poisson)),
-			func(r *Row) float64 { return r.Unproven.Percent / (100 * falsePasses) },
-			func(r *Row) string { return r.Unproven.interval() },
+			"a fault from ten minutes after the promotion on: reported within two minutes",
+			func(r *Row) bool { return r.Group == string(groupWatch) && !r.Good },
+			func(r *Row) float64 { return (r.SecondsToReport - lateFault.Seconds()) / 120 },
+			func(r *Row) string { return usually(r.SecondsToReport-lateFault.Seconds(), r.Reported.Percent) },
 		},
 	}
 }
@@ -99,7 +68,7 @@ func (f *Figures) targets() []Target {
 		rows, missed := 0, 0
 		for i := range f.Rows {
 			r := &f.Rows[i]
-			if r.Judge != g.judge || !g.of(r) {
+			if r.Judge != weirName || !g.of(r) {
 				continue
 			}
 			rows++
@@ -129,8 +98,4 @@ func (f *Figures) targets() []Target {
 // from a bad version where the canary has only one.
 func hitsSinglePods(scenario string) bool {
 	return strings.HasPrefix(scenario, world.SlowNodes.String()) || strings.HasPrefix(scenario, world.StickyClients.String())
-}
-
-func (r *Row) rollbackText() string {
-	return fmt.Sprintf("%s, %.0f requests", duration(r.SecondsToRollback), r.Requests)
 }

@@ -21,14 +21,11 @@ type Kayenta struct {
 // Name has the interval.
 func (k Kayenta) Name() string { return fmt.Sprintf("Kayenta %d min", int(k.Every.Minutes())) }
 
-// Steps has one step: a canary of Kayenta has one size.
-func (k Kayenta) Steps() []float64 { return []float64{0.1} }
-
 // Begin a release.
-func (k Kayenta) Begin(history [][]world.Scrape, _ world.Scenario) Session {
+func (k Kayenta) Begin(metrics int) Session {
 	return &kayentaSession{
-		rule: k, minutes: make([]minute, len(history)),
-		canary: make([][]float64, len(history)), stable: make([][]float64, len(history)),
+		rule: k, minutes: make([]minute, metrics),
+		canary: make([][]float64, metrics), stable: make([][]float64, metrics),
 	}
 }
 

@@ -12,23 +12,16 @@ import (
 // Judge decides releases.
 type Judge interface {
 	Name() string
-	// Begin a release. There is one history for each metric. Of the scenario, a judge
-	// may use what a controller knows: not what is wrong with the canary, nor the noise.
-	Begin(history [][]world.Scrape, s world.Scenario) Session
+	// Begin a release with so many metrics.
+	Begin(metrics int) Session
 }
 
 // Session judges one release.
 type Session interface {
 	// Look is called after each scrape interval with the new scrape of every metric,
 	// at the time since the start, until it rolls back or the release ends. A Pass
-	// does not end it: in a release with steps, it ends the step.
+	// ends the step.
 	Look(at time.Duration, metrics []world.Scrape) Verdict
-}
-
-// Stepper is a judge that has its own steps for a release.
-type Stepper interface {
-	// Steps are the canary's shares of the traffic until it has all.
-	Steps() []float64
 }
 
 // Verdict of a look.
@@ -39,13 +32,8 @@ const (
 	Undecided Verdict = iota
 	// Rollback ends the release.
 	Rollback
-	// Pass ends the step; in a release without steps, it promotes.
+	// Pass ends the step.
 	Pass
-	// Unproven does so, too, for want of requests: the judge says that it does not know.
-	Unproven
-	// SecondPod would end the release, but for the canary having one pod, which may have trouble
-	// of its own: the judge wants to see another one. Without that it is a Rollback.
-	SecondPod
 )
 
 // minute sums scrapes up to one point of a range query with a step of 1 minute.

@@ -112,7 +112,7 @@ func TestThreshold(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			session := c.judge.Begin(make([][]world.Scrape, 2), world.Scenario{})
+			session := c.judge.Begin(2)
 			got, at := Undecided, 0
 			for i := 0; got == Undecided && i < 4*len(c.minutes); i++ {
 				quiet := world.Counts{Total: 100}

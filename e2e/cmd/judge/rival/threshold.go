@@ -24,28 +24,19 @@ type Threshold struct {
 	NeedsData bool
 	// Minutes until it passes.
 	Minutes int
-	// Weights of the steps.
-	Weights []float64
 }
 
 // Argo has the rule of an AnalysisTemplate of Argo Rollouts with `interval: 1m`. Its
-// default failureLimit is 0. There are no default steps: ours, with ten minutes for
-// each, are common.
+// default failureLimit is 0.
 func Argo(percent float64, failureLimit int) Threshold {
-	return Threshold{
-		Controller: "Argo", Percent: percent, Milliseconds: 500, Allowed: failureLimit,
-		Minutes: 60, Weights: []float64{0.01, 0.05, 0.25, 0.5},
-	}
+	return Threshold{Controller: "Argo", Percent: percent, Milliseconds: 500, Allowed: failureLimit, Minutes: 60}
 }
 
 // Flagger has the rule of a Canary of Flagger with the values of its documentation:
-// `interval: 1m`, `threshold: 5`, a success rate of at least 99 %, a 99th percentile
-// of at most 500 ms, and steps of 10 % up to 50 %. No data is a failed check.
+// `interval: 1m`, `threshold: 5`, a success rate of at least 99 %, and a 99th percentile
+// of at most 500 ms. No data is a failed check.
 func Flagger() Threshold {
-	return Threshold{
-		Controller: "Flagger", Percent: 1, Milliseconds: 500, Allowed: 4, Together: true, NeedsData: true,
-		Minutes: 60, Weights: []float64{0.1, 0.2, 0.3, 0.4, 0.5},
-	}
+	return Threshold{Controller: "Flagger", Percent: 1, Milliseconds: 500, Allowed: 4, Together: true, NeedsData: true, Minutes: 60}
 }
 
 // EachStep is the same rule that passes after so many minutes.
@@ -59,12 +50,9 @@ func (t Threshold) Name() string {
 	return fmt.Sprintf("%s x%d >%g%%", t.Controller, t.Allowed+1, t.Percent)
 }
 
-// Steps of a release.
-func (t Threshold) Steps() []float64 { return t.Weights }
-
 // Begin a release.
-func (t Threshold) Begin(history [][]world.Scrape, _ world.Scenario) Session {
-	return &thresholdSession{rule: t, minutes: make([]minute, len(history)), failures: make([]int, len(history))}
+func (t Threshold) Begin(metrics int) Session {
+	return &thresholdSession{rule: t, minutes: make([]minute, metrics), failures: make([]int, metrics)}
 }
 
 type thresholdSession struct {

@@ -1,7 +1,7 @@
 package world
 
 // accidents are the kinds of noise that begin and end at some time, and hit some pods harder than others.
-const accidents = SlowNodes | StickyClients | SharedOutage | OutageBefore | StartBursts
+const accidents = SlowNodes | StickyClients | SharedOutage | OutageBefore | StartBursts | LateOutage
 
 // accident is what becomes of a pod's requests.
 type accident struct {
@@ -45,15 +45,16 @@ func (r *Release) accident(p *pod, t int) accident {
 // outage is the part of a scrape in which what all pods use is away. Each pod is scraped at a
 // moment of its own.
 func (r *Release) outage(p *pod, t int) float64 {
-	away := func(kind Noise, from, shortest, longest int) float64 {
+	away := func(kind Noise, from, within, longest int) float64 {
+		const shortest = 12
 		if r.scenario.Noise&kind == 0 || t < from || t > from+PastScrapes {
 			return 0
 		}
 		length := shortest + int(float64(longest-shortest)*r.chance(kind, 0, 1))
-		begin := float64(from) + float64(PastScrapes-length)*r.chance(kind, 0, 2) + r.chance(kind, p.id, 3)
+		begin := float64(from) + float64(min(within, PastScrapes-length))*r.chance(kind, 0, 2) + r.chance(kind, p.id, 3)
 		return max(0, min(1, float64(t)+1-begin)-max(0, float64(t)+1-begin-float64(length)))
 	}
-	return away(SharedOutage, 0, 12, 40) + away(OutageBefore, -PastScrapes, 12, 120)
+	return away(SharedOutage, 0, PastScrapes, 40) + away(OutageBefore, -PastScrapes, PastScrapes, 120) + away(LateOutage, r.full, 16, 40)
 }
 
 // shares of requests in each bucket, as Slower.shares.

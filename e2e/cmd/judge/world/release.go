@@ -13,13 +13,19 @@ type Release struct {
 	weight   float64
 	pods     int
 	metrics  []*stream
+	// full is the first scrape in which the canary has all traffic, and promoted the first one after
+	// its promotion.
+	full, promoted int
 }
+
+// never is later than any scrape.
+const never = math.MaxInt32
 
 // Release draws one release: for each metric an hour of history, and then scrapes
 // until the scenario's length is over.
 func (s Scenario) Release(seed uint64) *Release {
 	s = s.withDefaults()
-	return &Release{scenario: s, seed: seed, weight: s.Weight, pods: s.CanaryPods, metrics: make([]*stream, s.Metrics)}
+	return &Release{scenario: s, seed: seed, weight: s.Weight, pods: s.CanaryPods, metrics: make([]*stream, s.Metrics), full: never, promoted: never}
 }
 
 // History of the stable pods in the hour before the release.
@@ -37,15 +43,6 @@ func (r *Release) Next(metric int) (Scrape, bool) {
 // Scenario of the release, with its defaults.
 func (r *Release) Scenario() Scenario { return r.scenario }
 
-// Histories of all metrics.
-func (r *Release) Histories() [][]Scrape {
-	out := make([][]Scrape, len(r.metrics))
-	for i := range out {
-		out[i] = r.History(i)
-	}
-	return out
-}
-
 // Scrape puts the next scrape of each metric into the slice; false when the release
 // is over.
 func (r *Release) Scrape(metrics []Scrape) bool {
@@ -59,7 +56,27 @@ func (r *Release) Scrape(metrics []Scrape) bool {
 // SetWeight gives the canary another share of the traffic and another number of
 // pods, from the next scrape on. Call it between scrapes, not between the metrics
 // of one.
-func (r *Release) SetWeight(weight float64, pods int) { r.weight, r.pods = weight, pods }
+func (r *Release) SetWeight(weight float64, pods int) {
+	r.weight, r.pods = weight, pods
+	if weight == 1 {
+		r.full = min(r.full, r.stream(0).t)
+	}
+}
+
+// Promote gives the canary all traffic and as many pods as the stable version has.
+func (r *Release) Promote() {
+	r.SetWeight(1, r.scenario.StablePods)
+	r.promoted = r.stream(0).t
+}
+
+// isFaulty reports whether the fault of the new version shows in a scrape.
+func (r *Release) isFaulty(t int) bool {
+	s := &r.scenario
+	if s.AfterPromotion {
+		t -= r.promoted
+	}
+	return t >= int(s.BadFrom/Interval) && (!s.FullLoad || r.weight == 1)
+}
 
 // stream of the metric. Its history is drawn first, whoever asks for what first.
 func (r *Release) stream(metric int) *stream {
@@ -68,7 +85,7 @@ func (r *Release) stream(metric int) *stream {
 	}
 	dice := rand.New(rand.NewPCG(mix(r.seed, uint64(metric)), mix(uint64(metric), r.seed))) //nolint:gosec // a draw is no secret
 	m := &stream{dice: dice, faulty: metric == 0, t: -PastScrapes}
-	if b := r.scenario.Buckets; b != NoBuckets {
+	if b := r.scenario.BucketsOf(metric); b != NoBuckets {
 		m.bounds = b.bounds()
 	}
 	r.metrics[metric] = m
@@ -84,7 +101,7 @@ func (r *Release) canaryWeight(t int) float64 {
 	if t < 0 {
 		return 0
 	}
-	if r.scenario.Noise&WeightChanges == 0 {
+	if r.scenario.Noise&WeightChanges == 0 || r.weight == 1 {
 		return r.weight
 	}
 	const every = 20

@@ -18,7 +18,11 @@ const (
 )
 
 // Counts are the requests of one pod in one scrape interval.
-type Counts struct{ Bad, Total float64 }
+type Counts struct {
+	Bad, Total float64
+	// Missed says that the pod was not scraped.
+	Missed bool
+}
 
 // Scrape is one scrape interval of one metric. It stays valid.
 type Scrape struct {
@@ -45,8 +49,12 @@ type Scenario struct {
 	Baseline float64
 	// Canary is the canary's, the same as Baseline where nothing is wrong with it.
 	Canary float64
-	// BadFrom is when the fault begins, after the start of the release.
-	BadFrom time.Duration
+	// BadFrom is when the fault begins, after the start of the release or, with AfterPromotion,
+	// after its promotion.
+	BadFrom        time.Duration
+	AfterPromotion bool
+	// FullLoad says that the fault shows only while the new version has all traffic.
+	FullLoad bool
 	// BadPods is how many of the canary's pods have the fault; 0 is all.
 	BadPods int
 	// Buckets, unless there are none, make the metrics histograms of how long requests
@@ -57,6 +65,9 @@ type Scenario struct {
 	// Metrics is how many there are, 1 by default. They count different requests, and
 	// the first alone sees the fault: that is the hardest case for a judge.
 	Metrics int
+	// Mixed makes the second metric one of the other kind: a histogram beside counters, or a
+	// counter beside histograms.
+	Mixed bool
 	// Mesh counts the requests, for all pods of a version together.
 	Mesh bool
 	// Length of the release is an hour by default.
@@ -66,14 +77,15 @@ type Scenario struct {
 // Good says whether the new version is as good as the old one.
 func (s Scenario) Good() bool { return s.Canary == s.Baseline && s.Slower == NotSlower }
 
-// Fates are the probabilities of what may become of a request to either version, besides
-// the noise: bad or good, or one of the buckets.
-func (s Scenario) Fates() (canary, stable []float64) {
-	if s.Buckets == NoBuckets {
-		return []float64{s.Canary, 1 - s.Canary}, []float64{s.Baseline, 1 - s.Baseline}
+// BucketsOf a metric.
+func (s Scenario) BucketsOf(metric int) Buckets {
+	switch {
+	case !s.Mixed || metric != 1:
+		return s.Buckets
+	case s.Buckets == NoBuckets:
+		return Classic
 	}
-	bounds := s.Buckets.bounds()
-	return s.Slower.shares(bounds, 1), NotSlower.shares(bounds, 1)
+	return NoBuckets
 }
 
 func (s Scenario) withDefaults() Scenario {
@@ -144,6 +156,9 @@ const (
 	OutageBefore
 	// StartBursts let one in ten requests of a new pod fail, or take long, for 15 to 60 s.
 	StartBursts
+	// LateOutage is a SharedOutage that begins within four minutes after the new version has got
+	// all traffic for the first time.
+	LateOutage
 )
 
 // String names the kinds, for tables.
@@ -155,7 +170,7 @@ func (n Noise) String() string {
 	for i, name := range []string{
 		"diurnal", "shared bursts", "clumps", "autocorrelated", "pod bursts", "pod effect",
 		"cold start", "restarts", "missed scrapes", "weight changes", "outage", "no traffic",
-		"uneven pods", "slow nodes", "sticky clients", "shared outage", "outage before", "start bursts",
+		"uneven pods", "slow nodes", "sticky clients", "shared outage", "outage before", "start bursts", "late outage",
 	} {
 		if n&(1<<i) != 0 {
 			kinds = append(kinds, name)

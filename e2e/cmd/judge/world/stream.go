@@ -3,7 +3,6 @@ package world
 import (
 	"math"
 	"math/rand/v2"
-	"time"
 )
 
 // stream draws the scrapes of one metric.
@@ -72,7 +71,7 @@ func (m *stream) scrape(r *Release) Scrape {
 	if m.t >= 0 {
 		m.canary = m.grow(m.canary, r.pods, 1<<32, s.Noise)
 		out.Canary, out.Times.Canary = m.version(r, m.canary, requests*out.Weight, func(i int) fault {
-			if m.faulty && (s.BadPods == 0 || i < s.BadPods) && time.Duration(m.t)*Interval >= s.BadFrom {
+			if m.faulty && (s.BadPods == 0 || i < s.BadPods) && r.isFaulty(m.t) {
 				return fault{share: s.Canary * factor, slower: s.Slower}
 			}
 			return healthy(i)
@@ -92,7 +91,7 @@ type fault struct {
 func (m *stream) version(r *Release, pods []pod, requests float64, wrong func(pod int) fault) ([]Counts, [][]float64) {
 	counts := take(&m.spare, len(pods))
 	requests /= float64(len(pods))
-	if r.scenario.Buckets == NoBuckets {
+	if m.bounds == nil {
 		for i := range pods {
 			counts[i] = m.serve(r, &pods[i], requests, wrong(i).share)
 		}
@@ -104,6 +103,7 @@ func (m *stream) version(r *Release, pods []pod, requests float64, wrong func(po
 		for _, n := range times[i] {
 			counts[i].Total += n
 		}
+		counts[i].Missed = r.missed(&pods[i], m.t)
 	}
 	return counts, times
 }
@@ -179,7 +179,7 @@ func (m *stream) serve(r *Release, p *pod, requests, share float64) Counts {
 	p.missed = Counts{}
 	if r.missed(p, m.t) {
 		p.missed = c
-		return Counts{}
+		return Counts{Missed: true}
 	}
 	return c
 }

@@ -38,6 +38,8 @@ const (
 	Tail
 	// SomeBySecond lets 2 % of requests take a second more.
 	SomeBySecond
+	// Thrice lets all requests take three times as long.
+	Thrice
 )
 
 const (
@@ -77,6 +79,8 @@ func (s Slower) within(seconds float64) float64 {
 		return lognormal(seconds / 1.2)
 	case AllBy5:
 		return lognormal(seconds / 1.05)
+	case Thrice:
+		return lognormal(seconds / 3)
 	case SomeBySecond:
 		return 0.98*lognormal(seconds) + 0.02*lognormal(seconds-1)
 	case Tail:

@@ -1,0 +1,243 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"sort"
+	"strconv"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
+)
+
+// Names of the two Services. Those of their pods begin with them.
+const stableName, canaryName = "stable", "canary"
+
+// lag is how long before a look the pods were scraped.
+const lag = 5 * time.Second
+
+// epoch is when each simulated release starts.
+var epoch = time.Date(2026, time.March, 2, 9, 0, 0, 0, time.UTC)
+
+// source keeps the scrapes of a release as Prometheus would, and answers the evaluator from them.
+// A series begins with its first event, as those of client libraries do.
+type source struct {
+	// series of each metric by owner: a pod, or a Service for which a mesh counts.
+	series []map[string]*instrument
+	up     map[string]*metrics.Series
+	// isMeshed says that there are series of Services.
+	isMeshed  bool
+	selectors map[v1alpha1.Selector]promql.Selector
+}
+
+// instrument has the series of one owner in one metric.
+type instrument struct {
+	good, bad metrics.Series
+	histogram metrics.Histogram
+	sum       world.Counts
+	buckets   []float64
+}
+
+// newSource has the hour before a release.
+func newSource(r *release) *source {
+	s := &source{up: map[string]*metrics.Series{}, isMeshed: r.Scenario().Mesh, selectors: map[v1alpha1.Selector]promql.Selector{}}
+	for metric := range r.scrapes {
+		s.series = append(s.series, map[string]*instrument{})
+		for i, scrape := range r.History(metric) {
+			s.add(metric, time.Duration(i+1-world.PastScrapes)*world.Interval, stableName, stableName, scrape.Stable, scrape.Times.Stable, scrape.Times.Bounds)
+		}
+	}
+	return s
+}
+
+// record the latest scrapes of a release. After the promotion the stable pods are gone, and the new
+// ones serve behind their Service.
+func (s *source) record(r *release) {
+	for metric, scrape := range r.scrapes {
+		service := stableName
+		if r.promotion == 0 {
+			service = canaryName
+			s.add(metric, r.at, stableName, stableName, scrape.Stable, scrape.Times.Stable, scrape.Times.Bounds)
+		}
+		s.add(metric, r.at, service, canaryName, scrape.Canary, scrape.Times.Canary, scrape.Times.Bounds)
+	}
+}
+
+// add a scrape of the pods of a version.
+func (s *source) add(metric int, at time.Duration, service, version string, pods []world.Counts, times [][]float64, bounds []float64) {
+	now := epoch.Add(at - lag)
+	for i, counts := range pods {
+		if counts.Missed {
+			continue
+		}
+		var buckets []float64
+		if times != nil {
+			buckets = times[i]
+		}
+		pod := podName(version, i)
+		own := s.of(metric, pod)
+		own.count(counts, buckets)
+		own.sample(now, bounds)
+		if s.isMeshed {
+			s.of(metric, service).count(counts, buckets)
+		}
+		if metric > 0 {
+			continue
+		}
+		if s.up[pod] == nil {
+			s.up[pod] = &metrics.Series{Owner: pod, Labels: map[string]string{"__name__": "up", "instance": pod}}
+		}
+		s.up[pod].Samples = append(s.up[pod].Samples, metrics.Sample{Time: now, Value: 1})
+	}
+	if s.isMeshed {
+		s.of(metric, service).sample(now, bounds)
+	}
+}
+
+func podName(version string, index int) string { return version + "-" + strconv.Itoa(index) }
+
+func metricName(metric int) string { return "metric" + strconv.Itoa(metric) }
+
+// of returns the series of an owner.
+func (s *source) of(metric int, owner string) *instrument {
+	if found, ok := s.series[metric][owner]; ok {
+		return found
+	}
+	instance := owner
+	if owner == stableName || owner == canaryName {
+		instance = "caller"
+	}
+	labels := func(code string) map[string]string {
+		return map[string]string{"__name__": metricName(metric), "instance": instance, "owner": owner, "code": code}
+	}
+	made := &instrument{
+		good: metrics.Series{Owner: owner, Labels: labels("200")}, bad: metrics.Series{Owner: owner, Labels: labels("500")},
+		histogram: metrics.Histogram{Owner: owner, Labels: labels("200")},
+	}
+	s.series[metric][owner] = made
+	return made
+}
+
+// count the requests of a scrape.
+func (s *instrument) count(counts world.Counts, buckets []float64) {
+	s.sum.Bad += counts.Bad
+	s.sum.Total += counts.Total
+	if s.buckets == nil {
+		s.buckets = make([]float64, len(buckets))
+	}
+	for i, n := range buckets {
+		s.buckets[i] += n
+	}
+}
+
+// sample stores what has been counted so far.
+func (s *instrument) sample(now time.Time, bounds []float64) {
+	if bounds == nil {
+		if good := s.sum.Total - s.sum.Bad; good > 0 {
+			s.good.Samples = append(s.good.Samples, metrics.Sample{Time: now, Value: good})
+		}
+		if s.sum.Bad > 0 {
+			s.bad.Samples = append(s.bad.Samples, metrics.Sample{Time: now, Value: s.sum.Bad})
+		}
+		return
+	}
+	if s.sum.Total == 0 {
+		return
+	}
+	d, lower := metrics.Distribution{Time: now, Count: s.sum.Total, Buckets: make([]metrics.Bucket, 0, len(s.buckets))}, 0.0
+	for i, n := range s.buckets {
+		upper := math.Inf(1)
+		if i < len(bounds) {
+			upper = bounds[i]
+		}
+		if n > 0 {
+			d.Buckets = append(d.Buckets, metrics.Bucket{Lower: lower, Upper: upper, Count: n})
+		}
+		lower = upper
+	}
+	s.histogram.Samples = append(s.histogram.Samples, d)
+}
+
+// find returns the series that a query is about.
+func (s *source) find(text v1alpha1.Selector, owners metrics.Owners) (selector promql.Selector, names []string, found []*instrument, err error) {
+	selector, ok := s.selectors[text]
+	if !ok {
+		if selector, err = promql.ParseSelector(string(text)); err != nil {
+			return selector, nil, nil, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
+		}
+		s.selectors[text] = selector
+	}
+	if names = owners.Names; owners.Workload != "" {
+		names = slices.Sorted(maps.Keys(s.up))
+	}
+	for metric, byOwner := range s.series {
+		if metricName(metric) != selector.Name() {
+			continue
+		}
+		for _, name := range names {
+			if own := byOwner[name]; own != nil {
+				found = append(found, own)
+			}
+		}
+	}
+	return selector, names, found, nil
+}
+
+// Counters implements metrics.Source.
+func (s *source) Counters(_ context.Context, text v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
+	selector, names, found, err := s.find(text, owners)
+	var all []metrics.Series
+	add := func(one *metrics.Series) {
+		if one == nil || !selector.Matches(one.Labels) {
+			return
+		}
+		if samples := between(one.Samples, start, end, func(s metrics.Sample) time.Time { return s.Time }); len(samples) > 0 {
+			all = append(all, metrics.Series{Owner: one.Owner, Labels: one.Labels, Samples: samples})
+		}
+	}
+	for _, own := range found {
+		add(&own.good)
+		add(&own.bad)
+	}
+	for _, name := range names {
+		add(s.up[name])
+	}
+	return all, err
+}
+
+// Histograms implements metrics.Source.
+func (s *source) Histograms(_ context.Context, text v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
+	_, _, found, err := s.find(text, owners)
+	var all []metrics.Histogram
+	for _, own := range found {
+		h := own.histogram
+		if h.Samples = between(h.Samples, start, end, func(d metrics.Distribution) time.Time { return d.Time }); len(h.Samples) > 0 {
+			all = append(all, h)
+		}
+	}
+	return all, err
+}
+
+// between returns the samples after start and up to end.
+func between[T any](samples []T, start, end time.Time, at func(T) time.Time) []T {
+	after := func(t time.Time) int {
+		return sort.Search(len(samples), func(i int) bool { return at(samples[i]).After(t) })
+	}
+	return samples[after(start):after(end)]
+}
+
+// Values implements metrics.Source.
+func (s *source) Values(context.Context, string, string, metrics.Looks) ([]metrics.Value, error) {
+	return nil, errors.New("the benchmark has no metrics of type Condition")
+}
+
+// RequestsByService implements metrics.Source.
+func (s *source) RequestsByService(context.Context, string, []string, time.Time, time.Time) ([]metrics.Series, bool, error) {
+	return nil, false, nil
+}

@@ -1,0 +1,212 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/rollout/analysis"
+	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/gate"
+)
+
+// weirName is the name of Weir with its default settings.
+const weirName = "Weir"
+
+// provider carries the traffic of the simulated services.
+const provider = v1alpha1.ProviderIstio
+
+// weir releases as a Rollout does: package decide says what the steps are, package evaluate judges
+// the scrapes, and package gate says when a step ends. There is no cluster, so pods and weights are
+// in place at once, and only a second pod takes its startTime.
+type weir struct {
+	name     string
+	steps    []v1alpha1.Step
+	analysis v1alpha1.Analysis
+}
+
+// startTime is how long a second pod takes to start.
+const startTime = 2 * world.Interval
+
+// Name implements controller.
+func (w weir) Name() string { return w.name }
+
+// Release implements controller.
+func (w weir) Release(r *release) {
+	newAttempt(w, r, newSource(r)).walk()
+}
+
+// attempt is one release of a Rollout.
+type attempt struct {
+	*release
+	rollout   *v1alpha1.Rollout
+	replicas  int32
+	source    *source
+	evaluator *evaluate.Evaluator
+	templates []metrics.Template
+	// pods of the canary.
+	pods int32
+}
+
+func newAttempt(w weir, r *release, source *source) *attempt {
+	return &attempt{
+		release: r, source: source, replicas: int32(r.Scenario().StablePods), templates: templatesOf(r.Scenario()),
+		evaluator: evaluate.New(func(context.Context, string) (metrics.Source, error) { return source, nil }),
+		rollout: &v1alpha1.Rollout{
+			Spec: v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Name: "web"}, Steps: w.steps, Analysis: &w.analysis},
+			Status: v1alpha1.RolloutStatus{
+				Stable: v1alpha1.RevisionStatus{Revision: stableName}, Canary: v1alpha1.RevisionStatus{Revision: canaryName},
+				Release: v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing, StartTime: &metav1.Time{Time: epoch.Add(r.at)}},
+				Traffic: v1alpha1.TrafficStatus{Provider: provider},
+			},
+		},
+	}
+}
+
+func (a *attempt) now() time.Time { return epoch.Add(a.at) }
+
+// walk takes the steps.
+func (a *attempt) walk() {
+	status := &a.rollout.Status
+	a.steps = nil
+	for i, exposure := range decide.Exposures(&a.rollout.Spec, a.replicas, provider) {
+		began := a.at
+		status.Release.StepIndex, status.Release.VerifiedAt, status.Release.Gates = int32(i), new(metav1.NewMicroTime(a.now())), nil
+		status.Record.DesiredWeight = exposure.Weight
+		a.expose(exposure.Pods)
+		if !a.stay() {
+			return
+		}
+		a.steps = append(a.steps, a.at-began)
+	}
+	a.promote()
+}
+
+// expose gives the canary the weight of its step, and at least so many pods.
+func (a *attempt) expose(pods int32) {
+	a.pods = max(a.pods, pods)
+	a.SetWeight(float64(a.rollout.Status.Record.DesiredWeight)/float64(v1alpha1.FullWeight), int(a.pods))
+}
+
+// stay looks after each scrape until the step ends, and reports whether it has passed.
+func (a *attempt) stay() bool {
+	status := &a.rollout.Status.Release
+	for a.next() {
+		a.source.record(a.release)
+		v := a.look(a.subject())
+		isDeferred := a.awaitsSecondPod(v)
+		if v.Value == v1alpha1.VerdictFail && !isDeferred {
+			a.rollback = a.at
+			return false
+		}
+		step := gate.Step{Terms: decide.Terms(a.rollout, a.replicas, provider), Now: a.now(), Since: status.VerifiedAt.Time, Recorded: status.Gates, Verdict: &v}
+		gates := step.Weigh().Gates
+		status.Gates = gate.Statuses(gates)
+		switch first := slices.IndexFunc(gates, func(g gate.Gate) bool { return g.State != v1alpha1.GatePassed }); {
+		case isDeferred:
+		case first < 0:
+			a.unproven = a.unproven || gate.Analysis(gates).IsUnproven()
+			return true
+		case gates[first].Wait.Reason == gate.WaitTimedOut:
+			return false
+		}
+	}
+	return false
+}
+
+// awaitsSecondPod starts a second pod if the verdict asks for one, and reports whether a failure
+// waits for it.
+func (a *attempt) awaitsSecondPod(v metrics.Verdict) bool {
+	status := &a.rollout.Status.Release
+	if v.Lone && status.SecondPodAt == nil {
+		status.SecondPodAt, a.secondPod = new(metav1.NewMicroTime(a.now())), true
+	}
+	if status.SecondPodAt == nil {
+		return false
+	}
+	waited := a.now().Sub(status.SecondPodAt.Time)
+	if waited >= startTime {
+		a.expose(2)
+	}
+	return v.Lone && v.Value == v1alpha1.VerdictFail && waited < decide.SecondPodTime
+}
+
+// subject is what the controller asks about the release.
+func (a *attempt) subject() metrics.Request {
+	subject := analysis.Subject(a.rollout, a.templates)
+	subject.Weight, subject.NextWeight = decide.AllowedWeight(&a.rollout.Status), decide.WeightAfter(a.rollout, a.replicas, provider)
+	subject.StablePods, subject.CanaryPods = podNames(stableName, a.replicas), podNames(canaryName, a.pods)
+	subject.StableServices, subject.CanaryServices = []string{stableName}, []string{canaryName}
+	return subject
+}
+
+// look evaluates a subject now.
+func (a *attempt) look(subject metrics.Request) metrics.Verdict {
+	subject.Now, subject.Requests = a.now(), meshCounters(a.Scenario())
+	v, err := a.evaluator.Evaluate(context.Background(), subject)
+	if err != nil {
+		panic(err) // Only a canceled context is an error.
+	}
+	v.StepStart = subject.StepStart
+	return v
+}
+
+func podNames(version string, pods int32) []string {
+	names := make([]string, pods)
+	for i := range names {
+		names[i] = podName(version, i)
+	}
+	return names
+}
+
+// signals is how many of the first metrics a mesh counts: errors and latency.
+const signals = 2
+
+// selectorsOf a metric's events.
+func selectorsOf(metric int) (bad, total v1alpha1.Selector) {
+	total = v1alpha1.Selector(metricName(metric))
+	return total + `{code=~"5.."}`, total
+}
+
+// templatesOf has the metrics of a scenario.
+func templatesOf(s world.Scenario) []metrics.Template {
+	list := make([]v1alpha1.Metric, s.Metrics)
+	for i := range list {
+		m, isSignal := &list[i], s.Mesh && i < signals
+		bad, total := selectorsOf(i)
+		switch m.Name = metricName(i); {
+		case s.BucketsOf(i) == world.NoBuckets && isSignal:
+			m.Type, m.Ratio = v1alpha1.MetricRatio, &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}
+		case s.BucketsOf(i) == world.NoBuckets:
+			m.Type, m.Ratio = v1alpha1.MetricRatio, &v1alpha1.RatioMetric{Bad: bad, Total: total}
+		case isSignal:
+			m.Type, m.Latency = v1alpha1.MetricLatency, &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}
+		default:
+			m.Type, m.Latency = v1alpha1.MetricLatency, &v1alpha1.LatencyMetric{Histogram: total}
+		}
+	}
+	return []metrics.Template{{Ref: "AnalysisTemplate/web", Spec: v1alpha1.AnalysisTemplateSpec{Metrics: list}}}
+}
+
+// meshCounters are the series of the callers' and the pods' proxies, nil without a mesh.
+func meshCounters(s world.Scenario) *metrics.RequestCounters {
+	if !s.Mesh {
+		return nil
+	}
+	c := &metrics.RequestCounters{ServiceLabel: "owner"}
+	for i := range min(signals, s.Metrics) {
+		if bad, total := selectorsOf(i); s.BucketsOf(i) == world.NoBuckets {
+			c.Failed, c.Total = []v1alpha1.Selector{bad}, []v1alpha1.Selector{total}
+		} else {
+			c.Durations = []v1alpha1.Selector{total}
+		}
+	}
+	c.PodFailed, c.PodTotal, c.PodDurations = c.Failed, c.Total, c.Durations
+	return c
+}
