@@ -20,9 +20,10 @@ export CGO_ENABLED := 0
 # VERSION says which commit it is, also where git does not answer to the compiler.
 # Binaries that know no paths are the same in each clone, and so are built only once.
 # They have no data for debuggers, which is an eighth of a compiler's work and more.
-export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-s
 # Compilers and linkers live for seconds, so collecting their garbage pays only where memory runs out.
-GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=2GiB'
+ifeq ($(findstring -toolexec,$(GOFLAGS)),) # Nested makes have the flags already.
+export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-s '-toolexec=env GOGC=off GOMEMLIMIT=2GiB'
+endif
 MAKEFLAGS += --no-print-directory
 
 .DEFAULT_GOAL := help

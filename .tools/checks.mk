@@ -9,12 +9,15 @@ verify: ## Fail when generated files, module files or texts are not as they shou
 LINT_MODULES := . e2e e2e/sandbox $(patsubst %/go.mod,%,$(wildcard e2e/suites/*/go.mod))
 
 # The linter analyzes all libraries again for each module, unless a workspace joins them.
-.PHONY: lint linter
+LINT_WORK := $(CURDIR)/.out/lint.work
+.PHONY: lint linter lint-workspace
+lint-workspace:
+	@mkdir -p .out && rm -f $(LINT_WORK) && GOWORK=$(LINT_WORK) go work init $(abspath $(LINT_MODULES))
+
 linter: $(LINT)
 lint: export GOGC := 400
-lint: linter ## Run the linters, the import rule among them
-	@export GOWORK=$(CURDIR)/.out/lint.work && mkdir -p .out && rm -f $$GOWORK && go work init $(abspath $(LINT_MODULES)) && \
-		$(LINT) run $(LINT_MODULES:%=./%/...)
+lint: linter lint-workspace ## Run the linters, the import rule among them
+	@GOWORK=$(LINT_WORK) $(LINT) run $(LINT_MODULES:%=./%/...)
 	@.tools/import-rule.sh $(LINT)
 
 .PHONY: apidiff

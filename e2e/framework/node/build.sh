@@ -1,12 +1,10 @@
 #!/usr/bin/env bash
-# Puts the programs of the real node into a folder. Later runs only check that they are up to date.
+# Builds the programs of the real node that fetch.sh does not bring. Later runs only check that they are up to date.
 #
 #   build.sh FOLDER
 set -euo pipefail
 folder=$(realpath -m "${1:?usage: build.sh FOLDER}")
 cd "$(dirname "$0")/../../.."
-
-e2e/framework/node/fetch.sh "$folder/packages"
 
 # build ESTIMATE MODULE PACKAGE
 build() { .tools/build.sh "$folder/${3##*/}" "$1" "$2" "$3" go build -C "$2" -o "$folder/" "$3"; }
