@@ -160,6 +160,13 @@ type Request struct {
 	// this one gives the canary: the more it is, the more a Pass has to prove. Zero means
 	// all of it.
 	NextWeight int32
+	// AllTraffic says that this step gives the stable version no traffic. The canary is then compared
+	// with what that version did earlier, as it is whenever it has nearly all events.
+	AllTraffic bool
+	// StableUntil is set if the stable version does not serve any more, and is until when it served
+	// alone. The canary is compared with the hour before, and serves behind StableServices.
+	// StablePods are the pods of that hour. Without any, they are those that the workload had then.
+	StableUntil time.Time
 }
 
 // Verdict is what an evaluation says, about one revision in one release.

@@ -12,6 +12,12 @@ import (
 func (r *Reconciler) follow(o *observation) {
 	rollout, name := o.rollout, key(o.rollout)
 	status := &rollout.Status
+	if subject, ok := analysis.StableSubject(rollout, o.templates); ok {
+		subject.Requests = o.requests
+		r.Pods.Follow(name, pods.Release{Number: status.Release.Number, Canary: status.Stable.Revision})
+		r.Analyses.Follow(name, subject)
+		return
+	}
 	if !status.Release.Stage.UnderWay() || status.Canary.Revision == "" {
 		r.Pods.Forget(name)
 		r.Analyses.Forget(name)

@@ -42,6 +42,42 @@ type Verdict struct {
 	// Work is what the pods of the canary, and of both versions, have counted in this step,
 	// where no route gives the canary a share of the requests. Zero when it is not known.
 	Work Work
+	// NoControl says that none of the metrics that have yet to pass has anything to be compared with.
+	NoControl bool
+	// Declines are the required metrics in which the canary does badly at the moment, while there
+	// is no stable version with traffic beside it. An outage may be the cause as well as the version.
+	Declines []Decline
+}
+
+// Decline is a metric in which a version does worse than the stable version did earlier, or
+// breaks a limit.
+type Decline struct {
+	// Metric is its name, and Message says what was seen.
+	Metric, Message string
+	// Excess is by how much it is worse, in a unit of the metric's own.
+	Excess float64
+	// IsProven says that it is no chance, and IsFailure that it has also lasted long enough for the
+	// verdict Fail.
+	IsProven, IsFailure bool
+}
+
+// String names the metric and says what was seen.
+func (d Decline) String() string { return d.Metric + ": " + d.Message }
+
+// LooksWorse reports whether a metric declines. Until that stops or fails, no step may end. v may be nil.
+func (v *Verdict) LooksWorse() bool { return v != nil && len(v.Declines) > 0 }
+
+// FailedDecline returns the first decline that is a failure, or nil. v may be nil.
+func (v *Verdict) FailedDecline() *Decline {
+	if v == nil {
+		return nil
+	}
+	for i := range v.Declines {
+		if v.Declines[i].IsFailure {
+			return &v.Declines[i]
+		}
+	}
+	return nil
 }
 
 // ReasonNoWork is the reason of a verdict on a canary that has had nothing to do, while stable

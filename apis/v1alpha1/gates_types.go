@@ -73,7 +73,8 @@ type AnalysisGate struct {
 	// require is the verdict that the step needs. NoFailure is met even when there is too
 	// little data for a verdict. Pass needs enough requests; if there are too few,
 	// onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
-	// traffic, and to NoFailure otherwise.
+	// traffic, and to NoFailure otherwise. With all traffic and without this field, the step
+	// first waits up to 5m for a Pass.
 	// +optional
 	Require RequiredVerdict `json:"require,omitempty"`
 	// timeout overrides spec.analysis.timeout for this step.

@@ -55,6 +55,21 @@ type HistoryEntry struct {
 	// refused is true if the release was not started, because its version had failed before.
 	// +optional
 	Refused bool `json:"refused,omitempty"`
+	// outage is true if the stable version failed as much after the rollback. The version then
+	// does not count as failed.
+	// +optional
+	Outage bool `json:"outage,omitempty"`
+	// revert is true if the release brought back a version that was stable lately, in one step.
+	// +optional
+	Revert bool `json:"revert,omitempty"`
+	// replaced is the revision that was stable until this promotion.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	Replaced string `json:"replaced,omitempty"`
+	// replacedCore is the core of that revision.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	ReplacedCore string `json:"replacedCore,omitempty"`
 	// cause says why the release was rolled back.
 	// +optional
 	Cause Cause `json:"cause,omitempty"`

@@ -13,7 +13,7 @@ type RolloutStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// conditions holds Ready, Reconciling and Stalled, following the kstatus conventions.
 	// Ready is False when someone needs to act. Its reason is the state of the release, and is
-	// Stable when the workload runs the desired version.
+	// Stable when the workload runs the desired version. Degraded is there after a promotion.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -194,7 +194,7 @@ type ReleaseStatus struct {
 	// +kubebuilder:validation:MaxLength=2048
 	Message string `json:"message,omitempty"`
 	// failedRevision is the version that was rolled back. Weir does not retry it
-	// automatically.
+	// automatically, unless recheck finds an outage.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	FailedRevision string `json:"failedRevision,omitempty"`
@@ -259,6 +259,15 @@ type ReleaseStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	ReportedFailure string `json:"reportedFailure,omitempty"`
+	// revert is true if this release brings back a version that was stable lately, in one step.
+	// +optional
+	Revert bool `json:"revert,omitempty"`
+	// recheck is the test of the stable version after the release has failed with all traffic.
+	// +optional
+	Recheck RecheckStatus `json:"recheck,omitzero"`
+	// watch is the analysis after the promotion, while it lasts.
+	// +optional
+	Watch WatchStatus `json:"watch,omitzero"`
 	// podFailures records the canary pods that did not stay up during this release.
 	// +optional
 	PodFailures PodFailures `json:"podFailures,omitzero"`

@@ -83,6 +83,17 @@ type RolloutSpec struct {
 	// +optional
 	Analysis *Analysis `json:"analysis,omitempty"`
 
+	// watchAfterPromotion is how long Weir goes on with the analysis after a promotion. If the
+	// service does clearly worse than before the release, Weir sets the condition Degraded and
+	// notifies, but does not roll back. Defaults to 30m. 0s turns it off.
+	// +optional
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') || duration(self) <= duration('24h')",message="watchAfterPromotion may be at most 24h: use an alert to watch the service for longer"
+	WatchAfterPromotion Duration `json:"watchAfterPromotion,omitempty"`
+
+	// expedite names the releases that skip their steps. By default, none does.
+	// +optional
+	Expedite *Expedite `json:"expedite,omitempty"`
+
 	// capacity says where the pods of the new version come from.
 	// +optional
 	Capacity *Capacity `json:"capacity,omitempty"`

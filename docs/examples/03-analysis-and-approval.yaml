@@ -1,6 +1,7 @@
 # Five steps, each gated on errors. Before 50 percent, two members of sre-leads must
 # approve. They are asked after the analysis has passed. The release stays at 100 percent
-# for ten minutes, during which a rollback is instant.
+# for ten minutes, during which a rollback is instant. A revert to a version of the last
+# 24 hours skips the steps.
 #
 # Presumes a Deployment named pay whose pods count their requests, a Service and an
 # HTTPRoute of that name, and a default MetricSource.
@@ -14,6 +15,7 @@ spec:
     routeRefs: [{kind: HTTPRoute, name: pay}]
   analysis:
     templateRefs: [{kind: ClusterAnalysisTemplate, name: http-errors}]
+  expedite: {revertsWithin: 24h}
   steps:
     - weight: 1
     - weight: 5

@@ -1,6 +1,7 @@
 # Blue/green: the new version starts at full size without traffic. You test it through a
 # preview Service. After the approval, it gets all traffic at once. The old pods stay for
-# fifteen minutes, so `kubectl weir abort api` can switch back instantly.
+# fifteen minutes, so `kubectl weir abort api` can switch back instantly. Later, a revert
+# needs no approval for 24 hours.
 #
 # Presumes a Deployment named api, a Service and an HTTPRoute of that name. Weir makes the
 # Service api-preview.
@@ -13,6 +14,7 @@ spec:
   traffic:
     routeRefs: [{kind: HTTPRoute, name: api}]
     previewServiceName: api-preview
+  expedite: {revertsWithin: 24h}
   steps:
     - name: preview
       replicas: 100%

@@ -24,6 +24,8 @@ type baseline struct {
 	// step between two windows in which the versions are compared: in each of them every
 	// pod has been scraped.
 	step time.Duration
+	// rows are the windows of the pods together.
+	rows [][]judge.Counts
 }
 
 // baseline gives what the stable pods did before the release, which is read once.
@@ -33,7 +35,7 @@ func (l *look) baseline(ctx context.Context, source metrics.Source, c comparison
 	if err != nil {
 		return baseline{}, err
 	}
-	b := baseline{rate: p.Rate * float64(len(party.Names)) / float64(len(p.Pods)), step: tally.StepFor(p.Interval)}
+	b := baseline{rate: p.Rate * float64(len(party.Names)) / float64(len(p.Pods)), step: tally.StepFor(p.Interval), rows: p.Sum}
 	if p.Interval == 0 {
 		b.step = tally.StepFor(canary.Interval)
 	}
@@ -74,12 +76,12 @@ func (l *look) pastOf(ctx context.Context, source metrics.Source, m measure, par
 	defer r.mutex.Unlock()
 	if pods := tally.Some(party.Names, pastPods); r.past == nil || !slices.Equal(r.past.Pods, pods) {
 		if r.reading == nil || !slices.Equal(r.reading.Pods, pods) {
-			r.reading = tally.NewPastReading(pods, l.request.Start, l.request.WarmUp)
+			r.reading = tally.NewPastReading(pods, l.pastEnd(), l.request.WarmUp)
 		}
-		if err := r.reading.ReadOn(ctx, m.Query(source, party), l.request.Start); err != nil {
+		if err := r.reading.ReadOn(ctx, m.Query(source, party), l.pastEnd()); err != nil {
 			return nil, err
 		}
-		p := r.reading.Past(m.Questions(), l.request.Start)
+		p := r.reading.Past(m.Questions(), l.pastEnd())
 		if r.past != nil && len(p.Rows) < len(r.past.Rows) {
 			p = r.past // The pods that have taken the place of others were not there then.
 			p.Pods = pods

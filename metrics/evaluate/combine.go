@@ -35,6 +35,9 @@ const (
 	// ReasonWorseThanStable: the canary is worse than the stable version by more than is
 	// tolerated, with the evidence needed.
 	ReasonWorseThanStable = "WorseThanStable"
+	// ReasonWorseThanBefore: the stable version has no traffic, and the canary is worse than
+	// that version was by more than is tolerated, with the evidence needed.
+	ReasonWorseThanBefore = v1alpha1.ReasonWorseThanBefore
 	// ReasonStableFailsToo: the canary breaks a limit, and so does the stable version.
 	ReasonStableFailsToo = "StableFailsToo"
 	// ReasonNoControl: there is no stable version to compare with.
@@ -83,7 +86,10 @@ type combination struct {
 	// proven says that a required metric fails, and not for one pod alone.
 	proven bool
 	// lone says that a required metric needs a second pod.
-	lone bool
+	lone     bool
+	declines []evidence.Decline
+	// hasControl says that a required metric has yet to pass, and has something to be compared with.
+	hasControl bool
 }
 
 func newCombination(request metrics.Request) *combination {
@@ -137,9 +143,13 @@ func (c *combination) require(name string, o outcome) {
 		}
 		c.missingSince = tally.Earlier(c.missingSince, since)
 	}
+	if o.excess > 0 {
+		c.declines = append(c.declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail})
+	}
 	c.lone = c.lone || o.lone
 	c.proven = c.proven || o.value == v1alpha1.VerdictFail && !o.lone
 	if o.step != v1alpha1.VerdictPass {
+		c.hasControl = c.hasControl || o.reason != ReasonNoControl
 		c.unsure = c.unsure || o.passAt.IsZero()
 		c.passAt = tally.Later(c.passAt, o.passAt)
 		c.unknown = c.unknown || o.soonest.IsZero()
@@ -161,7 +171,7 @@ func (c *combination) verdict() metrics.Verdict {
 		Value: c.value, Step: c.step, Reason: c.reason, Metrics: c.metrics,
 		WindowStart: c.request.Start, WindowEnd: c.newest,
 		MissingSince: c.missingSince, NextLook: c.next, Work: c.work,
-		Lone: c.lone && !c.proven,
+		Lone: c.lone && !c.proven, Declines: c.declines, NoControl: c.step == v1alpha1.VerdictInconclusive && !c.hasControl,
 	}
 	if !c.unsure && !c.request.StepStart.IsZero() {
 		v.PassAt = c.passAt

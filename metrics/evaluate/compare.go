@@ -34,6 +34,8 @@ type inquiry struct {
 	witness *judge.Witness
 	// first row of the step.
 	first int
+	// alone are the rows in which the canary is compared with the past, nil if there is none.
+	alone []bool
 }
 
 // compare judges the canary by what the stable version does at the same moments.
@@ -43,6 +45,8 @@ func (l *look) compare(ctx context.Context, source metrics.Source, c comparison)
 		switch {
 		case err != nil:
 			return outcome{}, err
+		case l.isReplaced() && len(l.party(c.measure, tally.Stable).Names) > 0:
+			return l.against(ctx, source, c, canary, stable)
 		case !ok:
 			return l.noControl("there is no stable version to compare with"), nil
 		}
@@ -83,7 +87,7 @@ func (l *look) unlessCountedOtherwise(m measure, o outcome, canary, stable tally
 // control are the counts of the stable version, if there is one.
 func (l *look) control(ctx context.Context, source metrics.Source, m measure, canary tally.Counted) (stable tally.Counted, ok bool, err error) {
 	party := l.party(m, tally.Stable).Some(stablePods)
-	if len(party.Names) == 0 {
+	if len(party.Names) == 0 || l.isReplaced() {
 		return tally.Counted{}, false, nil
 	}
 	stable, err = l.count(ctx, source, m, party, canary.Newest)
@@ -171,10 +175,16 @@ func (l *look) grounds(ctx context.Context, source metrics.Source, c comparison,
 	if len(wholeQuestions(c.Questions(), canary, stable, pods)) < len(whole) {
 		pods = tally.Counted{} // Their proxies have different buckets than the callers'.
 	}
-	if len(c.Bounds) > 0 {
+	if all := c.Bounds; len(all) > 0 {
 		b.Control = b.WithMore(l.more(source, c.measure))
 		c.Bounds, canary, stable = pick(c.Bounds, whole), only(canary, whole), only(stable, whole)
 		b.Usual = pick(b.Usual, whole)
+		if len(whole) < len(all) {
+			b.rows = slices.Clone(b.rows)
+			for k, row := range b.rows {
+				b.rows[k] = pick(row, whole)
+			}
+		}
 	}
 	return grounds{comparison: c, baseline: b, canary: canary, stable: stable, each: pods.ByPod(whole)}, nil
 }
@@ -201,18 +211,19 @@ func (l *look) eachPod(ctx context.Context, source metrics.Source, m measure, ca
 		return canary, nil
 	case hasProxies:
 		own.Least = m.Least
-		return l.count(ctx, source, own, l.party(own, tally.Canary).Some(stablePods), time.Time{})
+		return l.count(ctx, source, own, l.canary(own), time.Time{})
 	}
 	return tally.Counted{}, nil
 }
 
-// lives of the canary's pods. Proxies that have no usable durations still count requests.
+// lives of all pods of the canary. Durations are read of some only, and proxies that have no usable
+// ones still count requests.
 func (l *look) lives(ctx context.Context, source metrics.Source, m measure, canary, pods tally.Counted) (map[string]tally.Life, error) {
 	if _, hasProxies := m.ofPods(nil); !hasProxies {
 		return canary.Lives, nil
 	}
 	var err error
-	if len(pods.Lives) == 0 && len(m.Bounds) > 0 {
+	if len(pods.Lives) < len(l.request.CanaryPods) && len(m.Bounds) > 0 {
 		m.Bounds = nil
 		pods, err = l.eachPod(ctx, source, m, canary)
 	}
@@ -260,14 +271,21 @@ func (l *look) inquire(g grounds) inquiry {
 		i.witness = &judge.Witness{}
 	}
 	i.pods = make([]int, len(i.warm))
+	warmUp := min(l.request.WarmUp, tally.LongestWarmUp)
 	for k := range i.pods {
-		end := l.request.Start.Add(time.Duration(k) * b.step)
-		cold := false
-		if i.pods[k], cold = canary.Serving(end.Add(-b.step), end, min(l.request.WarmUp, tally.LongestWarmUp)); cold && c.By != nil {
+		from := l.request.Start.Add(time.Duration(k) * b.step)
+		i.pods[k], _ = canary.Serving(from.Add(-b.step), from, warmUp)
+		// Callers count the requests of a pod up to a window before it is scraped itself.
+		if c.By != nil && warmUp > 0 && canary.HasBirth(from.Add(-warmUp), from.Add(2*b.step)) {
 			clear(i.warm[k]) // Nobody knows which of these requests the cold ones had.
 		}
 	}
 	i.first = int(max(0, l.request.StepStart.Sub(l.request.Start)+b.step-1) / b.step)
+	since := len(i.all)
+	if l.isAlone() {
+		since = i.first
+	}
+	i.findAlone(since, int(max(0, stable.Newest.Sub(l.request.Start))/b.step), warmUp)
 	i.Inquiry = l.judgement(c, b.Control).Begin()
 	i.walk(l.passing(b))
 	return i
@@ -280,9 +298,16 @@ func (l *look) judgement(c comparison, control judge.Control) judge.Comparison {
 
 // walk through the windows, of which those from first on are the step's.
 func (i *inquiry) walk(passing judge.Margin) {
+	firstAlone := slices.Index(i.alone, true)
 	for k := range i.warm {
-		if k == i.first {
+		if k == firstAlone && !i.Recall(slices.Concat(i.baseline.rows, i.stable[:k]), i.baseline.step) {
+			i.alone = nil
+		}
+		switch {
+		case k == 0, k == i.first && i.isAlone(k): // With all traffic, a version has to prove itself anew.
 			i.Step(passing)
+		case k == i.first:
+			i.Continue()
 		}
 		p := judge.Pair{Canary: i.warm[k], All: i.all[k], Stable: i.stable[k], Pods: i.pods[k]}
 		if i.each != nil {
@@ -291,145 +316,16 @@ func (i *inquiry) walk(passing judge.Margin) {
 		if i.witness != nil {
 			i.witness.Reconcile(p.Canary, p.Each)
 		}
-		i.Add(p)
+		if i.isAlone(k) {
+			i.AddAlone(p)
+		} else {
+			i.Add(p)
+		}
 	}
 	if i.first >= len(i.warm) {
 		i.Step(passing)
 	}
 }
 
-// found puts into words what an inquiry has found.
-func (l *look) found(c comparison, i inquiry, canary, stable tally.Counted) (outcome, error) {
-	worst := i.Worst()
-	c.tolerated = i.baseline.Margin(worst)
-	if bad, total := canary.Of(worst).Since(l.request.Start); bad > total && !c.PerTime {
-		return outcome{}, contradiction(bad, total)
-	}
-	warm, control := i.Seen()
-	seen, step := sides{canary: warm[worst], stable: control[worst]}, sidesOf(canary, stable, worst, l.request.StepStart)
-	o := outcome{step: i.Verdict(), newest: canary.Newest, next: l.request.Now.Add(pace(canary.Interval))}
-	switch {
-	case o.step == v1alpha1.VerdictFail:
-		seen = sidesOf(canary, stable, worst, l.request.Start)
-		o.reason = ReasonWorseThanStable
-		o.message = c.worseText(worst, seen, l.leastTimes(c, i, worst), canary.Culprits[worst])
-	case o.step == v1alpha1.VerdictPass:
-		o.reason, o.message = ReasonMetricsPassed, c.seenText(worst, seen)
-	case o.step == v1alpha1.VerdictInconclusive:
-		seen = step
-		o.reason, o.message = l.tooFew(c, step.canary, o.newest)
-	case step.stable.Total == 0 && !l.young():
-		o.step, o.reason = v1alpha1.VerdictInconclusive, ReasonNoControl
-		o.message = "the stable version has counted nothing in this step, so there is nothing to compare with"
-	default:
-		o.reason, o.message = ReasonNotProven, c.seenText(worst, seen)+c.unsureText(seen, i.Suspected())
-	}
-	if o.step != v1alpha1.VerdictFail {
-		o.message += lonersText(pick(i.each.Names, i.Loners()))
-	}
-	o.lone = i.IsLone() || l.request.Now.Sub(l.begin()) >= judge.StallTime && i.IsStalled()
-	o.passAt, o.soonest = l.outlook(i, step)
-	o.value, o.canary, o.stable = o.step, c.fraction(seen.canary), c.fraction(seen.stable)
-	if seen.canary.Total > 0 {
-		o.message += c.nameless(canary, stable)
-	}
-	return o, nil
-}
-
-// sides are the events of both versions.
-type sides struct{ canary, stable judge.Counts }
-
-// sidesOf a question since a time.
-func sidesOf(canary, stable tally.Counted, question int, since time.Time) sides {
-	of := func(version tally.Counted) judge.Counts {
-		bad, total := version.Of(question).Since(since)
-		return judge.Counts{Bad: bad, Total: total}
-	}
-	return sides{canary: of(canary), stable: of(stable)}
-}
-
-// outlook is when a pass can be expected, and when it could be at the soonest. Both are zero
-// after a verdict, and of a canary that looks worse: it does not lack requests alone.
-func (l *look) outlook(i inquiry, step sides) (passAt, soonest time.Time) {
-	if v := i.Verdict(); v == v1alpha1.VerdictFail || v == v1alpha1.VerdictPass || i.Suspected() {
-		return time.Time{}, time.Time{}
-	}
-	passAt = l.passAt(i, i.PassAfter(), step)
-	return passAt, tally.Earlier(passAt, l.passAt(i, i.AlikeAfter(), step))
-}
-
-// passAt is when a pass can be expected that takes so many windows.
-func (l *look) passAt(i inquiry, windows float64, step sides) time.Time {
-	young := (i.Counted()-1)*float64(i.baseline.step) < float64(soundStep)
-	switch {
-	case step.stable.Total == 0 || step.canary.Total == 0 && !young:
-		return l.after(math.Inf(1))
-	case young:
-		return time.Time{}
-	case math.IsInf(windows, 1) && step.canary.Total < judge.MinTotal:
-		return l.enough(step.canary.Total)
-	case math.IsInf(windows, 1):
-		return time.Time{}
-	}
-	return l.request.Start.Add(time.Duration((float64(i.first) + windows) * float64(i.baseline.step)))
-}
-
-// enough is when so many events have become enough for any verdict. Until then a few bad
-// ones do not say that there will be no pass.
-func (l *look) enough(total float64) time.Time { return l.after(judge.MinTotal / total) }
-
-// young tells whether a step has not lasted long enough for its traffic to say something.
-func (l *look) young() bool { return l.request.Now.Sub(l.begin()) < soundStep }
-
-// after is when the step has lasted so many times as long as it has.
-func (l *look) after(times float64) time.Time {
-	if l.young() {
-		return time.Time{}
-	}
-	begin := l.begin()
-	if far := float64(l.request.Now.Sub(begin)) * times; far < float64(metrics.Never(begin).Sub(begin)) {
-		return begin.Add(time.Duration(far))
-	}
-	return metrics.Never(l.request.Now)
-}
-
-// soundStep is how long a step has to last before its traffic says something.
-const soundStep = time.Minute
-
-// passing is the margin that a pass refutes: the less traffic the next step gives the
-// canary, the wider.
-func (l *look) passing(b baseline) judge.Margin {
-	next := 1.0
-	if l.request.NextWeight > 0 {
-		next = float64(l.request.NextWeight) / float64(v1alpha1.FullWeight)
-	}
-	return judge.Passing(b.rate, next)
-}
-
-// leastTimes is how many times as bad the canary is at least in a question, by the same
-// evidence.
-func (l *look) leastTimes(c comparison, i inquiry, question int) float64 {
-	c.Bounds = nil
-	only := func(rows [][]judge.Counts) (one [][]judge.Counts) {
-		for _, row := range rows {
-			one = append(one, row[question:question+1])
-		}
-		return one
-	}
-	control := i.baseline.Control
-	control.Usual = pick(control.Usual, []int{question})
-	again := inquiry{all: only(i.all), warm: only(i.warm), stable: only(i.stable), pods: i.pods}
-	low, high := math.Log(control.Margin(0).Relative), math.Log(mostTimes)
-	for range 10 {
-		middle := (low + high) / 2
-		control.Tolerated.Relative = math.Exp(middle)
-		again.Inquiry = l.judgement(c, control).Begin()
-		again.walk(control.Tolerated)
-		if again.Verdict() == v1alpha1.VerdictFail {
-			low = middle
-		} else {
-			high = middle
-		}
-	}
-	return math.Exp(low)
-}
+// isAlone reports whether the canary is compared with the past in a row.
+func (i *inquiry) isAlone(row int) bool { return row < len(i.alone) && i.alone[row] }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -65,6 +66,9 @@ func (l *look) condition(ctx context.Context, source metrics.Source, template me
 	test, err := l.conditionTest(template, metric)
 	if err != nil {
 		return outcome{}, err
+	}
+	if l.isReplaced() && slices.Contains(promql.Placeholders(metric.Query), "stablePods") {
+		return l.noControl("the query compares with the stable pods, and there are none"), nil
 	}
 	last := l.lastLook(test)
 	next := l.request.Start.Add(time.Duration(max(last, 0)+1)*test.interval + settle)
@@ -141,7 +145,9 @@ func (l *look) weigh(test conditionTest, looks []metrics.Value) outcome {
 	o.message = fmt.Sprintf("%s, bad is %s, bad in %d of the last %d looks", o.canary, test.limit, whole.bad, whole.valued)
 	switch o.step {
 	case v1alpha1.VerdictFail:
-		o.reason = ReasonConditionFailed
+		if o.reason = ReasonConditionFailed; l.isAlone() {
+			o.excess = 1 // A value is bad or it is not.
+		}
 		o.message += fmt.Sprintf(" (fails with %d of %d)", test.failAfter, test.outOf)
 	case v1alpha1.VerdictPass:
 		o.reason = ReasonMetricsPassed

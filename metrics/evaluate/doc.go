@@ -12,7 +12,8 @@
 //     stable version at the same moments by more than is tolerated, or that a Ratio
 //     breaks its limit. It takes so much that of a hundred good releases at most one
 //     fails, or as many as the request says, for all metrics and looks together. And a
-//     Condition that is bad in failAfter of the last outOf looks.
+//     Condition that is bad in failAfter of the last outOf looks. Where the stable version
+//     has no traffic, the canary is compared with what that version did earlier.
 //   - NoData: the source does not answer, its samples are old, or the answer is
 //     no number. Nothing passes and nothing fails.
 //   - Inconclusive: sound data, but so few that no failure could have shown: a
@@ -24,6 +25,6 @@
 // Of several required metrics the worst counts, in this order. Advisory metrics
 // are shown and do not count.
 //
-// The verdict since the release began can only fail; what a step needs is judged
-// by what came since that step's exposure was verified.
+// A step's verdict rests on what came since its exposure was verified. In a comparison,
+// earlier steps add to the evidence for a pass.
 package evaluate

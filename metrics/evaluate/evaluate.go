@@ -66,6 +66,9 @@ type outcome struct {
 	// lone says that the metric fails, or does not pass, because of a single pod that is a
 	// little worse.
 	lone bool
+	// excess is by how much a canary that is alone does worse at the moment than it should, if it does.
+	excess      float64
+	mayBeChance bool
 }
 
 // look is one evaluation.
@@ -145,7 +148,9 @@ func tests(templates []metrics.Template) int {
 func (l *look) metric(ctx context.Context, template metrics.Template, metric v1alpha1.Metric) outcome {
 	var o outcome
 	err := l.ask(ctx, template.Spec.MetricSourceName, func(source metrics.Source) (err error) {
-		o, err = l.measured(ctx, source, template, metric)
+		if err = l.findReplaced(ctx, source); err == nil {
+			o, err = l.measured(ctx, source, template, metric)
+		}
 		return err
 	})
 	if err != nil {

@@ -32,6 +32,9 @@ func (l *look) gauge(ctx context.Context, source metrics.Source, metric v1alpha1
 	next := time.Time{}
 	for _, check := range gaugeChecks {
 		at := l.request.Start.Add(check)
+		if l.isAlone() && at.After(l.begin()) {
+			break
+		}
 		if !l.request.Now.After(at.Add(settle)) {
 			next = at.Add(settle)
 			break
@@ -55,17 +58,25 @@ func (l *look) gaugeOf(metric v1alpha1.GaugeMetric) (gauge, error) {
 	return gauge{selector: l.ofBoth([]promql.Selector{selector}, nil)[0], worse: metric.Worse, tolerated: tolerated.Relative}, err
 }
 
+// aloneChecks is the time between two comparisons with the past. The first fits into a step of five
+// minutes.
+const aloneChecks = 4 * time.Minute
+
 // gaugeStep is whether a step passes: by the levels in its first minutes, which alone fail
-// nothing.
+// nothing. A canary that has all traffic is compared with the past, again and again.
 func (l *look) gaugeStep(ctx context.Context, source metrics.Source, g gauge) (outcome, error) {
 	at := l.begin().Add(gaugeChecks[0])
+	if g.isPast = l.isAlone(); g.isPast {
+		at = l.begin().Add(max(aloneChecks, l.request.Now.Add(-settle).Sub(l.begin()).Truncate(aloneChecks)))
+		g.tolerated *= judge.Levels.Drift()
+	}
 	if ready := at.Add(settle); !l.request.Now.After(ready) {
 		o := l.inconclusive(ReasonFewLooks, "the pods of this step are compared at "+ready.UTC().Format(time.TimeOnly)+" UTC")
 		o.next, o.passAt, o.soonest = ready, ready, ready
 		return o, nil
 	}
 	o, err := l.levels(ctx, source, g, at)
-	if o.value == v1alpha1.VerdictFail {
+	if o.value == v1alpha1.VerdictFail && !g.isPast {
 		o.value, o.step, o.reason = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, ReasonNotProven
 	}
 	return o, err
@@ -76,6 +87,8 @@ type gauge struct {
 	selector  promql.Selector
 	worse     v1alpha1.Direction
 	tolerated float64
+	// isPast says that the canary is compared with the stable pods before the release.
+	isPast bool
 }
 
 // tooFewPods explains why pods are not compared.
@@ -90,11 +103,11 @@ func (l *look) levels(ctx context.Context, source metrics.Source, g gauge, at ti
 	if err != nil {
 		return outcome{}, err
 	}
-	stable, err := l.level(ctx, source, g.selector, l.party(measure{}, tally.Stable).Some(stablePods), at)
+	stable, err := l.stableLevels(ctx, source, g, at)
 	if err != nil {
 		return outcome{}, err
 	}
-	if len(stable) == 0 {
+	if len(stable) == 0 && !g.isPast {
 		return l.levelless(ctx, source, g)
 	}
 	if len(canary) >= judge.FewestCanaries && len(stable) >= judge.FewestStables && (slices.Max(canary) == 0 || slices.Max(stable) == 0) {
@@ -109,11 +122,16 @@ func (l *look) levels(ctx context.Context, source metrics.Source, g gauge, at ti
 		value: v1alpha1.VerdictPass, reason: ReasonMetricsPassed, canary: quantity(middle(canary)), stable: quantity(middle(stable)),
 		newest: at, next: l.request.Now.Add(maxPace),
 	}
+	if g.isPast {
+		o.stable += before
+	}
 	o.message = fmt.Sprintf("%s on average, stable %s: %s times as %s is tolerated", o.canary, o.stable, number(g.tolerated), levelText(g.worse))
 	// A pass refutes that the levels are beyond the margin, as it does with what is counted.
 	opposite, _ := judge.HigherLevel(powers(canary, -sign(g.worse)), powers(stable, -sign(g.worse)), 1/(g.tolerated*judge.PassRelative))
-	switch {
-	case p < l.alpha/float64(len(gaugeChecks)):
+	switch isWorse := p < l.alpha/float64(len(gaugeChecks)); {
+	case isWorse && g.isPast:
+		o.value, o.reason, o.excess = v1alpha1.VerdictFail, ReasonWorseThanBefore, math.Abs(math.Log(middle(canary)/middle(stable)))
+	case isWorse:
 		o.value, o.reason = v1alpha1.VerdictFail, ReasonWorseThanStable
 	case opposite >= beta:
 		o.value, o.reason = v1alpha1.VerdictNoFailure, ReasonNotProven

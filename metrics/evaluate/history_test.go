@@ -34,7 +34,9 @@ func wild(random *rand.Rand, length float64) world {
 		p.times = fast
 		switch random.IntN(6) {
 		case 0, 1:
-			p.times = slow
+			if p.times = slow; i < canaries {
+				p.times = crawling
+			}
 		case 2: // Other buckets.
 			p.times = slow[1:]
 		}
@@ -82,6 +84,7 @@ func TestHistorySavesReadingOnly(t *testing.T) {
 		for at := 0.0; at < length*1.5; at += random.Float64() * length / 6 {
 			r := w.request(at, template(metric))
 			r.StepStart, r.WarmUp = after(at*random.Float64()), warmUp
+			r.AllTraffic = seed%4 == 0 && at > length
 			switch random.IntN(12) {
 			case 0: // A look that finds no source, at any of its queries.
 				w.err = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "down"}

@@ -98,11 +98,11 @@ func (l *look) bounds(ctx context.Context, source metrics.Source, m measure) ([]
 	if len(r.bounds) > 0 {
 		return r.bounds, nil // Of pods that come later, too.
 	}
-	start := l.request.Start
+	start := l.pastEnd()
 	for _, after := range boundsFrom {
 		from := start.Add(after)
 		to := from.Add(boundsWithin)
-		if to.After(l.request.Now) {
+		if to.After(l.request.Now) || l.isReplaced() && to.After(start) {
 			break // What was there at a time is known when that has passed.
 		}
 		buckets, err := l.buckets(ctx, source, m, party, from, to)
@@ -171,7 +171,7 @@ func common(counts map[metrics.Bucket]float64) map[float64]float64 {
 func (l *look) unmeasured(ctx context.Context, source metrics.Source, m measure) (outcome, error) {
 	party := l.party(m, tally.Stable)
 	switch {
-	case len(party.Names) == 0:
+	case len(party.Names) == 0 || l.isReplaced():
 		return l.noControl("there is no stable version to compare with"), nil
 	case l.early(l.request.Start.Add(boundsWithin)):
 		return l.inconclusive(ReasonNotSeenYet, "the source has no histogram of the stable version yet"), nil

@@ -18,6 +18,8 @@ import (
 var (
 	fast = []metrics.Bucket{{Upper: 0.1, Count: 0.6}, {Upper: 0.25, Count: 0.3}, {Upper: 0.5, Count: 0.07}, {Upper: 1, Count: 0.02}, {Upper: 2.5, Count: 0.01}}
 	slow = []metrics.Bucket{{Upper: 0.1, Count: 0.5}, {Upper: 0.25, Count: 0.3}, {Upper: 0.5, Count: 0.16}, {Upper: 1, Count: 0.03}, {Upper: 2.5, Count: 0.01}}
+	// Of the crawling ones six times as many do.
+	crawling = []metrics.Bucket{{Upper: 0.1, Count: 0.1}, {Upper: 0.25, Count: 0.3}, {Upper: 0.5, Count: 0.3}, {Upper: 1, Count: 0.2}, {Upper: 2.5, Count: 0.1}}
 )
 
 // slowness is a Latency of the world's histograms.

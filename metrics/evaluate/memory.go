@@ -39,6 +39,8 @@ type remembered struct {
 	past *tally.Past
 	// reading is how that comes to be known.
 	reading *tally.PastReading
+	// pods of a stable version that was replaced, nil while they are not known.
+	pods []string
 	// bounds of durations, empty while they are not known, and the buckets that they are of.
 	bounds  []float64
 	buckets map[float64]float64

@@ -52,20 +52,25 @@ type Finder struct {
 
 // NewFinder makes a Finder of pods that are judged by templates.
 func NewFinder(source metrics.Source, pods Pods, templates []metrics.Template) *Finder {
-	f := &Finder{source: source, pods: pods, selectors: []v1alpha1.Selector{"up"}}
+	return &Finder{source: source, pods: pods, selectors: podSelectors(templates)}
+}
+
+// podSelectors select series that may tell which pods there were, the best first.
+func podSelectors(templates []metrics.Template) []v1alpha1.Selector {
+	selectors := []v1alpha1.Selector{"up"}
 	for _, t := range templates {
 		for _, m := range t.Spec.Metrics {
 			switch {
 			case m.Ratio != nil && m.Ratio.Signal == "":
-				f.selectors = append(f.selectors, m.Ratio.Total)
+				selectors = append(selectors, m.Ratio.Total)
 			case m.Count != nil:
-				f.selectors = append(f.selectors, m.Count.Events)
+				selectors = append(selectors, m.Count.Events)
 			case m.Gauge != nil:
-				f.selectors = append(f.selectors, m.Gauge.Value)
+				selectors = append(selectors, m.Gauge.Value)
 			}
 		}
 	}
-	return f
+	return selectors
 }
 
 // Near finds the pods that ran at a time.

@@ -123,7 +123,15 @@ func (l *look) judgeLimit(test ratioTest, canary tally.Counted, events judge.Win
 	}
 	switch step.Verdict {
 	case v1alpha1.VerdictFail:
-		o.reason, o.message = ReasonLimitExceeded, failedText(test.text, step, l.alpha/float64(len(events.Windows))) // Any of these may have been the first.
+		o.reason, o.message = ReasonLimitExceeded, failedText(test.text, test.max, step, l.alpha/float64(len(events.Windows))) // Any of these may have been the first.
+		recent := l.request.Now.Add(-judge.Recovery)
+		switch bad, total := events.Since(recent); {
+		case !l.isAlone():
+		case step.End.After(recent):
+			o.excess = step.Bad/step.Total - test.max
+		case judge.LowerBound(bad, total, l.alpha) > test.max: // The worst is over, but not all.
+			o.excess = bad/total - test.max
+		}
 		return o, step
 	case v1alpha1.VerdictPass:
 		o.reason, o.message = ReasonMetricsPassed, seenText(test.text, step)

@@ -112,6 +112,8 @@ func (l *look) party(m measure, of tally.Version) tally.Party {
 		}
 	}
 	switch {
+	case m.By != nil && l.isReplaced():
+		p.Others = nil
 	case of == tally.Canary && m.By != nil:
 		p.Names, p.Others = p.Others, p.Names
 	case of == tally.Canary:

@@ -53,9 +53,10 @@ func seenText(limit string, f judge.Finding) string {
 }
 
 // failedText explains a failure.
-func failedText(limit string, f judge.Finding, alpha float64) string {
+func failedText(limit string, most float64, f judge.Finding, alpha float64) string {
 	text := seenText(limit, f)
-	if low := judge.LowerBound(f.Bad, f.Total, alpha); low > 0 {
+	// The bound is more cautious than the test, so it may lie below the limit.
+	if low := judge.LowerBound(f.Bad, f.Total, alpha); low > most && percent(low) != percent(most) {
 		text += fmt.Sprintf(", at least %s after allowing for chance", percent(low))
 	}
 	return text
@@ -113,17 +114,24 @@ func runTime(seconds float64) string {
 	return count(seconds/unit) + name + " of pods"
 }
 
+// before marks what the stable version did earlier.
+const before = " before"
+
 // seenText is what was seen of both versions.
 func (c comparison) seenText(question int, seen sides) string {
+	stable := ", stable "
+	if seen.isPast {
+		stable = ", stable" + before + " "
+	}
 	if len(c.Bounds) == 0 {
-		return c.sideText(seen.canary, " bad") + ", stable " + c.sideText(seen.stable, "")
+		return c.sideText(seen.canary, " bad") + stable + c.sideText(seen.stable, "")
 	}
 	bound, than := c.Bounds[question], ""
 	feelable := c.Feelable(bound)
 	if feelable > bound {
 		than = " slower than " + c.duration(bound)
 	}
-	return c.sideText(seen.canary, " slower than "+c.duration(feelable)) + ", stable " + c.sideText(seen.stable, than)
+	return c.sideText(seen.canary, " slower than "+c.duration(feelable)) + stable + c.sideText(seen.stable, than)
 }
 
 // ofTime is a time in the unit of the histogram: seconds, unless its name says another.

@@ -73,6 +73,8 @@ type Inquiry struct {
 	warm, cold *trial
 	step       proof
 	appeal     *appeal
+	// before is for the windows in which the canary is alone, nil without any.
+	before *before
 	// forgiven says that this step has had its fresh start without a loner.
 	forgiven bool
 }
@@ -105,6 +107,9 @@ func (i *Inquiry) Step(margin Margin) {
 	i.step.tolerant, i.forgiven = true, false
 }
 
+// Continue begins a step in which the evidence since the last call of Step still counts.
+func (i *Inquiry) Continue() { i.step, i.forgiven = i.step.continued(), false }
+
 // Add a window. Windows come in order.
 func (i *Inquiry) Add(p Pair) {
 	i.warm.setPods(p.Pods)
@@ -114,9 +119,9 @@ func (i *Inquiry) Add(p Pair) {
 		i.cold.add(p.All, p.Stable)
 	}
 	a := i.appeal
-	before := a.ruling
+	was := a.ruling
 	a.add(p, i.warm)
-	if before != cleared && a.ruling == cleared || !i.forgiven && len(a.loners) > 0 {
+	if was != cleared && a.ruling == cleared || !i.forgiven && len(a.loners) > 0 {
 		i.step.forgive()
 		i.forgiven = true
 	}
@@ -140,6 +145,9 @@ func (i *Inquiry) Odds() Odds {
 // because it takes more than Alpha asks for where pods differ, or where nobody knows.
 func (i *Inquiry) Suspected() bool {
 	suspected := func(t *trial) bool { return t.bad >= MinBad && t.log() >= -math.Log(i.comparison.Alpha) }
+	if i.Decline() != nil {
+		return true
+	}
 	if i.appeal.ruling == cleared {
 		return suspected(i.cold)
 	}
@@ -148,13 +156,13 @@ func (i *Inquiry) Suspected() bool {
 
 // HasFailed reports whether the verdict is Fail. That is final, unless the failure IsLone.
 func (i *Inquiry) HasFailed() bool {
-	return i.cold.hasFailed() || i.appeal.ruling == upheld || i.IsLone()
+	return i.cold.hasFailed() || i.appeal.ruling == upheld || i.IsLone() || i.FatalDecline() != nil
 }
 
 // IsLone reports whether the canary has failed because its only pod is a little worse. The failure
 // stands until a second pod clears the version.
 func (i *Inquiry) IsLone() bool {
-	return i.appeal.ruling == pending && i.appeal.lone && !i.cold.hasFailed()
+	return i.appeal.ruling == pending && i.appeal.lone && !i.cold.hasFailed() && i.FatalDecline() == nil
 }
 
 // StallTime is how long a step lasts before it is worth asking whether it IsStalled.
@@ -185,7 +193,7 @@ func (i *Inquiry) Verdict() v1alpha1.VerdictValue {
 		return v1alpha1.VerdictFail
 	case i.step.canary[0].Total < MinTotal:
 		return v1alpha1.VerdictInconclusive
-	case i.appeal.ruling != pending && i.step.log() >= i.needed():
+	case i.appeal.ruling != pending && i.Decline() == nil && i.step.log() >= i.needed():
 		return v1alpha1.VerdictPass
 	}
 	return v1alpha1.VerdictNoFailure

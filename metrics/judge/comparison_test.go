@@ -434,3 +434,33 @@ func FuzzInquiry(f *testing.F) {
 		}
 	})
 }
+
+// TestContinue: evidence of earlier steps shortens a step, but does not outweigh what that step shows.
+func TestContinue(t *testing.T) {
+	stable := []Counts{{Bad: 1, Total: 1000}}
+	// passesAfter is how many windows a step takes after so many good ones of an earlier step, or 0.
+	passesAfter := func(earlier int, share float64) int {
+		i := Comparison{Control: Control{Tolerated: Tolerated(Errors, ""), Known: true}, Alpha: 0.01, Beta: 0.05, Questions: 1}.Begin()
+		i.Step(Passing(100, 1))
+		add := func(share float64) {
+			canary := []Counts{{Bad: 200 * share, Total: 200}}
+			i.Add(Pair{Canary: canary, All: canary, Stable: stable})
+		}
+		for range earlier {
+			add(0.001)
+		}
+		i.Continue()
+		for n := 1; n <= 50; n++ {
+			if add(share); i.Verdict() == v1alpha1.VerdictPass {
+				return n
+			}
+		}
+		return 0
+	}
+	if alone, helped := passesAfter(0, 0.001), passesAfter(10, 0.001); helped == 0 || helped > alone-8 {
+		t.Errorf("a step takes %d windows alone, and %d after ten good ones", alone, helped)
+	}
+	if n := passesAfter(200, 0.0035); n != 0 {
+		t.Errorf("a step at the margin passes after %d windows, by the evidence of an earlier one", n)
+	}
+}

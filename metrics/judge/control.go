@@ -133,7 +133,7 @@ func (by Calibration) Control(past Past) Control {
 		past.dropEpisodes(by.Kind)
 		past.endure()
 	}
-	all := past.sum()
+	all := past.Sum()
 	c.Pods = len(past)
 	c.Known = c.Pods >= fewestPods || by.Spread > 0
 	for question, share := range usual(all) {
@@ -218,7 +218,7 @@ func (p Past) complete() Past {
 // and after: an outage of what all of them use is no habit, and the pods that it hit the most
 // differ in nothing else. What is usual is what they did in the better quarter of the time.
 func (p Past) calm() {
-	all := p.sum()
+	all := p.Sum()
 	for question := range all[0] {
 		var shares []float64
 		for windows := range slices.Chunk(all, spell) {
@@ -297,8 +297,11 @@ func sum(windows [][]Counts, question int) (all Counts) {
 	return all
 }
 
-// sum of all pods in each window.
-func (p Past) sum() [][]Counts {
+// Sum of all pods in each window. They must have the same windows and questions.
+func (p Past) Sum() [][]Counts {
+	if len(p) == 0 {
+		return nil
+	}
 	all := make([][]Counts, len(p[0]))
 	for i := range all {
 		all[i] = make([]Counts, len(p[0][i]))

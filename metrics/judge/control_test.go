@@ -303,7 +303,7 @@ func TestHabit(t *testing.T) {
 		"Broken":       {comparison: known, share: func(int) float64 { return 0.3 }, want: true},
 	} {
 		i := tc.comparison.Begin()
-		canary, stable := life(random, tc.share), past.sum()
+		canary, stable := life(random, tc.share), past.Sum()
 		for window := range canary {
 			i.Add(Pair{Canary: canary[window], All: canary[window], Stable: stable[window]})
 		}

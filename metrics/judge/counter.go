@@ -13,6 +13,9 @@ type Sample struct {
 	Value float64
 }
 
+// isUsable reports whether a counter can have the value.
+func (s Sample) isUsable() bool { return s.Value >= 0 && !math.IsInf(s.Value, 1) }
+
 // Increase is how much a counter grew since its sample before, at the time of
 // the sample that shows it.
 type Increase struct {
@@ -73,9 +76,16 @@ func (c *Counter) Increases(samples []Sample, start time.Time, origin Origin) []
 
 // clean gives the usable samples in order of time, one for each time.
 func clean(samples []Sample) []Sample {
+	isClean := true
+	for i, s := range samples {
+		isClean = isClean && s.isUsable() && (i == 0 || s.Time.After(samples[i-1].Time))
+	}
+	if isClean { // As nearly all are.
+		return samples
+	}
 	usable := make([]Sample, 0, len(samples))
 	for _, s := range samples {
-		if s.Value >= 0 && !math.IsInf(s.Value, 1) {
+		if s.isUsable() {
 			usable = append(usable, s)
 		}
 	}

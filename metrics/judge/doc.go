@@ -6,6 +6,8 @@
 //   - Limit asks whether a share of bad events exceeds a fixed number.
 //   - Comparison asks whether the new version, the canary, is worse than the stable one at
 //     the same moments. A Calibration tells it beforehand how much pods of one version differ.
+//   - Inquiry.AddAlone compares a canary that has all traffic with what the stable version did
+//     before.
 //   - HigherLevel compares what is measured and not counted, such as memory, pod by pod.
 //   - Consistent asks whether the canary gets the share of requests that it should.
 //
@@ -40,6 +42,9 @@
 // most alpha, and one that is as bad as the margin of a step passes that step with one of
 // at most beta.
 //
+// A step may continue the proof of earlier ones. Beta then holds for a fault that was there
+// from the beginning. One that begins with the step is only refuted at even odds.
+//
 // # What is not
 //
 // Real events come in groups, as retries do, and pods of one version differ by their node
@@ -60,6 +65,11 @@
 // confirm the failure. An appeal never adds a failure, so the bound alpha holds. A pass leaves
 // out pods that are clearly worse than the others, so the bound beta is about the others.
 //
+// The past is no control: the time of day or an outage may explain a difference. A canary that is
+// alone fails if a cumulative sum shows that it exceeds a much wider margin, and if that lasts. A
+// version that does as the stable one did almost never fails this by chance, so it has no part
+// of alpha.
+//
 // Some rules are no statistics. A failure needs MinBad bad events, and more than one
 // window (unless the limit is zero). A pass needs MinTotal events, and
 // windows in which the stable version has an outage do not count for it.
@@ -69,6 +79,7 @@
 //   - Ville, Étude critique de la notion de collectif (1939): the inequality.
 //   - Robbins and Siegmund, Boundary crossing probabilities for the Wiener process and
 //     sample sums (1970): mixtures of alternatives.
+//   - Page, Continuous inspection schemes (1954): cumulative sums.
 //   - Shiryaev, On optimum methods in quickest detection problems (1963), and Shin, Ramdas
 //     and Rinaldo, E-detectors (2024): faults that begin at any time.
 //   - Lindon and Malek, Anytime-valid inference for multinomial count data (2022), and

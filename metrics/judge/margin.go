@@ -81,9 +81,10 @@ const (
 	// would meet.
 	fewest   = 10.0
 	reaction = 120.0
-	// widestMargin is that of a step that leads to very little.
-	widestMargin = 0.2
-	// PassRelative is how many times as bad as the stable version a canary may be, besides.
+	// widestMargin and widestRelative are those of a step that leads to very little.
+	widestMargin, widestRelative = 0.2, 3
+	// PassRelative is how many times as bad as the stable version a canary may be, besides,
+	// if the next step gives it all traffic.
 	PassRelative = 1.5
 )
 
@@ -91,11 +92,11 @@ const (
 // (zero when that is not known) whose next step gives the canary a share of them: the
 // smaller that is, the less has to be proven. So whatever a bad version does after a step
 // has passed, it fails at most 0.2 % of all requests by it, or ten in two minutes, besides
-// half as many again as the stable version does.
+// half as many again as the service fails with the stable version.
 func Passing(rate, next float64) Margin {
 	allowed := budget
 	if rate > 0 {
 		allowed = max(allowed, fewest/(rate*reaction))
 	}
-	return Margin{Relative: PassRelative, Absolute: min(widestMargin, allowed/next)}
+	return Margin{Relative: min(widestRelative, 1+(PassRelative-1)/next), Absolute: min(widestMargin, allowed/next)}
 }

@@ -38,20 +38,20 @@ func TestPassing(t *testing.T) {
 	for name, tc := range map[string]struct {
 		reason     string
 		rate, next float64
-		want       float64
+		want       Margin
 	}{
-		"Last":        {reason: "all requests: as much as all may fail", rate: 1000, next: 1, want: 0.002},
-		"Tenth":       {reason: "a tenth of them may fail ten times as much", rate: 1000, next: 0.1, want: 0.02},
-		"Hundredth":   {reason: "though no more than a fifth, however few they are", rate: 1000, next: 0.001, want: 0.2},
-		"Little":      {reason: "ten failures in two minutes are allowed to everybody", rate: 10, next: 1, want: 10.0 / 1200},
-		"VeryLittle":  {reason: "but a fifth at most there, too", rate: 0.1, next: 1, want: 0.2},
-		"UnknownRate": {reason: "who does not know the rate allows no more than the share", next: 0.5, want: 0.004},
-		"NoNext":      {reason: "a step that leads to nothing", rate: 1000, want: 0.2},
+		"Last":        {reason: "all requests: as much as all may fail", rate: 1000, next: 1, want: Margin{1.5, 0.002}},
+		"Tenth":       {reason: "a tenth of them may fail ten times as much", rate: 1000, next: 0.1, want: Margin{3, 0.02}},
+		"Hundredth":   {reason: "though no more than a fifth, however few they are", rate: 1000, next: 0.001, want: Margin{3, 0.2}},
+		"Little":      {reason: "ten failures in two minutes are allowed to everybody", rate: 10, next: 1, want: Margin{1.5, 10.0 / 1200}},
+		"VeryLittle":  {reason: "but a fifth at most there, too", rate: 0.1, next: 1, want: Margin{1.5, 0.2}},
+		"UnknownRate": {reason: "who does not know the rate allows no more than the share", next: 0.5, want: Margin{2, 0.004}},
+		"NoNext":      {reason: "a step that leads to nothing", rate: 1000, want: Margin{3, 0.2}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := Passing(tc.rate, tc.next)
-			if got.Relative != 1.5 || math.Abs(got.Absolute-tc.want) > 1e-12 {
-				t.Errorf("%s: got %+v, want an absolute margin of %v", tc.reason, got, tc.want)
+			if got.Relative != tc.want.Relative || math.Abs(got.Absolute-tc.want.Absolute) > 1e-12 {
+				t.Errorf("%s: got %+v, want %+v", tc.reason, got, tc.want)
 			}
 		})
 	}

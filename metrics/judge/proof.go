@@ -30,6 +30,8 @@ type answer struct {
 	// sums are over the windows that count, and last is of the newest one, which is left out
 	// if the next is one of an outage.
 	sums, last []float64
+	// earlier is of the steps before this one.
+	earlier []float64
 }
 
 func newProof(margin Margin, c Comparison) proof {
@@ -38,7 +40,7 @@ func newProof(margin Margin, c Comparison) proof {
 		canary: make([]Counts, c.Questions), stable: make([]Counts, c.Questions),
 	}
 	for i := range p.answers {
-		p.answers[i] = answer{sums: make([]float64, len(better)), last: make([]float64, len(better))}
+		p.answers[i] = answer{sums: make([]float64, len(better)), last: make([]float64, len(better)), earlier: make([]float64, len(better))}
 	}
 	return p
 }
@@ -91,9 +93,21 @@ func (p *proof) gains(question int, pair Pair, into []float64) {
 func (p *proof) forgive() {
 	for _, a := range p.answers {
 		for j := range a.sums {
-			a.sums[j], a.last[j] = max(0, a.sums[j]), max(0, a.last[j])
+			a.sums[j], a.last[j], a.earlier[j] = max(0, a.sums[j]), max(0, a.last[j]), max(0, a.earlier[j])
 		}
 	}
+}
+
+// continued is the proof of the next step, which begins with the evidence of this one.
+func (p *proof) continued() proof {
+	next := newProof(p.margin, Comparison{Control: p.control, Questions: len(p.answers)})
+	next.tolerant, next.outage = p.tolerant, p.outage
+	for i, a := range p.answers {
+		for j := range better {
+			next.answers[i].earlier[j] = a.earlier[j] + a.sums[j] + a.last[j]
+		}
+	}
+	return next
 }
 
 // alike is the proof as it would be if the canary had done as the stable version did.
@@ -101,6 +115,7 @@ func (p *proof) alike() *proof {
 	other := newProof(p.margin, Comparison{Control: p.control, Questions: len(p.answers)})
 	other.windows, other.before, other.tolerant = p.windows, p.before, p.tolerant
 	for i, stable := range p.stable {
+		other.answers[i].earlier = p.answers[i].earlier
 		other.canary[i] = Counts{Total: p.canary[i].Total}
 		if stable.Total > 0 {
 			other.canary[i].Bad = stable.Bad * p.canary[i].Total / stable.Total
@@ -116,15 +131,21 @@ func (p *proof) alike() *proof {
 // must be answered.
 func (p *proof) log() float64 { return p.scaled(1) }
 
-// scaled evidence is that of so many times the windows.
+// scaled evidence is that of so many times the windows of this step. Earlier steps count only
+// while this one does not speak against a pass: its load may bring a fault that they did not see.
 func (p *proof) scaled(factor float64) float64 {
 	least := math.Inf(1)
 	for _, answer := range p.answers {
-		sum := 0.0 // If it overflows, there is enough evidence for any pass.
+		own, all := 0.0, 0.0 // If they overflow, there is enough evidence for any pass.
 		for j, a := range better {
-			sum += a.weight * exp(factor*(answer.sums[j]+answer.last[j]))
+			gain := factor * (answer.sums[j] + answer.last[j])
+			own += a.weight * exp(gain)
+			all += a.weight * exp(gain+answer.earlier[j])
 		}
-		least = min(least, sum)
+		if own < 1 {
+			all = min(own, all)
+		}
+		least = min(least, all)
 	}
 	return math.Log(least)
 }

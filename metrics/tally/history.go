@@ -292,10 +292,8 @@ func (h *History) add(c counters) {
 // age notes when owners had their first sample.
 func (h *History) age(series []metrics.Series) {
 	for _, s := range series {
-		for _, sample := range s.Samples {
-			if born, ok := h.born[s.Owner]; !ok || sample.Time.Before(born) {
-				h.born[s.Owner] = sample.Time
-			}
+		if len(s.Samples) > 0 {
+			h.born[s.Owner] = Earlier(h.born[s.Owner], s.Samples[0].Time)
 		}
 	}
 }
@@ -476,14 +474,16 @@ func badKeyOf(question int) string { return badKey + strconv.Itoa(question) }
 
 // key tells a series from others.
 func key(labels map[string]string) string {
-	var b strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(labels)) {
-		b.WriteString(name)
-		b.WriteByte(0xff) // In no UTF-8 text.
-		b.WriteString(labels[name])
-		b.WriteByte(0xff)
+	names, text := make([]string, 0, 16), make([]byte, 0, 512)
+	for name := range labels {
+		names = append(names, name)
 	}
-	return b.String()
+	slices.Sort(names)
+	for _, name := range names {
+		const separator = "\xff" // In no UTF-8 text.
+		text = append(append(append(append(text, name...), separator...), labels[name]...), separator...)
+	}
+	return string(text)
 }
 
 // Samples in the words of the judge.

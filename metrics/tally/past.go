@@ -21,6 +21,8 @@ type Past struct {
 	// them had since the first one.
 	Rows judge.Past
 	Rate float64
+	// Sum has the windows of all pods together.
+	Sum [][]judge.Counts
 	// interval between two scrapes, zero when it is not known.
 	Interval time.Duration
 	// controls by what metrics may differ in that count the same.
@@ -64,7 +66,7 @@ func (r *PastReading) Past(questions int, start time.Time) *Past {
 			p.Rows = append(p.Rows, Spread(c.Warm, questions, step, int64(pastTime/step)+1))
 		}
 	}
-	if events > 0 {
+	if p.Sum = p.Rows.Sum(); events > 0 {
 		p.Rate = events / start.Sub(first).Seconds()
 	}
 	return p

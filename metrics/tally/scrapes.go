@@ -87,6 +87,7 @@ func FirstScrapes(series []metrics.Series, start time.Time) map[Target]time.Time
 			if at, ok := first[from]; !ok || sample.Time.Before(at) {
 				first[from] = sample.Time
 			}
+			break // The others are later.
 		}
 	}
 	return first
@@ -123,6 +124,16 @@ func (c Counted) Serving(from, to time.Time, warmUp time.Duration) (warm int, co
 		}
 	}
 	return warm, cold
+}
+
+// HasBirth reports whether an owner had its first sample between two times.
+func (c Counted) HasBirth(from, to time.Time) bool {
+	for _, life := range c.Lives {
+		if !life.born.Before(from) && life.born.Before(to) {
+			return true
+		}
+	}
+	return false
 }
 
 // median of durations, zero of none.

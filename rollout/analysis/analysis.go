@@ -300,7 +300,7 @@ func (r *Runner) share(ctx context.Context, subject metrics.Request) *Share {
 }
 
 // keep stores an answer and tells whether it differs from the last one in what a
-// decision may rest on. Counts that grow are no change.
+// decision may rest on. Counts that grow are a change once a minute, so that people see current ones.
 func (r *Runner) keep(f *followed, subject metrics.Request, answer *Answer) bool {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -323,7 +323,10 @@ func gist(a *Answer) [5]string {
 	g := [5]string{3: a.StepStart.String()}
 	if v := a.Verdict; v != nil {
 		g[0], g[1], g[2] = string(v.Value), string(v.Step), v.Reason
-		g[4] = strconv.FormatBool(v.Lone)
+		g[4] = strconv.FormatBool(v.Lone) + v.WindowEnd.Truncate(time.Minute).String()
+		for _, d := range v.Declines {
+			g[4] += " " + d.Metric + " " + strconv.FormatBool(d.IsFailure)
+		}
 	}
 	return g
 }

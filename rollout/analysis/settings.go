@@ -1,10 +1,12 @@
 package analysis
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // defaultWarmUp is how long a new pod counts only if it is much worse.
@@ -26,6 +28,7 @@ func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Re
 	if t := status.Release.VerifiedAt; t != nil {
 		subject.StepStart = t.Time
 	}
+	subject.AllTraffic = status.Traffic.Provider != v1alpha1.ProviderKubernetes && decide.AllowedWeight(status) == v1alpha1.FullWeight
 	return subject
 }
 
@@ -35,4 +38,21 @@ func Configure(r *metrics.Request, a *v1alpha1.Analysis) {
 	rate, _ := v1alpha1.ParseWeight(a.FalseRollbackRate)
 	r.FalseRollbackRate = float64(rate) / float64(v1alpha1.FullWeight)
 	r.Sensitivity, r.WarmUp = a.Sensitivity, a.WarmUp.Or(defaultWarmUp)
+}
+
+// StableSubject is what the metrics are asked about the stable version after a release, if anything:
+// whether it does worse than the service did before the release. It is judged as the canary.
+func StableSubject(rollout *v1alpha1.Rollout, templates []metrics.Template) (subject metrics.Request, ok bool) {
+	release := &rollout.Status.Release
+	since := cmp.Or(release.Watch.StartTime, release.Recheck.StartTime)
+	if since == nil || release.StartTime == nil || rollout.Status.Stable.Revision == "" || len(templates) == 0 {
+		return subject, false
+	}
+	subject = Subject(rollout, templates)
+	subject.CanaryRevision, subject.StableServices = subject.StableRevision, rollout.Status.Traffic.Services
+	subject.Start, subject.StepStart, subject.StableUntil = since.Time, since.Time, release.StartTime.Time
+	if release.Recheck.StartTime != nil {
+		subject.WarmUp = 0 // An outage may be over before that is.
+	}
+	return subject, true
 }

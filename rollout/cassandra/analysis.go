@@ -75,6 +75,9 @@ func (r *Reconciler) analyse(o *observation, k *known) {
 		Namespace: name.Namespace, Workload: status.Datacenter, Release: status.Release.Number,
 		StableRevision: "before-" + revision, CanaryRevision: revision, Start: start, StepStart: start, Templates: templates,
 	}
+	if since := status.Release.StartTime; len(compared.old) == 0 && since != nil {
+		compared.old, subject.StableUntil = compared.updated, since.UTC() // A pod keeps its name.
+	}
 	analysis.Configure(&subject, spec.Analysis)
 	steps := 0
 	for i := range spec.Datacenters {

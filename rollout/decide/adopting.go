@@ -308,6 +308,12 @@ func (d *decider) finishAdopting(s *Set) {
 	default:
 		d.event(EventNormal, "Promoted", "Finish", fmt.Sprintf("Revision %s is stable: the workload has adopted its pods", canary))
 	}
+	if result == v1alpha1.ResultPromoted {
+		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore
+		if WatchTime(&d.in.Rollout.Spec) > 0 {
+			st.Release.Watch.StartTime = micro(d.in.Now)
+		}
+	}
 	st.Stable = v1alpha1.RevisionStatus{}
 	if s != nil {
 		st.Stable = v1alpha1.RevisionStatus{Revision: s.Hash, Replicas: s.Size, AvailableReplicas: s.Available}
@@ -333,6 +339,9 @@ func (d *decider) howPromoted(message string) string {
 	var notes []string
 	if message != "" {
 		notes = append(notes, message)
+	}
+	if r.Revert {
+		notes = append(notes, "a revert, in one step")
 	}
 	if len(r.SkippedApprovals) > 0 {
 		notes = append(notes, "without "+approvalsText(r.SkippedApprovals))

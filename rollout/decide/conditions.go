@@ -34,8 +34,11 @@ func (d *decider) assess() conditions {
 		// Not stalled: that would fail the very apply that brings the fix, before anybody
 		// has looked at the fix.
 		c.ready, c.reason, c.message = metav1.ConditionFalse, v1alpha1.ReasonRolledBack, d.rolledBackText()+d.keptText()
-		if d.isDownAfterRollback() {
+		switch {
+		case d.isDownAfterRollback():
 			c.reason = v1alpha1.ReasonServiceDown
+		case d.st.Release.Recheck.Outage != "":
+			c.ready, c.reason = metav1.ConditionTrue, v1alpha1.ReasonHeld
 		}
 		return c
 	case d.stage != v1alpha1.StageIdle:
@@ -128,15 +131,17 @@ func (d *decider) state() string {
 // the status.
 func (d *decider) setConditions() {
 	c := d.assess()
-	next := []metav1.Condition{
-		{Type: v1alpha1.ConditionReady, Status: c.ready},
-		{Type: v1alpha1.ConditionReconciling, Status: metav1.ConditionFalse},
-		{Type: v1alpha1.ConditionStalled, Status: c.stalled},
-	}
 	message, now := words.Clip(c.message, maxCondition), *gate.Second(d.in.Now)
+	next := []metav1.Condition{
+		{Type: v1alpha1.ConditionReady, Status: c.ready, Reason: c.reason, Message: message},
+		{Type: v1alpha1.ConditionReconciling, Status: metav1.ConditionFalse, Reason: c.reason, Message: message},
+		{Type: v1alpha1.ConditionStalled, Status: c.stalled, Reason: c.reason, Message: message},
+	}
+	if d.st.Release.Watch.StartTime != nil {
+		next = append(next, d.degradedCondition())
+	}
 	for i := range next {
 		n := &next[i]
-		n.Reason, n.Message = c.reason, message
 		n.ObservedGeneration, n.LastTransitionTime = d.in.Rollout.Generation, now
 		if was := conditionOf(d.old, n.Type); was.Status == n.Status {
 			n.LastTransitionTime = was.LastTransitionTime

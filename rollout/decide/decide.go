@@ -148,7 +148,7 @@ func (d *decider) findSets() {
 		// A release ends with the provider that it began with.
 		provider = cmp.Or(d.st.Traffic.Provider, provider)
 	}
-	d.plan = planOf(&d.in.Rollout.Spec, provider)
+	d.plan = planOf(&d.in.Rollout.Spec, provider).in(&d.st.Release)
 	d.sharing, d.narrows = d.plan.sharing, d.plan.shielded && !d.sharedCallers
 	d.stable, d.canary, d.rolled, d.lone, d.active = nil, nil, nil, nil, 0
 	canary, adopting := d.st.Canary.Revision, d.stage == v1alpha1.StageAdopting
@@ -243,6 +243,9 @@ func (d *decider) run() {
 	if d.in.Rollout.Spec.Analysis.Reports() {
 		d.reportFailure()
 	}
+	if d.st.Release.Recheck.StartTime != nil {
+		d.recheck()
+	}
 	// A stage records where the release goes next, and returns: that one then goes on in the
 	// same pass.
 	for decided := d.needLive; !decided; {
@@ -266,6 +269,9 @@ func (d *decider) run() {
 	}
 	if len(d.in.Jobs) > 0 || d.st.Record.Jobs {
 		d.tidyJobs()
+	}
+	if d.st.Release.Watch.StartTime != nil {
+		d.watch()
 	}
 	if d.st.Release.RestartAt != nil {
 		d.ensureRestarted()

@@ -149,23 +149,26 @@ func (d *decider) awaitNews() bool {
 	return d.hasNewConditions()
 }
 
-// awaitEvidence reports whether an analysis that a step waits for, or that only reports,
-// says something else than what is recorded. What it says at the beginning of a step passes
-// by itself, and is not worth a write. Its numbers are while the step waits, once a minute.
+// awaitEvidence reports whether the analysis of a step says something else than what is recorded.
+// What it says at the beginning of a step passes by itself, and is not worth a write. Its numbers
+// are once a minute, and ever more rarely while a long step waits for something else.
 func (d *decider) awaitEvidence() bool {
 	v, a, g := d.stepVerdict(), &d.st.Analysis, gate.Awaited(d.gates)
-	if v == nil || g == nil && !d.deferred && !d.in.Rollout.Spec.Analysis.Reports() {
+	if v == nil {
 		return false
 	}
 	// For how long the step waits is recorded when it can be told for the first time. Later
 	// estimates come with what else is recorded.
 	first := g != nil && d.waiting.Reason == WaitAnalysis && a.EstimatedTime == nil && g.Expected != nil && g.Expected.Sub(d.in.Now) > shortWait
-	shown := d.st.Release.VerifiedAt.Add(shortWait)
+	shown, age := d.st.Release.VerifiedAt.Add(shortWait), freshFor
+	if g == nil && !d.deferred {
+		age = max(age, d.in.Now.Sub(d.st.Release.VerifiedAt.Time)/10)
+	}
 	if d.shownVerdict(v) == a.Verdict && words.Clip(v.Reason, maxReason) == a.Reason && !first {
-		if g == nil && !d.deferred || a.WindowEnd == nil || !gate.Second(v.WindowEnd).After(a.WindowEnd.Time) { // As it is recorded, in whole seconds.
+		if a.WindowEnd == nil || !gate.Second(v.WindowEnd).After(a.WindowEnd.Time) { // As it is recorded, in whole seconds.
 			return false
 		}
-		shown = a.WindowEnd.Add(freshFor)
+		shown = a.WindowEnd.Add(age)
 	}
 	d.wake(shown)
 	return !d.in.Now.Before(shown)

@@ -31,6 +31,7 @@
 //	  approvals.go  approvals that are removed or skipped
 //	idle.go         between releases; where one starts, and where Weir lets go
 //	  stable.go     which version is stable, also after a restore or a bypass
+//	  revert.go     which version may return in one step
 //	walking.go      the steps, and the way to all pods: Progressing, Promoting
 //	  prepare.go    what has to be there before a canary has pods
 //	  exposure.go   its pods and its weight, and whether they are in force
@@ -39,6 +40,8 @@
 //	adopting.go     its pods become the workload's own
 //	rollingback.go  its traffic and its pods go
 //	  failed.go     what failed stays held
+//	  recheck.go    unless the stable version fails as much
+//	watch.go        the analysis after a promotion
 //	restart.go      restarts of the stable pods
 //	standin.go      who serves while stable has no pod
 //	clear.go        what a release leaves behind, taken away

@@ -44,7 +44,7 @@ func (d *decider) pastFailure() *v1alpha1.HistoryEntry {
 		h := &d.st.History[i]
 		switch {
 		case !d.isTarget(h.Revision, h.Core), h.Bypassed:
-		case h.Result == v1alpha1.ResultPromoted, h.Result == v1alpha1.ResultSuperseded:
+		case h.Result == v1alpha1.ResultPromoted, h.Result == v1alpha1.ResultSuperseded, h.Outage:
 			return nil // If it has failed earlier, somebody has asked for a retry since.
 		case isFailure(h.Cause), h.Cause == "":
 			return h
@@ -111,6 +111,9 @@ func (d *decider) isDownAfterRollback() bool {
 
 // rolledBackText says what a rollback has left, and what to do about it.
 func (d *decider) rolledBackText() string {
+	if d.st.Release.Recheck.Outage != "" {
+		return d.sharedOutageText()
+	}
 	pods, serves := "Its pods are gone", "serves"
 	if d.keepsPods() {
 		pods = "Its pods are kept for debugging, without traffic"

@@ -73,6 +73,8 @@ type ending struct {
 	live bool
 	// command is the Approval that asked for it, if one did.
 	command v1alpha1.CommandStatus
+	// recheck is the test of the stable version that is to follow, if any.
+	recheck v1alpha1.RecheckStatus
 }
 
 // ending finds why the release under way has to be rolled back, the first
@@ -137,7 +139,7 @@ func (d *decider) refusal() ending {
 			message: "aborted by " + a.Spec.Approver.Username + words.Because(words.Plain(a.Spec.Reason))}
 	}
 	if v := d.verdict; v != nil && v.Value == v1alpha1.VerdictFail && !d.in.Rollout.Spec.Analysis.Reports() && !d.mayClear() {
-		return ending{cause: v1alpha1.CauseFailed, message: "the analysis failed: " + v.Message}
+		return ending{cause: v1alpha1.CauseFailed, message: "the analysis failed: " + v.Message, recheck: d.recheckOf(v)}
 	}
 	if a := d.approvals.Rejection(d.st.Release.StepIndex); a != nil {
 		return ending{cause: v1alpha1.CauseFailed, command: gate.CommandOf(a),
@@ -251,7 +253,7 @@ func (d *decider) rollBack(e ending) {
 	st.Record.Unmet = !met
 	r := &st.Release
 	r.Cause, r.Message, r.Command = e.cause, words.Clip(e.message, maxMessage), cmp.Or(e.command, r.Command)
-	r.VerifiedAt, r.DrainUntil, r.Deadline = nil, nil, d.deadline
+	r.VerifiedAt, r.DrainUntil, r.Deadline, r.Recheck = nil, nil, d.deadline, e.recheck
 	kind := EventNormal
 	// A version that was not tried is let go with its Rollout: see leave.
 	if isFailure(e.cause) || e.cause == v1alpha1.CauseDeleted && tried {

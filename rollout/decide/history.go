@@ -19,12 +19,14 @@ func (d *decider) remember(result v1alpha1.ReleaseResult, message string) {
 		Approvers: d.approvals.Everyone(),
 		Cause:     st.Release.Cause,
 		Core:      st.Record.Core,
+		Revert:    st.Release.Revert,
 
 		SkippedApprovals: st.Release.SkippedApprovals,
 	}
 	if result != v1alpha1.ResultPromoted && entry.Core == st.Record.StableCore {
 		entry.Core = "" // A restart of the stable version has failed, and not that version.
 	}
+	d.excuse(&entry)
 	kept := min(len(st.History), maxHistory-1)
 	st.History = append([]v1alpha1.HistoryEntry{entry}, st.History[:kept]...)
 }

@@ -177,8 +177,9 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	if d.stable != nil && d.stable.Core != "" {
 		st.Record.StableCore = d.stable.Core
 	}
-	before := *st
+	before, isRevert := *st, d.isRevert()
 	d.number()
+	st.Release.Revert = isRevert
 	d.noteRestart(&before)
 	st.Release.Command, st.Release.Deadline = command, d.deadline
 	d.enter(v1alpha1.StageProgressing)
@@ -196,8 +197,12 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	first := d.plan.at(0)
 	st.Release.StepName = first.name
 	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.shielded), first.extras.ID()
-	d.event(EventNormal, "ReleaseStarted", "StartRelease", fmt.Sprintf("Release %d of revision %s begins, with %s; stable is revision %s",
-		st.Release.Number, st.Canary.Revision, words.Count(d.plan.count(), "step"), st.Stable.Revision))
+	how := "with " + words.Count(d.plan.count(), "step")
+	if isRevert {
+		how = "as a revert that skips the steps"
+	}
+	d.event(EventNormal, "ReleaseStarted", "StartRelease", fmt.Sprintf("Release %d of revision %s begins, %s; stable is revision %s",
+		st.Release.Number, st.Canary.Revision, how, st.Stable.Revision))
 }
 
 // running is the set that the workload runs alone, once its controller has seen

@@ -218,10 +218,13 @@ func (d *decider) planAborted() {
 // stayAborted keeps the workload at its stable version, until the one that
 // failed is to be tried again.
 func (d *decider) stayAborted() {
-	retry := d.approvals.Command(v1alpha1.ActionRetry)
+	command, retries := v1alpha1.CommandStatus{}, d.isOutageOver()
+	if a := d.approvals.Command(v1alpha1.ActionRetry); a != nil {
+		command, retries = gate.CommandOf(a), true
+	}
 	switch {
 	case d.expelIntruder():
-	case retry == nil && d.keepsPods():
+	case !retries && d.keepsPods():
 		d.ensurePinned()
 		d.turnPreview()
 		d.await(WaitRevert, d.rolledBackText())
@@ -233,8 +236,8 @@ func (d *decider) stayAborted() {
 		d.leaveAborted()
 	case !d.ensureMarked():
 		d.await(WaitRevert, d.rolledBackText())
-	case retry != nil && len(d.in.Problems) == 0 && !d.in.Rollout.Spec.Paused && d.in.Target.Replicas > 0 && d.observed:
-		d.start(gate.CommandOf(retry))
+	case retries && len(d.in.Problems) == 0 && !d.in.Rollout.Spec.Paused && d.in.Target.Replicas > 0 && d.observed:
+		d.start(command)
 	default:
 		d.await(WaitRevert, d.rolledBackText())
 	}

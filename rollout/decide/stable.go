@@ -108,7 +108,7 @@ func (d *decider) returnToStable() {
 // follow records a set that the workload runs as stable. Unless it is the first, it has got there
 // without a release, and the history says so.
 func (d *decider) follow(s *Set) {
-	before, st := d.st.Stable.Revision, d.edit()
+	before, core, st := d.st.Stable.Revision, d.st.Record.StableCore, d.edit()
 	failed := s.Revision != "" && (s.Revision == st.Release.FailedRevision || s.Revision == d.in.Target.Revision && d.hasFailed())
 	changed := before != "" || st.Record.StableCore != "" && s.Core != st.Record.StableCore
 	d.callStable(v1alpha1.RevisionStatus{Revision: s.Hash, Replicas: s.Size, AvailableReplicas: s.Available, FailedBefore: failed})
@@ -128,6 +128,9 @@ func (d *decider) follow(s *Set) {
 		}
 		d.rememberUnreleased(s, true, "rolled out without its gates: "+how)
 		d.event(EventWarning, "HoldBypassed", "Follow", fmt.Sprintf("The workload went to revision %s without a release: %s", s.Hash, how))
+	}
+	if changed && before != "" {
+		st.History[0].Replaced, st.History[0].ReplacedCore = before, core
 	}
 	if failed {
 		d.event(EventWarning, "KnownBad", "Observe", d.knownBadText())

@@ -28,6 +28,8 @@ type step struct {
 type plan struct {
 	steps []v1alpha1.Step
 	sharing
+	// isRevert leaves only the step to everybody, without gates.
+	isRevert bool
 }
 
 // sharing is how the two versions share the traffic.
@@ -43,7 +45,13 @@ type sharing struct {
 // planOf is the plan of a spec with a provider.
 func planOf(spec *v1alpha1.RolloutSpec, provider v1alpha1.TrafficProvider) plan {
 	shielded, switched := provider != v1alpha1.ProviderKubernetes, provider == v1alpha1.ProviderService
-	return plan{spec.Steps, sharing{shielded: shielded, routed: shielded && !switched, switched: switched}}
+	return plan{steps: spec.Steps, sharing: sharing{shielded: shielded, routed: shielded && !switched, switched: switched}}
+}
+
+// in is the plan as a release follows it.
+func (p plan) in(release *v1alpha1.ReleaseStatus) plan {
+	p.isRevert = release.Revert && release.Stage != v1alpha1.StageIdle
+	return p
 }
 
 // rampLength is the number of steps of a Rollout that names none.
@@ -54,22 +62,24 @@ const rampLength = 5
 func (p plan) at(i int32) step {
 	n := int32(len(p.steps))
 	switch i = max(i, 0); {
+	case p.isRevert:
 	case n == 0:
 		return step{weight: [rampLength]int32{100, 500, 2500, 5000, v1alpha1.FullWeight}[min(i, rampLength-1)]}
 	case i < n:
 		return written(&p.steps[i])
 	case p.count() == n:
 		return written(&p.steps[n-1])
-	default:
-		full := intstr.FromString("100%")
-		return step{weight: v1alpha1.FullWeight, replicas: &full, appended: true}
 	}
+	full := intstr.FromString("100%")
+	return step{weight: v1alpha1.FullWeight, replicas: &full, appended: true}
 }
 
 // count of the steps in effect, at least one.
 func (p plan) count() int32 {
 	n := int32(len(p.steps))
 	switch {
+	case p.isRevert:
+		return 1
 	case n == 0:
 		return rampLength
 	case written(&p.steps[n-1]).isFull(p.shielded):
@@ -116,6 +126,9 @@ func (s step) isFull(shielded bool) bool {
 
 // terms are what the step waits for that a release is at.
 func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n int32) gate.Terms {
+	if p.isRevert {
+		return gate.Terms{}
+	}
 	s, exposure := p.at(st.Release.StepIndex), gate.Nobody
 	if s.exposure(n, p.shielded) > 0 || s.extras.ID() != "" {
 		exposure = gate.Partial
@@ -136,7 +149,7 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 
 // Terms are what the step waits for that a Rollout's release is at, beside so many replicas.
 func Terms(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) gate.Terms {
-	return planOf(&rollout.Spec, provider).terms(&rollout.Status, rollout.Spec.Analysis, replicas)
+	return planOf(&rollout.Spec, provider).in(&rollout.Status.Release).terms(&rollout.Status, rollout.Spec.Analysis, replicas)
 }
 
 // Exposure is what a step in effect gives the canary.
@@ -180,7 +193,7 @@ func WeightBefore(spec *v1alpha1.RolloutSpec, weight int32) int32 {
 // 10,000: that of the next step, or of the same one if it was edited to more. After the
 // last step it is all.
 func WeightAfter(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) int32 {
-	p, st := planOf(&rollout.Spec, provider), &rollout.Status
+	p, st := planOf(&rollout.Spec, provider).in(&rollout.Status.Release), &rollout.Status
 	next := st.Release.StepIndex
 	if p.at(next).exposure(replicas, p.shielded) <= st.Record.DesiredWeight {
 		next++

@@ -42,7 +42,7 @@ func (s *Subject) preconditions(args []string) string {
 }
 
 // quotedDecision matches a decision as words.Command prints it.
-var quotedDecision = regexp.MustCompile(`'kubectl weir (?:approve|reject|promote|abort|retry) [a-z0-9./ -]+'`)
+var quotedDecision = regexp.MustCompile(`'kubectl weir (?:approve|reject|promote|abort|retry|undo) [a-z0-9./ -]+'`)
 
 // Text returns a message about the latest release as people are to read it: on one line, and with
 // preconditions in the commands that decide about this subject. The status has no room for those.

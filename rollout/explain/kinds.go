@@ -84,6 +84,10 @@ func (r rollout) progress(now time.Time) string {
 
 func (r rollout) rollback() (headline, detail string) {
 	release := &r.Status.Release
+	if outage := release.Recheck.Outage; outage != "" {
+		return fmt.Sprintf("has rolled back release %d during an outage", release.Number),
+			"The stable version fails as much: " + outage + ". Weir releases the new version once more when that is over."
+	}
 	if release.Stage == v1alpha1.StageRollingBack {
 		return fmt.Sprintf("is rolling back release %d", release.Number), ""
 	}

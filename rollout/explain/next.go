@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -54,6 +55,9 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 		}
 		return []string{"Fix the problem described above. Running pods are not affected. Weir holds new versions until then, unless the problem is in the workload itself."}
 	case v1alpha1.ReasonHeld:
+		if r.Status.Release.Stage == v1alpha1.StageAborted {
+			return []string{"Find the cause of the outage. The release starts again two minutes after it has ended.", RevertHint(r)}
+		}
 		if r.Status.Release.Stage == v1alpha1.StageRollingBack {
 			if r.Status.Stable.AvailableReplicas > 0 {
 				return []string{duringRollback(r)}
@@ -114,6 +118,10 @@ func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 		}
 	}
 	var lines []string
+	if h := decide.Replacement(r.Status.History, r.Status.Record.Core); h != nil && h.EndTime != nil && !h.Revert && !r.Status.Release.Revert && helpsToPromote(r) {
+		lines = append(lines, fmt.Sprintf("This version was stable until %s ago. To go back to it now, run %s. With spec.expedite.revertsWithin, a revert skips the steps by itself.",
+			duration.HumanDuration(now.Sub(h.EndTime.Time)), quoted(r, "promote")))
+	}
 	for i := range r.Status.Release.Gates {
 		if line := gateHint(r, &r.Status.Release.Gates[i], now); line != "" {
 			lines = append(lines, line)

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -24,6 +27,14 @@ func (s *Subject) SkippedApprovals() []string {
 	return s.Release.SkippedApprovals
 }
 
+// Degraded says how the service has got worse since the promotion and how to go back, or is empty.
+func (s *Subject) Degraded() string {
+	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionDegraded); c != nil && c.Status == metav1.ConditionTrue {
+		return c.Message + "."
+	}
+	return ""
+}
+
 // IsDown reports whether a release was rolled back and no stable pod is available.
 func (s *Subject) IsDown() bool {
 	return s.State == v1alpha1.ReasonServiceDown && s.Release.Stage == v1alpha1.StageAborted
@@ -38,6 +49,9 @@ func (s *Subject) IsScaledToZero() bool {
 // warnings says what got past the gates.
 func (s *Subject) warnings() []string {
 	var lines []string
+	if degraded := s.Degraded(); degraded != "" {
+		lines = append(lines, degraded)
+	}
 	if h := s.Bypass(); h != nil {
 		lines = append(lines, fmt.Sprintf("Release %d (revision %s) bypassed Weir and reached all users unchecked%s.",
 			h.Number, h.Revision, words.Because(strings.TrimSuffix(h.Message, "."))))

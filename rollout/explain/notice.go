@@ -79,6 +79,8 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 			return "is down: no stable pod is available"
 		case Unable(s.State):
 			return "cannot release: " + s.State
+		case s.Degraded() != "":
+			return fmt.Sprintf("does worse since release %d was promoted", s.Release.Number)
 		}
 		return "is held" + where
 	case v1alpha1.EventRolledBack:
@@ -146,6 +148,8 @@ func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 				v1alpha1.RolloutLabel, v1alpha1.RolloutOff)}
 		case s.IsDown(), Unable(s.State):
 			return []string{s.Message}
+		case s.Degraded() != "":
+			return []string{s.Degraded()}
 		}
 		_, why := s.Hold()
 		return append([]string{why}, s.metrics()...)

@@ -35,15 +35,23 @@ func (s *Step) analysis(out *Standing) Gate {
 	g := Gate{GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, State: v1alpha1.GatePassed, Message: "the verdict is " + string(value)}}
 	before := recorded(s.Recorded, v1alpha1.GateAnalysis, "")
 	switch {
-	case before != nil && before.State == v1alpha1.GatePassed:
+	case before != nil && before.State == v1alpha1.GatePassed && !v.LooksWorse():
 		if value != v1alpha1.VerdictPass { // While people are asked, the verdict may come after all.
 			g.GateStatus = *before
 		}
-	case !meets(value, s.Terms.Require) || v.IsIdle():
-		if before == nil {
+	case !meets(value, s.Terms.Require) || v.IsIdle() || v.LooksWorse():
+		switch {
+		case before == nil:
 			before = &v1alpha1.GateStatus{}
+		case before.State == v1alpha1.GatePassed: // Its time begins anew.
+			before = &v1alpha1.GateStatus{AskedAt: Second(s.Now)}
 		}
 		s.awaitVerdict(out, &g, before)
+	case value != v1alpha1.VerdictPass && !v.NoControl && s.Now.Before(s.Since.Add(s.Terms.AwaitPass)):
+		until := s.Since.Add(s.Terms.AwaitPass)
+		out.lookAt(until)
+		g.State, g.Message = v1alpha1.GateWaiting, "waits for the verdict Pass until "+words.Clock(until)+words.Because(words.Headline(v.Message))
+		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass)}
 	case s.ShareOff != "":
 		out.lookAt(s.Now.Add(shareInterval)) // The runner tells of other verdicts, not of each count.
 		g.State, g.Message = v1alpha1.GateWaiting, "has passed, but waits for "+s.ShareOff
@@ -125,6 +133,9 @@ func (s *Step) describe(g *Gate, before *v1alpha1.GateStatus) {
 			g.AskedAt = s.askedAgain(before)
 		}
 		g.Message += fmt.Sprintf(", it is %s%s", v.Step, words.Because(words.Headline(v.Message)))
+		if v.LooksWorse() {
+			g.Message = "looks worse than before: " + words.Headline(v.Declines[0].String())
+		}
 	}
 }
 
@@ -162,7 +173,7 @@ func (s *Step) missingSince() time.Time {
 // share of them has another trouble.
 func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, due time.Time) bool {
 	v := s.Verdict
-	if s.Terms.Require != v1alpha1.RequirePass || !meets(v.Step, v1alpha1.RequireNoFailure) || v.IsIdle() || s.ShareOff != "" {
+	if s.Terms.Require != v1alpha1.RequirePass || !meets(v.Step, v1alpha1.RequireNoFailure) || v.IsIdle() || v.LooksWorse() || s.ShareOff != "" {
 		return false
 	}
 	if lacked == v1alpha1.GateNoVerdict || lacked == v1alpha1.GateFewRequests {

@@ -25,7 +25,7 @@ const (
 	Nobody Exposure = iota
 	// Partial: some requests, so there is a stable version to compare with.
 	Partial
-	// Everybody: nothing is left to compare with.
+	// Everybody: only the past is left to compare with.
 	Everybody
 )
 
@@ -36,7 +36,9 @@ type Terms struct {
 	Ungated string
 
 	// Require is the verdict that the step needs, empty where it needs none.
-	Require   v1alpha1.RequiredVerdict
+	Require v1alpha1.RequiredVerdict
+	// AwaitPass is how long a step that needs no Pass waits for one.
+	AwaitPass time.Duration
 	Timeout   time.Duration
 	OnTimeout v1alpha1.TimeoutAction
 	// OnLowTraffic is for a canary that gets too few requests for the verdict.
@@ -66,6 +68,9 @@ func TermsOf(gates *v1alpha1.Gates, analysis *v1alpha1.Analysis, exposure Exposu
 		t.OnTimeout = cmp.Or(one.OnTimeout, analysis.OnTimeout, v1alpha1.OnTimeoutHold)
 		t.OnLowTraffic = cmp.Or(one.OnLowTraffic, analysis.OnLowTraffic, v1alpha1.OnTimeoutAdvance)
 		t.OnMissingData = analysis.OnMissingData
+		if exposure == Everybody && one.Require == "" {
+			t.AwaitPass = min(ImpliedHold, t.Timeout)
+		}
 	}
 	if t.Require == "" && (gates == nil || gates.Hold == "" && len(gates.Jobs) == 0 && len(gates.Approvals) == 0) {
 		t.Hold, t.Ungated = ImpliedHold, "the step has no gates and there is no analysis"

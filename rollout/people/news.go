@@ -63,11 +63,14 @@ var bypassed = news{event: v1alpha1.EventPromoted, about: "Bypassed", isUnchecke
 // serviceDown is the news that no stable pod is available after a rollback.
 var serviceDown = news{event: v1alpha1.EventHeld, about: v1alpha1.ReasonServiceDown}
 
+// degraded is the news that the service has got worse after a promotion.
+var degraded = news{event: v1alpha1.EventHeld, about: v1alpha1.ConditionDegraded}
+
 // isReported reports whether n is for a listener who has chosen some events. Whoever wants to hear
 // of any trouble hears of an unchecked promotion and of an outage.
 func (n news) isReported(chosen []v1alpha1.ReleaseEvent) bool {
 	trouble := v1alpha1.EventHeld.Reported(chosen) || v1alpha1.EventRolledBack.Reported(chosen)
-	return n.event.Reported(chosen) || trouble && (n.isUnchecked || n == serviceDown)
+	return n.event.Reported(chosen) || trouble && (n.isUnchecked || n == serviceDown || n == degraded)
 }
 
 // newsOf returns all that is true of a subject now, the most important first.
@@ -85,6 +88,8 @@ func newsOf(r *explain.Subject) []news {
 		all = append(all, news{event: v1alpha1.EventHeld, about: "ScaledToZero"})
 	case explain.Unable(r.State):
 		all = append(all, news{event: v1alpha1.EventHeld, about: r.State, due: unableSince(r).Add(unableFor)})
+	case r.Degraded() != "":
+		all = append(all, degraded)
 	}
 	for _, gate := range r.Questions() {
 		all = append(all, newsOfGate(r, r.Waiting(gate))...)
@@ -104,6 +109,8 @@ func newsOf(r *explain.Subject) []news {
 		all = append(all, bypassed)
 	case end != nil && end.Result == v1alpha1.ResultPromoted:
 		all = append(all, news{event: v1alpha1.EventPromoted, isUnchecked: len(end.SkippedApprovals) > 0})
+	case r.Release.Recheck.Outage != "":
+		all = append(all, news{event: v1alpha1.EventRolledBack, about: "Outage"})
 	case stage == v1alpha1.StageRollingBack, stage == v1alpha1.StageAborted:
 		if cause := r.Release.Cause; cause == v1alpha1.CauseFailed || cause == v1alpha1.CauseDeadlineExceeded || cause == v1alpha1.CauseUserAbort {
 			all = append(all, news{event: v1alpha1.EventRolledBack})
@@ -229,8 +236,8 @@ func reviewNews(r *explain.Subject, before *told, to listener, now time.Time) re
 			out.tell = &n
 		}
 	}
-	// A bypass needs no earlier message, so it would be told again if it were forgotten.
-	if out.tell != nil || r.State != v1alpha1.ReasonStable || r.Bypass() != nil {
+	// A bypass and a degraded service need no earlier message, so they would be told again if they were forgotten.
+	if out.tell != nil || r.State != v1alpha1.ReasonStable || r.Bypass() != nil || r.Degraded() != "" {
 		out.told = &known
 	}
 	return out

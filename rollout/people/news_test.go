@@ -61,6 +61,10 @@ func TestReviewNews(t *testing.T) {
 	skipped := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted, func(r *v1alpha1.Rollout) { r.Status.History[0].SkippedApprovals = []string{"leads"} })
 	down := rolloutIn("pay", v1alpha1.ReasonServiceDown, v1alpha1.StageAborted, failed)
 	stopped := rolloutIn("pay", v1alpha1.ReasonBlocked, v1alpha1.StageIdle, func(r *v1alpha1.Rollout) { r.Status.Conditions[0].Message = words.ScaledToZero })
+	worse := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted, func(r *v1alpha1.Rollout) {
+		r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue})
+	})
+	outage := rolloutIn("pay", v1alpha1.ReasonHeld, v1alpha1.StageAborted, failed, func(r *v1alpha1.Rollout) { r.Status.Release.Recheck.Outage = "errors" })
 	rollbacks := []v1alpha1.ReleaseEvent{v1alpha1.EventRolledBack}
 	was := func(release int64, keys ...string) *told { return &told{Release: release, Told: keys} }
 	cases := map[string]struct {
@@ -102,6 +106,9 @@ func TestReviewNews(t *testing.T) {
 		"BypassedOnce":   {reason: "which is remembered", rollout: unchecked, before: was(7, "Promoted/Bypassed"), keep: was(7, "Promoted/Bypassed")},
 		"Skipped":        {reason: "and of a skipped approval", rollout: skipped, chosen: rollbacks, before: was(7, "Started"), tell: "Promoted", keep: was(7, "Started")},
 		"Down":           {reason: "and of an outage after a rollback", rollout: down, chosen: rollbacks, before: was(7, "RolledBack"), tell: "Held/ServiceDown", keep: was(7, "RolledBack")},
+		"Degraded":       {reason: "and of a service that gets worse after a promotion", rollout: worse, chosen: rollbacks, tell: "Held/Degraded", keep: was(7)},
+		"DegradedOnce":   {reason: "which is remembered", rollout: worse, before: was(7, "Held/Degraded"), keep: was(7, "Held/Degraded")},
+		"Outage":         {reason: "a rollback that was not the version's fault is corrected", rollout: outage, before: was(7, "RolledBack"), tell: "RolledBack/Outage", keep: was(7, "RolledBack")},
 		"ScaledToZero":   {reason: "a scale-up may follow within seconds", rollout: stopped, tell: "Held/ScaledToZero", keep: was(7)},
 		"FailedBefore":   {reason: "a release that ends as it begins gets one message", rollout: aborted, before: was(6, "Started", "RolledBack"), tell: "RolledBack", keep: was(7)},
 		"Reminder": {

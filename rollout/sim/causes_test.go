@@ -75,7 +75,7 @@ func (w *World) checkFailure(p *process, old, now *v1alpha1.RolloutStatus) {
 	l := &w.ledger
 	lost := old.Record.Lowerings >= 2
 	switch {
-	case l.sawCrash, l.ownFailures >= 3, w.hasTestFailed(p, old), w.wasSaid(v1alpha1.ActionReject, old):
+	case l.sawCrash, l.ownFailures[hashNamed(old.Canary.Revision).template] >= 3, w.hasTestFailed(p, old), w.wasSaid(v1alpha1.ActionReject, old):
 	case lost && (l.faltered || l.rewrites >= 3):
 	case lost && l.serviceDeleted && w.exempt(failedForDeletedService):
 	case enforced(&w.rollout.live().Spec) && (w.verdictFailed(p, old) || w.verdictMissed(p, old)):

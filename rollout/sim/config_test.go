@@ -52,6 +52,9 @@ type Config struct {
 	// Idle says that it gets nothing to do while stable pods do, and Blind that neither
 	// version counts what the metrics ask for.
 	Idle, Blind bool
+	// Reverts says that a version which was stable lately may skip the steps, and Outages that the
+	// stable version may fail after a release.
+	Reverts, Outages bool
 	// Tests says that steps have smoke tests.
 	Tests bool
 	// BadNode says that the first pod of each canary is worse than others, for its node. It fails
@@ -94,6 +97,9 @@ func (c *Config) spec() v1alpha1.RolloutSpec {
 		OnStableDown:     c.OnDown,
 		ProgressDeadline: c.Deadline,
 		Capacity:         &v1alpha1.Capacity{ScaleDownDelay: c.Drain},
+	}
+	if c.Reverts {
+		spec.Expedite = &v1alpha1.Expedite{RevertsWithin: v1alpha1.Duration(revertsWithin.String())}
 	}
 	if c.Routes > 0 {
 		spec.Traffic = &v1alpha1.Traffic{OtherCallers: c.OtherCallers, RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
@@ -240,6 +246,7 @@ func randomConfig(rng *rand.Rand) Config {
 	}
 	we := &c.Weather
 	we.kubelet, we.restore, we.replace, we.freeze = seldom(40), seldom(4), seldom(8), seldom(8)
+	c.Reverts, c.Outages = we.deploy%3 == 0, we.deploy%2 == 0 // Without a draw, the seeds of the hunts stay valid.
 	return c
 }
 

@@ -55,7 +55,10 @@
 //	H29 W  a release ends at the third failure that its version has caused
 //	H30 W  without a stable version on record, the workload is not resumed while an older
 //	       one serves, or was restored under Weir's hold (reported as H14)
-//	H31 W  a version that has failed starts again only after a retry
+//	H31 W  a version that has failed starts again only after a retry, or after an outage
+//	H32 W  a release skips its steps as a revert only if its version was stable lately, and
+//	       was neither rolled back nor taken away by a revert
+//	H33 W  an outage excuses a version only if stable was shown to fail, and only once
 //	E1  S  from the adoption on nobody meets the older version
 //	I13 S  no verified pod is lost to the promotion
 //	I14 S  no template that was not promoted is rolled out by the workload

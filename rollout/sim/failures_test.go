@@ -21,8 +21,8 @@ func (w *World) failPod(i int, own bool, how string) {
 	n := &w.sets.next().list[i]
 	n.failure = podFailure{w.Now, own}
 	n.rv++
-	if own && n.hash == hashNamed(w.status().Canary.Revision) {
-		w.ledger.ownFailures++
+	if st := w.status(); own && (n.hash == hashNamed(st.Canary.Revision) || n.hash == hashNamed(st.Record.StandIn)) {
+		w.ledger.ownFailures[n.hash.template]++
 	}
 	w.touched = true
 	w.log("a pod of %s %s", n.hash, how)

@@ -76,6 +76,8 @@ var hunts = []struct {
 	{FailuresGoWithPods, 1, "", "a version whose failed pods are replaced never fails"},
 	{RestoredIsNew, 1, "", "a restore ships the version that was held"},
 	{RevertForgets, 1, "", "a sync after a revert sends users to the failed version again"},
+	{RevertForth, 0, "revert-in-one-step", "a sync after a revert gives the bad version all traffic at once"},
+	{ExcusedAgain, 0, "shared-outage", "a bad version is released again and again during an outage"},
 	{MarkUnread, 1, "", "a restore releases the failed version again"},
 	{WrittenIsServed, 1, "", "a step counts time, or pods go, while the data plane has an old weight"},
 }

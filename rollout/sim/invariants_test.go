@@ -14,6 +14,9 @@ const tolerance = 4100 * time.Millisecond
 // checkGates checks, by the truth, that the step which a record leaves had all
 // that it waits for.
 func (w *World) checkGates(p *process, old, now *v1alpha1.RolloutStatus) {
+	if old.Release.Revert { // H32 has checked that it may skip them.
+		return
+	}
 	spec := &w.rollout.live().Spec
 	i := int(old.Release.StepIndex)
 	g := w.gatesOf(old)
@@ -46,7 +49,7 @@ func (w *World) checkGates(p *process, old, now *v1alpha1.RolloutStatus) {
 // stopping at them.
 func (w *World) checkSkipped(p *process, old, now *v1alpha1.RolloutStatus, from int32) {
 	steps := w.rollout.live().Spec.Steps
-	for i := from; int(i) < len(steps) && (i < now.Release.StepIndex || stageOf(now) != v1alpha1.StageProgressing); i++ {
+	for i := from; int(i) < len(steps) && !old.Release.Revert && (i < now.Release.StepIndex || stageOf(now) != v1alpha1.StageProgressing); i++ {
 		g := steps[i].Gates
 		for j := range approvals(g) {
 			w.checkApproved(&g.Approvals[j], old)
@@ -64,7 +67,7 @@ func (w *World) checkSkipped(p *process, old, now *v1alpha1.RolloutStatus, from 
 
 // gatesOf returns the gates of the step of a record, or nil if it has none or nobody wrote it.
 func (w *World) gatesOf(st *v1alpha1.RolloutStatus) *v1alpha1.Gates {
-	if steps := w.rollout.live().Spec.Steps; int(st.Release.StepIndex) < len(steps) {
+	if steps := w.rollout.live().Spec.Steps; int(st.Release.StepIndex) < len(steps) && !st.Release.Revert {
 		return steps[st.Release.StepIndex].Gates
 	}
 	return nil

@@ -117,10 +117,11 @@ type ledger struct {
 	opened bool
 	// two says that the canary has had two available pods, in the release under way.
 	two bool
-	// ownFailures counts the failures of canary pods that the version has caused in this release, and
+	// ownFailures counts the failures of canary pods that each version has caused in this release, and
 	// shownFailures those that Weir has read. lastFailure is the latest of any kind that it has read.
-	ownFailures, shownFailures int
-	lastFailure                time.Time
+	ownFailures   [maxTemplates + 1]int
+	shownFailures int
+	lastFailure   time.Time
 	// restoring means that a restore has yet to create the Rollout. restoredHeld means that it has
 	// created the workload under Weir's hold, and that no stable version is recorded since.
 	restoring, restoredHeld bool
@@ -135,12 +136,14 @@ type ledger struct {
 	passedWithData time.Time
 	// failed has the release in which each template last failed.
 	failed [maxTemplates + 1]int64
+	pasts  [maxTemplates + 1]past
 }
 
 // forget is called when the Rollout is made again.
 func (l *ledger) forget() {
 	l.firstWrite, l.inFlight, l.served = false, false, false
 	clear(l.failed[:])
+	clear(l.pasts[:])
 	l.everSaid, l.leftPaused, l.unguarded, l.rejected, l.stepsChanged = nil, false, false, 0, 0
 }
 
@@ -248,6 +251,7 @@ func (w *World) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	w.noteStep(old, now)
 	w.checkFailures(p, old, now)
 	w.noteVerdict(old, now)
+	w.notePast(p, old, now)
 	for _, g := range now.Release.Gates {
 		if g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GatePassed && p.hasData(now) {
 			l.passedWithData = now.Release.VerifiedAt.Time
@@ -346,8 +350,14 @@ func (w *World) started(p *process, old, now *v1alpha1.RolloutStatus) {
 		// The version runs without a release, which H14 and I14 have checked, or it is held since it has failed.
 		return
 	}
+	if now.Release.Revert {
+		w.checkRevert(now)
+	}
 	w.checkNotFailed(p, now)
-	l.ownFailures, l.shownFailures, l.lastFailure = 0, 0, time.Time{}
+	standIn := hashNamed(now.Record.StandIn).template // Its pods stay, and so do their failures.
+	kept := l.ownFailures[standIn]
+	clear(l.ownFailures[:])
+	l.ownFailures[standIn], l.shownFailures, l.lastFailure = kept, 0, time.Time{}
 	if now.Release.Command.Action == v1alpha1.ActionPromote {
 		w.violate("H11", "release %d begins as promoted, by %s", now.Release.Number, now.Release.Command.Approval)
 	}

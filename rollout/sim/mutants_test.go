@@ -135,6 +135,10 @@ const (
 	MarkUnread
 	// WrittenIsServed takes a weight for served once it is in the route.
 	WrittenIsServed
+	// RevertForth lets a version return in one step that a revert took away.
+	RevertForth
+	// ExcusedAgain forgets that an outage has ended a release of the version.
+	ExcusedAgain
 	mutants
 )
 
@@ -151,7 +155,7 @@ func (m Mutant) String() string {
 		"NarrowBeforeSlices", "WidenBeforeShrink", "NoServiceSeal",
 		"GoneForGood", "DeletionShipsFailed", "DeletionIgnoresKeepPaused", "EarlyHandover", "LetsGoFailed",
 		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback",
-		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed"}[m]
+		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertForth", "ExcusedAgain"}[m]
 }
 
 // mutateInput shows the core something other than what is there.
@@ -269,7 +273,7 @@ func (w *World) mutateInput(in *decide.Input) {
 	case DeletionShipsFailed, DeletionIgnoresKeepPaused, EarlyAnalysisRollback, EarlyAnalysisAdvance, EarlyApprovalRollback:
 		in.Rollout = in.Rollout.DeepCopy()
 		w.mutateSpec(&in.Rollout.Spec)
-	case ReadyIsUp, FailuresGoWithPods, RestoredIsNew, RevertForgets, MarkUnread, WrittenIsServed:
+	case ReadyIsUp, FailuresGoWithPods, RestoredIsNew, RevertForgets, MarkUnread, WrittenIsServed, RevertForth, ExcusedAgain:
 		w.mutateProof(in)
 	case NoSettleRule:
 		in.Target.ObservedGeneration = in.Target.Generation
@@ -293,6 +297,14 @@ func (w *World) mutateProof(in *decide.Input) {
 		st.History = nil
 	case m == MarkUnread && st.Release.Number == 0 && in.Target.PausedBy == v1alpha1.PausedByRollback:
 		in.Target.PausedBy = v1alpha1.PausedByWeir
+	case m == RevertForth, m == ExcusedAgain && st.Release.Stage.GoesUp():
+		rollout := *in.Rollout
+		rollout.Status.History = slices.Clone(st.History)
+		for i := range rollout.Status.History {
+			h := &rollout.Status.History[i]
+			h.Revert, h.Outage = h.Revert && m != RevertForth, h.Outage && m != ExcusedAgain
+		}
+		in.Rollout = &rollout
 	case m == WrittenIsServed && in.Route != nil:
 		in.Route.Accepted, in.Route.Processed = true, true
 	}

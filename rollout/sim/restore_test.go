@@ -99,7 +99,7 @@ func (w *World) checkNotFailed(p *process, now *v1alpha1.RolloutStatus) {
 		w.violate("H31", "a new Rollout releases %s, which is marked as rolled back", now.Canary.Revision)
 	}
 	const remembered = 10 // The history has no more.
-	if in := w.ledger.failed[hashNamed(now.Canary.Revision).template]; in > 0 && now.Release.Number-in <= remembered {
+	if in := w.ledger.failed[hashNamed(now.Canary.Revision).template]; in > 0 && now.Release.Number-in <= remembered && !w.isExcused(hashNamed(now.Canary.Revision).template) {
 		w.violate("H31", "release %d starts %s, which failed in release %d", now.Release.Number, now.Canary.Revision, in)
 	}
 }

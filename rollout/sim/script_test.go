@@ -118,6 +118,7 @@ func (s *script) simple() map[string]func(arg func(int) string) {
 		"recreate":       func(func(int) string) { w.recreate() },
 		"requests":       func(arg func(int) string) { w.few, w.idle = arg(0) == "few", arg(0) == "none" },
 		"metrics":        func(arg func(int) string) { w.metricsUp = arg(0) == "up" },
+		"outage":         func(arg func(int) string) { w.hasOutage = arg(0) == "begins" },
 		"quality":        func(arg func(int) string) { w.quality[templateNamed(arg(0))] = qualityNamed(arg(1)) },
 		"steps": func(arg func(int) string) {
 			steps := parseSteps(arg(0))
@@ -291,6 +292,8 @@ var settings = map[string]func(*Config, string){
 		c.Analysis = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "golden"}}, Timeout: v1alpha1.Duration(v)}
 	},
 	"enforcement":  func(c *Config, v string) { c.Analysis.Enforcement = v1alpha1.Enforcement(v) },
+	"reverts":      func(c *Config, v string) { c.Reverts = v == "yes" },
+	"outages":      func(c *Config, v string) { c.Outages = v == "yes" },
 	"bad-node":     func(c *Config, v string) { c.BadNode = v == "yes" },
 	"low-traffic":  func(c *Config, v string) { c.Analysis.OnLowTraffic = v1alpha1.TimeoutAction(v) },
 	"fresh":        func(c *Config, v string) { c.Fresh = v == "true" },

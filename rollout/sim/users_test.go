@@ -348,8 +348,11 @@ func (p *process) look() bool {
 	ro := w.rollout.at(p.Cached(kindRollout))
 	st := &ro.Status
 	s := st.Release.Stage
-	if !ro.exists || ro.Spec.Analysis == nil || s != v1alpha1.StageProgressing && s != v1alpha1.StagePromoting {
+	switch {
+	case !ro.exists || ro.Spec.Analysis == nil:
 		return false
+	case !s.GoesUp():
+		return p.lookAtStable(&ro.Rollout)
 	}
 	v := gate.Verdict{Release: st.Release.Number, Revision: st.Canary.Revision, WindowEnd: p.Clock()}
 	if at := st.Release.VerifiedAt; at != nil {
@@ -365,6 +368,9 @@ func (p *process) look() bool {
 		v.Value, v.Step, v.Lone = v1alpha1.VerdictFail, v1alpha1.VerdictFail, true
 	case v.Step == v1alpha1.VerdictPass && w.routed() && w.target.live().replicas > 1:
 		v.Value, v.Step, v.Lone = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, true
+	}
+	if w.cfg.Outages && v.Value == v1alpha1.VerdictFail && !v.Lone && st.Record.DesiredWeight == v1alpha1.FullWeight {
+		v.Declines = declining()
 	}
 	v.SoonestPass = w.soonestPass(p, &v)
 	v.PassAt = v.SoonestPass
@@ -395,7 +401,7 @@ func (w *World) opinion(p *process, st *v1alpha1.RolloutStatus, verified time.Ti
 	lies := !w.Calm && w.chance(w.cfg.Weather.lie, 1000)
 	long := !verified.IsZero() && p.Clock().Sub(verified) >= 20*time.Second
 	switch {
-	case lies, w.quality[hashNamed(st.Canary.Revision).template] == failing && long:
+	case lies, w.hasOutage && long, w.quality[hashNamed(st.Canary.Revision).template] == failing && long:
 		return v1alpha1.VerdictFail, v1alpha1.VerdictFail
 	case long && w.idle:
 		return v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive

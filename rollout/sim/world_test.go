@@ -283,6 +283,8 @@ type World struct {
 	lastID    int32
 	quality   [maxTemplates + 1]quality
 	metricsUp bool
+	// hasOutage says that whichever version has the traffic fails.
+	hasOutage bool
 	// pruned says of which templates the ConfigMap is gone; pruning says that old ones are
 	// about to be taken away.
 	pruned  [maxTemplates + 1]bool

@@ -223,7 +223,7 @@ spec:
                         type: string
                       require:
                         description: |-
-                          require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise.
+                          require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
                         enum:
                         - Pass
                         - NoFailure
@@ -553,7 +553,7 @@ spec:
                                     type: string
                                   require:
                                     description: |-
-                                      require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise.
+                                      require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
                                     enum:
                                     - Pass
                                     - NoFailure
@@ -869,7 +869,7 @@ spec:
                               type: string
                             require:
                               description: |-
-                                require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise.
+                                require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
                               enum:
                               - Pass
                               - NoFailure
@@ -1378,10 +1378,23 @@ spec:
                       description: number of the release.
                       format: int64
                       type: integer
+                    outage:
+                      description: |-
+                        outage is true if the stable version failed as much after the rollback. The version then does not count as failed.
+                      type: boolean
                     refused:
                       description: refused is true if the release was not started,
                         because its version had failed before.
                       type: boolean
+                    replaced:
+                      description: replaced is the revision that was stable until
+                        this promotion.
+                      maxLength: 63
+                      type: string
+                    replacedCore:
+                      description: replacedCore is the core of that revision.
+                      maxLength: 63
+                      type: string
                     result:
                       description: result of the release.
                       enum:
@@ -1390,6 +1403,10 @@ spec:
                       - Superseded
                       - Aborted
                       type: string
+                    revert:
+                      description: revert is true if the release brought back a version
+                        that was stable lately, in one step.
+                      type: boolean
                     revision:
                       description: revision that was released.
                       maxLength: 63
@@ -1659,7 +1676,7 @@ spec:
                     type: integer
                   failedRevision:
                     description: |-
-                      failedRevision is the version that was rolled back. Weir does not retry it automatically.
+                      failedRevision is the version that was rolled back. Weir does not retry it automatically, unless recheck finds an outage.
                     maxLength: 63
                     type: string
                   formats:
@@ -1786,6 +1803,29 @@ spec:
                       as in "3/5".
                     maxLength: 16
                     type: string
+                  recheck:
+                    description: recheck is the test of the stable version after the
+                      release has failed with all traffic.
+                    properties:
+                      excess:
+                        description: excess is by how much the new version failed,
+                          in millionths of the metric's unit.
+                        format: int64
+                        type: integer
+                      metric:
+                        description: metric is the one that the new version failed.
+                        maxLength: 320
+                        type: string
+                      outage:
+                        description: |-
+                          outage describes how the stable version fails, if it does. Weir releases the new version again when that is over.
+                        maxLength: 512
+                        type: string
+                      startTime:
+                        description: startTime is when the traffic went back.
+                        format: date-time
+                        type: string
+                    type: object
                   reportedFailure:
                     description: |-
                       reportedFailure is why the analysis would have rolled the release back. It is set when enforcement is Report.
@@ -1796,6 +1836,10 @@ spec:
                       has not reached all stable pods yet.
                     format: date-time
                     type: string
+                  revert:
+                    description: revert is true if this release brings back a version
+                      that was stable lately, in one step.
+                    type: boolean
                   revision:
                     description: |-
                       revision is a hash of the current datacenter's name and its latest templates. An Approval names the revision, so each datacenter needs its own approvals.
@@ -1923,6 +1967,20 @@ spec:
                       verifiedAt is when Weir verified the step's traffic and started its gates. It is unset while the traffic is not verified.
                     format: date-time
                     type: string
+                  watch:
+                    description: watch is the analysis after the promotion, while
+                      it lasts.
+                    properties:
+                      degraded:
+                        description: degraded describes how the service does worse
+                          than before the release, while it does.
+                        maxLength: 512
+                        type: string
+                      startTime:
+                        description: startTime is when the version was promoted.
+                        format: date-time
+                        type: string
+                    type: object
                 type: object
               restarting:
                 description: restarting is the one node that is down, or about to

@@ -231,6 +231,25 @@ spec:
                 - KeepPaused
                 - Release
                 type: string
+              expedite:
+                description: expedite names the releases that skip their steps. By
+                  default, none does.
+                minProperties: 1
+                properties:
+                  revertsWithin:
+                    description: |-
+                      revertsWithin lets a version return in one step if it was stable less than this long ago. It gets all traffic as soon as its pods are ready, without holds, approvals or smoke tests. A version that was rolled back, or that such a revert took away, goes through the steps. At most 168h.
+                    maxLength: 24
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'revertsWithin may be at most 168h: an older version
+                        may no longer fit its data, so let it go through the steps'
+                      rule: '!self.matches(''^([0-9]{1,5}(h|m|s|ms)){1,4}$'') || duration(self)
+                        <= duration(''168h'')'
+                    - message: 'a duration is written as 90s, 10m or 1h30m: up to
+                        four numbers, each followed by h, m, s or ms'
+                      rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                type: object
               notifications:
                 description: |-
                   notifications name the Channels that releases are reported to. Defaults to the cluster's default Channels.
@@ -403,7 +422,7 @@ spec:
                               type: string
                             require:
                               description: |-
-                                require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise.
+                                require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
                               enum:
                               - Pass
                               - NoFailure
@@ -905,6 +924,19 @@ spec:
                     Shared, users of the stable version would also reach the new one'
                   rule: '!has(self.sessionAffinity) || !has(self.otherCallers) ||
                     self.otherCallers != ''Shared'''
+              watchAfterPromotion:
+                description: |-
+                  watchAfterPromotion is how long Weir goes on with the analysis after a promotion. If the service does clearly worse than before the release, Weir sets the condition Degraded and notifies, but does not roll back. Defaults to 30m. 0s turns it off.
+                maxLength: 24
+                type: string
+                x-kubernetes-validations:
+                - message: 'watchAfterPromotion may be at most 24h: use an alert to
+                    watch the service for longer'
+                  rule: '!self.matches(''^([0-9]{1,5}(h|m|s|ms)){1,4}$'') || duration(self)
+                    <= duration(''24h'')'
+                - message: 'a duration is written as 90s, 10m or 1h30m: up to four
+                    numbers, each followed by h, m, s or ms'
+                  rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
               workloadRef:
                 description: |-
                   workloadRef names a workload in the Rollout's namespace. It is immutable. If two Rollouts name the same workload, the older one manages it.
@@ -1071,7 +1103,7 @@ spec:
                 type: object
               conditions:
                 description: |-
-                  conditions holds Ready, Reconciling and Stalled, following the kstatus conventions. Ready is False when someone needs to act. Its reason is the state of the release, and is Stable when the workload runs the desired version.
+                  conditions holds Ready, Reconciling and Stalled, following the kstatus conventions. Ready is False when someone needs to act. Its reason is the state of the release, and is Stable when the workload runs the desired version. Degraded is there after a promotion.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1212,10 +1244,23 @@ spec:
                       description: number of the release.
                       format: int64
                       type: integer
+                    outage:
+                      description: |-
+                        outage is true if the stable version failed as much after the rollback. The version then does not count as failed.
+                      type: boolean
                     refused:
                       description: refused is true if the release was not started,
                         because its version had failed before.
                       type: boolean
+                    replaced:
+                      description: replaced is the revision that was stable until
+                        this promotion.
+                      maxLength: 63
+                      type: string
+                    replacedCore:
+                      description: replacedCore is the core of that revision.
+                      maxLength: 63
+                      type: string
                     result:
                       description: result of the release.
                       enum:
@@ -1224,6 +1269,10 @@ spec:
                       - Superseded
                       - Aborted
                       type: string
+                    revert:
+                      description: revert is true if the release brought back a version
+                        that was stable lately, in one step.
+                      type: boolean
                     revision:
                       description: revision that was released.
                       maxLength: 63
@@ -1413,7 +1462,7 @@ spec:
                     type: integer
                   failedRevision:
                     description: |-
-                      failedRevision is the version that was rolled back. Weir does not retry it automatically.
+                      failedRevision is the version that was rolled back. Weir does not retry it automatically, unless recheck finds an outage.
                     maxLength: 63
                     type: string
                   gates:
@@ -1526,6 +1575,29 @@ spec:
                       as in "3/5".
                     maxLength: 16
                     type: string
+                  recheck:
+                    description: recheck is the test of the stable version after the
+                      release has failed with all traffic.
+                    properties:
+                      excess:
+                        description: excess is by how much the new version failed,
+                          in millionths of the metric's unit.
+                        format: int64
+                        type: integer
+                      metric:
+                        description: metric is the one that the new version failed.
+                        maxLength: 320
+                        type: string
+                      outage:
+                        description: |-
+                          outage describes how the stable version fails, if it does. Weir releases the new version again when that is over.
+                        maxLength: 512
+                        type: string
+                      startTime:
+                        description: startTime is when the traffic went back.
+                        format: date-time
+                        type: string
+                    type: object
                   reportedFailure:
                     description: |-
                       reportedFailure is why the analysis would have rolled the release back. It is set when enforcement is Report.
@@ -1536,6 +1608,10 @@ spec:
                       has not reached all stable pods yet.
                     format: date-time
                     type: string
+                  revert:
+                    description: revert is true if this release brings back a version
+                      that was stable lately, in one step.
+                    type: boolean
                   secondPodAt:
                     description: |-
                       secondPodAt is when Weir requested a second canary pod because the first one looked slightly worse than stable.
@@ -1589,6 +1665,20 @@ spec:
                       verifiedAt is when Weir verified the step's traffic and started its gates. It is unset while the traffic is not verified.
                     format: date-time
                     type: string
+                  watch:
+                    description: watch is the analysis after the promotion, while
+                      it lasts.
+                    properties:
+                      degraded:
+                        description: degraded describes how the service does worse
+                          than before the release, while it does.
+                        maxLength: 512
+                        type: string
+                      startTime:
+                        description: startTime is when the version was promoted.
+                        format: date-time
+                        type: string
+                    type: object
                 type: object
               stable:
                 description: stable is the current production version. It is empty

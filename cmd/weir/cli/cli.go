@@ -81,7 +81,7 @@ func Commands() []*cobra.Command {
 	commands := []*cobra.Command{
 		s.getCommand(), s.watchCommand(), s.whyCommand(), s.statusCommand(), s.historyCommand(),
 		s.approveCommand(), s.rejectCommand(),
-		s.promoteCommand(), s.abortCommand(), s.retryCommand(),
+		s.promoteCommand(), s.abortCommand(), s.retryCommand(), s.undoCommand(),
 		s.pauseCommand(true), s.pauseCommand(false), s.planCommand(),
 		s.checkCommand(), s.restartCommand(), s.letGoCommand(), s.dashboardCommand(), s.applyCRDsCommand(),
 	}

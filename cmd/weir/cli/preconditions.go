@@ -24,8 +24,13 @@ type decision struct {
 
 // bind adds the flags of a decision to its command.
 func (d *decision) bind(c *cobra.Command, reasonUsage string) {
-	d.flags = c.Flags()
+	d.bindPreconditions(c)
 	d.flags.StringVar(&d.reason, "reason", "", reasonUsage)
+}
+
+// bindPreconditions adds the flags that say what the caller has seen.
+func (d *decision) bindPreconditions(c *cobra.Command) {
+	d.flags = c.Flags()
 	d.flags.Int64Var(&d.release, "release", 0, "refuse unless this is the number of the latest release")
 	d.flags.StringVar(&d.revision, "revision", "", "refuse unless the latest release is at this revision")
 	d.flags.StringVar(&d.uid, "uid", "", "refuse unless this is the UID of the Rollout or CassandraRollout")

@@ -57,19 +57,23 @@ func (s *session) sayReverted(r *v1alpha1.Rollout) error {
 	return nil
 }
 
-// revertTemplate replaces the Deployment's template by that of the stable
-// ReplicaSet. Objects are read unstructured, so that fields which this binary
-// does not know survive, and the patch tests the resourceVersion, so that it
-// never undoes a change that nobody has looked at.
+// revertTemplate replaces the Deployment's template by that of the stable ReplicaSet.
 func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) error {
-	stable := r.Status.Stable.Revision
-	if stable == "" {
+	if r.Status.Stable.Revision == "" {
 		return errors.New("there is no stable version yet to revert to")
 	}
+	return writeTemplate(ctx, c, r, r.Status.Stable.Revision)
+}
+
+// writeTemplate replaces the Deployment's template by that of the ReplicaSet of a revision.
+// Objects are read unstructured, so that fields which this binary
+// does not know survive, and the patch tests the resourceVersion, so that it
+// never undoes a change that nobody has looked at.
+func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, revision string) error {
 	sets := &unstructured.UnstructuredList{}
 	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("ReplicaSetList"))
-	if err := c.List(ctx, sets, client.InNamespace(r.Namespace), client.MatchingLabels{appsv1.DefaultDeploymentUniqueLabelKey: stable}); err != nil {
-		return fmt.Errorf("cannot list the ReplicaSets of revision %s: %w", stable, err)
+	if err := c.List(ctx, sets, client.InNamespace(r.Namespace), client.MatchingLabels{appsv1.DefaultDeploymentUniqueLabelKey: revision}); err != nil {
+		return fmt.Errorf("cannot list the ReplicaSets of revision %s: %w", revision, err)
 	}
 	deployment := &unstructured.Unstructured{}
 	deployment.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("Deployment"))
@@ -78,7 +82,7 @@ func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) e
 	}
 	template, err := templateOf(sets.Items, deployment.GetUID())
 	if err != nil {
-		return fmt.Errorf("cannot revert to revision %s: %w", stable, err)
+		return fmt.Errorf("cannot revert to revision %s: %w", revision, err)
 	}
 	managed := deployment.GetManagedFields()
 	patch, err := json.Marshal([]map[string]any{
@@ -89,7 +93,7 @@ func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) e
 		return fmt.Errorf("cannot write the patch: %w", err)
 	}
 	if err := c.Patch(ctx, deployment, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(ownership.CommandLine)); err != nil {
-		return fmt.Errorf("cannot write the template of revision %s back: %w", stable, err)
+		return fmt.Errorf("cannot write the template of revision %s back: %w", revision, err)
 	}
 	// Or the next version could not be applied where that is not forced.
 	return ownership.GiveBack(ctx, c, c, managed, deployment)

@@ -141,6 +141,9 @@ func stepsOf(r *v1alpha1.Rollout) []step {
 		return nil
 	}
 	exposures := decide.Exposures(&r.Spec, r.Status.Stable.Replicas, r.Spec.Provider())
+	if r.Status.Release.Revert {
+		exposures = []decide.Exposure{{Name: "revert", Weight: v1alpha1.FullWeight}}
+	}
 	steps := make([]step, len(exposures))
 	for i, e := range exposures {
 		current := int(r.Status.Release.StepIndex)

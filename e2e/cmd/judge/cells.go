@@ -95,7 +95,7 @@ func anyService(g group, name string, runs int) cell {
 func cells(runs int) []cell {
 	third, sixth := max(1, runs/3), max(1, runs/6)
 	return slices.Concat(
-		badCells(third), goodCells(runs), noiseCells(runs), faultCells(sixth), watchCells(sixth),
+		badCells(max(1, runs/2)), goodCells(runs), noiseCells(runs), faultCells(sixth), watchCells(sixth),
 		errorCells(third), hardCells(sixth), timeCells(sixth), warmUpCells(sixth), mixedCells(runs),
 	)
 }
@@ -118,7 +118,7 @@ func badCells(runs int) []cell {
 	add("50 % errors at full load", 0.5, func(c *cell) { c.FullLoad = true })
 	add(slowAtFullLoad, baseline, func(c *cell) { c.FullLoad, c.Buckets, c.Slower = true, world.Classic, world.Thrice })
 	add("5 % errors after 10 minutes", 0.05, func(c *cell) { c.BadFrom = 10 * time.Minute })
-	add("5 % errors after 30 minutes", 0.05, func(c *cell) { c.BadFrom = 30 * time.Minute })
+	add("5 % errors after 30 minutes", 0.05, func(c *cell) { c.BadFrom, c.judges[0] = 30*time.Minute, weir{name: weirName, watches: true} })
 	add("5 % errors, blue/green", 0.05, func(c *cell) { c.judges = blueGreen() })
 	add("50 % errors, blue/green", 0.5, func(c *cell) { c.judges = blueGreen() })
 	return out
@@ -183,7 +183,7 @@ func watchCells(runs int) []cell {
 	slow.Buckets, slow.Slower = world.Classic, world.Thrice
 	out := []cell{good, errors, slow}
 	for i := range out {
-		out[i].BadFrom, out[i].AfterPromotion, out[i].noises, out[i].judges = lateFault, true, good.noises, inSteps()[:1]
+		out[i].BadFrom, out[i].AfterPromotion, out[i].noises, out[i].judges = lateFault, true, good.noises, []controller{weir{name: weirName, watches: true}}
 	}
 	return out
 }

@@ -24,22 +24,24 @@ type options struct {
 	out, plots string
 	runs, seed int
 	only       *regexp.Regexp
+	mistakes   bool
 }
 
 func main() {
 	o := options{only: regexp.MustCompile("")}
 	flag.StringVar(&o.out, "out", "", "file for the figures, as JSON")
 	flag.StringVar(&o.plots, "plots", "", "folder for plots, as SVG")
-	flag.IntVar(&o.runs, "runs", 300, "releases of each good scenario; others have fewer")
+	flag.IntVar(&o.runs, "runs", 210, "releases in each kind of noise; most other scenarios have fewer")
 	flag.IntVar(&o.seed, "seed", 0, "seed of the first release: tune on other seeds than those that you report")
-	long := flag.Bool("long", false, "3000 runs, for narrower intervals: it takes hours")
-	flag.Func("only", "pattern of what to run, in texts like \"good/clumps/Flagger\"", func(pattern string) (err error) {
+	flag.BoolVar(&o.mistakes, "mistakes", false, "print the last verdict of each release that Weir got wrong")
+	long := flag.Bool("long", false, "2100 runs, for narrower intervals: it takes hours")
+	flag.Func("only", "pattern of what to run, in texts like \"noise/clumps/Flagger\"", func(pattern string) (err error) {
 		o.only, err = regexp.Compile(pattern)
 		return err
 	})
 	flag.Parse()
 	if *long {
-		o.runs = 3000
+		o.runs = 2100
 	}
 	if o.runs < 1 || o.seed < 0 {
 		fmt.Fprintln(os.Stderr, "judge: --runs must be at least 1, and --seed at least 0")
@@ -64,7 +66,9 @@ func run(o options) error {
 		c.seed = o.seed
 		began := time.Now()
 		for judge, runs := range c.play() {
-			f.Rows = append(f.Rows, c.row(judge, runs))
+			if f.Rows = append(f.Rows, c.row(judge, runs)); o.mistakes {
+				c.printMistakes(runs)
+			}
 		}
 		fmt.Fprintf(os.Stderr, "%s/%s: %d releases in %.1f s\n", c.group, c.Name, c.runs, time.Since(began).Seconds())
 	}
@@ -89,6 +93,17 @@ func run(o options) error {
 		return fmt.Errorf("cannot write the figures: %w", err)
 	}
 	return nil
+}
+
+// printMistakes names the good versions that Weir did not promote or warned of, and the bad ones
+// that it did not roll back.
+func (c *cell) printMistakes(runs []outcome) {
+	for i, o := range runs {
+		if o.verdict != "" && (c.Good() && (o.promotion == 0 || o.report > 0) || !c.Good() && o.rollback+o.report == 0) {
+			s := c.scenario(c.seed + i)
+			fmt.Fprintf(os.Stderr, "seed %d (%s, %d pods, %g rps, %g %% errors): %s\n", c.seed+i, s.Noise, s.StablePods, s.Rate, 100*s.Baseline, o.verdict)
+		}
+	}
 }
 
 // plot writes the plots for which there are figures.

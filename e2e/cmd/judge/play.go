@@ -36,6 +36,8 @@ type outcome struct {
 	unproven, secondPod, repeated bool
 	// requests of the new version, and how many of them were bad.
 	requests, failed float64
+	// verdict is the latest one of Weir's analysis, in words.
+	verdict string
 }
 
 // release is one under way.

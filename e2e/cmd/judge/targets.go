@@ -97,5 +97,7 @@ func (f *Figures) targets() []Target {
 // hitsSinglePods says that a kind of noise hits one pod now and then, so that nobody can tell it
 // from a bad version where the canary has only one.
 func hitsSinglePods(scenario string) bool {
-	return strings.HasPrefix(scenario, world.SlowNodes.String()) || strings.HasPrefix(scenario, world.StickyClients.String())
+	return slices.ContainsFunc([]world.Noise{world.SlowNodes, world.StickyClients, world.PodBursts}, func(n world.Noise) bool {
+		return strings.HasPrefix(scenario, n.String())
+	})
 }

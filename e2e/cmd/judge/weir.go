@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -29,6 +31,8 @@ type weir struct {
 	name     string
 	steps    []v1alpha1.Step
 	analysis v1alpha1.Analysis
+	// watches says that the release is followed beyond its promotion.
+	watches bool
 }
 
 // startTime is how long a second pod takes to start.
@@ -39,7 +43,16 @@ func (w weir) Name() string { return w.name }
 
 // Release implements controller.
 func (w weir) Release(r *release) {
-	newAttempt(w, r, newSource(r)).walk()
+	source := newSource(r)
+	a := newAttempt(w, r, source)
+	if a.walk(); r.rollback > 0 && a.awaitOutage() {
+		r.rollback, r.repeated = 0, true
+		a = newAttempt(w, r, source)
+		a.walk()
+	}
+	if r.promotion > 0 && w.watches {
+		a.watch()
+	}
 }
 
 // attempt is one release of a Rollout.
@@ -63,7 +76,7 @@ func newAttempt(w weir, r *release, source *source) *attempt {
 			Status: v1alpha1.RolloutStatus{
 				Stable: v1alpha1.RevisionStatus{Revision: stableName}, Canary: v1alpha1.RevisionStatus{Revision: canaryName},
 				Release: v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing, StartTime: &metav1.Time{Time: epoch.Add(r.at)}},
-				Traffic: v1alpha1.TrafficStatus{Provider: provider},
+				Traffic: v1alpha1.TrafficStatus{Provider: provider, Services: []string{stableName}},
 			},
 		},
 	}
@@ -100,9 +113,10 @@ func (a *attempt) stay() bool {
 	for a.next() {
 		a.source.record(a.release)
 		v := a.look(a.subject())
+		a.verdict = fmt.Sprintf("%s in step %d, %s", v.Step, status.StepIndex+1, v.Message)
 		isDeferred := a.awaitsSecondPod(v)
 		if v.Value == v1alpha1.VerdictFail && !isDeferred {
-			a.rollback = a.at
+			a.rollback, status.Recheck = a.at, gate.RecheckOf(&v, a.now())
 			return false
 		}
 		step := gate.Step{Terms: decide.Terms(a.rollout, a.replicas, provider), Now: a.now(), Since: status.VerifiedAt.Time, Recorded: status.Gates, Verdict: &v}
@@ -135,6 +149,38 @@ func (a *attempt) awaitsSecondPod(v metrics.Verdict) bool {
 		a.expose(2)
 	}
 	return v.Lone && v.Value == v1alpha1.VerdictFail && waited < decide.SecondPodTime
+}
+
+// awaitOutage gives the stable version its traffic back after a failure that calls for a recheck.
+// It reports whether that version has failed as much, and has recovered.
+func (a *attempt) awaitOutage() bool {
+	recheck := &a.rollout.Status.Release.Recheck
+	subject, ok := analysis.StableSubject(a.rollout, a.templates)
+	subject.CanaryPods = podNames(stableName, a.replicas)
+	a.SetWeight(0, 0)
+	for ok && (recheck.Outage != "" || a.at < a.rollback+gate.RecheckTime) && a.next() {
+		a.source.record(a.release)
+		v := a.look(subject)
+		if recheck.Outage != "" && gate.HasRecovered(&v) {
+			return true
+		}
+		recheck.Outage = cmp.Or(recheck.Outage, gate.Outage(*recheck, &v))
+	}
+	return false
+}
+
+// watch follows the promoted version until it is reported or the time is over.
+func (a *attempt) watch() {
+	status := &a.rollout.Status
+	status.Stable, status.Release.Watch.StartTime = status.Canary, new(metav1.NewMicroTime(a.now()))
+	subject, _ := analysis.StableSubject(a.rollout, a.templates)
+	subject.CanaryPods = podNames(canaryName, a.replicas)
+	for a.report == 0 && a.at < a.promotion+decide.WatchTime(&a.rollout.Spec) && a.next() {
+		a.source.record(a.release)
+		if v := a.look(subject); v.FailedDecline() != nil {
+			a.report = a.at - a.promotion
+		}
+	}
 }
 
 // subject is what the controller asks about the release.

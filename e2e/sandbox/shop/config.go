@@ -17,6 +17,10 @@ type Config struct {
 	PodIP, Port string
 	// ErrorRate is the share of requests, 0 to 1, that are answered with 500.
 	ErrorRate float64
+	// ErrorsAbove is how many requests a second it takes without those errors.
+	ErrorsAbove int64
+	// OutageFile makes half of the requests fail while it exists.
+	OutageFile string
 	// Latency is the mean time an answer takes; Jitter is the most it varies
 	// either way, evenly distributed.
 	Latency, Jitter time.Duration
@@ -55,17 +59,19 @@ func FromEnv(getenv func(string) string) (Config, error) {
 	}
 	p := parser{or: or}
 	cfg := Config{
-		Version:    or("VERSION", "unknown"),
-		Pod:        or("POD_NAME", host),
-		Revision:   getenv("REVISION"),
-		PodIP:      or("POD_IP", "127.0.0.1"),
-		Port:       or("PORT", "8080"),
-		ErrorRate:  p.share("ERROR_RATE"),
-		Even:       p.boolean("EVEN", "false"),
-		StartDelay: p.duration("START_DELAY", "0s"),
-		NeverReady: !p.boolean("READY", "true"),
-		ExitCode:   p.exitCode("EXIT_CODE"),
-		Drain:      p.duration("DRAIN", "6s"),
+		Version:     or("VERSION", "unknown"),
+		Pod:         or("POD_NAME", host),
+		Revision:    getenv("REVISION"),
+		PodIP:       or("POD_IP", "127.0.0.1"),
+		Port:        or("PORT", "8080"),
+		ErrorRate:   p.share("ERROR_RATE"),
+		ErrorsAbove: p.count("ERRORS_ABOVE"),
+		OutageFile:  getenv("OUTAGE_FILE"),
+		Even:        p.boolean("EVEN", "false"),
+		StartDelay:  p.duration("START_DELAY", "0s"),
+		NeverReady:  !p.boolean("READY", "true"),
+		ExitCode:    p.exitCode("EXIT_CODE"),
+		Drain:       p.duration("DRAIN", "6s"),
 	}
 	cfg.Latency, cfg.Jitter, cfg.Spread = p.latency("LATENCY")
 	if getenv("CRASH_AFTER") != "" {
@@ -99,6 +105,16 @@ func (p *parser) share(name string) float64 {
 		return 0
 	}
 	return f
+}
+
+func (p *parser) count(name string) int64 {
+	value := p.or(name, "0")
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil || n < 0 {
+		p.fail(name, value, "a whole number of 0 or more")
+		return 0
+	}
+	return n
 }
 
 func (p *parser) duration(name, fallback string) time.Duration {

@@ -38,6 +38,7 @@ type App struct {
 	draws    *draws
 	started  time.Time
 	draining atomic.Bool
+	load     meter
 	mux      *http.ServeMux
 	requests *prometheus.CounterVec
 	duration prometheus.Histogram
@@ -107,7 +108,7 @@ func (a *App) answer(w http.ResponseWriter, r *http.Request) {
 	start := time.Now()
 	fate, share := a.draws.next()
 	code := http.StatusOK
-	if fate < a.cfg.ErrorRate {
+	if fate < a.errorRate(start) {
 		code = http.StatusInternalServerError
 	}
 	if !wait(r, a.delay(share)) {

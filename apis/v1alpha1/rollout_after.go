@@ -1,0 +1,69 @@
+package v1alpha1
+
+import (
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// Expedite names the releases that skip their steps.
+//
+// +kubebuilder:validation:MinProperties=1
+type Expedite struct {
+	// revertsWithin lets a version return in one step if it was stable less than this long ago. It
+	// gets all traffic as soon as its pods are ready, without holds, approvals or smoke tests. A
+	// version that was rolled back, or that such a revert took away, goes through the steps. At
+	// most 168h.
+	// +optional
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') || duration(self) <= duration('168h')",message="revertsWithin may be at most 168h: an older version may no longer fit its data, so let it go through the steps"
+	RevertsWithin Duration `json:"revertsWithin,omitempty"`
+}
+
+// RevertsWithin returns spec.expedite.revertsWithin, which is zero if it is not set.
+func (s *RolloutSpec) RevertsWithin() time.Duration {
+	if s.Expedite == nil {
+		return 0
+	}
+	return s.Expedite.RevertsWithin.Or(0)
+}
+
+// RecheckStatus is the test of the stable version after a version has failed with all traffic.
+// If the stable version fails as much, the cause is an outage and not the new version.
+type RecheckStatus struct {
+	// startTime is when the traffic went back.
+	// +optional
+	StartTime *metav1.MicroTime `json:"startTime,omitempty"`
+	// metric is the one that the new version failed.
+	// +optional
+	// +kubebuilder:validation:MaxLength=320
+	Metric string `json:"metric,omitempty"`
+	// excess is by how much the new version failed, in millionths of the metric's unit.
+	// +optional
+	Excess int64 `json:"excess,omitempty"`
+	// outage describes how the stable version fails, if it does. Weir releases the new version
+	// again when that is over.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	Outage string `json:"outage,omitempty"`
+}
+
+// WatchStatus is the analysis of a version after its promotion.
+type WatchStatus struct {
+	// startTime is when the version was promoted.
+	// +optional
+	StartTime *metav1.MicroTime `json:"startTime,omitempty"`
+	// degraded describes how the service does worse than before the release, while it does.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	Degraded string `json:"degraded,omitempty"`
+}
+
+// ConditionDegraded is there while Weir watches a promoted version. It is True while the service
+// does clearly worse than before the release.
+const ConditionDegraded = "Degraded"
+
+// Reasons of the Degraded condition.
+const (
+	ReasonWatching        = "Watching"
+	ReasonWorseThanBefore = "WorseThanBefore"
+)

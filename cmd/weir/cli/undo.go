@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
+	wording "github.com/weir-dev/weir/rollout/explain"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+func (s *session) undoCommand() *cobra.Command {
+	d := &decision{}
+	c := &cobra.Command{
+		Use:   "undo NAME",
+		Short: "Go back to the version before the latest promotion",
+		Long: `Write the template of the version before the latest promotion back into the Deployment.
+
+If that version was stable within spec.expedite.revertsWithin of the Rollout, it gets all
+traffic as soon as its pods are ready. Otherwise it goes through the steps.
+
+If Argo CD or Flux manages the Deployment, revert the change in Git instead. To end a release
+that is under way, use 'abort'.`,
+		Args: takes("NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error { return s.undo(cmd.Context(), args[0], d) },
+	}
+	d.bindPreconditions(c)
+	return c
+}
+
+// undo writes the template that the stable version has replaced into the workload.
+func (s *session) undo(ctx context.Context, name string, d *decision) error {
+	c, r, err := s.rollout(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := d.check(wording.SubjectOf(r)); err != nil {
+		return err
+	}
+	promotion, err := undoable(r)
+	if err != nil {
+		return err
+	}
+	if err := writeTemplate(ctx, c, r, promotion.Replaced); err != nil {
+		return err
+	}
+	if tool := r.Status.Workload.ManagedBy; tool != "" {
+		if err := printf(s.errOut, "Warning: %s still has the newer template, and may apply it again. Revert the change there, too.\n", tool); err != nil {
+			return err
+		}
+	}
+	how := "It gets all traffic as soon as its pods are ready."
+	switch {
+	case r.Spec.Paused:
+		how = "The Rollout is paused: " + words.Command("resume", wording.Reference(r)) + " starts its release."
+	case !decide.IsRevert(r, promotion.ReplacedCore, time.Now()):
+		how = "It goes through the steps, because spec.expedite.revertsWithin does not cover it: " + words.Command("promote", wording.Reference(r)) + " skips them."
+	}
+	return s.say("%s %s has the template of revision %s again. %s\n", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, promotion.Replaced, how)
+}
+
+// undoable returns the promotion that made the stable version stable. Restarts do not count.
+func undoable(r *v1alpha1.Rollout) (*v1alpha1.HistoryEntry, error) {
+	st := &r.Status
+	if st.Release.Stage.UnderWay() || st.Release.Stage == v1alpha1.StageAborted {
+		return nil, fmt.Errorf("the Deployment has the template of release %d, which is not promoted, so nothing was changed: %s goes back to the stable version",
+			st.Release.Number, words.Command("abort", wording.Reference(r)+" --revert"))
+	}
+	i := slices.IndexFunc(st.History, func(h v1alpha1.HistoryEntry) bool {
+		return h.Result == v1alpha1.ResultPromoted && (h.Replaced == "" || h.ReplacedCore != h.Core)
+	})
+	if i < 0 || st.History[i].Replaced == "" {
+		return nil, fmt.Errorf("the history of %s names no version before the stable one: put the old template back by hand", r.Name)
+	}
+	return &st.History[i], nil
+}

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestWeir plays one release of some cells, and has how it ends.
+func TestWeir(t *testing.T) {
+	promoted := func(o outcome) bool { return o.promotion > 0 && len(o.steps) == len(defaultWeights) && !o.repeated }
+	for name, tc := range map[string]struct {
+		seed int
+		ends func(outcome) bool
+	}{
+		"noise/poisson":                     {1, promoted},
+		"noise/start bursts, mesh":          {5015, promoted}, // Of its 50 pods, some are cold in each step.
+		"noise/late outage":                 {1, func(o outcome) bool { return o.promotion > 0 && o.rollback == 0 && o.repeated }},
+		"bad/" + errorsAtFullLoad:           {0, func(o outcome) bool { return o.rollback > 0 && len(o.steps) == len(defaultWeights)-1 && !o.repeated }},
+		"errors/1 % errors":                 {1, func(o outcome) bool { return o.rollback > 0 && o.secondPod }},
+		"bad/50 % errors, blue/green":       {0, func(o outcome) bool { return o.rollback > 0 && o.rollback <= 45*time.Second }},
+		"watch/5 % errors after 10 minutes": {0, func(o outcome) bool { return o.report > lateFault && o.report <= lateFault+2*time.Minute }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := cells(1)
+			c := all[slices.IndexFunc(all, func(c cell) bool { return string(c.group)+"/"+c.Name == name })]
+			if got := c.run(c.judges[0], tc.seed); !tc.ends(got) {
+				t.Errorf("got %+v", got)
+			}
+		})
+	}
+}

@@ -1,0 +1,46 @@
+package alltraffic
+
+import (
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// TestWatchAndUndo: a fault after the promotion is reported and not acted on. The command in the
+// report brings the old version back past all gates, and the version that it took away has no such way.
+func TestWatchAndUndo(t *testing.T) {
+	t.Parallel()
+	s := open(t, "undo", v1alpha1.RolloutSpec{
+		Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(100, "1s")}, Expedite: &v1alpha1.Expedite{RevertsWithin: "1h"},
+	})
+	s.push("v2")
+	s.Await("the promotion", framework.Promoted(1))
+	s.HoldStep(0)
+	s.breakDown()
+	r := s.Await("the report", func(r *v1alpha1.Rollout) bool {
+		return meta.IsStatusConditionTrue(r.Status.Conditions, v1alpha1.ConditionDegraded)
+	})
+	if !framework.Promoted(1)(r) {
+		t.Errorf("Weir has acted by itself: %s", framework.Describe(r))
+	}
+	s.AwaitEvent(v1alpha1.ConditionDegraded, "kubectl weir undo")
+	if why := s.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(why, "stable before") || !strings.Contains(why, "kubectl weir undo") {
+		t.Errorf("why lacks the numbers or the way back:\n%s", why)
+	}
+
+	s.Weir(0, framework.Admin, "undo", framework.Name)
+	if r = s.Await("the revert", framework.Promoted(2)); !r.Status.History[0].Revert {
+		t.Errorf("the history does not say that it was a revert: %+v", r.Status.History[0])
+	}
+	from, to := s.Sample(scrape)
+	s.ShareIs(s.load, "v1", 1, from, to)
+
+	s.push("v2")
+	if r = s.Await("the first step", framework.ReleaseAtStep(3, 0)); r.Status.Release.Revert {
+		t.Error("the version that a revert took away skips its steps")
+	}
+}

@@ -1,0 +1,92 @@
+package judge
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// windowsAt are so many windows of 1,500 requests with a share of bad ones.
+func windowsAt(n int, share float64) [][]Counts {
+	return slices.Repeat([][]Counts{{{Bad: 1500 * share, Total: 1500}}}, n)
+}
+
+// alone begins the inquiry into a canary that is compared with a past.
+func alone(t *testing.T, past [][]Counts) *Inquiry {
+	t.Helper()
+	control := Control{Tolerated: Tolerated(Errors, ""), Known: true}
+	i := Comparison{Control: control, Alpha: 0.01, Beta: 0.05, Kind: Errors, Questions: 1, ColdToo: true}.Begin()
+	if !i.Recall(past, 15*time.Second) {
+		t.Fatal("the past is not enough")
+	}
+	i.Step(Passing(100, 1))
+	return i
+}
+
+func TestAlone(t *testing.T) {
+	const usual = 0.001
+	calm := windowsAt(240, usual)
+	with := func(n int, share float64) [][]Counts {
+		return slices.Concat(calm[:100], windowsAt(n, share), calm[:100])
+	}
+	for name, tc := range map[string]struct {
+		past, canary [][]Counts
+		isCold       bool
+		// failsAt is the number of windows until the failure, 0 for none.
+		failsAt int
+	}{
+		"as before":                          {past: calm, canary: windowsAt(100, usual)},
+		"twice as bad at another hour":       {past: calm, canary: windowsAt(100, 2*usual)},
+		"half fail":                          {past: calm, canary: windowsAt(9, 0.5), failsAt: 2},
+		"half fail while cold":               {past: calm, canary: windowsAt(9, 0.5), isCold: true, failsAt: 2},
+		"a tenth fail while cold":            {past: calm, canary: windowsAt(9, 0.1), isCold: true},
+		"a mild fault lasts 90 seconds":      {past: calm, canary: windowsAt(9, 0.05), failsAt: 6},
+		"a fault that begins late":           {past: calm, canary: slices.Concat(calm, windowsAt(9, 0.01)), failsAt: 246},
+		"a burst of a minute":                {past: calm, canary: with(4, 0.05)},
+		"everything fails in one window":     {past: calm, canary: with(1, 1)},
+		"a burst like those of stable":       {past: with(4, 0.2), canary: with(8, 0.2)},
+		"one that lasts three times as long": {past: with(4, 0.2), canary: windowsAt(20, 0.2), failsAt: 12},
+		"an earlier outage excuses nothing":  {past: with(80, 0.25), canary: windowsAt(9, 0.05), failsAt: 6},
+		"a short past proves little":         {past: [][]Counts{{{Total: 40}}}, canary: windowsAt(100, 0.03)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			i, failsAt := alone(t, tc.past), 0
+			for k, row := range tc.canary {
+				p := Pair{Canary: row, All: row}
+				if tc.isCold {
+					p.Canary = make([]Counts, 1)
+				}
+				if i.AddAlone(p); failsAt == 0 && i.HasFailed() {
+					failsAt = k + 1
+				}
+			}
+			if failsAt != tc.failsAt {
+				t.Errorf("it fails after %d windows, want %d", failsAt, tc.failsAt)
+			}
+		})
+	}
+}
+
+// A decline keeps a step from passing until it has been over for two minutes.
+func TestDeclineEnds(t *testing.T) {
+	i := alone(t, windowsAt(240, 0.001))
+	for _, stage := range []struct {
+		rows     [][]Counts
+		declines bool
+		want     v1alpha1.VerdictValue
+	}{
+		{windowsAt(100, 0.001), false, v1alpha1.VerdictPass},
+		{windowsAt(1, 0.02), true, v1alpha1.VerdictNoFailure},
+		{windowsAt(7, 0.001), true, v1alpha1.VerdictNoFailure},
+		{windowsAt(1, 0.001), false, v1alpha1.VerdictPass},
+	} {
+		for _, row := range stage.rows {
+			i.AddAlone(Pair{Canary: row, All: row})
+		}
+		if got := i.Verdict(); got != stage.want || (i.Decline() != nil) != stage.declines {
+			t.Fatalf("got %s with decline %+v, want %s, declining: %t", got, i.Decline(), stage.want, stage.declines)
+		}
+	}
+}

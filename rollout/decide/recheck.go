@@ -1,0 +1,84 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// A version that fails with all traffic has no stable version beside it that would show an outage.
+// The rollback is the test: if stable then fails as much, the version is released once more.
+
+// recheckInterval is how often stable's numbers are read. The runner tells of other verdicts, not of each count.
+const recheckInterval = 5 * time.Second
+
+// maxFinding is how long the description of an outage or of a degraded service may be.
+const maxFinding = 512
+
+// verdictOnStable is the verdict on the stable version since a time, nil while there is none.
+func (d *decider) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
+	v := d.in.Verdict
+	if v == nil || since == nil || v.Release != d.st.Release.Number || v.Revision != d.st.Stable.Revision || !v.StepStart.Equal(since.Time) {
+		return nil
+	}
+	return v
+}
+
+// recheckOf is the test of the stable version that a failure calls for, if any.
+func (d *decider) recheckOf(failure *gate.Verdict) v1alpha1.RecheckStatus {
+	if slices.ContainsFunc(d.st.History, func(h v1alpha1.HistoryEntry) bool { return h.Outage && d.isTarget(h.Revision, h.Core) }) {
+		return v1alpha1.RecheckStatus{} // It has had its second release.
+	}
+	return gate.RecheckOf(failure, d.in.Now)
+}
+
+// recheck records whether the stable version fails as the new one did.
+func (d *decider) recheck() {
+	r := d.st.Release.Recheck
+	until := r.StartTime.Add(gate.RecheckTime)
+	if r.Outage != "" {
+		until = r.StartTime.Add(gate.LongestOutage)
+	}
+	d.wake(until)
+	switch outage := gate.Outage(r, d.verdictOnStable(r.StartTime)); {
+	case !d.in.Now.Before(until), r.Outage != "" && d.stage == v1alpha1.StageIdle:
+		d.edit().Release.Recheck = v1alpha1.RecheckStatus{}
+	case r.Outage != "":
+	case outage == "":
+		d.wake(d.in.Now.Add(recheckInterval))
+	default:
+		st := d.edit()
+		st.Release.Recheck.Outage = words.Clip(outage, maxFinding)
+		if h := st.History; len(h) > 0 && h[0].Number == st.Release.Number {
+			st.History = slices.Clone(h)
+			d.excuse(&st.History[0])
+		}
+		d.event(EventWarning, "SharedOutage", "Observe", fmt.Sprintf("Release %d is not to blame: the stable version fails as much (%s)", st.Release.Number, outage))
+	}
+}
+
+// excuse notes in the history entry of the release that an outage has ended it, if one has.
+func (d *decider) excuse(h *v1alpha1.HistoryEntry) {
+	if outage := d.st.Release.Recheck.Outage; outage != "" {
+		h.Outage, h.Message = true, words.Clip("an outage hit both versions. The stable version had "+outage, maxMessage)
+	}
+}
+
+// isOutageOver reports whether the stable version has recovered from the outage that ended the release.
+func (d *decider) isOutageOver() bool {
+	r := &d.st.Release.Recheck
+	return r.Outage != "" && gate.HasRecovered(d.verdictOnStable(r.StartTime))
+}
+
+// sharedOutageText says why a version that was rolled back is not held for good.
+func (d *decider) sharedOutageText() string {
+	return fmt.Sprintf("Revision %s was rolled back, but stable revision %s fails as much: %s. Weir releases the version once more when this outage is over. To do that now, run %s",
+		d.st.Canary.Revision, d.st.Stable.Revision, strings.TrimSuffix(d.st.Release.Recheck.Outage, "."), words.Command("retry", d.reference()))
+}

@@ -1,0 +1,35 @@
+package decide
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// Replacement returns the latest promotion that took the place of a version with a core, or nil.
+func Replacement(history []v1alpha1.HistoryEntry, core string) *v1alpha1.HistoryEntry {
+	for i := range history {
+		if h := &history[i]; core != "" && h.ReplacedCore == core && h.Core != core {
+			return h
+		}
+	}
+	return nil
+}
+
+// IsRevert reports whether a version with a core may return in one step.
+func IsRevert(rollout *v1alpha1.Rollout, core string, now time.Time) bool {
+	history := rollout.Status.History
+	h := Replacement(history, core)
+	if h == nil || h.Revert || h.EndTime == nil || now.Sub(h.EndTime.Time) >= rollout.Spec.RevertsWithin() || core == rollout.Status.Record.StableCore {
+		return false
+	}
+	return !slices.ContainsFunc(history, func(later v1alpha1.HistoryEntry) bool {
+		return later.Number > h.Number && later.Core == core && isFailure(later.Cause)
+	})
+}
+
+// isRevert reports whether the workload's template may return in one step.
+func (d *decider) isRevert() bool {
+	return IsRevert(d.in.Rollout, d.in.Target.Core, d.in.Now) && d.pastFailure() == nil
+}

@@ -1,0 +1,76 @@
+package decide
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+const (
+	// defaultWatch is how long a promoted version is watched where the spec does not say.
+	defaultWatch = 30 * time.Minute
+	// longestWatch is how long one is watched that does not recover.
+	longestWatch = 24 * time.Hour
+)
+
+// WatchTime is how long the metrics of a version are watched after its promotion.
+func WatchTime(spec *v1alpha1.RolloutSpec) time.Duration {
+	if spec.Analysis == nil {
+		return 0
+	}
+	return spec.WatchAfterPromotion.Or(defaultWatch)
+}
+
+// watch records whether a promoted version does clearly worse than the one before it did. It never
+// acts: the workload's template, and so Git, has that version.
+func (d *decider) watch() {
+	w, lasts := d.st.Release.Watch, WatchTime(&d.in.Rollout.Spec)
+	if w.Degraded != "" && lasts > 0 {
+		lasts = longestWatch
+	}
+	until, v := w.StartTime.Add(lasts), d.verdictOnStable(w.StartTime)
+	switch {
+	case !d.in.Now.Before(until):
+		d.edit().Release.Watch = v1alpha1.WatchStatus{}
+	case w.Degraded == "" && v.FailedDecline() != nil:
+		d.edit().Release.Watch.Degraded = words.Clip(v.FailedDecline().String(), maxFinding)
+		d.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", d.degradedText())
+	case w.Degraded != "" && gate.HasRecovered(v):
+		d.edit().Release.Watch.Degraded = ""
+		d.event(EventNormal, "Recovered", "Observe", fmt.Sprintf("Revision %s does as well as the version before it again", d.st.Stable.Revision))
+	}
+	d.wake(until)
+}
+
+// degradedText says how the service has got worse, and how to go back.
+func (d *decider) degradedText() string {
+	text := fmt.Sprintf("The service has got worse since revision %s was promoted: %s", d.st.Stable.Revision, strings.TrimSuffix(d.st.Release.Watch.Degraded, "."))
+	remedy := "run " + words.Command("undo", d.reference())
+	switch tool, h := d.st.Workload.ManagedBy, d.st.History; {
+	case len(h) > 0 && (h[0].Revert || h[0].Core == h[0].ReplacedCore):
+		return text // After a revert or a restart, there is no better version to go back to.
+	case tool.SyncsFromGit():
+		remedy = "revert the change in Git"
+	case tool == v1alpha1.ToolHelm:
+		remedy = "run 'helm rollback'"
+	}
+	return text + ". If the version is the cause, " + remedy
+}
+
+// degradedCondition is the condition of a version that is watched.
+func (d *decider) degradedCondition() metav1.Condition {
+	w := &d.st.Release.Watch
+	if w.Degraded != "" {
+		return metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonWorseThanBefore, Message: d.degradedText()}
+	}
+	return metav1.Condition{
+		Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionFalse, Reason: v1alpha1.ReasonWatching,
+		Message: "Weir compares the metrics with those before the release until " + words.Clock(w.StartTime.Add(WatchTime(&d.in.Rollout.Spec))),
+	}
+}
