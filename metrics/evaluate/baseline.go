@@ -48,7 +48,7 @@ func (l *look) baseline(ctx context.Context, source metrics.Source, c comparison
 			p = pods
 		}
 	}
-	b.Control = p.Control(judge.Calibration{Tolerated: c.tolerated, Alpha: l.alpha, Kind: c.Kind(), Spread: judge.Spread(c.Kind())})
+	b.Control = p.Control(judge.Calibration{Tolerated: c.tolerated, Alpha: l.alpha, Kind: c.Kind(), Spread: judge.Spread(c.Kind()), Window: b.step})
 	return b, nil
 }
 

@@ -52,7 +52,7 @@ func (l *look) found(c comparison, i inquiry, canary, stable tally.Counted) (out
 		o.reason, o.message = ReasonNotProven, c.seenText(worst, seen)+c.unsureText(seen, i.Suspected())
 	}
 	if o.step != v1alpha1.VerdictFail {
-		o.message += lonersText(pick(i.each.Names, i.Loners()))
+		o.message += lonersText(pick(i.each.Names, i.Loners())) + burstsText(i.InBursts())
 	}
 	o.lone = i.IsLone() || l.request.Now.Sub(l.begin()) >= judge.StallTime && i.IsStalled()
 	o.passAt, o.soonest = l.outlook(i, step)

@@ -217,6 +217,14 @@ func lonersText(pods []string) string {
 	return fmt.Sprintf(". Pod %s and %d more are worse than the others and are left out: check their nodes", pods[0], len(pods)-1)
 }
 
+// burstsText says how many bad events are left out as bursts.
+func burstsText(bad float64) string {
+	if bad == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". Another %s are left out: they came in short bursts, which stable pods have too", count(bad))
+}
+
 // tooFew says why there are too few events to compare.
 func (l *look) tooFew(c comparison, seen judge.Counts, newest time.Time) (reason, message string) {
 	switch {

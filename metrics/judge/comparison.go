@@ -73,6 +73,7 @@ type Inquiry struct {
 	warm, cold *trial
 	step       proof
 	appeal     *appeal
+	bursts     burstFilter
 	// before is for the windows in which the canary is alone, nil without any.
 	before *before
 	// forgiven says that this step has had its fresh start without a loner.
@@ -84,6 +85,7 @@ func (c Comparison) Begin() *Inquiry {
 	i := &Inquiry{
 		comparison: c,
 		appeal:     newAppeal(c),
+		bursts:     burstFilter{Bursts: c.Bursts, kind: c.Kind, control: c.Control},
 		warm:       newTrial(c.Control, c.Questions, 0, c.required(c.Alpha*(1-grossPart))),
 		cold:       newTrial(c.Control, c.Questions, gross, c.required(c.Alpha*grossPart)),
 	}
@@ -112,6 +114,8 @@ func (i *Inquiry) Continue() { i.step, i.forgiven = i.step.continued(), false }
 
 // Add a window. Windows come in order.
 func (i *Inquiry) Add(p Pair) {
+	i.bursts.watch(p)
+	p = i.bursts.apply(p)
 	i.warm.setPods(p.Pods)
 	i.cold.setPods(p.Pods)
 	i.warm.add(p.Canary, p.Stable)

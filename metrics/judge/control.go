@@ -3,6 +3,7 @@ package judge
 import (
 	"math"
 	"slices"
+	"time"
 
 	"gonum.org/v1/gonum/stat/distuv"
 )
@@ -30,6 +31,9 @@ type Control struct {
 	// Known says that there were enough pods to tell, and Pods how many.
 	Known bool
 	Pods  int
+	// Window is the length of a window, and Bursts are those of single pods.
+	Window time.Duration
+	Bursts Bursts
 }
 
 // Usual is what is usual in one question.
@@ -119,17 +123,20 @@ type Calibration struct {
 	// Spread is by how much pods may differ for good where there are too few to tell, as a
 	// standard deviation of the logarithm of their shares.
 	Spread float64
+	// Window is the length of a window. Without it, no burst of a pod is left out.
+	Window time.Duration
 }
 
 // Control of a test by what the stable pods did.
 func (by Calibration) Control(past Past) Control {
-	c := Control{Tolerated: by.Tolerated}
+	c := Control{Tolerated: by.Tolerated, Window: by.Window}
 	past = past.complete()
 	if len(past) == 0 {
 		return c
 	}
 	if by.Kind != Events {
 		past.calm()
+		c.Bursts = past.bursts(by.Kind, burstWindows(by.Window))
 		past.dropEpisodes(by.Kind)
 		past.endure()
 	}

@@ -65,6 +65,9 @@
 // confirm the failure. An appeal never adds a failure, so the bound alpha holds. A pass leaves
 // out pods that are clearly worse than the others, so the bound beta is about the others.
 //
+// If stable pods have short bursts of bad events, similar bursts of single canary pods count neither
+// for a failure nor against a pass. Both bounds are then about the time between the bursts.
+//
 // The past is no control: the time of day or an outage may explain a difference. A canary that is
 // alone fails if a cumulative sum shows that it exceeds a much wider margin, and if that lasts. A
 // version that does as the stable one did almost never fails this by chance, so it has no part

@@ -19,6 +19,9 @@ const (
 	aboveStable, aboveOthers = 3, 2
 )
 
+// mostLoners among so many pods.
+func mostLoners(pods int) int { return (pods + podsPerLoner - 1) / podsPerLoner }
+
 // isMild reports whether a pod's own trouble can explain its bad events, given how many the stable
 // version would have had. For durations, pass the counts of the slowest events: a slow node
 // moves many requests past the median, but few past the slowest ones of other pods.
@@ -84,7 +87,7 @@ func (l *lineup) add(p Pair, c Control) {
 		}
 	}
 	slices.SortFunc(l.serving, func(a, b int) int { return cmp.Compare(l.forms[b].excess, l.forms[a].excess) })
-	for _, pod := range l.serving[:(len(l.serving)+podsPerLoner-1)/podsPerLoner] {
+	for _, pod := range l.serving[:mostLoners(len(l.serving))] {
 		if f, last := l.forms[pod], len(p.Stable)-1; l.kind.isMild(f.recent[last], f.expected[last]) {
 			l.suspects = append(l.suspects, pod)
 		}

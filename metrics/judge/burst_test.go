@@ -1,0 +1,51 @@
+package judge
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestBurstsOfOnePod: a canary pod's burst fails the version, unless stable pods have had one like it.
+func TestBurstsOfOnePod(t *testing.T) {
+	const usual = 0.001
+	calm := func(n int) [][]Counts { return windowsAt(n, usual) }
+	with := func(n int, share float64) [][]Counts { return slices.Concat(calm(40), windowsAt(n, share), calm(10)) }
+	burst := with(4, 0.2)
+	for name, tc := range map[string]struct {
+		// past and stable are the windows of one of two stable pods, before and during the release.
+		past, stable [][]Counts
+		pods         [][][]Counts
+		fails        bool
+	}{
+		"stable had none":               {pods: [][][]Counts{burst}, fails: true},
+		"stable had one before":         {past: with(1, 0.2), pods: [][][]Counts{burst}},
+		"stable has one in the release": {stable: slices.Concat(calm(5), windowsAt(1, 0.2)), pods: [][][]Counts{burst}},
+		"stable had an outage":          {stable: slices.Concat(calm(5), windowsAt(6, 0.2)), pods: [][][]Counts{burst}, fails: true},
+		"one pod of two":                {past: with(1, 0.2), pods: [][][]Counts{burst, calm(len(burst))}},
+		"both pods at once":             {past: with(1, 0.2), pods: [][][]Counts{burst, burst}, fails: true},
+		"much longer":                   {past: with(1, 0.2), pods: [][][]Counts{with(9, 0.2)}, fails: true},
+		"much higher":                   {past: with(1, 0.2), pods: [][][]Counts{with(4, 0.6)}, fails: true},
+		"much more often":               {past: with(1, 0.2), pods: [][][]Counts{slices.Repeat(burst[36:], 8)}, fails: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			padded := func(rows [][]Counts) [][]Counts { return slices.Concat(rows, calm(240-len(rows))) }
+			by := Calibration{Tolerated: Tolerated(Errors, ""), Alpha: 0.01, Spread: Spread(Errors), Window: 15 * time.Second}
+			i := Comparison{Control: by.Control(Past{padded(tc.past), calm(240)}), Alpha: by.Alpha, Beta: 0.05, Questions: 1, ColdToo: true}.Begin()
+			stable := Past{padded(tc.stable), calm(240)}.Sum()
+			for k := range tc.pods[0] {
+				var pods []Counts
+				for _, pod := range tc.pods {
+					pods = append(pods, pod[k][0])
+				}
+				i.Add(ofPods(stable[k][0], pods...))
+			}
+			if i.HasFailed() != tc.fails {
+				t.Errorf("failed: %t, want %t. Odds are %+v", i.HasFailed(), tc.fails, i.Odds())
+			}
+			if want := 4 * 300.0; !tc.fails && i.InBursts() != want {
+				t.Errorf("%v bad events are left out, want %v", i.InBursts(), want)
+			}
+		})
+	}
+}
