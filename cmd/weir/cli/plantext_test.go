@@ -2,6 +2,7 @@ package cli
 
 import (
 	"slices"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -115,6 +116,17 @@ func TestPlan(t *testing.T) {
 		if !strings.Contains(out, want) {
 			t.Errorf("the plan lacks %q:\n%s", want, out)
 		}
+	}
+}
+
+// The manual shows what the command prints.
+func TestPlanInManual(t *testing.T) {
+	out, err := run(t, "plan", "-f", "../../../docs/examples/03-analysis-and-approval.yaml", "--rate", "2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if manual, err := os.ReadFile("../../../docs/planning.md"); err != nil || !strings.Contains(string(manual), out) {
+		t.Errorf("docs/planning.md lacks this output (%v):\n%s", err, out)
 	}
 }
 

@@ -26,7 +26,7 @@ func (p *planner) judge(ctx context.Context, w *world, start time.Time, s *Step,
 	}
 	for i, place := range p.required {
 		m := &s.Metrics[i]
-		if m.PassesAfter == nil && exposure.lost < 1 { // Later there is nothing to compare with.
+		if m.PassesAfter == nil {
 			var err error
 			if m.PassesAfter, err = p.passesAfter(ctx, w, start, s.Lasts.Duration, place); err != nil {
 				return err

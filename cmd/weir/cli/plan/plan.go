@@ -125,6 +125,7 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 	p.rollout.Status = v1alpha1.RolloutStatus{
 		Stable: v1alpha1.RevisionStatus{Revision: stableName}, Canary: v1alpha1.RevisionStatus{Revision: canaryName},
 		Release: v1alpha1.ReleaseStatus{Number: 1, Stage: v1alpha1.StageProgressing, StartTime: &metav1.Time{Time: begin}},
+		Traffic: v1alpha1.TrafficStatus{Provider: p.provider},
 	}
 	plan := &Plan{Rollout: rollout.Name, Warnings: []Warning{}}
 	if err := p.walk(ctx, plan); err != nil {
@@ -135,19 +136,12 @@ func Make(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics.Te
 
 // request of a look at a world, in the step that began at a time.
 func (p *planner) request(w *world, step, now time.Time) metrics.Request {
-	r := metrics.Request{
-		Namespace: p.rollout.Namespace, Workload: p.rollout.Spec.WorkloadRef.Name, Release: 1,
-		StableRevision: stableName, CanaryRevision: canaryName,
-		StablePods: w.pods(false, now), CanaryPods: w.pods(true, now),
-		Requests: counted(), StableServices: []string{stableName}, CanaryServices: []string{canaryName},
-		Start: w.begin, StepStart: step, Now: now, Templates: p.templates,
-		NextWeight: decide.WeightAfter(p.rollout, p.service.Replicas, p.provider),
-	}
+	r := analysis.Subject(p.rollout, p.templates)
+	r.StablePods, r.CanaryPods = w.pods(false, now), w.pods(true, now)
+	r.Requests, r.StableServices, r.CanaryServices = counted(), []string{stableName}, []string{canaryName}
+	r.StepStart, r.Now, r.NextWeight = step, now, decide.WeightAfter(p.rollout, p.service.Replicas, p.provider)
 	if t := p.rollout.Spec.Traffic; t != nil && len(t.RouteRefs) > 0 {
 		r.Weight = decide.AllowedWeight(&p.rollout.Status)
-	}
-	if a := p.rollout.Spec.Analysis; a != nil {
-		analysis.Configure(&r, a)
 	}
 	return r
 }
