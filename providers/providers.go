@@ -59,6 +59,9 @@ type Target struct {
 	// Releasing is true if a release is about to start or may still raise the weight.
 	// A provider that has to test its data plane first does so only then.
 	Releasing bool
+	// Watching is true while the metrics of the stable version are judged after a release. A provider
+	// that has to test its data plane to know Observation.Requests goes on with that.
+	Watching bool
 	// Routes that carry the traffic.
 	Routes []v1alpha1.RouteReference
 	// Pairs of Services, sorted by name. Empty before they are discovered.

@@ -90,7 +90,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 		Routes: routes(o.rollout), Pairs: pairs(o.rollout.Status.Traffic.Services),
 		Extras:  o.rollout.Spec.Extras(o.rollout.Status.Record.DesiredExtras),
 		Planned: planned(o.rollout), PlannedWeights: plannedWeights(o.rollout),
-		Session: session(o.rollout, decide.AllowedWeight(&o.rollout.Status)),
+		Session: session(o.rollout, decide.AllowedWeight(&o.rollout.Status)), Watching: analysis.StableSince(o.rollout) != nil,
 	}
 	var seen providers.Observation
 	var err error

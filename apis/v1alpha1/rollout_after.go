@@ -66,4 +66,5 @@ const ConditionDegraded = "Degraded"
 const (
 	ReasonWatching        = "Watching"
 	ReasonWorseThanBefore = "WorseThanBefore"
+	ReasonNoData          = "NoData"
 )

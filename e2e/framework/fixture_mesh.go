@@ -3,6 +3,8 @@ package framework
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -78,6 +80,19 @@ func (f *Fixture) AwaitRollbackBySignal(release int64) {
 	if why := f.Await("the rollback", RolledBack(release)).Status.History[0].Message; !strings.Contains(why, "request-errors: ") {
 		f.T.Errorf("release %d was rolled back for another reason than the proxies' errors: %s", release, why)
 	}
+}
+
+// PromoteAndBreak pushes a good version, and makes it fail after its promotion. It checks that the
+// watch reports the errors which the proxies have counted.
+func (f *Fixture) PromoteAndBreak(version string, release int64) {
+	f.T.Helper()
+	outage := filepath.Join(f.T.TempDir(), "outage")
+	f.Push(version, map[string]string{"OUTAGE_FILE": outage})
+	f.Await("the promotion", Promoted(release))
+	f.Must(os.WriteFile(outage, nil, 0o600))
+	f.Await("the report of the watch", func(r *v1alpha1.Rollout) bool {
+		return strings.HasPrefix(r.Status.Release.Watch.Degraded, "request-errors: ")
+	})
 }
 
 // ThroughOutage creates the Rollout, and kills a mesh's control plane during two releases. In the

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/judge"
 )
 
 // untilStart are pods that get nothing but a rate of probes once the release has begun.
@@ -147,6 +149,27 @@ func TestLimitDeclines(t *testing.T) {
 		r.StableUntil = after(-60)
 		if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != fail || got.LooksWorse() != want {
 			t.Errorf("with %g bad: got %s, %+v and error %v, want a decline: %t", rest, got.Value, got.Declines, err, want)
+		}
+	}
+}
+
+// A query that compares with the stable pods would find nothing once they are gone.
+func TestReplacedCondition(t *testing.T) {
+	w := world{scrape: 15, pods: canaries(0)}
+	r := w.request(180, template(v1alpha1.Metric{Name: "lag", Type: v1alpha1.MetricCondition, Condition: &v1alpha1.ConditionMetric{
+		Query: `max(lag{pod=~"{{canaryPods}}"}) / max(lag{pod=~"{{stablePods}}"})`, FailWhen: v1alpha1.Limit{Operator: v1alpha1.GreaterThan, Value: "2"},
+	}}))
+	r.StableUntil = after(-60)
+	if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || !got.NoControl || got.Value != inconclusive {
+		t.Errorf("got %+v and error %v, want nothing to compare with", got, err)
+	}
+}
+
+// The reason for a rollback never names a bound that is within the limit.
+func TestFailedText(t *testing.T) {
+	for bad, want := range map[float64]bool{14: false, 100: true} {
+		if got := failedText("1%", 0.01, judge.Finding{Bad: bad, Total: 1000}, 0.01); strings.Contains(got, "at least") != want {
+			t.Errorf("got %q, want a bound: %t", got, want)
 		}
 	}
 }

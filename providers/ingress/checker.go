@@ -22,7 +22,7 @@ type Subject struct {
 	Name    string
 	// State changes whenever the canary Ingress does. It is empty if there is none.
 	State string
-	// Releasing is true if the canary Ingress may be created soon.
+	// Releasing is true if the canary Ingress may be created soon, or the controller's metrics are read.
 	Releasing bool
 }
 

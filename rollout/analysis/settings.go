@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -40,11 +42,15 @@ func Configure(r *metrics.Request, a *v1alpha1.Analysis) {
 	r.Sensitivity, r.WarmUp = a.Sensitivity, a.WarmUp.Or(defaultWarmUp)
 }
 
+// StableSince returns since when the stable version is judged after a release, or nil if it is not.
+func StableSince(rollout *v1alpha1.Rollout) *metav1.MicroTime {
+	return cmp.Or(rollout.Status.Release.Watch.StartTime, rollout.Status.Release.Recheck.StartTime)
+}
+
 // StableSubject is what the metrics are asked about the stable version after a release, if anything:
 // whether it does worse than the service did before the release. It is judged as the canary.
 func StableSubject(rollout *v1alpha1.Rollout, templates []metrics.Template) (subject metrics.Request, ok bool) {
-	release := &rollout.Status.Release
-	since := cmp.Or(release.Watch.StartTime, release.Recheck.StartTime)
+	release, since := &rollout.Status.Release, StableSince(rollout)
 	if since == nil || release.StartTime == nil || rollout.Status.Stable.Revision == "" || len(templates) == 0 {
 		return subject, false
 	}

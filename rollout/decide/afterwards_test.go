@@ -104,6 +104,8 @@ func TestWatch(t *testing.T) {
 		age         time.Duration
 		excess      float64
 		wasDegraded bool
+		isBlind     bool
+		isRevert    bool
 		tool        v1alpha1.Tool
 		want        metav1.ConditionStatus
 		says        string
@@ -111,6 +113,8 @@ func TestWatch(t *testing.T) {
 		"all is well":            {age: time.Minute, want: metav1.ConditionFalse, says: "until 2026-01-01T12:29:00Z"},
 		"it gets worse":          {age: time.Minute, excess: 0.1, want: metav1.ConditionTrue, says: "errors: many bad. If the version is the cause, run 'kubectl weir undo web"},
 		"under Git":              {age: time.Minute, excess: 0.1, tool: v1alpha1.ToolFlux, want: metav1.ConditionTrue, says: "in Git"},
+		"after a revert":         {age: time.Minute, excess: 0.1, isRevert: true, want: metav1.ConditionTrue, says: "errors: many bad"},
+		"metrics are missing":    {age: time.Minute, isBlind: true, want: metav1.ConditionUnknown, says: "cannot watch revision s1: errors: no answer"},
 		"the time is over":       {age: 30 * time.Minute, excess: 0.1},
 		"but not while it's bad": {age: time.Hour, excess: 0.1, wasDegraded: true, want: metav1.ConditionTrue},
 		"it recovers":            {age: 9 * time.Minute, wasDegraded: true, want: metav1.ConditionFalse},
@@ -121,8 +125,15 @@ func TestWatch(t *testing.T) {
 			if st.Release.Watch.StartTime, in.Verdict = since, onStable(since, tc.excess); tc.wasDegraded {
 				st.Release.Watch.Degraded = "errors: many bad"
 			}
+			if tc.isBlind {
+				in.Verdict.Value, in.Verdict.Message = v1alpha1.VerdictNoData, "errors: no answer"
+			}
+			st.History = []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted, Core: "cs", ReplacedCore: "old", Revert: tc.isRevert}}
 		}))
 		got := conditionOf(d.Status, v1alpha1.ConditionDegraded)
+		if tc.isRevert && strings.Contains(got.Message, "undo") {
+			t.Errorf("%s: it offers the version that the revert took away: %s", name, got.Message)
+		}
 		if got.Status != tc.want || !strings.Contains(got.Message, tc.says) || len(d.Effects) > 0 || d.Status.Conditions[0].Reason != v1alpha1.ReasonStable {
 			t.Errorf("%s: got %+v with effects %v, want %q, %q and no effect", name, got, d.Effects, tc.want, tc.says)
 		}

@@ -23,7 +23,7 @@ import (
 func TestReleases(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"Weights": testWeights, "Example": testExample, "TwoServices": testTwoServices, "Edits": testEdits,
-		"WrongController": testWrongController, "Refusals": testRefusals,
+		"WrongController": testWrongController, "Refusals": testRefusals, "Watch": testWatch,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -86,6 +86,15 @@ func testExample(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// Traefik's metrics are still read after the promotion, when the canary Ingress is gone.
+func testWatch(t *testing.T) {
+	s := open(t, "watch", "nginx")
+	s.Create(s.ingress())
+	s.Manage(v1alpha1.RolloutSpec{Traffic: spec().Traffic, Steps: []v1alpha1.Step{framework.Weight(100)}, Analysis: framework.GoldenSignals()})
+	s.send(users, "")
+	s.PromoteAndBreak("v2", 1)
 }
 
 // Two workloads behind one Ingress have their own weights, and one ends without the other noticing.

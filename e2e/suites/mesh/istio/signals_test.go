@@ -18,7 +18,7 @@ import (
 )
 
 // TestGoldenSignals: by the example, a version with errors is rolled back for what the
-// mesh has counted, and one without is promoted.
+// mesh has counted, and one without is promoted and watched.
 func TestGoldenSignals(t *testing.T) {
 	t.Parallel()
 	m := open(t, "signals", virtualService)
@@ -36,8 +36,7 @@ func TestGoldenSignals(t *testing.T) {
 
 	m.Push("v2", map[string]string{"ERROR_RATE": "0.2"})
 	m.AwaitRollbackBySignal(1)
-	m.Push("v3", nil)
-	m.Await("the promotion", framework.Promoted(2))
+	m.PromoteAndBreak("v3", 2)
 }
 
 // steps that take as long as their analysis.

@@ -8,7 +8,7 @@ import (
 )
 
 // TestGoldenSignals: a version with errors is rolled back for what the callers' proxies
-// have counted, and one without is promoted.
+// have counted, and one without is promoted and watched.
 func TestGoldenSignals(t *testing.T) {
 	t.Parallel()
 	m := open(t, "signals", oneRoute)
@@ -19,6 +19,5 @@ func TestGoldenSignals(t *testing.T) {
 	})
 	m.Push("v2", map[string]string{"ERROR_RATE": "0.05"})
 	m.AwaitRollbackBySignal(1)
-	m.Push("v3", nil)
-	m.Await("the promotion", framework.Promoted(2))
+	m.PromoteAndBreak("v3", 2)
 }
