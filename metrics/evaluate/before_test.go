@@ -153,15 +153,39 @@ func TestLimitDeclines(t *testing.T) {
 	}
 }
 
-// A query that compares with the stable pods would find nothing once they are gone.
-func TestReplacedCondition(t *testing.T) {
-	w := world{scrape: 15, pods: canaries(0)}
-	r := w.request(180, template(v1alpha1.Metric{Name: "lag", Type: v1alpha1.MetricCondition, Condition: &v1alpha1.ConditionMetric{
-		Query: `max(lag{pod=~"{{canaryPods}}"}) / max(lag{pod=~"{{stablePods}}"})`, FailWhen: v1alpha1.Limit{Operator: v1alpha1.GreaterThan, Value: "2"},
-	}}))
-	r.StableUntil = after(-60)
-	if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || !got.NoControl || got.Value != inconclusive {
-		t.Errorf("got %+v and error %v, want nothing to compare with", got, err)
+// What a bad Condition means with all traffic depends on the pods that its query selects.
+func TestConditionWithAllTraffic(t *testing.T) {
+	for name, tc := range map[string]struct {
+		query                string
+		isReplaced, declines bool
+		want                 v1alpha1.VerdictValue
+	}{
+		"the canary's pods":               {query: `max(lag{pod=~"{{canaryPods}}"})`, want: fail, declines: true},
+		"the service, so no recheck":      {query: `max(lag)`, want: fail},
+		"the service, after the release":  {query: `max(lag)`, isReplaced: true, want: fail, declines: true},
+		"stable pods, which are gone now": {query: `max(lag{pod=~"{{stablePods}}"})`, isReplaced: true, want: inconclusive},
+	} {
+		w, m := world{scrape: 15, pods: beside(fleet(3, -4000, 10, 0), canaries(0)...), value: always(0.9)}, latency()
+		m.Condition.Query = tc.query
+		r := w.request(180, template(m))
+		if r.AllTraffic = true; tc.isReplaced {
+			r.StableUntil = after(-60)
+		}
+		if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != tc.want || got.LooksWorse() != tc.declines {
+			t.Errorf("%s: got %s, %+v and error %v, want %s, declining: %t", name, got.Value, got.Declines, err, tc.want, tc.declines)
+		}
+	}
+}
+
+// A broken limit is not over because the pods are no longer scraped.
+func TestLimitWithoutData(t *testing.T) {
+	p := steady("canary-1", 0, 100, 0.5)
+	p.gone, p.listed = 60, math.Inf(1)
+	w := world{scrape: 15, pods: []pod{p}}
+	r := w.request(600, template(errorRate("1%")))
+	r.StableUntil, r.CanaryPods = after(-60), []string{"canary-1"}
+	if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || !got.LooksWorse() {
+		t.Errorf("got %s (%s) and error %v, want a decline", got.Value, got.Message, err)
 	}
 }
 

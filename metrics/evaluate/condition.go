@@ -29,6 +29,8 @@ type conditionTest struct {
 	limit            limit
 	interval         time.Duration
 	failAfter, outOf int
+	// isOfCanary says that the query selects the canary's pods.
+	isOfCanary bool
 }
 
 // parseCondition parses a metric with values for its placeholders. The error
@@ -44,7 +46,7 @@ func parseCondition(m v1alpha1.ConditionMetric, values map[string]string) (condi
 	}
 	c := conditionTest{
 		query: query, limit: limit, interval: max(m.Interval.Or(defaultInterval), minInterval),
-		failAfter: int(m.FailAfter), outOf: int(m.OutOf),
+		failAfter: int(m.FailAfter), outOf: int(m.OutOf), isOfCanary: slices.Contains(promql.Placeholders(m.Query), "canaryPods"),
 	}
 	if c.failAfter == 0 {
 		c.failAfter = defaultFailAfter
@@ -145,7 +147,8 @@ func (l *look) weigh(test conditionTest, looks []metrics.Value) outcome {
 	o.message = fmt.Sprintf("%s, bad is %s, bad in %d of the last %d looks", o.canary, test.limit, whole.bad, whole.valued)
 	switch o.step {
 	case v1alpha1.VerdictFail:
-		if o.reason = ReasonConditionFailed; l.isAlone() {
+		// A query of the whole service may stay bad after a rollback, and would then blame the stable version.
+		if o.reason = ReasonConditionFailed; l.isReplaced() || l.isAlone() && test.isOfCanary {
 			o.excess = 1 // A value is bad or it is not.
 		}
 		o.message += fmt.Sprintf(" (fails with %d of %d)", test.failAfter, test.outOf)

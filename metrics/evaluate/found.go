@@ -40,6 +40,9 @@ func (l *look) found(c comparison, i inquiry, canary, stable tally.Counted) (out
 	case decline != nil:
 		seen = sides{canary: decline.Canary, stable: decline.Before, isPast: true}
 		o.reason, o.message = ReasonNotProven, c.declineText(decline)
+	case i.Burst() > 0:
+		o.excess, o.mayBeChance = i.Burst(), true
+		o.reason, o.message = ReasonNotProven, "a pod has "+percent(i.Burst())+" bad just now, which may be a burst as stable pods have them"
 	case o.step == v1alpha1.VerdictPass:
 		o.reason, o.message = ReasonMetricsPassed, c.seenText(worst, seen)
 	case o.step == v1alpha1.VerdictInconclusive:

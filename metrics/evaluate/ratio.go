@@ -127,7 +127,7 @@ func (l *look) judgeLimit(test ratioTest, canary tally.Counted, events judge.Win
 		recent := l.request.Now.Add(-judge.Recovery)
 		switch bad, total := events.Since(recent); {
 		case !l.isAlone():
-		case step.End.After(recent):
+		case step.End.After(recent), total == 0: // Without events, nothing shows that it is over.
 			o.excess = step.Bad/step.Total - test.max
 		case judge.LowerBound(bad, total, l.alpha) > test.max: // The worst is over, but not all.
 			o.excess = bad/total - test.max

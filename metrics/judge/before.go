@@ -216,7 +216,9 @@ func (i *Inquiry) Recall(rows [][]Counts, window time.Duration) bool {
 // canary is compared with what Recall has given, and p.Stable is ignored.
 func (i *Inquiry) AddAlone(p Pair) {
 	a := i.appeal
-	p = i.bursts.apply(p)
+	if i.bursts.latest = 0; p.Pods > 1 { // The bursts of an only pod are those of the version, which before allows for.
+		p = i.bursts.apply(p)
+	}
 	p.Stable = i.before.stable
 	a.lineup.add(p, i.comparison.Control)
 	p = p.without(a.loners, a.buffer)

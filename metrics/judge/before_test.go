@@ -69,6 +69,19 @@ func TestAlone(t *testing.T) {
 	}
 }
 
+// Pods that are cold stay so when one of them is left out.
+func TestColdLoner(t *testing.T) {
+	i := alone(t, windowsAt(240, 0.001))
+	for range 20 {
+		p := ofPods(Counts{}, Counts{15, 500}, Counts{4, 500}, Counts{4, 500})
+		p.Canary = make([]Counts, 1)
+		i.AddAlone(p)
+	}
+	if i.HasFailed() || len(i.Loners()) != 1 {
+		t.Errorf("got the decline %+v and the loners %v, want one loner and no failure", i.FatalDecline(), i.Loners())
+	}
+}
+
 // A decline keeps a step from passing until it has been over for two minutes.
 func TestDeclineEnds(t *testing.T) {
 	i := alone(t, windowsAt(240, 0.001))

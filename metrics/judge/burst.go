@@ -10,14 +10,16 @@ import (
 type Bursts struct {
 	// Peak is the highest share of bad events in a burst.
 	Peak float64
-	// Windows of single pods. The bad ones were part of a burst.
-	Windows Counts
+	// Count of them, and the Windows of single pods in which they were looked for.
+	Count, Windows float64
 }
 
 // streak is a stretch of windows with too many bad events to be mild.
 type streak struct {
 	seen    Counts
 	windows int
+	// isShared says that it has hit the other version, too.
+	isShared bool
 }
 
 // add a window, and return the streak that it ends.
@@ -40,9 +42,9 @@ func burstWindows(length time.Duration) int {
 
 // learn from a streak in the events of so many pods together.
 func (b *Bursts) learn(s streak, pods, longest int) {
-	if s.windows <= longest && s.seen.Bad >= endured {
+	if s.windows <= longest && s.seen.Bad >= endured && !s.isShared {
 		b.Peak = max(b.Peak, min(1, float64(pods)*s.seen.Bad/s.seen.Total))
-		b.Windows.Bad += float64(s.windows)
+		b.Count++
 	}
 }
 
@@ -59,7 +61,7 @@ func (p Past) bursts(kind Kind, longest int) (b Bursts) {
 		var s streak
 		for _, window := range pod {
 			if window[last].countable() {
-				b.Windows.Total++
+				b.Windows++
 			}
 			b.learn(s.add(window[last], kind.isHigh(window[last], usual)), 1, longest)
 		}
@@ -76,52 +78,36 @@ type burstFilter struct {
 	control Control
 	stable  streak
 	pods    []streak
-	// windows of single canary pods. The bad ones were left out.
-	windows Counts
-	// leftOut are the bad events in those windows.
-	leftOut float64
+	// canary counts the streaks of the canary's pods.
+	canary Bursts
+	// leftOut are the bad events that do not count, and latest the highest share among those of the
+	// newest window.
+	leftOut, latest float64
 }
 
 // watch the stable version in a window. A few pods often have their first burst during the release.
+// Only their sum is known. Among many pods, what shows in the sum is not the burst of a single one.
 func (f *burstFilter) watch(p Pair) {
 	last, pods := len(p.Stable)-1, max(1, f.control.Pods)
 	usual := f.control.usual(last).Share
-	if f.kind.isHigh(p.All[last], usual) { // What hits both versions is not one pod's burst.
-		f.stable = streak{}
-		return
+	f.Windows += float64(pods)
+	f.learn(f.stable.add(p.Stable[last], f.kind.isHigh(p.Stable[last], usual)), min(pods, fewestPods), burstWindows(f.control.Window))
+	if f.stable.windows > 0 && f.kind.isHigh(p.All[last], usual) {
+		f.stable.isShared = true
 	}
-	f.Windows.Total += float64(pods)
-	f.learn(f.stable.add(p.Stable[last], f.kind.isHigh(p.Stable[last], usual)), pods, burstWindows(f.control.Window))
 }
 
 // apply returns a window without the events of the pods that have a burst.
 func (f *burstFilter) apply(p Pair) Pair {
-	f.pods = append(f.pods, make([]streak, max(0, len(p.Each)-len(f.pods)))...)
-	last, longest := len(p.All)-1, burstWindows(f.control.Window)
-	var bursting []int
-	serving, high := 0, 0
-	for pod, counts := range p.Each {
-		if counts == nil || !counts[last].countable() {
-			continue
-		}
-		serving++
-		c, s := counts[last], &f.pods[pod]
-		if s.add(c, f.kind.isHigh(c, f.control.usual(last).Share)); s.windows == 0 {
-			continue
-		}
-		high++
-		if f.Peak > 0 && s.windows <= longest && f.kind.isMild(c, 2*f.Peak*c.Total) {
-			bursting = append(bursting, pod)
-		}
-	}
-	f.windows.Total += float64(serving)
-	if len(bursting) == 0 || high > mostLoners(serving) || f.windows.Bad >= f.allowance(longest) {
+	f.latest = 0
+	bursting := f.bursting(p.Each)
+	if len(bursting) == 0 {
 		return p
 	}
 	p.Canary, p.All, p.Each = slices.Clone(p.Canary), slices.Clone(p.All), slices.Clone(p.Each)
 	for _, pod := range bursting {
-		f.windows.Bad++
-		f.leftOut += p.Each[pod][last].Bad
+		last := p.Each[pod][len(p.All)-1]
+		f.leftOut, f.latest = f.leftOut+last.Bad, max(f.latest, last.Bad/last.Total)
 		for q, c := range p.Each[pod] {
 			p.Canary[q], p.All[q] = p.Canary[q].less(c), p.All[q].less(c)
 		}
@@ -130,10 +116,32 @@ func (f *burstFilter) apply(p Pair) Pair {
 	return p
 }
 
-// allowance is how many windows may be left out: two of the longest bursts, and a few times as many
-// as stable pods would have had.
-func (f *burstFilter) allowance(longest int) float64 {
-	return float64(2*longest) + room*f.windows.Total*f.Windows.Bad/f.Windows.Total
+// bursting follows the pods in a window, and returns those that have a burst like the stable pods'.
+func (f *burstFilter) bursting(each [][]Counts) (pods []int) {
+	f.pods = append(f.pods, make([]streak, max(0, len(each)-len(f.pods)))...)
+	serving, high := 0, 0
+	for pod, counts := range each {
+		last, s := len(counts)-1, &f.pods[pod]
+		if last < 0 || !counts[last].countable() {
+			continue
+		}
+		serving++
+		c := counts[last]
+		if s.add(c, f.kind.isHigh(c, f.control.usual(last).Share)); s.windows == 0 {
+			continue
+		}
+		if high++; s.windows == 1 {
+			f.canary.Count++
+		}
+		if f.Count > 0 && s.windows <= burstWindows(f.control.Window) && f.kind.isMild(c, 2*f.Peak*c.Total) {
+			pods = append(pods, pod)
+		}
+	}
+	f.canary.Windows += float64(serving)
+	if len(pods) == 0 || high > mostLoners(serving) || f.canary.Count > room*(1+f.canary.Windows*f.Count/f.Windows) {
+		return nil
+	}
+	return pods
 }
 
 // less is minus without negative results. In a mesh, pods may report events before their callers do.
@@ -143,3 +151,7 @@ func (c Counts) less(other Counts) Counts {
 
 // InBursts is how many bad events of the canary do not count, because stable pods have such bursts, too.
 func (i *Inquiry) InBursts() float64 { return i.bursts.leftOut }
+
+// Burst is the share of bad events of a pod whose burst has not ended yet, or else zero. It may be
+// the beginning of a fault, so there is no Pass meanwhile.
+func (i *Inquiry) Burst() float64 { return i.bursts.latest }

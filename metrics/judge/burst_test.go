@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
 // TestBurstsOfOnePod: a canary pod's burst fails the version, unless stable pods have had one like it.
@@ -26,6 +28,7 @@ func TestBurstsOfOnePod(t *testing.T) {
 		"both pods at once":             {past: with(1, 0.2), pods: [][][]Counts{burst, burst}, fails: true},
 		"much longer":                   {past: with(1, 0.2), pods: [][][]Counts{with(9, 0.2)}, fails: true},
 		"much higher":                   {past: with(1, 0.2), pods: [][][]Counts{with(4, 0.6)}, fails: true},
+		"often, if short":               {past: with(1, 0.2), pods: [][][]Counts{slices.Repeat(with(1, 0.4)[36:44], 9)}, fails: true},
 		"much more often":               {past: with(1, 0.2), pods: [][][]Counts{slices.Repeat(burst[36:], 8)}, fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -38,7 +41,9 @@ func TestBurstsOfOnePod(t *testing.T) {
 				for _, pod := range tc.pods {
 					pods = append(pods, pod[k][0])
 				}
-				i.Add(ofPods(stable[k][0], pods...))
+				if i.Add(ofPods(stable[k][0], pods...)); pods[0].Bad > 100 && i.Verdict() == v1alpha1.VerdictPass {
+					t.Fatalf("it passes in window %d, although nobody knows if the burst will end", k)
+				}
 			}
 			if i.HasFailed() != tc.fails {
 				t.Errorf("failed: %t, want %t. Odds are %+v", i.HasFailed(), tc.fails, i.Odds())
@@ -47,5 +52,16 @@ func TestBurstsOfOnePod(t *testing.T) {
 				t.Errorf("%v bad events are left out, want %v", i.InBursts(), want)
 			}
 		})
+	}
+}
+
+// What the sum of many stable pods shows is not taken for a much higher burst of one of them.
+func TestBurstOfManyPods(t *testing.T) {
+	f := burstFilter{control: Control{Pods: 10, Window: 15 * time.Second, Usual: []Usual{{Share: 0.001}}}}
+	for _, bad := range []float64{75, 1} {
+		f.watch(ofPods(Counts{Bad: bad, Total: 1500}, Counts{Total: 15}))
+	}
+	if f.Count != 1 || f.Peak > 0.2 {
+		t.Errorf("got %+v from 5 %% errors in one window", f.Bursts)
 	}
 }

@@ -149,7 +149,7 @@ func (i *Inquiry) Odds() Odds {
 // because it takes more than Alpha asks for where pods differ, or where nobody knows.
 func (i *Inquiry) Suspected() bool {
 	suspected := func(t *trial) bool { return t.bad >= MinBad && t.log() >= -math.Log(i.comparison.Alpha) }
-	if i.Decline() != nil {
+	if i.Decline() != nil || i.Burst() > 0 {
 		return true
 	}
 	if i.appeal.ruling == cleared {
@@ -197,7 +197,7 @@ func (i *Inquiry) Verdict() v1alpha1.VerdictValue {
 		return v1alpha1.VerdictFail
 	case i.step.canary[0].Total < MinTotal:
 		return v1alpha1.VerdictInconclusive
-	case i.appeal.ruling != pending && i.Decline() == nil && i.step.log() >= i.needed():
+	case i.appeal.ruling != pending && i.Decline() == nil && i.Burst() == 0 && i.step.log() >= i.needed():
 		return v1alpha1.VerdictPass
 	}
 	return v1alpha1.VerdictNoFailure

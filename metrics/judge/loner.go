@@ -128,7 +128,7 @@ func (l *lineup) others(question int) (all Counts) {
 
 // without is the window as it would be without some pods. Its Canary is written into a slice.
 func (p Pair) without(pods []int, into []Counts) Pair {
-	if len(pods) == 0 {
+	if len(pods) == 0 || p.Canary[0].Total == 0 { // Each may have pods that do not count as warm.
 		return p
 	}
 	clear(into)

@@ -22,8 +22,10 @@ type Subject struct {
 	Name    string
 	// State changes whenever the canary Ingress does. It is empty if there is none.
 	State string
-	// Releasing is true if the canary Ingress may be created soon, or the controller's metrics are read.
+	// Releasing is true if the canary Ingress may be created soon.
 	Releasing bool
+	// Watching is true while the controller's metrics are read after a release.
+	Watching bool
 }
 
 // Verdict is the result of checking a controller.

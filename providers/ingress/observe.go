@@ -112,7 +112,7 @@ func (p *Provider) follow(ctx context.Context, v *view, name string) (class stri
 	}
 	return class, p.Checker.Follow(ctx, class, Subject{
 		Rollout: types.NamespacedName{Namespace: v.Namespace, Name: v.Owner},
-		Name:    name, State: stateOf(v.canaries[name]), Releasing: v.Releasing || v.Watching,
+		Name:    name, State: stateOf(v.canaries[name]), Releasing: v.Releasing, Watching: v.Watching,
 	})
 }
 

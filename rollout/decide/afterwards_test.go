@@ -55,6 +55,7 @@ func TestRecheck(t *testing.T) {
 		wasOutage bool
 		isBlind   bool
 		isChance  bool
+		hasNoPods bool
 		want      result
 	}{
 		"stable fails as much":       {age: time.Minute, excess: 0.1, want: result{3, v1alpha1.ReasonHeld, true, true}},
@@ -62,6 +63,7 @@ func TestRecheck(t *testing.T) {
 		"stable fails too late":      {age: gate.RecheckTime, excess: 0.3, want: result{3, v1alpha1.ReasonRolledBack, false, false}},
 		"the outage goes on":         {age: time.Hour, excess: 0.01, wasOutage: true, want: result{3, v1alpha1.ReasonHeld, true, true}},
 		"nobody knows if it is over": {age: time.Hour, wasOutage: true, isBlind: true, want: result{3, v1alpha1.ReasonHeld, true, true}},
+		"no pod could show it":       {age: time.Hour, wasOutage: true, hasNoPods: true, want: result{3, v1alpha1.ReasonHeld, true, true}},
 		"it does not end":            {age: gate.LongestOutage, excess: 0.3, wasOutage: true, want: result{3, v1alpha1.ReasonRolledBack, true, false}},
 		"it may be chance":           {age: time.Minute, excess: 0.3, isChance: true, want: result{3, v1alpha1.ReasonRolledBack, false, true}},
 		"it is over":                 {age: time.Hour, wasOutage: true, want: result{4, v1alpha1.ReasonReleasing, true, false}},
@@ -72,6 +74,9 @@ func TestRecheck(t *testing.T) {
 			st.Release.Recheck, in.Target.PausedBy = v1alpha1.RecheckStatus{StartTime: since, Metric: "errors", Excess: 250000}, v1alpha1.PausedByRollback
 			if in.Verdict = onStable(since, tc.excess); tc.isBlind {
 				in.Verdict.Value, in.Verdict.MissingSince = v1alpha1.VerdictNoData, now
+			}
+			if tc.hasNoPods {
+				in.Verdict.Value = v1alpha1.VerdictInconclusive
 			}
 			if tc.isChance {
 				in.Verdict.Declines[0].IsProven = false
@@ -104,7 +109,6 @@ func TestWatch(t *testing.T) {
 		age         time.Duration
 		excess      float64
 		wasDegraded bool
-		isBlind     bool
 		isRevert    bool
 		tool        v1alpha1.Tool
 		want        metav1.ConditionStatus
@@ -114,7 +118,6 @@ func TestWatch(t *testing.T) {
 		"it gets worse":          {age: time.Minute, excess: 0.1, want: metav1.ConditionTrue, says: "errors: many bad. If the version is the cause, run 'kubectl weir undo web"},
 		"under Git":              {age: time.Minute, excess: 0.1, tool: v1alpha1.ToolFlux, want: metav1.ConditionTrue, says: "in Git"},
 		"after a revert":         {age: time.Minute, excess: 0.1, isRevert: true, want: metav1.ConditionTrue, says: "errors: many bad"},
-		"metrics are missing":    {age: time.Minute, isBlind: true, want: metav1.ConditionUnknown, says: "cannot watch revision s1: errors: no answer"},
 		"the time is over":       {age: 30 * time.Minute, excess: 0.1},
 		"but not while it's bad": {age: time.Hour, excess: 0.1, wasDegraded: true, want: metav1.ConditionTrue},
 		"it recovers":            {age: 9 * time.Minute, wasDegraded: true, want: metav1.ConditionFalse},
@@ -125,9 +128,6 @@ func TestWatch(t *testing.T) {
 			if st.Release.Watch.StartTime, in.Verdict = since, onStable(since, tc.excess); tc.wasDegraded {
 				st.Release.Watch.Degraded = "errors: many bad"
 			}
-			if tc.isBlind {
-				in.Verdict.Value, in.Verdict.Message = v1alpha1.VerdictNoData, "errors: no answer"
-			}
 			st.History = []v1alpha1.HistoryEntry{{Result: v1alpha1.ResultPromoted, Core: "cs", ReplacedCore: "old", Revert: tc.isRevert}}
 		}))
 		got := conditionOf(d.Status, v1alpha1.ConditionDegraded)
@@ -136,6 +136,30 @@ func TestWatch(t *testing.T) {
 		}
 		if got.Status != tc.want || !strings.Contains(got.Message, tc.says) || len(d.Effects) > 0 || d.Status.Conditions[0].Reason != v1alpha1.ReasonStable {
 			t.Errorf("%s: got %+v with effects %v, want %q, %q and no effect", name, got, d.Effects, tc.want, tc.says)
+		}
+	}
+}
+
+// The watch says for as long as it cannot see, and writes nothing else.
+func TestWatchWithoutData(t *testing.T) {
+	in := atRest("s1", "cs", func(in *Input) {
+		in.Rollout.Spec.Analysis, in.Rollout.Finalizers, in.Rollout.Status.Release.Watch.StartTime = &v1alpha1.Analysis{}, nil, micro(now)
+	})
+	for i, tc := range []struct {
+		value     v1alpha1.VerdictValue
+		noControl bool
+		want      metav1.ConditionStatus
+	}{
+		{v1alpha1.VerdictInconclusive, false, metav1.ConditionFalse},
+		{v1alpha1.VerdictNoData, false, metav1.ConditionUnknown},
+		{v1alpha1.VerdictPass, false, metav1.ConditionFalse},
+		{v1alpha1.VerdictInconclusive, true, metav1.ConditionUnknown},
+	} {
+		in.Verdict = onStable(micro(now), 0)
+		in.Verdict.Value, in.Verdict.NoControl = tc.value, tc.noControl
+		in.Rollout.Status = *settled(in)
+		if got := conditionOf(&in.Rollout.Status, v1alpha1.ConditionDegraded); got.Status != tc.want || Decide(in).Status != nil {
+			t.Errorf("verdict %d: got %+v, want %s and no further write", i, got, tc.want)
 		}
 	}
 }

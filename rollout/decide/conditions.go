@@ -167,6 +167,9 @@ func (d *decider) hasNewConditions() bool {
 		// What else the message says changes only with a record.
 		return ready.Reason != c.reason || ready.Status != c.ready
 	}
+	if d.st.Release.Watch.StartTime != nil && conditionOf(d.old, v1alpha1.ConditionDegraded).Status != d.degradedCondition().Status {
+		return true
+	}
 	return ready.Status != c.ready || ready.Reason != c.reason || ready.Message != words.Clip(c.message, maxCondition) ||
 		conditionOf(d.old, v1alpha1.ConditionStalled).Status != c.stalled
 }

@@ -69,7 +69,7 @@ func (d *decider) degradedCondition() metav1.Condition {
 	if w.Degraded != "" {
 		return metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonWorseThanBefore, Message: d.degradedText()}
 	}
-	if v := d.verdictOnStable(w.StartTime); v != nil && v.Value == v1alpha1.VerdictNoData {
+	if v := d.verdictOnStable(w.StartTime); v != nil && (v.Value == v1alpha1.VerdictNoData || v.NoControl && gate.IsInconclusive(v)) {
 		return metav1.Condition{
 			Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionUnknown, Reason: v1alpha1.ReasonNoData,
 			Message: "Weir cannot watch revision " + d.st.Stable.Revision + words.Because(words.Clip(words.Headline(v.Message), maxFinding)),

@@ -34,6 +34,8 @@ func (s *Step) analysis(out *Standing) Gate {
 	}
 	g := Gate{GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, State: v1alpha1.GatePassed, Message: "the verdict is " + string(value)}}
 	before := recorded(s.Recorded, v1alpha1.GateAnalysis, "")
+	asked := s.askedAt(before)
+	until := s.begin(&v1alpha1.GateStatus{AskedAt: asked}).Add(s.Terms.AwaitPass)
 	switch {
 	case before != nil && before.State == v1alpha1.GatePassed && !v.LooksWorse():
 		if value != v1alpha1.VerdictPass { // While people are asked, the verdict may come after all.
@@ -47,8 +49,8 @@ func (s *Step) analysis(out *Standing) Gate {
 			before = &v1alpha1.GateStatus{AskedAt: Second(s.Now)}
 		}
 		s.awaitVerdict(out, &g, before)
-	case value != v1alpha1.VerdictPass && !v.NoControl && s.Now.Before(s.Since.Add(s.Terms.AwaitPass)):
-		until := s.Since.Add(s.Terms.AwaitPass)
+	case value != v1alpha1.VerdictPass && !v.NoControl && s.Terms.AwaitPass > 0 && s.Now.Before(until):
+		g.AskedAt = asked
 		out.lookAt(until)
 		g.State, g.Message = v1alpha1.GateWaiting, "waits for the verdict Pass until "+words.Clock(until)+words.Because(words.Headline(v.Message))
 		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass)}
@@ -128,10 +130,7 @@ func (s *Step) describe(g *Gate, before *v1alpha1.GateStatus) {
 		g.Message = "needs metrics, " + missing + words.Because(words.Headline(v.Message))
 		g.Wait = Wait{Reason: WaitMissingData, Message: "metrics, " + missing}
 	default:
-		g.Deadline = nil
-		if before.Reason == v1alpha1.GateNoData {
-			g.AskedAt = s.askedAgain(before)
-		}
+		g.AskedAt, g.Deadline = s.askedAt(before), nil
 		g.Message += fmt.Sprintf(", it is %s%s", v.Step, words.Because(words.Headline(v.Message)))
 		if v.LooksWorse() {
 			g.Message = "looks worse than before: " + words.Headline(v.Declines[0].String())
@@ -148,8 +147,15 @@ func (s *Step) begin(g *v1alpha1.GateStatus) time.Time {
 	return s.Since
 }
 
-// askedAgain is when the time of an analysis begins that had no metrics when it was recorded.
-func (s *Step) askedAgain(before *v1alpha1.GateStatus) *metav1.Time {
+// askedAt is when the time of an analysis begins that has metrics now, nil for the beginning of the
+// step. before is the gate as it was recorded, if it was.
+func (s *Step) askedAt(before *v1alpha1.GateStatus) *metav1.Time {
+	switch {
+	case before == nil:
+		return nil
+	case before.Reason != v1alpha1.GateNoData:
+		return before.AskedAt
+	}
 	begin := s.begin(before)
 	lost := s.Now.Sub(begin)
 	if before.Deadline != nil {

@@ -12,6 +12,7 @@ import (
 func TestAllTraffic(t *testing.T) {
 	unproven, passed := Verdict{Step: v1alpha1.VerdictNoFailure}, []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GatePassed}}
 	worse := Verdict{Step: v1alpha1.VerdictNoFailure, Declines: []evidence.Decline{{Metric: "errors"}}}
+	blind := []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData}}
 	for name, tc := range map[string]struct {
 		verdict  Verdict
 		age      time.Duration
@@ -22,6 +23,7 @@ func TestAllTraffic(t *testing.T) {
 		"a pass ends it":               {verdict: Verdict{Step: v1alpha1.VerdictPass}},
 		"it waits for one":             {verdict: unproven, age: 4 * time.Minute, want: WaitAnalysis},
 		"for five minutes":             {verdict: unproven, age: 5 * time.Minute},
+		"in which there are metrics":   {verdict: unproven, age: 6 * time.Minute, recorded: blind, want: WaitAnalysis},
 		"unless it needs none":         {verdict: unproven, require: v1alpha1.RequireNoFailure},
 		"or there is no past":          {verdict: Verdict{Step: v1alpha1.VerdictInconclusive, NoControl: true}},
 		"a decline holds it":           {verdict: worse, age: 10 * time.Minute, want: WaitAnalysis},

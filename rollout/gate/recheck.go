@@ -2,6 +2,7 @@ package gate
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -47,5 +48,11 @@ func Outage(r v1alpha1.RecheckStatus, stable *Verdict) string {
 
 // HasRecovered reports whether a verdict, which may be nil, has data and no metric that declines.
 func HasRecovered(v *Verdict) bool {
-	return v != nil && !v.LooksWorse() && v.MissingSince.IsZero()
+	return v != nil && !v.LooksWorse() && v.MissingSince.IsZero() && !IsInconclusive(v)
+}
+
+// IsInconclusive reports whether no metric of a verdict has seen enough to say anything.
+func IsInconclusive(v *Verdict) bool {
+	return v.Value == v1alpha1.VerdictInconclusive &&
+		!slices.ContainsFunc(v.Metrics, func(m v1alpha1.MetricStatus) bool { return m.Verdict != v1alpha1.VerdictInconclusive })
 }

@@ -1,8 +1,8 @@
 package cli
 
 import (
-	"slices"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -125,7 +125,7 @@ func TestPlanInManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if manual, err := os.ReadFile("../../../docs/planning.md"); err != nil || !strings.Contains(string(manual), out) {
+	if manual, err := os.ReadFile("../../../docs/planning.md"); err != nil || !strings.Contains(string(manual), "--rate 2\n"+out+"```") {
 		t.Errorf("docs/planning.md lacks this output (%v):\n%s", err, out)
 	}
 }

@@ -45,7 +45,7 @@ type Options struct {
 	Wake func(rollout types.NamespacedName)
 }
 
-// Checker implements ingress.Checker. It sends and writes nothing between releases.
+// Checker implements ingress.Checker. It sends and writes nothing while all subjects are at rest.
 type Checker struct{ checks map[string]*check }
 
 // New makes a Checker, which works once it is started.

@@ -63,7 +63,7 @@ func (l *ledger) follow(subject ingress.Subject, now time.Time) ingress.Report {
 	key := subjectKey{subject.Rollout, subject.Name}
 	e := l.entries[key]
 	if e == nil {
-		if subject.State == "" && !subject.Releasing {
+		if isAtRest(subject) {
 			return ingress.Report{InForce: true}
 		}
 		if len(l.entries) == 0 {
@@ -85,7 +85,9 @@ func (l *ledger) follow(subject ingress.Subject, now time.Time) ingress.Report {
 }
 
 // isDone reports whether a subject needs no more checking.
-func (e *entry) isDone() bool { return e.State == "" && !e.Releasing && e.told.InForce }
+func (e *entry) isDone() bool { return isAtRest(e.Subject) && e.told.InForce }
+
+func isAtRest(s ingress.Subject) bool { return s.State == "" && !s.Releasing && !s.Watching }
 
 func (l *ledger) report(e *entry, now time.Time) ingress.Report {
 	inForce := !e.inForce.IsZero() && !now.Before(e.inForce)
