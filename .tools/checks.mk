@@ -10,13 +10,10 @@ LINT_MODULES := . e2e e2e/sandbox $(patsubst %/go.mod,%,$(wildcard e2e/suites/*/
 
 # The linter analyzes all libraries again for each module, unless a workspace joins them.
 LINT_WORK := $(CURDIR)/.out/lint.work
-.PHONY: lint linter lint-workspace
-lint-workspace:
-	@mkdir -p .out && rm -f $(LINT_WORK) && GOWORK=$(LINT_WORK) go work init $(abspath $(LINT_MODULES))
-
-linter: $(LINT)
+.PHONY: lint
 lint: export GOGC := 400
-lint: linter lint-workspace ## Run the linters, the import rule among them
+lint: $(LINT) ## Run the linters, the import rule among them
+	@mkdir -p .out && rm -f $(LINT_WORK) && GOWORK=$(LINT_WORK) go work init $(abspath $(LINT_MODULES))
 	@GOWORK=$(LINT_WORK) $(LINT) run $(LINT_MODULES:%=./%/...)
 	@.tools/import-rule.sh $(LINT)
 

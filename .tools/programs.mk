@@ -108,13 +108,10 @@ $(BIN)/apidiff-%:
 
 install = .tools/build.sh $@ "$(2)" . "" env GOBIN=$@.part go install $(1)@$* && mv $@.part/* $@ && rmdir $@.part
 
-# What the stories and the checks would download first. CI gets it while the compilers are busy.
+# What the stories would download first. CI gets it while the compilers are busy.
 .PHONY: downloads
-downloads: kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) node-packages envoy lint-workspace
+downloads: kubernetes-versions $(CASSANDRA_VERSIONS:%=$(BIN)/cassandra/%) node-packages envoy
 	@for file in $$(git ls-files '*go.mod'); do go mod download -C $$(dirname $$file) || exit 1; done
-	@GOWORK=$(LINT_WORK) go list -e -test -tags e2e $(LINT_MODULES:%=./%/...) >/dev/null
-	@# verify says so if a module is not tidy.
-	@for file in $$(git ls-files '*go.mod'); do go mod tidy -C $$(dirname $$file) -diff >/dev/null 2>&1 || :; done
 
 # The sources of the last release.
 PREVIOUS := $(CACHE)/releases/$(PREVIOUS_RELEASE)

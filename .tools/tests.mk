@@ -3,20 +3,16 @@
 export GOTESTSUM
 export RERUN := $(BIN)/weir-rerun
 
-# BESIDE are targets that only compute. They get the CPU time that the suites leave.
-BESIDE ?=
-beside = $(if $(2),.tools/beside.sh '$(MAKE) $(1)' '$(MAKE) -k $(2)',$(MAKE) $(1))
-
 .PHONY: test
 test: unit ## Run the quick tests, which need only Go: unit tests, short simulations, basic stories
 	@$(MAKE) programs SUITES="suite-basics $(WITH_SUITES)"
-	@$(call beside,suites SUITES="suite-basics $(WITH_SUITES)",$(BESIDE))
+	@$(MAKE) suites SUITES="suite-basics $(WITH_SUITES)"
 	@echo "This leaves out most end-to-end suites, and all that need more than Go. 'make test-all' runs them."
 
 .PHONY: test-all
 test-all: unit ## Run every test: all suites, both hold modes, a million schedules of each kind
 	@$(MAKE) programs WITH="$(EXTRAS)" ALL=1
-	@$(call beside,suites WITH="$(EXTRAS)" ALL=1,sim)
+	@.tools/beside.sh '$(MAKE) suites WITH="$(EXTRAS)" ALL=1' '$(MAKE) -k sim'
 
 # The same tests in parts that do not depend on each other, for a matrix of jobs.
 .PHONY: test-all-parts
@@ -119,7 +115,7 @@ endif
 .PHONY: test-stories
 test-stories: ## Run one short story each on Istio, Linkerd, Kubernetes 1.30, a real node and Cassandra
 	@$(MAKE) programs STORY=1 SUITES="$(STORY_SUITES)"
-	@$(call beside,suites STORY=1 SUITES="$(STORY_SUITES)",$(BESIDE))
+	@$(MAKE) suites STORY=1 SUITES="$(STORY_SUITES)"
 
 # Everything is compiled before the first suite starts, so that no compiler slows one down.
 .PHONY: programs
