@@ -53,18 +53,28 @@ func (k Kind) isHigh(c Counts, usual float64) bool {
 	return c.countable() && !k.isMild(c, room*usual*c.Total)
 }
 
-// bursts of the pods in the last question.
+// bursts of the pods in the last question. If bad events mostly come in smaller groups, the largest
+// group is one of those, and no burst.
 func (p Past) bursts(kind Kind, longest int) (b Bursts) {
 	last := len(p[0][0]) - 1
 	usual := medianShare(slices.Collect(slices.Chunk(p.Sum(), spell)), last)
+	var inSmall, inLarge float64
 	for _, pod := range p {
 		var s streak
 		for _, window := range pod {
 			if window[last].countable() {
 				b.Windows++
 			}
-			b.learn(s.add(window[last], kind.isHigh(window[last], usual)), 1, longest)
+			ended := s.add(window[last], kind.isHigh(window[last], usual))
+			if b.learn(ended, 1, longest); ended.seen.Bad < endured {
+				inSmall += ended.seen.Bad
+			} else {
+				inLarge += ended.seen.Bad
+			}
 		}
+	}
+	if inSmall > inLarge {
+		return Bursts{Windows: b.Windows}
 	}
 	return b
 }
@@ -109,7 +119,7 @@ func (f *burstFilter) apply(p Pair) Pair {
 		last := p.Each[pod][len(p.All)-1]
 		f.leftOut, f.latest = f.leftOut+last.Bad, max(f.latest, last.Bad/last.Total)
 		for q, c := range p.Each[pod] {
-			p.Canary[q], p.All[q] = p.Canary[q].less(c), p.All[q].less(c)
+			p.Canary[q], p.All[q] = p.Canary[q].minus(c), p.All[q].minus(c)
 		}
 		p.Each[pod] = make([]Counts, len(p.All))
 	}
@@ -142,11 +152,6 @@ func (f *burstFilter) bursting(each [][]Counts) (pods []int) {
 		return nil
 	}
 	return pods
-}
-
-// less is minus without negative results. In a mesh, pods may report events before their callers do.
-func (c Counts) less(other Counts) Counts {
-	return Counts{Bad: max(0, c.Bad-other.Bad), Total: max(0, c.Total-other.Total)}
 }
 
 // InBursts is how many bad events of the canary do not count, because stable pods have such bursts, too.

@@ -65,3 +65,17 @@ func TestBurstOfManyPods(t *testing.T) {
 		t.Errorf("got %+v from 5 %% errors in one window", f.Bursts)
 	}
 }
+
+// Errors that come in groups make a large group now and then. That excuses no burst of the canary.
+func TestLargestGroupIsNoBurst(t *testing.T) {
+	for groups, want := range map[int]float64{0: 1, 1: 1, 10: 0} {
+		pod := slices.Repeat([][]Counts{{{Total: 150}}}, 240)
+		pod[0] = []Counts{{Bad: 22, Total: 150}}
+		for i := range groups {
+			pod[20*(i+1)] = []Counts{{Bad: 10, Total: 150}}
+		}
+		if got := (Past{pod}).bursts(Errors, 5); got.Count != want {
+			t.Errorf("beside %d smaller groups: got %+v, want %v bursts", groups, got, want)
+		}
+	}
+}

@@ -16,8 +16,9 @@ func (c Counts) Plus(other Counts) Counts {
 	return Counts{Bad: c.Bad + other.Bad, Total: c.Total + other.Total}
 }
 
+// minus is never negative. In a mesh, pods may report events before their callers do.
 func (c Counts) minus(other Counts) Counts {
-	return Counts{Bad: c.Bad - other.Bad, Total: c.Total - other.Total}
+	return Counts{Bad: max(0, c.Bad-other.Bad), Total: max(0, c.Total-other.Total)}
 }
 
 // Pair is what both versions did in one window: one entry for each question that is

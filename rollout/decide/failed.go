@@ -40,10 +40,20 @@ func (d *decider) pastFailure() *v1alpha1.HistoryEntry {
 	if d.stage.UnderWay() && d.in.Target.Revision == d.st.Canary.Revision {
 		return nil // Somebody has asked for a retry.
 	}
-	for i := range d.st.History {
-		h := &d.st.History[i]
+	return lastFailure(d.st.History, func(h *v1alpha1.HistoryEntry) bool { return d.isTarget(h.Revision, h.Core) })
+}
+
+// HasFailed reports whether the latest verdict on a version with a core is a rollback.
+func HasFailed(history []v1alpha1.HistoryEntry, core string) bool {
+	return core != "" && lastFailure(history, func(h *v1alpha1.HistoryEntry) bool { return h.Core == core }) != nil
+}
+
+// lastFailure returns the latest verdict on a version if that is a rollback, or else nil.
+func lastFailure(history []v1alpha1.HistoryEntry, isOfVersion func(*v1alpha1.HistoryEntry) bool) *v1alpha1.HistoryEntry {
+	for i := range history {
+		h := &history[i]
 		switch {
-		case !d.isTarget(h.Revision, h.Core), h.Bypassed:
+		case !isOfVersion(h), h.Bypassed:
 		case h.Result == v1alpha1.ResultPromoted, h.Result == v1alpha1.ResultSuperseded, h.Outage:
 			return nil // If it has failed earlier, somebody has asked for a retry since.
 		case isFailure(h.Cause), h.Cause == "":

@@ -48,9 +48,9 @@ func (d *decider) watch() {
 	d.wake(until)
 }
 
-// degradedText says how the service has got worse, and how to go back.
+// degradedText says how the service has degraded, and how to go back.
 func (d *decider) degradedText() string {
-	text := fmt.Sprintf("The service has got worse since revision %s was promoted: %s", d.st.Stable.Revision, strings.TrimSuffix(d.st.Release.Watch.Degraded, "."))
+	text := fmt.Sprintf("The service has degraded since revision %s was promoted: %s", d.st.Stable.Revision, strings.TrimSuffix(d.st.Release.Watch.Degraded, "."))
 	remedy := "run " + words.Command("undo", d.reference())
 	switch tool, h := d.st.Workload.ManagedBy, d.st.History; {
 	case len(h) > 0 && (h[0].Revert || h[0].Core == h[0].ReplacedCore):

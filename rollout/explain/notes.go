@@ -27,7 +27,7 @@ func (s *Subject) SkippedApprovals() []string {
 	return s.Release.SkippedApprovals
 }
 
-// Degraded says how the service has got worse since the promotion and how to go back, or is empty.
+// Degraded says how the service has degraded since the promotion and how to go back, or is empty.
 func (s *Subject) Degraded() string {
 	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionDegraded); c != nil && c.Status == metav1.ConditionTrue {
 		return c.Message + "."

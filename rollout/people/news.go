@@ -63,7 +63,7 @@ var bypassed = news{event: v1alpha1.EventPromoted, about: "Bypassed", isUnchecke
 // serviceDown is the news that no stable pod is available after a rollback.
 var serviceDown = news{event: v1alpha1.EventHeld, about: v1alpha1.ReasonServiceDown}
 
-// degraded is the news that the service has got worse after a promotion.
+// degraded is the news that the service has degraded after a promotion.
 var degraded = news{event: v1alpha1.EventHeld, about: v1alpha1.ConditionDegraded}
 
 // isReported reports whether n is for a listener who has chosen some events. Whoever wants to hear

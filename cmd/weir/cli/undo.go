@@ -54,14 +54,22 @@ func (s *session) undo(ctx context.Context, name string, d *decision) error {
 			return err
 		}
 	}
-	how := "It gets all traffic as soon as its pods are ready."
+	return s.say("%s %s has the template of revision %s again. %s\n",
+		r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, promotion.Replaced, afterUndo(r, promotion, time.Now()))
+}
+
+// afterUndo says what becomes of the version that a promotion has replaced, now that it is back.
+func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.Time) string {
+	name := wording.Reference(r)
 	switch {
+	case decide.HasFailed(r.Status.History, promotion.ReplacedCore):
+		return "It was rolled back before, so Weir holds it: " + words.Command("retry", name) + " starts its release."
 	case r.Spec.Paused:
-		how = "The Rollout is paused: " + words.Command("resume", wording.Reference(r)) + " starts its release."
-	case !decide.IsRevert(r, promotion.ReplacedCore, time.Now()):
-		how = "It goes through the steps, because spec.expedite.revertsWithin does not cover it: " + words.Command("promote", wording.Reference(r)) + " skips them."
+		return "The Rollout is paused: " + words.Command("resume", name) + " starts its release."
+	case !decide.IsRevert(r, promotion.ReplacedCore, now):
+		return "It goes through the steps, because spec.expedite.revertsWithin does not cover it: " + words.Command("promote", name) + " skips them."
 	}
-	return s.say("%s %s has the template of revision %s again. %s\n", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, promotion.Replaced, how)
+	return "It gets all traffic as soon as its pods are ready."
 }
 
 // undoable returns the promotion that made the stable version stable. Restarts do not count.
