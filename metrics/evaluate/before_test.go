@@ -86,6 +86,40 @@ func TestAllTraffic(t *testing.T) {
 	}
 }
 
+// TestNoPast: the stable pods are too young to have had warm requests.
+func TestNoPast(t *testing.T) {
+	for name, tc := range map[string]struct {
+		// rate is that of a stable pod before the canary gets all traffic, after 30 s.
+		rate, share   float64
+		value         v1alpha1.VerdictValue
+		word, message string
+		declines      bool
+	}{
+		"their cold requests will do": {rate: 10, share: 0.5, value: fail, word: ReasonWorseThanBefore, message: "stable before", declines: true},
+		"too few, and a gross fault":  {rate: 0.1, share: 0.5, value: inconclusive, word: ReasonNoControl, message: "50% bad", declines: true},
+		"too few, and no such fault":  {rate: 0.1, share: 0.001, value: inconclusive, word: ReasonNoControl, message: "no past"},
+	} {
+		stable := fleet(3, -20, tc.rate, 0)
+		for i, p := range stable {
+			stable[i].served = func(t float64) float64 { return p.served(min(t, 35)) }
+		}
+		var pods []pod
+		for i := range 3 {
+			pods = append(pods, steady(fmt.Sprintf("canary-%d", i), 30, 10, tc.share))
+		}
+		w := world{scrape: 5, pods: beside(stable, pods...)}
+		r := w.request(240, template(errorRate("")))
+		r.AllTraffic, r.WarmUp, r.StepStart = true, time.Minute, after(30)
+		got, err := w.evaluator().Evaluate(t.Context(), r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if checkVerdict(t, name, got, tc.value, tc.word, tc.message); got.LooksWorse() != tc.declines {
+			t.Errorf("%s: the declines are %+v, want any: %t", name, got.Declines, tc.declines)
+		}
+	}
+}
+
 // TestReplaced: the past is that of pods which are gone, or which have the same names as the new ones.
 func TestReplaced(t *testing.T) {
 	gone := fleet(3, -6000, 10, 0.001)

@@ -27,6 +27,8 @@ type inquiry struct {
 	baseline baseline
 	// rows of the canary's warm pods, of the stable version, and of all pods of the canary.
 	warm, stable, all [][]judge.Counts
+	// coldStable also has the stable pods that are cold.
+	coldStable [][]judge.Counts
 	// pods of the canary that were warm in each row.
 	pods []int
 	// each reads the pods one by one, nil if they are not told apart. witness is set where a mesh counts.
@@ -36,6 +38,8 @@ type inquiry struct {
 	first int
 	// alone are the rows in which the canary is compared with the past, nil if there is none.
 	alone []bool
+	// lacksPast says that the canary is alone, and there is too little to compare it with.
+	lacksPast bool
 }
 
 // compare judges the canary by what the stable version does at the same moments.
@@ -266,7 +270,7 @@ func (l *look) inquire(g grounds) inquiry {
 	c, b, canary, stable := g.comparison, g.baseline, g.canary, g.stable
 	number := int64(l.request.Now.Sub(l.request.Start)/b.step) + 1
 	rows := func(w []judge.Windows) [][]judge.Counts { return tally.Spread(w, c.Questions(), b.step, number) }
-	i := inquiry{baseline: b, warm: rows(canary.Warm), stable: rows(stable.Warm), all: rows(canary.Windows)}
+	i := inquiry{baseline: b, warm: rows(canary.Warm), stable: rows(stable.Warm), all: rows(canary.Windows), coldStable: rows(stable.Windows)}
 	if i.each = g.each; c.By != nil {
 		i.witness = &judge.Witness{}
 	}
@@ -300,8 +304,9 @@ func (l *look) judgement(c comparison, control judge.Control) judge.Comparison {
 func (i *inquiry) walk(passing judge.Margin) {
 	firstAlone := slices.Index(i.alone, true)
 	for k := range i.warm {
-		if k == firstAlone && !i.Recall(slices.Concat(i.baseline.rows, i.stable[:k]), i.baseline.step) {
-			i.alone = nil
+		// Pods that were released a moment ago have only been cold. That tolerates more, if anything.
+		if k == firstAlone && !i.Recall(slices.Concat(i.baseline.rows, i.stable[:k]), i.baseline.step) && !i.Recall(i.coldStable[:k], i.baseline.step) {
+			i.alone, i.lacksPast = nil, i.isAlone(len(i.all)-1)
 		}
 		switch {
 		case k == 0, k == i.first && i.isAlone(k): // With all traffic, a version has to prove itself anew.

@@ -63,6 +63,11 @@ const (
 	room = 3
 )
 
+// IsGross reports whether surely more requests fail than even a cold pod may, whatever stable does.
+func (k Kind) IsGross(c Counts, alpha float64) bool {
+	return k == Errors && c.countable() && LowerBound(c.Bad, c.Total, alpha) > gross
+}
+
 // clearly better than the margin is a canary that passes within so many times the windows that
 // one takes which does as the stable version does. To others it is not requests that lack.
 const clearly = 8

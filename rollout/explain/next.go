@@ -7,6 +7,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/words"
@@ -25,7 +28,12 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 		if r.Spec.Paused {
 			return []string{fmt.Sprintf("The Rollout is paused. Weir releases no new template of %s %s until you run %s.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, quoted(r, "resume"))}
 		}
-		return []string{fmt.Sprintf("A new template of %s %s starts a release.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name)}
+		lines := []string{fmt.Sprintf("A new template of %s %s starts a release.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name)}
+		// A service that has degraded is among the warnings.
+		if watch := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionDegraded); watch != nil && watch.Status != metav1.ConditionTrue {
+			return append([]string{watch.Message + "."}, lines...)
+		}
+		return lines
 	case v1alpha1.ReasonKnownBad:
 		return []string{"Push a fix or the last good version. Weir releases it in steps."}
 	case v1alpha1.ReasonPaused:

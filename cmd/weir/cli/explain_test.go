@@ -90,6 +90,14 @@ func TestExplain(t *testing.T) {
 			want: []string{"shop/web is Stable.", "A new template of Deployment web starts a release."},
 			not:  []string{"share of the traffic", "Gates", "errors"},
 		},
+		"Watched": {
+			reason: "people can tell that a promoted version is still watched",
+			rollout: rolloutIn(v1alpha1.ReasonStable, "Revision w1 serves.", func(r *v1alpha1.Rollout) {
+				r.Status.Release.Stage = v1alpha1.StageIdle
+				r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionFalse, Message: "Weir compares the metrics"})
+			}),
+			want: []string{"Weir compares the metrics.", "A new template of Deployment web starts a release."},
+		},
 		"Approval": {
 			reason:  "a gate names the command that opens it, how to see whether one may, and the time left",
 			rollout: rolloutIn(v1alpha1.ReasonWaitingForApproval, "Two approvals are needed.", waitingForApproval),

@@ -66,6 +66,8 @@ func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.T
 		return "It was rolled back before, so Weir holds it: " + words.Command("retry", name) + " starts its release."
 	case r.Spec.Paused:
 		return "The Rollout is paused: " + words.Command("resume", name) + " starts its release."
+	case promotion.Revert:
+		return "It goes through the steps, because a revert took it away: " + words.Command("promote", name) + " skips them."
 	case !decide.IsRevert(r, promotion.ReplacedCore, now):
 		return "It goes through the steps, because spec.expedite.revertsWithin does not cover it: " + words.Command("promote", name) + " skips them."
 	}
