@@ -42,12 +42,14 @@ SCHEDULES      ?= 1000000
 RING_SCHEDULES ?= $(SCHEDULES)
 SEED           ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 
-.PHONY: sim sim-rollouts sim-rings
-sim: sim-rollouts sim-rings ## Simulate SCHEDULES of Rollouts and RING_SCHEDULES of rings, from SEED or a random seed
+.PHONY: sim sim-rollouts sim-rings sim-large-rings
+sim: sim-rollouts sim-rings sim-large-rings ## Simulate SCHEDULES of Rollouts and RING_SCHEDULES of rings, from SEED or a random seed, and large rings
 sim-rollouts: $(GOTESTSUM)
 	$(call simulate,sim,./rollout/sim,$(SCHEDULES))
 sim-rings: $(GOTESTSUM)
 	$(call simulate,sim-cassandra,./rollout/cassandra/sim,$(RING_SCHEDULES))
+sim-large-rings: $(GOTESTSUM)
+	WEIR_SIM_LARGE=1 FORMAT=standard-verbose .tools/test.sh unit sim-large-rings . -count=1 -timeout 0 ./rollout/cassandra/scale
 
 simulate = WEIR_SIM_SEED=$(SEED) WEIR_SIM_SCHEDULES=$(3) FORMAT=standard-verbose .tools/test.sh unit $(1) . -count=1 -timeout 0 -run '^TestSchedules$$' $(2)
 

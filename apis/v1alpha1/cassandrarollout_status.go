@@ -38,9 +38,14 @@ type CassandraRolloutStatus struct {
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=16
 	Datacenters []CassandraDatacenterStatus `json:"datacenters,omitempty"`
-	// restarting is the one node that is down, or about to go down, because of Weir.
+	// restarting is the node that is down, or about to go down, because of Weir.
 	// +optional
 	Restarting *RestartingNode `json:"restarting,omitempty"`
+	// restartingWith lists the other nodes of its rack that restart at the same time.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=1000
+	RestartingWith []RestartingNode `json:"restartingWith,omitempty"`
 	// upgrade is set while the schema is frozen for an upgrade to another major version.
 	// An upgrade can span several releases.
 	// +optional
@@ -93,6 +98,30 @@ func (s *CassandraRolloutStatus) StatefulSet(datacenter, name string) *StatefulS
 					return &dc.StatefulSets[j]
 				}
 			}
+		}
+	}
+	return nil
+}
+
+// RestartingNodes returns a copy of restarting and restartingWith.
+func (s *CassandraRolloutStatus) RestartingNodes() []RestartingNode {
+	if s.Restarting == nil {
+		return nil
+	}
+	return append([]RestartingNode{*s.Restarting}, s.RestartingWith...)
+}
+
+// RestartOf returns the record of a node that is restarting, or nil.
+func (s *CassandraRolloutStatus) RestartOf(datacenter, pod string) *RestartingNode {
+	if s.Restarting == nil || s.Restarting.Datacenter != datacenter {
+		return nil
+	}
+	if s.Restarting.Pod == pod {
+		return s.Restarting
+	}
+	for i := range s.RestartingWith {
+		if s.RestartingWith[i].Pod == pod {
+			return &s.RestartingWith[i]
 		}
 	}
 	return nil
@@ -204,7 +233,7 @@ const (
 	RestartRequest RestartPurpose = "Request"
 )
 
-// RestartingNode is the one node that is down, or about to go down, because of Weir.
+// RestartingNode is a node that is down, or about to go down, because of Weir.
 type RestartingNode struct {
 	// datacenter of the node.
 	// +required
@@ -239,6 +268,16 @@ type RestartingNode struct {
 	// cancelled is true if Weir has withdrawn the restart.
 	// +optional
 	Cancelled bool `json:"cancelled,omitempty"`
+	// withRack is true if the restart began together with others of the same rack.
+	// +optional
+	WithRack bool `json:"withRack,omitempty"`
+	// unreachableSince is set while a region is unreachable.
+	// +optional
+	UnreachableSince *metav1.Time `json:"unreachableSince,omitempty"`
+	// unreachableSeconds is how long regions were unreachable before that, during this restart.
+	// It extends progressDeadline.
+	// +optional
+	UnreachableSeconds int64 `json:"unreachableSeconds,omitempty"`
 }
 
 // IllNode is a node that has been down for 5 minutes or longer.

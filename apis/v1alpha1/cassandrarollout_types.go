@@ -6,8 +6,8 @@ import (
 )
 
 // CassandraRollout rolls out changes to the StatefulSets of a Cassandra ring, one
-// datacenter at a time and one node at a time. A node restarts only while all other nodes
-// are up and connected. You keep managing the StatefulSets yourself.
+// datacenter at a time and, by default, one node at a time. A node restarts only while all
+// other nodes are up and connected. You keep managing the StatefulSets yourself.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -77,6 +77,18 @@ type CassandraRolloutSpec struct {
 	// +kubebuilder:validation:XValidation:rule="!has(self.approvals) || self.approvals.all(a, !(a.name in ['unhealthy', 'irreversible', 'repaired', 'schema-frozen']))",message="unhealthy, irreversible, repaired and schema-frozen are approvals that Weir itself asks for: give yours another name",fieldPath=".approvals"
 	Between *Gates `json:"between,omitempty"`
 
+	// restartBy is Node or Rack. With Rack, the nodes of a rack restart together if every token
+	// range of every keyspace keeps its quorum without that rack. The first node of a datacenter
+	// still restarts alone. Defaults to Node.
+	// +optional
+	RestartBy RestartUnit `json:"restartBy,omitempty"`
+
+	// pauseAfterNode is how long a node must be ready before the next one restarts, so that
+	// clients reconnect and caches warm up. If minReadySeconds of its StatefulSet is longer,
+	// that applies. Defaults to no pause.
+	// +optional
+	PauseAfterNode Duration `json:"pauseAfterNode,omitempty"`
+
 	// analysis compares the metrics of the updated nodes of a datacenter with those of its
 	// other nodes, while a step waits for its gates.
 	// +optional
@@ -104,8 +116,8 @@ type CassandraRolloutSpec struct {
 	CQL *CassandraCQL `json:"cql,omitempty"`
 
 	// progressDeadline is how long a node may take to restart before the release reports Held.
-	// Weir does not stop the node, because it may be replaying its commit log. Defaults to
-	// 30m.
+	// Weir does not stop the node, because it may be replaying its commit log. The time during
+	// which a region is unreachable does not count. Defaults to 30m.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$')",message="progressDeadline must be longer than zero: omit it for 30m"
 	ProgressDeadline Duration `json:"progressDeadline,omitempty"`
@@ -122,6 +134,17 @@ type CassandraRolloutSpec struct {
 	// +kubebuilder:validation:MaxItems=8
 	Notifications []Notification `json:"notifications,omitempty"`
 }
+
+// RestartUnit is what restarts at a time.
+//
+// +kubebuilder:validation:Enum=Node;Rack
+type RestartUnit string
+
+// What may restart at a time.
+const (
+	RestartByNode RestartUnit = "Node"
+	RestartByRack RestartUnit = "Rack"
+)
 
 // CassandraDatacenter is one datacenter of the ring.
 type CassandraDatacenter struct {
@@ -218,7 +241,7 @@ type CassandraCQL struct {
 	// +kubebuilder:validation:Maximum=65535
 	Port int32 `json:"port,omitempty"`
 	// credentialsSecretRef names a Secret with the keys username and password. The role needs
-	// LOGIN, and SELECT on the keyspace system_views.
+	// LOGIN, and SELECT on some tables of system_views, which kubectl weir check lists.
 	// +optional
 	CredentialsSecretRef *LocalSecretReference `json:"credentialsSecretRef,omitempty"`
 	// tls enables TLS for connections to the nodes.

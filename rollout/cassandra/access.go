@@ -93,20 +93,17 @@ func (o *observation) invalid(message string) {
 }
 
 // refusal says what a node has to allow.
-func refusal(owner *v1alpha1.CassandraRollout, m *sets.Member, err error) *decide.Problem {
+func refusal(m *sets.Member, access *nodes.Access, err error) *decide.Problem {
 	remedy := "Name a Secret with username and password in spec.cql.credentialsSecretRef, and check that both are correct."
-	if strings.Contains(err.Error(), "permission") {
-		remedy = "Run in cqlsh: GRANT SELECT ON KEYSPACE system_views TO the role of Secret " + credentials(owner) + "."
+	if access != nil && strings.Contains(err.Error(), "has no SELECT permission") {
+		// Before 4.1.9 and 5.0.5, a grant on the whole keyspace fails (CASSANDRA-20171).
+		remedy = "Run in cqlsh:"
+		for _, view := range nodes.Views {
+			remedy += fmt.Sprintf(" GRANT SELECT ON system_views.%s TO '%s';", view, strings.ReplaceAll(access.Username, "'", "''"))
+		}
 	}
 	return &decide.Problem{
-		Reason:  v1alpha1.ReasonBlocked,
+		Reason: v1alpha1.ReasonBlocked, OfNode: true,
 		Message: fmt.Sprintf("%s (%s) does not answer Weir: %s. %s", m.Name, m.Datacenter, strings.TrimSuffix(nodes.Silence(err), "."), remedy),
 	}
-}
-
-func credentials(owner *v1alpha1.CassandraRollout) string {
-	if owner.Spec.CQL == nil || owner.Spec.CQL.CredentialsSecretRef == nil {
-		return "in spec.cql.credentialsSecretRef"
-	}
-	return owner.Spec.CQL.CredentialsSecretRef.Name
 }

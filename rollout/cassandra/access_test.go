@@ -29,7 +29,7 @@ func TestAccess(t *testing.T) {
 		"Missing":   {named("gone"), nil, `spec.cql.credentialsSecretRef: Secret "gone" does not exist`},
 		"Forbidden": {named("hidden"), nil, "kubectl create rolebinding weir-hidden -n shop --role=weir-hidden --serviceaccount=weir-system:weir"},
 		"Good":      {named("weir"), nil, ""},
-		"NoGrant":   {named("weir"), errors.Join(nodes.ErrRefused, errors.New("no SELECT permission")), "GRANT SELECT ON KEYSPACE system_views"},
+		"NoGrant":   {named("weir"), errors.Join(nodes.ErrRefused, errors.New("User weir has no SELECT permission")), "GRANT SELECT ON system_views.settings TO 'weir';"},
 		"NoLogin":   {nil, errors.Join(nodes.ErrRefused, errors.New("authentication required")), "spec.cql.credentialsSecretRef"},
 	}
 	for name, tc := range cases {

@@ -62,7 +62,7 @@ func (r *Reconciler) check(ctx context.Context, o *observation, k *known) (bool,
 	}
 	inspection := r.Sets.Inspect(ctx, o.owner, o.facts)
 	in := check.Input{
-		Ring: k.ring, Terms: ring.Terms{AllowUnavailable: o.owner.Spec.AllowUnavailable},
+		Ring: k.ring, Terms: ring.Terms{AllowUnavailable: o.owner.Spec.AllowUnavailable}, ByRack: o.owner.Spec.RestartBy == v1alpha1.RestartByRack,
 		Budgets: inspection.Budgets, Problems: inspection.Problems, Pods: podsOf(o),
 	}
 	for _, p := range o.input.Problems {

@@ -77,7 +77,7 @@ func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port in
 		}
 		target := nodes.Target{
 			Pod: m.Pod.UID, IP: m.Pod.Status.PodIP, Port: cmp.Or(o.owner.Spec.Datacenter(m.Datacenter).CQLPort, port),
-			Access: access, Upgrading: o.owner.Status.Upgrade != nil,
+			Access: access, Upgrading: o.owner.Status.Upgrade != nil, ManagementPort: m.ManagementPort(),
 		}
 		if m.Tunnel != nil {
 			target.Dialer = m.Tunnel
@@ -90,7 +90,7 @@ func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port in
 	for i := range o.facts.Members {
 		m := &o.facts.Members[i]
 		n := ring.Node{Datacenter: m.Datacenter, Pod: m.Name, Cordoned: m.Cordoned}
-		if restarting := o.owner.Status.Restarting; restarting != nil && restarting.Datacenter == m.Datacenter && restarting.Pod == m.Name {
+		if restarting := o.owner.Status.RestartOf(m.Datacenter, m.Name); restarting != nil {
 			n.RecordedHostID = restarting.HostID
 		}
 		if m.Pod != nil {
@@ -99,7 +99,11 @@ func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port in
 			n.Ready, n.ChangedAt = sets.IsReady(m.Pod) && !n.Terminating, sets.ReadyChangedAt(m.Pod)
 			n.Answer, n.AnsweredAt, n.Silence = answer.Answer, answer.At, nodes.Silence(answer.Err)
 			if errors.Is(answer.Err, nodes.ErrRefused) && k.refused == nil {
-				k.refused = refusal(o.owner, m, answer.Err)
+				k.refused = refusal(m, access, answer.Err)
+			}
+			// The operator labels a pod before it tells it to start.
+			if answer.Stopped >= r.Answer && m.ManagementPort() > 0 {
+				o.facts.MarkExited(m.Pod.UID)
 			}
 		}
 		poll.Nodes = append(poll.Nodes, n)

@@ -1,13 +1,20 @@
 package region
 
 import (
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
+	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/util/cert"
 )
 
 // kubeconfigKey is the key of the kubeconfig in its Secret.
@@ -57,4 +64,22 @@ func restConfig(kubeconfig []byte) (*rest.Config, error) {
 			CertData: user.ClientCertificateData, KeyData: user.ClientKeyData,
 		},
 	}, nil
+}
+
+// expiration returns when the first of the credentials expires, or nil if none says that it does.
+func expiration(config *rest.Config) *metav1.Time {
+	var times []time.Time
+	if certificates, err := cert.ParseCertsPEM(config.CertData); err == nil {
+		times = append(times, certificates[0].NotAfter)
+	}
+	if parts := strings.Split(config.BearerToken, "."); len(parts) == 3 { // A JSON Web Token, which only the API server has to trust.
+		var claims struct{ Exp float64 }
+		if text, err := base64.RawURLEncoding.DecodeString(parts[1]); err == nil && json.Unmarshal(text, &claims) == nil && claims.Exp > 0 {
+			times = append(times, time.Unix(int64(claims.Exp), 0))
+		}
+	}
+	if len(times) == 0 {
+		return nil
+	}
+	return &metav1.Time{Time: slices.MinFunc(times, time.Time.Compare)}
 }

@@ -1,6 +1,7 @@
 package region
 
 import (
+	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -144,6 +146,30 @@ func TestNotReady(t *testing.T) {
 	expect("us", "Unreachable")
 	must(t, f.api.Update(t.Context(), f.secret(t, "expired")))
 	expect("us", "Unauthorized")
+}
+
+func TestExpiration(t *testing.T) {
+	f := newFixture(t, http.NotFound)
+	token := func(claims string) string {
+		return "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".signature"
+	}
+	for text, want := range map[string]*metav1.Time{
+		token(`{"exp": 1800000000}`): {Time: time.Unix(1800000000, 0)}, token(`{"exp": 1900000000}`): {Time: time.Unix(1900000000, 0)},
+		token(`{"sub": "weir"}`): nil, "opaque": nil, "not.a.token": nil,
+	} {
+		must(t, f.api.Update(t.Context(), f.secret(t, text)))
+		key, remote := client.ObjectKey{Name: "us"}, &v1alpha1.RemoteCluster{}
+		_, err := (&Status{Clusters: f.Clusters, Writer: f.api}).Reconcile(t.Context(), reconcile.Request{NamespacedName: key})
+		must(t, err)
+		if must(t, f.api.Get(t.Context(), key, remote)); !remote.Status.ExpirationTime.Equal(want) {
+			t.Errorf("%s expires at %v, want %v", text, remote.Status.ExpirationTime, want)
+		}
+	}
+	certificate := f.server.Certificate()
+	config := &rest.Config{TLSClientConfig: rest.TLSClientConfig{CertData: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})}}
+	if got := expiration(config); got == nil || !got.Time.Equal(certificate.NotAfter) {
+		t.Errorf("a certificate expires at %v, want %v", got, certificate.NotAfter)
+	}
 }
 
 // TestTunnel: the server echoes one message and then reports an error, which ends the connection.

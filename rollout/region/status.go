@@ -37,9 +37,10 @@ func (s *Status) Reconcile(ctx context.Context, request reconcile.Request) (reco
 		return reconcile.Result{}, fmt.Errorf("cannot read RemoteCluster %q: %w", request.Name, err)
 	}
 	ready := metav1.Condition{Type: v1alpha1.ConditionReady, ObservedGeneration: remote.Generation}
+	expires := remote.Status.ExpirationTime
 	ready.Status, ready.Reason, ready.Message = s.probe(ctx, remote)
 	ready.Message = words.Clip(ready.Message, 1024)
-	if meta.SetStatusCondition(&remote.Status.Conditions, ready) {
+	if meta.SetStatusCondition(&remote.Status.Conditions, ready) || !expires.Equal(remote.Status.ExpirationTime) {
 		remote.Status.ObservedGeneration = remote.Generation
 		if err := s.Writer.Status().Update(ctx, remote); err != nil {
 			return reconcile.Result{}, fmt.Errorf("cannot update the status of RemoteCluster %q: %w", remote.Name, err)
@@ -48,9 +49,12 @@ func (s *Status) Reconcile(ctx context.Context, request reconcile.Request) (reco
 	return reconcile.Result{RequeueAfter: probeEvery}, nil
 }
 
+// probe tries the credentials, and notes in the status when they expire.
 func (s *Status) probe(ctx context.Context, remote *v1alpha1.RemoteCluster) (status metav1.ConditionStatus, reason, message string) {
+	remote.Status.ExpirationTime = nil
 	cluster, err := s.Clusters.connect(ctx, remote)
 	if err == nil {
+		remote.Status.ExpirationTime = expiration(cluster.config)
 		_, err = allowedNamespaces(remote)
 	}
 	if err != nil {
@@ -64,6 +68,9 @@ func (s *Status) probe(ctx context.Context, remote *v1alpha1.RemoteCluster) (sta
 		return metav1.ConditionFalse, "Unreachable", fmt.Sprintf("Cannot reach %s: %s", cluster.config.Host, err)
 	}
 	message = fmt.Sprintf("Connected to %s as %s.", cluster.config.Host, review.Status.UserInfo.Username)
+	if at := remote.Status.ExpirationTime; at != nil {
+		message += fmt.Sprintf(" The credentials expire at %s: renew them in Secret %s before that.", words.Clock(at.Time), remote.Spec.KubeconfigSecretRef.Name)
+	}
 	if remote.Spec.AllowedNamespaces == nil {
 		message += " No namespace may use this cluster until you set spec.allowedNamespaces."
 	}

@@ -42,7 +42,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          CassandraRollout rolls out changes to the StatefulSets of a Cassandra ring, one datacenter at a time and one node at a time. A node restarts only while all other nodes are up and connected. You keep managing the StatefulSets yourself.
+          CassandraRollout rolls out changes to the StatefulSets of a Cassandra ring, one datacenter at a time and, by default, one node at a time. A node restarts only while all other nodes are up and connected. You keep managing the StatefulSets yourself.
         properties:
           apiVersion:
             description: |-
@@ -402,7 +402,7 @@ spec:
                 properties:
                   credentialsSecretRef:
                     description: |-
-                      credentialsSecretRef names a Secret with the keys username and password. The role needs LOGIN, and SELECT on the keyspace system_views.
+                      credentialsSecretRef names a Secret with the keys username and password. The role needs LOGIN, and SELECT on some tables of system_views, which kubectl weir check lists.
                     properties:
                       name:
                         description: name of the Secret.
@@ -818,13 +818,22 @@ spec:
                 - Rollback
                 - Hold
                 type: string
+              pauseAfterNode:
+                description: |-
+                  pauseAfterNode is how long a node must be ready before the next one restarts, so that clients reconnect and caches warm up. If minReadySeconds of its StatefulSet is longer, that applies. Defaults to no pause.
+                maxLength: 24
+                type: string
+                x-kubernetes-validations:
+                - message: 'a duration is written as 90s, 10m or 1h30m: up to four
+                    numbers, each followed by h, m, s or ms'
+                  rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
               paused:
                 description: paused prevents further restarts. A restart that has
                   begun is completed.
                 type: boolean
               progressDeadline:
                 description: |-
-                  progressDeadline is how long a node may take to restart before the release reports Held. Weir does not stop the node, because it may be replaying its commit log. Defaults to 30m.
+                  progressDeadline is how long a node may take to restart before the release reports Held. Weir does not stop the node, because it may be replaying its commit log. The time during which a region is unreachable does not count. Defaults to 30m.
                 maxLength: 24
                 type: string
                 x-kubernetes-validations:
@@ -834,6 +843,13 @@ spec:
                 - message: 'a duration is written as 90s, 10m or 1h30m: up to four
                     numbers, each followed by h, m, s or ms'
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+              restartBy:
+                description: |-
+                  restartBy is Node or Rack. With Rack, the nodes of a rack restart together if every token range of every keyspace keeps its quorum without that rack. The first node of a datacenter still restarts alone. Defaults to Node.
+                enum:
+                - Node
+                - Rack
+                type: string
               steps:
                 description: |-
                   steps run in each datacenter. A step restarts nodes until enough are updated, and then waits for its gates. If the last step is not 100%, Weir adds one that is. Defaults to one node and then all nodes, with a 5m hold after each step.
@@ -1983,8 +1999,8 @@ spec:
                     type: object
                 type: object
               restarting:
-                description: restarting is the one node that is down, or about to
-                  go down, because of Weir.
+                description: restarting is the node that is down, or about to go down,
+                  because of Weir.
                 properties:
                   attempt:
                     description: attempt counts the replacement pods.
@@ -2027,6 +2043,19 @@ spec:
                     description: revision is the revision of the replacement pod.
                     maxLength: 253
                     type: string
+                  unreachableSeconds:
+                    description: |-
+                      unreachableSeconds is how long regions were unreachable before that, during this restart. It extends progressDeadline.
+                    format: int64
+                    type: integer
+                  unreachableSince:
+                    description: unreachableSince is set while a region is unreachable.
+                    format: date-time
+                    type: string
+                  withRack:
+                    description: withRack is true if the restart began together with
+                      others of the same rack.
+                    type: boolean
                 required:
                 - datacenter
                 - downSince
@@ -2035,6 +2064,78 @@ spec:
                 - purpose
                 - revision
                 type: object
+              restartingWith:
+                description: restartingWith lists the other nodes of its rack that
+                  restart at the same time.
+                items:
+                  description: RestartingNode is a node that is down, or about to
+                    go down, because of Weir.
+                  properties:
+                    attempt:
+                      description: attempt counts the replacement pods.
+                      format: int32
+                      type: integer
+                    cancelled:
+                      description: cancelled is true if Weir has withdrawn the restart.
+                      type: boolean
+                    datacenter:
+                      description: datacenter of the node.
+                      maxLength: 48
+                      type: string
+                    downSince:
+                      description: downSince is when the node went down or was allowed
+                        to.
+                      format: date-time
+                      type: string
+                    hostID:
+                      description: hostID is the host ID that the node must have when
+                        it returns.
+                      maxLength: 64
+                      type: string
+                    pod:
+                      description: pod of the node.
+                      maxLength: 253
+                      type: string
+                    podUID:
+                      description: podUID identifies the pod that is being replaced.
+                      maxLength: 64
+                      type: string
+                    purpose:
+                      description: purpose says why it restarts.
+                      enum:
+                      - Update
+                      - TakeBack
+                      - Cure
+                      - Request
+                      type: string
+                    revision:
+                      description: revision is the revision of the replacement pod.
+                      maxLength: 253
+                      type: string
+                    unreachableSeconds:
+                      description: |-
+                        unreachableSeconds is how long regions were unreachable before that, during this restart. It extends progressDeadline.
+                      format: int64
+                      type: integer
+                    unreachableSince:
+                      description: unreachableSince is set while a region is unreachable.
+                      format: date-time
+                      type: string
+                    withRack:
+                      description: withRack is true if the restart began together
+                        with others of the same rack.
+                      type: boolean
+                  required:
+                  - datacenter
+                  - downSince
+                  - pod
+                  - podUID
+                  - purpose
+                  - revision
+                  type: object
+                maxItems: 1000
+                type: array
+                x-kubernetes-list-type: atomic
               updated:
                 description: updated counts the updated nodes and all nodes of that
                   datacenter, as in "2/6".

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -43,7 +44,9 @@ type ringPlan struct {
 type datacenterPlan struct {
 	Name  string `json:"name"`
 	Nodes int    `json:"nodes"`
-	// Restarts of all nodes, one after another, and Holds of the steps.
+	// Racks is set if they restart at once.
+	Racks int `json:"racks,omitempty"`
+	// Restarts of all nodes, and Holds of the steps.
 	Restarts metav1.Duration `json:"restarts"`
 	Holds    metav1.Duration `json:"holds"`
 	// Assumed is true if no pod of this datacenter showed how long it takes to start.
@@ -60,15 +63,18 @@ func (s *session) planCassandra(ctx context.Context, name string, out format) er
 	if err != nil {
 		return err
 	}
-	starts := map[string][]time.Duration{}
+	starts, pause := map[string][]time.Duration{}, r.Spec.PauseAfterNode.Or(0)
 	for _, set := range sets {
 		found, err := startsOf(ctx, r, set)
 		if err != nil {
 			return err
 		}
 		starts[set.datacenter] = append(starts[set.datacenter], found...)
+		if set.api != nil {
+			pause = max(pause, time.Duration(set.Spec.MinReadySeconds)*time.Second)
+		}
 	}
-	p := makeRingPlan(r, starts)
+	p := makeRingPlan(r, starts, pause)
 	if done, err := printObject(s.out, out, p); done {
 		return err
 	}
@@ -109,8 +115,9 @@ func typical(starts ...[]time.Duration) time.Duration {
 	return known[(len(known)-1)/2]
 }
 
-// makeRingPlan adds up restarts and holds, with the steps that the controller would use.
-func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duration) *ringPlan {
+// makeRingPlan adds up restarts and holds, with the steps that the controller would use. pause is
+// the one after each node.
+func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duration, pause time.Duration) *ringPlan {
 	spec := &r.Spec
 	p := &ringPlan{Settle: metav1.Duration{Duration: decide.SettleTime}, Analysed: spec.Analysis != nil && !spec.Analysis.Reports()}
 	if spec.Between != nil && len(spec.Datacenters) > 1 {
@@ -124,7 +131,12 @@ func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duratio
 		if d.Assumed = start == 0; d.Assumed {
 			start = cmp.Or(typical(slices.Collect(maps.Values(starts))...), assumedStart)
 		}
-		d.Restarts.Duration = time.Duration(d.Nodes) * (start + rejoin)
+		rounds := d.Nodes
+		if d.Racks = wholeRacks(r, d.Name); d.Racks > 0 {
+			// The first node goes alone, and the end of each step may split a rack.
+			rounds = min(rounds, d.Racks+1+countSplits(decide.Steps(spec, d.Name)))
+		}
+		d.Restarts.Duration = time.Duration(rounds) * (start + max(rejoin, pause))
 		for _, step := range decide.Steps(spec, d.Name) {
 			terms := decide.TermsOf(spec, &step, false)
 			d.Holds.Duration += terms.Hold
@@ -134,6 +146,28 @@ func makeRingPlan(r *v1alpha1.CassandraRollout, starts map[string][]time.Duratio
 		p.Datacenters = append(p.Datacenters, d)
 	}
 	return p
+}
+
+// wholeRacks counts the racks of a datacenter if the latest check allows them to restart at once.
+func wholeRacks(r *v1alpha1.CassandraRollout, datacenter string) int {
+	if r.Spec.RestartBy != v1alpha1.RestartByRack || !slices.Contains(r.Status.Checks, v1alpha1.CassandraCheck{Name: check.WholeRacks, Result: v1alpha1.CheckPass}) {
+		return 0
+	}
+	racks := map[string]bool{}
+	for _, n := range r.Status.Nodes {
+		if n.Datacenter == datacenter {
+			racks[n.Rack] = true
+		}
+	}
+	return len(racks)
+}
+
+// countSplits counts the steps that end neither with the first node nor with the last.
+func countSplits(steps []v1alpha1.CassandraStep) int {
+	if steps[0].Nodes == intstr.FromInt32(1) {
+		steps = steps[1:]
+	}
+	return len(steps) - 1
 }
 
 func (p *ringPlan) await(approvals []v1alpha1.ApprovalGate) {
@@ -154,8 +188,12 @@ func (p *ringPlan) text() string {
 		if d.Assumed {
 			basis = "a guess: their start times are unknown"
 		}
-		writef(&b, "  %s: %s, one after another: %s (%s); holds of %s\n",
-			d.Name, words.Count(int32(d.Nodes), "node"), words.Span(d.Restarts.Round(time.Second)), basis, words.Span(d.Holds.Duration))
+		how := "one after another"
+		if d.Racks > 0 {
+			how = "rack by rack"
+		}
+		writef(&b, "  %s: %s, %s: %s (%s); holds of %s\n",
+			d.Name, words.Count(int32(d.Nodes), "node"), how, words.Span(d.Restarts.Round(time.Second)), basis, words.Span(d.Holds.Duration))
 	}
 	if p.Between.Duration > 0 {
 		writef(&b, "  between datacenters: %s\n", words.Span(p.Between.Duration))
@@ -166,7 +204,6 @@ func (p *ringPlan) text() string {
 	if p.Analysed {
 		b.WriteString("A step takes longer than its hold if the analysis has no verdict by then.\n")
 	}
-	writef(&b, "Only waits can be shortened or skipped. Nodes restart one at a time to keep the quorum, and\neach needs about %s after its start to show that it is connected to all the others.\n", words.Span(rejoin))
-	b.WriteString("Add the time that each node takes to drain. In a large ring with little traffic, showing the\nconnections can take minutes.\n")
+	writef(&b, "A node needs about %s after its start to show that it is connected. Add the time that each\ntakes to drain. In a large ring with little traffic, the first restart may wait some minutes more.\n", words.Span(rejoin))
 	return b.String()
 }

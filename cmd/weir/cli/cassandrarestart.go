@@ -118,7 +118,11 @@ func (s *session) restartSets(ctx context.Context, r *v1alpha1.CassandraRollout,
 	if left != nil {
 		return left
 	}
-	return s.say("Weir restarts the nodes one by one. To watch it, run: kubectl weir watch %s\n", wording.RingReference(r))
+	how := "one by one"
+	if r.Spec.RestartBy == v1alpha1.RestartByRack {
+		how = "rack by rack, where that is safe"
+	}
+	return s.say("Weir restarts the nodes %s. To watch it, run: kubectl weir watch %s\n", how, wording.RingReference(r))
 }
 
 // inHandsOf makes sure that Weir restarts the nodes of a StatefulSet. Its controller knows only its

@@ -34,7 +34,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -60,13 +59,15 @@ func run(getenv func(string) string) error {
 	if err != nil {
 		return err
 	}
-	var started atomic.Bool
-	if getenv("MGMT_API_EXPLICIT_START") != "true" { // cass-operator sets it.
-		started.Store(true)
-	} else if err := n.serveManagement(&started); err != nil {
-		return err
+	if getenv("MGMT_API_EXPLICIT_START") == "true" { // cass-operator sets it.
+		return n.serveManagement(signals)
 	}
-	for !started.Load() || exists(filepath.Join(n.home(), "wait")) {
+	return n.run(signals)
+}
+
+// run Cassandra until it ends, or a signal arrives.
+func (n *node) run(signals <-chan os.Signal) error {
+	for exists(filepath.Join(n.home(), "wait")) {
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-signals:

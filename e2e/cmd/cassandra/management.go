@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,8 +14,9 @@ import (
 )
 
 // serveManagement stands in for the management API of cass-operator's images, which is not on
-// Maven Central. It sets started when the operator asks for that.
-func (n *node) serveManagement(started *atomic.Bool) error {
+// Maven Central. Like that, it starts Cassandra on request, outlives it, and does not start it again by
+// itself. It returns after a signal.
+func (n *node) serveManagement(signals <-chan os.Signal) error {
 	listener, err := net.Listen("tcp", net.JoinHostPort(n.ip, "8080"))
 	if err != nil {
 		return fmt.Errorf("cannot serve the management API: %w", err)
@@ -28,9 +31,29 @@ func (n *node) serveManagement(started *atomic.Bool) error {
 	mux.HandleFunc("GET /api/v0/probes/readiness", ifUp)
 	mux.HandleFunc("GET /api/v0/probes/cluster", ifUp) // The real one does not notice other nodes being down either.
 	mux.HandleFunc("POST /api/v0/ops/seeds/reload", ifUp)
+	var isRunning atomic.Bool
+	var process sync.WaitGroup
+	stop := make(chan os.Signal, 1)
 	mux.HandleFunc("POST /api/v0/lifecycle/start", func(w http.ResponseWriter, _ *http.Request) {
-		started.Store(true)
-		w.WriteHeader(http.StatusCreated)
+		switch {
+		case isRunning.CompareAndSwap(false, true):
+			process.Go(func() {
+				fmt.Println("Cassandra has ended:", n.run(stop))
+				isRunning.Store(false)
+			})
+			w.WriteHeader(http.StatusCreated)
+		case answers(n.ip, cqlPort):
+			w.WriteHeader(http.StatusAccepted)
+		default:
+			w.WriteHeader(http.StatusNoContent)
+		}
+	})
+	mux.HandleFunc("GET /api/v0/lifecycle/pid", func(w http.ResponseWriter, _ *http.Request) {
+		if !isRunning.Load() {
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		_, _ = fmt.Fprint(w, os.Getpid())
 	})
 	mux.HandleFunc("GET /api/v0/metadata/endpoints", func(w http.ResponseWriter, _ *http.Request) {
 		rows, err := n.gossip()
@@ -42,6 +65,8 @@ func (n *node) serveManagement(started *atomic.Bool) error {
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	go func() { fmt.Println("the management API ended:", server.Serve(listener)) }()
+	stop <- <-signals // In the operator's pods, a preStop hook drains the node.
+	process.Wait()
 	return nil
 }
 

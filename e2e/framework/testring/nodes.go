@@ -57,7 +57,7 @@ func (r *Ring) Start(ctx context.Context) error {
 	return r.Prepare(ctx)
 }
 
-// NewRack returns a StatefulSet with one node.
+// NewRack returns the StatefulSet of a rack.
 func (r *Ring) NewRack(datacenter, rack string) *appsv1.StatefulSet {
 	labels := Labels(datacenter)
 	labels["rack"] = rack
@@ -81,7 +81,7 @@ func (r *Ring) NewRack(datacenter, rack string) *appsv1.StatefulSet {
 	return &appsv1.StatefulSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: "cassandra-" + datacenter + "-" + rack, Labels: labels},
 		Spec: appsv1.StatefulSetSpec{
-			ServiceName: "cassandra", PodManagementPolicy: appsv1.ParallelPodManagement,
+			ServiceName: "cassandra", Replicas: new(int32(max(1, r.Layout.RackSize))), PodManagementPolicy: appsv1.ParallelPodManagement,
 			Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{
 				ObjectMeta: pod,
@@ -131,7 +131,7 @@ func (r *Ring) awaitNodes(ctx context.Context) error {
 				ready++
 			}
 		}
-		state = framework.Expect(ready == r.Layout.Nodes*len(r.Layout.Datacenters), "%d nodes are ready", ready)
+		state = framework.Expect(ready == r.Layout.Nodes*max(1, r.Layout.RackSize)*len(r.Layout.Datacenters), "%d nodes are ready", ready)
 		return state == nil
 	})
 	return errors.Join(err, state)

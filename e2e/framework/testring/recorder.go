@@ -22,6 +22,8 @@ type Recorder struct {
 	watchers []*framework.Watcher[*corev1.Pod]
 	// members are the IDs of the nodes whose restarts count.
 	members []string
+	// byRack allows the nodes of a rack to be down together.
+	byRack bool
 
 	mutex sync.Mutex
 	// pods has the latest version of each node's pod, by ID.
@@ -40,6 +42,7 @@ func (r *Ring) Record(ctx context.Context) (*Recorder, error) {
 		return nil, err
 	}
 	recorder := newRecorder(nodes)
+	recorder.byRack = r.Layout.RackSize > 1
 	// Datacenters in the same cluster share a watch, which keeps their events in order.
 	watched := map[string]bool{}
 	for _, cluster := range r.Clusters {
@@ -77,7 +80,8 @@ func (r *Recorder) add(n Node) {
 		r.deleted[was.UID] = true
 		r.restarts = append(r.restarts, id)
 		for _, other := range r.members {
-			if other != id && was.IsReady() && !r.pods[other].IsReady() {
+			together := r.byRack && r.pods[other].Datacenter() == n.Datacenter() && r.pods[other].Labels["rack"] == n.Labels["rack"]
+			if other != id && !together && was.IsReady() && !r.pods[other].IsReady() {
 				r.faults = append(r.faults, fmt.Errorf("%s was healthy and restarted while %s was down", id, other))
 			}
 		}

@@ -38,6 +38,8 @@ type Layout struct {
 	// OneSet makes each datacenter one StatefulSet named cassandra, so each needs its own cluster.
 	// Otherwise every node is a rack with its own StatefulSet.
 	OneSet bool
+	// RackSize gives each rack so many nodes, which may restart together. Nodes is then the number of racks.
+	RackSize int
 	// Env is added to the environment of the nodes.
 	Env []corev1.EnvVar
 	// JMX lets nodetool reach the nodes. It needs a StatefulSet for each node.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -111,9 +112,10 @@ func (f *fixture) nodetool(id string, args ...string) {
 	f.Control(append([]string{"exec", "--", program, "nodetool", f.Layout.Version, "--port", f.node(id).Env("JMX_PORT")}, args...)...)
 }
 
-// TestMissingGrant: Weir names the grant that its role lacks, and that grant is enough.
+// TestMissingGrant: Weir names the grant that its role lacks, and those of the guide are enough. Before
+// 5.0.5, they cannot be given for the whole keyspace.
 func TestMissingGrant(t *testing.T) {
-	f := own(t, testring.Layout{Version: "5.0.6", Datacenters: oneDatacenter, Nodes: 1, Env: []corev1.EnvVar{
+	f := own(t, testring.Layout{Version: "5.0.4", Datacenters: oneDatacenter, Nodes: 1, Env: []corev1.EnvVar{
 		{Name: "CONFIG", Value: "authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\npermissions_validity: 0ms"},
 	}})
 	f.cql(eu1, "CREATE ROLE weir WITH LOGIN = true AND PASSWORD = 'test'")
@@ -122,7 +124,32 @@ func TestMissingGrant(t *testing.T) {
 	f.Object.Spec.CQL = &v1alpha1.CassandraCQL{CredentialsSecretRef: &v1alpha1.LocalSecretReference{Name: "login"}}
 	f.Object.Spec.AllowUnavailable = []string{"*"}
 	f.ManageRing()
-	f.expectRefusal(title(eu1), "GRANT SELECT ON KEYSPACE system_views")
-	f.cql(eu1, "GRANT SELECT ON KEYSPACE system_views TO weir")
+	guide, err := framework.ManualBlock("cassandra.md", "CREATE ROLE")
+	f.Must(err)
+	grants := regexp.MustCompile(`GRANT .*;`).FindAllString(guide, -1)
+	f.expectRefusal(append([]string{title(eu1)}, grants...)...)
+	f.cql(eu1, grants...)
 	f.weir("check")
+}
+
+// TestAbortCutOff: with internode encryption, the first node is ready but reaches no other. That does
+// not keep abort from bringing it back.
+func TestAbortCutOff(t *testing.T) {
+	f := own(t, testring.Layout{Version: "5.0.4", Datacenters: oneDatacenter, Nodes: 3})
+	keystore := filepath.Join(f.Data(), "keystore")
+	f.Control("exec", "--", "keytool", "-genkeypair", "-keyalg", "RSA", "-dname", "CN=shop", "-storepass", "cassandra", "-keystore", keystore)
+	f.ManageRing()
+	f.AwaitReason(v1alpha1.ReasonStable)
+	f.push(env("CONFIG", fmt.Sprintf("server_encryption_options: {internode_encryption: all, optional: false, "+
+		"keystore: %q, keystore_password: cassandra, truststore: %[1]q, truststore_password: cassandra}", keystore)))
+	f.AwaitRestart(eu1)
+	f.AwaitReady(eu1)
+	f.expectWhy(title(eu1), "has received nothing", "kubectl weir abort")
+	f.weir("abort")
+	f.AwaitReason(v1alpha1.ReasonRolledBack)
+	if n := f.node(eu1); !n.IsReady() || n.Env("CONFIG") != "" {
+		t.Errorf("%s is not back with the old template", eu1)
+	}
+	f.expectOnly(eu1, mostPods)
+	f.cql(eu1, "SELECT note FROM shop.orders WHERE id = 0")
 }

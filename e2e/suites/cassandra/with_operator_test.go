@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -21,6 +22,13 @@ func TestOperator(t *testing.T) {
 	const first, second, third = "eu-1/shop-eu-1-r1-sts-0", "eu-1/shop-eu-1-r2-sts-0", "eu-1/shop-eu-1-r3-sts-0"
 	f := empty(t, testring.Layout{Datacenters: oneDatacenter, Nodes: 3})
 	f.startOperator()
+	// The guide's datacenter is valid. The one that runs is fitted to the sandbox.
+	guide, err := framework.ManualBlock("cassandra-operators.md", "# A datacenter")
+	f.Must(err)
+	f.MustKubectl(framework.Admin, guide, "create", "--dry-run=server", "-f", "-")
+	guide, err = framework.ManualBlock("cassandra-operators.md", "# Its CassandraRollout")
+	f.Must(err)
+	f.Must(yaml.UnmarshalStrict([]byte(guide), f.Object))
 	manifest, err := os.ReadFile("testdata/datacenter.yaml")
 	f.Must(err)
 	f.MustKubectl(framework.Admin, strings.ReplaceAll(string(manifest), "$DATA", f.Data()), "create", "-f", "-")
@@ -36,28 +44,40 @@ func TestOperator(t *testing.T) {
 	f.ExpectRestarts()
 	f.weir("resume")
 	f.AwaitEnd()
-	f.ExpectRestarts(first, second, third)
+	// The operator labels pods by name. If a label lands on the next pod, it never starts that, and Weir replaces it.
+	f.expectOrder(first, second, third)
 	f.expectVersion("5.0.6", first, second, third)
 
 	f.Logf("the operator does not undo kubectl weir restart")
 	f.weir("restart", "--rack", "r2")
 	f.AwaitStatus("the next release", func(now *status) bool { return now.Release.Stage == v1alpha1.StageProgressing })
 	f.AwaitEnd()
-	f.expectStandstill(first, second, third, second)
+	f.expectOrder(first, second, third, second)
+	f.expectStandstill(f.Recorder.Restarts()...)
 
-	f.Logf("an abort takes back a node that cannot start")
+	f.Logf("a stop is refused while a template is held")
 	const variable = "/spec/podTemplateSpec/spec/containers/0/env/0"
+	stop := []string{"patch", "cassdc/eu-1", "-n", testring.Namespace, "--dry-run=server", "--type=merge", "-p", `{"spec": {"stopped": true}}`}
+	f.MustKubectl(framework.Admin, "", stop...)
 	f.weir("pause")
 	f.MustKubectl(framework.Admin, "", "patch", "cassdc/eu-1", "--type=json", "-p", `[{"op": "add", "path": "`+variable+`", "value": {"name": "HEAP", "value": "1K"}}]`)
 	f.awaitOperator()
+	_, _, err = f.Kubectl(t.Context(), framework.Admin, "", stop...)
+	f.expectText(fmt.Sprint(err), "spec.stopped may not be true", "Finish the release")
+	f.expectWhy("kubectl weir abort", "then revert the CassandraDatacenter")
+
+	f.Logf("a node that cannot start comes back by itself, although its container lives on")
 	f.weir("resume")
-	// The operator deletes the pod after each crash, so Weir never counts three and does not act.
-	before := len(f.Recorder.Restarts())
-	f.AwaitNodes("the operator to replace the pod", func(map[string]testring.Node) bool { return len(f.Recorder.Restarts()) >= before+2 })
-	f.weir("abort")
 	f.AwaitReason(v1alpha1.ReasonRolledBack)
-	f.AwaitReady(first)
-	f.expectOrder(first, second, third, second, first)
+	f.expectWhy(title(first), "Cassandra does not run", "server-system-logger", "revert the CassandraDatacenter")
+	if n := f.node(first); !n.IsReady() || n.Env("HEAP") != "" {
+		t.Errorf("%s is not back with the old template", first)
+	}
+	f.MustKubectl(framework.Admin, "", "patch", "cassdc/eu-1", "--type=json", "-p", `[{"op": "remove", "path": "`+variable+`"}]`)
+	f.awaitOperator()
+	f.AwaitReason(v1alpha1.ReasonStable)
+	// The operator's template for the second rack lacks the mark of kubectl weir restart, so it is a new one.
+	f.expectOrder(first, second, third, second, first, second)
 }
 
 func (f *fixture) startOperator() {

@@ -61,6 +61,7 @@ var elsewhere = []string{
 	"14-cassandra.yaml",             // suites/cassandra
 	"19-cassandra-regions.yaml",     // suites/cassandra
 	"20-cassandra-metrics.yaml",     // suites/cassandra
+	"21-cassandra-racks.yaml",       // suites/cassandra
 	"15-change-board.yaml",          // suites/people
 	"18-ingress.yaml",               // suites/ingress
 }

@@ -6,6 +6,7 @@ package check
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -27,6 +28,8 @@ const (
 	MajorVersions    = "major-versions"
 	OrphanedHints    = "orphaned-hints"
 	NodesMayRestart  = "nodes-may-restart"
+	Connections      = "connections"
+	WholeRacks       = "whole-racks"
 	DrainHook        = "drain-hook"
 	GracePeriod      = "grace-period"
 	LivenessProbe    = "liveness-probe"
@@ -42,6 +45,8 @@ const leastGrace = 5 * time.Minute
 type Input struct {
 	Ring  *ring.Ring
 	Terms ring.Terms
+	// ByRack says that whole racks are to restart at once.
+	ByRack bool
 	// Sets are the StatefulSets of all datacenters, and Datacenters the names of those, one for each set.
 	Sets        []appsv1.StatefulSet
 	Datacenters []string
@@ -65,6 +70,12 @@ func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 		var obstacles []string
 		obstacles, settled = nodesMayRestart(&in)
 		checks = slices.Concat(checks, failures(NodesMayRestart, obstacles), ringWarnings(in.Ring))
+		if o := in.Ring.Illness(-1); o.IsUnproven() { // A pair that has had nothing to say yet is no failure.
+			checks, settled = append(checks, v1alpha1.CassandraCheck{Name: Connections, Result: v1alpha1.CheckWarn, Message: o.Text()}), false
+		}
+		if in.ByRack && len(obstacles) == 0 {
+			checks = append(checks, wholeRacks(&in))
+		}
 	}
 	if len(in.Sets) > 0 { // Otherwise they would pass without having seen anything.
 		checks = append(checks, perSet(&in, DrainHook, drainHook), perSet(&in, GracePeriod, gracePeriod),
@@ -113,8 +124,13 @@ func ringWarnings(r *ring.Ring) (checks []v1alpha1.CassandraCheck) {
 func nodesMayRestart(in *Input) (messages []string, settled bool) {
 	var found []ring.Kind
 	settled = true
-	for _, fact := range in.Ring.Facts() {
-		o := in.Ring.Obstacle(fact.Datacenter, fact.Pod, in.Terms)
+	terms := in.Terms
+	terms.TrustUnproven = true
+	obstacles := []*ring.Obstacle{in.Ring.WhyBare()}
+	for _, fact := range firstOfRacks(in.Ring) {
+		obstacles = append(obstacles, in.Ring.Obstacle(fact.Datacenter, fact.Pod, terms))
+	}
+	for _, o := range obstacles {
 		if o == nil || o.Kind == ring.MachineDrained || slices.Contains(found, o.Kind) {
 			continue
 		}
@@ -123,6 +139,32 @@ func nodesMayRestart(in *Input) (messages []string, settled bool) {
 		messages = append(messages, o.Text())
 	}
 	return messages, settled
+}
+
+// firstOfRacks returns one node of each rack. What is wrong with the ring is the same for the others.
+func firstOfRacks(r *ring.Ring) (first []*ring.Fact) {
+	for i := range r.Facts() {
+		f := &r.Facts()[i]
+		if !slices.ContainsFunc(first, func(other *ring.Fact) bool { return other.Datacenter == f.Datacenter && other.Rack == f.Rack }) {
+			first = append(first, f)
+		}
+	}
+	return first
+}
+
+// wholeRacks finds a rack whose nodes will restart one by one, although the spec asks for more.
+func wholeRacks(in *Input) v1alpha1.CassandraCheck {
+	for _, f := range firstOfRacks(in.Ring) {
+		if o := in.Ring.WhyNotRack(f); o != nil {
+			return v1alpha1.CassandraCheck{Name: WholeRacks, Result: v1alpha1.CheckWarn, Message: words.Clip("Nodes will restart one by one. "+o.Text(), 1024)}
+		}
+	}
+	return perSet(in, WholeRacks, func(set *appsv1.StatefulSet) string {
+		if set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement || ptr.Deref(set.Spec.Replicas, 1) < 2 {
+			return ""
+		}
+		return "starts one pod at a time, so its nodes will restart one by one: create it with podManagementPolicy: Parallel."
+	})
 }
 
 // perSet says what is amiss in the first StatefulSet where something is, and names the other such sets.
@@ -159,12 +201,17 @@ func (in *Input) operatorWrites(set *appsv1.StatefulSet) string {
 }
 
 func drainHook(set *appsv1.StatefulSet) string {
+	why := "has no preStop hook, so its nodes stop without draining: add one that runs nodetool drain."
 	for _, c := range set.Spec.Template.Spec.Containers {
-		if c.Lifecycle != nil && c.Lifecycle.PreStop != nil {
-			return ""
+		if c.Lifecycle == nil || c.Lifecycle.PreStop == nil {
+			continue
 		}
+		if exec := c.Lifecycle.PreStop.Exec; exec != nil && strings.Contains(strings.Join(exec.Command, " "), "decommission") {
+			return "has a preStop hook that runs nodetool decommission, so each restart removes a node from the ring: give the nodes persistent volumes, and run nodetool drain instead."
+		}
+		why = ""
 	}
-	return "has no preStop hook, so its nodes stop without draining: add one that runs nodetool drain."
+	return why
 }
 
 func gracePeriod(set *appsv1.StatefulSet) string {
@@ -179,7 +226,7 @@ func gracePeriod(set *appsv1.StatefulSet) string {
 func livenessProbe(set *appsv1.StatefulSet, start time.Duration) string {
 	for _, c := range set.Spec.Template.Spec.Containers {
 		p := c.LivenessProbe
-		if p == nil || c.StartupProbe != nil {
+		if p == nil || c.StartupProbe != nil || asksManagementAPI(p) {
 			continue
 		}
 		allows := time.Duration(p.InitialDelaySeconds+max(p.PeriodSeconds, 1)*max(p.FailureThreshold, 1)) * time.Second
@@ -189,6 +236,12 @@ func livenessProbe(set *appsv1.StatefulSet, start time.Duration) string {
 		}
 	}
 	return ""
+}
+
+// asksManagementAPI reports whether a probe is that of cass-operator, which passes before Cassandra starts.
+func asksManagementAPI(p *corev1.Probe) bool {
+	const path = "/api/v0/probes/liveness"
+	return p.HTTPGet != nil && p.HTTPGet.Path == path || p.Exec != nil && strings.Contains(strings.Join(p.Exec.Command, " "), path)
 }
 
 // longestStart is the longest time from the creation of a pod until it was ready.

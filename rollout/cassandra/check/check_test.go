@@ -56,6 +56,13 @@ func TestManifests(t *testing.T) {
 			in.Pods[0].Status.Conditions[0].LastTransitionTime.Time = in.Pods[0].CreationTimestamp.Add(2 * time.Minute)
 			in.Sets[0].Spec.Template.Spec.Containers[0].StartupProbe = &corev1.Probe{}
 		}, "", ""},
+		"LivenessOfOperator": {func(in *check.Input) {
+			in.Pods[0].Status.Conditions[0].LastTransitionTime.Time = in.Pods[0].CreationTimestamp.Add(2 * time.Minute)
+			in.Sets[0].Spec.Template.Spec.Containers[0].LivenessProbe.HTTPGet = &corev1.HTTPGetAction{Path: "/api/v0/probes/liveness"}
+		}, "", ""},
+		"Decommission": {func(in *check.Input) {
+			in.Sets[0].Spec.Template.Spec.Containers[0].Lifecycle.PreStop.Exec.Command = []string{"bash", "-ec", "nodetool decommission"}
+		}, check.DrainHook, "removes a node from the ring"},
 		"NoBudget":    {func(in *check.Input) { in.Budgets = nil }, check.DisruptionBudget, "maxUnavailable: 1"},
 		"LooseBudget": {func(in *check.Input) { in.Budgets["eu-1"][0].Spec.MaxUnavailable = &two }, check.DisruptionBudget, "maxUnavailable: 1"},
 		"BudgetOfRack": {func(in *check.Input) {
@@ -108,7 +115,7 @@ func TestRing(t *testing.T) {
 		in.Ring.Hear(ring.Poll{At: at, Nodes: nodes})
 	}
 	hear(node("cassandra-0"), node("cassandra-1"))
-	if checks, settled := check.Run(in); settled || checks[1].Result != v1alpha1.CheckFail || checks[2].Name != check.DrainHook {
+	if checks, settled := check.Run(in); settled || checks[1].Result != v1alpha1.CheckPass || checks[2].Name != check.Connections || checks[2].Result != v1alpha1.CheckWarn {
 		t.Errorf("nobody knows yet whether the nodes are connected: settled %t, %+v", settled, checks)
 	}
 	in.Ring = ring.New(ring.Normal)

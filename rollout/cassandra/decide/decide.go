@@ -67,6 +67,7 @@ func (d *decider) run() {
 	d.noteRemovedApprovals()
 	d.observe()
 	d.watchMissing()
+	d.watchRegions()
 	d.guard()
 	d.watchIll()
 	if d.lost() != nil || len(d.missing) > 0 {
@@ -74,6 +75,8 @@ func (d *decider) run() {
 	} else {
 		d.plan()
 	}
+	d.sayRestart()
+	d.adviseOnOperator()
 	d.awaitWrites()
 	d.display()
 }
@@ -153,7 +156,7 @@ func (d *decider) edit() *v1alpha1.CassandraRolloutStatus {
 			r := *st.Restarting
 			st.Restarting = &r
 		}
-		st.Ill = slices.Clone(st.Ill)
+		st.RestartingWith, st.Ill = slices.Clone(st.RestartingWith), slices.Clone(st.Ill)
 		d.st = &st
 	}
 	return d.st
@@ -178,6 +181,11 @@ func (d *decider) permit() *v1alpha1.CassandraRolloutStatus {
 	st := d.edit()
 	st.Record.ExposureSeq = st.Record.Seq
 	return st
+}
+
+// permitFor is permit for a change to a restarting node, whose record it returns.
+func (d *decider) permitFor(r *v1alpha1.RestartingNode) *v1alpha1.RestartingNode {
+	return d.permit().RestartOf(r.Datacenter, r.Pod)
 }
 
 // do adds an effect, unless it is there already.

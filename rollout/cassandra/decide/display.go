@@ -95,7 +95,10 @@ func (d *decider) awaitRestartNews() bool {
 	if r == nil {
 		return false
 	}
-	if d.waiting.Reason == WaitBack && !strings.HasPrefix(d.st.WaitingFor, words.Clip(r.Pod+" ("+r.Datacenter+") to ", maxWaitingFor)) {
+	isShown := func(r v1alpha1.RestartingNode) bool {
+		return strings.HasPrefix(d.st.WaitingFor, words.Clip(r.Pod+" ("+r.Datacenter+") to ", maxWaitingFor))
+	}
+	if d.waiting.Reason == WaitBack && !isShown(*r) && !slices.ContainsFunc(d.st.RestartingWith, isShown) {
 		return true
 	}
 	shown := r.DownSince.Add(shortWait)
@@ -160,6 +163,20 @@ func (d *decider) assess() (status metav1.ConditionStatus, reason, message strin
 		message = strings.TrimSpace(fmt.Sprintf("Release %d is in %s. %s", d.st.Release.Number, d.st.Datacenter, message))
 	}
 	return metav1.ConditionTrue, reason, message
+}
+
+// sayDown names the nodes that are down, if there are any.
+func (d *decider) sayDown() string {
+	var down []string
+	for i := range d.nodes {
+		if n := &d.nodes[i]; d.isDown(n) {
+			down = append(down, n.title())
+		}
+	}
+	if len(down) == 0 {
+		return ""
+	}
+	return " These nodes are down: " + words.List(down, 5) + "."
 }
 
 // warnings names the checks that ended with a warning.

@@ -14,7 +14,8 @@
 // takes a new template. The restarting node is the one that is down, or about to go down,
 // because of Weir. It is recorded before anything can take it down, and stays on record until
 // it is back and nothing that was written for it can still land. So at most one node is down
-// because of Weir, whatever crashes and whoever writes late.
+// because of Weir, whatever crashes and whoever writes late. With spec.restartBy: Rack, several nodes
+// of one rack and one StatefulSet are recorded together, and each is followed by itself.
 //
 // # How a node gets a template
 //
@@ -27,7 +28,9 @@
 //	decide.go   one decision
 //	nodes.go    what is known of sets and nodes; new templates
 //	guard.go    first in every pass: what holds pods, and what ends a release
-//	follow.go   the restarting node, down and back
+//	follow.go   a restarting node, down and back
+//	rack.go     several of them at once
+//	obstacle.go why one has to wait
 //	overdue.go  what it waits for, and when that has taken too long
 //	idle.go     between releases; where one starts, and where Weir lets go
 //	walk.go     datacenters: who restarts next
@@ -37,6 +40,7 @@
 //	upgrade.go  major versions and the schema freeze
 //	ill.go      nodes that are down for long, and their cure
 //	stop.go     after an abort or a failure
+//	operator.go advice for users of cass-operator
 //	asking.go   what people decide
 //	display.go  what they read
 //

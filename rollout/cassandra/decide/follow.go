@@ -12,13 +12,8 @@ import (
 // lastAttempt is the one with the old template.
 const lastAttempt int32 = 3
 
-// follow brings the restarting node down and back. It is true when no node is restarting, so
-// that the next one may.
-func (d *decider) follow() bool {
-	r := d.st.Restarting
-	if r == nil {
-		return true
-	}
+// followNode brings a restarting node down and back. It is true when its restart has ended.
+func (d *decider) followNode(r *v1alpha1.RestartingNode) bool {
 	n := d.find(r.Datacenter, r.Pod)
 	switch {
 	case n == nil:
@@ -45,13 +40,14 @@ func (d *decider) follow() bool {
 // let lets the next node restart, once nothing older can take this one down. The controller of
 // its set acts on its own cache, and a write of a former leader may be on its way.
 func (d *decider) let(n *node) bool {
-	r := d.st.Restarting
+	r := d.restartOf(n)
 	if !d.isSealed(n, r) {
 		d.seal(n, r)
 		d.await(WaitWorkload, "StatefulSet "+n.set.Name, fmt.Sprintf("Weir is making sure that no earlier write can restart %s.", n.title()))
 		return false
 	}
-	d.edit().Restarting, d.waiting = nil, Waiting{}
+	d.endRestart(r)
+	d.waiting = Waiting{}
 	return true
 }
 
@@ -62,17 +58,18 @@ func (d *decider) letVanish(r *v1alpha1.RestartingNode) bool {
 		d.awaitController(s)
 		return false
 	}
-	d.edit().Restarting = nil
+	d.endRestart(r)
 	return true
 }
 
 // bringDown lets a pod go down that is still there, as long as it may.
 func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 	if why := d.whyStay(n, r); why != nil {
-		d.awaitRing(why, why.Text())
-		if sick := d.sickest(); r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && (sick == nil || !d.canCure(sick)) {
-			return false // It has to go back all the same, when it may. But a cure would wait for that for ever.
+		if r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && !d.isInTheWay(n) {
+			d.awaitRollback(n, why)
+			return false // It has to go back all the same, when it may.
 		}
+		d.awaitRing(why, why.Text())
 		d.cancel(n, r)
 		return false
 	}
@@ -83,23 +80,35 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 	d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
 	if r.Purpose == v1alpha1.RestartUpdate {
 		if n.set.Partition > d.allowed(n.set) {
-			d.do(Effect{
-				Kind: EffectRelease, Datacenter: n.set.Datacenter, Set: n.set.Name, Pod: n.pod.Name, UID: n.pod.UID,
-				Partition: d.allowed(n.set), Revision: r.Revision, Raise: true, Why: "it is the node's turn",
-			})
+			d.release(n, r)
 			return false
 		}
-		if n.pod.Ready {
-			return false // The controller of its set replaces it. One that is not ready it may leave alone.
+		if n.pod.Ready && !r.WithRack {
+			// The controller of its set replaces it, but one pod at a time. One that is not ready it may leave alone.
+			return false
 		}
 	}
 	d.replace(n, r)
 	return false
 }
 
+// release lowers the partition for a node and those above it that restart with it.
+func (d *decider) release(n *node, r *v1alpha1.RestartingNode) {
+	lowest := n.set.First + d.allowed(n.set)
+	switch waiting := d.countWaiting(n.set, lowest); {
+	case r.WithRack && n.ordinal >= lowest+waiting:
+		d.cancel(n, r) // A pod below it has gone before its time.
+	case !r.WithRack || n.ordinal == lowest:
+		d.do(Effect{
+			Kind: EffectRelease, Datacenter: n.set.Datacenter, Set: n.set.Name, Pod: n.pod.Name, UID: n.pod.UID,
+			Partition: d.allowed(n.set), Above: max(0, waiting-1), Revision: r.Revision, Raise: true, Why: "it is the node's turn",
+		})
+	}
+}
+
 // cancel withdraws a restart. The node stays on record until the seal is in place.
 func (d *decider) cancel(n *node, r *v1alpha1.RestartingNode) {
-	d.permit().Restarting.Cancelled = true
+	d.permitFor(r).Cancelled = true
 	if r.Purpose == v1alpha1.RestartUpdate {
 		d.remember(n.set).Partition = nil
 	}
@@ -127,50 +136,6 @@ func (d *decider) replace(n *node, r *v1alpha1.RestartingNode) {
 	}
 }
 
-// whyStay is why the restarting node may not go down after all, nil if it may.
-func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
-	k := d.known(n.set)
-	switch {
-	case r.Purpose == v1alpha1.RestartUpdate && (k.Revision != r.Revision || k.Partition == nil),
-		r.Purpose == v1alpha1.RestartCure && k.Revision != r.Revision:
-		return &ring.Obstacle{Short: "the newest template", Message: "StatefulSet " + n.set.Name + " has a newer template."}
-	case r.Purpose == v1alpha1.RestartCure && n.pod.Ready:
-		return &ring.Obstacle{Short: n.title() + " to be back", Message: n.title() + " has recovered without a restart."}
-	case !n.pod.Ready && (r.Purpose == v1alpha1.RestartCure || d.isDown(n)):
-		return nil // It serves nothing.
-	case (r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRequest) && d.in.Rollout.Spec.Paused:
-		return &ring.Obstacle{Short: "spec.paused to be false", Message: "The release is paused."}
-	case len(d.problems) > 0:
-		return &ring.Obstacle{Short: "a problem to be fixed", Message: d.problems[0].Message}
-	}
-	if r.Purpose == v1alpha1.RestartUpdate && d.st.Upgrade != nil {
-		if o := d.in.Ring.WhyRepairing(); o != nil {
-			return o
-		}
-	}
-	// A node whose pod is not ready may serve all the same. It may be ill itself, but no other.
-	return d.obstacle(n, r.Purpose == v1alpha1.RestartRequest || !n.pod.Ready)
-}
-
-// whyWait is why no restart of a node may begin now, nil if it may.
-func (d *decider) whyWait(n *node, asked bool) *ring.Obstacle {
-	if o := d.obstacle(n, asked); o != nil {
-		return o
-	}
-	return d.in.Ring.Late(n.set.Datacenter, n.name)
-}
-
-// isDown reports whether a node is known to be down.
-func (d *decider) isDown(n *node) bool {
-	f := d.fact(n)
-	return f != nil && f.State == ring.Down
-}
-
-// obstacle is why the ring forbids the restart of a node, nil if it does not.
-func (d *decider) obstacle(n *node, asked bool) *ring.Obstacle {
-	return d.in.Ring.Obstacle(n.set.Datacenter, n.name, ring.Terms{AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: asked})
-}
-
 // bringBack follows a node whose pod has gone, until it is back.
 func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 	if n.pod == nil || n.pod.Terminating {
@@ -178,7 +143,7 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 		d.steer(n, r)
 		if d.isBehindIll(n) {
 			if r.Purpose == v1alpha1.RestartCure && !r.Cancelled {
-				d.permit().Restarting.Cancelled = true // The set's next pods get their old template again.
+				d.permitFor(r).Cancelled = true // The set's next pods get their old template again.
 				return false
 			}
 			if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectSetRevision && e.isOn(n.set) }) {
@@ -190,7 +155,7 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 	}
 	if steers(r) && n.pod.Revision != r.Revision && !n.pod.Ready {
 		// The controller was faster than the revision, or has overwritten it.
-		d.permit().Restarting.PodUID = n.pod.UID
+		d.permitFor(r).PodUID = n.pod.UID
 		d.await(WaitBack, n.title()+" to get its template", n.title()+" came back with the wrong template and will restart again.")
 		return false
 	}
@@ -198,16 +163,26 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 		// It was evicted, and recreated before the controller saw the partition. That would restart it again.
 		d.cancel(n, r)
 	}
-	if r.Cancelled && updates(r) && n.pod.Revision == r.Revision && d.stage() == v1alpha1.StageRollingBack && d.turnBack() {
+	if r.Cancelled && updates(r) && n.pod.Revision == r.Revision && d.stage() == v1alpha1.StageRollingBack && d.turnBack(r) {
 		d.await(WaitBack, n.title()+" to get its template", n.title()+" got the new template before the release stopped, and will be rolled back.")
 		return false
 	}
 	if d.cannotStart(n) && !n.pod.Ready {
 		return d.tryAgain(n, r)
 	}
+	return d.rejoin(n, r)
+}
+
+// rejoin follows a node that may still start, until the ring has it back.
+func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 	why := d.in.Ring.WhyNotBack(r.Datacenter, r.Pod, r.HostID)
-	if why == nil {
+	// A node that is rolled back may be cut off from one that has yet to be. The next restart checks that.
+	if why == nil || why.IsFault && why.Kind == ring.NotConnected && r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && d.nextBack() != nil {
 		return d.welcome(n, r)
+	}
+	if why.IsFault && r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == r.Revision && d.known(n.set).Revision != r.Revision && d.turnBack(r) {
+		d.await(WaitBack, n.title()+" to get its template", n.title()+" has not rejoined, and its StatefulSet has another template by now. It will be rolled back first.")
+		return false
 	}
 	d.awaitReturn(n, r, why)
 	return false
@@ -263,10 +238,13 @@ func (d *decider) tryAgain(n *node, r *v1alpha1.RestartingNode) bool {
 	switch {
 	case n.pod.Revision != r.Revision, r.Purpose == v1alpha1.RestartTakeBack:
 		// It has the template with which it ran before: what keeps it from starting is no change.
+		if r.WithRack { // Another node may have failed because of the change.
+			return d.giveUp(n, trouble)
+		}
 		return d.acquit(n, trouble)
 	case r.Cancelled, r.Revision != newest && r.Purpose == v1alpha1.RestartUpdate:
 		// It went down after all, or a newer template is there: this one is not worth an attempt.
-		return !d.turnBack() && d.giveUp(n, trouble)
+		return !d.turnBack(r) && d.giveUp(n, trouble)
 	case r.Purpose == v1alpha1.RestartCure:
 		if r.Revision == newest {
 			d.fail(fmt.Sprintf("%s cannot start with the new template either: %s. Push another template, replace the node, or run nodetool removenode", n.title(), trouble))
@@ -274,7 +252,7 @@ func (d *decider) tryAgain(n *node, r *v1alpha1.RestartingNode) bool {
 		return d.giveUp(n, trouble)
 	case r.Attempt < lastAttempt-1:
 		// That cures what only looks like a bad template, such as swapped addresses.
-		next := d.permit().Restarting
+		next := d.permitFor(r)
 		next.Attempt, next.PodUID = lastAttempt-1, n.pod.UID
 		d.event(EventWarning, "NodeCannotStart", "Replace", fmt.Sprintf("%s cannot start: %s. It gets one new pod with the same template", n.title(), trouble))
 		return false
@@ -286,7 +264,7 @@ func (d *decider) tryAgain(n *node, r *v1alpha1.RestartingNode) bool {
 			message += ". It has written data in the format " + words.List(formats, 3) + ", which the old version cannot read: rebuild it from its neighbours, or push a template that works"
 		}
 		d.fail(message)
-		return !d.turnBack() && d.giveUp(n, trouble)
+		return !d.turnBack(r) && d.giveUp(n, trouble)
 	}
 }
 
@@ -305,7 +283,7 @@ func (d *decider) acquit(n *node, trouble string) bool {
 
 // giveUp leaves a node down. It is ill from now on.
 func (d *decider) giveUp(n *node, trouble string) bool {
-	r := *d.st.Restarting
+	r := *d.restartOf(n)
 	ill := v1alpha1.IllNode{Datacenter: r.Datacenter, Pod: r.Pod, Since: r.DownSince}
 	switch {
 	case !d.cannotStart(n):

@@ -38,13 +38,11 @@ func (d *decider) guard() {
 // heedRequest gives the restarting node a new pod, or takes it as it is, when a person asks for
 // a restart of the pod that it has now. Between releases there is nothing to retry.
 func (d *decider) heedRequest() {
-	r := d.st.Restarting
-	if r == nil {
-		return
-	}
-	n := d.find(r.Datacenter, r.Pod)
-	if n != nil && n.pod != nil && n.pod.RestartRequested && (!n.pod.Ready || r.HostID != "") {
-		d.retryNode(d.in.Now)
+	for _, r := range d.st.RestartingNodes() {
+		n := d.find(r.Datacenter, r.Pod)
+		if n != nil && n.pod != nil && n.pod.RestartRequested && (!n.pod.Ready || r.HostID != "") {
+			d.retryRestart(&r, d.in.Now)
+		}
 	}
 }
 
@@ -88,12 +86,10 @@ func (d *decider) keepOld(s *Set) {
 // isSteered reports whether the next pod of a set is to have a template of its own choice, which
 // other held pods may not have.
 func (d *decider) isSteered(s *Set) bool {
-	r := d.st.Restarting
-	if r == nil || !steers(r) {
-		return false
-	}
-	n := d.find(r.Datacenter, r.Pod)
-	return n != nil && n.set == s && (n.pod == nil || n.pod.Terminating || n.pod.UID == r.PodUID || n.pod.Revision != r.Revision)
+	return d.st.Restarting != nil && slices.ContainsFunc(d.nodes, func(n node) bool {
+		r := d.restartOf(&n)
+		return n.set == s && r != nil && steers(r) && (n.pod == nil || n.pod.Terminating || n.pod.UID == r.PodUID || n.pod.Revision != r.Revision)
+	})
 }
 
 // steers reports whether a restart brings its template by the revision of held pods, and not by
@@ -134,25 +130,12 @@ func (d *decider) obey() {
 // retryNode gives a node a new pod that does not come back, and takes it as it is if it came back
 // as another one. It is false if there was none when a person asked for that.
 func (d *decider) retryNode(asked time.Time) bool {
-	if old := d.st.Restarting; old != nil {
-		n := d.find(old.Datacenter, old.Pod)
-		if n == nil || !n.isGone(old) || n.pod == nil || n.pod.Terminating {
-			return false
+	if d.st.Restarting != nil {
+		retried := false
+		for _, r := range d.st.RestartingNodes() {
+			retried = d.retryRestart(&r, asked) || retried
 		}
-		f := d.fact(n)
-		if f == nil || asked.Before(f.ChangedAt) || n.pod.Ready && f.HostID == old.HostID {
-			return false
-		}
-		superseded := old.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == old.Revision && d.known(n.set).Revision != old.Revision
-		if superseded && !n.pod.Ready && d.turnBack() {
-			return true // Its template is not worth another pod. It gets the newest one in its turn.
-		}
-		r := d.permit().Restarting
-		r.HostID, r.Attempt = "", 1
-		if !n.pod.Ready {
-			r.PodUID = n.pod.UID
-		}
-		return true
+		return retried
 	}
 	sick := d.sickest()
 	if sick == nil || d.lost() != nil {
@@ -167,12 +150,34 @@ func (d *decider) retryNode(asked time.Time) bool {
 	return true
 }
 
+// retryRestart is retryNode for one restarting node.
+func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bool {
+	n := d.find(old.Datacenter, old.Pod)
+	if n == nil || !n.isGone(old) || n.pod == nil || n.pod.Terminating {
+		return false
+	}
+	f := d.fact(n)
+	if f == nil || asked.Before(f.ChangedAt) || n.pod.Ready && f.HostID == old.HostID {
+		return false
+	}
+	superseded := old.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == old.Revision && d.known(n.set).Revision != old.Revision
+	if superseded && !n.pod.Ready && d.turnBack(old) {
+		return true // Its template is not worth another pod. It gets the newest one in its turn.
+	}
+	r := d.permitFor(old)
+	r.HostID, r.Attempt = "", 1
+	if !n.pod.Ready {
+		r.PodUID = n.pod.UID
+	}
+	return true
+}
+
 // abort ends the release as a person wants. Its nodes in this datacenter go back.
 func (d *decider) abort(a *v1alpha1.Approval, how string) {
 	d.stop(v1alpha1.CauseUserAbort, how+words.Because(words.Plain(a.Spec.Reason)))
 	d.st.Release.Command = gate.CommandOf(a)
-	if d.st.Restarting != nil {
-		d.turnBack()
+	for _, r := range d.st.RestartingNodes() {
+		d.turnBack(&r)
 	}
 }
 
@@ -209,13 +214,13 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 	d.event(EventWarning, "ReleaseStopped", "Hold", fmt.Sprintf("Release %d ends: %s", r.Number, message))
 }
 
-// turnBack gives the restarting node its old template, if it has a pod with another or none. One
+// turnBack gives a restarting node its old template, if it has a pod with another or none. One
 // that still is what it was stays up. It is false where there is no way back.
-func (d *decider) turnBack() bool {
-	r := d.st.Restarting
+func (d *decider) turnBack(r *v1alpha1.RestartingNode) bool {
+	r = d.st.RestartOf(r.Datacenter, r.Pod) // It may have changed in this pass.
 	n := d.find(r.Datacenter, r.Pod)
 	if updates(r) && d.isUnseen(r.Datacenter, r.Pod) {
-		d.permit().Restarting.Cancelled = true // When its set is read again, follow sees whether it went down.
+		d.permitFor(r).Cancelled = true // When its set is read again, follow sees whether it went down.
 	}
 	if n == nil || !updates(r) {
 		return true
@@ -226,7 +231,7 @@ func (d *decider) turnBack() bool {
 				// Not in the next pass: the pod may be lost by then, and nothing would tell what it had.
 				d.setRevision(n.set, n.pod.Revision, "the cure is cancelled")
 			}
-			d.permit().Restarting.Cancelled = true
+			d.permitFor(r).Cancelled = true
 			d.seal(n, r)
 		}
 		return true
@@ -235,7 +240,7 @@ func (d *decider) turnBack() bool {
 	if from == "" || from == r.Revision || !d.canGoBack(n) {
 		return false
 	}
-	r = d.permit().Restarting
+	r = d.permitFor(r)
 	r.Purpose, r.Revision, r.Attempt, r.Cancelled = v1alpha1.RestartTakeBack, from, lastAttempt, false
 	if n.pod != nil {
 		r.PodUID = n.pod.UID
@@ -251,7 +256,7 @@ func (d *decider) turnBack() bool {
 func (d *decider) seal(n *node, r *v1alpha1.RestartingNode) {
 	const why = "what was allowed before must not happen any more"
 	d.hold(n.set, why)
-	if r.Purpose != v1alpha1.RestartUpdate && n.pod != nil && n.pod.UID == r.PodUID {
+	if deletes(n, r) {
 		d.do(Effect{Kind: EffectSealPod, Datacenter: n.set.Datacenter, Set: n.set.Name, Pod: n.pod.Name, UID: n.pod.UID, Why: why})
 	}
 }
@@ -263,7 +268,12 @@ func (d *decider) isSealed(n *node, r *v1alpha1.RestartingNode) bool {
 	if n.set.Stamp < seq || !n.set.Observed || n.set.Partition < d.allowed(n.set) {
 		return false
 	}
-	return r.Purpose == v1alpha1.RestartUpdate || n.pod == nil || n.pod.UID != r.PodUID || n.pod.Stamp >= seq
+	return !deletes(n, r) || n.pod.Stamp >= seq
+}
+
+// deletes reports whether Weir may have begun to delete the pod that a node has now, even if it is ready.
+func deletes(n *node, r *v1alpha1.RestartingNode) bool {
+	return (r.Purpose != v1alpha1.RestartUpdate || r.WithRack) && n.pod != nil && n.pod.UID == r.PodUID
 }
 
 // canGoBack reports whether the old version can read the data of a node. It is not known to if

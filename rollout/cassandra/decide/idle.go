@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -47,7 +48,7 @@ func (d *decider) begin() {
 		r.Change, r.ChangeRef = words.Line(r.Change), words.Line(r.ChangeRef)
 		break
 	}
-	d.enter(d.choose())
+	d.enter(cmp.Or(d.choose(), st.Datacenter)) // After a revert, no node may be left to update.
 	if !d.hasOnlyFailed() {
 		d.event(EventNormal, "ReleaseStarted", "Release", fmt.Sprintf("Release %d begins in %s", r.Number, st.Datacenter))
 		d.warnUnheld()

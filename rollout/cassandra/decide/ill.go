@@ -31,11 +31,10 @@ func hasMissedWrites(f *ring.Fact, since time.Time) bool {
 // watchIll keeps the list of the nodes that are ill, and of those that have missed writes. The
 // restarting node is not on it.
 func (d *decider) watchIll() {
-	r := d.st.Restarting
 	for i := range d.nodes {
 		n := &d.nodes[i]
 		f := d.fact(n)
-		if f == nil || f.State != ring.Down || r != nil && r.Datacenter == n.set.Datacenter && r.Pod == n.name {
+		if f == nil || f.State != ring.Down || d.restartOf(n) != nil {
 			continue
 		}
 		if known := d.illness(n); known != nil && !known.MissedWrites {
@@ -180,16 +179,25 @@ func (d *decider) cure(n *node) {
 	d.event(EventNormal, "CureStarted", "Restart", story+" It gets the newest template")
 }
 
-// restart records which node goes down next, and lets it.
-func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision string, since metav1.Time) {
-	r := &v1alpha1.RestartingNode{
-		Datacenter: n.set.Datacenter, Pod: n.name, PodUID: n.pod.UID, Purpose: purpose, Revision: revision, DownSince: since, Attempt: 1,
+// restart records which node goes down next, and which others with it, and lets them.
+func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision string, since metav1.Time, with ...*node) {
+	var all []v1alpha1.RestartingNode
+	nodes := append([]*node{n}, with...)
+	for _, n := range nodes {
+		r := v1alpha1.RestartingNode{
+			Datacenter: n.set.Datacenter, Pod: n.name, PodUID: n.pod.UID, Purpose: purpose, Revision: revision, DownSince: since, Attempt: 1,
+			WithRack: len(with) > 0,
+		}
+		if f := d.fact(n); f != nil {
+			r.HostID = f.HostID
+		}
+		if d.fact(n).IsRepairing() {
+			d.event(EventWarning, "RepairInterrupted", "Restart", n.title()+" restarts during a repair. That repair will fail and has to run again")
+		}
+		all = append(all, r)
 	}
-	if f := d.fact(n); f != nil {
-		r.HostID = f.HostID
-	}
-	st := d.permit()
-	st.Restarting = r
+	d.setRestarting(all)
+	st, r := d.permit(), &all[0]
 	if updates(r) && len(st.Release.Formats) == 0 {
 		st.Release.Formats = d.in.Ring.Formats()
 	}
@@ -199,14 +207,11 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 	if d.in.Rollout.Spec.Analysis != nil && st.Release.StepIndex != atEntry {
 		st.Release.VerifiedAt = nil // The metrics of a restart say nothing about the template.
 	}
-	if d.fact(n).IsRepairing() {
-		d.event(EventWarning, "RepairInterrupted", "Restart", n.title()+" restarts during a repair. That repair will fail and has to run again")
-	}
 	// What it has missed before it has missed still.
 	st.Ill = slices.DeleteFunc(st.Ill, func(one v1alpha1.IllNode) bool {
-		return !one.MissedWrites && one.Datacenter == r.Datacenter && one.Pod == r.Pod
+		return !one.MissedWrites && st.RestartOf(one.Datacenter, one.Pod) != nil
 	})
-	d.bringDown(n, r)
+	d.bringDown(nodes[len(with)], &all[len(with)]) // The partition goes down to the last.
 }
 
 // markIll puts a node on the list, which may be there already, since it has missed writes.

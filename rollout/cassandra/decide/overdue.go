@@ -6,6 +6,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -13,10 +14,34 @@ import (
 const defaultProgressDeadline = 30 * time.Minute
 
 // isOverdue reports whether a part of a restart that began at some time has lasted too long.
-func (d *decider) isOverdue(begun time.Time) bool { return !d.in.Now.Before(d.deadline(begun)) }
+func (d *decider) isOverdue(n *node, begun time.Time) bool {
+	d.wake(d.deadline(n, begun))
+	return !d.in.Now.Before(d.deadline(n, begun))
+}
 
-func (d *decider) deadline(begun time.Time) time.Time {
+func (d *decider) deadline(n *node, begun time.Time) time.Time {
+	if r := d.restartOf(n); r != nil {
+		begun = begun.Add(time.Duration(r.UnreachableSeconds) * time.Second)
+	}
 	return begun.Add(d.in.Rollout.Spec.ProgressDeadline.Or(defaultProgressDeadline))
+}
+
+// watchRegions stops the deadlines of the restarting nodes while a region is unreachable.
+func (d *decider) watchRegions() {
+	isLost := d.lost() != nil
+	if d.st.Restarting == nil || isLost == (d.st.Restarting.UnreachableSince != nil) {
+		return
+	}
+	all := d.st.RestartingNodes()
+	for i := range all {
+		if r := &all[i]; isLost {
+			r.UnreachableSince = gate.Second(d.in.Now)
+		} else if r.UnreachableSince != nil {
+			r.UnreachableSeconds += int64(max(0, d.in.Now.Sub(r.UnreachableSince.Time)) / time.Second)
+			r.UnreachableSince = nil
+		}
+	}
+	d.setRestarting(all)
 }
 
 // awaitNewPod waits for the old pod to go and the next to be created, and asks for a person after the deadline.
@@ -25,9 +50,8 @@ func (d *decider) awaitNewPod(n *node) {
 	if f := d.fact(n); f != nil && !f.GoneSince.IsZero() {
 		since = f.GoneSince
 	}
-	d.wake(d.deadline(since))
 	switch {
-	case !d.isOverdue(since):
+	case !d.isOverdue(n, since):
 		d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
 	case n.pod != nil:
 		d.await(WaitHeld, "the pod of "+n.title()+" to end", fmt.Sprintf(
@@ -52,19 +76,25 @@ func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obs
 	case f.ChangedAt.After(begun):
 		begun = f.ChangedAt // It was down before Weir restarted it.
 	}
-	d.wake(d.deadline(begun))
+	isOverdue := d.isOverdue(n, begun) && !d.in.Now.Before(up.Add(shortWait))
 	if n.pod.CannotStart != "" {
 		why.Message += " In its pod, " + n.pod.CannotStart + "."
+	}
+	text := why.Text()
+	if why.IsFault && updates(r) && d.stage() == v1alpha1.StageProgressing {
+		text += " If the new template is the cause, run " + words.Command("abort", d.reference()) + "."
 	}
 	switch {
 	case why.Lasting:
 		d.await(WaitHeld, why.Short, why.Text()+" Then run "+retry+".")
-	case d.isOverdue(begun) && !d.in.Now.Before(up.Add(shortWait)):
+	case isOverdue && n.pod.Ready:
+		d.await(WaitHeld, why.Short, fmt.Sprintf("%s has been restarting since %s. %s", n.title(), words.Clock(begun), text))
+	case isOverdue:
 		d.await(WaitHeld, why.Short, fmt.Sprintf("%s has been restarting since %s. It may be replaying its commit log, so Weir does not stop it. %s To give it a new pod, run %s.",
-			n.title(), words.Clock(begun), why.Text(), retry))
-	case why.Kind == ring.NotConnected && why.Remedy != "": // A cut is no ordinary part of a restart.
-		d.awaitRing(why, why.Text())
+			n.title(), words.Clock(begun), text, retry))
+	case why.Kind == ring.NotConnected && why.IsFault: // A cut is no ordinary part of a restart.
+		d.awaitRing(why, text)
 	default:
-		d.waiting = Waiting{Reason: WaitBack, Short: why.Short, Message: why.Text(), Since: up}
+		d.waiting = Waiting{Reason: WaitBack, Short: why.Short, Message: text, Since: up}
 	}
 }

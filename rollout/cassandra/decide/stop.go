@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -17,15 +18,72 @@ func (d *decider) planRollingBack() {
 	}
 	sick := d.sickest()
 	curable := sick != nil && d.canCure(sick) // Its cure is the only way to a healthy ring, and needs a release.
-	if n := d.nextBack(); n != nil && !curable && d.st.Release.Cause == v1alpha1.CauseUserAbort {
-		if why := d.whyWait(n, false); why != nil && n.pod.Ready {
-			d.awaitRing(why, fmt.Sprintf("%s cannot go back to its old template yet. %s", n.title(), why.Text()))
-			return
-		}
-		d.restart(n, v1alpha1.RestartTakeBack, d.known(n.set).From, *gate.Second(d.in.Now))
+	first := d.nextBack()
+	if first == nil || curable || d.st.Release.Cause != v1alpha1.CauseUserAbort {
+		d.endRollback()
 		return
 	}
-	d.endRollback()
+	if !d.takeBackAny(d.mayGoBack) { // A node that is down or cut off blocks all others, so it goes first.
+		d.awaitRollback(first, d.whyWait(first, v1alpha1.RestartTakeBack))
+	}
+}
+
+// mayGoBack reports whether the rollback of a node may begin now.
+func (d *decider) mayGoBack(n *node) bool {
+	return d.goesBack(n) && (!n.pod.Ready || d.whyWait(n, v1alpha1.RestartTakeBack) == nil)
+}
+
+// isInTheWay reports whether a node whose rollback waits keeps Weir from mending what it waits for:
+// by a cure, or by the rollback of another node.
+func (d *decider) isInTheWay(n *node) bool {
+	if sick := d.sickest(); sick != nil && d.canCure(sick) {
+		return true
+	}
+	return d.st.Release.Cause == v1alpha1.CauseUserAbort && n.pod.Ready && d.goesBack(n) &&
+		slices.ContainsFunc(d.nodes, func(other node) bool { return d.restartOf(&other) == nil && d.mayGoBack(&other) })
+}
+
+// takeBackAny gives the first node for which may is true its old template, and reports whether there is one.
+func (d *decider) takeBackAny(may func(*node) bool) bool {
+	for i := range d.nodes {
+		if n := &d.nodes[i]; may(n) {
+			d.restart(n, v1alpha1.RestartTakeBack, d.known(n.set).From, *gate.Second(d.in.Now))
+			return true
+		}
+	}
+	return false
+}
+
+// takeBackReverted lets a node with a reverted template go back before its turn, if it alone keeps the
+// ring from being healthy.
+func (d *decider) takeBackReverted() bool {
+	if d.in.Rollout.Spec.Paused || !slices.ContainsFunc(d.nodes, func(n node) bool { return d.isReverted(&n) }) {
+		return false
+	}
+	o := d.in.Ring.Illness(-1)
+	return o != nil && o.IsFault &&
+		d.takeBackAny(func(n *node) bool { return d.isReverted(n) && d.whyWait(n, v1alpha1.RestartTakeBack) == nil })
+}
+
+// isReverted reports whether a node is ready, and waits for the template from before the release.
+func (d *decider) isReverted(n *node) bool {
+	k := d.known(n.set)
+	return k != nil && k.From == k.Revision && d.isOld(n) && n.pod.Ready && !n.pod.Terminating && d.canGoBack(n)
+}
+
+// awaitRollback says why a node cannot go back yet, and what a person can do.
+func (d *decider) awaitRollback(n *node, why *ring.Obstacle) {
+	message := fmt.Sprintf("%s cannot go back to its old template yet. %s", n.title(), why.Text())
+	if why.Kind == ring.NodeDown {
+		message += " Bring it back, or remove it from the ring with nodetool removenode."
+	}
+	if why.IsFault {
+		message += " If the new template is the cause, delete the pods of the nodes that it has broken, one at a time. Weir rolls back a node that is down."
+	}
+	if why.IsFault || why.Kind == ring.NodeDown {
+		why.Lasting = why.Lasting || !why.Since.IsZero() && d.in.Now.After(d.deadline(n, why.Since))
+	}
+	d.awaitRing(why, message)
 }
 
 func (d *decider) endRollback() {
@@ -38,7 +96,7 @@ func (d *decider) endRollback() {
 // one restarts a healthy node.
 func (d *decider) missedTakeBack(n *node, r *v1alpha1.RestartingNode) {
 	if r.Attempt <= lastAttempt {
-		next := d.permit().Restarting
+		next := d.permitFor(r)
 		next.Attempt, next.PodUID = r.Attempt+1, n.pod.UID
 		d.await(WaitBack, n.title()+" to get its template", n.title()+" came back with the new template and will restart again.")
 	} else if d.let(n) {
@@ -80,18 +138,22 @@ func (d *decider) forgetFailures() {
 	}
 }
 
-// nextBack is the next node of the datacenter that this release has changed and that can go back,
-// nil if there is none. Where a newer template has come, that is the way forward.
+// nextBack is the next node that goes back, nil if there is none.
 func (d *decider) nextBack() *node {
 	for i := range d.nodes {
-		n := &d.nodes[i]
-		k := d.known(n.set)
-		if n.set.Datacenter == d.st.Datacenter && n.pod != nil && !n.pod.Terminating && k.HasFailed() &&
-			n.pod.Revision != k.From && n.set.Observed && d.canGoBack(n) {
+		if n := &d.nodes[i]; d.goesBack(n) {
 			return n
 		}
 	}
 	return nil
+}
+
+// goesBack reports whether a node is in the datacenter of the release, was changed by it, and can go
+// back. Where a newer template has come, that is the way forward.
+func (d *decider) goesBack(n *node) bool {
+	k := d.known(n.set)
+	return n.set.Datacenter == d.st.Datacenter && n.pod != nil && !n.pod.Terminating && k.HasFailed() &&
+		n.pod.Revision != k.From && n.set.Observed && d.canGoBack(n)
 }
 
 // planAborted rests until there is a template that has not failed, or somebody decides.
@@ -145,8 +207,11 @@ func (d *decider) abortedText() string {
 			break
 		}
 	}
-	return fmt.Sprintf("%s Push a fix, restore the old template in Git or with %s, or run %s.", text,
-		words.Command("abort", d.reference()+" --revert"), words.Command("retry", d.reference()))
+	revert := "restore the old template in Git or with " + words.Command("abort", d.reference()+" --revert")
+	if d.isOperated() {
+		revert = "revert the CassandraDatacenter"
+	}
+	return fmt.Sprintf("%s Push a fix, %s, or run %s.", text, revert, words.Command("retry", d.reference()))
 }
 
 // countFailed gives the nodes of a datacenter whose newest template has failed, and still runs.

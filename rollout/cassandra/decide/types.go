@@ -70,6 +70,10 @@ type Set struct {
 	First, Replicas, Partition int32
 	// Parallel is its podManagementPolicy: a pod does not wait for those below it.
 	Parallel bool
+	// MinReady is its minReadySeconds.
+	MinReady time.Duration
+	// Operated says that cass-operator writes it.
+	Operated bool
 	// Observed says that the StatefulSet's controller has acted on its newest generation. Until
 	// then the revisions below may be those of an older template.
 	Observed bool
@@ -106,7 +110,8 @@ type Pod struct {
 	// Stamp on the pod; 0 when it has none.
 	Stamp int64
 	// CannotStart says in words why its containers will not start without help: the image cannot
-	// be pulled for 2 minutes, no machine takes the pod for 5, or a container has ended three times.
+	// be pulled for 2 minutes, no machine takes the pod for 5, a container has ended three times, or
+	// Cassandra has ended in a container that outlives it.
 	// Empty while it may still start, however long that takes.
 	CannotStart string
 	// Running says that Cassandra's own container has a process. CannotStart is then about a sidecar.
@@ -124,6 +129,8 @@ type Problem struct {
 	Message string
 	// Lost names a datacenter whose cluster could not be read. The input lacks its sets and nodes.
 	Lost string
+	// OfNode says that a node refuses Weir. The ring knows that too, and which node it is.
+	OfNode bool
 }
 
 // Decision is what to record and then to do.
@@ -134,7 +141,7 @@ type Decision struct {
 	// Status to record, whole; nil when there is nothing to record. Its record.seq is one more
 	// than before.
 	Status *v1alpha1.CassandraRolloutStatus
-	// Effects in order: those that hold first, then at most one that takes a pod down.
+	// Effects in order: those that hold first, then those that take the restarting nodes down.
 	Effects []Effect
 	// Events, after the effects and best effort. There are none without a Status.
 	Events []Event
@@ -164,7 +171,7 @@ const (
 	EffectSealPod EffectKind = "SealPod"
 	// EffectRelease makes the partition of Set exactly Partition, which lets its controller give
 	// Pod the newest template. If: that is Revision, and observed; the partition is not lower; Pod has
-	// UID and is not terminating; and every pod above it has Revision.
+	// UID and is not terminating; and every pod above it, but for the next Above, has Revision.
 	EffectRelease EffectKind = "Release"
 	// EffectDeletePod deletes Pod, with UID and the resourceVersion that was read. If: its
 	// readiness is Ready, and the next pod will have Revision, by the partition and the
@@ -188,7 +195,7 @@ type Effect struct {
 	// Datacenter and Set it is about, and Pod with its UID; see the kinds.
 	Datacenter, Set, Pod string
 	UID                  types.UID
-	Partition            int32
+	Partition, Above     int32
 	Revision             string
 	Ready                bool
 	// Raise says that a pod may go down, or get another template, because of this write.

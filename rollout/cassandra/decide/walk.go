@@ -40,12 +40,13 @@ func (d *decider) planProgressing() {
 	}
 	d.place()
 	switch {
+	case d.takeBackReverted():
 	case len(d.problems) > 0:
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 	case d.serveRequest():
 	case d.waiting.Reason == WaitPaused: // The message already names a requested restart that the pause holds.
 	case d.in.Rollout.Spec.Paused:
-		d.await(WaitPaused, "spec.paused to be false", "The release is paused.")
+		d.await(WaitPaused, "spec.paused to be false", "The release is paused."+d.sayDown())
 	case d.st.Release.StepIndex == atEntry && !d.isSettled():
 	case !d.ensureHealth():
 	case !d.ensureFrozen():
@@ -232,7 +233,7 @@ func (d *decider) walk() {
 		}
 		switch {
 		case updated < want && old > 0:
-			d.restartNext()
+			d.restartNext(want - updated)
 			return
 		case updated < min(want, all):
 			d.awaitPods()
@@ -259,8 +260,8 @@ func (d *decider) awaitPods() {
 	d.await(WaitWorkload, "all pods", "Some nodes have no pod, or the controller of their StatefulSet has yet to see its newest template.")
 }
 
-// restartNext lets the next node of the datacenter restart, if it may.
-func (d *decider) restartNext() {
+// restartNext lets the next node of the datacenter restart, if it may, or its rack up to so many nodes.
+func (d *decider) restartNext(most int) {
 	for i := range d.nodes {
 		n := &d.nodes[i]
 		if n.set.Datacenter != d.st.Datacenter || !d.isOld(n) {
@@ -270,7 +271,7 @@ func (d *decider) restartNext() {
 			d.await(WaitWorkload, "StatefulSet "+n.set.Name, "StatefulSet "+n.set.Name+" needs its partition or revision corrected first.")
 			return
 		}
-		if why := d.whyWait(n, false); why != nil {
+		if why := d.whyWait(n, v1alpha1.RestartUpdate); why != nil {
 			d.awaitRing(why, fmt.Sprintf("%s cannot restart yet. %s", n.title(), why.Text()))
 			return
 		}
@@ -287,9 +288,10 @@ func (d *decider) restartNext() {
 				return
 			}
 		}
+		with := d.rackOf(i, most-1)
 		d.permit()
-		d.remember(n.set).Partition = new(n.ordinal - n.set.First)
-		d.restart(n, v1alpha1.RestartUpdate, d.known(n.set).Revision, *gate.Second(d.in.Now))
+		d.remember(n.set).Partition = new(n.ordinal - n.set.First - int32(len(with)))
+		d.restart(n, v1alpha1.RestartUpdate, d.known(n.set).Revision, *gate.Second(d.in.Now), with...)
 		return
 	}
 }
@@ -335,7 +337,7 @@ func (d *decider) serveRequest() bool {
 			d.await(WaitPaused, "spec.paused to be false", fmt.Sprintf("The requested restart of %s waits for %s.", n.title(), words.Command("resume", d.reference())))
 			continue
 		}
-		if why := d.whyWait(n, true); why != nil {
+		if why := d.whyWait(n, v1alpha1.RestartRequest); why != nil {
 			d.awaitRing(why, fmt.Sprintf("The requested restart of %s has to wait. %s", n.title(), why.Text()))
 			continue
 		}

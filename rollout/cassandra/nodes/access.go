@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
 // Keys of the Secrets that say how nodes are reached.
@@ -71,6 +73,10 @@ var ErrRefused = errors.New("refused")
 
 // refused makes an ErrRefused of the answers that only people can change.
 func refused(err error) error {
+	// A node uses the same codes if it cannot read system_auth in time.
+	if strings.Contains(err.Error(), "Unable to perform auth") {
+		return err
+	}
 	var answer gocql.RequestError
 	if errors.As(err, &answer) && (answer.Code() == gocql.ErrCodeUnauthorized || answer.Code() == gocql.ErrCodeCredentials) {
 		return fmt.Errorf("%w: %s", ErrRefused, answer.Message())
@@ -96,6 +102,8 @@ func Silence(err error) string {
 	for _, known := range []struct{ sign, words string }{
 		{"connection refused", "connection refused"}, {"no route to host", "no route to host"},
 		{"i/o timeout", "no answer"}, {"deadline exceeded", "no answer"},
+		{"Unable to perform auth", ring.AuthUnavailable},
+		{"connection reset", ring.ConnectionClosed}, {"EOF", ring.ConnectionClosed},
 	} {
 		if strings.Contains(err.Error(), known.sign) {
 			return known.words

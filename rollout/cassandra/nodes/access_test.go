@@ -10,10 +10,18 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"math/big"
+	"net"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
 // authority signs certificates, and is one itself.
@@ -129,5 +137,38 @@ func TestRefusals(t *testing.T) {
 		if got := Silence(err); errors.Is(err, ErrRefused) != (want != "") || want != "" && got != want || want == "" && got != "connection refused" {
 			t.Errorf("%q is refused: %t, and says %q", text, errors.Is(err, ErrRefused), got)
 		}
+	}
+}
+
+// denial is an error of a node with the code Unauthorized.
+type denial string
+
+func (d denial) Code() int       { return gocql.ErrCodeUnauthorized }
+func (d denial) Message() string { return string(d) }
+func (d denial) Error() string   { return string(d) }
+
+// A node that cannot read its permissions in time has not refused anything.
+func TestTimeoutIsNoRefusal(t *testing.T) {
+	for text, want := range map[denial]bool{
+		"User weir has no SELECT permission on <table system_views.settings> or any of its parents":        true,
+		"Unable to perform authorization of permissions: Operation timed out - received only 1 responses.": false,
+	} {
+		if got := errors.Is(refused(fmt.Errorf("cannot read: %w", text)), ErrRefused); got != want {
+			t.Errorf("%q is a refusal: %t", text, got)
+		}
+	}
+}
+
+// A node that wants TLS closes a plain connection.
+func TestPlainTextToTLS(t *testing.T) {
+	server := httptest.NewUnstartedServer(nil)
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	defer server.Close()
+	_, err := connect(&net.Dialer{}, Target{IP: "127.0.0.1", Port: int32(server.Listener.Addr().(*net.TCPAddr).Port)})
+	r, now := ring.New(ring.Normal), time.Now()
+	r.Hear(ring.Poll{At: now, Nodes: []ring.Node{{Pod: "a", Ready: true, Silence: Silence(err)}}})
+	if text := r.Illness(-1).Text(); !strings.Contains(text, "spec.cql.tls") {
+		t.Errorf("after the error %q, people read: %s", err, text)
 	}
 }

@@ -17,8 +17,9 @@ const (
 	// patience is how long a poll waits for a node. What comes later is part of the
 	// next one.
 	patience = 3 * time.Second
-	// parallel questions at a time, over all rings.
-	parallel = 32
+	// parallel questions at a time, over all rings. A question to another continent takes over a
+	// second, and no node restarts unless all have answered within one poll.
+	parallel = 256
 	// idle connections are closed after this time.
 	idle = 2 * time.Minute
 )
@@ -36,6 +37,8 @@ type Target struct {
 	Dialer Dialer
 	// Upgrading also reads the repairs, and reads the schema each time. Both tables can be large.
 	Upgrading bool
+	// ManagementPort is that of a management API which was told to start Cassandra, or zero.
+	ManagementPort int32
 }
 
 // Access is what a node asks of clients.
@@ -66,13 +69,16 @@ type Answer struct {
 	At time.Time
 	// Err says why there is no newer one; nil while it may still come.
 	Err error
+	// Stopped is for how long its management API has reported that there is no process.
+	Stopped time.Duration
 }
 
 // Client asks nodes, over one connection each that it keeps. Its methods may be called
 // from several goroutines.
 type Client struct {
-	open  func(Target) (connection, error)
-	slots chan struct{}
+	open   func(Target) (connection, error)
+	dialer Dialer
+	slots  chan struct{}
 
 	mutex sync.Mutex
 	nodes map[types.UID]*node
@@ -88,7 +94,9 @@ type connection interface {
 
 // New makes a Client.
 func New(dialer Dialer) *Client {
-	return newClient(func(target Target) (connection, error) { return connect(dialer, target) })
+	c := newClient(func(target Target) (connection, error) { return connect(dialer, target) })
+	c.dialer = dialer
+	return c
 }
 
 func newClient(open func(Target) (connection, error)) *Client {
@@ -103,17 +111,19 @@ type node struct {
 	asking chan struct{}
 	answer Answer
 	used   time.Time
+	// stoppedAt is the first of the latest questions that all found no process.
+	stoppedAt time.Time
 }
 
 // Ask all nodes at the same time and return their newest answers. It waits for each no
-// longer than a few seconds. A node that takes longer is slow and not silent: its answer
+// longer than a few seconds from its turn. A node that takes longer is slow and not silent: its answer
 // is there the next time.
 func (c *Client) Ask(ctx context.Context, targets []Target) map[types.UID]Answer {
 	asked := make([]<-chan struct{}, len(targets))
 	for i, target := range targets {
 		asked[i] = c.begin(context.WithoutCancel(ctx), target) // A late answer counts the next time.
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, patience*time.Duration(1+(len(targets)-1)/parallel))
 	defer cancel()
 	for _, ended := range asked {
 		select {
@@ -182,9 +192,16 @@ func (c *Client) ask(ctx context.Context, n *node, target Target, open connectio
 	if err == nil {
 		answer, err = open.ask(ctx)
 	}
+	isStopped := err != nil && target.ManagementPort > 0 && hasNoProcess(ctx, c.dialer, target)
 
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	if !isStopped || n.stoppedAt.IsZero() {
+		n.stoppedAt = at
+	}
+	if n.answer.Stopped = at.Sub(n.stoppedAt); !isStopped {
+		n.stoppedAt = time.Time{}
+	}
 	n.connection, n.answer.Err = open, err
 	if err != nil {
 		n.close()

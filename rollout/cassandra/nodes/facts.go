@@ -20,6 +20,9 @@ func answerOf(r *rows) *ring.Answer {
 		Authenticator: cmp.Or(r.Settings["authenticator"], r.Settings["authenticator.class_name"]),
 		MaxHintWindow: longestWindow,
 	}
+	if p := r.Local.Partitioner; strings.HasSuffix(p, ".Murmur3Partitioner") || strings.HasSuffix(p, ".RandomPartitioner") {
+		a.Tokens = r.Local.Tokens
+	}
 	if window, ok := duration(r.Settings["max_hint_window"]); ok {
 		a.MaxHintWindow = window
 	}

@@ -27,6 +27,8 @@ type rows struct {
 type local struct {
 	HostID, Datacenter, Rack, Version, Schema string
 	Generation                                int32
+	Partitioner                               string
+	Tokens                                    []string
 }
 
 // gossip is a row of system_views.gossip_info: a node, a former address of one, or a
@@ -68,6 +70,9 @@ type keyspace struct {
 // setting is a row of system_views.settings.
 type setting struct{ name, value string }
 
+// Views are the tables of system_views that Weir reads. It needs the last two only for upgrades.
+var Views = []string{"gossip_info", "internode_inbound", "internode_outbound", "pending_hints", "streaming", "settings", "repairs", "repair_participates"}
+
 // settingNames are the settings that decisions rest on. A version leaves out those that
 // it does not know.
 var settingNames = []string{"authenticator", "authenticator.class_name", "max_hint_window"}
@@ -76,9 +81,9 @@ var settingNames = []string{"authenticator", "authenticator.class_name", "max_hi
 // for each of them.
 func ask(ctx context.Context, session *gocql.Session) (rows, error) {
 	r := rows{Settings: map[string]string{}}
-	self, err := read(ctx, session, "system.local", "host_id, data_center, rack, release_version, schema_version, gossip_generation",
+	self, err := read(ctx, session, "system.local", "host_id, data_center, rack, release_version, schema_version, gossip_generation, partitioner, tokens",
 		func(l *local) []any {
-			return []any{&l.HostID, &l.Datacenter, &l.Rack, &l.Version, &l.Schema, &l.Generation}
+			return []any{&l.HostID, &l.Datacenter, &l.Rack, &l.Version, &l.Schema, &l.Generation, &l.Partitioner, &l.Tokens}
 		})
 	if err != nil {
 		return r, err

@@ -7,7 +7,7 @@ import (
 )
 
 // WhyNotBack is why a node that has restarted does not count as back: nil when the newest two
-// polls found it up, connected with every other node that is up, and with no writes to catch
+// polls found it up, connected with the other nodes that are up, and with no writes to catch
 // up on. With a host ID it has to be that node.
 func (r *Ring) WhyNotBack(datacenter, pod, hostID string) *Obstacle {
 	for i := range r.facts {
@@ -49,7 +49,7 @@ func (r *Ring) whyNotBack(at int) *Obstacle {
 			Kind: kind, Short: f.Name() + " to get its missed writes",
 			Message: fmt.Sprintf("%s still has hints for %s from its downtime.", r.facts[other].Name(), f.Name()),
 		}
-	case r.link(at, other) != Connected:
+	case r.link(other, at) != Broken && (r.link(at, other) != Connected || !r.isClear(at, other)):
 		return r.sayCut(at, other)
 	default:
 		return r.sayCut(other, at)
@@ -69,7 +69,7 @@ func (r *Ring) awaited(at int) (other int, kind Kind) {
 		if i == at || r.facts[i].State != Up {
 			continue
 		}
-		if r.link(at, i) != Connected || r.link(i, at) != Connected {
+		if !r.reaches(at, i) {
 			return i, NotConnected
 		}
 		// Hints reach the disk up to 10 s late, so some seconds after its return count, too.
@@ -80,4 +80,22 @@ func (r *Ring) awaited(at int) (other int, kind Kind) {
 		}
 	}
 	return at, ""
+}
+
+// reaches reports whether a node that has restarted is connected with another, in both directions.
+// In a large ring, any node of the other's rack will do, unless messages are lost. The pairs that
+// matter for the next restart need proof before that.
+func (r *Ring) reaches(at, other int) bool {
+	if !r.isLarge() {
+		return r.isClear(at, other) && r.isClear(other, at)
+	}
+	if r.link(at, other) == Broken || r.link(other, at) == Broken {
+		return false
+	}
+	for i := range r.facts {
+		if r.link(at, i) == Connected && r.link(i, at) == Connected && r.facts[i].sharesRack(&r.facts[other]) {
+			return true
+		}
+	}
+	return false
 }

@@ -43,6 +43,8 @@ type Obstacle struct {
 	Remedy string
 	// Lasting says that waiting does not mend it.
 	Lasting bool
+	// IsFault says that a node runs, but is cut off, silent or misconfigured. Its template may be the cause.
+	IsFault bool
 	// Since when it has been so, zero if that is not known.
 	Since time.Time
 }
@@ -61,35 +63,79 @@ type Terms struct {
 	AllowUnavailable []string
 	// Asked says that a person has named this node, which may be down or cut off itself.
 	Asked bool
+	// Rollback says that the node gets its old template. Nothing that is wrong with itself counts then.
+	Rollback bool
+	// With are the pods of its rack that restart at the same time, and may be down already.
+	With []string
+	// TrustUnproven takes two nodes for connected unless messages between them are lost.
+	TrustUnproven bool
+}
+
+// exceptions say what does not count against the health of the ring. A nil pointer has none.
+type exceptions struct {
+	// node may be down or cut off, unless it is negative. So may those for which with is true.
+	node int
+	with []bool
+	// rollback and unproven are as Rollback and TrustUnproven of Terms.
+	rollback, unproven bool
+}
+
+func (e *exceptions) has(i int) bool { return e != nil && (i == e.node || e.with != nil && e.with[i]) }
+
+// ifRollback returns the exceptions for what a restart does not cure, but an old template may.
+func (e *exceptions) ifRollback() *exceptions {
+	if !e.rollback {
+		return nil
+	}
+	return e
 }
 
 // Obstacle is why a node may not restart now, nil if it may. A node that is not known may not.
 func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
-	at := slices.IndexFunc(r.facts, func(f Fact) bool { return f.Pod == pod && f.Datacenter == datacenter })
+	at := r.place(datacenter, pod)
 	if at < 0 {
 		return unheard(datacenter, pod)
 	}
-	if o := r.facts[at].whyBare(); o != nil {
+	f, except := &r.facts[at], &exceptions{node: -1, rollback: terms.Rollback, unproven: terms.TrustUnproven}
+	if o := f.whyBare(); o != nil {
 		return o
 	}
-	except := -1
-	if terms.Asked {
-		except = at
+	if terms.Asked || terms.Rollback {
+		except.node = at
 	}
-	if o := r.Illness(except); o != nil {
-		return o
-	}
-	if o := r.whyQuorumSuffers(at, terms.AllowUnavailable); o != nil {
-		return o
-	}
-	if f := &r.facts[at]; f.Cordoned {
-		return &Obstacle{
-			Kind: MachineDrained, Short: "the machine of " + f.Pod + " to take pods again",
-			Message: fmt.Sprintf("The machine of %s is cordoned, so a new pod with a volume there would not start.", f.Name()),
-			Remedy:  "Run kubectl uncordon, or move the node first.",
+	if len(terms.With) > 0 {
+		except.with = make([]bool, len(r.facts))
+		for i := range r.facts {
+			except.with[i] = r.facts[i].Datacenter == datacenter && slices.Contains(terms.With, r.facts[i].Pod)
 		}
 	}
-	return nil
+	o := r.illness(except)
+	if o == nil {
+		o = r.whyQuorumSuffers(at, terms.AllowUnavailable)
+	}
+	// A silent node may never have told this process its tokens. Its rack was allowed to restart before.
+	if o == nil && len(terms.With) > 0 && (f.IsUp() || !terms.Rollback) {
+		o = r.WhyNotRack(f)
+	}
+	if o == nil {
+		o = r.whyUnproven(at, except)
+	}
+	if o == nil {
+		o = f.Obstacle()
+	}
+	return o
+}
+
+// Obstacle is why the node would not come back from a restart, nil if nothing says so.
+func (f *Fact) Obstacle() *Obstacle {
+	if o := f.whyBare(); o != nil || !f.Cordoned {
+		return o
+	}
+	return &Obstacle{
+		Kind: MachineDrained, Short: "the machine of " + f.Pod + " to take pods again",
+		Message: fmt.Sprintf("The machine of %s is cordoned, so a new pod with a volume there would not start.", f.Name()),
+		Remedy:  "Run kubectl uncordon, or move the node first.",
+	}
 }
 
 // unheard says that nothing is known of a node.
@@ -102,7 +148,7 @@ func unheard(datacenter, pod string) *Obstacle {
 // begins then. One that is only slow has answered by the next poll. The node with that pod does not
 // count.
 func (r *Ring) Late(datacenter, pod string) *Obstacle {
-	f := r.first(-1, func(f *Fact) bool {
+	f := r.first(nil, func(f *Fact) bool {
 		return f.State == Up && f.late && (f.Pod != pod || f.Datacenter != datacenter)
 	})
 	if f == nil {
@@ -116,22 +162,25 @@ func (r *Ring) Late(datacenter, pod string) *Obstacle {
 
 // Illness is why the ring is not healthy, nil if it is. The node at except, if that is not
 // negative, may itself be down or cut off.
-func (r *Ring) Illness(except int) *Obstacle {
-	for _, look := range [...]func(int) *Obstacle{
-		r.whyDown, r.whyUnknown, r.whyMisnamed, r.whyTooOld, r.whyGossip, r.whyCut, r.whySchema, r.whyStreams, r.whyHints,
+func (r *Ring) Illness(except int) *Obstacle { return r.illness(&exceptions{node: except}) }
+
+func (r *Ring) illness(except *exceptions) *Obstacle {
+	for _, look := range [...]func(*Ring, *exceptions) *Obstacle{
+		(*Ring).whyDown, (*Ring).whyUnknown, (*Ring).whyMisnamed, (*Ring).whyTooOld, (*Ring).whyGossip,
+		(*Ring).whyCut, (*Ring).whySchema, (*Ring).whyStreams, (*Ring).whyHints,
 	} {
-		if o := look(except); o != nil {
+		if o := look(r, except); o != nil {
 			return o
 		}
 	}
 	return nil
 }
 
-// names of the nodes for which something is so, but for the one at except.
-func (r *Ring) names(except int, is func(*Fact) bool) []string {
+// names of the nodes for which something is so, but for the exceptions.
+func (r *Ring) names(except *exceptions, is func(*Fact) bool) []string {
 	var names []string
 	for i := range r.facts {
-		if i != except && is(&r.facts[i]) {
+		if !except.has(i) && is(&r.facts[i]) {
 			names = append(names, r.facts[i].Name())
 		}
 	}
@@ -139,16 +188,16 @@ func (r *Ring) names(except int, is func(*Fact) bool) []string {
 }
 
 // first is the first node for which something is so, nil if there is none.
-func (r *Ring) first(except int, is func(*Fact) bool) *Fact {
+func (r *Ring) first(except *exceptions, is func(*Fact) bool) *Fact {
 	for i := range r.facts {
-		if f := &r.facts[i]; i != except && is(f) {
+		if f := &r.facts[i]; !except.has(i) && is(f) {
 			return f
 		}
 	}
 	return nil
 }
 
-func (r *Ring) whyDown(except int) *Obstacle {
+func (r *Ring) whyDown(except *exceptions) *Obstacle {
 	down := func(f *Fact) bool { return f.State == Down }
 	f := r.first(except, down)
 	if f == nil {
@@ -164,7 +213,7 @@ func (r *Ring) whyDown(except int) *Obstacle {
 	return o
 }
 
-func (r *Ring) whyUnknown(except int) *Obstacle {
+func (r *Ring) whyUnknown(except *exceptions) *Obstacle {
 	f := r.first(except, func(f *Fact) bool { return f.State == Unknown })
 	if f == nil {
 		return nil
@@ -177,7 +226,13 @@ func (r *Ring) sayUnknown(f *Fact) *Obstacle {
 	o := &Obstacle{Kind: NodeUnknown, Short: f.Name() + " to answer", Since: f.Since}
 	if f.Ready {
 		o.Message = fmt.Sprintf("The pod of %s is ready, but Cassandra in it has not answered%s%s.", f.Name(), words.Since(f.AnsweredAt), words.Because(f.Silence))
-		o.Remedy = "Check that Weir can reach its CQL port and that Weir's role may read system_views."
+		if f.Silence == AuthUnavailable {
+			return o
+		}
+		o.Remedy, o.IsFault = "Check that Weir can reach its CQL port.", r.at.Sub(f.Since) >= r.timing.Answer
+		if f.Silence == ConnectionClosed {
+			o.Remedy += " If the nodes require TLS from clients, set spec.cql.tls."
+		}
 		return o
 	}
 	o.Message = fmt.Sprintf("The pod of %s is not ready any more, and it is not clear yet whether Cassandra is down.", f.Name())
@@ -186,13 +241,13 @@ func (r *Ring) sayUnknown(f *Fact) *Obstacle {
 
 // whyMisnamed looks at every node that is up: without the right name nobody knows which keyspaces
 // have data there.
-func (r *Ring) whyMisnamed(int) *Obstacle {
-	f := r.first(-1, func(f *Fact) bool { return f.State == Up && f.Answer.Datacenter != f.Datacenter })
+func (r *Ring) whyMisnamed(except *exceptions) *Obstacle {
+	f := r.first(except.ifRollback(), func(f *Fact) bool { return f.State == Up && f.Answer.Datacenter != f.Datacenter })
 	if f == nil {
 		return nil
 	}
 	return &Obstacle{
-		Kind: WrongName, Lasting: true, Short: "the datacenter's right name",
+		Kind: WrongName, Lasting: true, IsFault: true, Short: "the datacenter's right name",
 		Message: fmt.Sprintf("%s says that its datacenter is %q.", f.Name(), f.Answer.Datacenter),
 		Remedy:  fmt.Sprintf("Use that name instead of %q in spec.datacenters.", f.Datacenter),
 	}
@@ -200,15 +255,15 @@ func (r *Ring) whyMisnamed(int) *Obstacle {
 
 // IsAccountedFor reports whether the ring is known to have no members but the pods that were polled.
 func (r *Ring) IsAccountedFor() bool {
-	return r.first(-1, (*Fact).IsUp) != nil && r.whyGossip(-1) == nil
+	return r.first(nil, (*Fact).IsUp) != nil && r.whyGossip(&exceptions{node: -1}) == nil
 }
 
 // whyGossip finds nodes that join, leave or move, and those outside of the StatefulSets.
-func (r *Ring) whyGossip(except int) *Obstacle {
-	assumed := "" // The host ID that is taken for that of the node at except.
+func (r *Ring) whyGossip(except *exceptions) *Obstacle {
+	assumed := "" // The host ID that is taken for that of the excepted node.
 	for i := range r.facts {
 		f := &r.facts[i]
-		if i == except && len(r.facts) > 1 || f.State != Up { // A lone node is the only witness.
+		if except.has(i) && len(r.facts) > 1 || f.State != Up { // A lone node is the only witness.
 			continue
 		}
 		for j := range f.Answer.Gossip {
@@ -218,7 +273,9 @@ func (r *Ring) whyGossip(except int) *Obstacle {
 			}
 			k := r.byHost(row.HostID, j)
 			switch {
-			case k < 0 && (assumed == "" || assumed == row.HostID) && r.isUnidentified(except, f.Answer):
+			case k < 0 && except.rollback && row.HostID == r.facts[except.node].RecordedHostID:
+				// The new template has hidden its volume.
+			case k < 0 && (assumed == "" || assumed == row.HostID) && r.isUnidentified(except.node, f.Answer):
 				// If that is wrong, the node is not a member of the ring, and its restart costs no replica.
 				assumed = row.HostID
 			case k < 0:
@@ -227,7 +284,7 @@ func (r *Ring) whyGossip(except int) *Obstacle {
 					Message: fmt.Sprintf("The ring has a node with the host ID %s at %s, which belongs to no pod of spec.datacenters.", row.HostID, row.Address),
 					Remedy:  "Select its StatefulSet in spec.datacenters, or run nodetool removenode if it is gone for good.",
 				}
-			case k == except || row.Status == "NORMAL" || row.Generation < r.facts[k].Generation:
+			case except.has(k) || row.Status == "NORMAL" || row.Generation < r.facts[k].Generation:
 			default:
 				return &Obstacle{
 					Kind: NodeMoving, Short: r.facts[k].Name() + " to be a normal node",
@@ -249,63 +306,11 @@ func (r *Ring) isUnidentified(at int, other *Answer) bool {
 	return id == "" || !slices.ContainsFunc(other.Gossip, func(g Gossip) bool { return g.HostID == id })
 }
 
-// whyCut finds a pair of nodes that are not known to be connected; one that is broken first.
-func (r *Ring) whyCut(except int) *Obstacle {
-	i, j := r.cut(except, func(int) bool { return true })
-	if i < 0 {
-		return nil
-	}
-	return r.sayCut(i, j)
-}
-
-// cut finds a pair, of nodes that count, which is broken or else unproven; -1 for none.
-func (r *Ring) cut(except int, counts func(int) bool) (from, to int) {
-	from, to = -1, -1
-	for i := range r.facts {
-		if i == except || !counts(i) {
-			continue
-		}
-		for j := range r.facts {
-			if i == j || j == except || !counts(j) {
-				continue
-			}
-			switch r.link(i, j) {
-			case Broken:
-				return i, j
-			case Unproven:
-				if from < 0 {
-					from, to = i, j
-				}
-			default:
-			}
-		}
-	}
-	return from, to
-}
-
-// sayCut says that messages from one node do not reach another, as far as is known.
-func (r *Ring) sayCut(i, j int) *Obstacle {
-	from, to, p := &r.facts[i], &r.facts[j], &r.pairs[i*len(r.facts)+j]
-	o := &Obstacle{Kind: NotConnected, Short: from.Name() + " and " + to.Name() + " to connect", Since: p.heardAt}
-	if r.link(i, j) != Broken {
-		o.Message = fmt.Sprintf("It is not known yet whether messages from %s reach %s: none were counted so far.", from.Name(), to.Name())
-		return o
-	}
-	sent := "although it tried to connect"
-	if p.unheard > 0 {
-		sent = "although it sent " + words.Count(int32(min(p.unheard, 1e9)), "message")
-	}
-	o.Message = fmt.Sprintf("%s has received nothing from %s since %s, %s. Gossip may report both as UN, since it learns that from other nodes.",
-		to.Name(), from.Name(), words.Clock(p.heardAt), sent)
-	o.Remedy = "Check the network between them, on port 7000 or 7001."
-	return o
-}
-
 // whySchema compares nodes of the same major version: 4.1 and 5.0 never agree on a schema version.
-func (r *Ring) whySchema(except int) *Obstacle {
+func (r *Ring) whySchema(except *exceptions) *Obstacle {
 	for i := range r.facts {
 		f := &r.facts[i]
-		if i == except || f.State != Up {
+		if except.has(i) || f.State != Up {
 			continue
 		}
 		if one := r.first(except, func(o *Fact) bool { return o.State == Up && o.Major == f.Major }); one.Answer.Schema != f.Answer.Schema {
@@ -321,10 +326,10 @@ func (r *Ring) whySchema(except int) *Obstacle {
 
 // whyStreams finds nodes that give data to others, or get them. Many rings always repair, so
 // that does not count.
-func (r *Ring) whyStreams(except int) *Obstacle {
+func (r *Ring) whyStreams(except *exceptions) *Obstacle {
 	for i := range r.facts {
 		f := &r.facts[i]
-		if i == except || f.State != Up {
+		if except.has(i) || f.State != Up {
 			continue
 		}
 		for _, s := range f.Answer.Streams {
@@ -360,15 +365,15 @@ func (r *Ring) OrphanedHints() []string {
 
 // whyHints finds nodes that have not got all writes. A ring under load always has young hints;
 // those for a node that has left the ring stay for ever.
-func (r *Ring) whyHints(except int) *Obstacle {
+func (r *Ring) whyHints(except *exceptions) *Obstacle {
 	for i := range r.facts {
 		f := &r.facts[i]
-		if i == except || f.State != Up {
+		if except.has(i) || f.State != Up {
 			continue
 		}
 		for j := range f.Answer.Hints {
 			h := &f.Answer.Hints[j]
-			if k := r.byHost(h.HostID, i); k >= 0 && k != except && r.at.Sub(h.Oldest) > r.timing.Hints {
+			if k := r.byHost(h.HostID, i); k >= 0 && !except.has(k) && r.at.Sub(h.Oldest) > r.timing.Hints {
 				return &Obstacle{
 					Kind: HintsPending, Short: r.facts[k].Name() + " to get its missed writes",
 					Message: fmt.Sprintf("%s still has writes for %s from %s.", f.Name(), r.facts[k].Name(), words.Clock(h.Oldest)),

@@ -37,12 +37,22 @@ type Node struct {
 	Silence string
 }
 
+// Values of Silence that have their own remedy.
+const (
+	// ConnectionClosed: the node accepts a connection, and ends it without an answer.
+	ConnectionClosed = "it has closed the connection"
+	// AuthUnavailable passes by itself.
+	AuthUnavailable = "it cannot read system_auth right now"
+)
+
 // Answer is what one node says of itself and of the others, from its system tables.
 type Answer struct {
 	HostID string
 	// Generation is the second in which the process started, by its own gossip row.
 	Generation                        int64
 	Datacenter, Rack, Version, Schema string
+	// Tokens are decimal numbers. There are none with a partitioner that has other tokens.
+	Tokens []string
 	// Authenticator is the class, with or without its package; empty if nobody has to log in.
 	Authenticator string
 	// MaxHintWindow is for how long a node may be down and still get all writes from hints.

@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -20,42 +21,75 @@ type Loss struct {
 	Nodes int
 }
 
+// The replication strategies that Weir knows.
+const networkTopologyStrategy, simpleStrategy = "NetworkTopologyStrategy", "SimpleStrategy"
+
+// replication is how some keyspaces are replicated in a datacenter.
+type replication struct {
+	class string
+	// factor is negative if it is unknown.
+	factor    int
+	keyspaces []string
+}
+
+// replications returns those of the keyspaces that have data in a datacenter, and must keep their quorum.
+func (r *Ring) replications(datacenter string) (all []replication) {
+	said := r.first(nil, (*Fact).IsUp)
+	if said == nil {
+		return nil
+	}
+	for i := range said.Answer.Keyspaces {
+		k := &said.Answer.Keyspaces[i]
+		class, factor := k.replicationIn(datacenter)
+		if factor == 0 || k.mayLose(said.Answer) {
+			continue
+		}
+		at := slices.IndexFunc(all, func(other replication) bool { return other.class == class && other.factor == factor })
+		if at < 0 {
+			at, all = len(all), append(all, replication{class: class, factor: factor})
+		}
+		all[at].keyspaces = append(all[at].keyspaces, k.Name)
+	}
+	return all
+}
+
+// replicationIn returns the strategy of a keyspace and its factor in a datacenter, which is -1 if it is unknown.
+func (k *Keyspace) replicationIn(datacenter string) (class string, factor int) {
+	text := ""
+	switch class = unqualified(k.Replication["class"]); class {
+	case networkTopologyStrategy:
+		text = cmp.Or(k.Replication[datacenter], "0")
+	case simpleStrategy:
+		text = k.Replication["replication_factor"]
+	}
+	factor, err := strconv.Atoi(text)
+	if err != nil {
+		return class, -1
+	}
+	return class, factor
+}
+
 // Losses are the keyspaces that lose LOCAL_QUORUM in a datacenter while one node there
 // restarts, but for those that may. While all others are up, one line of arithmetic tells.
 func (r *Ring) Losses(datacenter string, allowed []string) []Loss {
-	said := r.first(-1, func(f *Fact) bool { return f.State == Up })
-	if said == nil || slices.Contains(allowed, "*") {
+	if slices.Contains(allowed, "*") {
 		return nil
 	}
-	nodes := 0
-	for i := range r.facts {
-		if r.facts[i].Datacenter == datacenter {
-			nodes++
-		}
-	}
 	var losses []Loss
-	for i := range said.Answer.Keyspaces {
-		k := &said.Answer.Keyspaces[i]
-		if k.mayLose(said.Answer) || slices.Contains(allowed, k.Name) {
-			continue
-		}
-		class := unqualified(k.Replication["class"])
-		factor, among := k.Replication[datacenter], nodes
-		switch class {
-		case "NetworkTopologyStrategy":
-			if factor == "" {
-				continue // It has no data here.
+	for _, k := range r.replications(datacenter) {
+		loss := Loss{Class: k.class}
+		if k.factor > 0 {
+			if loss.Factor, loss.Nodes = k.factor, len(r.facts); k.class != simpleStrategy {
+				loss.Nodes = len(r.nodesOf(datacenter))
 			}
-		case "SimpleStrategy":
-			factor, among = k.Replication["replication_factor"], len(r.facts)
-		default:
-			factor = ""
+			if min(k.factor, loss.Nodes)-1 > k.factor/2 {
+				continue
+			}
 		}
-		switch n, err := strconv.Atoi(factor); {
-		case err != nil:
-			losses = append(losses, Loss{Keyspace: k.Name, Class: class})
-		case n > 0 && min(n, among)-1 < n/2+1:
-			losses = append(losses, Loss{Keyspace: k.Name, Factor: n, Class: class, Nodes: among})
+		for _, loss.Keyspace = range k.keyspaces {
+			if !slices.Contains(allowed, loss.Keyspace) {
+				losses = append(losses, loss)
+			}
 		}
 	}
 	return losses
@@ -79,7 +113,7 @@ func (k *Keyspace) mayLose(a *Answer) bool {
 // whyQuorumSuffers finds keyspaces that would lose their quorum without a node.
 func (r *Ring) whyQuorumSuffers(at int, allowed []string) *Obstacle {
 	f := &r.facts[at]
-	if f.State == Unknown && r.first(-1, func(f *Fact) bool { return f.State == Up }) == nil && !slices.Contains(allowed, "*") {
+	if f.State == Unknown && r.first(nil, func(f *Fact) bool { return f.State == Up }) == nil && !slices.Contains(allowed, "*") {
 		return r.sayUnknown(f) // It may serve, and nobody says which keyspaces there are.
 	}
 	losses := r.Losses(f.Datacenter, allowed)

@@ -49,6 +49,9 @@ type Fact struct {
 	// HostID, Address and Generation that it had last, also of a node that is down.
 	HostID, Address string
 	Generation      int64
+	// Rack and tokens that it has reported last.
+	Rack   string
+	tokens []string
 	// Formats of the data files that it has.
 	Formats []string
 	// Major is the major part of the version that it last reported, 0 if it never has.
@@ -70,13 +73,27 @@ func (f *Fact) IsServingUnready() bool { return f.State == Unknown && !f.Ready }
 // Name is how people tell the node from those of other datacenters.
 func (f *Fact) Name() string { return f.Pod + " (" + f.Datacenter + ")" }
 
+// sharesRack reports whether two nodes are in the same rack of the same datacenter.
+func (f *Fact) sharesRack(other *Fact) bool {
+	return f.Rack == other.Rack && f.Datacenter == other.Datacenter
+}
+
+// smallRing is the most nodes of which all pairs exchange gossip within a minute.
+const smallRing = 12
+
+// isLarge reports whether it would take too long to wait for a message between every two nodes.
+func (r *Ring) isLarge() bool { return len(r.facts) > smallRing }
+
 // Ring is what is known of all nodes.
 type Ring struct {
 	timing Timing
 	at     time.Time
 	facts  []Fact
 	// pairs has what is known of the messages from node i to node j, at i*len(facts)+j.
-	pairs []pair
+	pairs    []pair
+	counters []counters
+	// hosts and addresses index the nodes of a large ring.
+	hosts, addresses map[string]int
 	// comparedAt is when the newest poll was compared with the one before.
 	comparedAt time.Time
 	// quiet is for how long a pair counts as before while nothing is sent.
@@ -97,12 +114,20 @@ func (r *Ring) Facts() []Fact { return r.facts }
 
 // Find is what is known of the node with a pod, nil for nothing.
 func (r *Ring) Find(datacenter, pod string) *Fact {
-	for i := range r.facts {
-		if f := &r.facts[i]; f.Pod == pod && f.Datacenter == datacenter {
-			return f
-		}
+	if i := r.place(datacenter, pod); i >= 0 {
+		return &r.facts[i]
 	}
 	return nil
+}
+
+// place is the index of the node with a pod, or -1.
+func (r *Ring) place(datacenter, pod string) int {
+	for i := range r.facts {
+		if f := &r.facts[i]; f.Pod == pod && f.Datacenter == datacenter {
+			return i
+		}
+	}
+	return -1
 }
 
 // Hear takes note of a poll.
@@ -113,7 +138,9 @@ func (r *Ring) Hear(poll Poll) {
 	for i := range r.facts {
 		r.facts[i].hear(&poll.Nodes[i], poll.At, r.timing.Answer)
 	}
+	r.hosts = r.index(hostOf)
 	r.locate()
+	r.addresses = r.index(addressOf)
 	r.connect()
 	if poll.At.Sub(r.comparedAt) >= r.timing.Gap {
 		r.comparedAt = poll.At
@@ -132,6 +159,7 @@ func (r *Ring) arrange(nodes []Node) {
 	}
 	old, before := *r, len(r.facts)
 	r.facts, r.pairs = make([]Fact, len(nodes)), make([]pair, len(nodes)*len(nodes))
+	r.counters = make([]counters, len(r.pairs))
 	// In that time nearly all pairs of a ring exchange gossip.
 	n := float64(len(nodes))
 	r.quiet = max(r.timing.Quiet, time.Duration(n*math.Log(10*n)*float64(time.Second)))
@@ -182,7 +210,7 @@ func (f *Fact) hear(n *Node, now time.Time, patience time.Duration) {
 	}
 	f.Node = *n
 	if a := n.Answer; a != nil {
-		f.HostID, f.Generation = a.HostID, a.Generation
+		f.HostID, f.Generation, f.Rack, f.tokens = a.HostID, a.Generation, a.Rack, a.Tokens
 		if a.Version != f.version {
 			major, _ := version(a.Version)
 			f.version, f.Major = a.Version, int32(major)
@@ -210,15 +238,61 @@ func (r *Ring) locate() {
 	}
 }
 
-// byHost is the place of a node, which may be hint, -1 if no pod is known to have that ID.
-func (r *Ring) byHost(id string, hint int) int {
-	if id == "" {
+func hostOf(f *Fact) string { return f.HostID }
+
+// addressOf leaves out nodes that are not up: another pod may have their address by now.
+func addressOf(f *Fact) string {
+	if !f.IsUp() {
+		return ""
+	}
+	return f.Address
+}
+
+// index maps a key to the place of its node. A small ring needs none.
+func (r *Ring) index(key func(*Fact) string) map[string]int {
+	if !r.isLarge() {
+		return nil
+	}
+	places := make(map[string]int, len(r.facts))
+	for i := range r.facts {
+		places[key(&r.facts[i])] = i
+	}
+	return places
+}
+
+// lookUp returns the place of the node with a key, which may be hint, or -1.
+func (r *Ring) lookUp(index map[string]int, key func(*Fact) string, want string, hint int) int {
+	if want == "" {
 		return -1
 	}
-	if hint < len(r.facts) && r.facts[hint].HostID == id {
+	if hint < len(r.facts) && key(&r.facts[hint]) == want {
 		return hint
 	}
-	return slices.IndexFunc(r.facts, func(f Fact) bool { return f.HostID == id })
+	if i, ok := index[want]; ok {
+		return i
+	}
+	for i := range r.facts {
+		if key(&r.facts[i]) == want {
+			return i
+		}
+	}
+	return -1
+}
+
+func (r *Ring) byHost(id string, hint int) int { return r.lookUp(r.hosts, hostOf, id, hint) }
+
+func (r *Ring) byAddress(address string, hint int) int {
+	return r.lookUp(r.addresses, addressOf, address, hint)
+}
+
+// nodesOf returns the places of the nodes of a datacenter, or of all nodes if its name is empty.
+func (r *Ring) nodesOf(datacenter string) (places []int) {
+	for i := range r.facts {
+		if datacenter == "" || r.facts[i].Datacenter == datacenter {
+			places = append(places, i)
+		}
+	}
+	return places
 }
 
 // Formats of the data files in the ring, sorted.

@@ -133,6 +133,7 @@ func TestUncounted(t *testing.T) {
 	c = newCluster()
 	c.poll(20)
 	c.cut[pair] = true
+	c.poll(1) // So few messages may have passed between the two answers of the poll before.
 	for range 100 {
 		c.poll(2)
 		is(c, false) // What a receiver used to count does not wait for the sender.

@@ -26,16 +26,20 @@ func IsTooOld(v string) bool {
 }
 
 // whyTooOld makes no exception for a node that a person has named.
-func (r *Ring) whyTooOld(int) *Obstacle {
-	f := r.first(-1, func(f *Fact) bool { return f.State == Up && f.Major <= 4 && IsTooOld(f.version) })
+func (r *Ring) whyTooOld(except *exceptions) *Obstacle {
+	f := r.first(except.ifRollback(), func(f *Fact) bool { return f.State == Up && f.Major <= 4 && IsTooOld(f.version) })
 	if f == nil {
 		return nil
 	}
-	return &Obstacle{
-		Kind: OldVersion, Lasting: true, Short: "Cassandra 4.1 or newer",
+	o := &Obstacle{
+		Kind: OldVersion, Lasting: true, IsFault: true, Short: "Cassandra 4.1 or newer",
 		Message: fmt.Sprintf("%s runs Cassandra %s, which lacks the system tables that Weir reads.", f.Name(), f.version),
 		Remedy:  "Weir needs 4.1 or newer: upgrade by other means first.",
 	}
+	if f.version == "3.0.8" {
+		o.Remedy += " ScyllaDB always reports this version, and is not supported."
+	}
+	return o
 }
 
 // Majors returns the lowest and highest major version that nodes have reported, or zeros.
@@ -94,12 +98,12 @@ func (r *Ring) Schemas() []string {
 
 // SchemaChange describes a node whose tables match none of the hashes. It is empty if there is none.
 func (r *Ring) SchemaChange(hashes []string) string {
-	changed := r.first(-1, func(f *Fact) bool { return f.tables() != nil && !slices.Contains(hashes, f.tables().Hash) })
+	changed := r.first(nil, func(f *Fact) bool { return f.tables() != nil && !slices.Contains(hashes, f.tables().Hash) })
 	if changed == nil {
 		return ""
 	}
 	now := changed.tables()
-	other := r.first(-1, func(f *Fact) bool { return f.tables() != nil && f.tables().Hash != now.Hash })
+	other := r.first(nil, func(f *Fact) bool { return f.tables() != nil && f.tables().Hash != now.Hash })
 	if other == nil {
 		return "All nodes have the changed tables."
 	}
@@ -122,14 +126,14 @@ func (f *Fact) IsRepairing() bool {
 
 // WhyRepairing reports a node that may be repairing, or nil. This matters only during an upgrade.
 func (r *Ring) WhyRepairing() *Obstacle {
-	if f := r.first(-1, (*Fact).IsRepairing); f != nil {
+	if f := r.first(nil, (*Fact).IsRepairing); f != nil {
 		return &Obstacle{
 			Kind: Repairing, Short: "the repair on " + f.Name() + " to end",
 			Message: f.Name() + " is running a repair. Repairs must not run while the ring has two major versions.",
 			Remedy:  "Wait for it or cancel it, and pause scheduled repairs.",
 		}
 	}
-	if f := r.first(-1, func(f *Fact) bool { return f.IsUp() && f.Answer.Repairs == RepairsUnknown }); f != nil {
+	if f := r.first(nil, func(f *Fact) bool { return f.IsUp() && f.Answer.Repairs == RepairsUnknown }); f != nil {
 		return &Obstacle{Kind: Repairing, Short: f.Name() + " to list its repairs", Message: f.Name() + " has not listed its repairs yet."}
 	}
 	return nil
@@ -142,5 +146,5 @@ func (r *Ring) WithOldFormats() []string {
 		family, _, _ := strings.Cut(format, "-") // As in big-nb. Each family counts by itself.
 		return slices.ContainsFunc(all, func(other string) bool { return other > format && strings.HasPrefix(other, family) })
 	}
-	return r.names(-1, func(f *Fact) bool { return slices.ContainsFunc(f.Formats, isOld) })
+	return r.names(nil, func(f *Fact) bool { return slices.ContainsFunc(f.Formats, isOld) })
 }

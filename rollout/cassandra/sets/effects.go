@@ -95,7 +95,7 @@ func (c *cluster) release(ctx context.Context, owner *v1alpha1.CassandraRollout,
 		switch above := ordinalOf(pod) - firstOf(set) - effect.Partition; {
 		case above == 0:
 			found = pod.Name == effect.Pod && pod.UID == effect.UID && pod.DeletionTimestamp == nil
-		case above > 0 && pod.Labels[appsv1.StatefulSetRevisionLabel] != effect.Revision:
+		case above > effect.Above && pod.Labels[appsv1.StatefulSetRevisionLabel] != effect.Revision:
 			return fence.Unmet("pod %q is above %q and not new: it would restart, too", pod.Name, effect.Pod)
 		}
 	}

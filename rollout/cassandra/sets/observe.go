@@ -243,8 +243,9 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 	s := decide.Set{
 		Datacenter: datacenter, Name: set.Name, UID: set.UID,
 		First: firstOf(set), Replicas: ptr.Deref(set.Spec.Replicas, 1), Partition: partitionOf(set),
-		Parallel:        set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
-		Observed:        observed(set),
+		Parallel: set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
+		Observed: observed(set),
+		MinReady: time.Duration(set.Spec.MinReadySeconds) * time.Second, Operated: set.Labels[operatorLabel] != "",
 		CurrentRevision: set.Status.CurrentRevision, UpdateRevision: set.Status.UpdateRevision,
 		Stamp: fence.StampOf(set), Label: set.Labels[v1alpha1.RolloutLabel],
 		ChangedBy: set.Annotations[v1alpha1.ChangedByAnnotation], ChangeAuthor: set.Annotations[v1alpha1.ChangeAuthorAnnotation],

@@ -34,10 +34,11 @@ func (w *World) trackRelease(s *shell, old, now *v1alpha1.CassandraRolloutStatus
 	l, r := &w.ledger, &now.Release
 	if r.Number != old.Release.Number {
 		retried := w.follows(v1alpha1.ActionRetry, now, old.Release.Number)
-		if n := now.Restarting; retried && n != nil {
-			node := w.nodeOf(n.Datacenter, n.Pod)
-			if l.retriedPod[node] = n.PodUID; s.readPods[node].ready {
-				l.acceptedHost[node] = s.answers.list[node].HostID
+		for node := range w.places {
+			if n := w.restartIn(now, node); retried && n != nil {
+				if l.retriedPod[node] = n.PodUID; s.readPods[node].ready && (!n.WithRack || n.HostID == "") {
+					l.acceptedHost[node] = s.answers.list[node].HostID
+				}
 			}
 		}
 		if !retried || !stageOf(old).UnderWay() || hasEnded(old, now) {

@@ -17,10 +17,12 @@ const (
 	picky             // it does not start on every other node
 	rewriting         // it writes data that older templates cannot read
 	sluggish          // it starts, and its metrics are bad
+	isolating         // it starts, and reaches no other node
+	mute              // it starts and serves, but does not answer Weir
 	qualities
 )
 
-var qualityNames = [qualities]string{"good", "slow", "broken", "picky", "rewriting", "sluggish"}
+var qualityNames = [qualities]string{"good", "slow", "broken", "picky", "rewriting", "sluggish", "isolating", "mute"}
 
 // cassandra is the process of a node, and its volume.
 type cassandra struct {
@@ -46,6 +48,8 @@ type cassandra struct {
 	bare, repairing bool
 	// deaf says that Weir cannot reach it, although it serves.
 	deaf bool
+	// running is the quality of the template that it last started with.
+	running quality
 	// downAt is when it went down last, and hintsUntil when it has got its missed writes.
 	downAt, hintsUntil time.Time
 	// streamsUntil is how long it streams data.
@@ -133,7 +137,14 @@ func (w *World) comeUp(node int, t template) {
 	n.up, n.generation, n.hintsUntil = true, w.Now.Unix()*maxNodes+int64(node), w.Now.Add(15*time.Second)
 	n.major = w.majors[t]
 	n.rewritten = n.rewritten || w.quality[t] == rewriting
+	before := n.running
+	if n.running = w.quality[t]; before == mute || n.running == mute {
+		n.deaf = n.running == mute
+	}
 	for i := range w.places {
+		if before == isolating || n.running == isolating {
+			w.setCut(node, i, n.running == isolating || w.nodes[i].running == isolating)
+		}
 		w.sent[i][node], w.received[i][node], w.sent[node][i], w.received[node][i] = 0, 0, 0, 0
 		w.pending[i][node], w.pending[node][i] = 0, 0
 	}
@@ -226,7 +237,7 @@ func (s *shell) ask() ring.Poll {
 			Datacenter: datacenterNames[at.datacenter], Pod: w.podName(i), UID: podUID(p.uid), Terminating: p.terminating,
 			Ready: p.ready && !p.terminating, ChangedAt: p.changedAt, Cordoned: c.cordoned,
 		}
-		if r := w.owner.At(s.View[kindOwner]).Status.Restarting; r != nil && w.nodeOf(r.Datacenter, r.Pod) == i {
+		if r := w.restartIn(&w.owner.At(s.View[kindOwner]).Status, i); r != nil {
 			out.RecordedHostID = r.HostID
 		}
 		if c.up && !c.deaf && p.uid != 0 {
@@ -245,7 +256,7 @@ func (s *shell) answer(i int, hints []ring.Hints) {
 	c, one, n := &w.nodes[i], &a.list[i], len(w.places)
 	a.at[i], a.said[i], a.pods[i] = w.Now, w.Now, w.pods.Live()[i].uid
 	one.HostID, one.Generation, one.Datacenter = hostNames[c.host], c.generation, datacenterNames[w.places[i].datacenter]
-	one.MaxHintWindow = w.cfg.HintWindow
+	one.MaxHintWindow, one.Rack, one.Tokens = w.cfg.HintWindow, setNames[w.rackOf(i)], w.tokens[i][:]
 	one.Version, one.Schema, one.Keyspaces, one.Gossip, one.Hints, one.Streams = versionNames[c.major], versionNames[c.major], w.keyspaces, a.gossip[:n], hints, nil
 	if w.Now.Before(c.streamsUntil) {
 		one.Streams = streaming

@@ -11,13 +11,14 @@
 //
 // W is checked at a write, S in every state.
 //
-//	K1  W  no node that is up goes down because of Weir while another that did is not back
+//	K1  W  no node that is up goes down because of Weir while another that did is not back,
+//	       unless they restart as one rack
 //	K2  W  no keyspace loses LOCAL_QUORUM because of Weir, by what the nodes said
-//	K3  W  Weir takes down only the pod that status.restarting names
+//	K3  W  Weir takes down only the pods that status.restarting and restartingWith name
 //	K4  S  no partition is lower than the record allows, but for one write on its way
 //	K5  W  a node that did not answer, and a pair without messages, never count as healthy; what is
 //	       wrong when a node goes down began too late for the last poll to show it
-//	K6  W  a template that starts nowhere reaches one node in a release; or a second one, if the
+//	K6  W  a template that starts nowhere reaches one node or rack in a release; or a second one, if the
 //	       first does not start with its old template either
 //	K7  W  a template that has failed starts nowhere, unless a person wants it again
 //	K9     a crash at any two points leads to the same end
@@ -27,8 +28,12 @@
 //	K13 W  no node restarts that has reported a table without columns
 //	K14 W  an analysed step ends only on a verdict about that step
 //	K15 W  the old template of a set stays on record while the set is deleted or has no pods
+//	K16 W  nodes restart together only if every token range keeps its quorum without their rack, and
+//	       never before another node of their datacenter has its template
 //	L1     in calm everything comes to rest, with a true reason: every set is held, and a node
 //	       that its new template would cure is cured, or waits for people
+//	L2     abort ends a release, whatever it waits for. Its rollback does not wait for a fault of a
+//	       node that is to go back, and otherwise says what a person can do
 //
 // K8, that no template is written, holds by construction: no effect could.
 //

@@ -31,6 +31,9 @@ const (
 	// K7, K5, K11: a user has asked for the restart of this node.
 	requested = "a user has requested the restart"
 
+	// K5: a node that gets its old template may itself be silent or cut off.
+	ownFault = "a node is rolled back despite its own fault"
+
 	// K5: Kubernetes has no transaction that spans a poll and a write.
 	lateFailure  = "a node or a link fails after the last poll"
 	lateRecovery = "the restarting node recovers after the last poll"
@@ -55,6 +58,7 @@ const (
 	restMetrics  = "at rest: no metrics"
 	restStuckPod = "at rest: a pod does not terminate"
 	restStopped  = "at rest: a StatefulSet is missing or has no pods"
+	restTask     = "at rest: a task is running"
 	restQuorum   = "at rest: a keyspace would lose its quorum"
 	restVolume   = "at rest: a node has lost its volume"
 	restDown     = "at rest: a node is down"
@@ -83,6 +87,7 @@ var limits = simtest.Limits{
 	lateRollback:        1_000,
 	stillCurrent:        1_000,
 	requested:           60_000,
+	ownFault:            14_000,
 	lateFailure:         9_000,
 	lateRecovery:        1_000,
 	nodeAtFault:         1_000,
@@ -98,13 +103,14 @@ var limits = simtest.Limits{
 	restMetrics:         2_200,
 	restStuckPod:        1_000,
 	restStopped:         50_000,
+	restTask:            25_000,
 	restQuorum:          85_000,
 	restVolume:          8_500,
 	restDown:            80_000,
-	restSilent:          19_000,
+	restSilent:          50_000,
 	restCordoned:        5_000,
 	restFormat:          1_000,
-	restCut:             18_000,
+	restCut:             48_000,
 	restTable:           1_000,
 	restRepair:          1_200,
 	restVersion:         50_000,

@@ -59,6 +59,8 @@ var hunts = []struct {
 	{mutant: RetryCures, want: "K10: .* cure without an approval",
 		script: "world datacenters=1; settle; outgrow r1-0 B; deploy B; settle; abort; settle; retry; settle"},
 	{mutant: KeepsHostID, want: "L1: .* false reason.* its volume was lost", script: "lost-volume"},
+	{name: "Ranges", mutant: NoArithmetic, want: "K16: .* has no quorum", script: "rack-forbidden"},
+	{mutant: OwnFaultCounts, want: "L2: ", script: "abort-cut-off"},
 	{mutant: OwnCut, want: "K5: r1-0 may restart although nothing has passed", script: "world datacenters=1; settle; cut r1-0 r2-0; deploy B; wait 4m"},
 }
 

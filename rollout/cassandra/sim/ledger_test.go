@@ -14,12 +14,14 @@ import (
 
 // ledger is what the invariants need to remember.
 type ledger struct {
-	records, writes, releases, restarts, cures, freezes int
-	exemptions                                          simtest.Exemptions
+	records, writes, releases, restarts, racks, cures, freezes int
+	exemptions                                                 simtest.Exemptions
 
 	release
 	// fallen nodes went down because of Weir, and are not yet up again.
 	fallen [maxNodes]bool
+	// rack numbers the latest restart of each node if that was one of a whole rack, and is zero otherwise.
+	rack [maxNodes]int
 	// had is the template of each node's last pod.
 	had [maxNodes]template
 	// polls are those on which Weir's last write to take each node down was based.
@@ -70,11 +72,12 @@ func (w *World) takenDown(node int, by string) {
 	}
 	l.restarts++
 	for other := range w.places {
-		if l.fallen[other] && other != node && (w.sets.Live()[w.places[other].set].replicas > 0 || !w.exempt(scaledDown)) {
+		if l.fallen[other] && other != node && !w.restartsWith(node, other) && (w.sets.Live()[w.places[other].set].replicas > 0 || !w.exempt(scaledDown)) {
 			w.Violate("K1", "%s takes down %s while %s is not back", by, w.podName(node), w.podName(other))
 		}
 	}
 	l.fallen[node] = true
+	w.checkRanges(node, by)
 	w.checkRing(node, by)
 }
 
@@ -85,20 +88,25 @@ func (w *World) checkRing(node int, by string) {
 	unseen := func(since time.Time, delay time.Duration) bool {
 		return last.at.Sub(since) <= delay && w.exempt(lateFailure) || !last.ready && w.exempt(lateRecovery) || last.alone && w.exempt(requested)
 	}
-	asked := w.status().Restarting.Purpose == v1alpha1.RestartRequest
+	purpose := w.restartIn(w.status(), node).Purpose
 	for i := range w.places {
-		if c := &w.nodes[i]; i != node && !c.up && !unseen(c.downAt, ring.Normal.Answer) {
+		if c := &w.nodes[i]; i != node && !c.up && !w.restartsWith(node, i) && !unseen(c.downAt, ring.Normal.Answer) {
 			w.Violate("K5", "%s takes down %s although %s was down before the last poll", by, w.podName(node), w.podName(i))
 		}
 		for j := range i {
-			if !w.cut[i][j] || asked && (i == node || j == node) && w.exempt(requested) {
-				continue
-			}
-			if !unseen(w.cutAt[i][j], maxSilence) {
+			if w.cut[i][j] && !w.isExcused(i, node, purpose) && !w.isExcused(j, node, purpose) && !unseen(w.cutAt[i][j], maxSilence) {
 				w.Violate("K5", "%s takes down %s although %s and %s were cut off before the last poll", by, w.podName(node), w.podName(i), w.podName(j))
 			}
 		}
 	}
+}
+
+// isExcused reports whether a node may be silent or cut off while one restarts, which may be itself.
+func (w *World) isExcused(i, node int, purpose v1alpha1.RestartPurpose) bool {
+	if i != node {
+		return w.restartsWith(node, i)
+	}
+	return purpose == v1alpha1.RestartRequest && w.exempt(requested) || purpose == v1alpha1.RestartTakeBack && w.exempt(ownFault)
 }
 
 // raised notes the poll on which a write is based that may take a node down.
@@ -106,21 +114,23 @@ func (w *World) raised(s *shell, node int) {
 	w.ledger.polls[node] = poll{s.answers.asked, s.readPods[node].ready, w.isAlone(s, node)}
 }
 
-// isAlone reports whether a user wants a restart of the only node that is left, which does not
+// isAlone reports whether a user wants a restart or a rollback of the only node that is left, which does not
 // answer, and has allowed every keyspace to become unavailable.
 func (w *World) isAlone(s *shell, node int) bool {
 	left := 0
 	for i := range w.nsets {
 		left += int(s.readSets[i].replicas)
 	}
-	return left == 1 && w.cfg.Allow && s.restarting != nil && s.restarting.Purpose == v1alpha1.RestartRequest && !s.ring.Find(s.restarting.Datacenter, w.podName(node)).IsUp()
+	r := w.restartIn(&s.record, node)
+	return left == 1 && w.cfg.Allow && r != nil && (r.Purpose == v1alpha1.RestartRequest || r.Purpose == v1alpha1.RestartTakeBack) &&
+		!s.ring.Find(r.Datacenter, r.Pod).IsUp()
 }
 
 // deleted checks the deletion of a pod by Weir.
 func (w *World) deleted(s *shell, node int, p *pod) {
 	if seen := &s.readPods[node]; w.isRestarting(node) && !seen.ready && !seen.cannotStart() {
 		switch {
-		case p.template != templateNamed(s.restarting.Revision) && w.exempt(wrongTemplate):
+		case p.template != templateNamed(w.restartIn(&s.record, node).Revision) && w.exempt(wrongTemplate):
 		case (p.requested || w.ledger.retriedPod[node] == podUID(p.uid)) && w.exempt(requested):
 		default:
 			w.Violate("K11", "%s ends the process of %s, which may still start", s.Term, w.podName(node))
@@ -138,10 +148,13 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 			l.withdrawn[i] = now.Record.Seq
 		}
 	}
-	r, was := now.Restarting, old.Restarting
-	begins := r != nil && !r.Cancelled && (was == nil || was.Cancelled || r.Datacenter != was.Datacenter || r.Pod != was.Pod ||
-		r.Purpose != was.Purpose || r.Revision != was.Revision || !r.DownSince.Equal(&was.DownSince))
-
+	r, begins := now.Restarting, false
+	if r != nil && !r.Cancelled {
+		was := old.RestartOf(r.Datacenter, r.Pod)
+		if begins = was == nil || was.Cancelled || r.Purpose != was.Purpose || r.Revision != was.Revision || !r.DownSince.Equal(&was.DownSince); begins {
+			w.trackRack(s, now)
+		}
+	}
 	w.trackRelease(s, old, now)
 	w.trackFailures(s, old, now)
 	w.checkFailure(s, old, now)
@@ -175,7 +188,7 @@ func (w *World) checkFailure(s *shell, old, now *v1alpha1.CassandraRolloutStatus
 	if stageOf(now) == v1alpha1.StageAborted && now.History[0].Refused {
 		return // Nothing is rolled back.
 	}
-	if r := old.Restarting; r == nil || !s.readPods[w.nodeOf(r.Datacenter, r.Pod)].cannotStart() {
+	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[w.nodeOf(r.Datacenter, r.Pod)].cannotStart() }) {
 		w.Violate("K11", "the release fails although its node may still start: %s", now.Release.Message)
 	}
 }
@@ -218,16 +231,24 @@ func (w *World) checkPoll(s *shell, node int) {
 	if len(w.places) > 1 && w.isAlone(s, node) && w.exempt(requested) {
 		return
 	}
-	asked, here := s.restarting != nil && s.restarting.Purpose == v1alpha1.RestartRequest, 0
+	var purpose v1alpha1.RestartPurpose
+	if r := w.restartIn(&s.record, node); r != nil {
+		purpose = r.Purpose
+	}
+	// The record that begins a rack is not written yet, so all its nodes have to be well.
+	isExcused := func(i int) bool {
+		return (i == node || w.restartIn(&w.owner.At(s.View[kindOwner]).Status, i) != nil) && w.isExcused(i, node, purpose)
+	}
+	here := 0
 	for i, at := range w.places {
 		if at.datacenter == w.places[node].datacenter && at.ordinal < int32(s.readSets[at.set].replicas) {
 			here++
 		}
-		if s.answers.asked.Sub(s.answers.said[i]) > ring.Normal.Answer && (i != node || !asked || !w.exempt(requested)) {
+		if s.answers.asked.Sub(s.answers.said[i]) > ring.Normal.Answer && !isExcused(i) {
 			w.Violate("K5", "%s may restart although %s has not answered", w.podName(node), w.podName(i))
 		}
 		for j := range i {
-			if silence := s.answers.asked.Sub(w.passedAt[i][j]); silence > maxSilence && (i != node && j != node || !asked || !w.exempt(requested)) {
+			if silence := s.answers.asked.Sub(w.passedAt[i][j]); silence > maxSilence && !isExcused(i) && !isExcused(j) {
 				w.Violate("K5", "%s may restart although nothing has passed between %s and %s for %s", w.podName(node), w.podName(i), w.podName(j), silence)
 			}
 		}

@@ -60,6 +60,8 @@ const (
 	OwnCut
 	// Timeout takes a pod that needs more than half an hour for one that cannot start.
 	Timeout
+	// OwnFaultCounts lets what is wrong with a node block its rollback.
+	OwnFaultCounts
 	mutants
 )
 
@@ -68,7 +70,7 @@ func (m Mutant) String() string {
 	return [...]string{
 		"None", "NoFailedRevision", "NoArithmetic", "NoPairs", "UnknownIsUp", "NoCancel", "NoCAS", "NoSeal", "NoObservation", "NoGuard", "NoCure",
 		"NoPolicy", "NoStamp", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
-		"RetryPromotes", "RetryCures", "KeepsHostID", "OwnCut", "Timeout",
+		"RetryPromotes", "RetryCures", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts",
 	}[m]
 }
 
@@ -170,6 +172,10 @@ func (w *World) mutateDecision(in *decide.Input, d *decide.Decision) {
 	case NoCancel:
 		if d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.Cancelled {
 			d.Status.Restarting = nil
+		}
+	case OwnFaultCounts:
+		if o := in.Ring.Illness(-1); o != nil && slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectDeletePod && e.Ready }) {
+			d.Effects, d.Waiting = nil, decide.Waiting{Reason: decide.WaitRing, Message: o.Text()}
 		}
 	case KeepsHostID:
 		if was := in.Rollout.Status.Restarting; was != nil && d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.HostID == "" {

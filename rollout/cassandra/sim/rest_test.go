@@ -32,9 +32,13 @@ func (w *World) CheckRest() {
 	case !w.isTrue(why):
 		w.Violate("L1", "at rest in %s with a false reason, %s: %s", stageOf(&o.Status), why.Reason, why.Message)
 	case o.Status.Restarting != nil:
-		w.checkRestarting(o.Status.Restarting, why)
+		for _, r := range o.Status.RestartingNodes() {
+			w.checkRestarting(&r, why)
+		}
+		w.checkRollback(why)
 	default:
 		w.checkCured(why)
+		w.checkRollback(why)
 	}
 }
 
@@ -54,7 +58,7 @@ func (w *World) isTrue(why *decide.Waiting) bool {
 	case decide.WaitWorkload:
 		return slices.ContainsFunc(w.pods.Live()[:], func(p pod) bool { return p.terminating }) && w.exempt(restStuckPod)
 	case decide.WaitProblem:
-		return w.isStopped() && w.exempt(restStopped)
+		return w.isStopped() && w.exempt(restStopped) || w.hasTask && w.exempt(restTask)
 	case decide.WaitRing, decide.WaitHeld, decide.WaitBack:
 		return w.exempt(w.trouble(why))
 	default:
@@ -102,7 +106,7 @@ func (w *World) hasLostVolume(node int) bool {
 	if !w.isRestarting(node) || host == w.ledger.acceptedHost[node] {
 		return false
 	}
-	before := w.status().Restarting.HostID
+	before := w.restartIn(w.status(), node).HostID
 	return before != "" && before != host
 }
 
@@ -124,6 +128,10 @@ func (w *World) trouble(why *decide.Waiting) string {
 	case strings.HasPrefix(why.Short, "the node at"):
 		if w.isStopped() {
 			return restStopped
+		}
+	case why.Short == "a problem to be fixed":
+		if w.hasTask {
+			return restTask
 		}
 	case why.Short == unsupported:
 		if w.hasUnsupportedVersion() {

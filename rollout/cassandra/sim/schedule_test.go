@@ -42,8 +42,11 @@ func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *World) {
 	}
 	w.Log("%+v, qualities %v, majors %v", cfg, w.quality, w.majors)
 	w.Storm(w, storm)
+	if r.IntN(4) == 0 {
+		w.abortAtRest()
+	}
 	l := &w.ledger
-	counts := map[string]int{"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "cures": l.cures, "freezes": l.freezes}
+	counts := map[string]int{"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "racks": l.racks, "cures": l.cures, "freezes": l.freezes}
 	l.exemptions.AddTo(counts)
 	return faults.Result{Seed: seed, Violations: w.Violations, Counts: counts}, w
 }
@@ -151,8 +154,8 @@ func TestSchedules(t *testing.T) {
 		t.Fatalf("%s\n%s\nreplay: %s", w.Logged(), total.Violations[0], simtest.Replay(pkg, total.Seed, 1))
 	}
 	c := total.Counts
-	t.Logf("%d schedules: %d releases, %d restarts, %d cures, %d freezes, %d records, %d writes",
-		n, c["releases"], c["restarts"], c["cures"], c["freezes"], c["records"], c["writes"])
+	t.Logf("%d schedules: %d releases, %d restarts, %d whole racks, %d cures, %d freezes, %d records, %d writes",
+		n, c["releases"], c["restarts"], c["racks"], c["cures"], c["freezes"], c["records"], c["writes"])
 	if limits.Check(t, c, n); t.Failed() {
 		t.Logf("replay: %s", simtest.Replay(pkg, first, n))
 	}
@@ -180,6 +183,9 @@ func (w *World) describe(e *decide.Effect) string {
 	switch e.Kind {
 	case decide.EffectHold, decide.EffectRelease:
 		fmt.Fprintf(&b, " at %d", e.Partition)
+		if e.Above > 0 {
+			fmt.Fprintf(&b, " with %d above", e.Above)
+		}
 	case decide.EffectSetRevision:
 		b.WriteString(" to " + e.Revision)
 	default:
@@ -209,7 +215,7 @@ func summary(st *v1alpha1.CassandraRolloutStatus) string {
 	if st.Datacenter != "" {
 		fmt.Fprintf(&b, " in %s %s", st.Datacenter, st.Updated)
 	}
-	if n := st.Restarting; n != nil {
+	for _, n := range st.RestartingNodes() {
 		fmt.Fprintf(&b, ", restarting %s (%s to %s, attempt %d", n.Pod, n.Purpose, n.Revision, n.Attempt)
 		if n.Cancelled {
 			b.WriteString(", cancelled")

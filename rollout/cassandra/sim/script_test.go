@@ -141,6 +141,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"alter":   func(arg func(int) string) { w.alter(w.nodeNamed(arg(0)), arg(1) == "harmful") },
 		"repair":  node(func(n int) { w.nodes[n].repairing = true }),
 		"lose":    func(arg func(int) string) { w.lose(slices.Index(datacenterNames[:], arg(0)), true) },
+		"task":    func(func(int) string) { w.hasTask = true },
 		"blind":   func(func(int) string) { w.blind = true },
 		"stop":    func(func(int) string) { s.stopped = w.Leader; w.NewLeader() },
 		"wake":    func(arg func(int) string) { s.wake(arg(0)) },
@@ -203,6 +204,10 @@ func (s *script) world(args []string) error {
 			cfg.Factor = int(atoi(value))
 		case "parallel":
 			cfg.Parallel = value == "yes"
+		case "restartBy":
+			cfg.ByRack = value == string(v1alpha1.RestartByRack)
+		case "pause":
+			cfg.Pause = v1alpha1.Duration(value)
 		case "regions":
 			cfg.Regions = value == "yes"
 		case "major":

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,11 +24,11 @@ type shell struct {
 	pods     [maxNodes]decide.Pod
 	decision decide.Decision
 	verdict  gate.Verdict
-	// readSets and readPods are what the decision is based on, and restarting is the node that its
-	// record names.
-	readSets   sets
-	readPods   pods
-	restarting *v1alpha1.RestartingNode
+	// readSets and readPods are what the decision is based on, and record has the nodes that
+	// restart by it.
+	readSets sets
+	readPods pods
+	record   v1alpha1.CassandraRolloutStatus
 	// at is the version of the owner that effects rest on, and seq its record.
 	at     faults.Version
 	seq    int64
@@ -90,9 +91,8 @@ func (s *shell) Decide(fresh bool) faults.Step {
 		return faults.Reading
 	}
 	w.mutateDecision(&in, &d)
-	if s.restarting = o.Status.Restarting; d.Status != nil {
-		s.restarting = d.Status.Restarting
-	}
+	record := cmp.Or(d.Status, &o.Status)
+	s.record.Restarting, s.record.RestartingWith = record.Restarting, record.RestartingWith
 	s.readSets, s.readPods = *w.sets.At(s.View[kindSets]), *w.pods.At(s.View[kindPods])
 	w.checkRaise(s, &d)
 	w.closeWindows(s, &in, &d)
@@ -260,7 +260,7 @@ func (s *shell) meets(e *decide.Effect) bool {
 				if podUID(p.uid) != e.UID || p.terminating {
 					return false
 				}
-			} else if revisionNames[w.names[i]][p.template] != e.Revision {
+			} else if o > e.Partition+e.Above && revisionNames[w.names[i]][p.template] != e.Revision {
 				return false
 			}
 		}
@@ -322,7 +322,9 @@ func (s *shell) write(e *decide.Effect) bool {
 		}
 	case decide.EffectRelease:
 		one.partition, one.loose = e.Partition, false
-		w.raised(s, w.nodeOf(e.Datacenter, e.Pod))
+		for above := range int(e.Above) + 1 {
+			w.raised(s, w.nodeOf(e.Datacenter, e.Pod)+above)
+		}
 	case decide.EffectSetRevision:
 		one.current = templateNamed(e.Revision)
 		w.wroteRevision(s, i, one.current)

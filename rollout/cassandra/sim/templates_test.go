@@ -54,10 +54,12 @@ func (w *World) closeWindows(s *shell, in *decide.Input, d *decide.Decision) {
 			seen.uid == 0 || seen.replicas == 0 || seen.observed < seen.generation || seen.partition < decide.Held {
 			continue
 		}
-		if r := in.Rollout.Status.Restarting; r != nil && w.setOf(r.Datacenter, r.Pod) == i && r.Purpose != v1alpha1.RestartUpdate && !r.Cancelled {
-			if p := &pods[w.nodeOf(r.Datacenter, r.Pod)]; podUID(p.uid) == r.PodUID || p.template != templateNamed(r.Revision) {
-				continue // The restarting node still needs the field.
-			}
+		if slices.ContainsFunc(in.Rollout.Status.RestartingNodes(), func(r v1alpha1.RestartingNode) bool {
+			p := &pods[w.nodeOf(r.Datacenter, r.Pod)]
+			return w.setOf(r.Datacenter, r.Pod) == i && r.Purpose != v1alpha1.RestartUpdate && !r.Cancelled &&
+				(podUID(p.uid) == r.PodUID || p.template != templateNamed(r.Revision))
+		}) {
+			continue // A restarting node still needs the field.
 		}
 		if !slices.ContainsFunc(pods[w.first[i]:w.first[i]+w.cfg.Nodes], func(p pod) bool { return p.uid == 0 || p.terminating }) &&
 			!slices.ContainsFunc(d.Effects, func(e decide.Effect) bool {
@@ -70,7 +72,9 @@ func (w *World) closeWindows(s *shell, in *decide.Input, d *decide.Decision) {
 
 // wroteRevision notes that Weir has written status.currentRevision of a set.
 func (w *World) wroteRevision(s *shell, i int, t template) {
-	if r := s.restarting; r != nil && w.setOf(r.Datacenter, r.Pod) == i && r.Purpose != v1alpha1.RestartUpdate && templateNamed(r.Revision) == t {
+	if slices.ContainsFunc(s.record.RestartingNodes(), func(r v1alpha1.RestartingNode) bool {
+		return w.setOf(r.Datacenter, r.Pod) == i && r.Purpose != v1alpha1.RestartUpdate && templateNamed(r.Revision) == t
+	}) {
 		w.openWindow(i, borrowed)
 	} else if t != w.sets.Live()[i].template {
 		w.closeWindow(i)
@@ -130,8 +134,7 @@ func (w *World) created(node int, seen *set, t template) {
 	}
 	var purpose v1alpha1.RestartPurpose
 	wanted, cancelled := false, false
-	if w.isRestarting(node) {
-		r := w.status().Restarting
+	if r := w.restartIn(w.status(), node); r != nil {
 		purpose, wanted, cancelled = r.Purpose, templateNamed(r.Revision) == t, r.Cancelled
 	}
 	if purpose != v1alpha1.RestartTakeBack {
@@ -180,7 +183,7 @@ func (w *World) runsElsewhere(node int, t template) bool {
 func (w *World) checkSpread(node int, t template, watched bool) {
 	attempts := &w.ledger.attempts[t]
 	for other := range w.places {
-		if a := &attempts[other]; other != node && a.made && !w.exempt(a.exemption) {
+		if a := &attempts[other]; other != node && a.made && !w.restartsWith(node, other) && !w.exempt(a.exemption) {
 			w.Violate("K6", "template %s, which starts nowhere, reaches %s after %s", t, w.podName(node), w.podName(other))
 		}
 	}
@@ -206,11 +209,14 @@ func (w *World) trackFailures(s *shell, old, now *v1alpha1.CassandraRolloutStatu
 			}
 		}
 	}
-	if was := old.Restarting; was != nil && s.readPods[w.nodeOf(was.Datacenter, was.Pod)].uid == 0 && (now.Restarting == nil || now.Restarting.Pod != was.Pod) {
-		l.attempts[templateNamed(was.Revision)][w.nodeOf(was.Datacenter, was.Pod)].exemption = interrupted
-	}
-	if r := now.Restarting; r != nil && r.Cancelled {
-		l.attempts[templateNamed(r.Revision)][w.nodeOf(r.Datacenter, r.Pod)].exemption = interrupted
+	for node := range w.places {
+		was, r := w.restartIn(old, node), w.restartIn(now, node)
+		if was != nil && r == nil && s.readPods[node].uid == 0 {
+			l.attempts[templateNamed(was.Revision)][node].exemption = interrupted
+		}
+		if r != nil && r.Cancelled {
+			l.attempts[templateNamed(r.Revision)][node].exemption = interrupted
+		}
 	}
 	stops := hasStopped(old, now)
 	for i := range w.nsets {

@@ -19,7 +19,7 @@ type weather struct {
 	deploy, approve, abort, retry, promote, pause, request int
 	die, cut, heal, cordon, deaf, stream, volume, outgrow  int
 	mend, scale, recreate, loosen, remove                  int
-	drain, stick, lose, alter, repair, blind               int
+	drain, stick, lose, alter, repair, blind, task         int
 }
 
 // randomWeather draws a climate: most things happen in some schedules only.
@@ -34,7 +34,7 @@ func randomWeather(r *rand.Rand) weather {
 		deploy: 5 + some(15), approve: 10 + some(20), abort: some(5), retry: some(6), promote: some(5), pause: some(5), request: some(5),
 		die: some(12), cut: some(8), heal: 10, cordon: some(4), deaf: some(5), stream: some(4), volume: some(2), outgrow: some(4),
 		mend: some(4), scale: some(2), recreate: some(2), loosen: some(2), remove: some(2),
-		drain: some(4), stick: some(2), lose: some(16), alter: some(12), repair: some(6), blind: some(4),
+		drain: some(4), stick: some(2), lose: some(16), alter: some(12), repair: some(6), blind: some(4), task: some(3),
 	}
 }
 
@@ -88,6 +88,7 @@ func (w *World) act() {
 		{we.alter, func() { w.alter(node, w.Chance(1, 2)) }},
 		{we.repair, func() { c.repairing = !c.repairing }},
 		{we.blind, func() { w.blind = !w.blind }},
+		{we.task, func() { w.hasTask = !w.hasTask }},
 	}
 	n := w.Rand.IntN(130)
 	for i := range acts {
@@ -262,6 +263,9 @@ func (w *World) problems(read []decide.Set) (problems []decide.Problem) {
 			problems = append(problems, decide.Problem{Reason: v1alpha1.ReasonWorkloadNotFound, Message: "No StatefulSet has the labels of datacenter " + name + "."})
 		}
 	}
+	if w.hasTask {
+		problems = append(problems, decide.Problem{Reason: v1alpha1.ReasonBlocked, Message: "A task is replacing pods. Look at it."})
+	}
 	return problems
 }
 
@@ -276,7 +280,7 @@ func (w *World) setCut(a, b int, cut bool) {
 
 // heal mends what is broken around the nodes.
 func (w *World) heal() {
-	w.blind = false
+	w.blind, w.hasTask = false, false
 	w.restoreSets()
 	for i := range w.places {
 		c := &w.nodes[i]

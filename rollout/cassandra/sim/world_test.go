@@ -139,11 +139,16 @@ type World struct {
 	majors [maxTemplates + 1]int32
 	// blind says that there are no metrics.
 	blind bool
+	// hasTask says that something outside the ring keeps nodes from restarting.
+	hasTask bool
 
 	nodes     [maxNodes]cassandra
 	addressed [maxNodes]addressed
 	quality   [maxTemplates + 1]quality
 	keyspaces []ring.Keyspace
+	// tokens of each node, and owners the nodes in the order of their tokens.
+	tokens [maxNodes][tokensPerNode]string
+	owners []int
 	traffic
 
 	// lead is the shell of the leader. calmed says that it knows of the calm.
@@ -181,6 +186,7 @@ func newWorld(seed uint64, cfg Config) *World {
 			}
 		}
 	}
+	w.assignTokens()
 	w.approvals.Next()
 	o := w.owner.Next()
 	o.exists = true
@@ -229,11 +235,13 @@ func (w *World) nodeOf(datacenter, pod string) int {
 	return w.first[w.setOf(datacenter, pod)] + int(pod[len(pod)-1]-'0')
 }
 
-// isRestarting reports whether the newest record names a node.
-func (w *World) isRestarting(node int) bool {
-	r := w.status().Restarting
-	return r != nil && w.nodeOf(r.Datacenter, r.Pod) == node
+// restartIn returns what a record says of the restart of a node, or nil.
+func (w *World) restartIn(st *v1alpha1.CassandraRolloutStatus, node int) *v1alpha1.RestartingNode {
+	return st.RestartOf(datacenterNames[w.places[node].datacenter], w.podName(node))
 }
+
+// isRestarting reports whether the newest record names a node.
+func (w *World) isRestarting(node int) bool { return w.restartIn(w.status(), node) != nil }
 
 func (w *World) setName(i int) string { return setNames[w.names[i]] }
 
@@ -287,6 +295,10 @@ type Config struct {
 	// Factor is the replication factor of the keyspace shop in each datacenter.
 	Factor int
 	Allow  bool
+	// ByRack is spec.restartBy. With SplitRacks, the first node of each set is a rack of its own.
+	ByRack, SplitRacks bool
+	// Pause is spec.pauseAfterNode.
+	Pause v1alpha1.Duration
 	// HintWindow is for how long a node may be down and miss no writes.
 	HintWindow time.Duration
 	// Parallel is the management policy of all sets, and Kubernetes its version.
@@ -326,7 +338,10 @@ const (
 )
 
 func (c *Config) spec() v1alpha1.CassandraRolloutSpec {
-	spec := v1alpha1.CassandraRolloutSpec{Steps: c.Steps, Between: c.Between}
+	spec := v1alpha1.CassandraRolloutSpec{Steps: c.Steps, Between: c.Between, PauseAfterNode: c.Pause}
+	if c.ByRack {
+		spec.RestartBy = v1alpha1.RestartByRack
+	}
 	for i := range c.Datacenters {
 		spec.Datacenters = append(spec.Datacenters, v1alpha1.CassandraDatacenter{Name: datacenterNames[i]})
 		if c.Regions {
@@ -365,5 +380,12 @@ func randomConfig(r *rand.Rand) Config {
 		c.Major, c.Untagged = 4+r.Int32N(5)/4, r.IntN(3) == 0
 	}
 	c.OnFailure = [8]v1alpha1.FailurePolicy{v1alpha1.FailureHold, v1alpha1.FailureRollback}[r.IntN(8)]
+	c.ByRack, c.SplitRacks = r.IntN(3) == 0, r.IntN(4) == 0
+	if r.IntN(10) == 0 { // Few of the rings above have racks that may restart at once.
+		c.Datacenters, c.Racks, c.Nodes, c.ByRack, c.Parallel = 1, 3, 2+r.IntN(2), true, true
+	}
+	if r.IntN(16) == 0 {
+		c.Pause = "1m"
+	}
 	return c
 }

@@ -205,4 +205,32 @@ spec:
   paramRef:
     selector: {{- include "weir.heldSelector" . | nindent 6 }}
     parameterNotFoundAction: Allow
+---
+# To stop a datacenter, cass-operator drains a rack and only then scales it to zero. If that is
+# refused, the rack stays down. So the stop itself is refused.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: weir-stop-datacenter
+  labels: {{- include "weir.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Ignore # It sees datacenters that are none of Weir's business.
+  paramKind: {apiVersion: apps/v1, kind: StatefulSet}
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [cassandra.datastax.com], apiVersions: ["*"], resources: [cassandradatacenters], operations: [UPDATE]}
+  validations:
+    - expression: >-
+        !object.spec.?stopped.orValue(false) || oldObject.spec.?stopped.orValue(false)
+        || !params.metadata.?ownerReferences.orValue([]).exists(owner, owner.uid == oldObject.metadata.uid)
+        || params.?status.?currentRevision.orValue('') == params.?status.?updateRevision.orValue('')
+      reason: Forbidden
+      messageExpression: >-
+        'spec.stopped may not be true while Weir holds a template of StatefulSet ' + params.metadata.name
+        + ': all its nodes would start with that template at once. Finish the release first, or abort it and revert the change.'
+---
+{{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-stop-datacenter" "actions" (list "Deny")) }}
+  paramRef:
+    selector: {{- include "weir.heldSelector" . | nindent 6 }}
+    parameterNotFoundAction: Allow
 {{- end }}

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -15,6 +16,32 @@ import (
 
 // operatorLabel is where cass-operator puts the name of a StatefulSet's CassandraDatacenter.
 const operatorLabel = "cassandra.datastax.com/datacenter"
+
+// ManagementPort returns the port of the management API in a pod of cass-operator, if the operator has
+// told it to start Cassandra and the pod is not ready. Otherwise it returns zero.
+func (m *Member) ManagementPort() int32 {
+	state := m.Pod.Labels["cassandra.datastax.com/node-state"]
+	if IsReady(m.Pod) || m.Pod.DeletionTimestamp != nil || !slices.Contains([]string{"Starting", "Started", "Started-not-Ready"}, state) {
+		return 0
+	}
+	for _, port := range cassandraOf(&m.Pod.Spec, "cassandra").Ports {
+		if port.Name == "mgmt-api-http" {
+			return port.ContainerPort
+		}
+	}
+	return 8080
+}
+
+// MarkExited notes that Cassandra has ended in a container that goes on running.
+func (f *Facts) MarkExited(uid types.UID) {
+	for i := range f.Sets {
+		for j := range f.Sets[i].Pods {
+			if p := &f.Sets[i].Pods[j]; p.UID == uid {
+				p.CannotStart, p.Running = "Cassandra does not run (see the log of container server-system-logger)", false
+			}
+		}
+	}
+}
 
 // observeTasks reports running tasks of cass-operator that delete pods. No partition holds those.
 func (c *cluster) observeTasks(ctx context.Context, owner *v1alpha1.CassandraRollout, facts *Facts) error {

@@ -1,0 +1,101 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/ring"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// whyStay is why a restarting node may not go down after all, nil if it may.
+func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
+	k, problem := d.known(n.set), d.whyProblem(r.Purpose)
+	switch {
+	case r.Purpose == v1alpha1.RestartUpdate && (k.Revision != r.Revision || k.Partition == nil),
+		r.Purpose == v1alpha1.RestartCure && k.Revision != r.Revision:
+		return &ring.Obstacle{Short: "the newest template", Message: "StatefulSet " + n.set.Name + " has a newer template."}
+	case r.Purpose == v1alpha1.RestartCure && n.pod.Ready:
+		return &ring.Obstacle{Short: n.title() + " to be back", Message: n.title() + " has recovered without a restart."}
+	case !n.pod.Ready && (r.Purpose == v1alpha1.RestartCure || d.isDown(n)):
+		return nil // It serves nothing.
+	case (r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRequest) && d.in.Rollout.Spec.Paused:
+		return &ring.Obstacle{Short: "spec.paused to be false", Message: "The release is paused."}
+	case problem != nil:
+		return problem
+	}
+	if r.Purpose == v1alpha1.RestartUpdate && d.st.Upgrade != nil {
+		if o := d.in.Ring.WhyRepairing(); o != nil {
+			return o
+		}
+	}
+	terms := d.terms(r.Purpose)
+	// A node whose pod is not ready may serve all the same. It may be ill itself, but no other.
+	terms.Asked = terms.Asked || !n.pod.Ready
+	if len(d.st.RestartingWith) > 0 {
+		for _, other := range d.st.RestartingNodes() {
+			if other.Pod != r.Pod {
+				terms.With = append(terms.With, other.Pod)
+			}
+		}
+	}
+	return d.in.Ring.Obstacle(n.set.Datacenter, n.name, terms)
+}
+
+// whyProblem returns the first problem that forbids a kind of restart, or nil. A node that refuses
+// Weir does not forbid its own rollback.
+func (d *decider) whyProblem(purpose v1alpha1.RestartPurpose) *ring.Obstacle {
+	if at := slices.IndexFunc(d.problems, func(p Problem) bool { return !p.OfNode || purpose != v1alpha1.RestartTakeBack }); at >= 0 {
+		return &ring.Obstacle{Short: "a problem to be fixed", Message: d.problems[at].Message}
+	}
+	return nil
+}
+
+// terms are those of the ring for a kind of restart.
+func (d *decider) terms(purpose v1alpha1.RestartPurpose) ring.Terms {
+	return ring.Terms{
+		AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: purpose == v1alpha1.RestartRequest, Rollback: purpose == v1alpha1.RestartTakeBack,
+	}
+}
+
+// whyWait is why no restart of a node may begin now, nil if it may.
+func (d *decider) whyWait(n *node, purpose v1alpha1.RestartPurpose) *ring.Obstacle {
+	if o := d.whyProblem(purpose); o != nil {
+		return o
+	}
+	if o := d.in.Ring.Obstacle(n.set.Datacenter, n.name, d.terms(purpose)); o != nil {
+		return o
+	}
+	if o := d.in.Ring.Late(n.set.Datacenter, n.name); o != nil {
+		return o
+	}
+	return d.whyPause(n)
+}
+
+// whyPause finds the other node that is the last to have been ready for long enough, whoever has restarted it.
+func (d *decider) whyPause(n *node) (o *ring.Obstacle) {
+	least, until := d.in.Rollout.Spec.PauseAfterNode.Or(0), d.in.Now
+	for i := range d.nodes {
+		other := &d.nodes[i]
+		pause := max(least, other.set.MinReady)
+		if pause == 0 || other == n {
+			continue
+		}
+		if f := d.fact(other); f != nil && f.ChangedAt.Add(pause).After(until) {
+			until = f.ChangedAt.Add(pause)
+			o = &ring.Obstacle{
+				Short:   other.title() + " to warm up",
+				Message: fmt.Sprintf("%s must be ready for %s first, until %s.", other.title(), words.Span(pause), words.Clock(until)),
+			}
+		}
+	}
+	d.wake(until)
+	return o
+}
+
+// isDown reports whether a node is known to be down.
+func (d *decider) isDown(n *node) bool {
+	f := d.fact(n)
+	return f != nil && f.State == ring.Down
+}

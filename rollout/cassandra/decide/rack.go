@@ -1,0 +1,124 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// follow brings the restarting nodes down and back. It is true when none is left, so that the next
+// one may restart.
+func (d *decider) follow() bool {
+	r := d.st.Restarting
+	if r == nil || !r.WithRack {
+		return r == nil || d.followNode(r)
+	}
+	set, all := d.set(setOf(r.Datacenter, r.Pod)), d.st.RestartingNodes()
+	hadPartition := set != nil && d.allowed(set) < Held
+	var shown Waiting
+	for i := range all {
+		r := &all[i]
+		if d.stage() == v1alpha1.StageRollingBack && r.Purpose == v1alpha1.RestartUpdate && !r.Cancelled {
+			d.turnBack(r) // Another node has stopped the release.
+		}
+		if !d.followNode(d.st.RestartOf(r.Datacenter, r.Pod)) && urgency(d.waiting.Reason) > urgency(shown.Reason) {
+			shown = d.waiting
+		}
+	}
+	if hadPartition && d.allowed(set) == Held {
+		// One node has withdrawn the partition on which the others were going to restart.
+		d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.Kind == EffectRelease || e.Kind == EffectDeletePod })
+	}
+	d.waiting = shown
+	return d.st.Restarting == nil
+}
+
+// sayRestart adds to a message about a restarting node which template it gets, and who restarts with it.
+func (d *decider) sayRestart() {
+	if r := d.st.Restarting; r != nil && r.Purpose == v1alpha1.RestartTakeBack && d.waiting.Reason == WaitBack {
+		d.waiting.Message += " It is being rolled back to its old template."
+	}
+	if others := len(d.st.RestartingWith); others > 0 {
+		d.waiting.Message += " The restart includes " + words.Count(int32(others), "more node") + " of its rack."
+	}
+}
+
+// urgency orders the reasons for which the nodes of a rack wait, by how much people need to hear of them.
+func urgency(reason WaitReason) int {
+	return slices.Index([]WaitReason{WaitWorkload, WaitBack, WaitRing, WaitHeld}, reason)
+}
+
+// restartOf returns the record of a node's restart, or nil.
+func (d *decider) restartOf(n *node) *v1alpha1.RestartingNode {
+	return d.st.RestartOf(n.set.Datacenter, n.name)
+}
+
+// endRestart removes a node from those that restart.
+func (d *decider) endRestart(r *v1alpha1.RestartingNode) {
+	d.setRestarting(slices.DeleteFunc(d.st.RestartingNodes(), func(other v1alpha1.RestartingNode) bool { return other.Pod == r.Pod }))
+}
+
+func (d *decider) setRestarting(all []v1alpha1.RestartingNode) {
+	st := d.edit()
+	st.Restarting, st.RestartingWith = nil, nil
+	if len(all) > 0 {
+		st.Restarting = &all[0]
+	}
+	if len(all) > 1 {
+		st.RestartingWith = all[1:]
+	}
+}
+
+// countWaiting counts the restarting nodes of a set, in a row from an ordinal up, that have yet to go down.
+func (d *decider) countWaiting(s *Set, lowest int32) (count int32) {
+	for ; ; count++ {
+		p := s.pod(lowest + count)
+		if p == nil || p.Terminating {
+			return count
+		}
+		if r := d.st.RestartOf(s.Datacenter, p.Name); r == nil || r.PodUID != p.UID {
+			return count
+		}
+	}
+}
+
+// rackOf returns the nodes that restart together with the next one, at most so many. They follow it in
+// its StatefulSet, because one partition has to cover them and no others.
+func (d *decider) rackOf(at, most int) (with []*node) {
+	n := &d.nodes[at]
+	if d.in.Rollout.Spec.RestartBy != v1alpha1.RestartByRack || !d.hasTriedTemplate(n.set.Datacenter) {
+		return nil
+	}
+	own, k := d.fact(n), d.known(n.set)
+	for i := at + 1; i < len(d.nodes) && len(with) < most; i++ {
+		other := &d.nodes[i]
+		if f := d.fact(other); other.set != n.set || !d.isOld(other) || !f.IsUp() || f.Rack != own.Rack || f.Obstacle() != nil ||
+			k.Revision == k.From && !d.canGoBack(other) {
+			break
+		}
+		with = append(with, other)
+	}
+	if len(with) == 0 {
+		return nil
+	}
+	why := fmt.Sprintf("StatefulSet %s starts one pod at a time. Create it with podManagementPolicy: Parallel.", n.set.Name)
+	if n.set.Parallel {
+		o := d.in.Ring.WhyNotRack(own)
+		if o == nil {
+			return with
+		}
+		why = o.Text()
+	}
+	d.event(EventWarning, "RackNotAllowed", "Restart", "The nodes of rack "+own.Rack+" restart one by one. "+why)
+	return nil
+}
+
+// hasTriedTemplate reports whether a node of a datacenter already runs the template that this release brings.
+func (d *decider) hasTriedTemplate(datacenter string) bool {
+	return slices.ContainsFunc(d.nodes, func(n node) bool {
+		k := d.known(n.set)
+		return n.set.Datacenter == datacenter && n.isNew() && k != nil && k.From != "" && (k.From != k.Revision || d.isReverting(datacenter))
+	})
+}
