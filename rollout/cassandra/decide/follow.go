@@ -244,7 +244,7 @@ func (d *decider) tryAgain(n *node, r *v1alpha1.RestartingNode) bool {
 		return d.acquit(n, trouble)
 	case r.Cancelled, r.Revision != newest && r.Purpose == v1alpha1.RestartUpdate:
 		// It went down after all, or a newer template is there: this one is not worth an attempt.
-		return !d.turnBack(r) && d.giveUp(n, trouble)
+		return (r.Purpose == v1alpha1.RestartRequest || !d.turnBack(r)) && d.giveUp(n, trouble)
 	case r.Purpose == v1alpha1.RestartCure:
 		if r.Revision == newest {
 			d.fail(fmt.Sprintf("%s cannot start with the new template either: %s. Push another template, replace the node, or run nodetool removenode", n.title(), trouble))

@@ -78,6 +78,11 @@ func (d *decider) keepOld(s *Set) {
 			old = p.Revision
 		}
 	}
+	// The controller corrects a failed template that no pod has, but only once all pods are ready.
+	hasAll := len(s.Pods) == int(s.Replicas) && !slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Terminating })
+	if old == "" && hasAll && s.CurrentRevision == k.FailedRevision && s.CurrentRevision != s.UpdateRevision && !s.isComplete() {
+		old = s.UpdateRevision
+	}
 	if old != "" {
 		d.setRevision(s, old, "a held pod that is lost has to return with its old template")
 	}

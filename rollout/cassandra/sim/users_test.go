@@ -260,7 +260,7 @@ func (w *World) problems(read []decide.Set) (problems []decide.Problem) {
 		if w.lost[i] {
 			problems = append(problems, decide.Unreachable(name, "no answer."))
 		} else if len(read) < w.nsets && !slices.ContainsFunc(read, func(s decide.Set) bool { return s.Datacenter == name }) {
-			problems = append(problems, decide.Problem{Reason: v1alpha1.ReasonWorkloadNotFound, Message: "No StatefulSet has the labels of datacenter " + name + "."})
+			problems = append(problems, decide.Problem{Reason: v1alpha1.ReasonWorkloadNotFound, Message: "No StatefulSet has the labels of datacenter " + name + ". Create it."})
 		}
 	}
 	if w.hasTask {
