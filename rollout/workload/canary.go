@@ -44,6 +44,14 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if err != nil {
 		return err
 	}
+	labels, err := c.setLabels(ctx, s, s.target.Spec.Template.Labels, effect.Revision)
+	if err != nil {
+		return err
+	}
+	canary.SetLabels(labels)
+	if err := c.linkToStable(ctx, s, canary); err != nil {
+		return err
+	}
 	basis.stamp(canary)
 	err = c.fence.Create(ctx, basis.confirm, canary)
 	if apierrors.IsAlreadyExists(err) {
@@ -109,7 +117,6 @@ func (s *snapshot) newCanary(full *unstructured.Unstructured, revision string, s
 	canary.SetGroupVersionKind(replicaSetKind)
 	canary.SetNamespace(s.target.Namespace)
 	canary.SetName(replicaSetName(s.target.Name, revision))
-	canary.SetLabels(canarySetLabels(s.rollout.Name, revision))
 	canary.SetAnnotations(map[string]string{template.RevisionAnnotation: s.nextRevisionNumber()})
 	canary.SetOwnerReferences([]metav1.OwnerReference{{
 		APIVersion: deploymentKind.GroupVersion().String(),
@@ -190,7 +197,7 @@ func (c *Client) canary(ctx context.Context, basis Basis, name string) (*appsv1.
 	if err != nil {
 		return nil, err
 	}
-	if rs.Labels[v1alpha1.ManagedLabel] != basis.Rollout.Name || metav1.GetControllerOfNoCopy(rs) != nil {
+	if rs.Labels[v1alpha1.ManagedLabel] != basis.Rollout.Name || controllerOf(rs) != nil {
 		return nil, unmet("ReplicaSet %q was not made by Weir for this Rollout, or is adopted", name)
 	}
 	return rs, basis.check(rs)

@@ -302,7 +302,7 @@ func TestTarget(t *testing.T) {
 				d.Status.ObservedGeneration = 2
 			})},
 			want: decide.Target{
-				UID: "target-uid", Generation: 3, ObservedGeneration: 2, Revision: revisionOf(podTemplate("v2")), Core: revisionOf(podTemplate("v2")),
+				UID: "target-uid", Generation: 3, ObservedGeneration: 2, Revision: revisionOf(podTemplate("v2")), Core: v2Hex,
 				Replicas: 4, Deadline: 10 * time.Minute, Paused: true, ActsPaused: true, Vetoed: true, Label: "web", ChangeAuthor: "ann", ChangedBy: "flux",
 			},
 		},
@@ -313,7 +313,7 @@ func TestTarget(t *testing.T) {
 				d.Spec.Replicas = nil
 			})},
 			want: decide.Target{
-				UID: "target-uid", Generation: 3, ObservedGeneration: 3, Revision: revisionOf(podTemplate("v2")), Core: revisionOf(podTemplate("v2")),
+				UID: "target-uid", Generation: 3, ObservedGeneration: 3, Revision: revisionOf(podTemplate("v2")), Core: v2Hex,
 				Replicas: 1, Deadline: 10 * time.Minute, Paused: true, ActsPaused: true, ChangeAuthor: "flux", ChangedBy: "flux",
 			},
 		},

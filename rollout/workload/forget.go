@@ -49,7 +49,7 @@ func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, serv
 	for i := range sets.Items {
 		set := &sets.Items[i]
 		leaving := set.DeletionTimestamp != nil
-		if metav1.GetControllerOfNoCopy(set) != nil || leaving && set.Status.Replicas == 0 {
+		if controllerOf(set) != nil || leaving && set.Status.Replicas == 0 {
 			continue
 		}
 		gone = false

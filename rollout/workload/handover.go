@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -112,6 +113,7 @@ func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) e
 	before := set.DeepCopy()
 	set.Labels = labels.Merge(set.Spec.Template.Labels, labels.Set{HashLabel: effect.Revision})
 	delete(set.Annotations, v1alpha1.SeqAnnotation)
+	set.OwnerReferences = slices.DeleteFunc(set.OwnerReferences, isLink)
 	// The selectors of other Deployments may match these labels, too. Without a controller the
 	// set would go to whichever comes first.
 	for i := range set.OwnerReferences {

@@ -43,7 +43,8 @@ func (s *snapshot) coreOf(full *corev1.PodTemplateSpec) (core string, marked boo
 	if err != nil {
 		return "", false // Then it is a version like any other.
 	}
-	return template.Revision(digest), !template.Equal(t, full)
+	// Stored cores are compared with this one, so its spelling must not change.
+	return template.HexRevision(digest), !template.Equal(t, full)
 }
 
 // managedBy returns the tool that applies a Deployment, or "" if none has left its mark.

@@ -17,7 +17,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
-	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // surgeName returns the name of the ReplicaSet that adds one stable pod during a restart.
@@ -34,7 +33,7 @@ func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restar
 	}
 	surge := &appsv1.ReplicaSet{}
 	switch err := c.live.Get(ctx, key(s.rollout, surgeName(s.rollout)), surge); {
-	case err == nil && metav1.IsControlledBy(surge, s.rollout):
+	case err == nil && ownedBy(surge, s.rollout):
 		r.Surge, r.SurgeAvailable = surge.Spec.Template.Labels[HashLabel], surge.Status.AvailableReplicas > 0
 	case client.IgnoreNotFound(err) != nil:
 		return r, fmt.Errorf("cannot read ReplicaSet %q: %w", surgeName(s.rollout), err)
@@ -63,14 +62,22 @@ func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restar
 	return r, nil
 }
 
-// createSurge starts one more pod of the stable version. The Rollout controls its ReplicaSet, so
-// the Deployment does not adopt it, and it goes with the Rollout.
+// createSurge starts one more pod of the stable version. Its ReplicaSet belongs to the Rollout,
+// and the Deployment does not adopt it.
 func (c *Client) createSurge(ctx context.Context, basis Basis, effect decide.Effect) error {
-	stable, err := c.replicaSet(ctx, basis, effect.Name)
+	s, err := c.decisionReads(ctx, basis)
 	if err != nil {
 		return err
 	}
-	whole, err := c.digests.ReadWhole(ctx, replicaSetKind, stable)
+	stable, ok := s.named(effect.Name)
+	if !ok || s.target == nil {
+		return unmet("ReplicaSet %q or its Deployment is gone", effect.Name)
+	}
+	labels, err := c.setLabels(ctx, s, stable.Spec.Template.Labels, stable.hash())
+	if err != nil {
+		return err
+	}
+	whole, err := c.digests.ReadWhole(ctx, replicaSetKind, stable.ReplicaSet)
 	if err != nil {
 		return err
 	}
@@ -81,11 +88,14 @@ func (c *Client) createSurge(ctx context.Context, basis Basis, effect decide.Eff
 	surge.SetGroupVersionKind(replicaSetKind)
 	surge.SetNamespace(stable.Namespace)
 	surge.SetName(surgeName(basis.Rollout))
-	surge.SetLabels(canarySetLabels(basis.Rollout.Name, stable.Labels[template.HashLabel]))
+	surge.SetLabels(labels)
 	surge.SetOwnerReferences([]metav1.OwnerReference{{
 		APIVersion: v1alpha1.GroupVersion.String(), Kind: v1alpha1.KindRollout,
 		Name: basis.Rollout.Name, UID: basis.Rollout.UID, Controller: new(true),
 	}})
+	if err := c.linkToStable(ctx, s, surge); err != nil {
+		return err
+	}
 	return c.fence.Create(ctx, basis.confirm, surge)
 }
 

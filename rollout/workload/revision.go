@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
@@ -18,7 +19,7 @@ func (s *snapshot) revision(digest string) string {
 			return recorded
 		}
 	}
-	own := template.Revision(digest)
+	own := s.ownRevision(digest)
 	if own == status.Canary.Revision || own == status.Release.FailedRevision {
 		return own
 	}
@@ -28,6 +29,20 @@ func (s *snapshot) revision(digest string) string {
 		}
 	}
 	return own
+}
+
+// ownRevision is Weir's name for a template. A name in hex digits from an earlier version
+// of Weir stays for as long as a release, a canary or a rollback goes by it.
+func (s *snapshot) ownRevision(digest string) string {
+	status, hex := &s.rollout.Status, template.HexRevision(digest)
+	if hex == status.Canary.Revision || hex == status.Release.FailedRevision ||
+		s.has(digest, func(set set) bool { return set.owner != decide.OwnerTarget && set.hash() == hex }) ||
+		slices.ContainsFunc(status.History, func(h v1alpha1.HistoryEntry) bool {
+			return h.Revision == hex && h.Result != v1alpha1.ResultPromoted
+		}) {
+		return hex
+	}
+	return template.Revision(digest)
 }
 
 // revisionOf names the template of a set.

@@ -16,13 +16,52 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// canarySetLabels are the ReplicaSet's own labels before the handover. A
-// Deployment adopts every ReplicaSet whose own labels match its selector, so
-// these must match none: nobody's selector asks for them, and whatever a
-// selector does ask for they lack. What is left are selectors that ask for
-// nothing and only exclude: see adopters.
+// canarySetLabels are the labels that every ReplicaSet of Weir's has.
 func canarySetLabels(rollout, revision string) labels.Set {
 	return labels.Set{v1alpha1.ManagedLabel: rollout, HashLabel: revision}
+}
+
+// setLabels returns the labels for a ReplicaSet of Weir's: canarySetLabels and those
+// of its pods, which policies and cost reports expect. A Deployment adopts every ReplicaSet
+// whose labels match its selector, so one label that each such selector needs is left out.
+// That does not help against a selector that only excludes: see adopters.
+func (c *Client) setLabels(ctx context.Context, s *snapshot, pods labels.Set, revision string) (labels.Set, error) {
+	found, err := c.neighbours(ctx, s.rollout)
+	if err != nil {
+		return nil, fmt.Errorf("cannot tell who would take in the canary: %w", err)
+	}
+	// The workload may be newer than what is remembered of the namespace.
+	selectors := append([]labels.Selector{s.selector}, found.selectors...)
+	weirs := canarySetLabels(s.rollout.Name, revision)
+	set := labels.Merge(pods, weirs)
+	for size := 0; size != len(set); { // A label less may match a selector that excludes it.
+		size = len(set)
+		for _, selector := range selectors {
+			if selector.Matches(set) {
+				delete(set, dispensable(selector, set, weirs))
+			}
+		}
+	}
+	return set, nil
+}
+
+// dispensable returns a label of set, not one of keep, without which the selector does not
+// match, or "" if there is none. The name of the application comes last, because policies
+// ask for it most often.
+func dispensable(selector labels.Selector, set, keep labels.Set) string {
+	found := ""
+	for _, key := range slices.Sorted(maps.Keys(set)) {
+		rest := maps.Clone(set)
+		delete(rest, key)
+		if keep.Has(key) || selector.Matches(rest) {
+			continue
+		}
+		if key != "app" && key != "app.kubernetes.io/name" {
+			return key
+		}
+		found = key
+	}
+	return found
 }
 
 const (
@@ -42,6 +81,8 @@ type neighbours struct {
 	read time.Time
 	// adopters would take in the ReplicaSet of a canary.
 	adopters []string
+	// selectors are those of all of them.
+	selectors []labels.Selector
 	// pods are the labels that the pods of each get.
 	pods map[string]labels.Set
 }
@@ -105,6 +146,7 @@ func (c *Client) listNeighbours(ctx context.Context, namespace string, canary la
 				return found, fmt.Errorf("cannot read spec.selector of Deployment %q: %w", d.Name, err)
 			}
 			found.pods[d.Name] = d.Spec.Template.Labels
+			found.selectors = append(found.selectors, selector)
 			if selector.Matches(canary) {
 				found.adopters = append(found.adopters, d.Name)
 			}

@@ -73,7 +73,7 @@ func (c *Client) scopeOf(ctx context.Context, rollout *v1alpha1.Rollout) scope {
 	}
 	canary := &appsv1.ReplicaSet{}
 	name := replicaSetName(rollout.Spec.WorkloadRef.Name, rollout.Status.Canary.Revision)
-	if err := c.cached.Get(ctx, key(rollout, name), canary); err != nil || metav1.GetControllerOfNoCopy(canary) == nil {
+	if err := c.cached.Get(ctx, key(rollout, name), canary); err != nil || controllerOf(canary) == nil {
 		return canaryPods
 	}
 	return noPods
@@ -142,8 +142,7 @@ func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods s
 }
 
 // readLiveLists lists, side by side, the sets that the workload owns or may
-// adopt, those that Weir made for the Rollout, and the pods. The first two have
-// no label in common.
+// adopt, those that Weir made for the Rollout, and the pods.
 func (c *Client) readLiveLists(ctx context.Context, s *snapshot) error {
 	list := func(ctx context.Context, list client.ObjectList, selector labels.Selector) error {
 		return c.live.List(ctx, list, client.InNamespace(s.rollout.Namespace), client.MatchingLabelsSelector{Selector: selector})
@@ -238,7 +237,7 @@ func (s *snapshot) sort() {
 // of one that had its name before and is being collected. A restored one has none.
 func (s *snapshot) ownerOf(rs *appsv1.ReplicaSet) (decide.Owner, bool) {
 	managed := rs.Labels[v1alpha1.ManagedLabel] == s.rollout.Name
-	controller := metav1.GetControllerOfNoCopy(rs)
+	controller := controllerOf(rs)
 	switch {
 	case s.target == nil:
 		return decide.OwnerWeir, managed && controller == nil

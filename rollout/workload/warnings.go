@@ -27,7 +27,9 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	}
 	budgets, budgetsErr := c.budgetWarnings(ctx, s.target)
 	autoscalers, autoscalersErr := c.autoscalerWarnings(ctx, s.target)
-	return slices.Concat(s.needWarnings(), s.nodeWarnings(), turnWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers), errors.Join(budgetsErr, autoscalersErr)
+	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
+	return slices.Concat(s.needWarnings(), s.nodeWarnings(), turnWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical),
+		errors.Join(budgetsErr, autoscalersErr, verticalErr)
 }
 
 // sharedWarnings returns a warning if the routes' stable backend includes the canary's pods.
@@ -73,13 +75,26 @@ func (c *Client) budgetWarnings(ctx context.Context, target *appsv1.Deployment) 
 		if !selector.Matches(labels.Set(target.Spec.Template.Labels)) {
 			continue
 		}
-		// The pods of the canary count as well, so that beside a full canary a
-		// whole number allows all of stable to be evicted at once.
-		if least := budget.Spec.MinAvailable; least != nil && least.Type == intstr.Int {
+		if field, value := growsWithPods(&budget.Spec); value != nil {
 			warnings = append(warnings, fmt.Sprintf(
-				"PodDisruptionBudget %q has spec.minAvailable %d, so each canary pod allows one more eviction: use a percentage, or maxUnavailable",
-				budget.Name, least.IntVal))
+				"PodDisruptionBudget %q has spec.%s %s and counts the canary's pods, so it allows more evictions of stable pods during the release: "+
+					"use maxUnavailable with a whole number, such as 1", budget.Name, field, value))
 		}
 	}
 	return warnings, nil
+}
+
+// growsWithPods returns the field by which a budget allows more evictions when there are more
+// pods, or a nil value. A budget that protects all pods or none does so at any size.
+func growsWithPods(spec *policyv1.PodDisruptionBudgetSpec) (field string, value *intstr.IntOrString) {
+	switch {
+	case spec.MinAvailable != nil:
+		field, value = "minAvailable", spec.MinAvailable
+	case spec.MaxUnavailable != nil && spec.MaxUnavailable.Type == intstr.String:
+		field, value = "maxUnavailable", spec.MaxUnavailable
+	}
+	if value == nil || slices.Contains([]string{"0", "0%", "100%"}, value.String()) {
+		return "", nil
+	}
+	return field, value
 }

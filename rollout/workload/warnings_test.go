@@ -21,6 +21,12 @@ func TestWarnings(t *testing.T) {
 			},
 		}
 	}
+	atMost := func(most intstr.IntOrString) client.Object {
+		b := budget("web", most).(*policyv1.PodDisruptionBudget)
+		b.Spec.MinAvailable, b.Spec.MaxUnavailable = nil, &most
+		return b
+	}
+	const counts = " and counts the canary's pods, so it allows more evictions of stable pods during the release: use maxUnavailable with a whole number, such as 1"
 	cases := map[string]struct {
 		reason string
 		objs   []client.Object
@@ -37,13 +43,25 @@ func TestWarnings(t *testing.T) {
 		"Integer": {
 			reason: "A whole number counts the canary's pods too.",
 			objs:   []client.Object{deployment(), budget("web", intstr.FromInt32(3))},
-			want: []string{
-				`PodDisruptionBudget "budget" has spec.minAvailable 3, so each canary pod allows one more eviction: use a percentage, or maxUnavailable`,
-			},
+			want:   []string{`PodDisruptionBudget "budget" has spec.minAvailable 3` + counts},
 		},
 		"Percentage": {
-			reason: "A percentage grows with the pods.",
-			objs:   []client.Object{deployment(), budget("web", intstr.FromString("75%"))},
+			reason: "Half of twice the pods are all the stable ones.",
+			objs:   []client.Object{deployment(), budget("web", intstr.FromString("50%"))},
+			want:   []string{`PodDisruptionBudget "budget" has spec.minAvailable 50%` + counts},
+		},
+		"PercentageUnavailable": {
+			reason: "So it is with the other field.",
+			objs:   []client.Object{deployment(), atMost(intstr.FromString("50%"))},
+			want:   []string{`PodDisruptionBudget "budget" has spec.maxUnavailable 50%` + counts},
+		},
+		"IntegerUnavailable": {
+			reason: "It allows as many evictions at any size.",
+			objs:   []client.Object{deployment(), atMost(intstr.FromInt32(1))},
+		},
+		"AllPods": {
+			reason: "It allows no eviction at any size.",
+			objs:   []client.Object{deployment(), budget("web", intstr.FromString("100%"))},
 		},
 		"OfOthers": {
 			reason: "A budget of other pods is no concern.",

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -25,7 +26,7 @@ const HashLabel = appsv1.DefaultDeploymentUniqueLabelKey
 const RevisionAnnotation = "deployment.kubernetes.io/revision"
 
 // revisionLength is the length of a revision of Weir's making: the prefix and
-// nine hex digits, 36 bits, which only have to differ within one workload.
+// nine characters, 36 bits, which only have to differ within one workload.
 const revisionLength = 10
 
 // RevisionPrefix sets Weir's revisions apart: the Deployment controller spells
@@ -119,7 +120,18 @@ func normalize(v any) any {
 	}
 }
 
-// Revision is the revision that Weir gives to a template.
+// respell replaces the hex digits that Kubernetes never uses in a generated name.
+var respell = strings.NewReplacer("0", "g", "1", "h", "3", "j", "a", "k", "e", "m")
+
+// Revision is the revision that Weir gives to a template. It has only the characters of
+// a name that Kubernetes generates, because monitoring agents find a pod's Deployment by
+// cutting such a suffix off the name of its ReplicaSet.
 func Revision(digest string) string {
+	return respell.Replace(HexRevision(digest))
+}
+
+// HexRevision is Revision in hex digits. Earlier versions of Weir gave templates this
+// name, so it may be found in a Rollout's status and on ReplicaSets.
+func HexRevision(digest string) string {
 	return RevisionPrefix + digest[:revisionLength-len(RevisionPrefix)]
 }

@@ -110,8 +110,16 @@ func TestRevision(t *testing.T) {
 		t.Fatal(err)
 	}
 	revision := Revision(digest)
-	if !regexp.MustCompile(`^w[0-9a-f]{9}$`).MatchString(revision) {
+	if !regexp.MustCompile(`^w[bcdfghjklmnpqrstvwxz2456789]{9}$`).MatchString(revision) {
 		t.Errorf("revision %q is not of Weir's form", revision)
+	}
+	seen := map[string]bool{}
+	for _, digit := range "0123456789abcdef" {
+		revision := Revision(strings.Repeat(string(digit), 32))
+		if strings.Trim(revision, "bcdfghjklmnpqrstvwxz2456789") != "" || seen[revision] {
+			t.Errorf("revision %q has a character that Kubernetes does not use, or names two digests", revision)
+		}
+		seen[revision] = true
 	}
 	// The Deployment controller spells the decimal digits of a 32-bit hash with
 	// its own alphabet, in which no w occurs for a digit.

@@ -294,6 +294,12 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - autoscaling.k8s.io
+  resources:
+  - verticalpodautoscalers
+  verbs:
+  - list
+- apiGroups:
   - elbv2.k8s.aws
   resources:
   - targetgroupbindings
@@ -507,6 +513,12 @@ rules:
   - autoscaling
   resources:
   - horizontalpodautoscalers
+  verbs:
+  - list
+- apiGroups:
+  - autoscaling.k8s.io
+  resources:
+  - verticalpodautoscalers
   verbs:
   - list
 - apiGroups:

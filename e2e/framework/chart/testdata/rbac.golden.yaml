@@ -178,6 +178,12 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - autoscaling.k8s.io
+  resources:
+  - verticalpodautoscalers
+  verbs:
+  - list
+- apiGroups:
   - elbv2.k8s.aws
   resources:
   - targetgroupbindings
