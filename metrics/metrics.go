@@ -30,7 +30,13 @@ type Series struct {
 	// Labels of the series, its name among them as __name__.
 	Labels  map[string]string
 	Samples []Sample
+	// IsHistogram is true if the samples are the counts of a native histogram.
+	IsHistogram bool
 }
+
+// TargetInfo is the series that the OTLP receiver writes for each process that pushes metrics.
+// Such a process has no series up.
+const TargetInfo = "target_info"
 
 // Distribution is one sample of a histogram: how many events have been counted in each
 // bucket. It is the same for native and for classic histograms.

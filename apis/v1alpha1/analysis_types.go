@@ -173,11 +173,13 @@ type Metric struct {
 }
 
 // Selector is a PromQL vector selector without functions, such as
-// http_requests_total{code=~"5.."}. Weir adds the labels that select the pods of each
-// version.
+// http_requests_total{code=~"5.."}. Names with dots go in quotes, as in
+// {"http.server.request.duration_seconds", "error.type"!=""}. Weir adds the labels that
+// select the pods of each version.
 //
 // +kubebuilder:validation:MaxLength=512
-// +kubebuilder:validation:Pattern=`^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$`
+// +kubebuilder:validation:Pattern=`^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$`
+// +kubebuilder:validation:XValidation:rule="!self.matches('^[^{(]*[.]')",message="a metric name with dots goes in quotes inside the braces, as in {\"http.server.request.duration_seconds\"}"
 type Selector string
 
 // Signal names a metric that the service mesh provides.
@@ -229,7 +231,8 @@ type RatioMetric struct {
 	// bad selects the counter of bad events.
 	// +optional
 	Bad Selector `json:"bad,omitempty"`
-	// total selects the counter of all events, including the bad ones.
+	// total selects the counter of all events, including the bad ones. For the events of a
+	// native or classic histogram, add the suffix _count to its name.
 	// +optional
 	Total Selector `json:"total,omitempty"`
 	// maxRatio is the highest acceptable share of bad events, such as "0.5%". While the stable

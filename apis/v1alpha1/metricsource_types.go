@@ -51,6 +51,10 @@ type MetricSourceSpec struct {
 	// prometheus configures a server that implements the Prometheus query API.
 	// +optional
 	Prometheus *PrometheusSource `json:"prometheus,omitempty"`
+	// namespaceSelector selects the namespaces that may use this MetricSource. Defaults to all
+	// namespaces.
+	// +optional
+	NamespaceSelector *metav1.LabelSelector `json:"namespaceSelector,omitempty"`
 }
 
 // PrometheusSource is a server with the query API of Prometheus.
@@ -60,17 +64,17 @@ type PrometheusSource struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:XValidation:rule="isURL(self) && url(self).getScheme() in ['http', 'https']",message="url must be an http or https URL such as http://prometheus.monitoring:9090"
 	URL string `json:"url"`
-	// podLabel is the series label that holds the pod name.
+	// podLabel is the series label that holds the pod name, such as pod or k8s.pod.name.
 	// +optional
 	// +default="pod"
 	// +kubebuilder:validation:MaxLength=128
-	// +kubebuilder:validation:Pattern=`^[a-zA-Z_][a-zA-Z0-9_]*$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[^[:space:]\\\\x22\\\\x27{}=,]+$')",message="write the name of one label without quotes, such as pod or k8s.pod.name"
 	PodLabel string `json:"podLabel,omitempty"`
 	// namespaceLabel is the series label that holds the namespace.
 	// +optional
 	// +default="namespace"
 	// +kubebuilder:validation:MaxLength=128
-	// +kubebuilder:validation:Pattern=`^[a-zA-Z_][a-zA-Z0-9_]*$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[^[:space:]\\\\x22\\\\x27{}=,]+$')",message="write the name of one label without quotes, such as pod or k8s.pod.name"
 	NamespaceLabel string `json:"namespaceLabel,omitempty"`
 	// httpConfigSecretRef names a Secret in Weir's namespace. Its key config.yaml holds a
 	// Prometheus HTTP client configuration (tls_config, basic_auth, authorization, oauth2).
@@ -81,6 +85,32 @@ type PrometheusSource struct {
 	// Weir uses it to measure the share of traffic that reaches the new version.
 	// +optional
 	RequestsByService *ServiceRequests `json:"requestsByService,omitempty"`
+	// namespaceIsolation confines every query to the series of the Rollout's namespace. Set it
+	// to {} for the defaults. If it is not set, a Condition can read all series of the server.
+	// +optional
+	NamespaceIsolation *NamespaceIsolation `json:"namespaceIsolation,omitempty"`
+}
+
+// NamespaceIsolation says which series belong to a namespace, and which templates may read others.
+type NamespaceIsolation struct {
+	// additionalLabels assign series to a namespace, as namespaceLabel and
+	// requestsByService.namespaceLabel do. A namespace may read a series if one of these labels
+	// holds its name. The defaults are the labels of ingress-nginx, Istio and Linkerd.
+	// +optional
+	// +listType=set
+	// +default=["exported_namespace","destination_service_namespace","destination_workload_namespace","backend_namespace","dst_namespace"]
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=128
+	AdditionalLabels []string `json:"additionalLabels,omitzero"`
+	// exemptClusterTemplates names the ClusterAnalysisTemplates whose queries are not confined.
+	// Every namespace that may use this source can see their results, and chooses their args.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=253
+	ExemptClusterTemplates []string `json:"exemptClusterTemplates,omitempty"`
 }
 
 // ServiceRequests is a counter of requests by the Service that served them.
@@ -91,12 +121,12 @@ type ServiceRequests struct {
 	// serviceLabel is the label that names the Service.
 	// +required
 	// +kubebuilder:validation:MaxLength=128
-	// +kubebuilder:validation:Pattern=`^[a-zA-Z_][a-zA-Z0-9_]*$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[^[:space:]\\\\x22\\\\x27{}=,]+$')",message="write the name of one label without quotes, such as pod or k8s.pod.name"
 	ServiceLabel string `json:"serviceLabel"`
 	// namespaceLabel is the label that names the Service's namespace.
 	// +required
 	// +kubebuilder:validation:MaxLength=128
-	// +kubebuilder:validation:Pattern=`^[a-zA-Z_][a-zA-Z0-9_]*$`
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[^[:space:]\\\\x22\\\\x27{}=,]+$')",message="write the name of one label without quotes, such as pod or k8s.pod.name"
 	NamespaceLabel string `json:"namespaceLabel"`
 }
 

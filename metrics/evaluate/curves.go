@@ -90,7 +90,7 @@ func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curv
 	for _, template := range request.Templates {
 		for _, metric := range template.Spec.Metrics {
 			c := Curve{Start: l.request.Start}
-			err := l.ask(ctx, template.Spec.MetricSourceName, func(source metrics.Source) error {
+			err := l.ask(ctx, template, func(source metrics.Source) error {
 				return l.draw(ctx, source, template, metric, &c)
 			})
 			if errors.Is(ctx.Err(), context.Canceled) {

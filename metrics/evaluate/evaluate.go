@@ -147,7 +147,7 @@ func tests(templates []metrics.Template) int {
 // metric evaluates one metric.
 func (l *look) metric(ctx context.Context, template metrics.Template, metric v1alpha1.Metric) outcome {
 	var o outcome
-	err := l.ask(ctx, template.Spec.MetricSourceName, func(source metrics.Source) (err error) {
+	err := l.ask(ctx, template, func(source metrics.Source) (err error) {
 		if err = l.findReplaced(ctx, source); err == nil {
 			o, err = l.measured(ctx, source, template, metric)
 		}
@@ -160,7 +160,8 @@ func (l *look) metric(ctx context.Context, template metrics.Template, metric v1a
 }
 
 // ask a source about a metric, unless it has left others without an answer.
-func (l *look) ask(ctx context.Context, name string, about func(metrics.Source) error) error {
+func (l *look) ask(ctx context.Context, template metrics.Template, about func(metrics.Source) error) error {
+	name := template.Spec.MetricSourceName
 	if errs := l.unanswered[name]; len(errs) >= mostUnanswered {
 		return errs[0]
 	}
@@ -168,12 +169,23 @@ func (l *look) ask(ctx context.Context, name string, about func(metrics.Source) 
 	if err != nil {
 		return &metrics.Error{Failure: metrics.SourceUnavailable, Message: err.Error()}
 	}
-	err = about(source)
+	err = about(forTemplate(source, template))
 	var failure *metrics.Error
 	if errors.As(err, &failure) && failure.Failure == metrics.SourceUnavailable {
 		l.unanswered[name] = append(l.unanswered[name], err)
 	}
 	return err
+}
+
+// forTemplate returns the source that runs the queries of a template. A source that isolates
+// namespaces has another one for the templates that are exempt.
+func forTemplate(source metrics.Source, template metrics.Template) metrics.Source {
+	if s, ok := source.(interface {
+		ForTemplate(template metrics.Template) metrics.Source
+	}); ok {
+		return s.ForTemplate(template)
+	}
+	return source
 }
 
 // measured evaluates a metric by its type.

@@ -19,16 +19,19 @@ type Blind struct {
 }
 
 // Foresee finds the first metric of a template that would be blind in a release of a workload, by
-// the pods that it has now, and nil if none would. Of pods that are not scraped nothing is known.
+// the pods that it has now, and nil if none would. known is false if the source has no
+// sign of the pods and no series that explain why.
 func Foresee(ctx context.Context, source metrics.Source, template metrics.Template, namespace, workload string, now time.Time) (blind *Blind, known bool, err error) {
-	s := sight{source: source, owners: metrics.Owners{Namespace: namespace, Workload: workload}, from: now.Add(-boundsWithin), to: now}
+	s := sight{source: forTemplate(source, template), owners: metrics.Owners{Namespace: namespace, Workload: workload}, from: now.Add(-boundsWithin), to: now}
 	up, err := promql.ParseSelector("up")
 	if err != nil {
 		return nil, false, err //nolint:wrapcheck // A constant.
 	}
-	if scraped, err := s.labels(ctx, up); err != nil || len(scraped) == 0 {
+	scraped, err := s.labels(ctx, up)
+	if err != nil {
 		return nil, false, err
 	}
+	s.isUnscraped = len(scraped) == 0
 	for _, m := range template.Spec.Metrics {
 		why, sure, err := s.blind(ctx, template, m)
 		if err != nil && !tally.TooLarge(err) { // That much is there.
@@ -38,7 +41,7 @@ func Foresee(ctx context.Context, source metrics.Source, template metrics.Templa
 			return &Blind{Metric: m.Name, Why: why, Sure: sure}, true, nil
 		}
 	}
-	return nil, true, nil
+	return nil, !s.isUnscraped, nil
 }
 
 // blind says what a metric does not find. What does not parse is for Validate to say.
@@ -49,9 +52,9 @@ func (s sight) blind(ctx context.Context, template metrics.Template, m v1alpha1.
 	case m.Latency != nil && m.Latency.Signal == "":
 		return s.unseenText(ctx, m.Latency.Histogram, true)
 	case m.Gauge != nil:
-		return s.unseenText(ctx, m.Gauge.Value, false)
+		return s.blindGauge(ctx, *m.Gauge)
 	case m.Count != nil:
-		return s.mistakenQuery(ctx, string(m.Count.Events))
+		return s.blindCount(ctx, *m.Count)
 	case m.Condition != nil:
 		return s.mistakenQuery(ctx, s.expanded(template, m.Condition.Query))
 	}
@@ -68,6 +71,29 @@ func (s sight) blindRatio(ctx context.Context, m v1alpha1.RatioMetric) (why stri
 		return why, sure, err
 	}
 	why, _, err = s.mistaken(ctx, test.Bad[0], test.Total)
+	return why, true, err
+}
+
+// blindGauge says what a Gauge does not find.
+func (s sight) blindGauge(ctx context.Context, m v1alpha1.GaugeMetric) (why string, sure bool, err error) {
+	selector, err := promql.ParseSelector(string(m.Value))
+	if err != nil {
+		return "", false, nil //nolint:nilerr // Validate says so.
+	}
+	series, err := s.source.Counters(ctx, m.Value, s.owners, s.from, s.to)
+	if err != nil || len(series) > 0 {
+		return notGauge(selector, series), true, err //nolint:wrapcheck // The source says what was asked and what came.
+	}
+	return s.unseen(ctx, selector, false)
+}
+
+// blindCount says what a Count does not find. Its counter may have no series before the first event.
+func (s sight) blindCount(ctx context.Context, m v1alpha1.CountMetric) (why string, sure bool, err error) {
+	selector, err := promql.ParseSelector(string(m.Events))
+	if err != nil {
+		return "", false, nil //nolint:nilerr // Validate says so.
+	}
+	why, _, err = s.mistakenCounter(ctx, selector, nil)
 	return why, true, err
 }
 

@@ -183,6 +183,9 @@ func (l *look) level(ctx context.Context, source metrics.Source, selector promql
 	if err != nil {
 		return nil, err //nolint:wrapcheck // The source says what was asked and what came.
 	}
+	if why := notGauge(selector, series); why != "" {
+		return nil, &metrics.Error{Failure: metrics.BadQuery, Message: why}
+	}
 	levels := means(series, min(l.request.WarmUp, gaugeChecks[0]/2))
 	if l.request.Now.Sub(at) > tally.Settled {
 		if r.levels == nil {
@@ -191,6 +194,14 @@ func (l *look) level(ctx context.Context, source metrics.Source, selector promql
 		r.levels[at] = levels
 	}
 	return levels, nil
+}
+
+// notGauge explains that a Gauge selects a histogram, or returns "".
+func notGauge(selector promql.Selector, series []metrics.Series) string {
+	if slices.ContainsFunc(series, func(s metrics.Series) bool { return s.IsHistogram }) {
+		return selector.Name() + " is a histogram, not a gauge: use type Latency"
+	}
+	return ""
 }
 
 // means are the geometric means of the values of each pod once it is warm, of all its series

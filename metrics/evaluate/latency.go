@@ -199,8 +199,7 @@ func (l *look) unmeasured(ctx context.Context, source metrics.Source, m measure)
 	case canary:
 		return l.noControl("the stable version has no such histogram, so there is nothing to compare with"), nil
 	}
-	return l.noData(metrics.NoSeries, fmt.Sprintf("the source has no histogram %s: check that callers and gateways are in the mesh, and that their proxies are scraped",
-		party.Describe(slices.Clone(m.Total))), time.Time{}), nil
+	return l.noData(metrics.NoSeries, uncountedText("histogram", m, party), time.Time{}), nil
 }
 
 // events compares how often something happens while pods run.

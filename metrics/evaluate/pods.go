@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -97,18 +95,14 @@ func (f *Finder) Between(ctx context.Context, start, end time.Time) (Lives, erro
 // ask for all series of a selector in the namespace whose pod may be one of the workload.
 func (f *Finder) ask(ctx context.Context, selector v1alpha1.Selector, start, end time.Time) (Lives, error) {
 	parsed, err := promql.ParseSelector(string(selector))
+	if err == nil {
+		parsed, err = parsed.WithPattern(f.pods.Label, f.pods.Names)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot look for pods: %w", err)
 	}
-	text := strings.TrimSuffix(parsed.String(), "}")
-	if strings.Contains(text, "{") {
-		text += ","
-	} else {
-		text += "{"
-	}
-	text += f.pods.Label + "=~" + strconv.Quote(f.pods.Names) + "}"
 	// Whose names are not known yet are asked for by their namespace.
-	series, err := f.source.Counters(ctx, v1alpha1.Selector(text), metrics.Owners{
+	series, err := f.source.Counters(ctx, v1alpha1.Selector(parsed.String()), metrics.Owners{
 		Namespace: f.pods.Namespace, Names: []string{f.pods.Namespace},
 		Label: f.pods.NamespaceLabel, NamespaceLabel: f.pods.NamespaceLabel,
 	}, start, end)

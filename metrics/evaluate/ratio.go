@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -297,7 +298,11 @@ func (l *look) doubt(ctx context.Context, source metrics.Source, m measure, part
 		return nil, err
 	}
 	l.remembered(source, m, party).hear(cover.newest)
-	if doubt := l.unseen(cover, len(party.Names)); doubt != nil || canary.Elsewhere.IsZero() {
+	doubt := l.unseen(cover, len(party.Names))
+	if doubt != nil && doubt.reason == string(metrics.NoSeries) {
+		doubt.message = cmp.Or(l.whyUnseen(ctx, source, m), doubt.message)
+	}
+	if doubt != nil || canary.Elsewhere.IsZero() {
 		return doubt, nil
 	}
 	// Whoever counts the bad events may be away while the pods are there.
@@ -323,10 +328,18 @@ func (l *look) unheard(m measure, party tally.Party, f tally.Freshness) *outcome
 	case f.Newest.IsZero() && l.early(l.begin()):
 		return new(l.inconclusive(ReasonNotSeenYet, "no proxy has counted a request yet"))
 	case f.Newest.IsZero():
-		return new(l.noData(metrics.NoSeries, fmt.Sprintf("the source has no series %s: check that callers and gateways are in the mesh, and that their proxies are scraped",
-			party.Describe(m.Total)), time.Time{}))
+		return new(l.noData(metrics.NoSeries, uncountedText("series", m, party), time.Time{}))
 	}
 	return l.stale(f.Newest, tally.MaxAge(f.Interval))
+}
+
+// uncountedText says that the data plane has none of the series of a signal. Advice that is specific
+// to it comes first, because the selectors may be cut off.
+func uncountedText(what string, m measure, party tally.Party) string {
+	if m.By.Advice != "" {
+		return fmt.Sprintf("the source has no %s for the signal: %s (%s)", what, m.By.Advice, party.Describe(m.Total))
+	}
+	return fmt.Sprintf("the source has no %s %s: check that callers and gateways are in the mesh, and that their proxies are scraped", what, party.Describe(m.Total))
 }
 
 // begin of what is looked at: the step, or else the release.

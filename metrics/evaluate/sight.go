@@ -20,6 +20,10 @@ type sight struct {
 	source   metrics.Source
 	owners   metrics.Owners
 	from, to time.Time
+	// workload is the Deployment of the pods, if owners lists them by name.
+	workload string
+	// isUnscraped is true if the source has no sign that the pods run.
+	isUnscraped bool
 }
 
 // inSight is for how long before a look the series of pods are looked for.
@@ -59,9 +63,22 @@ func (s sight) unseen(ctx context.Context, selector promql.Selector, histogram b
 	if err != nil {
 		return "", false, err
 	}
+	if why := otherForm(selector, names, histogram); why != "" {
+		return why, true, nil
+	}
+	unlabeled, sure := s.unlabeled(ctx, selector)
 	text := fmt.Sprintf("the pods are scraped, but have no series %s: ", selector)
-	if like := alike(selector.Name(), names, histogram); like != "" {
-		return text + "is it " + like + "?", slipped(selector.Name(), like), nil
+	like := alike(selector.Name(), names, histogram)
+	isMeant := like != "" && (slipped(selector.Name(), like) || escaped(selector.Name()) == escaped(like))
+	switch {
+	case sure:
+		return unlabeled, true, nil
+	case isMeant || like != "" && !s.isUnscraped:
+		return text + "is it " + selector.Bare().Named(like).String() + "?", isMeant, nil
+	case isOnlyTargetInfo(names):
+		return notPromoted, false, nil
+	case unlabeled != "" || s.isUnscraped:
+		return unlabeled, false, nil
 	}
 	return text + "is the name right?", false, nil
 }
@@ -138,7 +155,7 @@ func (l *look) apart(ctx context.Context, source metrics.Source, m measure, bad 
 	if r.meant || l.request.Now.Sub(r.doubted) < doubtPace {
 		return ""
 	}
-	why, known, err := l.sightOf(source, tally.Stable, tally.Canary).mistaken(ctx, bad, m.Total)
+	why, known, err := l.sightOf(source, tally.Stable, tally.Canary).mistakenCounter(ctx, bad, m.Total)
 	if err != nil {
 		// What only looks for typing errors holds no release: not every source answers such questions.
 		r.doubted = l.request.Now
@@ -175,7 +192,7 @@ func (s sight) misspelt(ctx context.Context, name string, total []promql.Selecto
 		names = append(names, t.Name())
 	}
 	for _, other := range names {
-		if slipped(name, other) {
+		if slipped(name, other) || name != other && escaped(name) == escaped(other) {
 			return fmt.Sprintf("the source has no series %s: is it %s?", name, other), nil
 		}
 	}
@@ -207,7 +224,7 @@ const likeness = 0.9
 // alike is the name that is most like another one, empty if none is. A classic histogram has
 // three names of its own.
 func alike(name string, names []string, histogram bool) string {
-	matcher := strutil.NewJaroWinklerMatcher(name)
+	matcher := strutil.NewJaroWinklerMatcher(escaped(name))
 	best, found := likeness, ""
 	for _, other := range names {
 		if histogram {
@@ -215,7 +232,7 @@ func alike(name string, names []string, histogram bool) string {
 				other = strings.TrimSuffix(other, suffix)
 			}
 		}
-		if score := matcher.Score(other); score > best && other != name {
+		if score := matcher.Score(escaped(other)); score > best && other != name {
 			best, found = score, other
 		}
 	}
@@ -224,7 +241,7 @@ func alike(name string, names []string, histogram bool) string {
 
 // sightOf the pods of both versions in this look: of many some tell as much.
 func (l *look) sightOf(source metrics.Source, versions ...tally.Version) sight {
-	s := sight{source: source, owners: metrics.Owners{Namespace: l.request.Namespace}, from: l.request.Now.Add(-inSight), to: l.request.Now}
+	s := sight{source: source, owners: metrics.Owners{Namespace: l.request.Namespace}, from: l.request.Now.Add(-inSight), to: l.request.Now, workload: l.request.Workload}
 	for _, v := range versions {
 		s.owners.Names = slices.Concat(s.owners.Names, l.party(measure{}, v).Some(pastPods).Names)
 	}

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/promql"
 )
@@ -60,6 +61,23 @@ func ValidateArgs(spec v1alpha1.AnalysisTemplateSpec, args map[string]string, pa
 		}
 	}
 	return errs
+}
+
+// ValidateScope returns an error for the first Condition of a template that cannot be confined to
+// a scope. It skips queries that ValidateArgs refuses.
+func ValidateScope(template metrics.Template, scope promql.Scope) error {
+	s := sight{owners: metrics.Owners{Namespace: scope.Namespace, Workload: "WORKLOAD"}}
+	for _, m := range template.Spec.Metrics {
+		if m.Condition == nil {
+			continue
+		}
+		if query := s.expanded(template, m.Condition.Query); query != "" {
+			if _, err := scope.Confine(query); err != nil {
+				return fmt.Errorf("metric %s: %w", m.Name, err)
+			}
+		}
+	}
+	return nil
 }
 
 // withBuiltin adds values for the placeholders of every template, as they look

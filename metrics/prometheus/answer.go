@@ -1,6 +1,7 @@
 package prometheus
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,6 +11,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -75,7 +77,8 @@ func newCollection() *collection {
 }
 
 // add takes the samples after from up to to, and gives their number. Older
-// servers also send the one at from, which the answer before had.
+// servers also send the one at from, which the answer before had. The value of a native
+// histogram is its count.
 func (c *collection) add(matrix model.Matrix, from, to time.Time) int {
 	number := 0
 	for _, stream := range matrix {
@@ -86,7 +89,15 @@ func (c *collection) add(matrix model.Matrix, from, to time.Time) int {
 			c.index[fingerprint] = i
 			c.list = append(c.list, metrics.Series{Labels: labels(stream.Metric)})
 		}
-		for _, sample := range stream.Values {
+		values := stream.Values
+		for _, sample := range stream.Histograms {
+			if sample.Histogram != nil {
+				c.list[i].IsHistogram = true
+				values = append(values, model.SamplePair{Timestamp: sample.Timestamp, Value: model.SampleValue(sample.Histogram.Count)})
+			}
+		}
+		slices.SortStableFunc(values, func(a, b model.SamplePair) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
+		for _, sample := range values {
 			at := sample.Timestamp.Time().In(to.Location())
 			if at.After(from) && !at.After(to) {
 				c.list[i].Samples = append(c.list[i].Samples, metrics.Sample{Time: at, Value: float64(sample.Value)})
@@ -139,7 +150,6 @@ func badQuery(err error) error {
 // nothing of a body, a header or a secret are passed on.
 func (s *Source) translate(ctx context.Context, err error) error {
 	var (
-		answer    *promv1.Error
 		lookup    *net.DNSError
 		operation *net.OpError
 	)
@@ -157,31 +167,12 @@ func (s *Source) translate(ctx context.Context, err error) error {
 		return unavailable(fmt.Sprintf("no connection to %v: the attempt timed out (check that NetworkPolicies allow the port of the server's pods)", operation.Addr), nil)
 	case errors.Is(err, context.DeadlineExceeded):
 		return unavailable(fmt.Sprintf("no answer within %s", s.timeout), nil)
-	case errors.As(err, &answer):
-		return refusal(answer)
 	}
 	return unavailable(cause(err).Error(), nil)
 }
 
 func unavailable(message string, err error) error {
 	return &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source is not available: " + message, Err: err}
-}
-
-// refusal is what the server itself says is wrong.
-func refusal(answer *promv1.Error) error {
-	if answer.Type == "cost_limit" || answer.Type == promv1.ErrExec && strings.Contains(answer.Msg, "too many samples") {
-		return &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "the query exceeds a limit of the source: " + shorten(answer.Msg)}
-	}
-	switch answer.Type {
-	case promv1.ErrBadData, promv1.ErrExec:
-		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: " + shorten(answer.Msg)}
-	case promv1.ErrClient:
-		return unavailable(shorten(answer.Msg)+" (for 401 or 403, check httpConfigSecretRef; for 404, check url)", nil)
-	case promv1.ErrServer:
-		return unavailable(shorten(answer.Msg), nil)
-	default:
-		return unavailable("the answer cannot be understood", nil)
-	}
 }
 
 // cause is the part of an error that may be shown.

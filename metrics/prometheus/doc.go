@@ -11,4 +11,7 @@
 // instant query gives those. The pods and the namespace are added to selectors
 // as conditions, by code. Histograms are read in the same way, native ones where
 // there are any.
+//
+// If the source isolates namespaces, every query is parsed before it is sent, and
+// refused unless each of its selectors is limited to the namespace.
 package prometheus

@@ -25,6 +25,8 @@ const (
 	// is its upper bound.
 	bucketSuffix = "_bucket"
 	bucketLabel  = "le"
+	// countSuffix ends the name of a classic histogram's counter of all events.
+	countSuffix = "_count"
 )
 
 // Histograms implements metrics.Source. Whose series have no native histogram is asked
@@ -44,14 +46,11 @@ func (s *Source) Histograms(ctx context.Context, selector v1alpha1.Selector, own
 		}
 		all = append(all, native...)
 	}
-	rest := owners
-	rest.Names = slices.DeleteFunc(slices.Clone(owners.Names), func(name string) bool {
-		return slices.ContainsFunc(all, func(h metrics.Histogram) bool { return h.Labels[owners.Label] == name })
-	})
-	if owners.Workload != "" && len(all) > 0 {
-		rest.Workload = ""
+	found := map[string]bool{}
+	for _, h := range all {
+		found[h.Labels[owners.Label]] = true
 	}
-	for _, part := range parts(parsed, rest) {
+	for _, part := range parts(parsed, without(owners, found)) {
 		classic, err := s.classic(ctx, owners.Namespace, part, over, &budget)
 		if err != nil {
 			return nil, err

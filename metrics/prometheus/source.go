@@ -1,12 +1,14 @@
 package prometheus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/api"
@@ -34,6 +36,9 @@ const (
 	// staleAfter is how old the newest sample of a namespace may be at a look.
 	staleAfter = 2 * time.Minute
 
+	// testQuery reads no series, and belongs to no namespace.
+	testQuery = "1"
+
 	defaultPodLabel       = "pod"
 	defaultNamespaceLabel = "namespace"
 )
@@ -54,16 +59,28 @@ type Options struct {
 	Concurrency int
 	// MaxBytes of an answer. Zero means DefaultMaxBytes.
 	MaxBytes int64
+	// Authorizer is asked before each query that is made for a namespace. If it is nil, all
+	// namespaces are allowed.
+	Authorizer Authorizer
+}
+
+// Authorizer decides which namespaces may use a source.
+type Authorizer interface {
+	// Authorize returns an error unless the namespace may use the source.
+	Authorize(ctx context.Context, namespace string) error
 }
 
 // Source is a server with the query API of Prometheus. It implements
 // metrics.Source and is safe for use by several goroutines.
 type Source struct {
-	spec    v1alpha1.PrometheusSource
-	timeout time.Duration
-	gate    *gate
-	api     promv1.API
-	closer  http.RoundTripper
+	spec       v1alpha1.PrometheusSource
+	timeout    time.Duration
+	gate       *gate
+	api        promv1.API
+	closer     http.RoundTripper
+	authorizer Authorizer
+	// unconfined is the same source without namespace isolation.
+	unconfined *Source
 }
 
 var _ metrics.Source = &Source{}
@@ -97,16 +114,19 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 	if err != nil {
 		return nil, fmt.Errorf("spec.prometheus.url: %w", err)
 	}
-	if spec.PodLabel == "" {
-		spec.PodLabel = defaultPodLabel
-	}
-	if spec.NamespaceLabel == "" {
-		spec.NamespaceLabel = defaultNamespaceLabel
-	}
-	return &Source{
-		spec: spec, timeout: options.Timeout,
+	s := &Source{
+		spec: withDefaultLabels(spec), timeout: options.Timeout, authorizer: options.Authorizer,
 		gate: newGate(options.Concurrency), api: promv1.NewAPI(client), closer: transport,
-	}, nil
+	}
+	s.unconfined = new(*s)
+	s.unconfined.spec.NamespaceIsolation = nil
+	return s, nil
+}
+
+func withDefaultLabels(spec v1alpha1.PrometheusSource) v1alpha1.PrometheusSource {
+	spec.PodLabel = cmp.Or(spec.PodLabel, defaultPodLabel)
+	spec.NamespaceLabel = cmp.Or(spec.NamespaceLabel, defaultNamespaceLabel)
+	return spec
 }
 
 // withDefaults fills in what is zero.
@@ -144,7 +164,7 @@ func (s *Source) Close() {
 
 // Check asks the server the least that it must know: to compute one.
 func (s *Source) Check(ctx context.Context) error {
-	value, err := s.instant(ctx, "", "1", time.Time{})
+	value, err := s.instant(ctx, "", testQuery, time.Time{})
 	if err != nil {
 		return err
 	}
@@ -157,6 +177,10 @@ func (s *Source) Check(ctx context.Context) error {
 // Values implements metrics.Source.
 func (s *Source) Values(ctx context.Context, namespace, query string, looks metrics.Looks) ([]metrics.Value, error) {
 	looks.Start = looks.Start.Truncate(time.Millisecond)
+	query, err := s.confine(namespace, query)
+	if err != nil {
+		return nil, err
+	}
 	// This comes first, so that the kind of server is known when the query is sent: see victoria.
 	newest, err := s.newest(ctx, namespace, looks)
 	if err != nil {
@@ -180,15 +204,16 @@ func (s *Source) Values(ctx context.Context, namespace, query string, looks metr
 	return values, nil
 }
 
-// newest is, at each look, the time of the newest scrape in the namespace. An
-// expression carries the last sample along for minutes, which hides that none
+// newest is, at each look, the time of the newest scrape in the namespace, or else of the
+// newest push. An expression carries the last sample along for minutes, which hides that none
 // has come since.
 func (s *Source) newest(ctx context.Context, namespace string, looks metrics.Looks) (map[int64][]float64, error) {
 	up, err := promql.ParseSelector("up")
 	if err != nil {
 		return nil, badQuery(err)
 	}
-	query := fmt.Sprintf("max(timestamp(%s))", up.With(s.spec.NamespaceLabel, namespace))
+	up = up.With(s.spec.NamespaceLabel, namespace)
+	query := fmt.Sprintf("max(timestamp(%s)) or max(timestamp(%s))", up, up.Named(metrics.TargetInfo))
 	return s.at(ctx, namespace, query, looks)
 }
 
@@ -198,16 +223,48 @@ func fresh(newest []float64, at time.Time) bool {
 	return v.Missing == "" && float64(at.UnixMilli())/1000-v.Value <= staleAfter.Seconds()
 }
 
-// Counters implements metrics.Source.
+// Counters implements metrics.Source. Owners without any series of the selector are asked for its
+// equivalent: the native histogram for a name that ends in _count, and target_info for up.
 func (s *Source) Counters(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
 	parsed, owners, err := s.parse(selector, owners)
 	if err != nil {
 		return nil, err
 	}
+	over, budget := span{start, end, timePerQuery}, maxSamples
+	all, err := s.owned(ctx, parsed, owners, over, &budget)
+	name, isCount := strings.CutSuffix(parsed.Name(), countSuffix)
+	switch {
+	case err != nil:
+		return nil, err
+	case isCount && name != "":
+		over.portion = timePerHistogramQuery
+	case name == "up":
+		name = metrics.TargetInfo
+	default:
+		return all, nil
+	}
+	found := map[string]bool{}
+	for _, series := range all {
+		found[series.Owner] = true
+	}
+	others, err := s.owned(ctx, parsed.Named(name), without(owners, found), over, &budget)
+	if err != nil {
+		return nil, err
+	}
+	for _, series := range others {
+		if series.IsHistogram == isCount { // The quantiles of a summary have the same name.
+			series.Labels[model.MetricNameLabel] = parsed.Name()
+			all = append(all, series)
+		}
+	}
+	return all, nil
+}
+
+// owned reads the samples of a selector for some owners.
+func (s *Source) owned(ctx context.Context, selector promql.Selector, owners metrics.Owners, over span, budget *int) ([]metrics.Series, error) {
 	var all []metrics.Series
-	budget := maxSamples
-	for _, part := range parts(parsed, owners) {
-		series, err := s.raw(ctx, owners.Namespace, part, span{start, end, timePerQuery}, &budget)
+	for _, part := range parts(selector, owners) {
+		series, err := s.raw(ctx, owners.Namespace, part, over, budget)
 		if err != nil {
 			return nil, err
 		}
@@ -217,6 +274,15 @@ func (s *Source) Counters(ctx context.Context, selector v1alpha1.Selector, owner
 		all[i].Owner = all[i].Labels[owners.Label]
 	}
 	return all, nil
+}
+
+// without returns the owners that were not found. A workload is found if any of its pods is.
+func without(owners metrics.Owners, found map[string]bool) metrics.Owners {
+	owners.Names = slices.DeleteFunc(slices.Clone(owners.Names), func(name string) bool { return found[name] })
+	if len(found) > 0 {
+		owners.Workload = ""
+	}
+	return owners
 }
 
 // parts are selectors of the owners' series, each short enough for one query.
@@ -239,13 +305,9 @@ func (s *Source) Names(ctx context.Context, owners metrics.Owners, at time.Time)
 	}
 	var names []string
 	for _, part := range parts(all, owners) {
-		value, err := s.instant(ctx, owners.Namespace, fmt.Sprintf("group by (%s) (%s)", model.MetricNameLabel, part.AnyName()), at)
+		vector, err := s.vector(ctx, owners.Namespace, fmt.Sprintf("group by (%s) (%s)", model.MetricNameLabel, part.AnyName()), at)
 		if err != nil {
 			return nil, err
-		}
-		vector, ok := value.(model.Vector)
-		if !ok {
-			return nil, misunderstood(value)
 		}
 		for _, sample := range vector {
 			names = append(names, string(sample.Metric[model.MetricNameLabel]))
@@ -335,17 +397,30 @@ func spend(budget *int, samples int, selector promql.Selector) error {
 
 // instant asks for the value of a query at a time, now when it is zero.
 func (s *Source) instant(ctx context.Context, namespace, query string, at time.Time) (model.Value, error) {
-	return s.ask(ctx, namespace, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
+	return s.ask(ctx, namespace, query, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
 		value, warnings, _, err := s.api.Query(ctx, query, at)
 		return value, warnings, err //nolint:wrapcheck // ask translates it.
 	})
+}
+
+// vector is instant for a query that returns an instant vector.
+func (s *Source) vector(ctx context.Context, namespace, query string, at time.Time) (model.Vector, error) {
+	value, err := s.instant(ctx, namespace, query, at)
+	if err != nil {
+		return nil, err
+	}
+	vector, ok := value.(model.Vector)
+	if !ok {
+		return nil, misunderstood(value)
+	}
+	return vector, nil
 }
 
 // at asks for the values of a query at looks: all values of each, by the time in
 // milliseconds.
 func (s *Source) at(ctx context.Context, namespace, query string, looks metrics.Looks) (map[int64][]float64, error) {
 	end := looks.Start.Add(time.Duration(looks.Count-1) * looks.Step)
-	value, err := s.ask(ctx, namespace, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
+	value, err := s.ask(ctx, namespace, query, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
 		value, warnings, _, err := s.api.QueryRange(ctx, query, promv1.Range{Start: looks.Start, End: end, Step: looks.Step})
 		return value, warnings, err //nolint:wrapcheck // ask translates it.
 	})
@@ -359,8 +434,16 @@ func (s *Source) at(ctx context.Context, namespace, query string, looks metrics.
 	return byTime(matrix), nil
 }
 
-// ask makes a query when its turn has come, in bounded time.
-func (s *Source) ask(ctx context.Context, namespace string, query func(context.Context) (model.Value, promv1.Warnings, error)) (model.Value, error) {
+// ask sends a query if the namespace may make it, when its turn has come, in bounded time.
+func (s *Source) ask(ctx context.Context, namespace, query string, send func(context.Context) (model.Value, promv1.Warnings, error)) (model.Value, error) {
+	if s.authorizer != nil && query != testQuery {
+		if err := s.authorizer.Authorize(ctx, namespace); err != nil {
+			return nil, &metrics.Error{Failure: metrics.SourceUnavailable, Message: err.Error()}
+		}
+	}
+	if err := s.checkIsolation(namespace, query); err != nil {
+		return nil, err
+	}
 	wait, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if err := s.gate.enter(wait, namespace); err != nil {
@@ -369,7 +452,11 @@ func (s *Source) ask(ctx context.Context, namespace string, query func(context.C
 	defer s.gate.leave()
 	run, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	value, warnings, err := query(context.WithValue(run, namespaceKey{}, namespace))
+	status := 0
+	value, warnings, err := send(context.WithValue(context.WithValue(run, namespaceKey{}, namespace), statusKey{}, &status))
+	if answer, ok := errors.AsType[*promv1.Error](err); ok {
+		return nil, refusal(answer, status)
+	}
 	if err != nil {
 		return nil, s.translate(ctx, err)
 	}

@@ -45,6 +45,10 @@ func newTransport(cfg config.HTTPClientConfig, dial Dial, timeout time.Duration,
 	return bounded{next: transport, maxBytes: maxBytes}, nil
 }
 
+// statusKey is the context key of the *int in which bounded stores the HTTP status. The client
+// library does not return it.
+type statusKey struct{}
+
 // bounded refuses redirects and bodies beyond a limit.
 type bounded struct {
 	next     http.RoundTripper
@@ -64,6 +68,9 @@ func (b bounded) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := b.next.RoundTrip(request)
 	if err != nil {
 		return nil, err //nolint:wrapcheck // http.Client adds the method and the URL.
+	}
+	if status, ok := request.Context().Value(statusKey{}).(*int); ok {
+		*status = response.StatusCode
 	}
 	switch {
 	case response.StatusCode >= 300 && response.StatusCode < 400:

@@ -22,7 +22,7 @@ func Check(query string) error {
 		if strings.Contains(query, "{{") {
 			return fmt.Errorf("%w (placeholders stand inside string literals, as in up{namespace=\"{{namespace}}\"})", err)
 		}
-		return err //nolint:wrapcheck // The parser says where and what; the caller adds the field.
+		return withQuoteHint(query, err)
 	}
 	switch t := expr.Type(); t {
 	case parser.ValueTypeVector, parser.ValueTypeScalar:
@@ -31,6 +31,19 @@ func Check(query string) error {
 		return fmt.Errorf("the query gives a %s, not a number: put a function such as rate() around it", parser.DocumentedType(t))
 	}
 }
+
+// withQuoteHint adds the remedy to a parse error if the text has an unquoted name with dots.
+func withQuoteHint(text string, err error) error {
+	if name := dottedName.FindString(quotedText.ReplaceAllString(text, `""`)); name != "" {
+		return fmt.Errorf("%w (a name with dots goes in quotes inside the braces: %q)", err, name)
+	}
+	return err
+}
+
+var (
+	dottedName = regexp.MustCompile(`[a-zA-Z_]\w*(\.[a-zA-Z_]\w*)+`)
+	quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
+)
 
 // Placeholders are the names in {{ }} inside the string literals of a query,
 // sorted, each once.

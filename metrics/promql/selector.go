@@ -29,7 +29,7 @@ type Selector struct {
 func ParseSelector(text string) (Selector, error) {
 	parsed, err := grammar.ParseMetricSelector(text)
 	if err != nil {
-		return Selector{}, fmt.Errorf("selector %s is not of the form name{label=\"value\"}: %w", strconv.Quote(text), err)
+		return Selector{}, fmt.Errorf("selector %s is not of the form name{label=\"value\"}: %w", strconv.Quote(text), withQuoteHint(text, err))
 	}
 	s := Selector{}
 	for _, m := range parsed {
@@ -83,6 +83,22 @@ func (s Selector) AnyName() string {
 		conditions[i] = print(m)
 	}
 	return "{" + strings.Join(conditions, ",") + "}"
+}
+
+// WithPattern returns the selector narrowed to series whose label matches a regular expression.
+func (s Selector) WithPattern(label, pattern string) (Selector, error) {
+	m, err := labels.NewMatcher(labels.MatchRegexp, label, pattern)
+	if err != nil {
+		return Selector{}, fmt.Errorf("%q is not a regular expression: %w", pattern, err)
+	}
+	s.matchers = append(slices.Clip(s.matchers), m)
+	return s, nil
+}
+
+// Having returns the selector narrowed to series that have a label.
+func (s Selector) Having(label string) Selector {
+	s.matchers = append(slices.Clip(s.matchers), labels.MustNewMatcher(labels.MatchNotEqual, label, ""))
+	return s
 }
 
 // OfWorkload is the selector narrowed to series whose label names a pod that a Deployment has or

@@ -54,6 +54,7 @@ func traefikCounters(namespace string, backends []backend) *evidence.RequestCoun
 		Failed:       []v1alpha1.Selector{`traefik_service_requests_total{code=~"5.."}`},
 		Durations:    []v1alpha1.Selector{"traefik_service_request_duration_seconds"},
 		ServiceLabel: "service",
+		Advice:       "check that Traefik is scraped, and keeps its label service (honorLabels: true)",
 	}
 	for _, b := range backends {
 		name := strings.Join([]string{namespace, b.ingress, b.stable, b.port}, "-")
@@ -69,7 +70,10 @@ func traefikCounters(namespace string, backends []backend) *evidence.RequestCoun
 
 // nginxCounters count both versions under the user's Service. The label canary tells them apart.
 func nginxCounters(namespace string, backends []backend) *evidence.RequestCounters {
-	c := &evidence.RequestCounters{ServiceLabel: "canary", Stable: []string{""}}
+	c := &evidence.RequestCounters{
+		ServiceLabel: "canary", Stable: []string{""},
+		Advice: "check that ingress-nginx is scraped; for a wildcard host or a rule without a host, it needs --metrics-per-undefined-host",
+	}
 	var ingresses, services []string
 	for _, b := range backends {
 		ingresses, services = append(ingresses, strings.ReplaceAll(b.ingress, ".", "[.]")), append(services, b.stable)

@@ -38,7 +38,7 @@ type Catalog struct {
 // checked is what is known of one generation of a template.
 type checked struct {
 	generation int64
-	// wrong with the template itself, and with each set of arguments for it.
+	// wrong with the template itself, and with each set of arguments and scope for it.
 	wrong string
 	args  map[string]string
 }
@@ -97,9 +97,12 @@ func (c *Catalog) Template(ctx context.Context, namespace string, ref v1alpha1.T
 		return template, fmt.Sprintf("%s cannot be used with these args: %s", name, wrong), nil
 	}
 	template.Spec.MetricSourceName = cmp.Or(sourceName, spec.MetricSourceName)
-	source, err := c.SourceProblem(ctx, template.Spec.MetricSourceName)
-	if source != "" {
-		wrong = name + ": " + source
+	source, wrong, err := FindSource(ctx, c.reader, template.Spec.MetricSourceName)
+	if source != nil {
+		wrong, err = c.accessProblem(ctx, source, obj, template, namespace)
+	}
+	if wrong != "" {
+		wrong = name + ": " + wrong
 	}
 	return template, wrong, err
 }
@@ -145,15 +148,22 @@ func (c *Catalog) parsed(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec)
 
 // fits says what is wrong with the arguments for a template.
 func (c *Catalog) fits(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec, args map[string]string) string {
+	// Maps are printed in the order of their keys.
+	return c.once(obj, spec, fmt.Sprintf("%q", args), func() string {
+		return sentences(evaluate.ValidateArgs(*spec, args, field.NewPath("args")))
+	})
+}
+
+// once runs a check of a template, or returns its earlier result for the same input.
+func (c *Catalog) once(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec, input string, check func() string) string {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	known := c.known(obj, spec)
-	set := fmt.Sprint(args) // Maps are printed in the order of their keys.
-	wrong, ok := known.args[set]
+	wrong, ok := known.args[input]
 	if !ok {
-		wrong = sentences(evaluate.ValidateArgs(*spec, args, field.NewPath("args")))
+		wrong = check()
 		if len(known.args) < maxArgs {
-			known.args[set] = wrong
+			known.args[input] = wrong
 		}
 	}
 	return wrong

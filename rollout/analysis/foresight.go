@@ -31,25 +31,23 @@ const (
 // foresee looks whether the metrics of a template find something among the pods of the Rollouts
 // that use it, so that a typing error shows before the first release. It leaves those alone that are
 // in a release: that has looks of its own. A source that does not answer says nothing here.
-func (s *TemplateStatus) foresee(ctx context.Context, obj client.Object, spec *v1alpha1.AnalysisTemplateSpec, ready *metav1.Condition) (again time.Duration, err error) {
+func (s *TemplateStatus) foresee(ctx context.Context, obj client.Object, template metrics.Template, from *v1alpha1.MetricSource, ready *metav1.Condition) (again time.Duration, err error) {
 	users, err := s.users(ctx, obj)
 	if err != nil || len(users) == 0 {
 		return foreseePace, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, foreseeTimeout)
 	defer cancel()
-	source, err := s.Sources(ctx, spec.MetricSourceName)
+	source, err := s.Sources(ctx, template.Spec.MetricSourceName)
 	if err != nil {
 		return foreseePace, nil //nolint:nilerr // The status of the source says so.
 	}
 	again = soundPace
 	for _, u := range users {
-		template := metrics.Template{Spec: *spec, Args: u.args}
+		template.Args = u.args
 		blind, known, err := evaluate.Foresee(ctx, source, template, u.namespace, u.workload, time.Now())
 		switch {
-		case err != nil:
-			return foreseePace, nil //nolint:nilerr // As above.
-		case !known:
+		case err != nil, !known: // The source may refuse this namespace alone.
 			again = foreseePace
 			continue
 		case blind == nil:
@@ -58,6 +56,10 @@ func (s *TemplateStatus) foresee(ctx context.Context, obj client.Object, spec *v
 			ready.Status, ready.Reason = metav1.ConditionFalse, reasonBlind
 		default:
 			ready.Reason = reasonUnseen
+		}
+		if p := from.Spec.Prometheus; s.Cluster && p != nil && p.NamespaceIsolation != nil {
+			// Other teams can read this status, and the reason quotes the names and labels of series.
+			blind.Why = "the MetricSource isolates namespaces, so only that Rollout shows the cause, during a release"
 		}
 		ready.Message = fmt.Sprintf("metric %s finds no data for %s/%s: %s", blind.Metric, u.namespace, u.workload, blind.Why)
 		return foreseePace, nil
@@ -77,10 +79,6 @@ func (s *TemplateStatus) users(ctx context.Context, obj client.Object) ([]user, 
 	if err := s.Catalog.reader.List(ctx, list, client.InNamespace(obj.GetNamespace())); err != nil {
 		return nil, fmt.Errorf("cannot list the Rollouts that use %q: %w", obj.GetName(), err)
 	}
-	wanted := kindTemplate
-	if s.Cluster {
-		wanted = kindClusterTemplate
-	}
 	var users []user
 	for i := range list.Items {
 		r := &list.Items[i]
@@ -88,7 +86,7 @@ func (s *TemplateStatus) users(ctx context.Context, obj client.Object) ([]user, 
 			continue
 		}
 		refs := r.Spec.Analysis.TemplateRefs
-		at := slices.IndexFunc(refs, func(ref v1alpha1.TemplateReference) bool { return kind(ref) == wanted && ref.Name == obj.GetName() })
+		at := slices.IndexFunc(refs, func(ref v1alpha1.TemplateReference) bool { return kind(ref) == s.kind() && ref.Name == obj.GetName() })
 		if at < 0 {
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -23,6 +24,8 @@ const (
 	reasonUsable      = "Usable"
 	reasonInvalid     = "InvalidQuery"
 	reasonNoSource    = "SourceNotFound"
+	reasonForbidden   = "Forbidden"
+	reasonSelector    = "InvalidSelector"
 	reasonAnswering   = "Answering"
 	reasonUnreachable = "Unreachable"
 )
@@ -52,10 +55,7 @@ type TemplateStatus struct {
 
 // Reconcile writes the status of one template if it is not what it should be.
 func (s *TemplateStatus) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
-	ref := v1alpha1.TemplateReference{Kind: kindTemplate, Name: request.Name}
-	if s.Cluster {
-		ref.Kind = kindClusterTemplate
-	}
+	ref := v1alpha1.TemplateReference{Kind: s.kind(), Name: request.Name}
 	obj, spec, err := s.Catalog.read(ctx, request.Namespace, ref)
 	if apierrors.IsNotFound(err) {
 		return reconcile.Result{}, nil
@@ -81,10 +81,22 @@ func (s *TemplateStatus) Reconcile(ctx context.Context, request reconcile.Reques
 	return reconcile.Result{RequeueAfter: again}, nil
 }
 
+func (s *TemplateStatus) kind() string {
+	if s.Cluster {
+		return kindClusterTemplate
+	}
+	return kindTemplate
+}
+
 // ready says whether a template can be used, and after what time to look again.
 func (s *TemplateStatus) ready(ctx context.Context, obj client.Object, spec *v1alpha1.AnalysisTemplateSpec) (ready metav1.Condition, again time.Duration, err error) {
 	ready = metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: obj.GetGeneration()}
-	wrong, err := s.Catalog.SourceProblem(ctx, spec.MetricSourceName)
+	template := metrics.Template{Ref: s.kind() + "/" + obj.GetName(), Spec: *spec}
+	source, wrong, err := FindSource(ctx, s.Catalog.reader, spec.MetricSourceName)
+	forbidden := ""
+	if source != nil && !s.Cluster {
+		forbidden, err = s.Catalog.accessProblem(ctx, source, obj, template, obj.GetNamespace())
+	}
 	switch unparsed := s.Catalog.parsed(obj, spec); {
 	case err != nil:
 		return ready, 0, err
@@ -92,13 +104,15 @@ func (s *TemplateStatus) ready(ctx context.Context, obj client.Object, spec *v1a
 		ready.Reason, ready.Message = reasonInvalid, unparsed
 	case wrong != "":
 		ready.Reason, ready.Message = reasonNoSource, wrong
+	case forbidden != "":
+		ready.Reason, ready.Message, again = reasonForbidden, forbidden, foreseePace // Namespaces are not watched.
 	default:
 		ready.Status, ready.Reason, ready.Message = metav1.ConditionTrue, reasonUsable, "all queries are valid and the MetricSource exists"
 		if odd := evaluate.Suspect(*spec, field.NewPath("spec")); len(odd) > 0 {
 			ready.Message = odd[0].Field + ": " + odd[0].Detail
 		}
 		if s.Sources != nil {
-			again, err = s.foresee(ctx, obj, spec, &ready)
+			again, err = s.foresee(ctx, obj, template, source, &ready)
 		}
 	}
 	return ready, again, err
@@ -144,7 +158,9 @@ func (s *SourceStatus) Reconcile(ctx context.Context, request reconcile.Request)
 		Message: "answers queries", ObservedGeneration: source.Generation,
 	}
 	pace := probePace
-	if err := s.Prober.Probe(ctx, source); err != nil {
+	if _, wrong := namespaceSelector(source); wrong != "" {
+		ready.Status, ready.Reason, ready.Message = metav1.ConditionFalse, reasonSelector, words.Clip(wrong, maxMessage)
+	} else if err := s.Prober.Probe(ctx, source); err != nil {
 		ready.Status, ready.Reason, ready.Message = metav1.ConditionFalse, reasonUnreachable, words.Clip(err.Error(), maxMessage)
 		pace = probeRetryPace
 	}

@@ -128,8 +128,12 @@ spec:
                         events:
                           description: events selects the counter, such as jobs_total{result="failed"}.
                           maxLength: 512
-                          pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
                         tolerance:
                           description: tolerance says how many more events the new
                             version may have than the stable version.
@@ -180,8 +184,12 @@ spec:
                           description: |-
                             value selects the gauge, such as container_memory_working_set_bytes{container="web"}. It must match one series per pod.
                           maxLength: 512
-                          pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
                         worse:
                           description: worse says whether higher or lower values are
                             worse.
@@ -203,8 +211,12 @@ spec:
                           description: |-
                             histogram selects a native or classic histogram that the pods expose, such as http_request_duration_seconds. Omit the suffix _bucket.
                           maxLength: 512
-                          pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
                         signal:
                           description: |-
                             signal uses the durations that the callers' mesh proxies measure. It requires Istio or Linkerd.
@@ -254,8 +266,12 @@ spec:
                         bad:
                           description: bad selects the counter of bad events.
                           maxLength: 512
-                          pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
                         maxRatio:
                           description: |-
                             maxRatio is the highest acceptable share of bad events, such as "0.5%". While the stable version also exceeds it, the new version fails only if it is worse. If maxRatio is not set, Weir compares the two versions.
@@ -288,11 +304,15 @@ spec:
                               type: string
                           type: object
                         total:
-                          description: total selects the counter of all events, including
-                            the bad ones.
+                          description: |-
+                            total selects the counter of all events, including the bad ones. For the events of a native or classic histogram, add the suffix _count to its name.
                           maxLength: 512
-                          pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
+                          pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                           type: string
+                          x-kubernetes-validations:
+                          - message: a metric name with dots goes in quotes inside
+                              the braces, as in {"http.server.request.duration_seconds"}
+                            rule: '!self.matches(''^[^{(]*[.]'')'
                       type: object
                       x-kubernetes-validations:
                       - message: name a signal such as RequestErrors, or the counters

@@ -50,6 +50,46 @@ spec:
           spec:
             description: spec says where the metrics are.
             properties:
+              namespaceSelector:
+                description: |-
+                  namespaceSelector selects the namespaces that may use this MetricSource. Defaults to all namespaces.
+                properties:
+                  matchExpressions:
+                    description: matchExpressions is a list of label selector requirements.
+                      The requirements are ANDed.
+                    items:
+                      description: |-
+                        A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                      properties:
+                        key:
+                          description: key is the label key that the selector applies
+                            to.
+                          type: string
+                        operator:
+                          description: |-
+                            operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                          type: string
+                        values:
+                          description: |-
+                            values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  matchLabels:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                    type: object
+                type: object
+                x-kubernetes-map-type: atomic
               prometheus:
                 description: prometheus configures a server that implements the Prometheus
                   query API.
@@ -66,19 +106,57 @@ spec:
                     required:
                     - name
                     type: object
+                  namespaceIsolation:
+                    description: |-
+                      namespaceIsolation confines every query to the series of the Rollout's namespace. Set it to {} for the defaults. If it is not set, a Condition can read all series of the server.
+                    properties:
+                      additionalLabels:
+                        default:
+                        - exported_namespace
+                        - destination_service_namespace
+                        - destination_workload_namespace
+                        - backend_namespace
+                        - dst_namespace
+                        description: |-
+                          additionalLabels assign series to a namespace, as namespaceLabel and requestsByService.namespaceLabel do. A namespace may read a series if one of these labels holds its name. The defaults are the labels of ingress-nginx, Istio and Linkerd.
+                        items:
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: set
+                      exemptClusterTemplates:
+                        description: |-
+                          exemptClusterTemplates names the ClusterAnalysisTemplates whose queries are not confined. Every namespace that may use this source can see their results, and chooses their args.
+                        items:
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: set
+                    type: object
                   namespaceLabel:
                     default: namespace
                     description: namespaceLabel is the series label that holds the
                       namespace.
                     maxLength: 128
-                    pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
                     type: string
+                    x-kubernetes-validations:
+                    - message: write the name of one label without quotes, such as
+                        pod or k8s.pod.name
+                      rule: self.matches('^[^[:space:]\\x22\\x27{}=,]+$')
                   podLabel:
                     default: pod
-                    description: podLabel is the series label that holds the pod name.
+                    description: podLabel is the series label that holds the pod name,
+                      such as pod or k8s.pod.name.
                     maxLength: 128
-                    pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
                     type: string
+                    x-kubernetes-validations:
+                    - message: write the name of one label without quotes, such as
+                        pod or k8s.pod.name
+                      rule: self.matches('^[^[:space:]\\x22\\x27{}=,]+$')
                   requestsByService:
                     description: |-
                       requestsByService describes a gateway or proxy metric that counts requests per Service. Weir uses it to measure the share of traffic that reaches the new version.
@@ -87,18 +165,28 @@ spec:
                         description: namespaceLabel is the label that names the Service's
                           namespace.
                         maxLength: 128
-                        pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
                         type: string
+                        x-kubernetes-validations:
+                        - message: write the name of one label without quotes, such
+                            as pod or k8s.pod.name
+                          rule: self.matches('^[^[:space:]\\x22\\x27{}=,]+$')
                       serviceLabel:
                         description: serviceLabel is the label that names the Service.
                         maxLength: 128
-                        pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
                         type: string
+                        x-kubernetes-validations:
+                        - message: write the name of one label without quotes, such
+                            as pod or k8s.pod.name
+                          rule: self.matches('^[^[:space:]\\x22\\x27{}=,]+$')
                       total:
                         description: total selects the counter of requests.
                         maxLength: 512
-                        pattern: ^[a-zA-Z_:][a-zA-Z0-9_:]*(\{[^{}]*\})?$
+                        pattern: ^([a-zA-Z_:][a-zA-Z0-9_:]*|([a-zA-Z_:][a-zA-Z0-9_:]*)?\{([^{}]|\{[^{}]*\})*\})$
                         type: string
+                        x-kubernetes-validations:
+                        - message: a metric name with dots goes in quotes inside the
+                            braces, as in {"http.server.request.duration_seconds"}
+                          rule: '!self.matches(''^[^{(]*[.]'')'
                     required:
                     - namespaceLabel
                     - serviceLabel

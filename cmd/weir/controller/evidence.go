@@ -28,11 +28,12 @@ type evidence struct {
 // MetricSources belong to the administrators.
 func newEvidence(ctx context.Context, mgr manager.Manager, namespace string) evidence {
 	guard := egress.New(egress.Options{AllowPrivate: true, AllowLoopback: true})
-	s := newSources(mgr.GetCache(), mgr.GetAPIReader(), namespace, guard.DialContext)
+	cached := withNamespaces(mgr.GetCache(), mgr.GetAPIReader())
+	s := newSources(cached, mgr.GetAPIReader(), namespace, guard.DialContext)
 	context.AfterFunc(ctx, s.close)
 	return evidence{
 		sources:   s,
-		catalog:   analysis.NewCatalog(mgr.GetCache()),
+		catalog:   analysis.NewCatalog(cached),
 		evaluator: evaluate.New(s.Source),
 	}
 }

@@ -194,7 +194,7 @@ func (s *sources) make(source *v1alpha1.MetricSource, secret *corev1.Secret) (*p
 	if ref := source.Spec.Prometheus.HTTPConfigSecretRef; ref != nil && !ok {
 		return nil, fmt.Errorf("MetricSource %q: Secret %q in namespace %q has no key %s", source.Name, ref.Name, s.namespace, prometheus.ConfigKey)
 	}
-	made, err := prometheus.New(*source.Spec.Prometheus, config, prometheus.Options{Dial: s.dial})
+	made, err := prometheus.New(*source.Spec.Prometheus, config, prometheus.Options{Dial: s.dial, Authorizer: sourceAuthorizer{s.cached, source}})
 	if err != nil {
 		return nil, fmt.Errorf("MetricSource %q: %w", source.Name, err)
 	}

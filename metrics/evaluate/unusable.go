@@ -1,0 +1,94 @@
+package evaluate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// labelChecker is a source that can find series which lack the label of the pod or the namespace.
+type labelChecker interface {
+	Unlabeled(ctx context.Context, selector promql.Selector, owners metrics.Owners, at time.Time) (why string, isSure bool, err error)
+}
+
+// unlabeled explains that the series of a metric cannot be assigned to pods, or returns "". It only
+// improves a message, so it ignores errors.
+func (s sight) unlabeled(ctx context.Context, selector promql.Selector) (why string, isSure bool) {
+	checker, ok := s.source.(labelChecker)
+	if !ok {
+		return "", false
+	}
+	owners := metrics.Owners{Namespace: s.owners.Namespace, Workload: cmp.Or(s.owners.Workload, s.workload)}
+	why, isSure, err := checker.Unlabeled(ctx, selector, owners, s.to)
+	if err != nil {
+		return "", false
+	}
+	return why, isSure
+}
+
+// notPromoted explains pods for which isOnlyTargetInfo is true.
+const notPromoted = "the pods push metrics, but only target_info has their labels: promote the resource attributes k8s.pod.name and k8s.namespace.name"
+
+func isOnlyTargetInfo(names []string) bool { return slices.Equal(names, []string{metrics.TargetInfo}) }
+
+// mistakenCounter is mistaken for a counter of the pods themselves. If they push it without their
+// labels, it would look as if they had never counted an event.
+func (s sight) mistakenCounter(ctx context.Context, bad promql.Selector, total []promql.Selector) (why string, known bool, err error) {
+	if why, known, err = s.mistaken(ctx, bad, total); why != "" || known || err != nil {
+		return why, known, err
+	}
+	names, err := s.names(ctx)
+	if err != nil || slices.Contains(names, "up") {
+		return "", false, err
+	}
+	if why, isSure := s.unlabeled(ctx, bad); isSure {
+		return why, false, nil
+	}
+	if isOnlyTargetInfo(names) {
+		return notPromoted, false, nil
+	}
+	return "", false, nil
+}
+
+// whyUnseen explains why the source has no samples of the canary's pods, or returns "". It asks the
+// source at most once per doubtPace.
+func (l *look) whyUnseen(ctx context.Context, source metrics.Source, m measure) string {
+	selectors := slices.Concat(m.Total, m.Bad)
+	if len(selectors) == 0 {
+		return ""
+	}
+	r := l.remembered(source, m, tally.Party{Chosen: true}) // No version has this key.
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if l.request.Now.Sub(r.doubted) >= doubtPace {
+		r.doubted, r.why = l.request.Now, ""
+		if why, isSure := l.sightOf(source).unlabeled(ctx, selectors[0]); isSure {
+			r.why = why
+		}
+	}
+	return r.why
+}
+
+// otherForm explains that the pods have a metric as another type than the selector needs, or
+// returns "". names are those of all their series.
+func otherForm(selector promql.Selector, names []string, histogram bool) string {
+	name := selector.Name()
+	hasCount := slices.Contains(names, name+"_count")
+	switch {
+	case histogram && (hasCount || slices.Contains(names, name)):
+		return name + " has series, but no buckets: select a histogram, and keep its buckets in the source"
+	case hasCount:
+		return fmt.Sprintf("%s is a classic histogram or a summary: write %s", name, selector.Named(name+"_count"))
+	}
+	return ""
+}
+
+// escaped returns a name as a server without UTF-8 names stores it.
+func escaped(name string) string { return strings.ReplaceAll(name, ".", "_") }

@@ -1,0 +1,110 @@
+package promql
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+// Scope is the series of one namespace.
+type Scope struct {
+	Namespace string
+	// Labels assign a series to the namespace if one of them holds its name. The first is the
+	// one that Confine adds. There must be at least one.
+	Labels []string
+	// PodLabel holds the name of a pod.
+	PodLabel string
+}
+
+// Confine returns a query that reads only series of the scope. It adds the namespace to each
+// selector that lacks it. It returns an error if that would hide that a selector is meant for
+// other series.
+//
+// The result is printed from the syntax tree, so the server never sees the original text.
+func (s Scope) Confine(query string) (string, error) {
+	expr, selectors, err := s.outside(query)
+	if err != nil {
+		return "", err
+	}
+	for _, v := range selectors {
+		switch {
+		case slices.ContainsFunc(v.LabelMatchers, s.excludes):
+			return "", fmt.Errorf("%s selects series outside namespace %s: %s", v, s.Namespace, s.remedy())
+		case hidesAbsence(expr) && !slices.ContainsFunc(v.LabelMatchers, s.selectsPods):
+			return "", fmt.Errorf("%s names no namespace, and the query has a value even if it finds nothing: %s", v, s.remedy())
+		}
+		v.LabelMatchers = append(v.LabelMatchers, labels.MustNewMatcher(labels.MatchEqual, s.Labels[0], s.Namespace))
+	}
+	return expr.String(), nil
+}
+
+// Check returns an error unless every selector of a query is limited to the scope.
+func (s Scope) Check(query string) error {
+	_, selectors, err := s.outside(query)
+	if len(selectors) > 0 {
+		return fmt.Errorf("%s is not selected by a label that holds the namespace (%s)", nameOf(selectors[0]), strings.Join(s.Labels, ", "))
+	}
+	return err
+}
+
+// outside parses a query and returns the selectors that are not limited to the scope. The grammar
+// has no experimental functions, so nothing but a selector reads series, as info() would.
+func (s Scope) outside(query string) (parser.Expr, []*parser.VectorSelector, error) {
+	expr, err := grammar.ParseExpr(query)
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot parse the query: %w", err)
+	}
+	var selectors []*parser.VectorSelector
+	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
+		if v, ok := node.(*parser.VectorSelector); ok && !slices.ContainsFunc(v.LabelMatchers, s.limits) {
+			selectors = append(selectors, v)
+		}
+		return nil
+	})
+	return expr, selectors, nil
+}
+
+// limits reports whether a matcher selects only series of the scope. An empty value would select
+// those without the label.
+func (s Scope) limits(m *labels.Matcher) bool {
+	isLiteral := m.Type == labels.MatchEqual || m.Type == labels.MatchRegexp && regexp.QuoteMeta(m.Value) == m.Value
+	return isLiteral && m.Value == s.Namespace && m.Value != "" && slices.Contains(s.Labels, m.Name)
+}
+
+// excludes reports whether a matcher asks for another namespace.
+func (s Scope) excludes(m *labels.Matcher) bool {
+	return slices.Contains(s.Labels, m.Name) && !m.Matches(s.Namespace)
+}
+
+func (s Scope) selectsPods(m *labels.Matcher) bool { return m.Name == s.PodLabel && !m.Matches("") }
+
+func (s Scope) remedy() string {
+	return "select " + print(labels.MustNewMatcher(labels.MatchEqual, s.Labels[0], "{{namespace}}"))
+}
+
+// hidesAbsence reports whether an expression can have a value although a selector finds nothing.
+func hidesAbsence(expr parser.Expr) bool {
+	hides := false
+	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
+		switch n := node.(type) {
+		case *parser.BinaryExpr:
+			hides = hides || n.Op == parser.LOR || n.Op == parser.LUNLESS
+		case *parser.Call:
+			hides = hides || strings.HasPrefix(n.Func.Name, "absent")
+		}
+		return nil
+	})
+	return hides
+}
+
+// nameOf returns the metric name of a selector, or the whole selector if it has none.
+func nameOf(v *parser.VectorSelector) string {
+	if v.Name != "" {
+		return v.Name
+	}
+	return v.String()
+}

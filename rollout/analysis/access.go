@@ -1,0 +1,66 @@
+package analysis
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/metrics/prometheus"
+)
+
+// NamespaceProblem explains why a namespace may not use a MetricSource, or returns "". It reads the
+// Namespace only if the source has a namespaceSelector.
+func NamespaceProblem(ctx context.Context, reader client.Reader, source *v1alpha1.MetricSource, namespace string) (wrong string, err error) {
+	if source.Spec.NamespaceSelector == nil {
+		return "", nil
+	}
+	selector, wrong := namespaceSelector(source)
+	if wrong != "" {
+		return wrong, nil
+	}
+	ns := &corev1.Namespace{}
+	if err := reader.Get(ctx, client.ObjectKey{Name: namespace}, ns); err != nil {
+		return "", fmt.Errorf("cannot read namespace %q: %w", namespace, err)
+	}
+	if !selector.Matches(labels.Set(ns.Labels)) {
+		return fmt.Sprintf("MetricSource %q does not allow namespace %q: use another source, or have an administrator select it in spec.namespaceSelector", source.Name, namespace), nil
+	}
+	return "", nil
+}
+
+func namespaceSelector(source *v1alpha1.MetricSource) (selector labels.Selector, wrong string) {
+	selector, err := metav1.LabelSelectorAsSelector(source.Spec.NamespaceSelector)
+	if err != nil {
+		return nil, fmt.Sprintf("spec.namespaceSelector of MetricSource %q is not valid, so no namespace may use it: %v", source.Name, err)
+	}
+	return selector, ""
+}
+
+// accessProblem explains why a namespace may not run a template on a source, or returns "". It
+// tells users before a release what the source's client enforces for each query.
+func (c *Catalog) accessProblem(ctx context.Context, source *v1alpha1.MetricSource, obj client.Object, template metrics.Template, namespace string) (string, error) {
+	if wrong, err := NamespaceProblem(ctx, c.reader, source, namespace); wrong != "" || err != nil {
+		return wrong, err
+	}
+	scope := prometheus.ScopeOf(source.Spec.Prometheus, template.Ref, namespace)
+	if scope == nil {
+		return "", nil
+	}
+	wrong := c.once(obj, &template.Spec, fmt.Sprintf("%q %q", *scope, template.Args), func() string {
+		if err := evaluate.ValidateScope(template, *scope); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	if wrong != "" {
+		wrong = fmt.Sprintf("MetricSource %q has namespaceIsolation: %s", source.Name, wrong)
+	}
+	return wrong, nil
+}
