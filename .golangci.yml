@@ -75,7 +75,7 @@ linters:
           allow: [$gostd, k8s.io/api/, k8s.io/apimachinery/, github.com/weir-dev/weir/apis/]
         pure:
           list-mode: strict
-          files: ["${base-path}/rollout/decide/**", "${base-path}/rollout/gate/**", "${base-path}/rollout/words/**", "${base-path}/metrics/judge/**", "!$test"]
+          files: ["${base-path}/rollout/decide/**", "${base-path}/rollout/gate/**", "${base-path}/rollout/internal/conditions/**", "${base-path}/rollout/words/**", "${base-path}/metrics/judge/**", "!$test"]
           allow:
             - bytes$
             - cmp$
@@ -95,6 +95,7 @@ linters:
             - unicode
             - github.com/weir-dev/weir/apis/
             - github.com/weir-dev/weir/rollout/gate$
+            - github.com/weir-dev/weir/rollout/internal/conditions$
             - github.com/weir-dev/weir/rollout/words$
             - gonum.org/v1/gonum/
             - k8s.io/apimachinery/pkg/api/resource$

@@ -140,6 +140,7 @@ func (r *Reconciler) letGo(ctx context.Context, rollout types.NamespacedName, la
 	free := labelled.DeepCopy()
 	labels := free.GetLabels()
 	delete(labels, v1alpha1.RolloutLabel)
+	delete(labels, v1alpha1.ReadyWhenLabel)
 	free.SetLabels(labels)
 	vetoed := annotations[v1alpha1.HandoverAnnotation] != ""
 	// What an older version of the policy has held has no annotation that says so. It may have been

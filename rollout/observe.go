@@ -52,6 +52,7 @@ func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, liv
 	o := &observation{rollout: rollout}
 	o.input = decide.Input{
 		Term: r.Term, Fresh: live, Rollout: rollout, Provider: rollout.Spec.Provider(), RaisedExposureSeq: r.raises.last(rollout),
+		DefaultReadyWhen: r.ReadyWhen,
 	}
 	reads, readCtx := errgroup.WithContext(ctx)
 	reads.Go(func() error { return r.observeTraffic(readCtx, o, live) })

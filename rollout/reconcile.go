@@ -84,7 +84,7 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Reconciler makes passes over Rollouts. All fields but RouteOwner are required.
+// Reconciler makes passes over Rollouts. All fields but RouteOwner and ReadyWhen are required.
 type Reconciler struct {
 	// Decide is decide.Decide.
 	Decide func(decide.Input) decide.Decision
@@ -102,6 +102,8 @@ type Reconciler struct {
 	Telemetry    Telemetry
 	// Hold says how the cluster holds new templates.
 	Hold v1alpha1.HoldMode
+	// ReadyWhen is the default of spec.readyWhen.
+	ReadyWhen v1alpha1.ReadyWhen
 	// Term is the identity of this process, new at each start.
 	Term string
 	// Now is the clock.

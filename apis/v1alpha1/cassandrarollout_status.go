@@ -10,8 +10,9 @@ type CassandraRolloutStatus struct {
 	// observedGeneration is the generation of the spec that this status reflects.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions are Ready, Reconciling and Stalled, as kstatus reads them. Ready is False
-	// when somebody must act. Its reason is the state of the release.
+	// conditions are Ready, Reconciling and Stalled, following the kstatus conventions and
+	// spec.readyWhen. The reason of Ready is the state of the release. Released is True if all
+	// nodes run the desired version.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

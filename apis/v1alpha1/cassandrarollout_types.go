@@ -122,6 +122,20 @@ type CassandraRolloutSpec struct {
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^[0hms]*$')",message="progressDeadline must be longer than zero: omit it for 30m"
 	ProgressDeadline Duration `json:"progressDeadline,omitempty"`
 
+	// readyWhen controls whether tools such as Helm and Flux wait for a release. With Started,
+	// Ready is True during a release, so they do not. With Promoted, Ready is Unknown and
+	// Reconciling is True until all nodes are updated, and Stalled is True after a rollback.
+	// Defaults to Started, whatever the chart's value readyWhen is.
+	// +optional
+	ReadyWhen ReadyWhen `json:"readyWhen,omitempty"`
+
+	// syncID is any text that changes with every push, such as Helm's release revision or a
+	// commit hash. It starts nothing. A change gives this object a new generation, so tools do not
+	// take the status from before the push for the result of the push.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	SyncID string `json:"syncID,omitempty"`
+
 	// paused prevents further restarts. A restart that has begun is completed.
 	// +optional
 	Paused bool `json:"paused,omitempty"`

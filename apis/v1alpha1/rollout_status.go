@@ -11,9 +11,9 @@ type RolloutStatus struct {
 	// observedGeneration is the generation of the spec that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// conditions holds Ready, Reconciling and Stalled, following the kstatus conventions.
-	// Ready is False when someone needs to act. Its reason is the state of the release, and is
-	// Stable when the workload runs the desired version. Degraded is there after a promotion.
+	// conditions holds Ready, Reconciling and Stalled, following the kstatus conventions and
+	// spec.readyWhen. The reason of Ready is the state of the release. Released is True if the
+	// workload runs the desired version. Degraded is there after a promotion.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -395,12 +395,13 @@ type MetricStatus struct {
 // Condition types of a Rollout, as kstatus reads them.
 const (
 	// ConditionReady: False when somebody must act, because a release was rolled back or
-	// the Rollout cannot work. It is True while a release is under way, so that tools that
-	// apply manifests do not wait for its end. Its reason is the state that people read.
+	// the Rollout cannot work. During a release it is True, or Unknown with ReadyWhenPromoted.
+	// Its reason is the state that people read.
 	ConditionReady = "Ready"
-	// ConditionReconciling: always False, since it would make such tools wait.
+	// ConditionReconciling: True during a release with ReadyWhenPromoted, and otherwise False.
 	ConditionReconciling = "Reconciling"
-	// ConditionStalled: True when only a change of the Rollout's spec can help.
+	// ConditionStalled: True when only a change of the Rollout's spec can help. With
+	// ReadyWhenPromoted, it is True whenever Ready is False.
 	ConditionStalled = "Stalled"
 )
 

@@ -137,6 +137,20 @@ type RolloutSpec struct {
 	// +kubebuilder:validation:MaxItems=8
 	Notifications []Notification `json:"notifications,omitempty"`
 
+	// readyWhen controls whether tools such as Helm, Argo CD and Flux wait for a release. With
+	// Started, Ready is True during a release, so they do not. With Promoted, Ready is Unknown and
+	// Reconciling is True until the promotion, and Stalled is True after a rollback. Defaults to
+	// the chart's value readyWhen, which defaults to Started.
+	// +optional
+	ReadyWhen ReadyWhen `json:"readyWhen,omitempty"`
+
+	// syncID is any text that changes with every push, such as Helm's release revision or a
+	// commit hash. It starts nothing. A change gives this object a new generation, so tools do not
+	// take the status from before the push for the result of the push.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	SyncID string `json:"syncID,omitempty"`
+
 	// paused stops the release at its current step. It never stops a rollback.
 	// +optional
 	Paused bool `json:"paused,omitempty"`

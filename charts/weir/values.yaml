@@ -39,6 +39,11 @@ cassandra:
 jobGates:
   enabled: false
 
+# The default of spec.readyWhen of Rollouts. With Started, a Rollout is ready during a
+# release. With Promoted, Helm, Argo CD and Flux wait for the promotion (see
+# docs/pipelines.md).
+readyWhen: Started
+
 # One of debug, info, warn or error.
 logLevel: info
 # Extra flags for `weir controller`.

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -15,84 +17,96 @@ import (
 // to do about it.
 const maxCondition = maxMessage + 1024
 
-// conditions are the three conditions, as kstatus reads them, and with it Helm, Flux and
-// others after they have applied something. Reconciling is never true: they would wait for
-// the end of the release, and take back what they have applied when it lasts too long.
-type conditions struct {
-	ready, stalled  metav1.ConditionStatus
-	reason, message string
+// readyWhen returns the setting of the Rollout, or else that of the controller.
+func (d *decider) readyWhen() v1alpha1.ReadyWhen {
+	return cmp.Or(d.in.Rollout.Spec.ReadyWhen, d.in.DefaultReadyWhen)
 }
 
-// assess derives the conditions from the stage and the wait. Ready is false where somebody
-// has to act.
-func (d *decider) assess() conditions {
-	c := conditions{ready: metav1.ConditionTrue, stalled: metav1.ConditionFalse}
+// conditions returns the conditions that every Rollout has.
+func (d *decider) conditions() []metav1.Condition {
+	s := d.assess()
+	s.Message = words.Clip(s.Message, maxCondition)
+	return s.List(d.readyWhen())
+}
+
+// assess derives the state from the stage and the wait. It is NotReady if somebody has to act.
+func (d *decider) assess() conditions.State {
 	switch {
 	case len(d.in.Problems) > 0 && d.stage != v1alpha1.StageRollingBack:
 		return d.assessProblem()
 	case d.stage == v1alpha1.StageAborted:
-		// Not stalled: that would fail the very apply that brings the fix, before anybody
-		// has looked at the fix.
-		c.ready, c.reason, c.message = metav1.ConditionFalse, v1alpha1.ReasonRolledBack, d.rolledBackText()+d.keptText()
-		switch {
-		case d.isDownAfterRollback():
-			c.reason = v1alpha1.ReasonServiceDown
-		case d.st.Release.Recheck.Outage != "":
-			c.ready, c.reason = metav1.ConditionTrue, v1alpha1.ReasonHeld
-		}
-		return c
-	case d.stage != v1alpha1.StageIdle:
-		c.reason, c.message = d.state(), d.releaseText()+d.routeNote()
-		if c.reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected {
-			c.ready = metav1.ConditionFalse
-		}
-		return c
+		return d.assessAborted()
+	case d.stage == v1alpha1.StageIdle:
+		return d.assessIdle()
 	}
-	c.reason, c.message = v1alpha1.ReasonReleasing, "Waiting for "+d.waiting.Message
+	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.routeNote()}
+	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected
+	return s
+}
+
+// assessAborted derives the state after a rollback. It is not Stalled: that would fail the apply
+// that brings the fix, before Weir has seen the fix.
+func (d *decider) assessAborted() conditions.State {
+	s := conditions.State{NotReady: true, Reason: v1alpha1.ReasonRolledBack, Message: d.rolledBackText() + d.keptText()}
+	// The stage lasts a moment longer than the failed template. The next one has not failed.
+	if t := &d.in.Target; t.UID == "" || t.Revision == d.st.Release.FailedRevision {
+		s.Progress = conditions.Failed
+	}
+	switch {
+	case d.isDownAfterRollback():
+		s.Reason = v1alpha1.ReasonServiceDown
+	case d.st.Release.Recheck.Outage != "":
+		s.NotReady, s.Reason = false, v1alpha1.ReasonHeld
+	}
+	return s
+}
+
+// assessIdle derives the state between releases.
+func (d *decider) assessIdle() conditions.State {
+	s := conditions.State{Reason: v1alpha1.ReasonReleasing, Message: "Waiting for " + d.waiting.Message}
 	switch d.waiting.Reason {
 	case WaitNothing:
-		if d.st.Stable.FailedBefore {
-			c.ready = metav1.ConditionFalse
-		}
+		s.NotReady = d.st.Stable.FailedBefore
 		// Stable is said only at rest: whoever waits for it may then rely on the hold, and finds
 		// nothing of the last release left.
 		switch t := &d.in.Target; {
-		case t.Label != d.in.Rollout.Name:
-			c.message = "The workload is being labelled, so that its new templates are held"
+		case !d.isLabelled():
+			s.Message = "The workload is being labelled, so that its new templates are held"
 		case t.Hold == v1alpha1.HoldPaused && !t.Paused:
-			c.message = "The workload is being paused, so that its new templates are held"
+			s.Message = "The workload is being paused, so that its new templates are held"
 		case d.st.Stable.FailedBefore:
-			c.reason, c.message = v1alpha1.ReasonKnownBad, d.knownBadText()
+			s.Progress, s.Reason, s.Message = conditions.Failed, v1alpha1.ReasonKnownBad, d.knownBadText()
 		default:
-			c.reason, c.message = v1alpha1.ReasonStable, "Revision "+d.st.Stable.Revision+" is stable"+d.keptText()
+			s.Progress, s.Reason, s.Message = conditions.Current, v1alpha1.ReasonStable, "Revision "+d.st.Stable.Revision+" is stable"+d.keptText()
 		}
 	case WaitHoldBypassed:
-		c.message = "The hold was bypassed: the workload is rolling out its template without Weir"
+		s.Message = "The hold was bypassed: the workload is rolling out its template without Weir"
 	case WaitPaused:
-		c.reason, c.message = v1alpha1.ReasonPaused, "A new template waits for "+d.waiting.Message
+		s.Reason, s.Message = v1alpha1.ReasonPaused, "A new template waits for "+d.waiting.Message
 	case WaitFirst:
 	default:
-		if d.st.Release.Cause != "" {
-			c.reason = v1alpha1.ReasonRollingBack
+		if d.st.Release.Cause != "" && d.in.Target.Revision == d.st.Stable.Revision {
+			s.Reason = v1alpha1.ReasonRollingBack
 		}
 	}
-	return c
+	return s
 }
 
-// assessProblem derives the conditions where Weir cannot do its work. Stalled is for what
+// assessProblem derives the state if Weir cannot do its work. Stalled is for what
 // only another spec of this Rollout can mend: that has a new generation, by which everybody
 // sees that the condition is of the old one. What another object is to blame for may be
 // mended by the same apply that reads the condition.
-func (d *decider) assessProblem() conditions {
+func (d *decider) assessProblem() conditions.State {
 	first := d.in.Problems[0]
-	c := conditions{ready: metav1.ConditionFalse, stalled: metav1.ConditionFalse, reason: first.Reason, message: words.Clip(first.Message, 1024)}
+	s := conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024)}
 	switch {
 	case len(v1alpha1.ValidateSpec(&d.in.Rollout.Spec)) > 0:
-		c.stalled = metav1.ConditionTrue
+		s.Stalled = true
 	case d.in.Target.Label == v1alpha1.RolloutOff:
-		c.ready = metav1.ConditionTrue // Somebody wants it so, and may be in a hurry to apply a fix.
+		// Somebody wants it so, and may be in a hurry to apply a fix.
+		s.NotReady, s.ReleasedReason = false, v1alpha1.ReasonNotManaged
 	}
-	return c
+	return s
 }
 
 // state of a release under way, as people read it.
@@ -127,51 +141,40 @@ func (d *decider) state() string {
 	return v1alpha1.ReasonReleasing
 }
 
-// setConditions writes the conditions. The time of a transition moves only with
-// the status.
+// setConditions writes the conditions.
 func (d *decider) setConditions() {
-	c := d.assess()
-	message, now := words.Clip(c.message, maxCondition), *gate.Second(d.in.Now)
-	next := []metav1.Condition{
-		{Type: v1alpha1.ConditionReady, Status: c.ready, Reason: c.reason, Message: message},
-		{Type: v1alpha1.ConditionReconciling, Status: metav1.ConditionFalse, Reason: c.reason, Message: message},
-		{Type: v1alpha1.ConditionStalled, Status: c.stalled, Reason: c.reason, Message: message},
-	}
+	next := d.conditions()
 	if d.st.Release.Watch.StartTime != nil {
 		next = append(next, d.degradedCondition())
 	}
-	for i := range next {
-		n := &next[i]
-		n.ObservedGeneration, n.LastTransitionTime = d.in.Rollout.Generation, now
-		if was := conditionOf(d.old, n.Type); was.Status == n.Status {
-			n.LastTransitionTime = was.LastTransitionTime
-		}
-	}
+	conditions.Date(d.old.Conditions, next, d.in.Rollout.Generation, *gate.Second(d.in.Now))
 	d.st.Conditions = next
 }
 
 // conditionOf is the condition of a type, empty if it is not there.
 func conditionOf(status *v1alpha1.RolloutStatus, kind string) metav1.Condition {
-	for i := range status.Conditions {
-		if status.Conditions[i].Type == kind {
-			return status.Conditions[i]
-		}
-	}
-	return metav1.Condition{}
+	return conditions.Find(status.Conditions, kind)
 }
 
 // hasNewConditions reports whether the conditions would say something else.
 func (d *decider) hasNewConditions() bool {
-	ready, c := conditionOf(d.old, v1alpha1.ConditionReady), d.assess()
-	if d.stage.GoesUp() && len(d.in.Problems) == 0 {
-		// What else the message says changes only with a record.
-		return ready.Reason != c.reason || ready.Status != c.ready
-	}
-	if d.st.Release.Watch.StartTime != nil && conditionOf(d.old, v1alpha1.ConditionDegraded).Status != d.degradedCondition().Status {
+	ready, next := conditionOf(d.old, v1alpha1.ConditionReady), d.conditions()
+	switch {
+	case ready.Reason != next[0].Reason || conditions.HasTransition(d.old.Conditions, next):
+		return true
+	case d.stage.GoesUp() && len(d.in.Problems) == 0:
+		return false // What else the message says changes only with a record.
+	case d.st.Release.Watch.StartTime != nil && conditionOf(d.old, v1alpha1.ConditionDegraded).Status != d.degradedCondition().Status:
 		return true
 	}
-	return ready.Status != c.ready || ready.Reason != c.reason || ready.Message != words.Clip(c.message, maxCondition) ||
-		conditionOf(d.old, v1alpha1.ConditionStalled).Status != c.stalled
+	return ready.Message != next[0].Message
+}
+
+// hasOutdatedResult reports whether tools that wait for the promotion would still read the result
+// of an earlier template.
+func (d *decider) hasOutdatedResult() bool {
+	return d.readyWhen() == v1alpha1.ReadyWhenPromoted && d.in.Target.Revision != d.st.Stable.Revision &&
+		conditions.HasTransition(d.old.Conditions, d.conditions())
 }
 
 // waitingFor is the wait as it is recorded: without numbers that change by

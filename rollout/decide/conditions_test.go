@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -64,5 +66,83 @@ func TestConditions(t *testing.T) {
 				t.Errorf("%s:\n%s", tc.reason, diff)
 			}
 		})
+	}
+}
+
+// toStable changes release to a Rollout whose workload runs its stable version.
+func toStable(in *Input) {
+	st := &in.Rollout.Status
+	st.Release, st.Canary, st.Record.DesiredWeight = v1alpha1.ReleaseStatus{Number: 3, Stage: v1alpha1.StageIdle}, v1alpha1.RevisionStatus{}, 0
+	in.Sets, in.Backends, in.Route = in.Sets[:1], []Backend{{Name: "web", Exists: true}}, &Route{Accepted: true}
+	in.Target.Revision, in.Target.Paused, in.Target.ActsPaused = "s1", false, false
+}
+
+// TestReadyWhen: with Promoted, tools wait until the promotion and give up after a rollback.
+// Released says the same with either setting.
+func TestReadyWhen(t *testing.T) {
+	// The statuses of Ready, Reconciling, Stalled and Released.
+	const waiting, done, failed = "Unknown True False Unknown", "True False False True", "False False True False"
+	rolledBack := func(in *Input) {
+		toStable(in)
+		r := &in.Rollout.Status.Release
+		r.Stage, r.Cause, r.FailedRevision = v1alpha1.StageAborted, v1alpha1.CauseFailed, "wc"
+		in.Target.Revision, in.Target.Paused = "wc", true
+	}
+	// The Deployment controller has not seen the push yet, so no release can start.
+	pushAfter := func(before func(*Input)) func(*Input) {
+		return func(in *Input) {
+			before(in)
+			in.Rollout.Status = *settled(*in)
+			in.Target.Revision, in.Target.Paused, in.Target.Generation = "wd", true, 6
+			if !in.Target.ReadyWhenPromoted {
+				in.Rollout.Generation++ // With Started, only a new syncID is worth a status update so early.
+			}
+		}
+	}
+	cases := map[string]struct {
+		change            func(*Input)
+		started, promoted string
+	}{
+		"Stable":     {toStable, done, done},
+		"Releasing":  {func(*Input) {}, "True False False Unknown", waiting},
+		"Paused":     {func(in *Input) { in.Rollout.Spec.Paused = true }, "True False False Unknown", waiting},
+		"RolledBack": {rolledBack, "False False False False", failed},
+		"Push":       {pushAfter(toStable), "True False False Unknown", waiting},
+		"Fix":        {pushAfter(rolledBack), "False False False Unknown", waiting},
+		"KnownBad":   {func(in *Input) { toStable(in); in.Rollout.Status.Stable.FailedBefore = true }, "False False False False", failed},
+		"Problem":    {func(in *Input) { in.Problems = []Problem{{Reason: v1alpha1.ReasonInvalidSpec}} }, "False False False False", failed},
+		"NotManaged": {func(in *Input) { toStable(in); in.Target.Label = v1alpha1.RolloutOff }, "True False False False", failed},
+	}
+	for name, tc := range cases {
+		for _, mode := range []struct {
+			spec, controller v1alpha1.ReadyWhen
+			promoted         bool
+		}{{"", "", false}, {"Started", "Promoted", false}, {"Promoted", "Started", true}, {"", "Promoted", true}} {
+			c := settled(release(func(in *Input) {
+				in.Rollout.Spec.ReadyWhen, in.DefaultReadyWhen, in.Target.ReadyWhenPromoted = mode.spec, mode.controller, mode.promoted
+				tc.change(in)
+			})).Conditions
+			want := tc.started
+			if mode.promoted {
+				want = tc.promoted
+			}
+			if got := fmt.Sprintf("%s %s %s %s", c[0].Status, c[1].Status, c[2].Status, c[3].Status); got != want {
+				t.Errorf("%s with %+v: got %s (%s), want %s", name, mode, got, c[0].Message, want)
+			}
+		}
+	}
+}
+
+// TestReadyWhenLabel: the workload's label follows the setting, and the Rollout is not Stable before it does.
+func TestReadyWhenLabel(t *testing.T) {
+	for when, want := range map[v1alpha1.ReadyWhen]bool{v1alpha1.ReadyWhenPromoted: true, v1alpha1.ReadyWhenStarted: false} {
+		in := release(toStable)
+		in.DefaultReadyWhen, in.Target.ReadyWhenPromoted = when, !want
+		if d := Decide(in); !slices.ContainsFunc(d.Effects, func(e Effect) bool { return e.Kind == EffectLabel && e.ReadyWhenPromoted == want }) {
+			t.Errorf("%s: the effects are %+v", when, d.Effects)
+		}
+		if state := settled(in).Conditions[0].Reason; state == v1alpha1.ReasonStable {
+			t.Errorf("%s: the state is %s", when, state)
+		}
 	}
 }

@@ -264,7 +264,7 @@ func (d *decider) run() {
 		}
 		decided = d.stage == before
 	}
-	if t := &d.in.Target; t.UID != "" && t.Label != d.in.Rollout.Name && !d.deleting && d.mayHold() {
+	if d.in.Target.UID != "" && !d.isLabelled() && !d.deleting && d.mayHold() {
 		d.ensureLabel()
 	}
 	if len(d.in.Jobs) > 0 || d.st.Record.Jobs {
@@ -310,14 +310,22 @@ func (d *decider) outrunStamps() {
 	}
 }
 
-// ensureLabel keeps the label by which the policies know the workload. It comes after
+// isLabelled reports whether the workload has the labels that EffectLabel writes.
+func (d *decider) isLabelled() bool {
+	t := &d.in.Target
+	return t.Label == d.in.Rollout.Name && t.ReadyWhenPromoted == (d.readyWhen() == v1alpha1.ReadyWhenPromoted)
+}
+
+// ensureLabel keeps the labels by which policies and health checks know the workload. It comes after
 // all that lowers, and before what raises.
 func (d *decider) ensureLabel() {
 	at := slices.IndexFunc(d.effects, func(e Effect) bool { return e.Raise })
 	if at < 0 {
 		at = len(d.effects)
 	}
-	d.effects = slices.Insert(d.effects, at, Effect{Kind: EffectLabel, Why: "the policies know a managed workload by its label"})
+	d.effects = slices.Insert(d.effects, at, Effect{
+		Kind: EffectLabel, ReadyWhenPromoted: d.readyWhen() == v1alpha1.ReadyWhenPromoted, Why: "the policies know a managed workload by its label",
+	})
 }
 
 // ensureTerm records that this process has taken over. It must come before the

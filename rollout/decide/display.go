@@ -137,6 +137,9 @@ func (d *decider) awaitNews() bool {
 		}
 	case WaitNothing, WaitRevert:
 	default:
+		if d.hasOutdatedResult() {
+			return true
+		}
 		// These pass by themselves, and are shown only when they last.
 		since := d.waitsSince()
 		if since.IsZero() || d.waitingFor() == d.st.WaitingFor {

@@ -25,6 +25,8 @@ type Input struct {
 	// Provider that the spec asks for. The provider of a release under way is in
 	// its status.
 	Provider v1alpha1.TrafficProvider
+	// DefaultReadyWhen applies if the spec has no readyWhen.
+	DefaultReadyWhen v1alpha1.ReadyWhen
 	// Target is the workload.
 	Target Target
 	// Sets are the ReplicaSets of the target and those that Weir made for this
@@ -93,6 +95,8 @@ type Target struct {
 	Vetoed bool
 	// Label is the value of the label weir.dev/rollout.
 	Label string
+	// ReadyWhenPromoted is true if the label weir.dev/ready-when is Promoted.
+	ReadyWhenPromoted bool
 	// Hold says how the cluster holds new templates.
 	Hold v1alpha1.HoldMode
 	// ChangeAuthor made the newest change, if known.
@@ -216,9 +220,10 @@ type EffectKind string
 // comments say what must be true of the live objects; where it is not, nothing
 // is written and the pass ends.
 const (
-	// EffectLabel puts the label weir.dev/rollout on the workload.
+	// EffectLabel puts the label weir.dev/rollout on the workload, and sets or removes
+	// weir.dev/ready-when as ReadyWhenPromoted says.
 	EffectLabel EffectKind = "Label"
-	// EffectUnlabel takes it off. If: its template is Revision, for which it was decided
+	// EffectUnlabel takes both off. If: its template is Revision, for which it was decided
 	// whether it stays paused; and Weir does not hold it, unless the deletion policy wants that.
 	EffectUnlabel EffectKind = "Unlabel"
 	// EffectAddFinalizer puts the finalizer on the Rollout. If: not being
@@ -370,6 +375,8 @@ type Effect struct {
 	Size, Weight int32
 	// Extras by their ID, empty for none; see the kinds.
 	Extras string
+	// ReadyWhenPromoted is for EffectLabel.
+	ReadyWhenPromoted bool
 	// Raise says that the effect increases the canary's exposure or size, or hands
 	// it over. The shell confirms more before it than before others; see the
 	// package documentation.

@@ -44,7 +44,10 @@ func (r rollout) isLetGo() bool {
 		// Ready speaks of the rollback until the canary is gone.
 		return strings.Contains(release.Message, v1alpha1.RolloutLabel+"="+v1alpha1.RolloutOff)
 	}
-	// No other Rollout is Ready while it cannot release.
+	if released := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReleased); released != nil {
+		return released.Reason == v1alpha1.ReasonNotManaged
+	}
+	// With an older controller, no other Rollout is Ready while it cannot release.
 	state, _ := State(r.Rollout)
 	return Unable(state) && meta.IsStatusConditionTrue(r.Status.Conditions, v1alpha1.ConditionReady)
 }

@@ -145,11 +145,11 @@ func roundOf(r *explain.Subject) string {
 }
 
 // unableSince returns when a subject became unable to release. Depending on the cause, that
-// changed Ready, Stalled or both.
+// changed Ready, Stalled or both. Released does not count, because an upgrade of Weir may have added it.
 func unableSince(r *explain.Subject) time.Time {
 	var since time.Time
 	for i := range r.Conditions {
-		if at := r.Conditions[i].LastTransitionTime.Time; at.After(since) {
+		if at := r.Conditions[i].LastTransitionTime.Time; at.After(since) && r.Conditions[i].Type != v1alpha1.ConditionReleased {
 			since = at
 		}
 	}

@@ -154,6 +154,7 @@ func (s *snapshot) targetFacts() decide.Target {
 		PausedBy:           t.Annotations[v1alpha1.PausedByAnnotation],
 		Vetoed:             vetoed(t),
 		Label:              t.Labels[v1alpha1.RolloutLabel],
+		ReadyWhenPromoted:  readyWhenPromoted(t),
 		ChangeAuthor:       author,
 		ChangedBy:          t.Annotations[v1alpha1.ChangedByAnnotation],
 		Change:             s.change(),

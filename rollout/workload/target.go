@@ -17,21 +17,27 @@ import (
 
 // label puts the Rollout's name on the workload, by which the hold policy knows
 // it.
-func (c *Client) label(ctx context.Context, basis Basis, _ decide.Effect) error {
+func (c *Client) label(ctx context.Context, basis Basis, effect decide.Effect) error {
 	target, err := c.target(ctx, basis)
 	if err != nil {
 		return err
 	}
 	switch other := target.Labels[v1alpha1.RolloutLabel]; other {
 	case basis.Rollout.Name:
-		return nil
+		if readyWhenPromoted(target) == effect.ReadyWhenPromoted {
+			return nil
+		}
 	case "":
 	default:
 		return unmet("Deployment %q has the label %s of Rollout %q", target.Name, v1alpha1.RolloutLabel, other)
 	}
 	before := target.DeepCopy()
 	setLabel(target, v1alpha1.RolloutLabel, basis.Rollout.Name)
-	if target.Spec.Paused && target.Annotations[v1alpha1.PausedByAnnotation] == "" {
+	delete(target.Labels, v1alpha1.ReadyWhenLabel)
+	if effect.ReadyWhenPromoted {
+		setLabel(target, v1alpha1.ReadyWhenLabel, string(v1alpha1.ReadyWhenPromoted))
+	}
+	if before.Labels[v1alpha1.RolloutLabel] == "" && target.Spec.Paused && target.Annotations[v1alpha1.PausedByAnnotation] == "" {
 		// Where no policy keeps the label, somebody may have dropped both with a write of their own.
 		by, status := v1alpha1.PausedBySomebody, &basis.Rollout.Status.Workload
 		if status.UID == target.UID && status.Hold == v1alpha1.HoldPaused {
@@ -40,6 +46,11 @@ func (c *Client) label(ctx context.Context, basis Basis, _ decide.Effect) error 
 		metav1.SetMetaDataAnnotation(&target.ObjectMeta, v1alpha1.PausedByAnnotation, by)
 	}
 	return c.patch(ctx, basis, before, target)
+}
+
+// readyWhenPromoted reports whether the workload is labeled as ready only after a promotion.
+func readyWhenPromoted(target *appsv1.Deployment) bool {
+	return target.Labels[v1alpha1.ReadyWhenLabel] == string(v1alpha1.ReadyWhenPromoted)
 }
 
 // unlabel takes the workload out of the hold policy's hands, with what the policy
@@ -62,6 +73,7 @@ func (c *Client) unlabel(ctx context.Context, basis Basis, effect decide.Effect)
 	}
 	before := target.DeepCopy()
 	delete(target.Labels, v1alpha1.RolloutLabel)
+	delete(target.Labels, v1alpha1.ReadyWhenLabel)
 	delete(target.Annotations, v1alpha1.ChangedByAnnotation)
 	delete(target.Annotations, v1alpha1.ResumeRefusedAnnotation)
 	if !target.Spec.Paused {

@@ -843,6 +843,13 @@ spec:
                 - message: 'a duration is written as 90s, 10m or 1h30m: up to four
                     numbers, each followed by h, m, s or ms'
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+              readyWhen:
+                description: |-
+                  readyWhen controls whether tools such as Helm and Flux wait for a release. With Started, Ready is True during a release, so they do not. With Promoted, Ready is Unknown and Reconciling is True until all nodes are updated, and Stalled is True after a rollback. Defaults to Started, whatever the chart's value readyWhen is.
+                enum:
+                - Started
+                - Promoted
+                type: string
               restartBy:
                 description: |-
                   restartBy is Node or Rack. With Rack, the nodes of a rack restart together if every token range of every keyspace keeps its quorum without that rack. The first node of a datacenter still restarts alone. Defaults to Node.
@@ -1099,6 +1106,11 @@ spec:
                   rule: self.all(s, !has(s.gates) || !has(s.gates.approvals) || s.gates.approvals.all(a,
                     self.exists_one(t, has(t.gates) && has(t.gates.approvals) && t.gates.approvals.exists(b,
                     b.name == a.name))))
+              syncID:
+                description: |-
+                  syncID is any text that changes with every push, such as Helm's release revision or a commit hash. It starts nothing. A change gives this object a new generation, so tools do not take the status from before the push for the result of the push.
+                maxLength: 512
+                type: string
             required:
             - datacenters
             type: object
@@ -1231,7 +1243,7 @@ spec:
                 x-kubernetes-list-type: map
               conditions:
                 description: |-
-                  conditions are Ready, Reconciling and Stalled, as kstatus reads them. Ready is False when somebody must act. Its reason is the state of the release.
+                  conditions are Ready, Reconciling and Stalled, following the kstatus conventions and spec.readyWhen. The reason of Ready is the state of the release. Released is True if all nodes run the desired version.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

@@ -330,6 +330,13 @@ spec:
                 - message: 'a duration is written as 90s, 10m or 1h30m: up to four
                     numbers, each followed by h, m, s or ms'
                   rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+              readyWhen:
+                description: |-
+                  readyWhen controls whether tools such as Helm, Argo CD and Flux wait for a release. With Started, Ready is True during a release, so they do not. With Promoted, Ready is Unknown and Reconciling is True until the promotion, and Stalled is True after a rollback. Defaults to the chart's value readyWhen, which defaults to Started.
+                enum:
+                - Started
+                - Promoted
+                type: string
               steps:
                 description: |-
                   steps run in order. Each sets the exposure of the new version and then waits for its gates. If the last step has less than weight 100 (without traffic: 100% of the replicas), Weir appends one that does. Defaults to 1, 5, 25, 50 and 100 percent.
@@ -785,6 +792,11 @@ spec:
                   rule: self.all(s, !has(s.gates) || !has(s.gates.jobs) || s.gates.jobs.all(j,
                     self.exists_one(t, has(t.gates) && has(t.gates.jobs) && t.gates.jobs.exists(k,
                     k.name == j.name))))
+              syncID:
+                description: |-
+                  syncID is any text that changes with every push, such as Helm's release revision or a commit hash. It starts nothing. A change gives this object a new generation, so tools do not take the status from before the push for the result of the push.
+                maxLength: 512
+                type: string
               traffic:
                 description: |-
                   traffic names the routes or Services that carry the workload's traffic. If omitted, the new version gets traffic in proportion to its pods. It cannot change during a release.
@@ -1103,7 +1115,7 @@ spec:
                 type: object
               conditions:
                 description: |-
-                  conditions holds Ready, Reconciling and Stalled, following the kstatus conventions. Ready is False when someone needs to act. Its reason is the state of the release, and is Stable when the workload runs the desired version. Degraded is there after a promotion.
+                  conditions holds Ready, Reconciling and Stalled, following the kstatus conventions and spec.readyWhen. The reason of Ready is the state of the release. Released is True if the workload runs the desired version. Degraded is there after a promotion.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

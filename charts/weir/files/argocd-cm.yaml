@@ -2,12 +2,15 @@
 #
 #   kubectl patch configmap argocd-cm --namespace argocd --patch-file argocd-cm.yaml
 data:
-  # A Rollout is healthy while it releases or waits. It is degraded when somebody must act:
-  # a release was rolled back, or the Rollout cannot work.
-  resource.customizations.health.weir.dev_Rollout: |
-    local health = {status = "Healthy", message = "Weir has not looked at this Rollout yet"}
+  # A Rollout is healthy while it releases or waits, or progressing with readyWhen: Promoted.
+  # It is degraded when somebody must act: a release was rolled back, or the Rollout cannot work.
+  resource.customizations.health.weir.dev_Rollout: &rollout |
+    local health = {status = "Healthy", message = "Weir has not looked at this " .. obj.kind .. " yet"}
     local status = obj.status or {}
     if status.observedGeneration ~= obj.metadata.generation then
+      if (obj.spec or {}).readyWhen == "Promoted" then
+        health.status = "Progressing"
+      end
       return health
     end
     for _, condition in ipairs(status.conditions or {}) do
@@ -15,21 +18,31 @@ data:
         health.message = condition.reason .. ": " .. condition.message
         if condition.status == "False" then
           health.status = "Degraded"
+        elseif condition.status == "Unknown" then
+          health.status = "Progressing"
         end
       end
     end
     return health
+  resource.customizations.health.weir.dev_CassandraRollout: *rollout
 
   # A Deployment that Weir has paused is healthy: its stable version serves, and the Rollout
-  # says how the new one is doing. The rest is what Argo CD does without this script.
+  # says how the new one is doing. With readyWhen: Promoted, it is progressing until its pods have
+  # its template, even before Weir has seen the push. The rest is what Argo CD does without this script.
   resource.customizations.health.apps_Deployment: |
     local spec, status = obj.spec, obj.status or {}
-    local rollout = (obj.metadata.labels or {})["weir.dev/rollout"]
+    local labels = obj.metadata.labels or {}
+    local rollout = labels["weir.dev/rollout"]
+    local all, updated, available = status.replicas or 0, status.updatedReplicas or 0, status.availableReplicas or 0
     if spec.paused then
-      if rollout ~= nil and rollout ~= "off" then
-        return {status = "Healthy", message = "Released in steps by Rollout " .. rollout}
+      if rollout == nil or rollout == "off" then
+        return {status = "Suspended", message = "Deployment is paused"}
       end
-      return {status = "Suspended", message = "Deployment is paused"}
+      local held = obj.metadata.generation > (status.observedGeneration or 0) or updated < (spec.replicas or 1) or all > updated
+      if held and labels["weir.dev/ready-when"] == "Promoted" then
+        return {status = "Progressing", message = "Waiting for Rollout " .. rollout .. " to promote the template"}
+      end
+      return {status = "Healthy", message = "Released in steps by Rollout " .. rollout}
     end
     if obj.metadata.generation > (status.observedGeneration or 0) then
       return {status = "Progressing", message = "Waiting for the Deployment to be observed"}
@@ -39,7 +52,6 @@ data:
         return {status = "Degraded", message = "The Deployment exceeded its progress deadline"}
       end
     end
-    local all, updated, available = status.replicas or 0, status.updatedReplicas or 0, status.availableReplicas or 0
     if updated < (spec.replicas or 1) or all > updated or available < updated then
       return {status = "Progressing", message = "Waiting for the new pods: " .. available .. " are available"}
     end

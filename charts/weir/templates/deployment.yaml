@@ -57,6 +57,9 @@ spec:
             {{- with .Values.watchNamespaces }}
             - --namespace={{ join "," . }}
             {{- end }}
+            {{- if eq (.Values.readyWhen | default "") "Promoted" }}
+            - --ready-when=Promoted
+            {{- end }}
             {{- if include "weir.jobGates" . }}
             - --job-gates
             {{- end }}

@@ -176,7 +176,7 @@ func cassandraStanding(ctx context.Context, clusters ringClusters, r *v1alpha1.C
 	if answer == outcomeWaiting {
 		return answer, "", nil
 	}
-	late := othersBehind(r.Status.Conditions)
+	late := othersBehind(r.Status.Conditions, len(v1alpha1.ValidateCassandraSpec(&r.Spec)) > 0)
 	for i := range r.Status.Datacenters {
 		datacenter := r.Status.Datacenters[i].Name
 		c := clusters.of(r, datacenter)

@@ -114,7 +114,7 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 	if answer.outcome == outcomeWaiting {
 		return answer, nil
 	}
-	answer.behind = othersBehind(r.Status.Conditions)
+	answer.behind = othersBehind(r.Status.Conditions, len(v1alpha1.ValidateSpec(&r.Spec)) > 0)
 	ref := r.Spec.WorkloadRef
 	var workload appsv1.Deployment
 	err := c.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: ref.Name}, &workload)
@@ -136,10 +136,13 @@ func standingOf(ctx context.Context, c client.Reader, r *v1alpha1.Rollout) (stan
 }
 
 // othersBehind says so if a refusal may be older than the object that is to blame, such as a
-// template that comes later in the same file. Only a Stalled refusal depends on the spec alone.
-func othersBehind(conditions []metav1.Condition) string {
+// template that comes later in the same file. Only a Stalled refusal can depend on the spec alone.
+func othersBehind(conditions []metav1.Condition, invalidSpec bool) string {
 	ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady)
-	if ready == nil || !wording.IsRefusal(ready.Reason) || meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) {
+	// Controllers that write Released also have readyWhen, with which every refusal may be Stalled.
+	final := meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionStalled) &&
+		(invalidSpec || meta.FindStatusCondition(conditions, v1alpha1.ConditionReleased) == nil)
+	if ready == nil || !wording.IsRefusal(ready.Reason) || final {
 		return ""
 	}
 	return ready.Reason + ", waiting to see whether that lasts"

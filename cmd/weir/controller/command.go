@@ -31,6 +31,8 @@ type Options struct {
 	Namespaces []string
 	// Hold says how new templates are held.
 	Hold Hold
+	// ReadyWhen is the default of spec.readyWhen of Rollouts. Empty means Started.
+	ReadyWhen v1alpha1.ReadyWhen
 	// MetricsAddress and HealthAddress are where the endpoints listen; "0" means
 	// not at all.
 	MetricsAddress, HealthAddress string
@@ -131,6 +133,8 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&o.Namespaces, "namespace", nil, "comma-separated namespaces to work in (default: all)")
 	flags.StringVar((*string)(&o.Hold), "hold", string(HoldAuto),
 		"how new templates are held: AdmissionPolicy, Paused (idle Deployments stay paused), or Auto (AdmissionPolicy where the policy weir-hold is installed)")
+	flags.StringVar((*string)(&o.ReadyWhen), "ready-when", string(v1alpha1.ReadyWhenStarted),
+		"when a Rollout without spec.readyWhen is ready: Started (during a release too) or Promoted")
 	flags.StringVar(&o.MetricsAddress, "metrics-bind-address", ":8080", "where Weir's own metrics are served; 0 turns them off")
 	flags.StringVar(&o.HealthAddress, "health-probe-bind-address", ":8081", "where /healthz and /readyz are served; 0 turns them off")
 	flags.StringVar(&o.ProfilingAddress, "pprof-bind-address", "0", "address for profiling endpoints, which have no authentication; 0 turns them off")
@@ -161,6 +165,11 @@ func (o *Options) validate() error {
 	case HoldAuto, Hold(v1alpha1.HoldAdmissionPolicy), Hold(v1alpha1.HoldPaused):
 	default:
 		return fmt.Errorf("--hold %q: use Auto, AdmissionPolicy or Paused", o.Hold)
+	}
+	switch o.ReadyWhen {
+	case "", v1alpha1.ReadyWhenStarted, v1alpha1.ReadyWhenPromoted:
+	default:
+		return fmt.Errorf("--ready-when %q: use Started or Promoted", o.ReadyWhen)
 	}
 	if o.Concurrency < 1 {
 		return fmt.Errorf("--concurrency %d: use at least 1", o.Concurrency)

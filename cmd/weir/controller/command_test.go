@@ -24,6 +24,7 @@ func TestOptions(t *testing.T) {
 	}{
 		"Defaults":    {reason: "the defaults can be run with"},
 		"Hold":        {reason: "a mode that does not exist is named with those that do", args: []string{"--hold=Never"}, want: `--hold "Never": use Auto, AdmissionPolicy or Paused`},
+		"ReadyWhen":   {reason: "so is a readiness", args: []string{"--ready-when=Done"}, want: `--ready-when "Done": use Started or Promoted`},
 		"Concurrency": {reason: "without workers nothing is done", args: []string{"--concurrency=0"}, want: "--concurrency 0: use at least 1"},
 		"Namespace":   {reason: "the lease needs a namespace", args: []string{"--leader-election-namespace="}, want: "--leader-election-namespace is empty: name the namespace that the controller runs in"},
 		"Lease":       {reason: "a lease that cannot be renewed in time is none", args: []string{"--leader-election-lease-duration=1s"}, want: "--leader-election-lease-duration 1s: use at least 3s"},

@@ -274,6 +274,7 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, cou
 		Events:     mgr.GetEventRecorder(name),
 		Telemetry:  counts,
 		Hold:       self.hold,
+		ReadyWhen:  options.ReadyWhen,
 		Term:       self.term,
 		Now:        time.Now,
 	}

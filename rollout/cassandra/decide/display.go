@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -67,6 +67,9 @@ func (d *decider) hasNews() bool {
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewApprovers() || d.hasNewVerdict() {
 		return true
 	}
+	if d.in.Rollout.Spec.ReadyWhen == v1alpha1.ReadyWhenPromoted && conditions.HasTransition(d.old.Conditions, d.conditions()) {
+		return true // Tools wait for this.
+	}
 	if (d.waiting.Reason == WaitBack || d.waiting.Reason == WaitWorkload) && !d.awaitRestartNews() {
 		return false
 	}
@@ -74,18 +77,19 @@ func (d *decider) hasNews() bool {
 		d.wake(since.Add(blink))
 		return false
 	}
-	status, reason, message := d.assess()
-	ready := d.recorded(v1alpha1.ConditionReady)
+	next := d.conditions()
+	ready, message := d.recorded(v1alpha1.ConditionReady), next[0].Message
 	// One problem can give way to another under the same reason. Other messages have running counts.
-	if slices.Contains([]WaitReason{WaitProblem, WaitNothing, WaitPaused}, d.waiting.Reason) && ready.Message != words.Clip(message, 4096) {
+	if slices.Contains([]WaitReason{WaitProblem, WaitNothing, WaitPaused}, d.waiting.Reason) && ready.Message != message {
 		return true
 	}
 	// Network errors differ at each attempt, so a new cause counts only once a check has found it too.
-	if d.waiting.Reason == WaitRegion && ready.Message != words.Clip(message, 4096) &&
+	if d.waiting.Reason == WaitRegion && ready.Message != message &&
 		slices.ContainsFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Message == d.waiting.Message }) {
 		return true
 	}
-	return ready.Reason != reason || ready.Status != status || d.st.WaitingFor != words.Clip(d.waiting.Short, maxWaitingFor)
+	changed := ready.Status != next[0].Status || d.isObserved() && conditions.HasTransition(d.old.Conditions, next)
+	return changed || ready.Reason != next[0].Reason || d.st.WaitingFor != words.Clip(d.waiting.Short, maxWaitingFor)
 }
 
 // awaitRestartNews is true once the steps of a restart are worth showing: when it takes long, or
@@ -204,35 +208,37 @@ func (d *decider) isHeld() bool {
 	return !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Partition < Held || s.Label != d.in.Rollout.Name })
 }
 
-// setConditions writes the conditions. The time of a transition moves only with the status.
+// isObserved reports whether the StatefulSet controller has seen the newest generation of every set.
+func (d *decider) isObserved() bool {
+	return !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return !s.Observed })
+}
+
+// conditions returns the conditions of the CassandraRollout.
+func (d *decider) conditions() []metav1.Condition {
+	ready, reason, message := d.assess()
+	s := conditions.State{NotReady: ready == metav1.ConditionFalse, Reason: reason, Message: words.Clip(message, 4096)}
+	s.Stalled = s.NotReady && len(v1alpha1.ValidateCassandraSpec(&d.in.Rollout.Spec)) > 0 // Only another spec can mend it.
+	switch {
+	case len(d.problems) == 0 && !d.isObserved():
+		// The StatefulSet controller has yet to say whether there is a new template.
+	case s.NotReady:
+		s.Progress = conditions.Failed
+	case reason == v1alpha1.ReasonStable:
+		s.Progress = conditions.Current
+	}
+	return s.List(d.in.Rollout.Spec.ReadyWhen)
+}
+
+// setConditions writes the conditions.
 func (d *decider) setConditions() {
-	status, reason, message := d.assess()
-	stalled := metav1.ConditionFalse
-	if status == metav1.ConditionFalse && len(v1alpha1.ValidateCassandraSpec(&d.in.Rollout.Spec)) > 0 {
-		stalled = metav1.ConditionTrue // Only another spec can mend it.
-	}
-	next := []metav1.Condition{
-		{Type: v1alpha1.ConditionReady, Status: status},
-		{Type: v1alpha1.ConditionReconciling, Status: metav1.ConditionFalse},
-		{Type: v1alpha1.ConditionStalled, Status: stalled},
-	}
-	for i := range next {
-		n := &next[i]
-		n.Reason, n.Message = reason, words.Clip(message, 4096)
-		n.ObservedGeneration, n.LastTransitionTime = d.in.Rollout.Generation, *gate.Second(d.in.Now)
-		if was := d.recorded(n.Type); was.Status == n.Status {
-			n.LastTransitionTime = was.LastTransitionTime
-		}
-	}
+	next := d.conditions()
+	conditions.Date(d.old.Conditions, next, d.in.Rollout.Generation, *gate.Second(d.in.Now))
 	d.st.Conditions = next
 }
 
 // recorded is a condition as it was read, empty if it was not there.
 func (d *decider) recorded(kind string) metav1.Condition {
-	if c := meta.FindStatusCondition(d.old.Conditions, kind); c != nil {
-		return *c
-	}
-	return metav1.Condition{}
+	return conditions.Find(d.old.Conditions, kind)
 }
 
 // NodeTable lists the nodes for people. It is in every status that a decision records; who writes

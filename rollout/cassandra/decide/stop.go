@@ -236,5 +236,5 @@ func (d *decider) isAtRest() bool { return d.isWhole() && d.nextBack() == nil }
 
 // isWhole reports whether every node has the newest template of its set.
 func (d *decider) isWhole() bool {
-	return !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return !s.Observed }) && !slices.ContainsFunc(d.nodes, func(n node) bool { return !n.isNew() })
+	return d.isObserved() && !slices.ContainsFunc(d.nodes, func(n node) bool { return !n.isNew() })
 }

@@ -1,0 +1,23 @@
+package v1alpha1
+
+// ReadyWhen says from when on a release counts as ready.
+//
+// +kubebuilder:validation:Enum=Started;Promoted
+type ReadyWhen string
+
+// From when on a release counts as ready.
+const (
+	ReadyWhenStarted  ReadyWhen = "Started"
+	ReadyWhenPromoted ReadyWhen = "Promoted"
+)
+
+// ConditionReleased is True if the workload runs the desired version, Unknown while a release is
+// in progress, and False after a rollback or if Weir cannot release. It does not depend on readyWhen.
+const ConditionReleased = "Released"
+
+// ReasonNotManaged is the reason of ConditionReleased if a user has taken the workload away from Weir.
+const ReasonNotManaged = "NotManaged"
+
+// ReadyWhenLabel is on a Deployment whose Rollout is ready only when promoted. Health checks of the
+// Deployment read it, because the Rollout's status is out of date right after a push.
+const ReadyWhenLabel = "weir.dev/ready-when"

@@ -1,0 +1,20 @@
+package chart
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// TestReadyWhen: the value reaches the controller, and values from before it existed still render.
+func TestReadyWhen(t *testing.T) {
+	for value, want := range map[any]bool{"Promoted": true, "Started": false, nil: false} {
+		found := false
+		for _, o := range mustRender(t, map[string]any{"readyWhen": value}, modern) {
+			found = found || o.GetKind() == "Deployment" && strings.Contains(fmt.Sprint(o.Object), "--ready-when=Promoted")
+		}
+		if found != want {
+			t.Errorf("with readyWhen %v, the controller has the flag: %t", value, found)
+		}
+	}
+}
