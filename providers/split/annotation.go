@@ -48,7 +48,7 @@ func parseSplits(value string) []split {
 	var out []split
 	for piece := range strings.SplitSeq(value, ";") {
 		f := strings.Split(piece, " ")
-		if len(f) != 5 {
+		if len(f) != 5 || slices.Contains(f[:3], "") {
 			continue
 		}
 		weight, err := strconv.ParseInt(f[3], 10, 32)
@@ -135,8 +135,8 @@ type original struct {
 // parseOriginals reads the annotation of originals. One that cannot be read is
 // as none: the weights are then inferred.
 func parseOriginals(value string) map[string][]original {
-	out := map[string][]original{}
-	if value == "" || json.Unmarshal([]byte(value), &out) != nil {
+	var out map[string][]original
+	if value == "" || json.Unmarshal([]byte(value), &out) != nil || out == nil {
 		return map[string][]original{}
 	}
 	return out

@@ -47,7 +47,7 @@ func newRoute(dialect Dialect, object *unstructured.Unstructured, ref v1alpha1.R
 	r.splits = parseSplits(object.GetAnnotations()[v1alpha1.SplitAnnotation])
 	r.pairs = slices.Clone(target.Pairs)
 	for _, s := range r.splits {
-		if s.Owner == r.owner && !slices.Contains(r.pairs, s.Pair) {
+		if s.Owner == r.owner && !slices.Contains(r.pairs, s.Pair) && !contradicts(r.pairs, s.Pair) {
 			r.pairs = append(r.pairs, s.Pair)
 		}
 	}
@@ -61,6 +61,12 @@ func newRoute(dialect Dialect, object *unstructured.Unstructured, ref v1alpha1.R
 		}
 	}
 	return r
+}
+
+// contradicts reports whether adding a pair would make a Service both stable and canary. Only an
+// edited annotation has such a pair.
+func contradicts(pairs []providers.Pair, p providers.Pair) bool {
+	return p.Stable == p.Canary || canaryOf(pairs, p.Stable) != nil || stableOf(pairs, p.Canary) != nil
 }
 
 // String is Kind/name.
