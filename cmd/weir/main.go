@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 	_ "golang.org/x/crypto/x509roots/fallback" // The image has no certificates of its own.
@@ -22,12 +23,28 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/server"
 )
 
+// signalGrace is how long a command of the CLI may take to end after a signal. It may be in a
+// read or a parser that knows no context.
+const signalGrace = 2 * time.Second
+
 func main() {
 	// The first signal ends what runs in good order, the second ends it at once.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)
-	err := root(os.Args[0]).ExecuteContext(ctx)
-	stop()
+	command := root(os.Args[0])
+	called, _, _ := command.Find(os.Args[1:]) // Execute reports an unknown command.
+	isCLI := called.Name() != "controller" && called.Name() != "server"
+	context.AfterFunc(ctx, func() {
+		stop()
+		if isCLI {
+			time.Sleep(signalGrace)
+			exit(context.Cause(ctx))
+		}
+	})
+	exit(command.ExecuteContext(ctx))
+}
+
+// exit reports the result of a command, and ends the program.
+func exit(err error) {
 	code := cli.ExitCode(err)
 	switch {
 	case code == cli.ExitWaiting: // A release that is under way is no error.

@@ -77,15 +77,7 @@ func (s *session) printFindings(findings []lint.Finding, checked int, out format
 // sayFindings prints findings for people, of which some are wrong and the others warnings.
 func (s *session) sayFindings(findings []lint.Finding, checked, wrong int) error {
 	for _, f := range findings {
-		kind := ""
-		if f.Warning {
-			kind = "warning: "
-		}
-		where := f.File + ": " + kind
-		if f.Object != "" {
-			where += f.Object + ": " + f.Field + ": "
-		}
-		if err := s.say("%s%s\n", where, f.Message); err != nil {
+		if err := s.say("%s\n", f); err != nil {
 			return err
 		}
 	}
@@ -122,31 +114,39 @@ func lintAll(ctx context.Context, paths []string, stdin io.Reader) (objects []li
 	if err != nil {
 		return nil, nil, 0, err
 	}
+	var input lint.Input
 	for _, name := range names {
-		found, err := readFile(name, stdin)
-		if err != nil { // The other files have findings, too.
+		if ctx.Err() != nil || input.Exceeded() != nil {
+			break
+		}
+		if err := readFile(&input, name, stdin); err != nil { // The other files have findings, too.
 			findings = append(findings, lint.Finding{File: name, Message: err.Error()})
 		}
-		objects = append(objects, found...)
 	}
-	others, checked := linter.Check(ctx, objects)
-	return objects, append(findings, others...), checked, nil
+	if input.Exceeded() != nil {
+		return nil, findings, 0, nil
+	}
+	others, checked := linter.Check(ctx, input.Objects)
+	if ctx.Err() != nil {
+		return nil, nil, 0, fmt.Errorf("the check has not finished: %w", context.Cause(ctx))
+	}
+	return input.Objects, append(findings, others...), checked, nil
 }
 
-// readFile reads the objects of a file, or those of the standard input.
-func readFile(name string, stdin io.Reader) ([]lint.Object, error) {
+// readFile adds the objects of a file, or those of the standard input.
+func readFile(input *lint.Input, name string, stdin io.Reader) error {
 	if name == "-" {
-		return lint.Read(name, stdin)
+		return input.Add(name, stdin)
 	}
 	file, err := os.Open(name)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	objects, err := lint.Read(name, file)
+	err = input.Add(name, file)
 	if err != nil && filepath.Base(filepath.Dir(name)) == "templates" {
 		err = fmt.Errorf("%w; it looks like a template of a Helm chart: pipe 'helm template ...' into 'kubectl weir lint -f -'", err)
 	}
-	return objects, errors.Join(err, file.Close())
+	return errors.Join(err, file.Close())
 }
 
 // manifests are the files that paths name: each file, and the manifests in each

@@ -2,10 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -25,6 +25,8 @@ type found struct {
 	rollouts []*v1alpha1.Rollout
 	// templates of both kinds, in the order of the files.
 	templates []*v1alpha1.AnalysisTemplate
+	// named has the same templates by name.
+	named map[string][]*v1alpha1.AnalysisTemplate
 }
 
 // readFiles reads Rollouts and templates. What an API server would refuse is refused.
@@ -35,10 +37,10 @@ func readFiles(ctx context.Context, paths []string, stdin io.Reader) (*found, er
 	}
 	for _, f := range findings {
 		if !f.Warning {
-			return nil, fmt.Errorf("%s: %s: %s: %s", f.File, f.Object, f.Field, f.Message)
+			return nil, errors.New(f.String())
 		}
 	}
-	all := &found{}
+	all := &found{named: map[string][]*v1alpha1.AnalysisTemplate{}}
 	for _, object := range objects {
 		if err := all.add(object); err != nil {
 			return nil, fmt.Errorf("%s: %w", object.File, err)
@@ -49,24 +51,22 @@ func readFiles(ctx context.Context, paths []string, stdin io.Reader) (*found, er
 
 // add an object, if it is one of those.
 func (f *found) add(object lint.Object) error {
-	if object.GroupVersionKind().Group != v1alpha1.GroupVersion.Group {
+	if object.Group != v1alpha1.GroupVersion.Group {
 		return nil
 	}
 	var into any
-	switch object.GetKind() {
+	switch object.Kind {
 	case v1alpha1.KindRollout:
 		r := &v1alpha1.Rollout{}
 		f.rollouts, into = append(f.rollouts, r), r
 	case kindTemplate, kindClusterTemplate:
 		t := &v1alpha1.AnalysisTemplate{} // The other kind has the same spec.
 		f.templates, into = append(f.templates, t), t
+		f.named[object.Name] = append(f.named[object.Name], t)
 	default:
 		return nil
 	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, into); err != nil {
-		return fmt.Errorf("cannot read %s %s: %w", object.GetKind(), object.GetName(), err)
-	}
-	return nil
+	return object.Decode(into)
 }
 
 // templateIn finds the templates that Rollouts of a namespace refer to. Files may leave the
@@ -74,9 +74,9 @@ func (f *found) add(object lint.Object) error {
 func (f *found) templateIn(namespace string) func(v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
 	return func(ref v1alpha1.TemplateReference) (*v1alpha1.AnalysisTemplateSpec, error) {
 		var fit []*v1alpha1.AnalysisTemplate
-		for _, t := range f.templates {
+		for _, t := range f.named[ref.Name] {
 			there := ref.Kind == kindClusterTemplate || namespace == "" || t.Namespace == "" || t.Namespace == namespace
-			if t.Kind == ref.Kind && t.Name == ref.Name && there {
+			if t.Kind == ref.Kind && there {
 				fit = append(fit, t)
 			}
 		}

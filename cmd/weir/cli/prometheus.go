@@ -3,11 +3,13 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"strings"
 
 	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/prometheus"
@@ -31,7 +33,7 @@ func (p *prometheusFlags) open() (*prometheus.Source, error) {
 	var config []byte
 	if p.httpConfig != "" {
 		var err error
-		if config, err = os.ReadFile(p.httpConfig); err != nil {
+		if config, err = readHTTPConfig(p.httpConfig); err != nil {
 			return nil, fmt.Errorf("cannot read --http-config: %w", err)
 		}
 	}
@@ -42,4 +44,17 @@ func (p *prometheusFlags) open() (*prometheus.Source, error) {
 		return nil, errors.New(flags.Replace(err.Error()))
 	}
 	return source, nil
+}
+
+// readHTTPConfig reads a file that would fit into the Secret of a MetricSource.
+func readHTTPConfig(name string) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	text, err := io.ReadAll(io.LimitReader(file, corev1.MaxSecretSize+1))
+	if len(text) > corev1.MaxSecretSize {
+		err = fmt.Errorf("%s has more than the limit of %d MiB: is it the right file?", name, corev1.MaxSecretSize>>20)
+	}
+	return text, errors.Join(err, file.Close())
 }

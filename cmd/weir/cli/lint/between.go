@@ -1,12 +1,11 @@
 package lint
 
 import (
+	"context"
 	"fmt"
-	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/workload"
@@ -17,15 +16,18 @@ type reference struct{ field, kind, name string }
 
 // between finds what does not fit together among objects of the same files. What a Rollout names
 // may be elsewhere, so only a name that is nearly there is a finding.
-func between(objects []Object) []Finding {
+func between(ctx context.Context, objects []Object) []Finding {
 	var findings []Finding
-	owners := map[string]string{}
+	owners, all := map[string]string{}, newCatalog(objects)
 	for _, o := range objects {
+		if len(findings) > maxFindings || ctx.Err() != nil {
+			break
+		}
 		if text := foreign(&o); text != "" {
-			findings = append(findings, Finding{File: o.File, Object: o.GetKind() + "/" + o.GetName(), Field: "apiVersion", Message: text, Warning: true})
+			findings = append(findings, Finding{File: o.File, Object: o.Kind + "/" + o.Name, Field: "apiVersion", Message: text, Warning: true})
 		}
 		var r v1alpha1.Rollout
-		if !o.isOurs() || o.GetKind() != v1alpha1.KindRollout || runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &r) != nil {
+		if !o.isOurs || o.Kind != v1alpha1.KindRollout || o.Decode(&r) != nil {
 			continue
 		}
 		warn := func(field, format string, args ...any) {
@@ -34,7 +36,7 @@ func between(objects []Object) []Finding {
 			})
 		}
 		for _, ref := range references(&r) {
-			if like := misspelt(ref, r.Namespace, objects); like != "" {
+			if like := all.misspelled(ref, r.Namespace); like != "" {
 				warn(ref.field, "there is no %s %s in these files: is it %s?", ref.kind, ref.name, like)
 			}
 		}
@@ -43,13 +45,13 @@ func between(objects []Object) []Finding {
 			warn("spec.workloadRef", "Rollout %s names the same %s, but a workload can have only one Rollout: delete one of the two", first, r.Spec.WorkloadRef.Kind)
 		}
 		owners[of] = r.Name
-		for _, problem := range ingressProblems(&r, objects) {
+		for _, problem := range ingressProblems(&r, all) {
 			warn("spec.traffic.routeRefs", "%s", problem)
 		}
-		for _, problem := range deploymentProblems(&r, objects) {
+		for _, problem := range deploymentProblems(&r, all) {
 			warn("spec.workloadRef", "%s", problem)
 		}
-		for _, problem := range switchProblems(&r, objects) {
+		for _, problem := range switchProblems(&r, all) {
 			warn("spec.traffic.serviceRefs", "%s", problem)
 		}
 	}
@@ -59,7 +61,7 @@ func between(objects []Object) []Finding {
 // foreign says whose an object is that people may take for one of Weir.
 func foreign(o *Object) string {
 	of := map[string]string{"argoproj.io/Rollout": "Argo Rollouts", "argoproj.io/AnalysisTemplate": "Argo Rollouts", "flagger.app/Canary": "Flagger"}
-	if name := of[o.GroupVersionKind().Group+"/"+o.GetKind()]; name != "" {
+	if name := of[o.Group+"/"+o.Kind]; name != "" {
 		return "this is an object of " + name + ", which Weir does not read: Weir's objects have apiVersion: " + v1alpha1.GroupVersion.String()
 	}
 	return ""
@@ -88,56 +90,33 @@ func references(r *v1alpha1.Rollout) []reference {
 	return refs
 }
 
-// misspelt is the name that a reference may mean; empty if it has the name of an object, or of none.
-func misspelt(ref reference, namespace string, objects []Object) string {
-	var names []string
-	for _, o := range objects {
-		if o.GetKind() != ref.kind || !isBeside(namespace, o.GetNamespace()) {
-			continue
-		}
-		if o.GetName() == ref.name {
-			return ""
-		}
-		names = append(names, o.GetName())
-	}
-	return mostLike(ref.name, names)
-}
-
-// isBeside reports whether two namespaces may be the same. Files may leave them to whoever applies
-// them.
-func isBeside(a, b string) bool { return a == "" || b == "" || a == b }
-
 // deploymentProblems says what keeps the Deployment of a Rollout from being released in steps.
-func deploymentProblems(r *v1alpha1.Rollout, objects []Object) []string {
-	var texts []string
-	for _, o := range objects {
-		var d appsv1.Deployment
-		if o.GetKind() != r.Spec.WorkloadRef.Kind || o.GetName() != r.Spec.WorkloadRef.Name || !isBeside(r.Namespace, o.GetNamespace()) ||
-			runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &d) != nil {
-			continue
-		}
-		for _, problem := range workload.DeploymentProblems(&d) {
+func deploymentProblems(r *v1alpha1.Rollout, all catalog) []string {
+	const kind = "Deployment"
+	if r.Spec.WorkloadRef.Kind != kind {
+		return nil
+	}
+	return problemsOf(all, kind, r.Namespace, r.Spec.WorkloadRef.Name, func(d *appsv1.Deployment) (texts []string) {
+		for _, problem := range workload.DeploymentProblems(d) {
 			texts = append(texts, problem.Message)
 		}
-	}
-	return texts
+		return texts
+	})
 }
 
 // switchProblems says why the Services of a Rollout without routes cannot be switched.
-func switchProblems(r *v1alpha1.Rollout, objects []Object) []string {
+func switchProblems(r *v1alpha1.Rollout, all catalog) []string {
 	if r.Spec.Provider() != v1alpha1.ProviderService {
 		return nil
 	}
 	var texts []string
-	for _, o := range objects {
-		var service corev1.Service
-		if o.GetKind() != "Service" || !slices.Contains(r.Spec.Traffic.ServiceRefs, v1alpha1.ServiceReference{Name: o.GetName()}) ||
-			!isBeside(r.Namespace, o.GetNamespace()) || runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &service) != nil {
-			continue
-		}
-		for _, problem := range workload.SwitchProblems(&service) {
-			texts = append(texts, problem.Message)
-		}
+	for _, ref := range r.Spec.Traffic.ServiceRefs {
+		texts = append(texts, problemsOf(all, "Service", r.Namespace, ref.Name, func(service *corev1.Service) (texts []string) {
+			for _, problem := range workload.SwitchProblems(service) {
+				texts = append(texts, problem.Message)
+			}
+			return texts
+		})...)
 	}
 	return texts
 }

@@ -5,14 +5,13 @@ import (
 	"slices"
 
 	networkingv1 "k8s.io/api/networking/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/ingress"
 )
 
 // ingressProblems says what keeps the Ingresses of a Rollout from being split.
-func ingressProblems(r *v1alpha1.Rollout, objects []Object) []string {
+func ingressProblems(r *v1alpha1.Rollout, all catalog) []string {
 	var texts []string
 	refs := references(r)
 	if at := slices.IndexFunc(refs, func(ref reference) bool { return ref.kind == ingress.Kind }); at >= 0 {
@@ -22,16 +21,16 @@ func ingressProblems(r *v1alpha1.Rollout, objects []Object) []string {
 			}
 		}
 	}
-	for _, o := range objects {
-		var user networkingv1.Ingress
-		named := slices.ContainsFunc(refs, func(ref reference) bool { return ref.kind == o.GetKind() && ref.name == o.GetName() })
-		if o.GetKind() != ingress.Kind || !named || !isBeside(r.Namespace, o.GetNamespace()) ||
-			runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &user) != nil {
+	for _, ref := range refs {
+		if ref.kind != ingress.Kind {
 			continue
 		}
-		if err := ingress.Validate(&user); err != nil {
-			texts = append(texts, err.Error())
-		}
+		texts = append(texts, problemsOf(all, ref.kind, r.Namespace, ref.name, func(user *networkingv1.Ingress) []string {
+			if err := ingress.Validate(user); err != nil {
+				return []string{err.Error()}
+			}
+			return nil
+		})...)
 	}
 	return texts
 }

@@ -44,6 +44,15 @@ type Finding struct {
 	Warning bool `json:"warning,omitempty"`
 }
 
+// String returns the finding as one line.
+func (f Finding) String() string {
+	parts := []string{f.File, "", f.Object, f.Field, f.Message}
+	if f.Warning {
+		parts[1] = "warning"
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
+}
+
 // Linter checks objects. It is safe for concurrent use.
 type Linter struct {
 	kinds map[runtimeschema.GroupVersionKind]*kind
@@ -55,7 +64,8 @@ type kind struct {
 	schema     validation.SchemaValidator
 	rules      *cel.Validator
 	// warnings are rules that an API server warns of.
-	warnings *cel.Validator
+	warnings   *cel.Validator
+	namespaced bool
 }
 
 // New reads the CRDs in the folder of crds, and what Rollouts are warned of.
@@ -104,6 +114,7 @@ func (l *Linter) add(crds fs.FS, name string) error {
 		l.kinds[gvk] = &kind{
 			structural: structural,
 			schema:     schemaValidator,
+			namespaced: crd.Spec.Scope == apiextensionsv1.NamespaceScoped,
 			rules:      cel.NewValidator(structural, true, celconfig.PerCallLimit),
 		}
 	}
@@ -111,27 +122,45 @@ func (l *Linter) add(crds fs.FS, name string) error {
 }
 
 // Check checks the objects of Weir's group, each by itself and by the others: what applies
-// them applies all of them.
+// them applies all of them. The result is incomplete if the context has ended.
 func (l *Linter) Check(ctx context.Context, objects []Object) (findings []Finding, checked int) {
 	for _, o := range objects {
-		if !o.isOurs() {
+		if len(findings) > maxFindings || ctx.Err() != nil {
+			break
+		}
+		findings = append(findings, o.losses...)
+		if !o.isOurs {
 			continue
 		}
 		checked++
-		found := l.object(ctx, o.DeepCopy()) // Pruned and with defaults, it is no longer what the file says.
-		for i := range found {
-			found[i].File = o.File
+		var object unstructured.Unstructured
+		if err := o.Decode(&object.Object); err != nil {
+			findings = append(findings, Finding{File: o.File, Message: err.Error()})
+			continue
 		}
-		findings = append(findings, found...)
+		for _, f := range l.object(ctx, &object) {
+			f.File = o.File
+			findings = append(findings, f)
+		}
 	}
-	return append(findings, between(objects)...), checked
+	findings = slices.Concat(findings, overwritten(objects), between(ctx, objects))
+	if len(findings) > maxFindings {
+		findings = append(findings[:maxFindings], Finding{
+			File: findings[maxFindings].File, Message: fmt.Sprintf("the check stops after %d findings: correct these, or check fewer files at a time", maxFindings),
+		})
+	}
+	return findings, checked
 }
 
 // object checks one object of Weir's group.
 func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) []Finding {
 	name := object.GetKind() + "/" + object.GetName()
 	if want := v1alpha1.GroupVersion.String(); object.GetAPIVersion() != want {
-		return []Finding{{Object: name, Field: "apiVersion", Message: fmt.Sprintf("%q does not exist: write %s", object.GetAPIVersion(), want)}}
+		message := fmt.Sprintf("%q does not exist: write %s", object.GetAPIVersion(), want)
+		if object.GetAPIVersion() == "" {
+			message = "it is missing or misspelled: write apiVersion: " + want
+		}
+		return []Finding{{Object: name, Field: "apiVersion", Message: message}}
 	}
 	k, ok := l.kinds[object.GroupVersionKind()]
 	if !ok {
@@ -139,8 +168,14 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 			object.GetKind(), object.GetAPIVersion(), strings.Join(l.kindNames(), ", "))}}
 	}
 	findings := nameless(object)
+	findings = append(findings, metadataFindings(object, name)...)
+	ignored := k.ignored(object)
 	meant := corrected(object.Object, k.structural)
 	unknown := pruning.PruneWithOptions(object.Object, k.structural, true, schema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true})
+	if len(unknown) > maxUnknown {
+		findings = append(findings, Finding{Object: name, Field: unknown[maxUnknown], Message: fmt.Sprintf("this is the first of %d more unknown fields", len(unknown)-maxUnknown)})
+		unknown = unknown[:maxUnknown]
+	}
 	for _, path := range unknown {
 		findings = append(findings, Finding{Object: name, Field: path, Message: strangerText(object, k.structural, path)})
 	}
@@ -155,7 +190,7 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 		errs = append(errs, ruleErrs...)
 	}
 	errs = append(errs, listtype.ValidateListSetsAndMaps(nil, k.structural, object.Object)...)
-	for _, e := range beyondSchema(object) {
+	for _, e := range beyondSchema(object, errs) {
 		// What the schema says of a selector is a pattern; this is in words.
 		errs = slices.DeleteFunc(errs, func(said *field.Error) bool {
 			return said.Field == e.Field && strings.Contains(said.Detail, "should match")
@@ -166,18 +201,20 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 		}
 	}
 	errs = slices.DeleteFunc(errs, func(e *field.Error) bool { return isLeftEmpty(e, unknown) })
+	wrong := map[string]bool{}
 	for _, e := range errs {
+		wrong[e.Field] = true
 		findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.ErrorBody()})
 	}
 	for _, m := range meant {
 		// What is wrong with the value is said of it as it was meant.
-		if !slices.ContainsFunc(errs, func(e *field.Error) bool { return e.Field == m.Field }) {
+		if m.shortened || !wrong[m.Field] {
 			findings = append(findings, Finding{Object: name, Field: m.Field, Message: m.Message})
 		}
 	}
 	if len(findings) == 0 { // for the same reason
 		findings = append(findings, k.warn(ctx, object, name)...)
-		for _, e := range suspicions(object) {
+		for _, e := range append(ignored, suspicions(object)...) {
 			findings = append(findings, Finding{Object: name, Field: e.Field, Message: e.Detail, Warning: true})
 		}
 	}
@@ -229,7 +266,10 @@ func nameless(object *unstructured.Unstructured) []Finding {
 
 // beyondSchema checks what a schema cannot say, as the controller does. What does not
 // have the shape of its kind is left out: the schema has said so already.
-func beyondSchema(object *unstructured.Unstructured) field.ErrorList {
+func beyondSchema(object *unstructured.Unstructured, said field.ErrorList) field.ErrorList {
+	if slices.ContainsFunc(said, func(e *field.Error) bool { return e.Type == field.ErrorTypeTooLong }) {
+		return nil // The parsers of queries and patterns rely on the schema's lengths.
+	}
 	read := runtime.DefaultUnstructuredConverter.FromUnstructured
 	switch object.GetKind() {
 	case "Rollout":

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
 )
 
-func newLinter(t *testing.T) *lint.Linter {
+func newLinter(t testing.TB) *lint.Linter {
 	t.Helper()
 	crds, err := fs.Sub(charts.FS, charts.CRDDir)
 	if err != nil {

@@ -1,116 +1,202 @@
 package lint
 
 import (
-	"bytes"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"io"
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/json"
-	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	kjson "sigs.k8s.io/json"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Object is one of a file.
+// Object is one object of a file. It is kept as JSON, which needs a fraction of the memory of maps.
 type Object struct {
 	// File by its name, - for the standard input.
 	File string
-	*unstructured.Unstructured
+	schema.GroupKind
+	Namespace, Name string
+
+	text []byte
+	// isOurs is true if the object is of Weir's group, or is evidently meant to be.
+	isOurs bool
+	// losses are the parts of the object's document that kubectl drops.
+	losses []Finding
 }
 
-// isOurs reports whether an object is of Weir's group.
-func (o *Object) isOurs() bool { return o.GroupVersionKind().Group == v1alpha1.GroupVersion.Group }
+// Decode stores the object in the value that into points to.
+func (o *Object) Decode(into any) error {
+	if err := kjson.UnmarshalCaseSensitivePreserveInts(o.text, into); err != nil {
+		return fmt.Errorf("cannot read %s %s: %w", o.Kind, o.Name, err)
+	}
+	return nil
+}
 
-// Read reads all objects of a stream of YAML or JSON documents, also those in lists.
+// Input collects the objects of several files, within limits for all of them together.
+type Input struct {
+	Objects []Object
+	size    int
+}
+
+// Read returns the objects of a single stream. See [Input.Add].
 func Read(file string, r io.Reader) ([]Object, error) {
-	text, err := io.ReadAll(r)
+	var in Input
+	err := in.Add(file, r)
+	return in.Objects, err
+}
+
+// Exceeded returns an error if the input has passed its limits, so that no other file can be added.
+func (in *Input) Exceeded() error {
+	const remedy = "check fewer files at a time"
+	switch {
+	case in.size > maxInput:
+		return fmt.Errorf("the input has more than the limit of %s, with aliases expanded: %s", mebibytes(maxInput), remedy)
+	case len(in.Objects) > maxObjects:
+		return fmt.Errorf("the input has more than the limit of %d objects: %s", maxObjects, remedy)
+	}
+	return nil
+}
+
+// Add adds all objects of a stream of YAML or JSON documents, including those in lists. It stops
+// at the first document that cannot be read.
+func (in *Input) Add(file string, r io.Reader) error {
+	text, err := io.ReadAll(io.LimitReader(r, int64(maxInput-in.size+1)))
 	if err != nil {
-		return nil, fmt.Errorf("cannot read it: %w", err)
+		return fmt.Errorf("cannot read it: %w", err)
 	}
-	if bytes.ContainsRune(bytes.ReplaceAll(text, []byte("\r\n"), nil), '\r') {
-		// All documents but the first would be passed over without a word.
-		return nil, errors.New("lines end with CR alone, as on old Macs: save the file with Unix line endings (LF)")
+	in.size += len(text)
+	if err := in.Exceeded(); err != nil {
+		return err
 	}
-	const bufferSize = 4096
-	decoder := utilyaml.NewYAMLOrJSONDecoder(bytes.NewReader(text), bufferSize)
-	var objects []Object
-	for number := 1; ; number++ {
-		var (
-			raw    runtime.RawExtension
-			object unstructured.Unstructured
-		)
-		err := decoder.Decode(&raw)
-		if errors.Is(err, io.EOF) {
-			return objects, nil
-		}
-		if err == nil && len(raw.Raw) > 0 {
-			// This decoder keeps whole numbers whole, as the API server does.
-			err = json.Unmarshal(raw.Raw, &object.Object)
-		}
-		if err != nil || hasOddKey(object.Object) {
-			if cause := oddity(text); cause != "" {
-				return nil, fmt.Errorf("cannot read document %d: %s", number, cause)
-			}
+	if text, err = toUTF8(text); err != nil {
+		return err
+	}
+	number := 0
+	for d, err := range documents(text) {
+		if number++; err == nil {
+			err = in.addDocument(file, d)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("cannot read document %d: %w", number, err)
-		}
-		objects = flatten(objects, file, &object)
-	}
-}
-
-// flatten adds an object, or those in a list.
-func flatten(objects []Object, file string, object *unstructured.Unstructured) []Object {
-	items, isList := object.Object["items"].([]any)
-	if !isList {
-		return append(objects, Object{file, object})
-	}
-	for _, item := range items {
-		if content, ok := item.(map[string]any); ok {
-			objects = flatten(objects, file, &unstructured.Unstructured{Object: content})
+			return fmt.Errorf("cannot read document %d: %w", number, err)
 		}
 	}
-	return objects
+	return nil
 }
 
-// oddSpace is one that is none for YAML, where it belongs between a key and its value, or before them.
-var oddSpace = regexp.MustCompile(`(^[ -]*|:)[\x{A0}\x{2000}-\x{200B}\x{202F}\x{3000}]`)
+func (in *Input) addDocument(file string, d *document) error {
+	content, err := d.decode()
+	if err != nil || content == nil {
+		return err
+	}
+	in.size += max(0, d.expanded-len(d.text))
+	first, object := len(in.Objects), &unstructured.Unstructured{Object: content}
+	if err := in.addObject(file, d, object, ""); err != nil {
+		return err
+	}
+	if len(d.losses) == 0 {
+		return in.Exceeded()
+	}
+	if len(in.Objects) == first {
+		in.Objects = append(in.Objects, Object{File: file})
+	}
+	name := strings.Trim(object.GetKind()+"/"+object.GetName(), "/")
+	for _, f := range d.losses {
+		f.File, f.Object = file, name
+		in.Objects[first].losses = append(in.Objects[first].losses, f)
+	}
+	return in.Exceeded()
+}
 
-// oddity finds what comes into YAML when it is copied from a chat, a page or an editor.
-func oddity(text []byte) string {
-	number := 0
-	for line := range strings.Lines(string(text)) {
-		number++
-		indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
-		switch {
-		case strings.HasPrefix(line, "```"):
-			return fmt.Sprintf("line %d is a Markdown code fence: remove it", number)
-		case strings.Contains(indent, "\t"):
-			return fmt.Sprintf("line %d is indented with a tab: use spaces", number)
-		case oddSpace.MatchString(line):
-			return fmt.Sprintf("line %d has a special space character, probably pasted from a web page or chat: retype it", number)
+// addObject adds an object, or the items of a list. Its fields have a prefix in the document.
+func (in *Input) addObject(file string, d *document, object *unstructured.Unstructured, prefix string) error {
+	isOurs, kind := meantForWeir(object), object.GetKind()
+	_, hasItems := object.Object["items"].([]any)
+	switch {
+	case kind == "List" || isOurs && strings.HasSuffix(kind, "List"):
+		for _, key := range slices.Sorted(maps.Keys(object.Object)) {
+			if !slices.Contains([]string{"apiVersion", "kind", "metadata", "items"}, key) {
+				d.lose(prefix+key, "a List has no such field, so it is dropped: put the objects under items")
+			}
+		}
+		return in.addItems(file, d, object, prefix)
+	case hasItems && !isOurs:
+		return in.addItems(file, d, object, prefix)
+	case !isOurs && kind == "":
+		return nil // It is no manifest: it may be the values of a chart.
+	}
+	text, err := json.Marshal(object.Object)
+	if err != nil {
+		return fmt.Errorf("cannot convert it to JSON: %w", err)
+	}
+	if len(text) > maxObject {
+		return tooLarge("has an object of", len(text))
+	}
+	if values, _ := shape(object.Object); isOurs && values > maxOwnValues {
+		return fmt.Errorf("%s %s has %d values, but the limit for an object of Weir is %d: shorten its lists", kind, object.GetName(), values, maxOwnValues)
+	}
+	in.Objects = append(in.Objects, Object{
+		File: file, GroupKind: schema.GroupKind{Group: object.GroupVersionKind().Group, Kind: kind},
+		Namespace: object.GetNamespace(), Name: object.GetName(), text: text, isOurs: isOurs,
+	})
+	return in.Exceeded()
+}
+
+func (in *Input) addItems(file string, d *document, list *unstructured.Unstructured, prefix string) error {
+	items, ok := list.Object["items"].([]any)
+	if !ok && list.Object["items"] != nil {
+		d.lose(prefix+"items", "this is a list: write each of its items after a dash")
+	}
+	for i, item := range items {
+		at := fmt.Sprintf("%sitems[%d]", prefix, i)
+		content, ok := item.(map[string]any)
+		if !ok {
+			if item != nil {
+				d.lose(at, "this item is not an object: write one with apiVersion and kind, or remove it")
+			}
+			continue
+		}
+		object := &unstructured.Unstructured{Object: content}
+		if object.GetKind() == "" && object.GetAPIVersion() == "" && !meantForWeir(object) {
+			// As in kubectl, the items of a RolloutList are Rollouts.
+			object.SetKind(strings.TrimSuffix(list.GetKind(), "List"))
+			object.SetAPIVersion(list.GetAPIVersion())
+		}
+		if object.GetKind() == "" && list.GetKind() == "List" && !meantForWeir(object) {
+			d.lose(at, "this item has no kind: write apiVersion and kind, or remove the dash before it")
+		}
+		if err := in.addObject(file, d, object, at+"."); err != nil {
+			return err
 		}
 	}
-	return ""
+	return nil
 }
 
-// hasOddKey reports whether such a space has made a key of a key and its value.
-func hasOddKey(value any) bool {
-	switch v := value.(type) {
-	case map[string]any:
-		for key, child := range v {
-			if oddSpace.MatchString(key) || hasOddKey(child) {
+// meantForWeir reports whether an object is of Weir's group, or would be without a mistake in apiVersion.
+func meantForWeir(object *unstructured.Unstructured) bool {
+	for key, value := range object.Object {
+		if text, ok := value.(string); ok && strings.EqualFold(strings.Trim(key, "\ufeff"), "apiVersion") {
+			if group, _, _ := strings.Cut(strings.TrimSpace(text), "/"); strings.EqualFold(group, v1alpha1.GroupVersion.Group) {
 				return true
 			}
 		}
-	case []any:
-		return slices.ContainsFunc(v, hasOddKey)
 	}
-	return false
+	// Kubernetes' own group has none of Weir's kinds. The values of a chart have no metadata.
+	group := object.GroupVersionKind().Group
+	return (group == "" || strings.HasPrefix(group, "weir")) && object.Object["metadata"] != nil &&
+		ownKinds().Recognizes(v1alpha1.GroupVersion.WithKind(object.GetKind()))
 }
+
+// ownKinds returns a scheme with Weir's kinds.
+var ownKinds = sync.OnceValue(func() *runtime.Scheme {
+	scheme := runtime.NewScheme()
+	utilruntime.Must(v1alpha1.AddToScheme(scheme))
+	return scheme
+})

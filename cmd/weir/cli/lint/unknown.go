@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/util/strutil"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
@@ -17,9 +18,15 @@ const likeness = 0.88
 
 // mostLike is the name that is most like another one; empty if none is.
 func mostLike(name string, names []string) string {
+	if len(name) > validation.DNS1123SubdomainMaxLength { // The time grows with the product of the lengths.
+		return ""
+	}
 	matcher := strutil.NewJaroWinklerMatcher(name)
 	best, found := likeness, ""
 	for _, other := range names {
+		if len(other) > validation.DNS1123SubdomainMaxLength {
+			continue
+		}
 		if score := matcher.Score(other); score > best {
 			best, found = score, other
 		}

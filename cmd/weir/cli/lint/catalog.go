@@ -1,0 +1,112 @@
+package lint
+
+import (
+	"maps"
+	"slices"
+)
+
+// nearby is how many names on each side of a missing one are compared with it.
+const nearby = 8
+
+// catalog finds objects by kind, namespace and name, in a time that hardly depends on their number.
+type catalog map[scope]*group
+
+// scope is the objects of a kind in one namespace, or in all.
+type scope struct {
+	kind, namespace string
+	all             bool
+}
+
+// group has the objects of a scope.
+type group struct {
+	byName map[string][]*Object
+	// problems, names and reversed are filled on first use. The last two are the sorted names,
+	// written forward and backward.
+	problems        map[string][]string
+	names, reversed []string
+}
+
+func newCatalog(objects []Object) catalog {
+	c := catalog{}
+	for i := range objects {
+		o := &objects[i]
+		for _, s := range []scope{{kind: o.Kind, namespace: o.Namespace}, {kind: o.Kind, all: true}} {
+			if c[s] == nil {
+				c[s] = &group{byName: map[string][]*Object{}, problems: map[string][]string{}}
+			}
+			c[s].byName[o.Name] = append(c[s].byName[o.Name], o)
+		}
+	}
+	return c
+}
+
+// groups returns the objects of a kind that may be in a namespace. Files may leave the namespace
+// to whoever applies them.
+func (c catalog) groups(kind, namespace string) []*group {
+	groups := []*group{c[scope{kind: kind, all: true}]}
+	if namespace != "" {
+		groups = []*group{c[scope{kind: kind, namespace: namespace}], c[scope{kind: kind}]}
+	}
+	return slices.DeleteFunc(groups, func(g *group) bool { return g == nil })
+}
+
+// misspelled returns the name that a reference may mean. It returns "" if an object has the
+// reference's name, or none has a similar one.
+func (c catalog) misspelled(ref reference, namespace string) string {
+	var names []string
+	for _, g := range c.groups(ref.kind, namespace) {
+		if len(g.byName[ref.name]) > 0 {
+			return ""
+		}
+		names = append(names, g.near(ref.name)...)
+	}
+	return mostLike(ref.name, names)
+}
+
+// near returns the names that begin or end most like a name. A typing error leaves one of the two intact.
+func (g *group) near(name string) []string {
+	if g.names == nil {
+		g.names = slices.Sorted(maps.Keys(g.byName))
+		for _, other := range g.names {
+			g.reversed = append(g.reversed, reverse(other))
+		}
+		slices.Sort(g.reversed)
+	}
+	names := slices.Clone(around(g.names, name))
+	if len(names) < len(g.names) {
+		for _, other := range around(g.reversed, reverse(name)) {
+			names = append(names, reverse(other))
+		}
+	}
+	return names
+}
+
+func around(sorted []string, name string) []string {
+	i, _ := slices.BinarySearch(sorted, name)
+	return sorted[max(0, i-nearby):min(len(sorted), i+nearby)]
+}
+
+func reverse(s string) string {
+	b := []byte(s)
+	slices.Reverse(b)
+	return string(b)
+}
+
+// problemsOf returns what check finds in the objects that a reference may name. A kind must always
+// come with the same check, because the result is kept.
+func problemsOf[T any](c catalog, kind, namespace, name string, check func(*T) []string) []string {
+	var all []string
+	for _, g := range c.groups(kind, namespace) {
+		texts, ok := g.problems[name]
+		if !ok {
+			for _, o := range g.byName[name] {
+				if object := new(T); len(texts) < maxAlike && o.Decode(object) == nil {
+					texts = append(texts, check(object)...)
+				}
+			}
+			g.problems[name] = texts
+		}
+		all = append(all, texts...)
+	}
+	return all
+}
