@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -19,6 +21,33 @@ import (
 
 // outsideTimeout bounds a request, from the connection to the end of the answer.
 const outsideTimeout = 15 * time.Second
+
+// maxResponse bounds the body of a response. Slack's library reads all of it.
+const maxResponse = 1 << 20
+
+// limited is a transport whose responses end in an error beyond maxResponse.
+type limited struct{ *http.Transport }
+
+// RoundTrip implements http.RoundTripper.
+func (l limited) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := l.Transport.RoundTrip(request)
+	if err == nil {
+		response.Body = limitedBody{http.MaxBytesReader(nil, response.Body, maxResponse)}
+	}
+	return response, err
+}
+
+// limitedBody replaces the error of http.MaxBytesReader, which speaks of a request.
+type limitedBody struct{ io.ReadCloser }
+
+// Read implements io.Reader.
+func (b limitedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		err = fmt.Errorf("the answer has more than the limit of %d MiB", maxResponse>>20)
+	}
+	return n, err
+}
 
 // outside is how the server connects to chats. It connects to no address that the guard
 // refuses, the API server's among them, and follows no redirect.
@@ -57,7 +86,7 @@ func newOutside(ctx context.Context, config *rest.Config, proxy string, allowPri
 func (o *outside) client(transport *http.Transport) *http.Client {
 	transport.DialContext, transport.Proxy, transport.TLSHandshakeTimeout = o.dial, o.proxy, outsideTimeout
 	return &http.Client{
-		Transport: transport, Timeout: outsideTimeout,
+		Transport: limited{transport}, Timeout: outsideTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

@@ -26,6 +26,8 @@ const (
 	pressesAtOnce = 16
 	// handshakeTimeout bounds the opening of a connection.
 	handshakeTimeout = 10 * time.Second
+	// maxEvent is the size of the largest message that is read from the connection.
+	maxEvent = 1 << 20
 	// maxReason is how long a reason may be, and maxTitle a title.
 	maxReason, maxTitle = 1000, 24
 )
@@ -49,7 +51,8 @@ type listener struct {
 	*Socket
 	api    *slack.Client
 	socket *socketmode.Client
-	team   string
+	// team is the app's workspace, and enterprise its Enterprise organization, if any.
+	team, enterprise string
 }
 
 // Listen answers presses until the context ends or the tokens are of no use.
@@ -73,9 +76,9 @@ func (s *Socket) listen(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot check the bot token: %w", err)
 	}
-	l := &listener{Socket: s, api: api, team: self.TeamID, socket: socketmode.New(api, socketmode.OptionDialer(&websocket.Dialer{
+	l := &listener{Socket: s, api: api, team: self.TeamID, enterprise: self.EnterpriseID, socket: socketmode.New(api, socketmode.OptionDialer(&websocket.Dialer{
 		NetDialContext: s.Dial, TLSClientConfig: s.TLS, Proxy: ownHosts(s.Proxy), HandshakeTimeout: handshakeTimeout,
-	}))}
+	}), socketmode.OptionReadLimit(maxEvent))}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go l.handle(ctx)
@@ -118,7 +121,9 @@ func (l *listener) press(ctx context.Context, envelope string, callback *slack.I
 	if err != nil {
 		l.Answerer.Count(people.PressRefused)
 		log.FromContext(ctx).Info("A press was refused", "member", callback.User.ID, "reason", err.Error())
-		return // Slack says to who pressed that it did not work.
+		// Without an acknowledgement, Slack also marks the press as failed.
+		l.reply(ctx, channel, callback.User.ID, "Weir has refused your press: "+err.Error()+".")
+		return
 	}
 	if press.Cluster != l.Answerer.Cluster {
 		l.Faults.Set(l.Secret, "another cluster uses the same Slack app, so presses get lost. Create one app per cluster, then restart the server")
@@ -138,12 +143,15 @@ func (l *listener) press(ctx context.Context, envelope string, callback *slack.I
 	if recorded != "" {
 		say = l.Answerer.Verdict(ctx, press.Namespace, recorded)
 	}
-	if say == "" {
-		return
+	if say != "" {
+		l.reply(ctx, channel, callback.User.ID, say)
 	}
-	_, err = l.api.PostEphemeralContext(ctx, channel, callback.User.ID, slack.MsgOptionText(people.Plain(say), false))
-	if err != nil {
-		log.FromContext(ctx).Info("Cannot reply to the member who pressed a button", "member", callback.User.ID, "reason", refusalOf(err).Error())
+}
+
+// reply shows a text to one member of a channel.
+func (l *listener) reply(ctx context.Context, channel, member, text string) {
+	if _, err := l.api.PostEphemeralContext(ctx, channel, member, slack.MsgOptionText(people.Plain(text), false)); err != nil {
+		log.FromContext(ctx).Info("Cannot reply to the member who pressed a button", "member", member, "reason", refusalOf(err).Error())
 	}
 }
 
@@ -153,29 +161,46 @@ func (l *listener) acknowledge(ctx context.Context, envelope string) {
 	}
 }
 
-// read checks that a press comes from this app and a member of its workspace, and reads
-// what the button says.
+// read checks that a press comes from this app and a member of its workspace or organization, and
+// reads what the button says. It returns the channel with an error, too.
 func (l *listener) read(callback *slack.InteractionCallback) (press people.Press, why, channel string, err error) {
-	if callback.Team.ID != l.team || callback.User.TeamID != l.team {
-		return press, "", "", errors.New("it comes from another workspace")
-	}
-	switch callback.Type {
+	var value string
+	switch channel = callback.Container.ChannelID; callback.Type {
 	case slack.InteractionTypeBlockActions:
 		if len(callback.ActionCallback.BlockActions) != 1 {
-			return press, "", "", errors.New("it does not contain exactly one action")
+			return press, "", channel, errors.New("it does not contain exactly one action")
 		}
-		press, err = people.ParsePress(callback.ActionCallback.BlockActions[0].Value)
-		return press, "", callback.Container.ChannelID, err //nolint:wrapcheck // it says all there is to say
+		value = callback.ActionCallback.BlockActions[0].Value
 	case slack.InteractionTypeViewSubmission:
-		channel, value, _ := strings.Cut(callback.View.PrivateMetadata, " ")
-		press, err = people.ParsePress(value)
+		channel, value, _ = strings.Cut(callback.View.PrivateMetadata, " ")
 		if callback.View.State != nil {
 			why = callback.View.State.Values[ReasonID][ReasonID].Value
 		}
-		return press, why, channel, err //nolint:wrapcheck // it says all there is to say
 	default:
-		return press, "", "", fmt.Errorf("it is of type %s", callback.Type)
+		return press, "", channel, fmt.Errorf("it is of type %s", callback.Type)
 	}
+	if !l.isMember(callback) {
+		return press, "", channel, errors.New("it comes from outside the workspace or organization of this app, so use 'kubectl weir' instead")
+	}
+	press, err = people.ParsePress(value)
+	return press, why, channel, err //nolint:wrapcheck // it says all there is to say
+}
+
+// isMember reports whether a press comes from the app's workspace or organization. In an
+// organization, the user's team is any of its workspaces or the organization itself, whose ID begins
+// with E, and the press has no team if the app is installed for all workspaces.
+func (l *listener) isMember(callback *slack.InteractionCallback) bool {
+	team := callback.User.TeamID
+	if callback.Team.ID == l.team && team == l.team {
+		return true
+	}
+	if l.enterprise == "" {
+		return false
+	}
+	if strings.HasPrefix(team, "E") {
+		return team == l.enterprise
+	}
+	return callback.Enterprise.ID == l.enterprise
 }
 
 // asksWhy says whether a decision needs a reason.
