@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -88,6 +89,10 @@ type asked struct {
 	next     time.Time
 	failures int
 	since    time.Time
+	// version is that of the configuration that was last used. gone is set if its receiver has
+	// answered 410 Gone.
+	version string
+	gone    *Refusal
 	// note is the newest Event, and notedAt when it was written.
 	note    string
 	notedAt time.Time
@@ -156,7 +161,7 @@ func (a *Asker) end(channel string) {
 
 // look asks once, and says when to ask again.
 func (a *Asker) look(ctx context.Context, state *asked, r *explain.Subject, question *Question, channel string) (time.Duration, error) {
-	system, err := a.open(ctx, channel, r.Namespace)
+	system, err := a.open(ctx, state, channel, r.Namespace)
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
 		return setupPace, a.complain(ctx, state, r, question.Gate, channel, refusal.Message)
 	}
@@ -171,7 +176,13 @@ func (a *Asker) look(ctx context.Context, state *asked, r *explain.Subject, ques
 	if err != nil {
 		a.Count(PressFailed)
 		state.failures++
-		return min(minAskPause<<min(state.failures-1, 10), maxAskPause), a.complain(ctx, state, r, question.Gate, channel, err.Error())
+		pause := min(minAskPause<<min(state.failures-1, 10), maxAskPause)
+		if refusal, ok := errors.AsType[*Refusal](err); ok {
+			if pause = refusal.pause(pause); refusal.Reason == ReasonGone {
+				state.gone = refusal
+			}
+		}
+		return pause, a.complain(ctx, state, r, question.Gate, channel, err.Error())
 	}
 	state.failures, state.since = 0, time.Time{}
 	if state.isAnswered {
@@ -185,7 +196,7 @@ func (a *Asker) look(ctx context.Context, state *asked, r *explain.Subject, ques
 
 // open finds the system of a Channel. The error is a Refusal where people can do something
 // about it.
-func (a *Asker) open(ctx context.Context, name, namespace string) (System, error) {
+func (a *Asker) open(ctx context.Context, state *asked, name, namespace string) (System, error) {
 	channel := &v1alpha1.Channel{}
 	switch err := a.Cached.Get(ctx, client.ObjectKey{Name: name}, channel); {
 	case apierrors.IsNotFound(err):
@@ -203,9 +214,18 @@ func (a *Asker) open(ctx context.Context, name, namespace string) (System, error
 	if !admits(namespace) {
 		return nil, &Refusal{Reason: "NotAdmitted", Message: fmt.Sprintf("its namespaceSelector does not select namespace %s", namespace)}
 	}
+	if ready := meta.FindStatusCondition(channel.Status.Conditions, v1alpha1.ConditionReady); ready != nil && ready.Reason == ReasonGone {
+		return nil, &Refusal{Reason: ready.Reason, Message: ready.Message}
+	}
 	secret, err := secretOf(ctx, a.Live, a.Namespace, channel)
 	if err != nil {
 		return nil, err
+	}
+	if version := versionOf(channel, secret); state.version != version {
+		state.version, state.gone = version, nil
+	}
+	if state.gone != nil {
+		return nil, state.gone
 	}
 	return a.Open(secret)
 }

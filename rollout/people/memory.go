@@ -19,6 +19,8 @@ import (
 const (
 	// greetedAnnotation is the fingerprint of the outlet that was greeted.
 	greetedAnnotation = "weir.dev/greeted"
+	// goneAnnotation is the version of the configuration whose receiver has answered 410 Gone.
+	goneAnnotation = "weir.dev/gone"
 	// generationAnnotation is the generation of the Channel by which Rollouts were last
 	// taken in.
 	generationAnnotation = "weir.dev/channel-generation"

@@ -2,6 +2,8 @@ package people
 
 import (
 	"context"
+	"net/http"
+	"strconv"
 	"time"
 )
 
@@ -37,6 +39,27 @@ type Refusal struct {
 	Reason, Message string
 	// RetryAfter is how long the chat asks to be left alone, if it does.
 	RetryAfter time.Duration
+}
+
+// ReasonGone is the reason of a Refusal after which a receiver gets no more requests.
+const ReasonGone = "Gone"
+
+// maxRetryAfter bounds the pause that a receiver can ask for.
+const maxRetryAfter = time.Hour
+
+// pause returns how long to wait after the refusal, and at least backoff.
+func (r *Refusal) pause(backoff time.Duration) time.Duration {
+	return max(backoff, min(r.RetryAfter, maxRetryAfter))
+}
+
+// RetryAfter returns how long a response asks to wait, in seconds or until a date, or 0.
+func RetryAfter(response *http.Response) time.Duration {
+	header := response.Header.Get("Retry-After")
+	if date, err := http.ParseTime(header); err == nil {
+		return max(0, time.Until(date))
+	}
+	seconds, _ := strconv.ParseUint(header, 10, 32) // Zero if it is no number, and the maximum if it is too large.
+	return time.Duration(seconds) * time.Second
 }
 
 // Error is the message.

@@ -70,6 +70,8 @@ type line struct {
 	// generation and secretUntil are what the outlet is good for.
 	generation  int64
 	secretUntil time.Time
+	// version is that of the configuration from which the outlet was made.
+	version string
 	// idleUntil is when the next pass may begin, failures how many messages in a row
 	// could not be sent.
 	idleUntil time.Time
@@ -97,7 +99,7 @@ func (s *Sender) Reconcile(ctx context.Context, request reconcile.Request) (reco
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
 		l.failures++
 		pause := min(minPause<<min(l.failures-1, 10), maxPause)
-		after = max(pause, refusal.RetryAfter)
+		after = refusal.pause(pause)
 		l.idleUntil = s.Now().Add(after)
 		log.FromContext(ctx).Info("A message was not sent", "reason", refusal.Reason, "again", after.String())
 		s.Count(channel.Name, refusal.Reason)
@@ -141,6 +143,9 @@ func (s *Sender) pass(ctx context.Context, l *line, channel *v1alpha1.Channel) (
 	if err := s.open(ctx, l, channel); err != nil {
 		return 0, err
 	}
+	if l.memory.Annotations[goneAnnotation] == l.version {
+		return secretPace, nil
+	}
 	rollouts, err := reach(ctx, s.Cached, s.Kinds, channel)
 	if err != nil {
 		return 0, err
@@ -181,7 +186,16 @@ func (s *Sender) pass(ctx context.Context, l *line, channel *v1alpha1.Channel) (
 // send a message, and store that it was sent: in this order, since to hear twice of a
 // question is better than never.
 func (s *Sender) send(ctx context.Context, l *line, channel *v1alpha1.Channel, next memory, message func() error) error {
+	delete(next.Annotations, goneAnnotation)
 	if err := message(); err != nil {
+		if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Reason == ReasonGone {
+			// The status is written first, because no later pass would write it.
+			if err := s.report(ctx, channel, metav1.ConditionFalse, refusal.Reason, refusal.Message); err != nil {
+				return err
+			}
+			next.Annotations[goneAnnotation] = l.version
+			delete(next.Annotations, greetedAnnotation)
+		}
 		return errors.Join(s.keep(ctx, l, next), err)
 	}
 	l.failures, l.sentAt, l.idleUntil = 0, s.Now(), s.Now().Add(messagePace)
@@ -223,8 +237,13 @@ func (s *Sender) open(ctx context.Context, l *line, channel *v1alpha1.Channel) e
 		delete(next.Annotations, greetedAnnotation)
 		return errors.Join(s.keep(ctx, l, next), err)
 	}
-	l.generation, l.secretUntil = channel.Generation, s.Now().Add(secretPace)
+	l.generation, l.secretUntil, l.version = channel.Generation, s.Now().Add(secretPace), versionOf(channel, secret)
 	return nil
+}
+
+// versionOf returns a text that changes with a Channel's spec and with its Secret.
+func versionOf(channel *v1alpha1.Channel, secret *corev1.Secret) string {
+	return fmt.Sprintf("%s/%d/%s", channel.UID, channel.Generation, secret.ResourceVersion)
 }
 
 // secretOf reads the Secret that says how to reach a Channel. The error is a Refusal if there

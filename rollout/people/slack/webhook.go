@@ -13,9 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/weir-dev/weir/rollout/people"
 )
@@ -89,13 +87,10 @@ func (w *Webhook) refusal(response *http.Response, answer string) error {
 	if word.MatchString(answer) {
 		said = answer
 	}
-	refusal := &people.Refusal{Reason: "Refused", Message: fmt.Sprintf("%s answers %d %s", w.url.Hostname(), response.StatusCode, said)}
+	refusal := &people.Refusal{Reason: "Refused", Message: fmt.Sprintf("%s answers %d %s", w.url.Hostname(), response.StatusCode, said), RetryAfter: people.RetryAfter(response)}
 	switch {
 	case response.StatusCode == http.StatusTooManyRequests:
 		refusal.Reason = "TooManyRequests"
-		if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil {
-			refusal.RetryAfter = time.Duration(seconds) * time.Second
-		}
 	case response.StatusCode/100 == 3:
 		refusal.Message += ": Weir does not follow redirects: put the final URL into the Secret"
 	case response.StatusCode/100 == 4:

@@ -176,12 +176,20 @@ func (h *Hook) unreachable(err error) error {
 
 // refusal says what is wrong with the status of a response, and what to do.
 func (h *Hook) refusal(response *http.Response) error {
-	message := fmt.Sprintf("%s answers %d %s", h.url.Hostname(), response.StatusCode, http.StatusText(response.StatusCode))
+	refusal := &people.Refusal{
+		Reason: "Refused", RetryAfter: people.RetryAfter(response),
+		Message: fmt.Sprintf("%s answers %d %s", h.url.Hostname(), response.StatusCode, http.StatusText(response.StatusCode)),
+	}
 	switch {
 	case response.StatusCode/100 == 3:
-		message += ": Weir does not follow redirects: put the final URL into the Secret"
+		refusal.Message += ": Weir does not follow redirects: put the final URL into the Secret"
 	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:
-		message += ": check that the receiver has the same key as the Secret"
+		refusal.Message += ": check that the receiver has the same key as the Secret"
+	case response.StatusCode == http.StatusTooManyRequests:
+		refusal.Reason = "TooManyRequests"
+	case response.StatusCode == http.StatusGone:
+		refusal.Reason = people.ReasonGone
+		refusal.Message += ": Weir has stopped sending to it: put another URL into the Secret, or make any change to the Secret to try again"
 	}
-	return &people.Refusal{Reason: "Refused", Message: message}
+	return refusal
 }
