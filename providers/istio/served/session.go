@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -183,6 +184,10 @@ func (o Options) connect() (*grpc.ClientConn, error) {
 	transport := insecure.NewCredentials()
 	if o.CA != "" {
 		text, err := os.ReadFile(o.CA)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("ConfigMap istio-ca-root-cert is not mounted at %s: istiod creates it only in the namespaces that "+
+				"meshConfig.discoverySelectors select, so label namespace %s to match, or copy the ConfigMap there", o.CA, o.Namespace)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the certificates of istiod's CA: %w", err)
 		}
