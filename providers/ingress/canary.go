@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -141,8 +142,32 @@ func routed(canary *networkingv1.Ingress, paths []path, annotations map[string]s
 	return next
 }
 
+// upstreamAnnotations say how requests are spread over a Service's pods. Unlike all other settings,
+// ingress-nginx reads them from the canary Ingress.
+var upstreamAnnotations = []string{
+	nginx + "load-balance", nginx + "service-upstream",
+	nginx + "upstream-hash-by", nginx + "upstream-hash-by-subset", nginx + "upstream-hash-by-subset-size",
+}
+
+// copyUpstream gives a canary Ingress the upstreamAnnotations of the user's, and returns it.
+func copyUpstream(canary, user *networkingv1.Ingress) *networkingv1.Ingress {
+	for _, key := range upstreamAnnotations {
+		if value, ok := user.Annotations[key]; ok {
+			canary.Annotations[key] = value
+		} else {
+			delete(canary.Annotations, key)
+		}
+	}
+	return canary
+}
+
+// hasUpstream reports whether a canary Ingress has the upstreamAnnotations of the user's, which may be nil.
+func hasUpstream(canary, user *networkingv1.Ingress) bool {
+	return user == nil || !slices.ContainsFunc(upstreamAnnotations, func(key string) bool { return canary.Annotations[key] != user.Annotations[key] })
+}
+
 // newCanary is a canary Ingress without paths. It has neither the TLS section nor the annotations
-// of the user's: the controllers take them from there, and cert-manager would act on a copy.
+// of the user's: the controllers take most from there, and cert-manager would act on a copy.
 func newCanary(target providers.Target, user *networkingv1.Ingress, labels map[string]string) *networkingv1.Ingress {
 	canary := &networkingv1.Ingress{
 		ObjectMeta: metav1.ObjectMeta{

@@ -94,9 +94,9 @@ func (p *Provider) Raise(ctx context.Context, target providers.Target, weight in
 		}
 		paths := canaryPaths(user, target.Pairs)
 		if canary == nil {
-			return routed(newCanary(target, user, p.CopyLabels(user.Labels)), paths, routing(0, nil), stamp), nil
+			return copyUpstream(routed(newCanary(target, user, p.CopyLabels(user.Labels)), paths, routing(0, nil), stamp), user), nil
 		}
-		return routed(canary, paths, routing(weight, headerOf(target.Extras)), stamp), nil
+		return copyUpstream(routed(canary, paths, routing(weight, headerOf(target.Extras)), stamp), user), nil
 	})
 }
 

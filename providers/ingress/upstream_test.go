@@ -1,0 +1,25 @@
+package ingress
+
+import (
+	"maps"
+	"testing"
+)
+
+// ingress-nginx reads the load balancing of the canary's pods from the canary Ingress.
+func TestUpstreamAnnotations(t *testing.T) {
+	p, target := setUp(t)
+	want := map[string]string{
+		nginx + "upstream-hash-by": "$request_uri", nginx + "upstream-hash-by-subset": "true", nginx + "upstream-hash-by-subset-size": "2",
+		nginx + "load-balance": "ewma", nginx + "service-upstream": "true",
+	}
+	user := get(t, p, "front")
+	maps.Copy(user.Annotations, want)
+	must(t, p.Client.Update(t.Context(), user))
+	must(t, p.Raise(t.Context(), target, 2500, 1, nil))
+	for key, value := range want {
+		if got := get(t, p, "weir-web-front").Annotations[key]; got != value {
+			t.Errorf("%s is %q, want %q", key, got, value)
+		}
+	}
+
+}
