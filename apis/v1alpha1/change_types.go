@@ -8,6 +8,11 @@ type ReleaseChange struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	Change string `json:"change,omitempty"`
+	// otherChanges names what else differs, without values, such as "variable MODE of web" or
+	// "a restart".
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	OtherChanges string `json:"otherChanges,omitempty"`
 	// changeRef is the value of the workload's weir.dev/change-ref annotation, such as a
 	// commit hash.
 	// +optional

@@ -14,7 +14,8 @@ const (
 // changeOf is what a release of the workload's template changes, as it is recorded.
 func changeOf(t *Target) v1alpha1.ReleaseChange {
 	return v1alpha1.ReleaseChange{
-		Change:    words.Clip(words.Line(t.Change.Change), maxChange),
-		ChangeRef: words.Clip(words.Line(t.Change.ChangeRef), maxChangeRef),
+		Change:       words.Clip(words.Line(t.Change.Change), maxChange),
+		OtherChanges: words.Clip(words.Line(t.Change.OtherChanges), maxChange),
+		ChangeRef:    words.Clip(words.Line(t.Change.ChangeRef), maxChangeRef),
 	}
 }

@@ -103,6 +103,9 @@ func change(release *v1alpha1.ReleaseStatus) string {
 	if release.Change != "" {
 		parts = append(parts, release.Change)
 	}
+	if release.OtherChanges != "" {
+		parts = append(parts, release.OtherChanges)
+	}
 	if release.ChangeRef != "" {
 		parts = append(parts, "change "+release.ChangeRef)
 	}

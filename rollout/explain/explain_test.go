@@ -91,6 +91,20 @@ func TestNotice(t *testing.T) {
 				Commands: []Command{{"To approve", "kubectl weir approve pay sre-leads -n shop --release 7"}, {"To see more", why}},
 			},
 		},
+		"UnableAfterPromotion": {
+			reason: "the release that has ended is not the version that waits",
+			change: func(r *v1alpha1.Rollout) {
+				in(r, v1alpha1.ReasonInvalidSpec, "spec.traffic.routeRefs[0]: there is no such route.")
+				r.Status.Release.Stage, r.Status.Release.Gates, r.Status.Canary = v1alpha1.StageIdle, nil, v1alpha1.RevisionStatus{}
+				r.Status.History = []v1alpha1.HistoryEntry{{Number: 7, Revision: "w1", Result: v1alpha1.ResultPromoted}}
+			},
+			event: v1alpha1.EventHeld,
+			want: Notice{
+				Headline: "shop/pay cannot release: InvalidSpec",
+				Details:  []string{"spec.traffic.routeRefs[0]: there is no such route."},
+				Commands: []Command{{"To see more", why}},
+			},
+		},
 		"HeldWithoutPods": {
 			reason: "a promotion asks for more pods, and is no help where there is no room for these",
 			change: func(r *v1alpha1.Rollout) {

@@ -34,7 +34,7 @@ const (
 // Notice words an event. For EventWaiting, gate is the gate that waits.
 func (s *Subject) Notice(event v1alpha1.ReleaseEvent, gate string, now time.Time) Notice {
 	n := Notice{Headline: words.Line(s.Title + " " + s.headline(event, gate)), Commands: s.commands(event, gate)}
-	if s.Release.Number > 0 && !s.isBypass(event) {
+	if s.isAboutRelease(event) {
 		n.Details = append(n.Details, s.releaseLine(event, now))
 	}
 	n.Details = append(n.Details, s.details(event, gate)...)
@@ -51,6 +51,15 @@ func clipOutsideCommands(text string, n int) string {
 		return clipped[:at] + "…"
 	}
 	return clipped
+}
+
+// isAboutRelease reports whether an event is about the latest release. What holds up the next
+// version has nothing to do with a release that has ended.
+func (s *Subject) isAboutRelease(event v1alpha1.ReleaseEvent) bool {
+	if event == v1alpha1.EventHeld && !s.Release.Stage.UnderWay() && (s.IsLetGo || Unable(s.State) && !s.IsDown()) {
+		return false
+	}
+	return s.Release.Number > 0 && !s.isBypass(event)
 }
 
 // isBypass reports whether an event is about a version that rolled out without Weir.

@@ -39,6 +39,10 @@ type Job struct {
 	Created time.Time
 	// Why it has failed or does not get on; or, of one that is not there, what its making waits for.
 	Why string
+	// Log has the arguments with which kubectl logs shows its log now. It is empty if there is none.
+	Log string
+	// Timeout is the limit that its own template sets, or zero.
+	Timeout time.Duration
 }
 
 // JobGates are the gates of a spec that run Jobs.
@@ -75,13 +79,29 @@ func JobOf(rollout *v1alpha1.Rollout, status *v1alpha1.RolloutStatus, gate strin
 
 // FailedText says that the Job of a gate has failed, and how to see what it has found.
 func (j *Job) FailedText(gate, namespace string) string {
-	return fmt.Sprintf("job %s has failed%s; %s shows its log", gate, words.Because(j.Why), words.Kubectl("logs job/"+j.Name, namespace))
+	look := j.describe(namespace) + " shows its events"
+	if j.Log != "" {
+		look = words.Kubectl("logs "+j.Log, namespace) + " shows its log"
+	}
+	return fmt.Sprintf("job %s has failed%s; %s", gate, j.because(), look)
 }
 
-// lateText says that it takes too long. Its log goes with its pods, when it is suspended.
+// lateText says that it takes too long. Its pods go when it is suspended, and the end of their
+// log is saved on the Job.
 func (j *Job) lateText(gate, namespace string, timeout time.Duration) string {
-	return fmt.Sprintf("job %s was not complete within %s%s; %s shows how far it came",
-		gate, words.Span(timeout), words.Because(j.Why), words.Kubectl("events --for job/"+j.Name, namespace))
+	shows := "its events"
+	if j.Log != "" {
+		shows = "the last lines of its log"
+	}
+	return fmt.Sprintf("job %s was not complete within %s%s; %s shows %s", gate, words.Span(timeout), j.because(), j.describe(namespace), shows)
+}
+
+// because returns Why as the end of a sentence. Parts of it were written by others.
+func (j *Job) because() string { return words.Because(words.Plain(j.Why)) }
+
+// describe returns the command that shows the annotations and events of the Job.
+func (j *Job) describe(namespace string) string {
+	return words.Kubectl("describe job/"+j.Name, namespace)
 }
 
 // jobInterval is how often it is looked whether a Job may be made by now: nobody tells of
@@ -107,6 +127,9 @@ func (s *Step) job(out *Standing, j *v1alpha1.JobGate, job *Job) Gate {
 		g.State, g.Message = v1alpha1.GateFailed, job.FailedText(j.Name, s.Namespace)
 	default:
 		timeout := j.Timeout.Or(DefaultTimeout)
+		if job.Timeout > 0 {
+			timeout = min(timeout, job.Timeout)
+		}
 		until := job.Created.Add(timeout)
 		out.lookAt(until)
 		g.Deadline, g.Message = Second(until), "runs, until "+words.Clock(until)+" at the latest"

@@ -21,6 +21,7 @@ type Facts struct {
 	Rollout      string `json:"rollout"`
 	Release      int64  `json:"release"`
 	Change       string `json:"change,omitempty"`
+	OtherChanges string `json:"otherChanges,omitempty"`
 	ChangeRef    string `json:"changeRef,omitempty"`
 	ChangeAuthor string `json:"changeAuthor,omitempty"`
 	Step         string `json:"step,omitempty"`
@@ -34,7 +35,8 @@ func factsOf(cluster string, r *explain.Subject) Facts {
 	release := r.Release
 	return Facts{
 		Cluster: cluster, Kind: r.Kind, Rollout: r.Namespace + "/" + r.Name, Release: release.Number,
-		Change: words.Line(release.Change), ChangeRef: words.Line(release.ChangeRef), ChangeAuthor: r.Author(),
+		Change: words.Line(release.Change), OtherChanges: words.Line(release.OtherChanges),
+		ChangeRef: words.Line(release.ChangeRef), ChangeAuthor: r.Author(),
 		Step: release.Position, Weight: r.Weight, Datacenter: r.Datacenter, Updated: r.Updated,
 	}
 }

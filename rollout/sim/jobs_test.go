@@ -64,7 +64,7 @@ func (p *process) observeJobs(in *decide.Input) {
 		if j.owner == in.Rollout.UID {
 			one := gate.Job{Name: j.name, Release: j.release, State: j.state, Created: j.created}
 			if j.state == gate.JobFailed {
-				one.Why = "BackoffLimitExceeded"
+				one.Why, one.Log = "BackoffLimitExceeded", "job/"+j.name
 			}
 			in.Jobs = append(in.Jobs, one)
 		}

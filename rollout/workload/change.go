@@ -16,7 +16,8 @@ func (s *snapshot) change() v1alpha1.ReleaseChange {
 	}
 	stable := slices.IndexFunc(s.sets, func(set set) bool { return set.hash() == s.rollout.Status.Stable.Revision })
 	if stable >= 0 {
-		change.Change = template.ImageChanges(&s.sets[stable].Spec.Template.Spec, &s.target.Spec.Template.Spec)
+		from, to := &s.sets[stable].Spec.Template, &s.target.Spec.Template
+		change.Change, change.OtherChanges = template.ImageChanges(&from.Spec, &to.Spec), template.OtherChanges(from, to)
 	}
 	return change
 }

@@ -56,3 +56,55 @@ func TestChange(t *testing.T) {
 		t.Errorf("change of the template (-want +got):\n%s", diff)
 	}
 }
+
+// A change of anything but an image is named without its value, which may be secret.
+func TestChangeOfSettings(t *testing.T) {
+	type pod = corev1.PodTemplateSpec
+	const secret = "hunter2"
+	variables := func(names ...string) func(*pod) {
+		return func(p *pod) {
+			for _, name := range names {
+				p.Spec.Containers[0].Env = append(p.Spec.Containers[0].Env, corev1.EnvVar{Name: name, Value: secret})
+			}
+		}
+	}
+	annotated := func(key string) func(*pod) { return func(p *pod) { p.Annotations = map[string]string{key: secret} } }
+	cases := map[string]struct {
+		before, after func(*pod)
+		want          string
+	}{
+		"Variable":      {after: variables("ERROR_RATE"), want: "variable ERROR_RATE of web"},
+		"Removed":       {before: variables("A", "B"), after: variables("B"), want: "variable A of web"},
+		"Order":         {before: variables("A", "B"), after: variables("B", "A"), want: "field env of web"},
+		"Restart":       {after: annotated("kubectl.kubernetes.io/restartedAt"), want: "a restart"},
+		"Reloader":      {after: variables("STAKATER_WEB_SECRET"), want: "a restart"},
+		"RestartUndone": {before: annotated("kubectl.kubernetes.io/restartedAt"), after: variables("A"), want: "variable A of web"},
+		"Field":         {after: func(p *pod) { p.Spec.EnableServiceLinks = new(false) }, want: "field enableServiceLinks"},
+		"Arguments":     {after: func(p *pod) { p.Spec.Containers[0].Args = []string{secret} }, want: "field args of web"},
+		"Account":       {after: func(p *pod) { p.Spec.ServiceAccountName, p.Spec.DeprecatedServiceAccount = "a", "a" }, want: "field serviceAccountName"},
+		"VolumeAndLabel": {
+			after: func(p *pod) { p.Spec.Volumes, p.Labels["team"] = []corev1.Volume{{Name: "config"}}, secret },
+			want:  "volume config and label team",
+		},
+		"ImageAndAnnotation": {
+			after: func(p *pod) { p.Spec.Containers[0].Image = "web:v2"; annotated("checksum/config")(p) },
+			want:  "annotation checksum/config",
+		},
+		"Many": {
+			after: variables("A", "B", "C", "D", "E", "F", "G"),
+			want:  "variable A of web, variable B of web, variable C of web, variable D of web, variable E of web and 2 more",
+		},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			stable, d := owned(stableHash, "v1", 4), deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v1") })
+			if tc.before != nil {
+				tc.before(&stable.Spec.Template)
+			}
+			tc.after(&d.Spec.Template)
+			if got := observe(t, rollout(), d, stable).Target.Change.OtherChanges; got != tc.want {
+				t.Errorf("got %q, want %q", got, tc.want)
+			}
+		})
+	}
+}

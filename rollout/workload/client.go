@@ -1,10 +1,12 @@
 package workload
 
 import (
+	"context"
 	"time"
 
 	"golang.org/x/sync/singleflight"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -31,6 +33,8 @@ var (
 type Client struct {
 	// RunsJobs says that gates may run Jobs. Set it before the first call.
 	RunsJobs bool
+	// ReadLog reads the log of a Job's pod. Without it, no log is saved.
+	ReadLog func(context.Context, *corev1.Pod, *corev1.PodLogOptions) ([]byte, error)
 
 	cached client.Reader
 	live   client.Reader

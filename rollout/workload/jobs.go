@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -24,6 +26,13 @@ import (
 
 // jobsAreOff is what Jobs wait for where the chart gives no rights on them.
 const jobsAreOff = "the chart's value jobGates.enabled to be true"
+
+const (
+	// logAnnotation, on a Job that Weir has suspended, has the last lines of its log.
+	logAnnotation = "weir.dev/log"
+	// deadlineAnnotation, on a Job, is the activeDeadlineSeconds of its template.
+	deadlineAnnotation = "weir.dev/active-deadline-seconds"
+)
 
 // observeJobs reads the Jobs that gates of a Rollout have run and, live, what keeps those of its
 // step from being made. For a Rollout without such gates it reads nothing.
@@ -42,7 +51,13 @@ func (c *Client) observeJobs(ctx context.Context, rollout *v1alpha1.Rollout, liv
 		}
 		for i := range list.Items {
 			if job := &list.Items[i]; ownedBy(job, rollout) && job.DeletionTimestamp == nil {
-				jobs = append(jobs, jobFacts(job))
+				fact := jobFacts(job)
+				// A release may end on cached facts, and its message is not written again.
+				if release := &rollout.Status.Release; release.Stage == v1alpha1.StageProgressing && fact.Release == release.Number &&
+					(fact.State == gate.JobRunning || fact.State == gate.JobFailed) {
+					c.explainJob(ctx, job, &fact)
+				}
+				jobs = append(jobs, fact)
 			}
 		}
 		slices.SortFunc(jobs, func(a, b gate.Job) int { return cmp.Compare(a.Name, b.Name) })
@@ -88,6 +103,9 @@ func stepJobs(rollout *v1alpha1.Rollout) []v1alpha1.JobGate {
 func jobFacts(job *batchv1.Job) gate.Job {
 	fact := gate.Job{Name: job.Name, State: gate.JobRunning, Created: job.CreationTimestamp.Time}
 	fact.Release, _ = strconv.ParseInt(job.Annotations[v1alpha1.ReleaseAnnotation], 10, 64) // 0 is no release.
+	if seconds, err := strconv.ParseInt(job.Annotations[deadlineAnnotation], 10, 32); err == nil {
+		fact.Timeout = time.Duration(seconds) * time.Second
+	}
 	if ptr.Deref(job.Spec.Suspend, false) {
 		fact.State = gate.JobSuspended
 	} else if ptr.Deref(job.Status.Ready, 0) == 0 {
@@ -99,7 +117,10 @@ func jobFacts(job *batchv1.Job) gate.Job {
 		case c.Type == batchv1.JobComplete:
 			fact.State, fact.Why = gate.JobComplete, ""
 		case c.Type == batchv1.JobFailed:
-			fact.State, fact.Why = gate.JobFailed, c.Reason+words.Because(c.Message)
+			fact.State, fact.Why = gate.JobFailed, c.Reason
+			if c.Reason != batchv1.JobReasonBackoffLimitExceeded { // That message only repeats the reason.
+				fact.Why += words.Because(c.Message)
+			}
 		}
 	}
 	return fact
@@ -169,8 +190,18 @@ func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batc
 	setLabel(job, v1alpha1.ManagedLabel, rollout.Name)
 	job.Spec.TTLSecondsAfterFinished, job.Spec.Suspend = nil, nil
 	job.Spec.Template.Annotations = with(job.Spec.Template.Annotations, about)
+	// Kubernetes deletes the pod, and its log, when a container has restarted in place too often
+	// and at the Job's deadline. So each attempt gets a pod, and the gate ends the Job first.
+	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
+	if seconds := job.Spec.ActiveDeadlineSeconds; seconds != nil && *seconds < math.MaxInt32 {
+		job.Annotations[deadlineAnnotation] = strconv.FormatInt(*seconds, 10)
+		*seconds += deadlineMargin
+	}
 	return job
 }
+
+// deadlineMargin is how many seconds Weir has to save the log of a Job that has reached its deadline.
+const deadlineMargin = 60
 
 // with gives annotations with others added.
 func with(annotations, others map[string]string) map[string]string {
@@ -183,7 +214,7 @@ func with(annotations, others map[string]string) map[string]string {
 	return all
 }
 
-// suspendJob ends the pods of a Job that is not finished.
+// suspendJob ends the pods of a Job that is not finished, and saves the end of their log on it.
 func (c *Client) suspendJob(ctx context.Context, basis Basis, effect decide.Effect) error {
 	job, err := c.liveJob(ctx, basis, effect.Name)
 	if job == nil || jobFacts(job).State != gate.JobRunning {
@@ -191,6 +222,9 @@ func (c *Client) suspendJob(ctx context.Context, basis Basis, effect decide.Effe
 	}
 	before := job.DeepCopy()
 	job.Spec.Suspend = ptr.To(true)
+	if log := c.lastLines(ctx, job); log != "" {
+		metav1.SetMetaDataAnnotation(&job.ObjectMeta, logAnnotation, log)
+	}
 	basis.stamp(job)
 	return c.patch(ctx, basis, before, job)
 }

@@ -1,10 +1,7 @@
 package workload
 
 import (
-	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -15,26 +12,13 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// restartAnnotation matches the annotations by which tools restart pods: those of kubectl, Argo CD and
-// the Vault Secrets Operator, of 1Password's operator, and of Stakater's Reloader.
-var restartAnnotation = regexp.MustCompile(`(?i)restarted-?at$|^operator\.1password\.io/last-restarted$|^reloader\.stakater\.com/last-reloaded-from$`)
-
-// reloaderPrefix begins the variables by which Reloader restarts pods.
-const reloaderPrefix = "STAKATER_"
-
 // coreOf returns the revision of a template without its restart marks, and reports whether it has
 // any. It returns "" for reads from the caches, which hold no templates.
 func (s *snapshot) coreOf(full *corev1.PodTemplateSpec) (core string, marked bool) {
 	if !s.live {
 		return "", false
 	}
-	t := full.DeepCopy()
-	maps.DeleteFunc(t.Annotations, func(name, _ string) bool { return restartAnnotation.MatchString(name) })
-	for _, list := range [][]corev1.Container{t.Spec.Containers, t.Spec.InitContainers} {
-		for i := range list {
-			list[i].Env = slices.DeleteFunc(list[i].Env, func(e corev1.EnvVar) bool { return strings.HasPrefix(e.Name, reloaderPrefix) })
-		}
-	}
+	t := template.WithoutRestartMarks(full)
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(t)
 	if err != nil {
 		return "", false

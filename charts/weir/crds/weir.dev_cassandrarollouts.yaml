@@ -1798,6 +1798,11 @@ spec:
                       retries. Approvals refer to it.
                     format: int64
                     type: integer
+                  otherChanges:
+                    description: |-
+                      otherChanges names what else differs, without values, such as "variable MODE of web" or "a restart".
+                    maxLength: 512
+                    type: string
                   pendingApprovals:
                     description: pendingApprovals are the approval gates that the
                       release has yet to pass.

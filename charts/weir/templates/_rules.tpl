@@ -62,6 +62,10 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
 - apiGroups: [batch]
   resources: [jobs]
   verbs: [get, list, watch, create, patch, delete]
+# The end of a test's log is saved before its pods are deleted.
+- apiGroups: [""]
+  resources: [pods/log]
+  verbs: [get]
 {{- end }}
 # What stands in a release's way, or makes it risky: said, never changed.
 - apiGroups: [""]

@@ -116,7 +116,7 @@ func slimReplicaSet(obj any) (any, error) {
 // slimJob leaves out what a Job of a gate runs.
 func slimJob(obj any) (any, error) {
 	if job, ok := obj.(*batchv1.Job); ok {
-		job.Spec = batchv1.JobSpec{Suspend: job.Spec.Suspend}
+		job.Spec = batchv1.JobSpec{Suspend: job.Spec.Suspend, Selector: job.Spec.Selector}
 	}
 	return slim(obj)
 }

@@ -252,6 +252,9 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabelled cache.Cache, cou
 	live := newJoined(mgr.GetAPIReader())
 	deployments := workload.New(mgr.GetCache(), live, mgr.GetClient())
 	deployments.RunsJobs = options.JobGates
+	if deployments.ReadLog, err = newLogReader(mgr); err != nil {
+		return err
+	}
 	routes, err := newRouter(mgr, options)
 	if err != nil {
 		return err

@@ -23,7 +23,8 @@ func TestJobGates(t *testing.T) {
 				}
 			}
 			want := enabled == true
-			if strings.Contains(text, "- cronjobs") != want || strings.Contains(text, "- jobs") != want || strings.Contains(args, "--job-gates") != want {
+			if strings.Contains(text, "- cronjobs") != want || strings.Contains(text, "- jobs") != want ||
+				strings.Contains(text, "- pods/log") != want || strings.Contains(args, "--job-gates") != want {
 				t.Errorf("enabled %v, %s: rights and flag differ from %t:\n%s", enabled, kind, want, text)
 			}
 		}

@@ -52,6 +52,7 @@ func smokeStory(f *framework.Fixture) {
 	}
 	f.Push("v2", nil)
 	onlyJob("1", false)
+	f.MustKubectl(framework.Admin, "", "wait", "--for=jsonpath={.status.ready}=1", "--timeout=2m", "jobs", "--all") // Then it has a log to save.
 	f.Weir(0, framework.Admin, "abort", framework.Name)
 	onlyJob("1", true)
 	f.Push("v3", nil)

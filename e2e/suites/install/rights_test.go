@@ -41,6 +41,7 @@ func unused() map[audit.Right]string {
 		"update weir.dev/rollouts/finalizers":               "asked for by the plugin OwnerReferencesPermissionEnforcement, which is off here",
 		"list gateway.networking.k8s.io/backendtlspolicies": "asked for where the cluster serves that kind, which it does not here",
 		"list elbv2.k8s.aws/targetgroupbindings":            "asked for where the cluster serves that kind: suites/release does so with these roles",
+		"list autoscaling.k8s.io/verticalpodautoscalers":    "asked for where the cluster serves that kind: suites/release does so with these roles",
 		"list networking.gke.io/healthcheckpolicies":        "asked for where GKE serves a route",
 		"list networking.gke.io/gcpbackendpolicies":         "asked for where GKE serves a route",
 		"list gateway.k8s.aws/targetgroupconfigurations":    "asked for where AWS serves a route",

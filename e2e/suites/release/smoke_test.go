@@ -70,6 +70,85 @@ func TestSmokeTest(t *testing.T) {
 	f.NeverServed(framework.ViaService, "v3")
 }
 
+// TestSmokeTestFailure: however a test fails, the message says why, and its command works.
+func TestSmokeTestFailure(t *testing.T) {
+	t.Parallel()
+	const said = "checkout returned 500"
+	runs := func(job *batchv1.JobSpec, then string) {
+		job.Template.Spec.Containers[0].Command = []string{"sh", "-c", "echo checkout returned $((400+100)); " + then}
+	}
+	cases := map[string]struct {
+		edit            func(*batchv1.JobSpec)
+		timeout         v1alpha1.Duration
+		message, output string
+	}{
+		"restarts": {func(job *batchv1.JobSpec) {
+			runs(job, "exit 3")
+			job.BackoffLimit, job.Template.Spec.RestartPolicy = ptr.To[int32](1), corev1.RestartPolicyOnFailure
+		}, "5m", "exit code 3", said},
+		"hangs": {func(job *batchv1.JobSpec) { runs(job, "exec sleep 3000") }, "15s", "not complete within 15s", said},
+		"deadline": {func(job *batchv1.JobSpec) {
+			runs(job, "exec sleep 3000")
+			job.ActiveDeadlineSeconds = ptr.To[int64](15)
+		}, "5m", "not complete within 15s", said},
+		"image": {func(job *batchv1.JobSpec) {
+			job.Template.Spec.Containers[0].Image, job.Template.Spec.Containers[0].Command = "weir.dev/missing", nil
+		}, "15s", `cannot get its image "weir.dev/missing"`, "Created pod"},
+		"account": {func(job *batchv1.JobSpec) { job.Template.Spec.ServiceAccountName = "nobody" }, "15s", `serviceaccount "nobody" not found`, "FailedCreate"},
+		"proxy": {func(job *batchv1.JobSpec) {
+			runs(job, "exit 0")
+			job.Template.Spec.Containers = append(job.Template.Spec.Containers, meshProxy())
+		}, "15s", "istio-proxy keeps the pod running; make the proxy a native sidecar", said},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := startSmokeTest(t, "smoke-"+name, tc.timeout, tc.edit)
+			message := f.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack)).Status.Release.Message
+			if !strings.Contains(message, tc.message) || strings.Contains(message, said) {
+				t.Errorf("the message lacks %q, or quotes the log: %s", tc.message, message)
+			}
+			_, command, _ := strings.Cut(message, "'kubectl ")
+			command, _, _ = strings.Cut(command, "'")
+			if out := f.MustKubectl(framework.Admin, "", strings.Fields(command)...); !strings.Contains(out, tc.output) {
+				t.Errorf("kubectl %s does not show %q:\n%s", command, tc.output, out)
+			}
+		})
+	}
+}
+
+// TestSmokeTestWithNativeSidecar: the remedy for a proxy that never exits works.
+func TestSmokeTestWithNativeSidecar(t *testing.T) {
+	t.Parallel()
+	f := startSmokeTest(t, "smoke-native-sidecar", "5m", func(job *batchv1.JobSpec) {
+		proxy := meshProxy()
+		proxy.RestartPolicy = ptr.To(corev1.ContainerRestartPolicyAlways)
+		job.Template.Spec.InitContainers = []corev1.Container{proxy}
+	})
+	f.Await("the promotion", framework.Promoted(1))
+}
+
+// meshProxy is a container that never exits by itself.
+func meshProxy() corev1.Container {
+	return corev1.Container{Name: "istio-proxy", Image: "proxy", Command: []string{"sleep", "3000"}}
+}
+
+// startSmokeTest starts a release whose only gate is an edited smokeTest.
+func startSmokeTest(t *testing.T, namespace string, timeout v1alpha1.Duration, edit func(*batchv1.JobSpec)) *framework.Fixture {
+	t.Helper()
+	f := environment.NewFixture(t, namespace)
+	f.Deploy(framework.ShopOptions{Native: true, Replicas: 1})
+	test := smokeTest(f)
+	test.Labels = map[string]string{v1alpha1.GateLabel: v1alpha1.GateAllowed}
+	edit(&test.Spec.JobTemplate.Spec)
+	f.Create(test)
+	step := framework.Weight(50)
+	step.Gates = &v1alpha1.Gates{Jobs: []v1alpha1.JobGate{{Name: "smoke", CronJobRef: v1alpha1.CronJobReference{Name: test.Name}, Timeout: timeout}}}
+	f.Manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{step}})
+	f.Push("v2", nil)
+	return f
+}
+
 // onlyJob returns the name of the only Job, which is that of a release.
 func onlyJob(f *framework.Fixture, release string) string {
 	f.T.Helper()

@@ -1,6 +1,7 @@
 package sets
 
 import (
+	"maps"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -21,12 +22,45 @@ func changeOf(set *appsv1.StatefulSet, pods []corev1.Pod) v1alpha1.ReleaseChange
 	if old < 0 {
 		return change
 	}
-	from, to := &pods[old].Spec, &set.Spec.Template.Spec
-	declared := slices.Concat(to.Containers, to.InitContainers)
-	// A sidecar that admission has injected would look as if the template removed it.
-	running := slices.DeleteFunc(slices.Concat(from.Containers, from.InitContainers), func(c corev1.Container) bool {
-		return !slices.ContainsFunc(declared, func(d corev1.Container) bool { return d.Name == c.Name })
-	})
-	change.Change = words.Clip(template.ImageChanges(&corev1.PodSpec{Containers: running}, to), maxChange)
+	to := &set.Spec.Template
+	from := templateOf(&pods[old], to)
+	change.Change = words.Clip(template.ImageChanges(&from.Spec, &to.Spec), maxChange)
+	change.OtherChanges = words.Clip(words.Line(template.OtherChanges(from, to)), maxChange)
 	return change
+}
+
+// templateOf returns a template with the values that a pod has for its containers, variables,
+// annotations and labels. What the pod has beyond those is left out: a sidecar or a variable
+// that admission has injected would look as if the template removed it.
+func templateOf(pod *corev1.Pod, declared *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
+	t := declared.DeepCopy()
+	t.Annotations, t.Labels = valuesOf(pod.Annotations, t.Annotations), valuesOf(pod.Labels, t.Labels)
+	running := slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers)
+	for _, list := range []*[]corev1.Container{&t.Spec.Containers, &t.Spec.InitContainers} {
+		var found []corev1.Container
+		for _, c := range *list {
+			at := slices.IndexFunc(running, func(r corev1.Container) bool { return r.Name == c.Name })
+			if at < 0 {
+				continue
+			}
+			has, variables := &running[at], c.Env
+			c.Image, c.Command, c.Args, c.Env = has.Image, has.Command, has.Args, nil
+			c.Resources.Requests, c.Resources.Limits = valuesOf(has.Resources.Requests, c.Resources.Requests), valuesOf(has.Resources.Limits, c.Resources.Limits)
+			for _, v := range variables {
+				if i := slices.IndexFunc(has.Env, func(e corev1.EnvVar) bool { return e.Name == v.Name }); i >= 0 {
+					c.Env = append(c.Env, has.Env[i])
+				}
+			}
+			found = append(found, c)
+		}
+		*list = found
+	}
+	return t
+}
+
+// valuesOf returns the entries of a map whose keys another has.
+func valuesOf[M ~map[K]V, K comparable, V any](from, keys M) M {
+	found := maps.Clone(from)
+	maps.DeleteFunc(found, func(key K, _ V) bool { _, ok := keys[key]; return !ok })
+	return found
 }

@@ -20,3 +20,19 @@ func TestChangeOf(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+// Settings are named, but not those that admission has added to the pods.
+func TestChangeOfSettings(t *testing.T) {
+	pod := corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{
+		{Name: "db", Image: "cassandra:5", Env: []corev1.EnvVar{{Name: "HEAP", Value: "4G"}, {Name: "INJECTED"}}},
+	}}}
+	pod.Annotations = map[string]string{"injected": "yes"}
+	for heap, want := range map[string]string{"4G": "a restart", "8G": "variable HEAP of db"} {
+		set := &appsv1.StatefulSet{Status: appsv1.StatefulSetStatus{UpdateRevision: "new"}}
+		set.Spec.Template.Annotations = map[string]string{"kubectl.kubernetes.io/restartedAt": "now"}
+		set.Spec.Template.Spec.Containers = []corev1.Container{{Name: "db", Image: "cassandra:5", Env: []corev1.EnvVar{{Name: "HEAP", Value: heap}}}}
+		if got := changeOf(set, []corev1.Pod{pod}).OtherChanges; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -14,10 +14,15 @@ const eventsTimeout = 2 * time.Second
 
 // Events returns a pod's events. They only add detail, so it returns nil if they cannot be read.
 func Events(ctx context.Context, c client.Reader, pod *corev1.Pod) []corev1.Event {
+	return eventsOf(ctx, c, pod)
+}
+
+// eventsOf is Events for any object.
+func eventsOf(ctx context.Context, c client.Reader, obj client.Object) []corev1.Event {
 	ctx, cancel := context.WithTimeout(ctx, eventsTimeout)
 	defer cancel()
 	var list corev1.EventList
-	if err := c.List(ctx, &list, client.InNamespace(pod.Namespace), client.MatchingFields{"involvedObject.uid": string(pod.UID)}); err != nil {
+	if err := c.List(ctx, &list, client.InNamespace(obj.GetNamespace()), client.MatchingFields{"involvedObject.uid": string(obj.GetUID())}); err != nil {
 		return nil
 	}
 	return list.Items
