@@ -74,6 +74,19 @@ metricSource:
   # A metric that counts requests per Service. See `kubectl explain
   # metricsource.spec.prometheus.requestsByService`.
   requestsByService: {}
+  # The series labels that hold the pod and the namespace, if they are not pod and namespace.
+  podLabel: ""
+  namespaceLabel: ""
+  # A label selector for the namespaces that may use the source. Empty allows all.
+  namespaceSelector: {}
+  # Confines every query to the Rollout's namespace (see docs/metric-sources.md).
+  namespaceIsolation:
+    enabled: false
+    # Further labels that assign a series to a namespace. If not set, they are those of
+    # ingress-nginx, Istio and Linkerd.
+    # additionalLabels: [exported_namespace]
+    # ClusterAnalysisTemplates that may read other namespaces.
+    exemptClusterTemplates: []
 
 analysisTemplates:
   # The ClusterAnalysisTemplate cassandra (see docs/cassandra-metrics.md).

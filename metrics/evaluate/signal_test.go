@@ -249,3 +249,19 @@ func TestSignalsCompared(t *testing.T) {
 		})
 	}
 }
+
+// TestSignalAdvice: without series, the provider's advice is shown even if the selectors are long.
+func TestSignalAdvice(t *testing.T) {
+	counters := *meshCounters
+	counters.Advice, counters.Total = "set --a-flag", slices.Repeat(counters.Total, 20)
+	for _, metric := range []v1alpha1.Metric{
+		signal(), {Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}},
+	} {
+		request := (&world{}).request(600, template(metric))
+		request.StableServices, request.CanaryServices, request.Requests = []string{"web"}, []string{"web-canary"}, &counters
+		got, err := New(func(context.Context, string) (metrics.Source, error) { return &proxies{}, nil }).Evaluate(t.Context(), request)
+		if err != nil || got.Value != noData || !strings.Contains(got.Message, counters.Advice) || strings.Contains(got.Message, "mesh") {
+			t.Errorf("%s: got %s %q, %v", metric.Name, got.Value, got.Message, err)
+		}
+	}
+}

@@ -60,3 +60,10 @@ func TestCounters(t *testing.T) {
 		t.Errorf("with an unknown controller: %+v, %v", o, err)
 	}
 }
+
+// TestUndefinedHost: by default, ingress-nginx does not count requests for wildcard hosts.
+func TestUndefinedHost(t *testing.T) {
+	if got := nginxCounters("shop", nil).Advice; !strings.Contains(got, "--metrics-per-undefined-host") {
+		t.Errorf("the advice for missing series does not name the flag: %q", got)
+	}
+}

@@ -9,8 +9,20 @@ metadata:
     metricsource.weir.dev/is-default: "true"
 spec:
   type: Prometheus
+  {{- with get . "namespaceSelector" }}
+  namespaceSelector: {{- toYaml . | nindent 4 }}
+  {{- end }}
   prometheus:
     url: {{ .url | quote }}
+    {{- with get . "podLabel" }}
+    podLabel: {{ . | quote }}
+    {{- end }}
+    {{- with get . "namespaceLabel" }}
+    namespaceLabel: {{ . | quote }}
+    {{- end }}
+    {{- if get (get . "namespaceIsolation" | default dict) "enabled" }}
+    namespaceIsolation: {{ omit .namespaceIsolation "enabled" | toJson }}
+    {{- end }}
     {{- with .requestsByService }}
     requestsByService: {{- toYaml . | nindent 6 }}
     {{- end }}

@@ -80,6 +80,13 @@ func Scrape(ctx context.Context, s *framework.Sandbox, jobs []Job) error {
 	if err := allow(ctx, s); err != nil {
 		return err
 	}
+	return Configure(ctx, s, func(config map[string]any) {
+		config["scrape_configs"] = replaced(config["scrape_configs"], jobs, filepath.Join(s.Dir, "kubeconfigs", "prometheus.yaml"))
+	})
+}
+
+// Configure changes the configuration of the sandbox's Prometheus, and reloads it.
+func Configure(ctx context.Context, s *framework.Sandbox, change func(config map[string]any)) error {
 	path := filepath.Join(s.Dir, "config", "prometheus.yaml")
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -89,7 +96,7 @@ func Scrape(ctx context.Context, s *framework.Sandbox, jobs []Job) error {
 	if err := yaml.Unmarshal(text, &config); err != nil {
 		return fmt.Errorf("cannot read the configuration of Prometheus: %w", err)
 	}
-	config["scrape_configs"] = replaced(config["scrape_configs"], jobs, filepath.Join(s.Dir, "kubeconfigs", "prometheus.yaml"))
+	change(config)
 	if text, err = yaml.Marshal(config); err != nil {
 		return fmt.Errorf("cannot write the configuration of Prometheus: %w", err)
 	}

@@ -245,6 +245,7 @@ func (c components) prometheus() control.Process {
 		"--storage.tsdb.retention.time=6h",
 		"--web.listen-address="+strings.TrimPrefix(PrometheusURL, "http://"),
 		"--web.enable-lifecycle",
+		"--web.enable-otlp-receiver",
 		"--log.level=warn",
 	))
 }

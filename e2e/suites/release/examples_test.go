@@ -64,6 +64,8 @@ var elsewhere = []string{
 	"21-cassandra-racks.yaml",       // suites/cassandra
 	"15-change-board.yaml",          // suites/people
 	"18-ingress.yaml",               // suites/ingress
+	"30-opentelemetry.yaml",         // suites/analysis
+	"31-teams.yaml",                 // suites/analysis
 }
 
 // exampleRun is a release by an example.
