@@ -33,12 +33,12 @@ func (s *session) restartCommand() *cobra.Command {
 	var datacenter, rack, node string
 	c := &cobra.Command{
 		Use:   "restart NAME | wcr/NAME [--datacenter D] [--rack R] | wcr/NAME --node POD [--datacenter D]",
-		Short: "Restart the pods that serve, or the nodes of a Cassandra ring one by one",
+		Short: "Restart the pods that serve, or the nodes of a Cassandra ring",
 		Long: `Restart the pods of a Rollout's workload that serve, also while another version is held.
 
-Or restart the nodes of a Cassandra ring, one by one and each only while all others are up
-and connected. It does what 'kubectl rollout restart' does to the StatefulSets: a release
-of its own, with all steps and gates.
+Or restart the nodes of a Cassandra ring, as spec.restartBy says, and only while all others
+are up and connected. It does what 'kubectl rollout restart' does to the StatefulSets: a
+release of its own, with all steps and gates.
 
 With --node it restarts one node, which keeps its template, as soon as that is safe.
 

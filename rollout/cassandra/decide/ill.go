@@ -235,3 +235,11 @@ func (d *decider) isBehindIll(n *node) bool {
 		return !ill.MissedWrites && other != nil && other.set == n.set && other.ordinal < n.ordinal && (other.pod == nil || !other.pod.Ready)
 	})
 }
+
+// curable returns the node that is most in need of a cure if it can have one, or nil.
+func (d *decider) curable() *node {
+	if n := d.sickest(); n != nil && d.canCure(n) {
+		return n
+	}
+	return nil
+}

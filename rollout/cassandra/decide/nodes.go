@@ -170,7 +170,7 @@ func (d *decider) datacenters() []v1alpha1.CassandraDatacenter { return d.in.Rol
 // may cure, else one that has both new and old nodes, else the first that has old ones. It is
 // empty if none has.
 func (d *decider) choose() string {
-	if n := d.sickest(); n != nil && d.canCure(n) {
+	if n := d.curable(); n != nil {
 		return n.set.Datacenter
 	}
 	first := ""

@@ -15,16 +15,15 @@ func (d *decider) isOperated() bool {
 // adviseOnOperator says how to undo a change under cass-operator. It writes no template while a pod is
 // not ready, and waits for each rack before it writes the next, so a revert alone gets stuck.
 func (d *decider) adviseOnOperator() {
-	if d.stage() != v1alpha1.StageProgressing || !d.isOperated() || !d.hasTemplateToTry() ||
+	r := d.st.Restarting
+	isSlow := r != nil && !d.in.Now.Before(r.DownSince.Add(shortWait))
+	needsAdvice := isSlow || slices.Contains([]WaitReason{WaitApproval, WaitHeld, WaitHold, WaitPaused}, d.waiting.Reason)
+	if !needsAdvice || d.stage() != v1alpha1.StageProgressing || !d.isOperated() || !d.hasTemplateToTry() ||
 		slices.ContainsFunc(d.nodes, func(n node) bool { return !d.canGoBack(&n) }) {
 		return
 	}
-	r := d.st.Restarting
-	isSlow := r != nil && !d.in.Now.Before(r.DownSince.Add(shortWait))
 	if isSlow {
 		d.waiting.Message += " Cassandra's log is that of the container server-system-logger."
 	}
-	if isSlow || slices.Contains([]WaitReason{WaitApproval, WaitHeld, WaitHold, WaitPaused}, d.waiting.Reason) {
-		d.waiting.Message += " To undo the change, run " + words.Command("abort", d.reference()) + " first, and then revert the CassandraDatacenter."
-	}
+	d.waiting.Message += " To undo the change, run " + words.Command("abort", d.reference()) + " first, and then revert the CassandraDatacenter."
 }

@@ -16,10 +16,9 @@ func (d *decider) planRollingBack() {
 	if !d.follow() {
 		return
 	}
-	sick := d.sickest()
-	curable := sick != nil && d.canCure(sick) // Its cure is the only way to a healthy ring, and needs a release.
 	first := d.nextBack()
-	if first == nil || curable || d.st.Release.Cause != v1alpha1.CauseUserAbort {
+	// A cure is the only way to a healthy ring, and needs a release.
+	if first == nil || d.curable() != nil || d.st.Release.Cause != v1alpha1.CauseUserAbort {
 		d.endRollback()
 		return
 	}
@@ -36,7 +35,7 @@ func (d *decider) mayGoBack(n *node) bool {
 // isInTheWay reports whether a node whose rollback waits keeps Weir from mending what it waits for:
 // by a cure, or by the rollback of another node.
 func (d *decider) isInTheWay(n *node) bool {
-	if sick := d.sickest(); sick != nil && d.canCure(sick) {
+	if d.curable() != nil {
 		return true
 	}
 	return d.st.Release.Cause == v1alpha1.CauseUserAbort && n.pod.Ready && d.goesBack(n) &&

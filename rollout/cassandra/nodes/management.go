@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/http"
@@ -18,11 +19,8 @@ func hasNoProcess(ctx context.Context, dialer Dialer, target Target) bool {
 	if err != nil {
 		return false
 	}
-	if target.Dialer != nil {
-		dialer = target.Dialer
-	}
 	// A transport follows no redirect.
-	response, err := (&http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}).RoundTrip(request)
+	response, err := (&http.Transport{DialContext: cmp.Or(target.Dialer, dialer).DialContext, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return false
 	}

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -40,12 +41,9 @@ func (p *pinned) DialHost(ctx context.Context, _ *gocql.HostInfo) (*gocql.Dialed
 // connect to one node. A driver is made to find all nodes of a ring and to move between
 // them; here each answer must come from the node that was asked.
 func connect(dialer Dialer, target Target) (connection, error) {
-	if target.Dialer != nil {
-		dialer = target.Dialer
-	}
 	config := gocql.NewCluster(target.IP)
 	config.Port = int(target.Port)
-	host := &pinned{dialer: dialer, address: net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))}
+	host := &pinned{dialer: cmp.Or(target.Dialer, dialer), address: net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))}
 	config.HostDialer = host
 	config.HostFilter = gocql.WhiteListHostFilter(target.IP)
 	config.DisableInitialHostLookup = true
