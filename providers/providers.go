@@ -59,6 +59,9 @@ type Target struct {
 	// Releasing is true if a release is about to start or may still raise the weight.
 	// A provider that has to test its data plane first does so only then.
 	Releasing bool
+	// Starting is true if a release is about to start. A provider that creates objects of its own
+	// then finds out, on live reads, whether the cluster would refuse them.
+	Starting bool
 	// Watching is true while the metrics of the stable version are judged after a release. A provider
 	// that has to test its data plane to know Observation.Requests goes on with that.
 	Watching bool

@@ -26,7 +26,9 @@ func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.E
 		o.done = o.done || workload.Handles(effect.Kind)
 		r.Telemetry.Effect(string(effect.Kind), err)
 		if err != nil {
-			if !round.IsRace(err) { // The status shows only what the effect would have brought about.
+			o.memory.Memory = o.memory.WithFailure(effect, err, r.Now())
+			err = fmt.Errorf("cannot perform %s: %w", strings.TrimSpace(string(effect.Kind)+" "+effect.Name), err)
+			if !round.IsRace(err) {
 				r.Events.Eventf(o.rollout, nil, string(decide.EventWarning), "WriteFailed", string(effect.Kind), "%s", words.Clip(err.Error(), words.MaxNote))
 			}
 			return err
@@ -34,6 +36,7 @@ func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.E
 		log.FromContext(ctx).Info("Performed", "effect", effect.Kind, "name", effect.Name, "revision", effect.Revision,
 			"size", effect.Size, "weight", effect.Weight, "raise", effect.Raise, "why", effect.Why)
 	}
+	o.memory.Memory = o.memory.WithoutFailure()
 	return nil
 }
 
@@ -48,7 +51,7 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	case effect.Kind == decide.EffectSetWeight && effect.Raise:
 		err = o.provider.Raise(ctx, target, effect.Weight, seq(o.rollout), r.confirmRaise(basis, effect))
 		if err == nil {
-			r.raises.remember(o.rollout)
+			o.memory.raisedExposureSeq = o.rollout.Status.Record.ExposureSeq
 		}
 	case effect.Kind == decide.EffectSetWeight:
 		err = o.provider.Lower(ctx, target, effect.Weight, seq(o.rollout))
@@ -63,10 +66,7 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	default:
 		err = r.Workload.Apply(ctx, basis, effect)
 	}
-	if err != nil {
-		return fmt.Errorf("cannot perform %s: %w", strings.TrimSpace(string(effect.Kind)+" "+effect.Name), err)
-	}
-	return nil
+	return err //nolint:wrapcheck // act names the effect
 }
 
 // confirmRaise reads everything but the routes again, between the read of a route

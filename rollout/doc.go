@@ -14,8 +14,10 @@
 // and decided again, at once. Only a workload whose status alone has changed is
 // written again, since its controller writes that with every pod.
 //
-// Only the last raise (raises.go) is kept between two passes and cannot be had
-// again. Beside the passes run two watchers, only for releases under way: package
+// Only the last raise, the last failure and the length of a wait (memories.go) are
+// kept between two passes and cannot be had again.
+//
+// Beside the passes run two watchers, only for releases under way: package
 // pods, which knows the pods of a release and calls when one is in trouble, and
 // package analysis, which looks at the metrics and calls when their verdict
 // changes.

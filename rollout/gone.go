@@ -35,7 +35,7 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 	r.Analyses.Forget(owner)
 	r.Telemetry.Forget(owner)
 	r.owners.Forget(name)
-	r.raises.forget(name)
+	r.memories.forget(name)
 	if name.Name == v1alpha1.RolloutOff {
 		return reconcile.Result{}, nil // No Rollout has that name: it says that a workload is not in Weir's hands.
 	}

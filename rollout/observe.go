@@ -25,6 +25,7 @@ import (
 // observation is everything that one pass read.
 type observation struct {
 	rollout *v1alpha1.Rollout
+	memory  *memory
 	facts   workload.Facts
 	// provider of the routes, nil without any, and what it is to split.
 	provider  providers.Router
@@ -49,9 +50,10 @@ type observation struct {
 // asks the API server. An error is never an observation: an object that cannot
 // be read is not one that is not there.
 func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, live bool) (*observation, error) {
-	o := &observation{rollout: rollout}
+	o := &observation{rollout: rollout, memory: r.memories.of(rollout)}
 	o.input = decide.Input{
-		Term: r.Term, Fresh: live, Rollout: rollout, Provider: rollout.Spec.Provider(), RaisedExposureSeq: r.raises.last(rollout),
+		Term: r.Term, Fresh: live, Rollout: rollout, Provider: rollout.Spec.Provider(),
+		RaisedExposureSeq: o.memory.raisedExposureSeq, Memory: o.memory.Memory,
 		DefaultReadyWhen: r.ReadyWhen,
 	}
 	reads, readCtx := errgroup.WithContext(ctx)
@@ -107,7 +109,8 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	// Only now it is known which Services select the workload. Where those are
 	// others than thought, the routes mean something else.
 	if found := pairs(o.facts.Services()); o.provider != nil && (!slices.Equal(found, o.target.Pairs) || o.isDue()) {
-		o.target.Releasing = o.target.Releasing || o.isDue()
+		o.target.Starting = o.isDue()
+		o.target.Releasing = o.target.Releasing || o.target.Starting
 		o.target.Routes, o.target.Pairs = routes(o.rollout), found
 		o.input.Problems = nil
 		if seen, err = r.observeRoutes(ctx, o, live); err != nil {

@@ -109,8 +109,8 @@ type Reconciler struct {
 	// Now is the clock.
 	Now func() time.Time
 
-	owners round.Owners[*v1alpha1.Rollout]
-	raises raises
+	owners   round.Owners[*v1alpha1.Rollout]
+	memories memories
 	// seen has the names of the Rollouts that this process has read, until nothing is left of them.
 	seen sync.Map
 }
@@ -138,7 +138,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, err
 	}
 	r.Telemetry.Pass(outcome(d), r.Now().Sub(began))
-	return round.Next(d.WakeAt, r.Now()), nil
+	next := d.WakeAt
+	if next.IsZero() || !d.PollAt.IsZero() && d.PollAt.Before(next) {
+		next = d.PollAt
+	}
+	return round.Next(next, r.Now()), nil
 }
 
 // pass observes, decides, records and acts once. With live it does not begin
@@ -165,7 +169,11 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName, live, 
 	if err := r.record(ctx, o, d); err != nil {
 		return d, err
 	}
+	o.memory.Memory = o.memory.After(&o.input, &d)
 	err = r.act(ctx, o, d.Effects)
+	if err == nil && d.Waiting.Reason == decide.WaitWrite {
+		d.PollAt = r.Now() // The status still says that the write fails.
+	}
 	// What was recorded is told and followed even where an effect of it failed:
 	// the next pass finds it recorded, and has nothing more to say about it.
 	r.tell(ctx, o, before, d)

@@ -98,7 +98,7 @@ type RolloutSpec struct {
 	// +optional
 	Capacity *Capacity `json:"capacity,omitempty"`
 
-	// progressDeadline is how long a step may take to get its pods and traffic before the
+	// progressDeadline is how long a step may take to get its pods before the
 	// release fails. The clock stops while the release waits for a gate, is paused, or the
 	// cluster has no room. The workload's minReadySeconds is added. Defaults to the longest of
 	// 10m, the workload's progressDeadlineSeconds, and the time its startup probes allow.

@@ -55,7 +55,10 @@ func (p *Provider) Observe(ctx context.Context, target providers.Target, live bo
 	o.LowestWeight = min(o.LowestWeight, o.Weight)
 	o.Services, o.Warnings = unique(o.Services), unique(o.Warnings)
 	o.Requests, o.Uncounted = v.counters(reports)
-	return o, p.problems(ctx, v)
+	if err := p.problems(ctx, v); err != nil || !live || !v.Starting || len(v.Pairs) == 0 {
+		return o, err
+	}
+	return o, p.admissionProblem(ctx, v)
 }
 
 // awaitTerminating keeps a rollback from ending while a terminating canary pod is ready.

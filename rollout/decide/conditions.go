@@ -39,7 +39,7 @@ func (d *decider) assess() conditions.State {
 	case d.stage == v1alpha1.StageIdle:
 		return d.assessIdle()
 	}
-	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.routeNote()}
+	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.routeNote() + d.heldNote()}
 	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected
 	return s
 }
@@ -83,6 +83,8 @@ func (d *decider) assessIdle() conditions.State {
 		s.Message = "The hold was bypassed: the workload is rolling out its template without Weir"
 	case WaitPaused:
 		s.Reason, s.Message = v1alpha1.ReasonPaused, "A new template waits for "+d.waiting.Message
+	case WaitWrite:
+		s.Reason, s.Message = v1alpha1.ReasonHeld, s.Message+d.heldNote()
 	case WaitFirst:
 	default:
 		if d.st.Release.Cause != "" && d.in.Target.Revision == d.st.Stable.Revision {
@@ -98,7 +100,7 @@ func (d *decider) assessIdle() conditions.State {
 // mended by the same apply that reads the condition.
 func (d *decider) assessProblem() conditions.State {
 	first := d.in.Problems[0]
-	s := conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024)}
+	s := conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024) + d.heldVersionNote(&first)}
 	switch {
 	case len(v1alpha1.ValidateSpec(&d.in.Rollout.Spec)) > 0:
 		s.Stalled = true
@@ -118,18 +120,24 @@ func (d *decider) state() string {
 		}
 		return v1alpha1.ReasonRollingBack
 	case v1alpha1.StageAdopting:
+		if d.isHeldByCluster() {
+			return v1alpha1.ReasonHeld
+		}
 		return v1alpha1.ReasonPromoting
 	default:
 	}
 	if d.down && d.st.Record.StandIn == "" && !d.mayStandIn() && !d.awaitsStart() && d.st.Record.DesiredWeight < v1alpha1.FullWeight {
 		return v1alpha1.ReasonServiceDown
 	}
+	if d.isHeldByCluster() {
+		return v1alpha1.ReasonHeld
+	}
 	switch d.waiting.Reason {
 	case WaitApproval:
 		return v1alpha1.ReasonWaitingForApproval
 	case WaitAnalysis, WaitShare, WaitJob:
 		return v1alpha1.ReasonWaitingForEvidence
-	case WaitMissingData, WaitTimedOut, WaitObstacle, WaitJobBarred, WaitRejected:
+	case WaitMissingData, WaitTimedOut, WaitJobBarred, WaitRejected:
 		return v1alpha1.ReasonHeld
 	case WaitPaused:
 		return v1alpha1.ReasonPaused
@@ -162,7 +170,7 @@ func (d *decider) hasNewConditions() bool {
 	switch {
 	case ready.Reason != next[0].Reason || conditions.HasTransition(d.old.Conditions, next):
 		return true
-	case d.stage.GoesUp() && len(d.in.Problems) == 0:
+	case d.stage.GoesUp() && len(d.in.Problems) == 0 && d.waiting.Reason != WaitWrite:
 		return false // What else the message says changes only with a record.
 	case d.st.Release.Watch.StartTime != nil && conditionOf(d.old, v1alpha1.ConditionDegraded).Status != d.degradedCondition().Status:
 		return true
@@ -199,6 +207,9 @@ func (d *decider) waitingFor() string {
 // releaseText is the message of the Ready condition while a release is under way.
 func (d *decider) releaseText() string {
 	number, canary, waiting := d.st.Release.Number, d.st.Canary.Revision, d.waitingFor()
+	if d.waiting.Reason == WaitObstacle || d.waiting.Reason == WaitStuck {
+		waiting = words.Clip(d.waiting.Message, maxFailure)
+	}
 	if waiting != "" {
 		waiting = "; waiting for " + waiting
 	}
@@ -221,7 +232,7 @@ func (d *decider) releaseText() string {
 		text = fmt.Sprintf("The workload is adopting the pods of revision %s%s", canary, waiting)
 	default:
 		text = fmt.Sprintf("Release %d of revision %s is rolled back: %s", number, canary, d.st.Release.Message)
-		if d.waiting.Reason == WaitStable {
+		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite {
 			text += "; waiting for " + d.waiting.Message
 		}
 		if p := d.routeProblem(); p != nil {

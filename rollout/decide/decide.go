@@ -101,11 +101,14 @@ type decider struct {
 	// and down says that it is needed and has none.
 	trouble string
 	down    bool
+	// isUnanswered says that the data plane or a controller has kept the release waiting for long.
+	isUnanswered bool
 
 	effects []Effect
 	events  []Event
 	waiting Waiting
 	wakeAt  time.Time
+	pollAt  time.Time
 	gates   []gate.Gate
 	// deferred says that the analysis has failed, but a second pod may still clear the version. The
 	// step does not end meanwhile, even if its gates have passed.
@@ -279,7 +282,7 @@ func (d *decider) run() {
 	if s := d.stable; s != nil && (s.Available < s.Size || d.st.Stable.Trouble != "") {
 		d.lookAtStable()
 	}
-	if !d.needLive {
+	if d.explainWait(); !d.needLive {
 		d.display()
 	}
 }
@@ -382,7 +385,7 @@ func (d *decider) decision() Decision {
 		}
 		effects, answers = effects[:kept], nil
 	}
-	out := Decision{Waiting: d.waiting, WakeAt: d.wakeAt, Effects: effects, Answers: answers}
+	out := Decision{Waiting: d.waiting, WakeAt: d.wakeAt, PollAt: d.pollAt, Effects: effects, Answers: answers}
 	if recorded {
 		out.Status, out.Events = d.st, d.events
 	}

@@ -128,9 +128,12 @@ func (d *decider) awaitNews() bool {
 	if d.stage.GoesUp() && d.down != d.saidStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() {
 		return true
 	}
+	if d.stage.UnderWay() && len(d.in.Problems) == 0 && (d.state() == v1alpha1.ReasonHeld) != (conditionOf(d.old, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld) {
+		return true
+	}
 	switch d.waiting.Reason {
 	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused,
-		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected:
+		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite:
 		// These last until people or the evidence end them.
 		if d.waitingFor() != d.st.WaitingFor || d.hasNewAnswers() {
 			return true

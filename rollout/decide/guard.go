@@ -158,23 +158,19 @@ func (d *decider) isLate() bool {
 	return !d.in.Fresh || !d.isInForce() || d.available < d.size()
 }
 
-// overdue reports whether it speaks against the version that the release is late. It does
-// not where nobody has watched the deadline; where Weir has yet to do anything for the release,
-// which begins with the finalizer; where the pods are there, unless the data plane
-// refuses the routes or has never answered; or where the pods that are missing are young, since
-// a node was drained or the workload scaled.
+// overdue reports whether it speaks against the version that the release is late: pods that its
+// ReplicaSet was asked for are not available. Anything else that a step waits for is up to Weir or
+// the cluster. It does not count either if nobody has watched the deadline, or if the missing pods
+// are young, since a node was drained or the workload scaled.
 func (d *decider) overdue() bool {
 	c := d.canary
 	switch {
 	case d.in.Now.Sub(d.st.Release.Deadline.Time) > unwatched, !d.finalizer:
 		return false
-	case !d.in.Fresh || c == nil:
+	case !d.in.Fresh:
 		return true
-	case d.available >= d.size():
-		r := d.in.Route
-		silent := r != nil && !r.Processed && d.st.Exposure.Accepted == ""
-		refused := r != nil && r.Processed && !r.Accepted && !d.isRejected()
-		return d.size() > 0 && refused || silent
+	case c == nil || c.Available >= min(c.Size, d.size()):
+		return false
 	default:
 		return c.Stalled.IsZero() || !d.in.Now.Before(c.Stalled.Add(d.patience))
 	}
@@ -183,10 +179,7 @@ func (d *decider) overdue() bool {
 // overdueText says what the version has failed to do in time, and how to give it longer.
 func (d *decider) overdueText() string {
 	text := fmt.Sprintf("%s was not ready within progressDeadline %s, with %d of %s available", d.stepText(), d.patience, d.available, words.Count(d.size(), "pod"))
-	switch {
-	case d.available >= d.size():
-		return text + words.Because(d.st.WaitingFor)
-	case d.canary != nil && d.canary.Stuck != "":
+	if d.canary != nil {
 		text += words.Because(d.canary.Stuck)
 	}
 	return text + "; set spec.progressDeadline if it needs longer"

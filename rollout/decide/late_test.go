@@ -7,7 +7,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestLateExposure: a version that has its pods is rolled back only if it cannot be exposed.
+// TestLateExposure: a version that has its pods is not rolled back at the deadline.
 func TestLateExposure(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -29,9 +29,20 @@ func TestLateExposure(t *testing.T) {
 			want:   v1alpha1.CauseDeadlineExceeded,
 		},
 		"Refused": {
-			reason: "The data plane refuses the routes, and would for ever.",
+			reason: "The data plane would refuse the routes with any version.",
 			change: func(in *Input) { in.Route.Accepted, in.Route.Message = false, "no such parent" },
-			want:   v1alpha1.CauseDeadlineExceeded,
+		},
+		"Silent": {
+			reason: "The data plane would ignore the routes with any version.",
+			change: func(in *Input) { in.Route.Accepted, in.Route.Processed = false, false },
+		},
+		"NotCreated": {
+			reason: "The cluster has not let Weir create the ReplicaSet.",
+			change: func(in *Input) { in.Sets = in.Sets[:1] },
+		},
+		"NotScaled": {
+			reason: "The cluster has not let Weir scale the ReplicaSet.",
+			change: func(in *Input) { in.Sets[1].Size, in.Sets[1].Available, in.Sets[1].Stalled = 1, 1, now.Add(-time.Hour) },
 		},
 	}
 	for name, tc := range cases {

@@ -30,7 +30,7 @@ func (d *decider) lookAtStable() {
 		d.wake(next)
 		return
 	}
-	d.needLive = d.needLive || d.st == d.old && len(d.effects) == 0
+	d.readLiveIfIdle()
 }
 
 const (

@@ -39,6 +39,8 @@ type Input struct {
 	// RaisedExposureSeq is the record's exposureSeq for which this process last raised all routes,
 	// or 0. The routes cannot tell: a tool that replaces one removes the stamp with the split.
 	RaisedExposureSeq int64
+	// Memory is what this process remembers of its earlier passes.
+	Memory Memory
 	// Backends are the user's Services that select the workload's pods and, with routes,
 	// the canary's twin of each, whether it exists or not, sorted by name, user's first.
 	Backends []Backend
@@ -156,6 +158,10 @@ type Set struct {
 	// Obstacle says in words what of the cluster keeps pods from running, such as a quota or
 	// full nodes: another version would fare no better. Empty when nothing is known to.
 	Obstacle string
+	// LacksRoom says that a quota or the nodes are full.
+	LacksRoom bool
+	// Refused says that the API server refuses its pods. Unlike the cause, the caches know that.
+	Refused bool
 	// Stuck says in words what of the version keeps them from it, such as an image or a
 	// ServiceAccount that does not exist. Empty when nothing is known to.
 	Stuck string
@@ -181,8 +187,8 @@ type Crash struct {
 
 // Problem keeps a Rollout from working at all.
 type Problem struct {
-	// Reason is ReasonInvalidSpec, ReasonWorkloadNotFound or ReasonUnsupported of
-	// v1alpha1.
+	// Reason is ReasonInvalidSpec, ReasonWorkloadNotFound, ReasonUnsupported or
+	// ReasonHeld of v1alpha1.
 	Reason string
 	// Field is the path of the field that is wrong, where there is one.
 	Field string
@@ -208,6 +214,8 @@ type Decision struct {
 	// WakeAt is when the decision can change by time alone; zero when only an
 	// event can change it.
 	WakeAt time.Time
+	// PollAt is when to make a pass for what no event tells of; zero for never.
+	PollAt time.Time
 	// Waiting says why the pass does no more than it does.
 	Waiting Waiting
 }

@@ -27,6 +27,8 @@ const (
 	WaitRejected WaitReason = "Rejected"
 	// WaitStable is for a stable version without pods, while one that is rolled back serves.
 	WaitStable WaitReason = "Stable"
+	// WaitWrite is for a write that keeps failing.
+	WaitWrite WaitReason = "Write"
 
 	WaitPods      WaitReason = "Pods"
 	WaitExposure  WaitReason = "Exposure"

@@ -270,7 +270,7 @@ func TestOverdue(t *testing.T) {
 func TestAdviceOnLabel(t *testing.T) {
 	for message, want := range map[string]string{
 		"the workload has the label weir.dev/rollout=off":     "without steps",
-		"run: kubectl delete ingress -l weir.dev/rollout=pay": "Weir holds new versions",
+		"run: kubectl delete ingress -l weir.dev/rollout=pay": "Weir releases no new version",
 	} {
 		r := pay(func(r *v1alpha1.Rollout) {
 			r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonUnsupported, Message: message}}

@@ -5,10 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/duration"
-
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -61,7 +60,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 		if _, message := State(r); strings.Contains(message, "has the label "+v1alpha1.RolloutLabel+"=") {
 			return []string{"While it has this label, the Deployment rolls out each new template without steps."}
 		}
-		return []string{"Fix the problem described above. Running pods are not affected. Weir holds new versions until then, unless the problem is in the workload itself."}
+		return []string{"Fix the problem described above. Running pods are not affected. Weir releases no new version until then."}
 	case v1alpha1.ReasonHeld:
 		if r.Status.Release.Stage == v1alpha1.StageAborted {
 			return []string{"Find the cause of the outage. The release starts again two minutes after it has ended.", RevertHint(r)}
@@ -74,6 +73,9 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 				"The stable pods must start first. Use 'kubectl get pods' and 'kubectl describe' to see why they do not.",
 				"Or push a fix to replace the version that is serving now.",
 			}
+		}
+		if !r.Status.Release.Stage.GoesUp() {
+			return []string{"Fix the problem described above. Weir then continues by itself."}
 		}
 	case v1alpha1.ReasonPromoting:
 		return []string{"Nothing to do: the workload is taking over the canary's pods."}
@@ -137,7 +139,7 @@ func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 	}
 	if len(lines) == 0 && r.Status.WaitingFor != "" {
 		line := "The release is waiting for: " + r.Status.WaitingFor + "."
-		if at := r.Status.Release.Deadline; at != nil && r.Status.Release.Stage.GoesUp() {
+		if at := r.Status.Release.Deadline; at != nil && r.Status.Release.Stage.GoesUp() && r.Status.Canary.AvailableReplicas < r.Status.Canary.Replicas {
 			line += " If it is still waiting at " + at.UTC().Format("15:04:05 MST") + ", the release fails."
 		}
 		lines = append(lines, line)

@@ -58,7 +58,9 @@ func (w *World) checkDeadline(p *process, old *v1alpha1.RolloutStatus) {
 	c := p.kept.sets.find(hashNamed(old.Canary.Revision))
 	edited := w.stepsEdited(old) // The step may want none of the pods by now.
 	switch {
-	case c == nil || c.available >= c.size || w.Now.Sub(c.moved) >= length-tolerance-maxAge:
+	case c == nil || c.available >= c.size:
+		w.violate("H21", "the deadline fires although the canary has all the pods that it was asked for")
+	case w.Now.Sub(c.moved) >= length-tolerance-maxAge:
 	case edited && w.exempt(deadlineAfterEdit):
 	case l.leaked && w.exempt(deadlineWithSparePods): // A canary that was to serve for stable has more pods than its step needs.
 	default:

@@ -46,6 +46,9 @@ type process struct {
 	// raisedSeq is the exposureSeq of the last raise, and raisedUID its Rollout.
 	raisedSeq int64
 	raisedUID types.UID
+	// memory is that of the Rollout memoryUID.
+	memory    decide.Memory
+	memoryUID types.UID
 
 	// listed means that the process has read the canary's pods.
 	listed   bool
@@ -105,6 +108,7 @@ func (p *process) Decide(fresh bool) faults.Step {
 	case d.ReadLive:
 		return faults.Reading
 	}
+	p.memory, p.memoryUID = in.Memory.After(&in, &d), in.Rollout.UID
 	p.decision, p.decided, p.WakeAt, p.effect, p.route = d, w.Now, d.WakeAt, 0, 0
 	p.rv, p.seq = p.View[kindRollout], in.Rollout.Status.Record.Seq
 	p.rollout, p.decidedBy = w.rollout.at(p.rv).Rollout, p.verdict
@@ -250,6 +254,9 @@ func (p *process) observe(fresh bool) decide.Input {
 	}
 	if ro.UID == p.raisedUID {
 		in.RaisedExposureSeq = p.raisedSeq
+	}
+	if ro.UID == p.memoryUID {
+		in.Memory = p.memory
 	}
 	names := namer{status: &ro.Status, all: all, uid: t.uid}
 	if t.uid != 0 {

@@ -25,11 +25,14 @@ func createFailure(rs *appsv1.ReplicaSet) *appsv1.ReplicaSetCondition {
 	return nil
 }
 
+// exceededQuota is part of each refusal by a ResourceQuota that is used up.
+const exceededQuota = "exceeded quota"
+
 // isOfCluster says whether a pod was refused for something that passes: a quota that is used
 // up, or a webhook or an API server in trouble. A ServiceAccount that does not exist, Pod
 // Security and other policies refuse the template, as long as it is as it is.
 func isOfCluster(refusal string) bool {
-	if strings.Contains(refusal, "exceeded quota") {
+	if strings.Contains(refusal, exceededQuota) {
 		return !isAboveQuota(refusal)
 	}
 	for _, word := range []string{"forbidden", "is invalid", "denied"} {
@@ -38,6 +41,60 @@ func isOfCluster(refusal string) bool {
 		}
 	}
 	return true
+}
+
+// wouldRefuseStable reports whether a new stable pod would get the same refusal as a pod of a set:
+// the two differ only in what they run, and the refusal is not about that.
+func (s *snapshot) wouldRefuseStable(of set, refusal string) bool {
+	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
+	if !ok || aboutProgram.MatchString(refusal) {
+		return false
+	}
+	ours, theirs := &of.Spec.Template, &stable.Spec.Template
+	for key := range theirs.Labels {
+		if _, ok := ours.Labels[key]; !ok {
+			return false
+		}
+	}
+	isNamed := slices.ContainsFunc(containers(&ours.Spec), func(c corev1.Container) bool { return strings.Contains(refusal, c.Image) })
+	return !isNamed && equality.Semantic.DeepEqual(withoutProgram(&ours.Spec), withoutProgram(&theirs.Spec))
+}
+
+// aboutProgram matches a refusal that is about the fields which withoutProgram clears.
+var aboutProgram = regexp.MustCompile(`(?i)\b(images?|tags?|digests?|registry|registries|signatures?|env|envFrom|environment|args|command)\b`)
+
+// withoutProgram returns a copy of a pod's spec without images, commands and variables.
+func withoutProgram(spec *corev1.PodSpec) *corev1.PodSpec {
+	out := spec.DeepCopy()
+	for _, list := range [][]corev1.Container{out.InitContainers, out.Containers} {
+		for i := range list {
+			c := &list[i]
+			c.Image, c.Command, c.Args, c.Env, c.EnvFrom = "", nil, nil, nil, nil
+		}
+	}
+	return out
+}
+
+// pullsAsStable reports whether stable has an image of the same repository, and the same credentials as a set.
+func (s *snapshot) pullsAsStable(of set, image string) bool {
+	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
+	if !ok {
+		return false
+	}
+	ours, theirs := &of.Spec.Template.Spec, &stable.Spec.Template.Spec
+	return ours.ServiceAccountName == theirs.ServiceAccountName && slices.Equal(ours.ImagePullSecrets, theirs.ImagePullSecrets) &&
+		slices.ContainsFunc(containers(theirs), func(c corev1.Container) bool { return repository(c.Image) == repository(image) })
+}
+
+// tagAndDigest matches what follows the repository in an image's name.
+var tagAndDigest = regexp.MustCompile(`(:[^:/@]+)?(@.*)?$`)
+
+// repository returns an image's name without tag and digest.
+func repository(image string) string { return tagAndDigest.ReplaceAllString(image, "") }
+
+// containers returns a pod's init containers and containers.
+func containers(spec *corev1.PodSpec) []corev1.Container {
+	return slices.Concat(spec.InitContainers, spec.Containers)
 }
 
 // quotas finds the amounts in the refusal of a quota.
@@ -110,7 +167,7 @@ func demands(spec *corev1.PodSpec) corev1.PodSpec {
 			out.Volumes = append(out.Volumes, v)
 		}
 	}
-	for _, c := range slices.Concat(spec.InitContainers, spec.Containers) {
+	for _, c := range containers(spec) {
 		out.Containers = append(out.Containers, corev1.Container{Resources: c.Resources, Ports: hostPorts(c.Ports)})
 	}
 	return out

@@ -109,12 +109,9 @@ func (c *Client) Apply(ctx context.Context, basis Basis, effect decide.Effect) e
 		return c.Confirm(ctx, basis)
 	}
 	if err := c.reuseReads(ctx, &basis); err != nil {
-		return fmt.Errorf("cannot perform %s: %w", effect.Kind, err)
+		return err
 	}
-	if err := perform(c, ctx, basis, effect); err != nil {
-		return fmt.Errorf("cannot perform %s: %w", effect.Kind, fence.Missing(err))
-	}
-	return nil
+	return fence.Missing(perform(c, ctx, basis, effect))
 }
 
 // Confirm makes sure that nobody has recorded anything, or edited the Rollout,

@@ -223,6 +223,7 @@ func (s *snapshot) setFacts() []decide.Set {
 			Stamp:     fence.StampOf(set),
 			Vetoed:    vetoed(set),
 			Restarted: restarted(set),
+			Refused:   createFailure(set.ReplicaSet) != nil,
 			Labelled:  set.owner != decide.OwnerWeir,
 		}
 		if set.owner == decide.OwnerTarget && (fact.Size > 0 || set.hash() == s.rollout.Status.Stable.Revision) {

@@ -221,7 +221,9 @@ func TestSets(t *testing.T) {
 					Type: appsv1.ReplicaSetReplicaFailure, Status: corev1.ConditionTrue, Reason: "FailedCreate", Message: "exceeded quota: pods",
 				}}}
 			}),
-			want: with(func(s *decide.Set) { s.Pods, s.Available, s.Obstacle = 0, 0, "FailedCreate: exceeded quota: pods" }),
+			want: with(func(s *decide.Set) {
+				s.Pods, s.Available, s.Obstacle, s.LacksRoom, s.Refused = 0, 0, "FailedCreate: exceeded quota: pods", true, true
+			}),
 		},
 		"Unschedulable": {
 			reason: "Pods that no node takes are an obstacle.",
@@ -234,7 +236,7 @@ func TestSets(t *testing.T) {
 				})
 			},
 			want: with(func(s *decide.Set) {
-				s.Available, s.Obstacle = 0, "Unschedulable: 0/3 nodes are available: 3 Insufficient cpu."
+				s.Available, s.Obstacle, s.LacksRoom = 0, "Unschedulable: 0/3 nodes are available: 3 Insufficient cpu.", true
 			}),
 		},
 		"BeingDeleted": {

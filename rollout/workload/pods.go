@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -82,7 +83,8 @@ func (s *snapshot) podFacts(set set, fact *decide.Set) {
 	fact.Available = min(fact.Available, ready)
 	if failure := createFailure(set.ReplicaSet); failure != nil {
 		waiting = failure.LastTransitionTime.Time
-		blame(fact, isOfCluster(failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))
+		fact.LacksRoom = strings.Contains(failure.Message, exceededQuota)
+		blame(fact, isOfCluster(failure.Message) || s.wouldRefuseStable(set, failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))
 	}
 	replaced := int32(len(there)) < fact.Size && waiting.IsZero()
 	for _, pod := range all {
@@ -116,10 +118,12 @@ func (s *snapshot) explainWait(set set, pod *corev1.Pod, runs bool, fact *decide
 		if by := keepsApart(&set.Spec.Template); by != "" {
 			why += "; " + nodesText(by)
 		}
-		blame(fact, s.asksAsStable(set) || hasRoomTaken(c.Message), why)
+		isFull := hasRoomTaken(c.Message)
+		fact.LacksRoom = fact.LacksRoom || isFull
+		blame(fact, isFull || s.asksAsStable(set), why)
 	}
 	if t := podstatus.Waiting(pod, s.events[pod.UID]); t != nil {
-		blame(fact, s.resolve(t.Blame, set, runs) != podstatus.Version, t.Text)
+		blame(fact, s.resolve(t.Blame, set, runs) != podstatus.Version || t.IsOfRegistry && s.pullsAsStable(set, t.Detail), t.Text)
 	}
 	if h := historyOf(pod); h.served && podstatus.HasUnreadyContainer(pod) {
 		restarted := slices.ContainsFunc(podstatus.Ends(pod, nil), func(t podstatus.Trouble) bool {

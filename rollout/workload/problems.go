@@ -26,17 +26,20 @@ func (c *Client) problems(ctx context.Context, s *snapshot, found frontage) ([]d
 			Message: fmt.Sprintf("Deployment %q does not exist in this namespace: create it, or delete this Rollout", name),
 		}}, nil
 	}
-	problems := DeploymentProblems(s.target)
+	// Volumes come first: people choose the strategy Recreate because of them.
 	volumes, err := c.volumeProblems(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	problems = append(problems, volumes...)
+	mutations, err := c.mutationProblems(ctx, s)
+	if err != nil {
+		return nil, err
+	}
 	adopting, err := c.adopterProblems(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	problems = append(problems, adopting...)
+	problems := slices.Concat(volumes, DeploymentProblems(s.target), adopting, mutations)
 	if switched(s.rollout) {
 		switching, err := c.switchProblems(ctx, s, found)
 		return slices.Concat(problems, switching, s.previewProblems(found)), err

@@ -21,7 +21,10 @@ func testRefusals(t *testing.T) {
 		name, class, want string
 		// change edits the user's Ingress. other edits a copy, which is created too.
 		change, other func(*ingress)
+		// hasQuota allows the namespace no second Ingress.
+		hasQuota bool
 	}{
+		{name: "quota", class: "nginx", want: "is forbidden: exceeded quota: ingresses", hasQuota: true},
 		{name: "unknown-class", class: "inner", want: "set ingress.inner in Weir's chart, or remove spec.traffic"},
 		{name: "no-class", want: "Ingress/shop: spec.ingressClassName: it has no class", change: func(i *ingress) { i.Spec.IngressClassName = nil }},
 		{name: "no-answer", class: "silent", want: "does not answer at http://10.0.0.22, or does not watch namespace weir-system"},
@@ -48,6 +51,10 @@ func testRefusals(t *testing.T) {
 				s.Create(other)
 			}
 			s.Create(own)
+			if tc.hasQuota {
+				s.MustKubectl(framework.Admin, "", "create", "quota", "ingresses", "--hard=count/ingresses.networking.k8s.io=1")
+				s.MustKubectl(framework.Admin, "", "wait", "quota/ingresses", "--for=jsonpath={.status.used}")
+			}
 			s.Must(s.CreateRolloutOnly(t.Context(), spec(25, 100)))
 			s.Await("a stable version", func(r *v1alpha1.Rollout) bool { return r.Status.Stable.Revision != "" })
 			// Weir records the stable version before it writes the label that holds new templates.

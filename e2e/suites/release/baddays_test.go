@@ -9,7 +9,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
@@ -198,35 +197,6 @@ func TestIntegerPDBAndDrain(t *testing.T) {
 		return framework.Expect(ready == 4, "it has %d", ready)
 	})
 	f.Weir(0, framework.Admin, "promote", framework.Name)
-	f.Await("the promotion", framework.Promoted(1))
-	f.AtRest()
-	f.NoneFailed()
-}
-
-// TestQuota: a quota that cannot hold the canary is said, and holds the release;
-// the stable version loses nothing.
-func TestQuota(t *testing.T) {
-	t.Parallel()
-	f := open(t, "quota", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed(), ProgressDeadline: "10m"})
-	quota := &corev1.ResourceQuota{
-		ObjectMeta: f.Meta("pods"),
-		Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("4")}},
-	}
-	f.Create(quota)
-	f.Eventually("the quota to be counted", func(ctx context.Context) error {
-		if err := f.Admin.Get(ctx, f.Key("pods"), quota); err != nil {
-			return err
-		}
-		used := quota.Status.Used[corev1.ResourcePods]
-		return framework.Expect(used.Value() == 4, "%d pods are counted", used.Value())
-	})
-	f.Push("v2", nil)
-	r := f.Await("the quota to be named", func(r *v1alpha1.Rollout) bool { return strings.Contains(framework.Message(r), "quota") })
-	kstatusIs(f, r, kstatus.CurrentStatus)
-	if got := len(f.PodsOf(r.Status.Stable.Revision)); got != 4 {
-		t.Errorf("stable has %d pods, not 4", got)
-	}
-	f.Must(framework.Edit(t.Context(), f.Admin, quota, func(q *corev1.ResourceQuota) { q.Spec.Hard[corev1.ResourcePods] = resource.MustParse("20") }))
 	f.Await("the promotion", framework.Promoted(1))
 	f.AtRest()
 	f.NoneFailed()

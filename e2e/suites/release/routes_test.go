@@ -1,13 +1,10 @@
 package release
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -136,41 +133,4 @@ func rulesOf(f *framework.Fixture, routes []client.Object) string {
 		all += route.GetName() + " " + out + "\n"
 	}
 	return all
-}
-
-// freeze denies every change of a route in the namespace frozen.
-const freeze = `
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: {name: freeze}
-spec:
-  matchConstraints:
-    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: frozen}}
-    resourceRules:
-    - {apiGroups: [gateway.networking.k8s.io], apiVersions: ["*"], operations: [UPDATE], resources: [httproutes]}
-  validations:
-  - {expression: "false", message: routes are frozen}
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata: {name: freeze}
-spec: {policyName: freeze, validationActions: [Deny]}
-`
-
-// TestRefusedWrite: an event quotes the policy that keeps Weir from a route, and the
-// release goes on when the policy is gone.
-func TestRefusedWrite(t *testing.T) {
-	t.Parallel()
-	f := open(t, "frozen", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
-	f.Must(apply(t.Context(), f, "apply", freeze))
-	f.Eventually("the freeze", func(ctx context.Context) error {
-		route := &gatewayv1.HTTPRoute{ObjectMeta: f.Meta(framework.Name)}
-		err := f.Admin.Patch(ctx, route, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
-		return framework.Expect(apierrors.IsInvalid(err), "a write ends with %v", err)
-	})
-	f.Push("v2", nil)
-	f.AwaitEvent("WriteFailed", "routes are frozen")
-	f.MustKubectl(framework.Admin, freeze, "delete", "-f", "-")
-	f.Await("the step", framework.AtStep(0))
-	f.NoneFailed()
 }

@@ -13,7 +13,8 @@ const (
 	// Node means that the template does not work on this node. The version is to blame unless it
 	// works elsewhere, or the stable version asks the same of a node.
 	Node
-	// Registry means that an image cannot be pulled. The version is to blame unless it runs elsewhere.
+	// Registry means that an image cannot be pulled. The version is to blame unless it runs elsewhere,
+	// or the stable version could not be pulled either.
 	Registry
 	// Placement means that the pod does not fit its node. If the scheduler chose the node, it has
 	// changed since. If the template names it, this is the same as Node.

@@ -26,6 +26,8 @@ type Trouble struct {
 	// Restarts is the container's restart count, and BacksOff is true if it is in CrashLoopBackOff.
 	Restarts int32
 	BacksOff bool
+	// IsOfRegistry is true if an image cannot be pulled for a reason that all its tags would meet.
+	IsOfRegistry bool
 }
 
 // maxDetail is how much of the kubelet's message is kept.
@@ -136,6 +138,9 @@ func Waiting(pod *corev1.Pod, events []corev1.Event) *Trouble {
 		if t.Blame == Registry {
 			t.Detail = specOf(pod, status.Name).Image
 			t.Text = fmt.Sprintf("container %s of pod %s cannot get its image %q", status.Name, pod.Name, t.Detail)
+			if fault := registryFault(w, t.Detail, events); fault != "" {
+				t.Text, t.IsOfRegistry = t.Text+": the registry "+fault, true
+			}
 			return t
 		}
 		if w.Reason != "PostStartHookError" { // That message has the hook's output, which may be secret.

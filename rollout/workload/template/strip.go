@@ -98,6 +98,7 @@ func StripReplicaSet(rs *appsv1.ReplicaSet) (*appsv1.ReplicaSet, error) {
 			ObservedGeneration: rs.Status.ObservedGeneration,
 			Replicas:           rs.Status.Replicas,
 			AvailableReplicas:  rs.Status.AvailableReplicas,
+			Conditions:         rs.Status.Conditions, // Only one that cannot create or delete pods has any.
 		},
 	}
 	StripMetadata(slim, rs, digest)

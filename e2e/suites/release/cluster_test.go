@@ -1,0 +1,161 @@
+package release
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/types"
+	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// These tests give the cluster a fault that any version would meet.
+
+// awaitState waits for a state with a message that has all phrases, and checks that why shows it.
+func awaitState(f *framework.Fixture, state string, phrases ...string) *v1alpha1.Rollout {
+	f.T.Helper()
+	r := f.Await(state+" with "+phrases[0], func(r *v1alpha1.Rollout) bool {
+		return framework.InState(state)(r) && strings.Contains(framework.Message(r), phrases[0])
+	})
+	why := strings.Join(strings.Fields(f.Weir(0, framework.Admin, "why", framework.Name)), " ")
+	for _, phrase := range phrases {
+		if !strings.Contains(why, phrase) {
+			f.T.Errorf("why does not say %q:\n%s", phrase, why)
+		}
+	}
+	if strings.Contains(why, "the release fails") {
+		f.T.Errorf("why announces a failure:\n%s", why)
+	}
+	return r
+}
+
+// TestQuota: a quota has room for half a canary. The release warns at its start, is held long before
+// its deadline, and goes on when the quota is raised.
+func TestQuota(t *testing.T) {
+	t.Parallel()
+	steps := []v1alpha1.Step{framework.Hold(25, "2s"), framework.Hold(50, "2s"), framework.Hold(100, "2s")}
+	f := open(t, "quota", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: steps, ProgressDeadline: "10m"})
+	quota := &corev1.ResourceQuota{
+		ObjectMeta: f.Meta("pods"),
+		Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("6")}},
+	}
+	f.Create(quota)
+	f.Eventually("the quota to be counted", func(ctx context.Context) error {
+		if err := f.Admin.Get(ctx, f.Key("pods"), quota); err != nil {
+			return err
+		}
+		used := quota.Status.Used[corev1.ResourcePods]
+		return framework.Expect(used.Value() == 4, "%d pods are counted", used.Value())
+	})
+	f.Push("v2", nil)
+	r := awaitState(f, v1alpha1.ReasonHeld, "exceeded quota", "raise the quota", "kubectl weir letgo")
+	f.AwaitEvent("LessSafe", "raise it to 8")
+	kstatusIs(f, r, kstatus.CurrentStatus)
+	if got := len(f.PodsOf(r.Status.Stable.Revision)); got != 4 {
+		t.Errorf("stable has %d pods, not 4", got)
+	}
+	f.Must(framework.Edit(t.Context(), f.Admin, quota, func(q *corev1.ResourceQuota) { q.Spec.Hard[corev1.ResourcePods] = resource.MustParse("8") }))
+	f.Await("the promotion", framework.Promoted(1))
+	f.AtRest()
+	f.NoneFailed()
+}
+
+// policy is an admission policy for a namespace, with its binding. It also fails the writes of a
+// Deployment's scale, by which a test sees that it is in force.
+const policy = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: %[1]sAdmissionPolicy
+metadata: {name: %[2]s}
+spec:
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %[2]s}}
+    resourceRules:
+    - {apiGroups: ["*"], apiVersions: ["*"], operations: [%[3]s], resources: [%[4]s]}
+    - {apiGroups: ["*"], apiVersions: ["*"], operations: [UPDATE], resources: [deployments/scale]}
+  %[5]s
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: %[1]sAdmissionPolicyBinding
+metadata: {name: %[2]s}
+spec: {policyName: %[2]s, %[6]s}
+`
+
+// enforce applies a policy and waits until it is in force. It returns a function that deletes it.
+func enforce(f *framework.Fixture, manifests string) (remove func()) {
+	f.T.Helper()
+	f.MustKubectl(framework.Admin, manifests, "create", "-f", "-")
+	f.Eventually("the policy to be in force", func(ctx context.Context) error {
+		target := &appsv1.Deployment{ObjectMeta: f.Meta(framework.Name)}
+		err := f.Admin.SubResource("scale").Patch(ctx, target, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
+		return framework.Expect(err != nil && strings.Contains(err.Error(), "denied request"), "a write ends with %v", err)
+	})
+	return func() { f.MustKubectl(framework.Admin, manifests, "delete", "-f", "-") }
+}
+
+// TestRefusedWrite: a policy refuses something that a release needs. The release is held past its
+// deadline, quotes the policy, and goes on when that is gone.
+func TestRefusedWrite(t *testing.T) {
+	t.Parallel()
+	for kind, operation := range map[string]string{"httproutes": "UPDATE", "replicasets": "CREATE", "pods": "CREATE"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			namespace := "frozen-" + kind
+			f := open(t, namespace, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50), ProgressDeadline: "5s"})
+			remove := enforce(f, fmt.Sprintf(policy, "Validating", namespace, operation, kind,
+				`validations: [{expression: "false", message: nothing changes today}]`, "validationActions: [Deny]"))
+			f.Push("v2", nil)
+			awaitState(f, v1alpha1.ReasonHeld, "nothing changes today")
+			f.Consistently("the release to be held", 7*time.Second, framework.InState(v1alpha1.ReasonHeld))
+			f.Must(f.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.ProgressDeadline = "" }))
+			remove()
+			f.Await("the step", func(r *v1alpha1.Rollout) bool {
+				return framework.ReleaseAtStep(1, 0)(r) && framework.InState(v1alpha1.ReasonReleasing)(r)
+			})
+			f.NoneFailed()
+		})
+	}
+}
+
+// TestMutatedCanary: a policy changes the template of the canary's ReplicaSet, which the Deployment
+// would then never adopt. The release is held before it exposes anything.
+func TestMutatedCanary(t *testing.T) {
+	t.Parallel()
+	f := open(t, "mutated", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
+	enforce(f, fmt.Sprintf(policy, "Mutating", "mutated", "CREATE", "replicasets", `reinvocationPolicy: Never
+  mutations:
+  - patchType: JSONPatch
+    jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/spec/template/spec/automountServiceAccountToken', value: false}]"}`, ""))
+	f.Push("v2", nil)
+	awaitState(f, v1alpha1.ReasonHeld, "spec.template.spec.automountServiceAccountToken", "make the same change in the Deployment")
+	f.NeverServed(framework.ViaGateway, "v2")
+	f.Must(f.EditDeployment(t.Context(), func(d *appsv1.Deployment) { d.Spec.Template.Spec.AutomountServiceAccountToken = new(false) }))
+	f.Await("the promotion", framework.Promoted(2))
+	f.NoneFailed()
+}
+
+// TestVolumeAdded: a version that cannot have a canary is held, and the message says how to ship it.
+func TestVolumeAdded(t *testing.T) {
+	t.Parallel()
+	f := open(t, "volume", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
+	f.ApplyYAML(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`)
+	f.Must(f.EditDeployment(t.Context(), func(d *appsv1.Deployment) {
+		d.Spec.Strategy = appsv1.DeploymentStrategy{Type: appsv1.RecreateDeploymentStrategyType}
+		d.Spec.Template.Spec.Volumes = []corev1.Volume{{
+			Name: "data", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}},
+		}}
+	}))
+	awaitState(f, v1alpha1.ReasonUnsupported, "The new version is held", "ReadWriteOnce", "kubectl weir letgo", "delete the Rollout")
+	f.Delete(&v1alpha1.Rollout{ObjectMeta: f.Meta(framework.Name)})
+	f.Must(f.AwaitDeployment(t.Context(), "the version to be rolled out", func(d *appsv1.Deployment) bool {
+		return !d.Spec.Paused && len(d.Spec.Template.Spec.Volumes) == 1 && d.Status.ObservedGeneration == d.Generation && d.Status.UpdatedReplicas > 0
+	}))
+}

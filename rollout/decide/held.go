@@ -1,0 +1,87 @@
+package decide
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// A fault of the cluster holds a release and never counts against its version: only pods that were
+// asked for can miss the deadline (see overdue). This file sees that people learn of such a fault.
+
+// podsInterval is how often pods that do not start are read. Many causes show only in their events.
+const podsInterval = 30 * time.Second
+
+// awaitsController reports whether a wait is for the data plane or a controller of Kubernetes, which
+// usually answer within seconds.
+func awaitsController(stage v1alpha1.Stage, reason WaitReason) bool {
+	return (stage.GoesUp() || stage == v1alpha1.StageAdopting) &&
+		(reason == WaitExposure || reason == WaitPin || reason == WaitEndpoints || reason == WaitWorkload)
+}
+
+// explainWait looks for what keeps the wait of this pass from ending.
+func (d *decider) explainWait() {
+	m, c, reason := &d.in.Memory, d.canary, d.waiting.Reason
+	switch {
+	case m.HasFailure() && !d.in.Fresh:
+		d.readLiveIfIdle()
+	case m.HasFailure() && d.in.Now.Sub(m.failingSince) >= failingFor && slices.ContainsFunc(d.effects, m.isFailing):
+		d.await(WaitWrite, "the cluster to accept a write")
+	case awaitsController(d.stage, reason):
+		since := m.waitingSince
+		if since.IsZero() || m.exposureSeq != d.st.Record.ExposureSeq {
+			since = d.in.Now
+		}
+		d.wake(since.Add(shortWait))
+		d.isUnanswered = d.in.Now.Sub(since) >= shortWait
+	case reason != WaitPods && reason != WaitStuck && reason != WaitObstacle, c == nil || c.Available >= c.Size:
+	case d.in.Fresh:
+		d.pollAt = d.in.Now.Add(podsInterval)
+	case c.Refused || d.in.Now.Sub(m.readAt) >= podsInterval:
+		d.readLiveIfIdle()
+	default:
+		d.pollAt = m.readAt.Add(podsInterval)
+	}
+}
+
+// readLiveIfIdle asks for live reads, unless the pass has something to do that must not wait for them.
+func (d *decider) readLiveIfIdle() {
+	d.needLive = d.needLive || d.st == d.old && len(d.effects) == 0
+}
+
+// isHeldByCluster reports whether the release waits for a fault of the cluster to be mended.
+func (d *decider) isHeldByCluster() bool {
+	return d.isUnanswered || d.waiting.Reason == WaitObstacle || d.waiting.Reason == WaitWrite
+}
+
+// heldNote returns what the Ready condition adds about a fault of the cluster, or "".
+func (d *decider) heldNote() string {
+	const blameless = ". This does not count against the version"
+	switch {
+	case d.waiting.Reason == WaitWrite:
+		return ". Weir keeps trying. If a policy or a quota refuses the write, exempt Weir from the policy or raise the quota. The error is: " + d.in.Memory.message
+	case d.waiting.Reason == WaitObstacle && d.canary.LacksRoom:
+		return blameless + ". A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.letGoText()
+	case d.isHeldByCluster():
+		return blameless
+	default:
+		return ""
+	}
+}
+
+// heldVersionNote returns what the Ready condition adds if a workload cannot be released in steps
+// and has a new template, or "".
+func (d *decider) heldVersionNote(p *Problem) string {
+	t, stable := &d.in.Target, d.st.Stable.Revision
+	if p.Field != "spec.workloadRef" || !t.Paused || d.isPausedByOthers() || stable == "" || t.Revision == stable {
+		return ""
+	}
+	return ". The new version is held. " + d.letGoText() + ", or delete the Rollout"
+}
+
+// letGoText says how to ship a version that Weir cannot release.
+func (d *decider) letGoText() string {
+	return "To roll the version out without steps, run " + words.Command("letgo", d.reference())
+}

@@ -1,0 +1,97 @@
+package decide
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// beforeExposure is a release whose first step is not in force yet.
+func beforeExposure(change func(*Input)) Input {
+	return release(func(in *Input) {
+		r := &in.Rollout.Status.Release
+		r.VerifiedAt, r.Deadline = nil, micro(now.Add(defaultProgressDeadline))
+		in.Route.Weight, in.Route.LowestWeight, in.Route.Processed = 0, 0, true
+		change(in)
+	})
+}
+
+// passAt makes a pass some time after now, and remembers it. With err, its last effect fails.
+func passAt(in *Input, after time.Duration, err error) Decision {
+	in.Now = now.Add(after)
+	d := decideAndRecord(in)
+	if in.Memory = in.Memory.After(in, &d); err == nil {
+		in.Memory = in.Memory.WithoutFailure()
+	} else {
+		in.Memory = in.Memory.WithFailure(d.Effects[len(d.Effects)-1], err, in.Now)
+	}
+	return d
+}
+
+func expectState(t *testing.T, in *Input, when, state, text string) {
+	t.Helper()
+	if ready := conditionOf(&in.Rollout.Status, v1alpha1.ConditionReady); ready.Reason != state || !strings.Contains(ready.Message, text) {
+		t.Errorf("%s: got %s (%s), want %s with %q", when, ready.Reason, ready.Message, state, text)
+	}
+}
+
+func TestFailingWriteIsShown(t *testing.T) {
+	in := beforeExposure(func(in *Input) { in.Sets = in.Sets[:1] })
+	denial := errors.New(strings.Repeat("a long preamble ", 10) + "needs the label app")
+	passAt(&in, 0, denial)
+	passAt(&in, time.Second, denial)
+	expectState(t, &in, "at first", v1alpha1.ReasonReleasing, "")
+	passAt(&in, failingFor, denial)
+	expectState(t, &in, "after a while", v1alpha1.ReasonHeld, "needs the label app")
+
+	// An error that differs each time is no reason to write the status each time.
+	writes := 0
+	for i := range 25 {
+		if passAt(&in, failingFor+time.Duration(i)*time.Second, fmt.Errorf("request %d is denied", i)).Status != nil {
+			writes++
+		}
+	}
+	if expectState(t, &in, "with another cause", v1alpha1.ReasonHeld, "is denied"); writes > 3 {
+		t.Errorf("the status was written %d times", writes)
+	}
+
+	passAt(&in, time.Minute, nil)
+	passAt(&in, time.Minute, nil)
+	expectState(t, &in, "after a success", v1alpha1.ReasonReleasing, "waiting for canary pods")
+}
+
+func TestSilentControllerIsShown(t *testing.T) {
+	in := beforeExposure(func(in *Input) { in.Backends[0].Seen = "" })
+	if d := passAt(&in, 5*time.Minute, nil); !d.WakeAt.Equal(in.Now.Add(shortWait)) {
+		t.Errorf("the next pass is at %s", d.WakeAt)
+	}
+	expectState(t, &in, "at first, though the step is old", v1alpha1.ReasonReleasing, "")
+	passAt(&in, 5*time.Minute+shortWait, nil)
+	expectState(t, &in, "after a while", v1alpha1.ReasonHeld, "EndpointSlices of Service web")
+	in.Backends[0].Seen, in.Sets[1].Available = "s1", 0
+	passAt(&in, 6*time.Minute, nil)
+	expectState(t, &in, "after its answer", v1alpha1.ReasonReleasing, "waiting for canary pods")
+}
+
+// The caches have no pods, and no event tells why one does not start.
+func TestMissingPodsAreRead(t *testing.T) {
+	in := beforeExposure(func(in *Input) { in.Sets[1].Available = 1 })
+	passAt(&in, time.Minute, nil)
+	in.Fresh, in.Now = false, in.Now.Add(time.Second)
+	d := Decide(in)
+	if d.ReadLive || !d.PollAt.Equal(now.Add(time.Minute+podsInterval)) {
+		t.Errorf("right after a live pass: %+v", d)
+	}
+	refused := in
+	refused.Sets = []Set{in.Sets[0], in.Sets[1]}
+	if refused.Sets[1].Refused = true; !Decide(refused).ReadLive {
+		t.Error("a refusal is not read at once")
+	}
+	if in.Now = d.PollAt; !Decide(in).ReadLive {
+		t.Error("the pods are not read again")
+	}
+}

@@ -1,0 +1,76 @@
+package workload
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+)
+
+func TestRefusedLikeStable(t *testing.T) {
+	const security = `pods "web-x" is forbidden: violates PodSecurity "restricted:latest": runAsNonRoot != true`
+	for name, tc := range map[string]struct {
+		refusal string
+		change  func(*corev1.PodTemplateSpec)
+		cluster bool
+	}{
+		"StricterNamespace": {refusal: security, cluster: true},
+		"NewRule":           {refusal: `admission webhook "policy" denied the request: needs the label team`, cluster: true},
+		"NoPodsAllowed":     {refusal: `pods "web-x" is forbidden: exceeded quota: q, requested: pods=1, used: pods=4, limited: pods=0`, cluster: true},
+		"MoreRights":        {refusal: security, change: func(t *corev1.PodTemplateSpec) { t.Spec.HostPID = true }},
+		"LabelDropped":      {refusal: `denied the request: needs the label app`, change: func(t *corev1.PodTemplateSpec) { delete(t.Labels, "app") }},
+		"AboutImages":       {refusal: `admission webhook "policy" denied the request: images must be signed`},
+		"NamesTheImage":     {refusal: `admission webhook "policy" denied the request: web:v2 has a known flaw`},
+	} {
+		canary := canarySet(1, func(rs *appsv1.ReplicaSet) {
+			rs.Status.AvailableReplicas = 0
+			rs.Status.Conditions = []appsv1.ReplicaSetCondition{{Type: appsv1.ReplicaSetReplicaFailure, Status: corev1.ConditionTrue, Message: tc.refusal}}
+			if tc.change != nil {
+				tc.change(&rs.Spec.Template)
+			}
+		})
+		if got := canaryOf(t, deployment(), owned(stableHash, "v1", 4), canary); (got.Obstacle != "") != tc.cluster || (got.Stuck == "") != tc.cluster {
+			t.Errorf("%s: obstacle %q, stuck %q", name, got.Obstacle, got.Stuck)
+		}
+	}
+}
+
+func TestRegistryFaults(t *testing.T) {
+	for name, tc := range map[string]struct {
+		image, message string
+		cluster        bool
+	}{
+		"Down":        {"web:v2", "failed to do request: dial tcp 10.0.0.1:443: connect: connection refused", true},
+		"RateLimit":   {"web@sha256:0123", "429 Too Many Requests - Server message: toomanyrequests", true},
+		"Credentials": {"web:v2", "failed to authorize: unexpected status: 401 Unauthorized", true},
+		"WrongTag":    {"web:v2", "failed to resolve reference: web:v2: not found", false},
+		"WrongHost":   {"typo.example:5000/web:v2", "dial tcp: lookup typo.example: no such host", false},
+	} {
+		canary := canarySet(1)
+		pods := podsOf(canary, 1, readyIs(corev1.ConditionFalse, 0), func(p *corev1.Pod) {
+			p.Spec.Containers = []corev1.Container{{Name: "web", Image: tc.image}}
+			p.Status.ContainerStatuses = []corev1.ContainerStatus{{
+				Name: "web", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: tc.message}},
+			}}
+		})
+		if got := canaryOf(t, append(pods, deployment(), owned(stableHash, "v1", 4), canary)...); (got.Obstacle != "") != tc.cluster || (got.Stuck == "") != tc.cluster {
+			t.Errorf("%s: obstacle %q, stuck %q", name, got.Obstacle, got.Stuck)
+		}
+	}
+}
+
+func TestDifferences(t *testing.T) {
+	spec := func(image string, more ...any) map[string]any {
+		return map[string]any{"containers": []any{map[string]any{"name": "web", "image": image}}, "volumes": append([]any{"data"}, more...)}
+	}
+	mutated := spec("mirror/web", "token")
+	mutated["priority"] = int64(1)
+	want := []string{"spec.containers[0].image", "spec.priority", "spec.volumes"}
+	if diff := cmp.Diff(want, differences("spec", spec("web"), mutated)); diff != "" {
+		t.Errorf("-want, +got:\n%s", diff)
+	}
+	if got := differences("spec", spec("web"), spec("web")); got != nil {
+		t.Errorf("equal values differ in %v", got)
+	}
+}
