@@ -86,8 +86,8 @@ func (v *view) addCanary(o *providers.Observation, canary *networkingv1.Ingress)
 	o.Stamp, o.HighestStamp = min(o.Stamp, stampOf(canary)), max(o.HighestStamp, stampOf(canary))
 	o.Extras, o.Whole = o.Extras || matches, o.Whole && matches
 	o.Stray = o.Stray || v.isStray(canary)
-	// A new path needs a raise, but is no reason to restart the step.
-	o.Loose = o.Loose || (matches || weightOf(canary) > 0) && !hasAll(pathsOf(canary), v.wanted(canary))
+	// A new path or load balancing needs a raise, but is no reason to restart the step.
+	o.Loose = o.Loose || (matches || weightOf(canary) > 0) && (!hasAll(pathsOf(canary), v.wanted(canary)) || !hasUpstream(canary, v.users[canary.Name]))
 }
 
 // addUser adds one of the user's Ingresses to an observation.

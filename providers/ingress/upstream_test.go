@@ -22,4 +22,14 @@ func TestUpstreamAnnotations(t *testing.T) {
 		}
 	}
 
+	delete(user.Annotations, nginx+"load-balance")
+	must(t, p.Client.Update(t.Context(), user))
+	before, err := p.Observe(t.Context(), target, true)
+	must(t, err)
+	must(t, p.Raise(t.Context(), target, 2500, 2, nil))
+	after, err := p.Observe(t.Context(), target, true)
+	must(t, err)
+	if left := get(t, p, "weir-web-front").Annotations[nginx+"load-balance"]; !before.Loose || after.Loose || left != "" {
+		t.Errorf("after a removal, a write is needed: %t, and then: %t; the annotation is %q", before.Loose, after.Loose, left)
+	}
 }
