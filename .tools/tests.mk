@@ -53,6 +53,18 @@ sim-large-rings: $(GOTESTSUM)
 
 simulate = WEIR_SIM_SEED=$(SEED) WEIR_SIM_SCHEDULES=$(3) FORMAT=standard-verbose .tools/test.sh unit $(1) . -count=1 -timeout 0 -run '^TestSchedules$$' $(2)
 
+# Each fuzz target whose name matches FUZZ runs for FUZZTIME. Go fuzzes one target at a time.
+FUZZ     ?= .
+FUZZTIME ?= 10m
+
+.PHONY: fuzz
+fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
+	@targets=$$(git grep -oE '^func Fuzz\w+' -- '*_test.go' ':!e2e' | sed -E 's|/[^/]*:func | |' | grep -E ' \w*($(FUZZ))') || \
+		{ echo "no fuzz target matches $(FUZZ)" >&2; exit 1; }; \
+	failed=0; while read -r folder name; do \
+		echo "=== $$name"; go test -vet=off -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) ./$$folder || failed=1; \
+	done <<<"$$targets"; exit $$failed
+
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.

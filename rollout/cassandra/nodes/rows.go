@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -141,16 +142,25 @@ func read[T any](ctx context.Context, session *gocql.Session, table, columns str
 		query = session.Query("SELECT "+columns+" FROM "+table+" WHERE name IN ?", keys)
 	}
 	iterator := query.IterContext(ctx)
-	var out []T
-	for {
-		var row T
-		if !iterator.Scan(fields(&row)...) {
-			break
-		}
-		out = append(out, row)
-	}
-	if err := iterator.Close(); err != nil {
+	out, err := scanRows(iterator.Scan, fields)
+	if err := errors.Join(err, iterator.Close()); err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", table, err)
 	}
 	return out, nil
+}
+
+// maxRows bounds the rows of one query, whose pages may never end.
+const maxRows = 1_000_000
+
+// scanRows collects rows until scan returns false.
+func scanRows[T any](scan func(...any) bool, fields func(*T) []any) ([]T, error) {
+	var out []T
+	for len(out) <= maxRows {
+		var row T
+		if !scan(fields(&row)...) {
+			return out, nil
+		}
+		out = append(out, row)
+	}
+	return nil, fmt.Errorf("it has more than the limit of %d rows", maxRows)
 }

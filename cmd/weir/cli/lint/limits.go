@@ -16,11 +16,11 @@ const (
 	maxDocument, maxValues = 16 << 20, 1 << 20
 	// maxDepth bounds the nesting of a document.
 	maxDepth = 200
-	// maxOwnValues bounds an object of Weir, because the schema validator compares each error with all others.
+	// maxOwnValues bounds an object of Weir, whose checks cost more than parsing.
 	maxOwnValues = 30_000
-	// maxFindings bounds the findings of a run, maxUnknown the unknown fields that are named of an
-	// object, and maxAlike the findings that are kept of one document or one name.
-	maxFindings, maxUnknown, maxAlike = 100_000, 100, 10
+	// maxFindings bounds the findings of a run, maxErrors the errors of one sort in an object,
+	// and maxAlike the findings that are kept of one document or one name.
+	maxFindings, maxErrors, maxAlike = 100_000, 100, 10
 )
 
 // errTooDeep is the refusal of a document beyond maxDepth.

@@ -172,14 +172,18 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 	ignored := k.ignored(object)
 	meant := corrected(object.Object, k.structural)
 	unknown := pruning.PruneWithOptions(object.Object, k.structural, true, schema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true})
-	if len(unknown) > maxUnknown {
-		findings = append(findings, Finding{Object: name, Field: unknown[maxUnknown], Message: fmt.Sprintf("this is the first of %d more unknown fields", len(unknown)-maxUnknown)})
-		unknown = unknown[:maxUnknown]
+	if len(unknown) > maxErrors {
+		findings = append(findings, Finding{Object: name, Field: unknown[maxErrors], Message: fmt.Sprintf("this is the first of %d more unknown fields", len(unknown)-maxErrors)})
+		unknown = unknown[:maxErrors]
 	}
 	for _, path := range unknown {
 		findings = append(findings, Finding{Object: name, Field: path, Message: strangerText(object, k.structural, path)})
 	}
 	defaulting.Default(object.Object, k.structural)
+	var long trimmer
+	if long.trim(object.Object, k.structural); long.trimmed {
+		findings = append(findings, Finding{Object: name, Message: fmt.Sprintf("its lists have more than %d errors, so their later items were not checked", maxErrors)})
+	}
 	errs := validation.ValidateCustomResource(nil, object.Object, k.schema)
 	if !slices.ContainsFunc(errs, misshapen) { // the rules take a valid shape for granted
 		ruleErrs, _ := k.rules.Validate(ctx, nil, k.structural, object.Object, nil, math.MaxInt64)
@@ -208,7 +212,7 @@ func (l *Linter) object(ctx context.Context, object *unstructured.Unstructured) 
 	}
 	for _, m := range meant {
 		// What is wrong with the value is said of it as it was meant.
-		if m.shortened || !wrong[m.Field] {
+		if !wrong[m.Field] {
 			findings = append(findings, Finding{Object: name, Field: m.Field, Message: m.Message})
 		}
 	}

@@ -10,11 +10,7 @@ import (
 )
 
 // correction says what to write for a value of the wrong type.
-type correction struct {
-	Field, Message string
-	// shortened is true if items of a list were left out.
-	shortened bool
-}
+type correction struct{ Field, Message string }
 
 // corrected gives the fields of an object the types that their schema wants, where it is plain what
 // was meant: numbers in quotes, and texts without; a name where an object with a name belongs.
@@ -32,16 +28,12 @@ func corrected(object map[string]any, structural *schema.Structural) []correctio
 type corrector []correction
 
 func (c *corrector) note(at, format string, args ...any) {
-	*c = append(*c, correction{Field: at, Message: fmt.Sprintf(format, args...)})
+	*c = append(*c, correction{at, fmt.Sprintf(format, args...)})
 }
 
 // value is one as its schema wants it, if it can be told.
 func (c *corrector) value(value any, s *schema.Structural, at string) any {
 	if list, ok := value.([]any); ok {
-		if limits := s.ValueValidation; limits != nil && limits.MaxItems != nil && int64(len(list)) > *limits.MaxItems+maxUnknown {
-			*c = append(*c, correction{at, fmt.Sprintf("it has %d items, but must have at most %d items", len(list), *limits.MaxItems), true})
-			list = list[:*limits.MaxItems] // The time of the schema's check grows with the square of the errors.
-		}
 		for i := range list {
 			if s.Items != nil {
 				list[i] = c.value(list[i], s.Items, fmt.Sprintf("%s[%d]", at, i))

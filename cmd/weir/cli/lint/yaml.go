@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strconv"
 	"strings"
 
 	yamlv3 "go.yaml.in/yaml/v3"
@@ -39,11 +40,11 @@ func (d *document) yamlToJSON() ([]byte, error) {
 		return nil, tooMany("expands through aliases to", size.nodes/2)
 	}
 	d.expanded = size.bytes
-	text, err := yaml.YAMLToJSON(d.text)
+	(&inspector{document: d, names: map[scalar]string{}}).inspect(&root, nil)
+	text, err := yaml.YAMLToJSON(d.text) // The tree is garbage by now.
 	if err != nil {
 		return nil, d.syntaxError(err)
 	}
-	(&inspector{document: d, names: map[scalar]string{}}).inspect(&root, nil)
 	return text, nil
 }
 
@@ -71,7 +72,10 @@ type extents map[*yamlv3.Node]extent
 
 func (known extents) of(n *yamlv3.Node) extent {
 	if n.Kind == yamlv3.AliasNode {
-		return known[n.Alias] // Zero for an alias within its anchor, which the conversion refuses.
+		if e, ok := known[n.Alias]; ok {
+			return e
+		}
+		return extent{depth: 2 * maxDepth} // An alias within its own anchor nests without end.
 	}
 	const most = 1 << 50 // Sums stop here, so that they cannot overflow.
 	e := extent{bytes: len(n.Value) + 1, nodes: 1, depth: 1}
@@ -85,7 +89,7 @@ func (known extents) of(n *yamlv3.Node) extent {
 	return e
 }
 
-// inspector finds the parts of a valid YAML document that do not reach the JSON as they were written.
+// inspector finds the parts of a YAML document that do not reach the JSON as they were written.
 type inspector struct {
 	*document
 	// names caches the results of name.
@@ -182,6 +186,9 @@ func (in *inspector) name(key *yamlv3.Node) string {
 	}
 	// This parser takes yes and off for strings, but kubectl's does not.
 	if key.Tag == "!!str" && (key.Style != 0 || len(key.Value) > len("yes")) {
+		return key.Value
+	}
+	if n, err := strconv.Atoi(key.Value); err == nil && key.Style == 0 && strconv.Itoa(n) == key.Value {
 		return key.Value
 	}
 	s := scalar{key.Style, key.Tag, key.Value}
