@@ -36,8 +36,11 @@ spec:
       template:
         spec:
           restartPolicy: Never
+          # With both security contexts, the pod may also run in a restricted namespace.
+          securityContext: {runAsNonRoot: true, runAsUser: 65534, seccompProfile: {type: RuntimeDefault}}
           containers:
             - name: test
+              securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
               image: curlimages/curl:8.17.0
               command: [curl, --fail, --silent, --show-error, "http://$(PREVIEW)/healthz"]
               env:

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -43,6 +44,11 @@ type Job struct {
 	Log string
 	// Timeout is the limit that its own template sets, or zero.
 	Timeout time.Duration
+	// Started is when its test began, or zero if that is not known. The timeout counts from then.
+	Started time.Time
+	// Pending is true while it waits for a pod to start, or for a mesh's proxy to exit. That is
+	// up to the cluster, so it cannot time out. Blocked is true if Why says what prevents it.
+	Pending, Blocked bool
 }
 
 // JobGates are the gates of a spec that run Jobs.
@@ -104,8 +110,8 @@ func (j *Job) describe(namespace string) string {
 	return words.Kubectl("describe job/"+j.Name, namespace)
 }
 
-// jobInterval is how often it is looked whether a Job may be made by now: nobody tells of
-// changes of the CronJob.
+// jobInterval is how often it is looked whether a Job may be made or can run by now: nobody
+// tells of changes of the CronJob, or of why a pod does not start.
 const jobInterval = 15 * time.Second
 
 // job passes when its Job is complete. What has passed stays so, whatever becomes of the Job.
@@ -116,21 +122,28 @@ func (s *Step) job(out *Standing, j *v1alpha1.JobGate, job *Job) Gate {
 	}
 	g.State, g.Message = v1alpha1.GateWaiting, "is about to begin"
 	g.Wait = Wait{Reason: WaitJob, Message: "Job " + job.Name}
-	switch job.State {
-	case JobMissing, JobBarred:
+	timeout := j.Timeout.Or(DefaultTimeout)
+	if job.Timeout > 0 {
+		timeout = min(timeout, job.Timeout)
+	}
+	switch {
+	case job.State == JobMissing || job.State == JobBarred:
 		if job.Why != "" {
 			out.lookAt(s.Now.Add(jobInterval))
 			g.Reason, g.Message = v1alpha1.GateCannotRun, "waits for "+job.Why
 			g.Wait = Wait{Reason: WaitJobBarred, Message: job.Why}
 		}
-	case JobFailed:
+	case job.State == JobFailed:
 		g.State, g.Message = v1alpha1.GateFailed, job.FailedText(j.Name, s.Namespace)
-	default:
-		timeout := j.Timeout.Or(DefaultTimeout)
-		if job.Timeout > 0 {
-			timeout = min(timeout, job.Timeout)
+	case job.Pending:
+		out.lookAt(s.Now.Add(jobInterval))
+		if job.Blocked || s.Now.Sub(job.Created) >= timeout {
+			g.Reason = v1alpha1.GateCannotRun
+			g.Message = fmt.Sprintf("cannot run%s. If you change its CronJob, run %s", job.because(), words.Kubectl("delete job/"+job.Name, s.Namespace))
+			g.Wait = Wait{Reason: WaitJobBarred, Message: "Job " + job.Name + job.because()}
 		}
-		until := job.Created.Add(timeout)
+	default:
+		until := cmp.Or(job.Started, job.Created).Add(timeout)
 		out.lookAt(until)
 		g.Deadline, g.Message = Second(until), "runs, until "+words.Clock(until)+" at the latest"
 		if !s.Now.Before(until) {

@@ -41,12 +41,13 @@ func (c *Client) jobPods(ctx context.Context, job *batchv1.Job) ([]corev1.Pod, e
 	return pods, nil
 }
 
-// explainJob adds what the pods of a Job tell to its facts. Pods that cannot be read add nothing.
+// explainJob adds what the pods of a Job tell to its facts.
 func (c *Client) explainJob(ctx context.Context, job *batchv1.Job, fact *gate.Job) {
 	ctx, cancel := context.WithTimeout(ctx, jobPodsTimeout)
 	defer cancel()
 	pods, err := c.jobPods(ctx, job)
 	if err != nil {
+		fact.Pending = true // Nothing shows that the test has had its time.
 		return
 	}
 	if fact.State == gate.JobFailed {
@@ -61,9 +62,39 @@ func (c *Client) explainJob(ctx context.Context, job *batchv1.Job, fact *gate.Jo
 	if slices.ContainsFunc(pods, hasLog) {
 		fact.Log = "job/" + job.Name
 	}
+	fact.Pending = len(pods) == 0 || waitsForCluster(&pods[0])
 	if why := c.jobObstacle(ctx, job, pods); why != "" {
-		fact.Why = why
+		fact.Why, fact.Blocked = why, fact.Pending
 	}
+	if len(pods) > 0 {
+		fact.Started = lastStart(&pods[len(pods)-1])
+	}
+}
+
+// waitsForCluster reports whether a Job's pod has yet to start, or only a mesh's proxy is left of it.
+func waitsForCluster(pod *corev1.Pod) bool {
+	isRunning := func(s corev1.ContainerStatus) bool { return s.State.Running != nil }
+	if pod.Status.Phase == corev1.PodPending {
+		initializes := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodInitialized && c.Status == corev1.ConditionFalse
+		})
+		return !initializes || !slices.ContainsFunc(pod.Status.InitContainerStatuses, isRunning)
+	}
+	return pod.Status.Phase == corev1.PodRunning && !slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
+		return nativeSidecars[s.Name] == "" && (s.State.Terminated == nil || s.State.Terminated.ExitCode != 0)
+	})
+}
+
+// lastStart returns when the last container of a pod started, or zero if none has.
+func lastStart(pod *corev1.Pod) (last time.Time) {
+	for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if running := s.State.Running; running != nil {
+			last = latest(last, running.StartedAt.Time)
+		} else if end := s.State.Terminated; end != nil && end.StartedAt.Unix() > 0 {
+			last = latest(last, end.StartedAt.Time)
+		}
+	}
+	return last
 }
 
 // jobObstacle returns why a Job does not get on, or "" if nothing shows that.

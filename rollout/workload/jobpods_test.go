@@ -47,6 +47,7 @@ func TestJobPods(t *testing.T) {
 	cases := map[string]struct {
 		status   corev1.PodStatus
 		why, log string
+		blocked  bool
 	}{
 		"Exited": {
 			status: corev1.PodStatus{Phase: corev1.PodFailed, ContainerStatuses: all{exited("test", 1, "Error", "password=hunter2")}},
@@ -66,18 +67,24 @@ func TestJobPods(t *testing.T) {
 		},
 		"NoImage": {
 			status: corev1.PodStatus{Phase: corev1.PodPending, ContainerStatuses: waits("ImagePullBackOff")},
-			why:    `container test of pod p cannot get its image "test:1"`,
+			why:    `container test of pod p cannot get its image "test:1"`, blocked: true,
 		},
 		"NoNode": {
 			status: corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{
 				{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: "2 Insufficient cpu. preemption: no"},
 			}},
-			why: "no node takes pod p: 2 Insufficient cpu",
+			why: "no node takes pod p: 2 Insufficient cpu", blocked: true,
 		},
 		"Linkerd": {
 			status: corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: all{stillRuns("linkerd-proxy"), exited("test", 0, "Completed", "")}},
 			why: "container test has exited with code 0, but linkerd-proxy keeps the pod running; make the proxy a native sidecar " +
 				"with the annotation config.alpha.linkerd.io/proxy-enable-native-sidecar=true in the CronJob's pod template",
+			log: ofJob, blocked: true,
+		},
+		"FailedBesideProxy": {
+			status: corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: all{stillRuns("istio-proxy"), exited("test", 1, "Error", "")}},
+			why: "container test has exited with code 1, but istio-proxy keeps the pod running; make the proxy a native sidecar " +
+				"with the annotation sidecar.istio.io/nativeSidecar=true in the CronJob's pod template",
 			log: ofJob,
 		},
 	}
@@ -89,7 +96,7 @@ func TestJobPods(t *testing.T) {
 			}
 			c, _ := newTestClient(t, job, pod)
 			got, err := c.observeJobs(t.Context(), tested(), false)
-			if err != nil || len(got) != 1 || got[0].Why != tc.why || got[0].Log != tc.log {
+			if err != nil || len(got) != 1 || got[0].Why != tc.why || got[0].Log != tc.log || got[0].Blocked != tc.blocked {
 				t.Errorf("got %+v, %v; want the reason %q and the log %q", got, err, tc.why, tc.log)
 			}
 		})

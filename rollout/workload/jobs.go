@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -191,17 +190,19 @@ func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batc
 	job.Spec.TTLSecondsAfterFinished, job.Spec.Suspend = nil, nil
 	job.Spec.Template.Annotations = with(job.Spec.Template.Annotations, about)
 	// Kubernetes deletes the pod, and its log, when a container has restarted in place too often
-	// and at the Job's deadline. So each attempt gets a pod, and the gate ends the Job first.
+	// and at the Job's deadline. So each attempt gets a pod, and the gate keeps the deadline.
 	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
-	if seconds := job.Spec.ActiveDeadlineSeconds; seconds != nil && *seconds < math.MaxInt32 {
-		job.Annotations[deadlineAnnotation] = strconv.FormatInt(*seconds, 10)
-		*seconds += deadlineMargin
+	if seconds := job.Spec.ActiveDeadlineSeconds; seconds != nil {
+		job.Annotations[deadlineAnnotation], job.Spec.ActiveDeadlineSeconds = strconv.FormatInt(*seconds, 10), nil
+	}
+	if job.Spec.PodFailurePolicy == nil && job.Spec.PodReplacementPolicy == nil { // A drained node says nothing about the version.
+		job.Spec.PodFailurePolicy = &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{{
+			Action:          batchv1.PodFailurePolicyActionIgnore,
+			OnPodConditions: []batchv1.PodFailurePolicyOnPodConditionsPattern{{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue}},
+		}}}
 	}
 	return job
 }
-
-// deadlineMargin is how many seconds Weir has to save the log of a Job that has reached its deadline.
-const deadlineMargin = 60
 
 // with gives annotations with others added.
 func with(annotations, others map[string]string) map[string]string {

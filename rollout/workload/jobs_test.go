@@ -113,6 +113,8 @@ func TestJobFacts(t *testing.T) {
 	fact := func(state gate.JobState, why string) []gate.Job {
 		return []gate.Job{{Name: name, Release: 3, State: state, Why: why}}
 	}
+	pending := fact(gate.JobRunning, "none of its pods runs")
+	pending[0].Pending = true
 	cases := map[string]struct {
 		reason string
 		objs   []client.Object
@@ -124,7 +126,7 @@ func TestJobFacts(t *testing.T) {
 		"Unlabeled": {reason: "So is the label that is missing.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Labels = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have the label weir.dev/gate=true`)},
 		"Active":    {reason: "And the other half of the permission.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Spec.Suspend = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have spec.suspend true`)},
 		"Off":       {reason: "Without rights nothing is read.", objs: []client.Object{cronJob()}, off: true, want: fact(gate.JobBarred, "the chart's value jobGates.enabled to be true")},
-		"Running":   {reason: "It waits for an image, perhaps.", objs: []client.Object{testJob()}, want: fact(gate.JobRunning, "none of its pods runs")},
+		"Running":   {reason: "It waits for an image, perhaps.", objs: []client.Object{testJob()}, want: pending},
 		"Complete":  {reason: "It has passed.", objs: []client.Object{testJob(finished(batchv1.JobComplete, "CompletionsReached"))}, want: fact(gate.JobComplete, "")},
 		"Failed":    {reason: "It has not.", objs: []client.Object{testJob(finished(batchv1.JobFailed, "BackoffLimitExceeded"))}, want: fact(gate.JobFailed, "BackoffLimitExceeded")},
 	}

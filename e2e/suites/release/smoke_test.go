@@ -1,14 +1,18 @@
 package release
 
 import (
+	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -52,8 +56,7 @@ func TestSmokeTest(t *testing.T) {
 	if out := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(out, `waits for CronJob "smoke" to have the label weir.dev/gate=true`) {
 		t.Errorf("why does not say what is missing:\n%s", out)
 	}
-	test.Labels = map[string]string{v1alpha1.GateLabel: v1alpha1.GateAllowed}
-	f.Must(f.Admin.Update(t.Context(), test))
+	allow(f, test)
 	f.Await("the promotion", framework.Promoted(1))
 	logged(f, onlyJob(f, "1"), "release 1 by "+preview)
 
@@ -91,19 +94,13 @@ func TestSmokeTestFailure(t *testing.T) {
 			runs(job, "exec sleep 3000")
 			job.ActiveDeadlineSeconds = ptr.To[int64](15)
 		}, "5m", "not complete within 15s", said},
-		"image": {func(job *batchv1.JobSpec) {
-			job.Template.Spec.Containers[0].Image, job.Template.Spec.Containers[0].Command = "weir.dev/missing", nil
-		}, "15s", `cannot get its image "weir.dev/missing"`, "Created pod"},
-		"account": {func(job *batchv1.JobSpec) { job.Template.Spec.ServiceAccountName = "nobody" }, "15s", `serviceaccount "nobody" not found`, "FailedCreate"},
-		"proxy": {func(job *batchv1.JobSpec) {
-			runs(job, "exit 0")
-			job.Template.Spec.Containers = append(job.Template.Spec.Containers, meshProxy())
-		}, "15s", "istio-proxy keeps the pod running; make the proxy a native sidecar", said},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := startSmokeTest(t, "smoke-"+name, tc.timeout, tc.edit)
+			f, test := prepareSmokeTest(t, "smoke-"+name, tc.timeout, tc.edit)
+			allow(f, test)
+			f.Push("v2", nil)
 			message := f.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack)).Status.Release.Message
 			if !strings.Contains(message, tc.message) || strings.Contains(message, said) {
 				t.Errorf("the message lacks %q, or quotes the log: %s", tc.message, message)
@@ -117,15 +114,57 @@ func TestSmokeTestFailure(t *testing.T) {
 	}
 }
 
-// TestSmokeTestWithNativeSidecar: the remedy for a proxy that never exits works.
-func TestSmokeTestWithNativeSidecar(t *testing.T) {
+// TestSmokeTestCannotRun: a test that cannot run holds the release past its timeout, and the
+// release goes on after the remedy that why names.
+func TestSmokeTestCannotRun(t *testing.T) {
 	t.Parallel()
-	f := startSmokeTest(t, "smoke-native-sidecar", "5m", func(job *batchv1.JobSpec) {
-		proxy := meshProxy()
-		proxy.RestartPolicy = ptr.To(corev1.ContainerRestartPolicyAlways)
-		job.Template.Spec.InitContainers = []corev1.Container{proxy}
-	})
-	f.Await("the promotion", framework.Promoted(1))
+	example, err := os.ReadFile("../../../docs/examples/16-smoke-test.yaml")
+	framework.Must(t, err)
+	var documented batchv1.CronJob
+	_, manifest, _ := strings.Cut(string(example), "\n---\n")
+	framework.Must(t, yaml.UnmarshalStrict([]byte(manifest), &documented))
+	cases := map[string]struct {
+		spoil, mend func(*corev1.PodSpec)
+		message     string
+	}{
+		"restricted": {func(*corev1.PodSpec) {}, func(p *corev1.PodSpec) {
+			secure := &documented.Spec.JobTemplate.Spec.Template.Spec
+			p.SecurityContext, p.Containers[0].SecurityContext = secure.SecurityContext, secure.Containers[0].SecurityContext
+		}, "violates PodSecurity"},
+		"image": {func(p *corev1.PodSpec) { p.Containers[0].Image, p.Containers[0].Command = "weir.dev/missing", nil }, func(*corev1.PodSpec) {},
+			`cannot get its image "weir.dev/missing"`},
+		"proxy": {func(p *corev1.PodSpec) { p.Containers = append(p.Containers, meshProxy()) }, func(p *corev1.PodSpec) {
+			p.InitContainers = []corev1.Container{meshProxy()}
+			p.InitContainers[0].RestartPolicy = ptr.To(corev1.ContainerRestartPolicyAlways)
+		}, "istio-proxy keeps the pod running; make the proxy a native sidecar"},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f, test := prepareSmokeTest(t, "smoke-"+name, "10s", func(job *batchv1.JobSpec) { tc.spoil(&job.Template.Spec) })
+			// The canary has its pod before the namespace changes.
+			f.Push("v2", nil)
+			f.Await("the permission to be missing", framework.InState(v1alpha1.ReasonHeld))
+			if name == "restricted" {
+				f.MustKubectl(framework.Admin, "", "label", "namespace", f.Namespace, "pod-security.kubernetes.io/enforce=restricted")
+			}
+			allow(f, test)
+			f.Await("the test to be blocked", func(r *v1alpha1.Rollout) bool {
+				return slices.ContainsFunc(r.Status.Release.Gates, func(g v1alpha1.GateStatus) bool { return strings.Contains(g.Message, tc.message) })
+			})
+			f.Consistently("the release to be held", 11*time.Second, framework.InState(v1alpha1.ReasonHeld))
+			job := onlyJob(f, "1")
+			if why := strings.Join(strings.Fields(f.Weir(0, framework.Admin, "why", framework.Name)), " "); !strings.Contains(why, "kubectl delete job/"+job) {
+				t.Errorf("why does not say how to start again:\n%s", why)
+			}
+			f.Must(framework.Edit(t.Context(), f.Admin, test, func(test *batchv1.CronJob) {
+				test.Spec = smokeTest(f).Spec
+				tc.mend(&test.Spec.JobTemplate.Spec.Template.Spec)
+			}))
+			f.MustKubectl(framework.Admin, "", "delete", "job/"+job)
+			f.Await("the promotion", framework.Promoted(1))
+		})
+	}
 }
 
 // meshProxy is a container that never exits by itself.
@@ -133,20 +172,24 @@ func meshProxy() corev1.Container {
 	return corev1.Container{Name: "istio-proxy", Image: "proxy", Command: []string{"sleep", "3000"}}
 }
 
-// startSmokeTest starts a release whose only gate is an edited smokeTest.
-func startSmokeTest(t *testing.T, namespace string, timeout v1alpha1.Duration, edit func(*batchv1.JobSpec)) *framework.Fixture {
+// allow lets gates run a CronJob.
+func allow(f *framework.Fixture, test *batchv1.CronJob) {
+	f.T.Helper()
+	f.MustKubectl(framework.Admin, "", "label", "cronjob", test.Name, v1alpha1.GateLabel+"="+v1alpha1.GateAllowed)
+}
+
+// prepareSmokeTest makes a Rollout whose only gate is an edited smokeTest, which it may not run yet.
+func prepareSmokeTest(t *testing.T, namespace string, timeout v1alpha1.Duration, edit func(*batchv1.JobSpec)) (*framework.Fixture, *batchv1.CronJob) {
 	t.Helper()
 	f := environment.NewFixture(t, namespace)
 	f.Deploy(framework.ShopOptions{Native: true, Replicas: 1})
 	test := smokeTest(f)
-	test.Labels = map[string]string{v1alpha1.GateLabel: v1alpha1.GateAllowed}
 	edit(&test.Spec.JobTemplate.Spec)
 	f.Create(test)
 	step := framework.Weight(50)
 	step.Gates = &v1alpha1.Gates{Jobs: []v1alpha1.JobGate{{Name: "smoke", CronJobRef: v1alpha1.CronJobReference{Name: test.Name}, Timeout: timeout}}}
 	f.Manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{step}})
-	f.Push("v2", nil)
-	return f
+	return f, test
 }
 
 // onlyJob returns the name of the only Job, which is that of a release.
