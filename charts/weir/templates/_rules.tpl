@@ -140,17 +140,18 @@ What it reads of the whole cluster, whatever namespaces it works in.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get]
-# Other regions, and the labels that decide which namespaces may use them.
+# Other regions.
 - apiGroups: [weir.dev]
   resources: [remoteclusters]
   verbs: [get, list, watch]
 - apiGroups: [weir.dev]
   resources: [remoteclusters/status]
   verbs: [update]
+{{- end }}
+# The labels that decide which namespaces may use a MetricSource or a RemoteCluster.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
-{{- end }}
 # A Gateway that is gone never takes a canary's traffic away: Weir need not wait
 # for it. Routes may name Gateways of any namespace. Where several controllers
 # answer for one, its class says whose it is.

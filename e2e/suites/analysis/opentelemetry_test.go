@@ -174,7 +174,8 @@ func serverErrors(name string) v1alpha1.Metric {
 func TestOpenTelemetryExample(t *testing.T) {
 	t.Parallel()
 	f := dotted.open(t, "otel-example")
-	f.ApplyYAML(example(f, "30-opentelemetry.yaml", "warmUp: 1m", "warmUp: 1s"))
+	// The braces of a route template must not end the selector.
+	f.ApplyYAML(example(f, "30-opentelemetry.yaml", "warmUp: 1m", "warmUp: 1s", `_seconds"}`, `_seconds", http_route="/items/{id}"}`))
 	f.Await("the Rollout to be stable", framework.InState(v1alpha1.ReasonStable))
 	n := release(f, nil)
 	f.Await("the rollback", framework.RolledBack(n))

@@ -63,7 +63,7 @@ func unused() map[audit.Right]string {
 		"get apps/controllerrevisions":                      ring,
 		"patch pods":                                        ring,
 		"delete pods":                                       ring,
-		"get namespaces":                                    ring,
+		"get namespaces":                                    "asked for where a source selects namespaces: suites/analysis does so with these roles",
 		"get weir.dev/remoteclusters":                       ring,
 		"update weir.dev/remoteclusters/status":             ring,
 		"list control.k8ssandra.io/cassandratasks":          ring,
