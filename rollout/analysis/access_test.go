@@ -66,13 +66,13 @@ func TestAccess(t *testing.T) {
 func TestClusterStatusQuotesNoSeries(t *testing.T) {
 	prom := source("prom", true)
 	prom.Spec = isolating()
-	shared := &v1alpha1.ClusterAnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`r{customer="a|b"}`)}}
+	shared := &v1alpha1.ClusterAnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Name: "a"}, Spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`r{code="teapot"}`)}}
 	rollout := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"}}
 	rollout.Spec.WorkloadRef.Name = "web"
 	rollout.Spec.Analysis = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Kind: kindClusterTemplate, Name: "a"}}}
 	c := counted(t, new(0), prom, shared, rollout)
 	s := &TemplateStatus{Writer: c, Cluster: true, Catalog: NewCatalog(c), Sources: func(context.Context, string) (metrics.Source, error) {
-		return scraped{series: []map[string]string{{"__name__": "up"}, {"__name__": "r", "customer": "acme"}}}, nil
+		return scraped{series: []map[string]string{{"__name__": "up"}, {"__name__": "r", "code": "418"}}}, nil
 	}}
 	key := client.ObjectKeyFromObject(shared)
 	if _, err := s.Reconcile(t.Context(), reconcile.Request{NamespacedName: key}); err != nil {
@@ -81,7 +81,7 @@ func TestClusterStatusQuotesNoSeries(t *testing.T) {
 	if err := c.Get(t.Context(), key, shared); err != nil {
 		t.Fatal(err)
 	}
-	if got := summary(shared.Status.Conditions)[0]; !strings.Contains(got, "finds no data for shop/web") || strings.Contains(got, "acme") {
+	if got := summary(shared.Status.Conditions)[0]; !strings.Contains(got, "finds no data for shop/web") || strings.Contains(got, "418") {
 		t.Errorf("got %q, want the workload and no label value", got)
 	}
 }
