@@ -40,6 +40,9 @@ data:
       end
       local held = obj.metadata.generation > (status.observedGeneration or 0) or updated < (spec.replicas or 1) or all > updated
       if held and labels["weir.dev/ready-when"] == "Promoted" then
+        if (obj.metadata.annotations or {})["weir.dev/paused-by"] == "weir-rollback" then
+          return {status = "Degraded", message = "Rollout " .. rollout .. " has rolled the template back"}
+        end
         return {status = "Progressing", message = "Waiting for Rollout " .. rollout .. " to promote the template"}
       end
       return {status = "Healthy", message = "Released in steps by Rollout " .. rollout}

@@ -11,14 +11,18 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// page is the page of the docs whose snippets run here.
-const page = "../../../docs/gitops.md"
+// pages are the pages of the docs whose snippets run here.
+var pages = []string{"../../../docs/gitops.md", "../../../docs/pipelines.md"}
 
-// snippet is the block of the page that has a text in it, without its indentation.
-func snippet(t *testing.T, with string) string {
+// snippet is the block of the pages that has a text in it, without its indentation.
+func snippet(t testing.TB, with string) string {
 	t.Helper()
-	text, err := os.ReadFile(page)
-	framework.Must(t, err)
+	var text []byte
+	for _, page := range pages {
+		more, err := os.ReadFile(page)
+		framework.Must(t, err)
+		text = append(text, more...)
+	}
 	var found []string
 	for i, block := range strings.Split(string(text), "```") {
 		if i%2 == 0 || !strings.Contains(block, with) {
@@ -29,7 +33,7 @@ func snippet(t *testing.T, with string) string {
 		found = append(found, strings.ReplaceAll("\n"+block, "\n"+indent, "\n")[1:])
 	}
 	if len(found) != 1 {
-		t.Fatalf("%d snippets of %s have %q in them, not one", len(found), page, with)
+		t.Fatalf("%d snippets of %s have %q in them, not one", len(found), pages, with)
 	}
 	return found[0]
 }

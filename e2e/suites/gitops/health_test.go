@@ -148,6 +148,16 @@ func TestRolloutHealth(t *testing.T) {
 			head + "2, conditions: [{type: Ready, status: 'False', reason: InvalidSpec, message: weight}, {type: Stalled, status: 'True'}]}}",
 			health.HealthStatusHealthy, status.InProgressStatus,
 		},
+		"AwaitsPromotion": {
+			"readyWhen is Promoted",
+			head + "3, conditions: [{type: Ready, status: Unknown, reason: Releasing, message: step 1}, {type: Reconciling, status: 'True'}, {type: Stalled, status: 'False'}]}}",
+			health.HealthStatusProgressing, status.InProgressStatus,
+		},
+		"NewSyncID": {
+			"the success is that of the previous push",
+			head + "2, conditions: [{type: Ready, status: 'True', reason: Stable, message: stable}]}, spec: {readyWhen: Promoted, syncID: b}}",
+			health.HealthStatusProgressing, status.InProgressStatus,
+		},
 		"WrongSpec": {
 			"only an edit helps",
 			head + "3, conditions: [{type: Ready, status: 'False', reason: InvalidSpec, message: weight}, {type: Stalled, status: 'True'}]}}",

@@ -69,16 +69,18 @@ func (h *helm) set(values string) {
 }
 
 // mode is with which flags a command runs.
-type mode bool
+type mode int
 
 const (
-	plain mode = false
+	plain mode = iota
+	// waiting is --wait.
+	waiting
 	// careful is --wait --rollback-on-failure.
-	careful mode = true
+	careful
 )
 
 func (m mode) strategy() kube.WaitStrategy {
-	if m == careful {
+	if m != plain {
 		return kube.StatusWatcherStrategy
 	}
 	return kube.HookOnlyStrategy
@@ -87,7 +89,7 @@ func (m mode) strategy() kube.WaitStrategy {
 func (h *helm) install() error {
 	install := action.NewInstall(h.config)
 	install.ReleaseName, install.Namespace = framework.Name, h.Namespace
-	install.Timeout, install.WaitStrategy, install.RollbackOnFailure = h.Timeout, h.mode.strategy(), bool(h.mode)
+	install.Timeout, install.WaitStrategy, install.RollbackOnFailure = h.Timeout, h.mode.strategy(), h.mode == careful
 	_, err := install.RunWithContext(h.T.Context(), h.chart, h.values)
 	return err
 }
@@ -95,7 +97,7 @@ func (h *helm) install() error {
 func (h *helm) upgrade() error {
 	upgrade := action.NewUpgrade(h.config)
 	upgrade.Namespace = h.Namespace
-	upgrade.Timeout, upgrade.WaitStrategy, upgrade.RollbackOnFailure = h.Timeout, h.mode.strategy(), bool(h.mode)
+	upgrade.Timeout, upgrade.WaitStrategy, upgrade.RollbackOnFailure = h.Timeout, h.mode.strategy(), h.mode == careful
 	_, err := upgrade.RunWithContext(h.T.Context(), framework.Name, h.chart, h.values)
 	return err
 }

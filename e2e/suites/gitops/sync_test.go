@@ -2,11 +2,15 @@ package gitops
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/health"
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/sync"
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/sync/common"
+	"github.com/argoproj/argo-cd/gitops-engine/pkg/sync/hook"
 	"github.com/argoproj/argo-cd/gitops-engine/pkg/utils/kube"
 	"github.com/go-logr/logr"
 	"helm.sh/helm/v4/pkg/action"
@@ -36,7 +40,13 @@ func (h *helm) rendered() []*unstructured.Unstructured {
 	install.ReleaseName, install.Namespace, install.DryRunStrategy = framework.Name, h.Namespace, action.DryRunClient
 	made, err := install.RunWithContext(h.T.Context(), h.chart, h.values)
 	h.Must(err)
-	objects, err := kube.SplitYAML([]byte(made.(*release.Release).Manifest + "---" + lastWave))
+	text := made.(*release.Release).Manifest + "---" + lastWave
+	for _, hook := range made.(*release.Release).Hooks {
+		if slices.Contains(hook.Events, release.HookPostUpgrade) {
+			text += "\n---\n" + hook.Manifest
+		}
+	}
+	objects, err := kube.SplitYAML([]byte(text))
 	h.Must(err)
 	for _, obj := range objects {
 		obj.SetNamespace(h.Namespace)
@@ -46,6 +56,20 @@ func (h *helm) rendered() []*unstructured.Unstructured {
 
 // sync applies objects as Argo CD does, wave by wave, and checks that the sync succeeds.
 func (h *helm) sync(what string) {
+	h.T.Helper()
+	var err error
+	result := h.startSync(h.afterWave)
+	h.Eventually("the sync of "+what+" to end", func(context.Context) error {
+		err = result()
+		return framework.Expect(!errors.Is(err, errRunning), "%v", err)
+	})
+	if err != nil {
+		h.T.Fatalf("the sync of %s: %v", what, err)
+	}
+}
+
+// startSync returns a function that advances a sync and gives its result so far.
+func (h *helm) startSync(afterWave common.SyncWaveHook) (result func() error) {
 	h.T.Helper()
 	var (
 		config, err = h.Config(framework.Admin)
@@ -57,28 +81,42 @@ func (h *helm) sync(what string) {
 		results     []common.ResourceSyncResult
 	)
 	h.Must(err)
-	h.Eventually("the sync of "+what+" to end", func(context.Context) error {
-		seen := sync.ReconciliationResult{Target: objects}
+	advance := func() {
+		var seen sync.ReconciliationResult
 		for _, obj := range objects {
 			live, err := kubectl.GetResource(h.T.Context(), config, obj.GroupVersionKind(), obj.GetName(), h.Namespace)
 			if apierrors.IsNotFound(err) {
 				live, err = nil, nil
 			}
 			h.Must(err)
-			seen.Live = append(seen.Live, live)
+			if hook.IsHook(obj) {
+				// As in sync.Reconcile, a hook is no target, and its live object has none.
+				if seen.Hooks, obj = append(seen.Hooks, obj), nil; live == nil {
+					continue
+				}
+			}
+			seen.Target, seen.Live = append(seen.Target, obj), append(seen.Live, live)
 		}
 		operation, cleanup, err := sync.NewSyncContext("1", seen, config, config, kubectl, h.Namespace,
 			sync.WithLogr(logr.Discard()), sync.WithHealthOverride(readArgoSettings(h.T)),
 			sync.WithInitialState(phase, message, results, began),
-			sync.WithSyncWaveHook(h.afterWave))
+			sync.WithSyncWaveHook(afterWave))
 		h.Must(err)
+		defer cleanup()
 		operation.Sync()
 		phase, message, results = operation.GetState()
-		cleanup()
-		return framework.Expect(phase.Completed(), "it is %s: %s", phase, message)
-	})
-	if phase != common.OperationSucceeded {
-		h.T.Fatalf("the sync of %s is %s: %s", what, phase, message)
+	}
+	return func() error {
+		if !phase.Completed() {
+			advance()
+		}
+		switch {
+		case !phase.Completed():
+			return fmt.Errorf("%w: %s", errRunning, message)
+		case phase != common.OperationSucceeded:
+			return fmt.Errorf("it is %s: %s", phase, message)
+		}
+		return nil
 	}
 }
 
