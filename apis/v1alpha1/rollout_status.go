@@ -198,6 +198,10 @@ type ReleaseStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	FailedRevision string `json:"failedRevision,omitempty"`
+	// queuedRevision is the newest version, while it waits for the end of this release.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	QueuedRevision string `json:"queuedRevision,omitempty"`
 	// startTime of the release.
 	// +optional
 	StartTime *metav1.Time `json:"startTime,omitempty"`

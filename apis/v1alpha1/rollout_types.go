@@ -113,6 +113,13 @@ type RolloutSpec struct {
 	// +optional
 	OnFailure FailurePolicy `json:"onFailure,omitempty"`
 
+	// onNewVersion controls what happens when a version is pushed during a release. With
+	// Supersede, Weir rolls the release back and releases the new version. With Queue, the release
+	// goes on until its promotion or rollback, and Weir then releases the newest version. A revert
+	// to the stable version ends the release either way. Defaults to Supersede.
+	// +optional
+	OnNewVersion NewVersionPolicy `json:"onNewVersion,omitempty"`
+
 	// onScaledToZero controls what happens to a version that is pushed while the workload has
 	// zero replicas. With Hold, the version waits: on scale-up the stable version starts, and
 	// the release begins at its first step. With Promote, it becomes stable immediately,

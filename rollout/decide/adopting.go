@@ -27,7 +27,7 @@ func (d *decider) planAdopting() {
 		return
 	}
 	d.ensureFinalizer()
-	if v := d.in.Preview; v != nil && v.Revision != "" && (v.Revision != canary || d.handedOver && (d.rolled != nil || t.Revision != canary)) {
+	if v := d.in.Preview; v != nil && v.Revision != "" && (v.Revision != canary || d.handedOver && (d.rolled != nil || !d.endsWithCanary())) {
 		// A promotion that does not take its way may leave other pods than the canary's.
 		d.widenPreview()
 	}
@@ -41,6 +41,11 @@ func (d *decider) planAdopting() {
 // handOver brings the canary and the traffic to where the workload can adopt,
 // and hands over.
 func (d *decider) handOver() {
+	if t := &d.in.Target; d.queued() != "" && !t.Paused {
+		d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a new template came during the handover"})
+		d.await(WaitHandOver, "the newest template to be held")
+		return
+	}
 	if c := d.canary; c != nil && c.Available == 0 && d.in.Target.Replicas > 0 && d.stableAvailable > 0 && !d.giveBackTraffic() {
 		return // Until its pods are back, those of stable serve.
 	}
@@ -64,6 +69,9 @@ func (d *decider) handOver() {
 		return
 	}
 	switch {
+	case d.queued() != "":
+		d.do(Effect{Kind: EffectAdopt, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the paused workload adopts the canary's pods"})
+		d.await(WaitHandOver, awaitsAdoption)
 	case !t.Vetoed || t.Paused:
 		d.do(Effect{Kind: EffectBeginHandOver, Revision: c.Hash, Size: n, Raise: true, Why: "the canary is at full size and available"})
 		d.await(WaitHandOver, "the Deployment controller to notice the handover")
@@ -117,7 +125,7 @@ func (d *decider) awaitEvenSizes() bool {
 // the workload.
 func (d *decider) successor() string {
 	c := d.canary
-	if c == nil || c.Available == 0 || d.rolled != nil || d.in.Target.Revision != d.st.Canary.Revision {
+	if c == nil || c.Available == 0 || d.rolled != nil || !d.endsWithCanary() {
 		return ""
 	}
 	if d.stable != nil && !d.handedOver {

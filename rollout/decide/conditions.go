@@ -39,7 +39,7 @@ func (d *decider) assess() conditions.State {
 	case d.stage == v1alpha1.StageIdle:
 		return d.assessIdle()
 	}
-	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.routeNote() + d.heldNote()}
+	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.queuedNote() + d.routeNote() + d.heldNote()}
 	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected
 	return s
 }

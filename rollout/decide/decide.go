@@ -267,6 +267,7 @@ func (d *decider) run() {
 		}
 		decided = d.stage == before
 	}
+	d.recordQueued()
 	if d.in.Target.UID != "" && !d.isLabelled() && !d.deleting && d.mayHold() {
 		d.ensureLabel()
 	}

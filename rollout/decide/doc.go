@@ -37,6 +37,7 @@
 //	  exposure.go   its pods and its weight, and whether they are in force
 //	  rewrites.go   what happens when a tool takes the weight away
 //	  switching.go  the weight of a Service without a route
+//	queue.go        a newer version that waits for the end of the release
 //	adopting.go     its pods become the workload's own
 //	rollingback.go  its traffic and its pods go
 //	  failed.go     what failed stays held
@@ -68,7 +69,8 @@
 //  5. Confirm each effect between the read of its object and its write: read the
 //     Rollout again, which must have the resourceVersion that was recorded.
 //     Before an effect with Raise it must not be being deleted either, and the
-//     workload's template must still be the canary's. In that order whatever
+//     workload's template must still be the canary's or the queued one.
+//     In that order whatever
 //     changes later makes the write fail; in the other, a process that was
 //     stopped in between writes long after its time.
 //  6. Then events and answers to Approvals, best effort.

@@ -86,7 +86,7 @@ func (d *decider) ending() ending {
 	// Names of revisions also rest on the sets, so in the same generation only
 	// live reads count.
 	known := t.Generation <= st.Workload.ObservedGeneration
-	switch refused := d.refusal(); {
+	switch refused, superseded := d.refusal(), d.superseded(known); {
 	case d.deleting:
 		return ending{cause: v1alpha1.CauseDeleted, message: "the Rollout is being deleted"}
 	case t.UID == "":
@@ -99,8 +99,8 @@ func (d *decider) ending() ending {
 		return refused // Or a revert in the same moment would hide that the version has failed.
 	case t.Revision == st.Stable.Revision:
 		return ending{cause: v1alpha1.CauseReverted, message: "the template was reverted to the stable version", live: known}
-	case t.Revision != st.Canary.Revision:
-		return ending{cause: v1alpha1.CauseSuperseded, message: "a newer version was pushed", live: known}
+	case t.Revision != st.Canary.Revision && superseded.cause != "":
+		return superseded
 	case d.in.Provider != st.Traffic.Provider && len(d.in.Problems) == 0:
 		return ending{cause: v1alpha1.CauseSuperseded, live: true,
 			message: fmt.Sprintf("the traffic provider changed from %s to %s", st.Traffic.Provider, d.in.Provider)}

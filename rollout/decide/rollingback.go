@@ -162,6 +162,7 @@ func (d *decider) end() {
 		d.resumeRestart()
 		d.forgetCanary()
 	default:
+		d.warnBehind()
 		d.forgetCanary()
 	}
 }

@@ -61,6 +61,9 @@ type Backend struct {
 	// Apart says that a Service of the user's fits only one of the two versions: what was
 	// pushed with the new one has turned it to other ports or labels.
 	Apart bool
+	// MissesCanary says that a Service of the user's was turned to ports or labels that the
+	// workload's template has and the canary lacks. It is known live.
+	MissesCanary bool
 	// Mixed says that a Service of the user's selects pods of others as well, which would
 	// lose it if it were narrowed.
 	Mixed bool

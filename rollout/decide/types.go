@@ -361,7 +361,9 @@ const (
 	// that the workload adopts it. If: the workload has the annotation, is not
 	// paused, and its controller has seen that (a paused one that adopts a set
 	// takes pods from it); its template is Revision; size and available pods of the set are
-	// its replicas, and so is the size of its own active set.
+	// its replicas, and so is the size of its own active set. With a queued revision, the
+	// template is that one instead, the workload is paused and its controller has seen that, and
+	// routes and Services are as for EffectBeginHandOver. The set then keeps its size.
 	EffectAdopt EffectKind = "Adopt"
 	// EffectEndHandOver takes the annotation off the workload, and pauses it in the
 	// same write where no set of its own runs its template: its controller would

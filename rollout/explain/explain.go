@@ -31,7 +31,7 @@ type Explanation struct {
 	Gates []v1alpha1.GateStatus `json:"gates,omitempty"`
 	// Evidence on which the newest decision rests.
 	Evidence []string `json:"evidence,omitempty"`
-	// Warnings say what got past the gates.
+	// Warnings say what got past the gates, and what keeps the newest version waiting.
 	Warnings []string `json:"warnings,omitempty"`
 	// Pods says how often the canary's pods failed, and whether a restart is pending.
 	Pods []string `json:"pods,omitempty"`
@@ -62,7 +62,7 @@ func New(r *v1alpha1.Rollout, now time.Time) Explanation {
 		Position: r.Status.Release.Position,
 		Next:     s.texts(next(r, s.State, now)),
 		Evidence: s.texts(Evidence(r)),
-		Warnings: s.texts(s.warnings()),
+		Warnings: s.texts(append(s.warnings(), queueNotes(r, now)...)),
 		Pods:     s.texts(podNotes(r)),
 	}
 	if r.Status.Release.Stage != v1alpha1.StageIdle {

@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -78,6 +79,23 @@ func podNotes(r *v1alpha1.Rollout) []string {
 			line += " It waits while a new pod does not start or a PodDisruptionBudget refuses an eviction."
 		}
 		lines = append(lines, line)
+	}
+	return lines
+}
+
+// queueNotes says which version waits for the release, and whether releases keep being superseded.
+func queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
+	var lines []string
+	release := &r.Status.Release
+	if release.QueuedRevision != "" {
+		line := fmt.Sprintf("Revision %s is queued, and is released when release %d has ended.", release.QueuedRevision, release.Number)
+		if release.Stage.GoesUp() {
+			line += " To go on to it now, run " + words.Command("abort", Reference(r)) + "."
+		}
+		lines = append(lines, line)
+	}
+	if behind := words.StableBehind(r, r.Status.History, now); behind != "" && release.Stage.GoesUp() {
+		lines = append(lines, behind+".")
 	}
 	return lines
 }

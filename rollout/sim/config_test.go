@@ -36,6 +36,7 @@ type Config struct {
 	DeletionPolicy  v1alpha1.DeletionPolicy
 	OnZero          v1alpha1.ZeroPolicy
 	OnDown          v1alpha1.StableDownPolicy
+	OnNewVersion    v1alpha1.NewVersionPolicy
 	OtherCallers    v1alpha1.OtherCallers
 	Sessions        bool
 	Deadline, Drain v1alpha1.Duration
@@ -95,6 +96,7 @@ func (c *Config) spec() v1alpha1.RolloutSpec {
 		DeletionPolicy:   c.DeletionPolicy,
 		OnScaledToZero:   c.OnZero,
 		OnStableDown:     c.OnDown,
+		OnNewVersion:     c.OnNewVersion,
 		ProgressDeadline: c.Deadline,
 		Capacity:         &v1alpha1.Capacity{ScaleDownDelay: c.Drain},
 	}
@@ -247,6 +249,9 @@ func randomConfig(rng *rand.Rand) Config {
 	we := &c.Weather
 	we.kubelet, we.restore, we.replace, we.freeze = seldom(40), seldom(4), seldom(8), seldom(8)
 	c.Reverts, c.Outages = we.deploy%3 == 0, we.deploy%2 == 0 // Without a draw, the seeds of the hunts stay valid.
+	if we.deploy%4 == 1 {
+		c.OnNewVersion = v1alpha1.NewVersionQueue
+	}
 	return c
 }
 

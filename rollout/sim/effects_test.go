@@ -135,7 +135,7 @@ func (w *World) confirmed(p *process, e *decide.Effect) bool {
 	if t := w.target.live(); e.Kind == decide.EffectAdopt && (t.uid != p.on.target.uid || t.generation != p.on.target.generation || t.vetoed != p.on.target.vetoed) {
 		return false
 	}
-	return !e.Raise || ro.DeletionTimestamp == nil && w.liveRevision() == ro.Status.Canary.Revision
+	return !e.Raise || ro.DeletionTimestamp == nil && (w.liveRevision() == ro.Status.Canary.Revision || isQueued(&ro.Status, w.liveRevision()))
 }
 
 // safe says whether canary pods may exist: no user's Service selects them,
@@ -228,8 +228,18 @@ func (w *World) fitsTarget(e *decide.Effect, on *basis) bool {
 	if w.cfg.Mutant == NoRestoreBeforeHandover {
 		return true
 	}
+	return w.isGivenBack(c.hash)
+}
+
+// isGivenBack reports whether the routes are the user's again, and the user's Service selects a canary.
+func (w *World) isGivenBack(canary hash) bool {
 	pin := w.services.live().user.pin
-	return !w.shielded() || !w.anySplit() && w.allProcessed() && (pin == hash{} || pin == c.hash)
+	return !w.shielded() || !w.anySplit() && w.allProcessed() && (pin == hash{} || pin == canary)
+}
+
+// isQueued reports whether a record has a revision waiting for its release.
+func isQueued(st *v1alpha1.RolloutStatus, revision string) bool {
+	return revision != "" && revision == st.Release.QueuedRevision
 }
 
 // evenSets says whether every active set of the workload has its size.
@@ -447,6 +457,9 @@ func (w *World) performSet(p *process, e *decide.Effect) {
 		s.size = e.Size
 	case decide.EffectAdopt:
 		s.labelled, s.owner = true, decide.OwnerTarget
+		if p.on.target.paused && w.cfg.Mutant != NoKeptSize {
+			s.max = p.on.target.replicas + w.cfg.Surge
+		}
 		// Scaled between the check and this write, the workload begins its roll with
 		// sets of another size.
 		w.ledger.scaledInRoll = w.ledger.scaledInRoll || w.target.live().replicas != s.size

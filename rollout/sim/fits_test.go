@@ -115,7 +115,11 @@ func (w *World) fitsSet(p *process, e *decide.Effect, on *basis) bool {
 		c := on.sets.find(hashNamed(e.Revision))
 		return s.owner == decide.OwnerTarget && t.paused && c != nil && c.owner == decide.OwnerTarget && (c.size > 0 || s.available == 0)
 	case decide.EffectAdopt:
-		return ours && t.vetoed && !t.paused && !t.actsPaused && on.revision() == e.Revision && s.size == t.replicas && s.available == t.replicas && on.evenSets()
+		ready := t.vetoed && !t.paused && !t.actsPaused && on.revision() == e.Revision
+		if st := &p.rollout.Status; st.Release.QueuedRevision != "" {
+			ready = t.paused && t.observed >= t.generation && isQueued(st, on.revision()) && w.isGivenBack(s.hash)
+		}
+		return ours && ready && s.size == t.replicas && s.available == t.replicas && on.evenSets()
 	default: // Unveto
 		return !t.vetoed
 	}

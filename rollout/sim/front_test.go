@@ -88,6 +88,7 @@ func (p *process) observeUser(in *decide.Input, sv *service, sl *slice) decide.B
 	if p.w.cfg.Turns && stable.template != 0 {
 		t := p.w.target.at(p.View[kindTarget])
 		b.Apart = !sv.asked.reaches(stable.template) && sv.asked.reaches(t.template)
+		b.MissesCanary = in.Fresh && canary.template != 0 && !sv.asked.reaches(canary.template) && sv.asked.reaches(t.template)
 		b.Outdated = !sv.pin.isWide() && !sv.lead.reaches(sv.pin.template) && p.w.fit(sv, sv.pin.template, &in.Rollout.Status) != sv.lead
 	}
 	return b

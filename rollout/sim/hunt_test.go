@@ -62,6 +62,7 @@ var hunts = []struct {
 	{WidenBeforeShrink, 4613, "", "a step at 20 percent begins with half of the traffic"},
 	{NoServiceSeal, 0, "switch-fenced", "a switch in flight lands after the rollback"},
 	{NoPruning, 0, "history", "the workload prefers its own old set, and restarts every pod"},
+	{NoKeptSize, 0, "queue", "a paused workload takes verified pods from the canary that it adopts"},
 	{GoneForGood, 1, "", "a release is rolled back for a workload that was recreated long before"},
 	{DeletionShipsFailed, 1021, "", "deleting the Rollout ships the version that it rolled back"},
 	{DeletionIgnoresKeepPaused, 1, "", "deleting the Rollout ships a version that was to stay paused"},

@@ -139,6 +139,8 @@ const (
 	RevertForth
 	// ExcusedAgain forgets that an outage has ended a release of the version.
 	ExcusedAgain
+	// NoKeptSize lets a paused workload scale the set that it adopts in proportion.
+	NoKeptSize
 	mutants
 )
 
@@ -155,7 +157,8 @@ func (m Mutant) String() string {
 		"NarrowBeforeSlices", "WidenBeforeShrink", "NoServiceSeal",
 		"GoneForGood", "DeletionShipsFailed", "DeletionIgnoresKeepPaused", "EarlyHandover", "LetsGoFailed",
 		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback",
-		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertForth", "ExcusedAgain"}[m]
+		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertForth", "ExcusedAgain",
+		"NoKeptSize"}[m]
 }
 
 // mutateInput shows the core something other than what is there.

@@ -281,6 +281,7 @@ var settings = map[string]func(*Config, string){
 	"on-failure":  func(c *Config, v string) { c.OnFailure = v1alpha1.FailurePolicy(v) },
 	"deletion":    func(c *Config, v string) { c.DeletionPolicy = v1alpha1.DeletionPolicy(v) },
 	"down":        func(c *Config, v string) { c.OnDown = v1alpha1.StableDownPolicy(v) },
+	"on-new":      func(c *Config, v string) { c.OnNewVersion = v1alpha1.NewVersionPolicy(v) },
 	"at-zero":     func(c *Config, v string) { c.OnZero = v1alpha1.ZeroPolicy(v) },
 	"preview":     func(c *Config, v string) { c.Preview = v == "yes" },
 	"turns":       func(c *Config, v string) { c.Turns = v == "yes" },

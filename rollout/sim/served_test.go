@@ -190,7 +190,8 @@ func (w *World) checkEnd(st *v1alpha1.RolloutStatus, c *set) {
 	if c == nil || c.available == 0 {
 		l.steppedIn = true
 	}
-	if c == nil || c.available == 0 || w.cfg.OtherCallers == v1alpha1.OtherCallersShared || w.target.live().template != c.hash.template {
+	if c == nil || c.available == 0 || w.cfg.OtherCallers == v1alpha1.OtherCallersShared ||
+		w.target.live().template != c.hash.template && !isQueued(st, w.liveRevision()) {
 		return
 	}
 	old, rs := hashNamed(st.Stable.Revision), w.routes.live()

@@ -166,7 +166,7 @@ func (w *World) checkDeploymentWrite(before, after *set) {
 	}
 	// What it does by an older view of the Deployment is what users have wanted.
 	seen := &w.dc.pass.d
-	wanted := t.template == after.hash.template && t.template == seen.template && t.replicas == seen.replicas
+	wanted := (t.template == after.hash.template || t.paused && isQueued(st, w.liveRevision())) && t.template == seen.template && t.replicas == seen.replicas
 	switch {
 	case !wanted || after.size >= min(t.replicas, before.size):
 	case l.scaledInRoll && w.exempt(scaledInHandover):

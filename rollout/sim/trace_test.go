@@ -91,6 +91,9 @@ func summary(st *v1alpha1.RolloutStatus) string {
 		fmt.Fprintf(&b, " step %s at %s", r.Position, percent(st.Record.DesiredWeight))
 	default:
 	}
+	if r.QueuedRevision != "" {
+		fmt.Fprintf(&b, " queued %s", r.QueuedRevision)
+	}
 	if st.Record.Lowered {
 		fmt.Fprintf(&b, " lowered (%d)", st.Record.Lowerings)
 	}

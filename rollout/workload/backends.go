@@ -282,7 +282,7 @@ func (s *snapshot) userFact(service *corev1.Service, endpointSlices []discoveryv
 		fact.Outdated = hasLostPin(service) || wrongIn(service)
 		return fact
 	}
-	fact.Ports = portLines(service)
+	fact.Ports, fact.MissesCanary = portLines(service), s.missesCanary(service)
 	if shared(s.rollout) {
 		fact.ReadyOthers = int32(len(readyPods(endpointSlices))) - fact.ReadyCanary
 	}

@@ -121,7 +121,7 @@ func (c *Client) Confirm(ctx context.Context, basis Basis) error {
 }
 
 // ConfirmRaise is Confirm for effects that raise. In addition, the Rollout is
-// not being deleted, and the workload's template is still the canary's.
+// not being deleted, and the workload's template is still the canary's or the queued one.
 func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
 	canary := basis.Rollout.Status.Canary.Revision
 	target, err := c.target(ctx, basis)
@@ -138,7 +138,11 @@ func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
 		if err != nil {
 			return err
 		}
-		if err := s.templateIs(canary); err != nil {
+		want := canary
+		if queued := basis.Rollout.Status.Release.QueuedRevision; queued != "" {
+			want = queued
+		}
+		if err := s.templateIs(want); err != nil {
 			return err
 		}
 	}

@@ -88,12 +88,8 @@ func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) e
 	if ok && set.owner != decide.OwnerWeir {
 		return nil
 	}
-	if err := s.templateIs(effect.Revision); err != nil {
+	if err := c.checkAdoption(ctx, basis, s, effect.Revision); err != nil {
 		return err
-	}
-	if !vetoed(s.target) || c.actsPaused(s.target) {
-		return unmet("Deployment %q is not ready to adopt: handover annotation %t, paused %t, or its controller may still take it for paused",
-			s.target.Name, vetoed(s.target), s.target.Spec.Paused)
 	}
 	if !ok || set.hash() != effect.Revision {
 		return unmet("ReplicaSet %q is not the canary of revision %q", effect.Name, effect.Revision)
@@ -113,6 +109,9 @@ func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) e
 	before := set.DeepCopy()
 	set.Labels = labels.Merge(set.Spec.Template.Labels, labels.Set{HashLabel: effect.Revision})
 	delete(set.Annotations, v1alpha1.SeqAnnotation)
+	if s.target.Spec.Paused {
+		s.keepSize(&set.ObjectMeta)
+	}
 	set.OwnerReferences = slices.DeleteFunc(set.OwnerReferences, isLink)
 	// The selectors of other Deployments may match these labels, too. Without a controller the
 	// set would go to whichever comes first.
@@ -122,6 +121,21 @@ func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) e
 		}
 	}
 	return c.patch(ctx, basis, before, set.ReplicaSet)
+}
+
+// checkAdoption makes sure that the workload is ready to adopt the canary of a revision.
+func (c *Client) checkAdoption(ctx context.Context, basis Basis, s *snapshot, revision string) error {
+	if basis.Rollout.Status.Release.QueuedRevision != "" {
+		return c.checkPausedAdoption(ctx, basis, s)
+	}
+	if err := s.templateIs(revision); err != nil {
+		return err
+	}
+	if !vetoed(s.target) || c.actsPaused(s.target) {
+		return unmet("Deployment %q is not ready to adopt: handover annotation %t, paused %t, or its controller may still take it for paused",
+			s.target.Name, vetoed(s.target), s.target.Spec.Paused)
+	}
+	return nil
 }
 
 const (

@@ -1836,6 +1836,11 @@ spec:
                       as in "3/5".
                     maxLength: 16
                     type: string
+                  queuedRevision:
+                    description: queuedRevision is the newest version, while it waits
+                      for the end of this release.
+                    maxLength: 63
+                    type: string
                   recheck:
                     description: recheck is the test of the stable version after the
                       release has failed with all traffic.

@@ -300,6 +300,13 @@ spec:
                 - Rollback
                 - Hold
                 type: string
+              onNewVersion:
+                description: |-
+                  onNewVersion controls what happens when a version is pushed during a release. With Supersede, Weir rolls the release back and releases the new version. With Queue, the release goes on until its promotion or rollback, and Weir then releases the newest version. A revert to the stable version ends the release either way. Defaults to Supersede.
+                enum:
+                - Supersede
+                - Queue
+                type: string
               onScaledToZero:
                 description: |-
                   onScaledToZero controls what happens to a version that is pushed while the workload has zero replicas. With Hold, the version waits: on scale-up the stable version starts, and the release begins at its first step. With Promote, it becomes stable immediately, untested, skipping all steps and gates. Use Promote for workloads that run too rarely to finish a release. Defaults to Hold.
@@ -320,7 +327,7 @@ spec:
                 type: boolean
               progressDeadline:
                 description: |-
-                  progressDeadline is how long a step may take to get its pods and traffic before the release fails. The clock stops while the release waits for a gate, is paused, or the cluster has no room. The workload's minReadySeconds is added. Defaults to the longest of 10m, the workload's progressDeadlineSeconds, and the time its startup probes allow.
+                  progressDeadline is how long a step may take to get its pods before the release fails. The clock stops while the release waits for a gate, is paused, or the cluster has no room. The workload's minReadySeconds is added. Defaults to the longest of 10m, the workload's progressDeadlineSeconds, and the time its startup probes allow.
                 maxLength: 24
                 type: string
                 x-kubernetes-validations:
@@ -1591,6 +1598,11 @@ spec:
                     description: position is the current step and the number of steps,
                       as in "3/5".
                     maxLength: 16
+                    type: string
+                  queuedRevision:
+                    description: queuedRevision is the newest version, while it waits
+                      for the end of this release.
+                    maxLength: 63
                     type: string
                   recheck:
                     description: recheck is the test of the stable version after the

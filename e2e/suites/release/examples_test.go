@@ -63,6 +63,7 @@ var elsewhere = []string{
 	"20-cassandra-metrics.yaml",     // suites/cassandra
 	"21-cassandra-racks.yaml",       // suites/cassandra
 	"15-change-board.yaml",          // suites/people
+	"22-hook-after-promotion.yaml",  // suites/gitops
 	"18-ingress.yaml",               // suites/ingress
 	"30-opentelemetry.yaml",         // suites/analysis
 	"31-teams.yaml",                 // suites/analysis
@@ -132,6 +133,10 @@ func TestExamples(t *testing.T) {
 			workload: "orders", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
 			before:   resolvePreview,
 			promises: []string{"1/3 at 0%", "2/3 at 25%", "3/3 at 100%"},
+		},
+		"23-frequent-pushes.yaml": {
+			workload: "feed", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
+			promises: []string{"1/3 at 10%", "2/3 at 50%", "3/3 at 100%"},
 		},
 		"17-service-without-route.yaml": {
 			workload: "stock", native: true, edit: []string{"hold: 15m", "hold: 2s"},

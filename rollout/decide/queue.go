@@ -1,0 +1,93 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/words"
+)
+
+// With onNewVersion Queue, a release goes on although the workload has a newer template. The
+// workload's template is the queue, so only the newest version waits. The workload stays paused
+// throughout, even while it adopts the canary, and so cannot start the queued version.
+
+// queued returns the revision that waits for the end of the release, or "".
+func (d *decider) queued() string {
+	t, st := &d.in.Target, d.st
+	switch {
+	case d.in.Rollout.Spec.OnNewVersion != v1alpha1.NewVersionQueue,
+		!d.stage.GoesUp() && d.stage != v1alpha1.StageAdopting,
+		t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
+		return ""
+	}
+	return t.Revision
+}
+
+// superseded returns the ending for a newer template, which is empty if the release may finish first.
+// known is true if the record already rests on the workload's generation.
+func (d *decider) superseded(known bool) ending {
+	const pushed = "a newer version was pushed"
+	if d.queued() == "" {
+		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known}
+	}
+	if why := d.whyNotQueue(); why != "" {
+		return ending{cause: v1alpha1.CauseSuperseded, message: pushed + ", and was not queued because " + why, live: true}
+	}
+	return ending{}
+}
+
+// whyNotQueue returns why the newer template does not wait for the release, or "" if it does.
+func (d *decider) whyNotQueue() string {
+	t, c := &d.in.Target, d.canary
+	unfit := slices.IndexFunc(d.users, func(b Backend) bool { return b.MissesCanary })
+	switch {
+	case c == nil || c.Size == 0 || t.Replicas == 0:
+		return "the canary has no pods" // Only the workload's template can make its ReplicaSet.
+	case c.Available == 0 && c.Stuck != "":
+		return "the canary cannot start pods: " + c.Stuck
+	case d.outage:
+		return "the stable version has no available pod"
+	case !t.Paused && !t.Vetoed, d.lone != d.stable:
+		return "the workload has begun to roll out another version"
+	case unfit >= 0:
+		return fmt.Sprintf("Service %s no longer fits the canary", d.users[unfit].Name)
+	case d.isRevert():
+		return "it is a revert that skips the steps"
+	}
+	return ""
+}
+
+// recordQueued records the revision that waits. Effects that raise are confirmed against it.
+func (d *decider) recordQueued() {
+	queued := d.queued()
+	if queued == d.st.Release.QueuedRevision {
+		return
+	}
+	st := d.edit()
+	if st.Release.QueuedRevision = queued; queued != "" {
+		d.sawTarget()
+		d.event(EventNormal, "Queued", "Hold", fmt.Sprintf("Revision %s waits until release %d of revision %s has ended", queued, st.Release.Number, st.Canary.Revision))
+	}
+}
+
+// queuedNote names the revision that waits, for the message of the conditions.
+func (d *decider) queuedNote() string {
+	if queued := d.queued(); queued != "" {
+		return "; revision " + queued + " is queued"
+	}
+	return ""
+}
+
+// endsWithCanary reports whether the handover is to leave the workload with the canary's pods.
+func (d *decider) endsWithCanary() bool {
+	t, c := &d.in.Target, d.canary
+	return t.Revision == d.st.Canary.Revision || d.queued() != "" && c != nil && c.Size >= t.Replicas
+}
+
+// warnBehind warns if release after release is superseded.
+func (d *decider) warnBehind() {
+	if text := words.StableBehind(d.in.Rollout, d.st.History, d.in.Now); text != "" {
+		d.event(EventWarning, "StableBehind", "Observe", text)
+	}
+}

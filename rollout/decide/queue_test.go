@@ -1,0 +1,48 @@
+package decide
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// TestQueue: a newer template waits, unless the release cannot finish or should not.
+func TestQueue(t *testing.T) {
+	cases := map[string]struct {
+		change func(*Input)
+		// why is part of the reason for superseding the release, or empty if the template waits.
+		why string
+	}{
+		"Waits":        {func(*Input) {}, ""},
+		"Paused":       {func(in *Input) { in.Rollout.Spec.Paused = true }, ""},
+		"SlowScaleUp":  {func(in *Input) { in.Sets[1].Available, in.Sets[1].Stuck = 1, "a probe fails" }, ""},
+		"Default":      {func(in *Input) { in.Rollout.Spec.OnNewVersion = "" }, "a newer version was pushed"},
+		"NoCanary":     {func(in *Input) { in.Sets = in.Sets[:1] }, "the canary has no pods"},
+		"ScaledToZero": {func(in *Input) { in.Target.Replicas = 0 }, "the canary has no pods"},
+		"WrongImage":   {func(in *Input) { in.Sets[1].Available, in.Sets[1].Stuck = 0, "ErrImagePull" }, "cannot start pods: ErrImagePull"},
+		"StableDown":   {func(in *Input) { in.Sets[0].Available = 0 }, "the stable version has no available pod"},
+		"NotHeld":      {func(in *Input) { in.Target.Paused = false }, "has begun to roll out"},
+		"OtherPort":    {func(in *Input) { in.Backends[0].MissesCanary = true }, "Service web no longer fits"},
+	}
+	for name, tc := range cases {
+		st := settled(release(func(in *Input) {
+			in.Rollout.Spec.OnNewVersion, in.Rollout.Spec.ReadyWhen = v1alpha1.NewVersionQueue, v1alpha1.ReadyWhenPromoted
+			in.Target.Revision, in.Target.Generation, in.Target.ObservedGeneration = "wd", 6, 6
+			tc.change(in)
+		}))
+		r, ready := &st.Release, st.Conditions[0]
+		if tc.why != "" {
+			if r.Cause != v1alpha1.CauseSuperseded || !strings.Contains(r.Message, tc.why) || r.QueuedRevision != "" {
+				t.Errorf("%s: got cause %q (%s) and queued revision %q, want Superseded because %s", name, r.Cause, r.Message, r.QueuedRevision, tc.why)
+			}
+			continue
+		}
+		if r.Stage != v1alpha1.StageProgressing || r.QueuedRevision != "wd" || st.Workload.ObservedGeneration != 6 {
+			t.Errorf("%s: the release is %s with queued revision %q at generation %d", name, r.Stage, r.QueuedRevision, st.Workload.ObservedGeneration)
+		}
+		if ready.Status != "Unknown" || !strings.Contains(ready.Message, "revision wd is queued") {
+			t.Errorf("%s: Ready is %s: %s", name, ready.Status, ready.Message)
+		}
+	}
+}

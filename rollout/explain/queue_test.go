@@ -1,0 +1,37 @@
+package explain
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// TestStableBehind: why points out two or more superseded releases in a row, with remedies.
+func TestStableBehind(t *testing.T) {
+	const superseded, reverted = v1alpha1.CauseSuperseded, v1alpha1.CauseReverted
+	at := time.Unix(1e9, 0)
+	for name, tc := range map[string]struct {
+		// causes are those of releases that began 20 minutes apart, newest first.
+		causes []v1alpha1.Cause
+		want   string
+	}{
+		"Once":        {[]v1alpha1.Cause{superseded, ""}, ""},
+		"Interrupted": {[]v1alpha1.Cause{superseded, reverted, superseded}, ""},
+		"Twice":       {[]v1alpha1.Cause{superseded, superseded, "", superseded}, "2 releases in a row, so stable revision s1 has been behind for 40m. Set spec.onNewVersion to Queue"},
+		"Forgotten":   {[]v1alpha1.Cause{superseded, superseded, superseded}, "behind for at least 1h"},
+	} {
+		r := &v1alpha1.Rollout{}
+		r.Status.Stable.Revision, r.Status.Release.Stage = "s1", v1alpha1.StageProgressing
+		for i, cause := range tc.causes {
+			start := metav1.NewTime(at.Add(-time.Duration(i+1) * 20 * time.Minute))
+			r.Status.History = append(r.Status.History, v1alpha1.HistoryEntry{Number: int64(20 - i), Cause: cause, StartTime: &start})
+		}
+		if got := strings.Join(New(r, at).Warnings, "\n"); !strings.Contains(got, tc.want) || tc.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}
