@@ -21,7 +21,7 @@ func TestSignalEndsCommand(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	command := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$") //nolint:gosec // It is the test binary.
+	command := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$")
 	var stderr strings.Builder
 	command.Env, command.Stderr = append(os.Environ(), child+"=1"), &stderr
 	stdin, err := command.StdinPipe()

@@ -30,7 +30,7 @@ func replyTo(t *testing.T, enterprise, payload string) string {
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprint(w, answer) })
 	}
 	mux.HandleFunc("/api/chat.postEphemeral", func(w http.ResponseWriter, r *http.Request) {
-		replies <- r.FormValue("channel") + " " + r.FormValue("user") + ": " + r.FormValue("text") //nolint:gosec // The test is the only client.
+		replies <- r.FormValue("channel") + " " + r.FormValue("user") + ": " + r.FormValue("text")
 		_, _ = fmt.Fprint(w, `{"ok": true}`)
 	})
 	mux.HandleFunc("/link", func(w http.ResponseWriter, r *http.Request) {
