@@ -9,6 +9,8 @@ import (
 	"io"
 	"iter"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	kjson "sigs.k8s.io/json"
@@ -49,15 +51,16 @@ func documents(text []byte) iter.Seq2[*document, error] {
 					return
 				}
 				if err != nil && count <= 1 {
-					break
+					var isYAML bool
+					if rest, isYAML = skipBlanks(rest); isYAML {
+						break
+					}
 				}
 				if !yield(&document{text: raw, isJSON: true}, err) || err != nil {
 					return
 				}
 				rest = text[decoder.InputOffset():]
 			}
-			// kubectl skips the blanks up to the first line break.
-			rest = bytes.TrimPrefix(bytes.TrimLeft(rest, " \t\r"), []byte("\n"))
 		}
 		if last := len(rest) - bytes.LastIndexByte(rest, '\n') - 1; last > 0 && last%lineBuffer == 0 {
 			yield(nil, fmt.Errorf("kubectl drops a last line of exactly %d bytes: end the file with a line break", last))
@@ -72,6 +75,21 @@ func documents(text []byte) iter.Seq2[*document, error] {
 			offset += bytes.Count(part, []byte("\n")) + 1
 		}
 	}
+}
+
+// skipBlanks removes the blanks up to the first line break, as kubectl does where JSON turns into
+// YAML. It reports whether kubectl reads on, for which it needs four bytes.
+func skipBlanks(text []byte) ([]byte, bool) {
+	for len(text) >= utf8.UTFMax {
+		r, size := utf8.DecodeRune(text)
+		if !unicode.IsSpace(r) {
+			return text, r != utf8.RuneError
+		}
+		if text = text[size:]; r == '\n' {
+			return text, true
+		}
+	}
+	return nil, false
 }
 
 // decode returns the content that kubectl would send, or nil for an empty document.

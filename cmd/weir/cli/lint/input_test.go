@@ -60,6 +60,7 @@ var losses = func() map[string][2]string {
 		"AfterSeparator": {"--- " + rolloutJSON + "\n", "refused: cannot read document 1: invalid Yaml document separator"},
 		"SecondJSON":     {rolloutJSON + strings.Replace(rolloutJSON, `"spec": {`, `"spec": {"step": 1, `, 1), "error spec.step: there is no such field"},
 		"AfterJSON":      {rolloutJSON + rolloutJSON + "]", "refused: cannot read document 3"},
+		"ShortRest":      {rolloutJSON + "a:", "refused: cannot read document 2: invalid character 'a'"},
 		"LastLine":       {rollout + fmt.Sprintf("%-4096s", "  paused: true"), "refused: cannot read document 1: kubectl drops a last line of exactly 4096 bytes"},
 		"LateMerge":      {steps("  - &a {weight: 5}\n  - {weight: 50, <<: *a}\n"), "error spec.steps[1].weight: line 8: kubectl replaces this value"},
 		"TwoMerges":      {steps("  - {<<: {weight: 5}, <<: {weight: 50}}\n"), "error spec.steps[0].weight: line 7: kubectl replaces this value"},
