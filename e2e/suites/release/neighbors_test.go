@@ -1,0 +1,103 @@
+package release
+
+import (
+	"context"
+	"regexp"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/e2e/framework"
+)
+
+// TestBudgetBesideFullCanary: a budget in percent lets a drain take all stable pods. The release
+// says so, and what it recommends lets the drain take one.
+func TestBudgetBesideFullCanary(t *testing.T) {
+	t.Parallel()
+	f := environment.NewFixture(t, "budget")
+	f.Deploy(framework.ShopOptions{Replicas: 2})
+	steps := waiting(1)
+	steps[0].Replicas = new(intstr.FromString("100%"))
+	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: steps})
+	budget := &policyv1.PodDisruptionBudget{
+		ObjectMeta: f.Meta(framework.Name),
+		Spec:       policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromString("50%")), Selector: &metav1.LabelSelector{MatchLabels: framework.Labels()}},
+	}
+	allows := func(want int32) {
+		t.Helper()
+		f.Eventually("the budget to count both versions", func(ctx context.Context) error {
+			if err := f.Admin.Get(ctx, f.Key(framework.Name), budget); err != nil {
+				return err
+			}
+			s := &budget.Status
+			return framework.Expect(s.ObservedGeneration == budget.Generation && s.CurrentHealthy == 4 && s.DisruptionsAllowed == want, "its status is %+v", s)
+		})
+	}
+	f.Create(budget)
+	f.Push("v2", nil)
+	r := f.Await("the first step", framework.AtStep(0))
+	allows(2)
+	f.AwaitEvent("LessSafe", "has spec.minAvailable 50% and counts the canary's pods")
+
+	f.Must(framework.Edit(t.Context(), f.Admin, budget, func(b *policyv1.PodDisruptionBudget) {
+		b.Spec.MinAvailable, b.Spec.MaxUnavailable = nil, new(intstr.FromInt32(1))
+	}))
+	allows(1)
+	f.MustKubectl(framework.Admin, "", "create", "quota", "no-replacement", "--hard=pods=0")
+	pods := f.PodsOf(r.Status.Stable.Revision)
+	f.Must(f.Admin.SubResource("eviction").Create(t.Context(), &pods[0], &policyv1.Eviction{}))
+	if err := f.Admin.SubResource("eviction").Create(t.Context(), &pods[1], &policyv1.Eviction{}); !apierrors.IsTooManyRequests(err) {
+		t.Errorf("the eviction of the last stable pod: got %v, want a refusal", err)
+	}
+}
+
+// TestCanaryReplicaSet: agents can parse its name, policies find the user's labels on it, and
+// people read what it changes.
+func TestCanaryReplicaSet(t *testing.T) {
+	t.Parallel()
+	f := environment.NewFixture(t, "canary-set")
+	f.Deploy(framework.ShopOptions{Native: true, Replicas: 1, Template: func(t *corev1.PodTemplateSpec) { t.Labels["team"] = "a" }})
+	f.Manage(v1alpha1.RolloutSpec{Steps: waiting(50)})
+	f.MustKubectl(framework.Admin, "", "set", "env", "deployment/"+framework.Name, "PASSWORD=hunter2")
+	var set appsv1.ReplicaSet
+	f.Get(framework.Name+"-"+f.Await("the first step", framework.AtStep(0)).Status.Canary.Revision, &set)
+	if !regexp.MustCompile(`^shop-[bcdfghjklmnpqrstvwxz2456789]{6,10}$`).MatchString(set.Name) {
+		t.Errorf("agents cannot find the Deployment of ReplicaSet %s", set.Name)
+	}
+	if set.Labels["team"] != "a" || metav1.GetControllerOf(&set) != nil {
+		t.Errorf("the ReplicaSet has the labels %v and the owners %v", set.Labels, set.OwnerReferences)
+	}
+	if out := f.Weir(0, framework.Admin, "why", framework.Name); !regexp.MustCompile(`Change: variable PASSWORD of shop, by \S+\n`).MatchString(out) {
+		t.Errorf("why does not name the variable alone:\n%s", out)
+	}
+}
+
+// TestAntiAffinity: a canary that finds no node beside stable is warned of, and the remedy works.
+func TestAntiAffinity(t *testing.T) {
+	t.Parallel()
+	f := environment.NewFixture(t, "anti-affinity")
+	var nodes corev1.NodeList
+	f.Must(f.Admin.List(t.Context(), &nodes))
+	apart := func(keys ...string) func(*appsv1.Deployment) {
+		return func(d *appsv1.Deployment) {
+			d.Spec.Template.Spec.NodeSelector = map[string]string{corev1.LabelHostname: nodes.Items[0].Labels[corev1.LabelHostname]}
+			d.Spec.Template.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
+				RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
+					TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: framework.Labels()}, MatchLabelKeys: keys,
+				}},
+			}}
+		}
+	}
+	f.Deploy(framework.ShopOptions{Native: true, Replicas: 1, Deployment: apart(appsv1.DefaultDeploymentUniqueLabelKey)})
+	f.Manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1s")}})
+	f.Push("v2", nil)
+	f.Await("the promotion on the one node", framework.Promoted(1))
+	f.Must(f.EditDeployment(t.Context(), apart()))
+	f.AwaitEvent("LessSafe", "add matchLabelKeys: [pod-template-hash] to the term")
+}
