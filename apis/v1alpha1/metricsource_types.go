@@ -1,6 +1,8 @@
 package v1alpha1
 
 import (
+	"cmp"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -89,6 +91,11 @@ type PrometheusSource struct {
 	// to {} for the defaults. If it is not set, a Condition can read all series of the server.
 	// +optional
 	NamespaceIsolation *NamespaceIsolation `json:"namespaceIsolation,omitempty"`
+}
+
+// Labels returns podLabel and namespaceLabel, or their defaults.
+func (s *PrometheusSource) Labels() (pod, namespace string) {
+	return cmp.Or(s.PodLabel, "pod"), cmp.Or(s.NamespaceLabel, "namespace")
 }
 
 // NamespaceIsolation says which series belong to a namespace, and which templates may read others.

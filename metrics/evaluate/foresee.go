@@ -82,7 +82,7 @@ func (s sight) blindGauge(ctx context.Context, m v1alpha1.GaugeMetric) (why stri
 	}
 	series, err := s.source.Counters(ctx, m.Value, s.owners, s.from, s.to)
 	if err != nil || len(series) > 0 {
-		return notGauge(selector, series), true, err //nolint:wrapcheck // The source says what was asked and what came.
+		return notGauge(selector, series), true, err
 	}
 	return s.unseen(ctx, selector, false)
 }

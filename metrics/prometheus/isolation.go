@@ -2,37 +2,15 @@ package prometheus
 
 import (
 	"fmt"
-	"slices"
 
-	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// ScopeOf returns the series that a template may read for a namespace, or nil if it may read all.
-// The template is named as in metrics.Template.Ref.
-func ScopeOf(spec *v1alpha1.PrometheusSource, template, namespace string) *promql.Scope {
-	if spec == nil || spec.NamespaceIsolation == nil || isExempt(spec.NamespaceIsolation, template) {
-		return nil
-	}
-	filled := withDefaultLabels(*spec)
-	labels := append([]string{filled.NamespaceLabel}, spec.NamespaceIsolation.AdditionalLabels...)
-	if r := spec.RequestsByService; r != nil && !slices.Contains(labels, r.NamespaceLabel) {
-		labels = append(labels, r.NamespaceLabel)
-	}
-	return &promql.Scope{Namespace: namespace, Labels: labels, PodLabel: filled.PodLabel}
-}
-
-func isExempt(isolation *v1alpha1.NamespaceIsolation, template string) bool {
-	return slices.ContainsFunc(isolation.ExemptClusterTemplates, func(name string) bool {
-		return template == "ClusterAnalysisTemplate/"+name
-	})
-}
-
 // ForTemplate returns the source that runs the queries of a template: s, or the same server
 // without namespace isolation if the template is exempt.
 func (s *Source) ForTemplate(template metrics.Template) metrics.Source {
-	if isolation := s.spec.NamespaceIsolation; isolation != nil && isExempt(isolation, template.Ref) {
+	if s.spec.NamespaceIsolation != nil && promql.ScopeOf(&s.spec, template.Ref, "") == nil {
 		return s.unconfined
 	}
 	return s
@@ -40,7 +18,7 @@ func (s *Source) ForTemplate(template metrics.Template) metrics.Source {
 
 // confine limits a user's query to a namespace, if the source isolates namespaces.
 func (s *Source) confine(namespace, query string) (string, error) {
-	scope := ScopeOf(&s.spec, "", namespace)
+	scope := promql.ScopeOf(&s.spec, "", namespace)
 	if scope == nil {
 		return query, nil
 	}
@@ -51,7 +29,7 @@ func (s *Source) confine(namespace, query string) (string, error) {
 // checkIsolation returns an error if a query could read series that a namespace may not read.
 // Every query passes it last, whoever wrote it.
 func (s *Source) checkIsolation(namespace, query string) error {
-	if scope := ScopeOf(&s.spec, "", namespace); scope != nil {
+	if scope := promql.ScopeOf(&s.spec, "", namespace); scope != nil {
 		return notIsolated(scope.Check(query))
 	}
 	return nil

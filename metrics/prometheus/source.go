@@ -1,7 +1,6 @@
 package prometheus
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,9 +37,6 @@ const (
 
 	// testQuery reads no series, and belongs to no namespace.
 	testQuery = "1"
-
-	defaultPodLabel       = "pod"
-	defaultNamespaceLabel = "namespace"
 )
 
 // Options of a Source.
@@ -114,19 +110,14 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 	if err != nil {
 		return nil, fmt.Errorf("spec.prometheus.url: %w", err)
 	}
+	spec.PodLabel, spec.NamespaceLabel = spec.Labels()
 	s := &Source{
-		spec: withDefaultLabels(spec), timeout: options.Timeout, authorizer: options.Authorizer,
+		spec: spec, timeout: options.Timeout, authorizer: options.Authorizer,
 		gate: newGate(options.Concurrency), api: promv1.NewAPI(client), closer: transport,
 	}
 	s.unconfined = new(*s)
 	s.unconfined.spec.NamespaceIsolation = nil
 	return s, nil
-}
-
-func withDefaultLabels(spec v1alpha1.PrometheusSource) v1alpha1.PrometheusSource {
-	spec.PodLabel = cmp.Or(spec.PodLabel, defaultPodLabel)
-	spec.NamespaceLabel = cmp.Or(spec.NamespaceLabel, defaultNamespaceLabel)
-	return spec
 }
 
 // withDefaults fills in what is zero.

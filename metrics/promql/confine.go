@@ -8,6 +8,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
 // Scope is the series of one namespace.
@@ -18,6 +20,23 @@ type Scope struct {
 	Labels []string
 	// PodLabel holds the name of a pod.
 	PodLabel string
+}
+
+// ScopeOf returns the series of a source that a template may read for a namespace, or nil if it may
+// read all. The template is named as Kind/name.
+func ScopeOf(spec *v1alpha1.PrometheusSource, template, namespace string) *Scope {
+	if spec == nil || spec.NamespaceIsolation == nil {
+		return nil
+	}
+	if name, ok := strings.CutPrefix(template, "ClusterAnalysisTemplate/"); ok && slices.Contains(spec.NamespaceIsolation.ExemptClusterTemplates, name) {
+		return nil
+	}
+	podLabel, namespaceLabel := spec.Labels()
+	names := append([]string{namespaceLabel}, spec.NamespaceIsolation.AdditionalLabels...)
+	if r := spec.RequestsByService; r != nil && !slices.Contains(names, r.NamespaceLabel) {
+		names = append(names, r.NamespaceLabel)
+	}
+	return &Scope{Namespace: namespace, Labels: names, PodLabel: podLabel}
 }
 
 // Confine returns a query that reads only series of the scope. It adds the namespace to each

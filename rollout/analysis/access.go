@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
-	"github.com/weir-dev/weir/metrics/prometheus"
+	"github.com/weir-dev/weir/metrics/promql"
 )
 
 // NamespaceProblem explains why a namespace may not use a MetricSource, or returns "". It reads the
@@ -49,7 +49,7 @@ func (c *Catalog) accessProblem(ctx context.Context, source *v1alpha1.MetricSour
 	if wrong, err := NamespaceProblem(ctx, c.reader, source, namespace); wrong != "" || err != nil {
 		return wrong, err
 	}
-	scope := prometheus.ScopeOf(source.Spec.Prometheus, template.Ref, namespace)
+	scope := promql.ScopeOf(source.Spec.Prometheus, template.Ref, namespace)
 	if scope == nil {
 		return "", nil
 	}

@@ -32,7 +32,7 @@ func withNamespaces(cached, live client.Reader) client.Reader {
 func (r namespaceReader) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
 	namespace, ok := obj.(*corev1.Namespace)
 	if !ok {
-		return r.Reader.Get(ctx, key, obj, opts...) //nolint:wrapcheck // The caller says what it reads.
+		return r.Reader.Get(ctx, key, obj, opts...)
 	}
 	entry, _ := r.recent.Get(key.Name)
 	if known, ok := entry.(*corev1.Namespace); ok {
@@ -40,7 +40,7 @@ func (r namespaceReader) Get(ctx context.Context, key client.ObjectKey, obj clie
 		return nil
 	}
 	if err := r.live.Get(ctx, key, namespace, opts...); err != nil {
-		return err //nolint:wrapcheck // As above.
+		return err
 	}
 	r.recent.Set(key.Name, namespace.DeepCopy(), namespaceTTL)
 	return nil
@@ -58,5 +58,5 @@ func (a sourceAuthorizer) Authorize(ctx context.Context, namespace string) error
 	if wrong != "" {
 		return errors.New(wrong)
 	}
-	return err //nolint:wrapcheck // It says what could not be read.
+	return err
 }
