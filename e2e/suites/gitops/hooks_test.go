@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -214,4 +215,22 @@ func TestKubectlWait(t *testing.T) {
 	h.promote(2)
 	check(v1alpha1.ReadyWhenStarted, "Ready", "Released")
 	check(v1alpha1.ReadyWhenPromoted, "Ready", "Released")
+}
+
+// TestKustomizeSetsSyncID: the manual's replacement copies the image into the Rollout.
+func TestKustomizeSetsSyncID(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"kustomization.yaml": "resources: [web.yaml]\nimages: [{name: shop, newTag: v2}]\n" + snippet(t, "replacements:"),
+		"web.yaml": `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {template: {spec: {containers: [{name: web, image: "shop:v1"}]}}}}
+---
+{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web}, spec: {readyWhen: Promoted}}`,
+	} {
+		framework.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	out, _, err := environment.Kubectl(t.Context(), framework.Admin, "", "kustomize", dir)
+	if err != nil || !strings.Contains(out, "syncID: shop:v2") {
+		t.Errorf("got %v and:\n%s", err, out)
+	}
 }

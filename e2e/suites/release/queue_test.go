@@ -17,7 +17,7 @@ func TestQueue(t *testing.T) {
 		f.Push(version, nil)
 		f.Await(version+" at the first step", framework.ReleaseAtStep(int64(i+1), 0))
 	}
-	if why := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(why, "has been behind for") {
+	if why := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(why, "superseded 2 releases") {
 		t.Errorf("why does not say that stable is behind:\n%s", why)
 	} else {
 		f.AwaitEvent("StableBehind", "spec.onNewVersion")
