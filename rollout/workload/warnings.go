@@ -28,8 +28,9 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	budgets, budgetsErr := c.budgetWarnings(ctx, s.target)
 	autoscalers, autoscalersErr := c.autoscalerWarnings(ctx, s.target)
 	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
-	return slices.Concat(s.needWarnings(), s.nodeWarnings(), turnWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical),
-		errors.Join(budgetsErr, autoscalersErr, verticalErr)
+	quotas, quotasErr := c.quotaWarnings(ctx, s.target)
+	return slices.Concat(s.needWarnings(), s.nodeWarnings(), turnWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
+		errors.Join(budgetsErr, autoscalersErr, verticalErr, quotasErr)
 }
 
 // sharedWarnings returns a warning if the routes' stable backend includes the canary's pods.

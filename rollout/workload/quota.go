@@ -1,0 +1,60 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	resourcehelper "k8s.io/component-helpers/resource"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// quotaWarnings returns a warning for each ResourceQuota that has no room for a canary of full size.
+// It leaves out quotas with scopes, and what admission adds to a pod.
+func (c *Client) quotaWarnings(ctx context.Context, target *appsv1.Deployment) ([]string, error) {
+	list := &corev1.ResourceQuotaList{}
+	if err := c.live.List(ctx, list, client.InNamespace(target.Namespace)); err != nil {
+		return nil, fmt.Errorf("cannot list the ResourceQuotas of namespace %q: %w", target.Namespace, err)
+	}
+	usage := podUsage(&corev1.Pod{Spec: target.Spec.Template.Spec})
+	var warnings []string
+	for i := range list.Items {
+		quota := &list.Items[i]
+		if len(quota.Spec.Scopes) > 0 || quota.Spec.ScopeSelector != nil {
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(quota.Spec.Hard)) {
+			needed, hard, used := usage[name].DeepCopy(), quota.Spec.Hard[name], quota.Status.Used[name]
+			needed.Mul(int64(replicas(target.Spec.Replicas)))
+			total := used.DeepCopy()
+			if total.Add(needed); !needed.IsZero() && total.Cmp(hard) > 0 {
+				warnings = append(warnings, fmt.Sprintf(
+					"ResourceQuota %q limits %s to %s, of which %s are used, and the canary needs %s more before its promotion: raise it to %s, or the release will be held",
+					quota.Name, name, &hard, &used, &needed, &total))
+				break
+			}
+		}
+	}
+	return warnings, nil
+}
+
+// podUsage returns what a pod takes of a quota, under each name that a quota can have for it.
+func podUsage(pod *corev1.Pod) corev1.ResourceList {
+	one := *resource.NewQuantity(1, resource.DecimalSI)
+	usage := corev1.ResourceList{corev1.ResourcePods: one, "count/pods": one}
+	requests := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
+	for name, limit := range resourcehelper.PodLimits(pod, resourcehelper.PodResourcesOptions{}) {
+		usage["limits."+name] = limit
+		if _, ok := requests[name]; !ok {
+			requests[name] = limit // The API server defaults this in pods, but not in templates.
+		}
+	}
+	for name, request := range requests {
+		usage[name], usage["requests."+name] = request, request
+	}
+	return usage
+}
