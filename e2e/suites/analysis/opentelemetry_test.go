@@ -93,7 +93,7 @@ func (e exporter) push(ctx context.Context, f *framework.Fixture) error {
 	if err != nil {
 		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, f.Sandbox.PrometheusURL+"/api/v1/otlp/v1/metrics", bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, f.PrometheusURL+"/api/v1/otlp/v1/metrics", bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
