@@ -19,8 +19,9 @@ func toUTF8(text []byte) ([]byte, error) {
 		if text, err = unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(text); err != nil {
 			return nil, fmt.Errorf("it is not valid UTF-16: save the file as UTF-8: %w", err)
 		}
+	} else {
+		text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	}
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
 		number := 0
 		for line := range bytes.Lines(text) {

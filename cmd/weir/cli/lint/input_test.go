@@ -89,6 +89,7 @@ var losses = func() map[string][2]string {
 		"SameName":     {rollout + "  paused: true\n---\n" + rollout, "warning metadata.name: it replaces an earlier Rollout"},
 		"Latin1":       {strings.Replace(rolloutJSON, `"web"}`, "\"web\", \"annotations\": {\"a\": \"caf\xe9\"}}", 1), "refused: line 1 is not UTF-8"},
 		"UTF16":        {inUTF16("\ufeff" + service + "---\r\n" + rollout + "  step: 1\n"), "error spec.step: there is no such field"},
+		"ManyMarks":    {inUTF16("\ufeff\ufeff\ufeff" + rollout), "refused: cannot read document 1: it begins with several byte order marks"},
 		"UTF16Bare":    {inUTF16(rollout), "refused: line 1 is not UTF-8"},
 		"EarlyMerge":   {steps("  - &a {weight: 5}\n  - {<<: *a, weight: 50}\n"), ""},
 		"MergeList":    {steps("  - {<<: [{weight: 5}, {weight: 50}]}\n"), ""},

@@ -19,6 +19,9 @@ import (
 // yamlToJSON converts a document with kubectl's library. That library expands aliases without a
 // limit of size and drops text silently, so the syntax tree is inspected first.
 func (d *document) yamlToJSON() ([]byte, error) {
+	if bytes.HasPrefix(d.text, []byte("\ufeff\ufeff")) { // The parsers then skip the first character of lines.
+		return nil, errors.New("it begins with several byte order marks: save the file as UTF-8 without one")
+	}
 	var root yamlv3.Node
 	decoder := yamlv3.NewDecoder(bytes.NewReader(d.text))
 	if err := decoder.Decode(&root); errors.Is(err, io.EOF) {
