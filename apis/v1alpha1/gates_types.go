@@ -208,7 +208,7 @@ const (
 	GateNoVerdict GateReason = "NoVerdict"
 	// GateFewRequests: the canary gets too few requests or pods for a verdict within the timeout.
 	GateFewRequests GateReason = "FewRequests"
-	// GateCannotRun: the Job of the gate cannot be made.
+	// GateCannotRun: the Job of the gate cannot be made, or the cluster keeps it from running.
 	GateCannotRun GateReason = "CannotRun"
 )
 

@@ -207,7 +207,7 @@ func (d *decider) waitingFor() string {
 // releaseText is the message of the Ready condition while a release is under way.
 func (d *decider) releaseText() string {
 	number, canary, waiting := d.st.Release.Number, d.st.Canary.Revision, d.waitingFor()
-	if d.waiting.Reason == WaitObstacle || d.waiting.Reason == WaitStuck {
+	if r := d.waiting.Reason; r == WaitObstacle || r == WaitStuck || r == WaitJobBarred {
 		waiting = words.Clip(d.waiting.Message, maxFailure)
 	}
 	if waiting != "" {

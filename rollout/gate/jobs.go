@@ -138,9 +138,9 @@ func (s *Step) job(out *Standing, j *v1alpha1.JobGate, job *Job) Gate {
 	case job.Pending:
 		out.lookAt(s.Now.Add(jobInterval))
 		if job.Blocked || s.Now.Sub(job.Created) >= timeout {
-			g.Reason = v1alpha1.GateCannotRun
-			g.Message = fmt.Sprintf("cannot run%s. If you change its CronJob, run %s", job.because(), words.Kubectl("delete job/"+job.Name, s.Namespace))
-			g.Wait = Wait{Reason: WaitJobBarred, Message: "Job " + job.Name + job.because()}
+			g.Reason, g.Message = v1alpha1.GateCannotRun, "cannot run"+job.because()
+			g.Wait = Wait{Reason: WaitJobBarred, Message: fmt.Sprintf("Job %s%s; if you change its CronJob, run %s to start it again",
+				job.Name, job.because(), words.Kubectl("delete job/"+job.Name, s.Namespace))}
 		}
 	default:
 		until := cmp.Or(job.Started, job.Created).Add(timeout)

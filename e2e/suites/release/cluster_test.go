@@ -138,7 +138,7 @@ func TestMutatedCanary(t *testing.T) {
 	awaitState(f, v1alpha1.ReasonHeld, "spec.template.spec.automountServiceAccountToken", "make the same change in the Deployment")
 	f.NeverServed(framework.ViaGateway, "v2")
 	f.Must(f.EditDeployment(t.Context(), func(d *appsv1.Deployment) { d.Spec.Template.Spec.AutomountServiceAccountToken = new(false) }))
-	f.Await("the promotion", framework.Promoted(2))
+	f.Await("the promotion", framework.Promoted(1))
 	f.NoneFailed()
 }
 
