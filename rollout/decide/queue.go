@@ -79,10 +79,14 @@ func (d *decider) queuedNote() string {
 	return ""
 }
 
-// endsWithCanary reports whether the handover is to leave the workload with the canary's pods.
+// endsWithCanary reports whether the handover is to leave the workload with the canary's pods. A paused
+// workload ends with its largest set.
 func (d *decider) endsWithCanary() bool {
-	t, c := &d.in.Target, d.canary
-	return t.Revision == d.st.Canary.Revision || d.queued() != "" && c != nil && c.Size >= t.Replicas
+	if d.queued() == "" {
+		return d.in.Target.Revision == d.st.Canary.Revision
+	}
+	c := d.canary
+	return c != nil && !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.active() && s.Size > c.Size })
 }
 
 // warnBehind warns if release after release is superseded.

@@ -142,7 +142,7 @@ func (w *World) checkHandover(p *process, e *decide.Effect, st *v1alpha1.Rollout
 	switch recorded := &p.rollout.Status; {
 	case stageOf(recorded) != v1alpha1.StageAdopting || recorded.Canary.Revision != e.Revision:
 		w.violate("H5", "the handover of %s begins in %s", h, stageOf(recorded))
-	case !full(p.on.sets.find(h), &p.on.target) || p.on.target.template != h.template && !(p.on.target.paused && isQueued(recorded, p.on.revision())):
+	case !full(p.on.sets.find(h), &p.on.target) || p.on.target.template != h.template && (!p.on.target.paused || !isQueued(recorded, p.on.revision())):
 		w.violate("H5", "the handover of %s begins without all of its pods, or at another template", h)
 	case stageOf(st) != v1alpha1.StageAdopting && w.stale(p) && w.exempt(staleHandover):
 	case stageOf(st) != v1alpha1.StageAdopting:

@@ -57,7 +57,7 @@ spec:
             {{- with .Values.watchNamespaces }}
             - --namespace={{ join "," . }}
             {{- end }}
-            {{- if eq (.Values.readyWhen | default "") "Promoted" }}
+            {{- if eq (toString (get .Values "readyWhen")) "Promoted" }}
             - --ready-when=Promoted
             {{- end }}
             {{- if include "weir.jobGates" . }}
