@@ -29,8 +29,9 @@ func TestMain(m *testing.M) {
 }
 
 // TestUpgrade upgrades Weir under load, while three Rollouts and a ring are each in the middle of a
-// step. All go on from there. One is aborted and the others finish.
+// step. All go on from there. One is aborted and the others finish. What was rolled back stays held.
 func TestUpgrade(t *testing.T) {
+	expectHeld := rollBackTwice(t)
 	ring := startRing(t)
 	// The ring waits two minutes for further changes, which leaves time for the others.
 	routed, native, approved := startRouted(t), startNative(t), startApproved(t)
@@ -73,6 +74,7 @@ func TestUpgrade(t *testing.T) {
 	approved.expectPromoted()
 	approved.expectSteps(0, 1, 2, 3)
 
+	expectHeld()
 	ring.finish()
 	for _, r := range releases {
 		r.NoneFailed()
