@@ -95,3 +95,16 @@ func TestMissingPodsAreRead(t *testing.T) {
 		t.Error("the pods are not read again")
 	}
 }
+
+// A roll past the hold has left the workload with a version that has no available pod.
+func TestFixStartsAfterBrokenBypass(t *testing.T) {
+	in := beforeExposure(func(in *Input) {
+		in.Sets[0].Size, in.Sets[0].Pods, in.Sets[0].Available = 0, 0, 0
+		in.Sets[1] = Set{Name: "web-s2", Revision: "s2", Hash: "s2", Owner: OwnerTarget, Size: 10, Pods: 10, Labelled: true}
+		in.Backends[0].Revision, in.Backends[0].Seen = "", ""
+	})
+	if d := expectPass(t, &in, "at first", WaitPin, EffectPin); len(d.Effects) == 1 {
+		in.Backends[0].Revision, in.Backends[0].Seen = d.Effects[0].Revision, d.Effects[0].Revision
+	}
+	expectPass(t, &in, "with narrowed Services", WaitPods, EffectCreateCanary)
+}

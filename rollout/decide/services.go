@@ -25,7 +25,11 @@ const (
 
 // base is the revision that serves those who do not meet the canary.
 func (d *decider) base() string {
-	if s := d.replacement; d.st.Record.StandIn == "" && s != nil {
+	s := d.replacement
+	if s == nil && d.stage.GoesUp() && (d.stable == nil || d.stable.Size == 0) {
+		s = d.lone // It has no available pod, but a fix cannot start before the Services are narrowed.
+	}
+	if d.st.Record.StandIn == "" && s != nil {
 		return s.Hash // The workload has gone to another version by itself.
 	}
 	return cmp.Or(d.st.Record.StandIn, d.st.Stable.Revision)

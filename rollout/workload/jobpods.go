@@ -116,6 +116,7 @@ func (c *Client) jobObstacle(ctx context.Context, job *batchv1.Job, pods []corev
 		if why := outlived(pod); why != "" {
 			return why
 		}
+	default:
 	}
 	var events []corev1.Event
 	if podstatus.IsCreating(pod) {

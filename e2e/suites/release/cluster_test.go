@@ -109,12 +109,12 @@ func TestRefusedWrite(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			namespace := "frozen-" + kind
-			f := open(t, namespace, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50), ProgressDeadline: "5s"})
+			f := open(t, namespace, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50), ProgressDeadline: "20s"})
 			remove := enforce(f, fmt.Sprintf(policy, "Validating", namespace, operation, kind,
 				`validations: [{expression: "false", message: nothing changes today}]`, "validationActions: [Deny]"))
 			f.Push("v2", nil)
 			awaitState(f, v1alpha1.ReasonHeld, "nothing changes today")
-			f.Consistently("the release to be held", 7*time.Second, framework.InState(v1alpha1.ReasonHeld))
+			f.Consistently("the release to be held", 21*time.Second, framework.InState(v1alpha1.ReasonHeld))
 			f.Must(f.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.ProgressDeadline = "" }))
 			remove()
 			f.Await("the step", func(r *v1alpha1.Rollout) bool {
