@@ -3,7 +3,6 @@ package podstatus
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -38,7 +37,7 @@ func Logged(pod *corev1.Pod) []string {
 	var names []string
 	for _, status := range statuses(pod) {
 		end := status.State.Terminated
-		if status.State.Running != nil || end != nil && !slices.Contains([]string{"StartError", "ContainerCannotRun", "ContainerStatusUnknown"}, end.Reason) {
+		if status.State.Running != nil || end != nil && !neverRan(end) && end.Reason != "ContainerStatusUnknown" {
 			names = append(names, status.Name)
 		}
 	}

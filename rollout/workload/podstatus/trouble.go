@@ -87,7 +87,7 @@ func containerEnd(pod *corev1.Pod, status *corev1.ContainerStatus, end *corev1.C
 	switch {
 	case killed != nil:
 		t.Detail = detail(killed.Message) + "; " + t.Detail
-	case end.Reason == "StartError" || end.Reason == "ContainerCannotRun":
+	case neverRan(end):
 		t.Detail = detail(end.Message) // Other messages are the container's own output.
 	case end.Reason != OOMKilled && isResized(pod, status.Name, t.Ended):
 		t.Reason = Resized
@@ -95,6 +95,11 @@ func containerEnd(pod *corev1.Pod, status *corev1.ContainerStatus, end *corev1.C
 	t.Blame = blameFor(t.Reason, "", Version)
 	t.Text = fmt.Sprintf("container %s of pod %s does not stay up (%s)", status.Name, pod.Name, t.Cause())
 	return t
+}
+
+// neverRan reports whether a container has ended because the runtime could not start it.
+func neverRan(end *corev1.ContainerStateTerminated) bool {
+	return end.Reason == "StartError" || end.Reason == "ContainerCannotRun"
 }
 
 // Cause returns the reason and the detail. It leaves out the reason Error, which says nothing.
