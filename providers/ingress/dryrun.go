@@ -22,7 +22,8 @@ func (p *Provider) admissionProblem(ctx context.Context, v *view) error {
 		canary := routed(newCanary(v.Target, user, p.CopyLabels(user.Labels)), canaryPaths(user, v.Pairs), routing(0, nil), 0)
 		err := p.Client.Create(ctx, canary, client.DryRunAll, client.FieldOwner(ownership.Controller))
 		var refusal apierrors.APIStatus
-		if errors.As(err, &refusal) && (apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || isFromWebhook(err)) {
+		// A webhook that cannot be called is an internal error, and may be back in a moment.
+		if errors.As(err, &refusal) && (apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || isFromWebhook(err) && !apierrors.IsInternalError(err)) {
 			return refuse(user.Name, rulesField, "the cluster refuses its canary Ingress ("+refusal.Status().Message+")",
 				"exempt Ingresses with the label "+v1alpha1.ManagedLabel+" from the policy, raise the quota, or use spec.traffic.serviceRefs or an HTTPRoute")
 		}

@@ -104,6 +104,8 @@ func (d *decider) assessProblem() conditions.State {
 	switch {
 	case len(v1alpha1.ValidateSpec(&d.in.Rollout.Spec)) > 0:
 		s.Stalled = true
+	case first.Reason == v1alpha1.ReasonHeld:
+		s.Progress = conditions.InProgress
 	case d.in.Target.Label == v1alpha1.RolloutOff:
 		// Somebody wants it so, and may be in a hurry to apply a fix.
 		s.NotReady, s.ReleasedReason = false, v1alpha1.ReasonNotManaged
@@ -179,9 +181,9 @@ func (d *decider) hasNewConditions() bool {
 }
 
 // hasOutdatedResult reports whether tools that wait for the promotion would still read the result
-// of an earlier template.
+// of an earlier template. If none is expected to wait, that is worth a write only when it lasts.
 func (d *decider) hasOutdatedResult() bool {
-	return d.readyWhen() == v1alpha1.ReadyWhenPromoted && d.in.Target.Revision != d.st.Stable.Revision &&
+	return (d.readyWhen() == v1alpha1.ReadyWhenPromoted || d.isUnanswered) && d.in.Target.Revision != d.st.Stable.Revision &&
 		conditions.HasTransition(d.old.Conditions, d.conditions())
 }
 

@@ -11,14 +11,28 @@ import (
 // A fault of the cluster holds a release and never counts against its version: only pods that were
 // asked for can miss the deadline (see overdue). This file sees that people learn of such a fault.
 
-// podsInterval is how often pods that do not start are read. Many causes show only in their events.
-const podsInterval = 30 * time.Second
+const (
+	// podsInterval is how often pods that do not start are read. Many causes show only in their events.
+	podsInterval = 30 * time.Second
+	// unansweredFor is how long a controller may take before the release counts as held. The load
+	// balancers of clouds often need a minute.
+	unansweredFor = 2 * time.Minute
+	// workloadField is the Field of a problem that keeps a workload from being released in steps.
+	workloadField = "spec.workloadRef"
+)
 
-// awaitsController reports whether a wait is for the data plane or a controller of Kubernetes, which
-// usually answer within seconds.
-func awaitsController(stage v1alpha1.Stage, reason WaitReason) bool {
-	return (stage.GoesUp() || stage == v1alpha1.StageAdopting) &&
-		(reason == WaitExposure || reason == WaitPin || reason == WaitEndpoints || reason == WaitWorkload)
+// awaitsController reports whether a wait is for the data plane or a controller of Kubernetes.
+func awaitsController(stage v1alpha1.Stage, reason WaitReason, in *Input) bool {
+	switch {
+	case stage == v1alpha1.StageIdle:
+		return reason == WaitWorkload && in.Target.ObservedGeneration < in.Target.Generation
+	case !stage.GoesUp() && stage != v1alpha1.StageAdopting:
+		return false
+	case reason == WaitPods:
+		return slices.ContainsFunc(in.Sets, func(s Set) bool { return s.Owner == OwnerWeir && s.Pods < s.Size && !s.Refused })
+	default:
+		return reason == WaitExposure || reason == WaitPin || reason == WaitEndpoints || reason == WaitWorkload
+	}
 }
 
 // explainWait looks for what keeps the wait of this pass from ending.
@@ -29,13 +43,15 @@ func (d *decider) explainWait() {
 		d.readLiveIfIdle()
 	case m.HasFailure() && d.in.Now.Sub(m.failingSince) >= failingFor && slices.ContainsFunc(d.effects, m.isFailing):
 		d.await(WaitWrite, "the cluster to accept a write")
-	case awaitsController(d.stage, reason):
+	case awaitsController(d.stage, reason, d.in):
 		since := m.waitingSince
 		if since.IsZero() || m.exposureSeq != d.st.Record.ExposureSeq {
 			since = d.in.Now
 		}
-		d.wake(since.Add(shortWait))
-		d.isUnanswered = d.in.Now.Sub(since) >= shortWait
+		d.wake(since.Add(unansweredFor))
+		d.isUnanswered = d.in.Now.Sub(since) >= unansweredFor
+	}
+	switch {
 	case reason != WaitPods && reason != WaitStuck && reason != WaitObstacle, c == nil || c.Available >= c.Size:
 	case d.in.Fresh:
 		d.pollAt = d.in.Now.Add(podsInterval)
@@ -75,7 +91,7 @@ func (d *decider) heldNote() string {
 // and has a new template, or "".
 func (d *decider) heldVersionNote(p *Problem) string {
 	t, stable := &d.in.Target, d.st.Stable.Revision
-	if p.Field != "spec.workloadRef" || !t.Paused || d.isPausedByOthers() || stable == "" || t.Revision == stable {
+	if p.Field != workloadField || !t.Paused || d.isPausedByOthers() || stable == "" || t.Revision == stable {
 		return ""
 	}
 	return ". The new version is held. " + d.letGoText() + ", or delete the Rollout"
@@ -83,5 +99,8 @@ func (d *decider) heldVersionNote(p *Problem) string {
 
 // letGoText says how to ship a version that Weir cannot release.
 func (d *decider) letGoText() string {
+	if queued := d.queued(); queued != "" { // letgo would roll out that one, which no step has tested.
+		return "To release revision " + queued + " instead, run " + words.Command("abort", d.reference())
+	}
 	return "To roll the version out without steps, run " + words.Command("letgo", d.reference())
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -66,15 +68,19 @@ func TestFailingWriteIsShown(t *testing.T) {
 
 func TestSilentControllerIsShown(t *testing.T) {
 	in := beforeExposure(func(in *Input) { in.Backends[0].Seen = "" })
-	if d := passAt(&in, 5*time.Minute, nil); !d.WakeAt.Equal(in.Now.Add(shortWait)) {
+	if d := passAt(&in, 5*time.Minute, nil); !d.WakeAt.Equal(in.Now.Add(unansweredFor)) {
 		t.Errorf("the next pass is at %s", d.WakeAt)
 	}
 	expectState(t, &in, "at first, though the step is old", v1alpha1.ReasonReleasing, "")
-	passAt(&in, 5*time.Minute+shortWait, nil)
+	passAt(&in, 5*time.Minute+unansweredFor, nil)
 	expectState(t, &in, "after a while", v1alpha1.ReasonHeld, "EndpointSlices of Service web")
 	in.Backends[0].Seen, in.Sets[1].Available = "s1", 0
-	passAt(&in, 6*time.Minute, nil)
+	passAt(&in, 8*time.Minute, nil)
 	expectState(t, &in, "after its answer", v1alpha1.ReasonReleasing, "waiting for canary pods")
+	in.Sets[1].Pods, in.Sets[1].Stalled = 0, now.Add(time.Hour)
+	passAt(&in, 9*time.Minute, nil)
+	passAt(&in, 9*time.Minute+unansweredFor, nil)
+	expectState(t, &in, "if nobody creates pods", v1alpha1.ReasonHeld, "waiting for canary pods")
 }
 
 // The caches have no pods, and no event tells why one does not start.
@@ -107,4 +113,43 @@ func TestFixStartsAfterBrokenBypass(t *testing.T) {
 		in.Backends[0].Revision, in.Backends[0].Seen = d.Effects[0].Revision, d.Effects[0].Revision
 	}
 	expectPass(t, &in, "with narrowed Services", WaitPods, EffectCreateCanary)
+}
+
+// letgo rolls out the workload's template, which is not the canary's while a version is queued.
+func TestNoRoomWithQueue(t *testing.T) {
+	in := beforeExposure(func(in *Input) {
+		in.Sets[1].Available, in.Sets[1].Obstacle, in.Sets[1].LacksRoom = 1, "Unschedulable", true
+		in.Rollout.Spec.OnNewVersion = v1alpha1.NewVersionQueue
+	})
+	passAt(&in, 0, nil)
+	expectState(t, &in, "without a queued version", v1alpha1.ReasonHeld, "kubectl weir letgo")
+	in.Target.Revision, in.Target.Generation, in.Target.ObservedGeneration = "wd", 6, 6
+	passAt(&in, 0, nil)
+	expectState(t, &in, "with one", v1alpha1.ReasonHeld, "revision wd instead, run 'kubectl weir abort")
+}
+
+func TestHeldReleaseFailsNoPipeline(t *testing.T) {
+	st := settled(release(func(in *Input) {
+		in.Rollout.Spec.ReadyWhen, in.Problems = v1alpha1.ReadyWhenPromoted, []Problem{{Reason: v1alpha1.ReasonHeld, Message: "a policy"}}
+	}))
+	if got := conditionOf(st, v1alpha1.ConditionReady); got.Status != metav1.ConditionUnknown || got.Reason != v1alpha1.ReasonHeld {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestUnobservedPushIsShown(t *testing.T) {
+	in := release(func(in *Input) {
+		st := &in.Rollout.Status
+		st.Release, st.Canary = v1alpha1.ReleaseStatus{Stage: v1alpha1.StageIdle}, v1alpha1.RevisionStatus{}
+		in.Rollout.Finalizers, in.Sets, in.Route, in.Backends = nil, in.Sets[:1], nil, nil
+		in.Target.Revision, in.Target.Paused = "s1", false
+	})
+	passAt(&in, 0, nil)
+	expectState(t, &in, "at rest", v1alpha1.ReasonStable, "")
+	in.Target.Revision, in.Target.Paused, in.Target.Generation = "wc", true, 6
+	if passAt(&in, 0, nil).Status != nil {
+		t.Error("a wait that every push has is recorded")
+	}
+	passAt(&in, unansweredFor, nil)
+	expectState(t, &in, "after a while", v1alpha1.ReasonReleasing, awaitsObservation)
 }

@@ -88,7 +88,7 @@ func (d *decider) planTemplate() {
 // the rest of the spec asks for. What is wrong with spec.workloadRef is that the workload is
 // another Rollout's, or one that cannot be released in steps at all.
 func (d *decider) mayHold() bool {
-	return !d.takenOut && !slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, "spec.workloadRef") })
+	return !d.takenOut && !slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, workloadField) })
 }
 
 // holdOnly sees that new templates are held while a problem keeps the Rollout from anything else,

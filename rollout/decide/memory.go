@@ -41,7 +41,7 @@ func (m Memory) After(in *Input, d *Decision) Memory {
 		status = &in.Rollout.Status
 	}
 	switch seq := status.Record.ExposureSeq; {
-	case !awaitsController(status.Release.Stage, d.Waiting.Reason):
+	case !awaitsController(status.Release.Stage, d.Waiting.Reason, in):
 		m.waitingSince = time.Time{}
 	case m.waitingSince.IsZero() || m.exposureSeq != seq:
 		m.waitingSince, m.exposureSeq = in.Now, seq

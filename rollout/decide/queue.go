@@ -46,6 +46,10 @@ func (d *decider) whyNotQueue() string {
 		return "the canary has no pods" // Only the workload's template can make its ReplicaSet.
 	case c.Available == 0 && c.Stuck != "":
 		return "the canary cannot start pods: " + c.Stuck
+	case c.Refused:
+		return "the cluster refuses the canary's pods" // The newer template may be the remedy.
+	case slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == workloadField || p.Reason == v1alpha1.ReasonHeld }):
+		return "the release cannot go on: " + d.in.Problems[0].Message
 	case d.outage:
 		return "the stable version has no available pod"
 	case !t.Paused && !t.Vetoed, d.lone != d.stable:

@@ -21,9 +21,17 @@ func TestQueue(t *testing.T) {
 		"NoCanary":     {func(in *Input) { in.Sets = in.Sets[:1] }, "the canary has no pods"},
 		"ScaledToZero": {func(in *Input) { in.Target.Replicas = 0 }, "the canary has no pods"},
 		"WrongImage":   {func(in *Input) { in.Sets[1].Available, in.Sets[1].Stuck = 0, "ErrImagePull" }, "cannot start pods: ErrImagePull"},
-		"StableDown":   {func(in *Input) { in.Sets[0].Available = 0 }, "the stable version has no available pod"},
-		"NotHeld":      {func(in *Input) { in.Target.Paused = false }, "has begun to roll out"},
-		"OtherPort":    {func(in *Input) { in.Backends[0].MissesCanary = true }, "Service web no longer fits"},
+		"NodesFull":    {func(in *Input) { in.Sets[1].Available, in.Sets[1].Obstacle = 1, "Unschedulable" }, ""},
+		"Refused": {func(in *Input) {
+			in.Sets[1].Available, in.Sets[1].Obstacle, in.Sets[1].Refused = 1, "exceeded quota", true
+		}, "refuses the canary's pods"},
+		"Volume": {func(in *Input) {
+			in.Problems = []Problem{{Reason: v1alpha1.ReasonUnsupported, Field: workloadField, Message: "a volume"}}
+		}, "a volume"},
+		"Mutated":    {func(in *Input) { in.Problems = []Problem{{Reason: v1alpha1.ReasonHeld, Message: "a policy"}} }, "a policy"},
+		"StableDown": {func(in *Input) { in.Sets[0].Available = 0 }, "the stable version has no available pod"},
+		"NotHeld":    {func(in *Input) { in.Target.Paused = false }, "has begun to roll out"},
+		"OtherPort":  {func(in *Input) { in.Backends[0].MissesCanary = true }, "Service web no longer fits"},
 	}
 	for name, tc := range cases {
 		st := settled(release(func(in *Input) {

@@ -31,7 +31,9 @@ func (r rollout) Decisions() []Decision {
 		return nil
 	}
 	all := answers(Gates(r.Rollout), nil)
-	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) {
+	// A promotion needs the cluster as much as a step that is not in force yet, unless its routes were rejected.
+	isPastCluster := r.Rollout.Status.Release.VerifiedAt != nil || r.Rollout.Status.Exposure.Rejection != ""
+	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) && isPastCluster {
 		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r.Rollout)})
 	}
 	return append(all, Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."})

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -136,6 +137,31 @@ func unschedulable(pod *corev1.Pod) *corev1.PodCondition {
 		}
 	}
 	return nil
+}
+
+// whyUntouched says who has yet to act on a pod that no kubelet has seen. It returns "" for other
+// pods, and for those that the scheduler has tried.
+func whyUntouched(pod *corev1.Pod) string {
+	switch {
+	case pod.Status.Phase != corev1.PodPending || pod.Status.StartTime != nil || len(pod.Status.ContainerStatuses) > 0 || unschedulable(pod) != nil:
+		return ""
+	case len(pod.Spec.SchedulingGates) > 0:
+		return fmt.Sprintf("scheduling gate %s to be removed from pod %s", pod.Spec.SchedulingGates[0].Name, pod.Name)
+	case pod.Spec.NodeName == "":
+		return fmt.Sprintf("%s to schedule pod %s", pod.Spec.SchedulerName, pod.Name)
+	default:
+		return fmt.Sprintf("the kubelet of node %s to start pod %s", pod.Spec.NodeName, pod.Name)
+	}
+}
+
+// isPlacedAsStable reports whether a set's pods depend on the same scheduler, gates and named node as stable's.
+func (s *snapshot) isPlacedAsStable(of set) bool {
+	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
+	if !ok {
+		return false
+	}
+	ours, theirs := &of.Spec.Template.Spec, &stable.Spec.Template.Spec
+	return ours.SchedulerName == theirs.SchedulerName && ours.NodeName == theirs.NodeName && slices.Equal(ours.SchedulingGates, theirs.SchedulingGates)
 }
 
 // hasRoomTaken says whether a pod that no node takes would fit if others made room. The

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -56,6 +57,44 @@ func TestRegistryFaults(t *testing.T) {
 		})
 		if got := canaryOf(t, append(pods, deployment(), owned(stableHash, "v1", 4), canary)...); (got.Obstacle != "") != tc.cluster || (got.Stuck == "") != tc.cluster {
 			t.Errorf("%s: obstacle %q, stuck %q", name, got.Obstacle, got.Stuck)
+		}
+	}
+}
+
+func TestUntouchedPods(t *testing.T) {
+	for name, tc := range map[string]struct {
+		spec            corev1.PodSpec
+		isOwn           bool
+		obstacle, stuck string
+	}{
+		"Gated":        {spec: corev1.PodSpec{SchedulingGates: []corev1.PodSchedulingGate{{Name: "kueue"}}}, obstacle: "scheduling gate kueue"},
+		"NoScheduler":  {spec: corev1.PodSpec{SchedulerName: "default-scheduler"}, obstacle: "default-scheduler to schedule"},
+		"NoKubelet":    {spec: corev1.PodSpec{NodeName: "n1"}, obstacle: "the kubelet of node n1"},
+		"OwnScheduler": {spec: corev1.PodSpec{SchedulerName: "typo"}, isOwn: true, stuck: "typo to schedule"},
+	} {
+		canary := canarySet(1, func(rs *appsv1.ReplicaSet) {
+			if tc.isOwn {
+				rs.Spec.Template.Spec.SchedulerName = tc.spec.SchedulerName
+			}
+		})
+		pods := podsOf(canary, 1, func(p *corev1.Pod) { p.Spec, p.Status = tc.spec, corev1.PodStatus{Phase: corev1.PodPending} })
+		got := canaryOf(t, append(pods, deployment(), owned(stableHash, "v1", 4), canary)...)
+		if !strings.HasPrefix(got.Obstacle, tc.obstacle) || !strings.HasPrefix(got.Stuck, tc.stuck) || (got.Obstacle == "") != tc.isOwn {
+			t.Errorf("%s: obstacle %q, stuck %q", name, got.Obstacle, got.Stuck)
+		}
+	}
+}
+
+// A newer template in the workload does not hide that the canary's was changed.
+func TestMutatedCanary(t *testing.T) {
+	for _, version := range []string{"v2", "v3"} {
+		for _, isMutated := range []bool{false, true} {
+			canary := canarySet(1, func(rs *appsv1.ReplicaSet) { rs.Spec.Template.Spec.HostPID = isMutated })
+			target := deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate(version) })
+			problems := observe(t, rollout(), target, owned(stableHash, "v1", 4), canary, service()).Problems
+			if (len(problems) > 0) != isMutated {
+				t.Errorf("%s, mutated %t: got %+v", version, isMutated, problems)
+			}
 		}
 	}
 }

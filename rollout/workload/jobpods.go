@@ -66,8 +66,13 @@ func (c *Client) explainJob(ctx context.Context, job *batchv1.Job, fact *gate.Jo
 	if why := c.jobObstacle(ctx, job, pods); why != "" {
 		fact.Why, fact.Blocked = why, fact.Pending
 	}
-	if len(pods) > 0 {
-		fact.Started = lastStart(&pods[len(pods)-1])
+	for i := range pods {
+		isDisrupted := slices.ContainsFunc(pods[i].Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue
+		})
+		if start := lastStart(&pods[i]); !start.IsZero() && (!isDisrupted || i == 0) {
+			fact.Started = start
+		}
 	}
 }
 

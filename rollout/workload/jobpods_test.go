@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -132,5 +133,28 @@ func TestSuspendSavesLog(t *testing.T) {
 				t.Errorf("got the log %q and suspend %v, want %q", got, job.Spec.Suspend, tc.want)
 			}
 		})
+	}
+}
+
+// The time of a test counts from its first attempt, unless the cluster has taken that pod away.
+func TestJobStart(t *testing.T) {
+	for _, isDisrupted := range []bool{false, true} {
+		runsSince := func(name string, start time.Time) (*batchv1.Job, *corev1.Pod) {
+			status := stillRuns("test")
+			status.State.Running.StartedAt = metav1.NewTime(start)
+			job, pod := jobWithPod(corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{status}})
+			pod.Name, pod.CreationTimestamp = name, metav1.NewTime(start)
+			return job, pod
+		}
+		want := epoch.Add(-time.Hour)
+		job, first := runsSince("first", want)
+		_, second := runsSince("second", epoch)
+		if isDisrupted {
+			want, first.Status.Conditions = epoch, []corev1.PodCondition{{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue}}
+		}
+		c, _ := newTestClient(t, job, first, second)
+		if got, err := c.observeJobs(t.Context(), tested(), false); err != nil || len(got) != 1 || !got[0].Started.Equal(want) {
+			t.Errorf("disrupted %t: got %+v, %v", isDisrupted, got, err)
+		}
 	}
 }

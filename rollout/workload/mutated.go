@@ -21,12 +21,18 @@ import (
 func (c *Client) mutationProblems(ctx context.Context, s *snapshot) ([]decide.Problem, error) {
 	status := &s.rollout.Status
 	at := slices.IndexFunc(s.sets, func(set set) bool { return set.owner == decide.OwnerWeir && set.hash() == status.Canary.Revision })
-	if at < 0 || s.sets[at].digest == s.digest || s.revision(s.digest) != status.Canary.Revision ||
-		!status.Release.Stage.UnderWay() || status.Release.Stage == v1alpha1.StageRollingBack {
+	if at < 0 || s.sets[at].digest == s.digest || !status.Release.Stage.UnderWay() || status.Release.Stage == v1alpha1.StageRollingBack {
 		return nil, nil
 	}
-	// One of the digests may be from before an upgrade of the API server, which adds defaults.
 	canary := s.sets[at]
+	if s.revision(s.digest) != status.Canary.Revision {
+		// The workload has a newer template. Only the canary's name tells what it was made from.
+		if s.ownRevision(canary.digest) == canary.hash() {
+			return nil, nil
+		}
+		return []decide.Problem{{Reason: v1alpha1.ReasonHeld, Message: fmt.Sprintf("the template of ReplicaSet %q was changed", canary.Name)}}, nil
+	}
+	// One of the digests may be from before an upgrade of the API server, which adds defaults.
 	want, err := c.readTemplate(ctx, deploymentKind, s.target)
 	if err != nil {
 		return nil, err

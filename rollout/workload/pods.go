@@ -122,6 +122,9 @@ func (s *snapshot) explainWait(set set, pod *corev1.Pod, runs bool, fact *decide
 		fact.LacksRoom = fact.LacksRoom || isFull
 		blame(fact, isFull || s.asksAsStable(set), why)
 	}
+	if why := whyUntouched(pod); why != "" && s.read.Sub(pod.CreationTimestamp.Time) > eventsAfter {
+		blame(fact, s.isPlacedAsStable(set), why)
+	}
 	if t := podstatus.Waiting(pod, s.events[pod.UID]); t != nil {
 		blame(fact, s.resolve(t.Blame, set, runs) != podstatus.Version || t.IsOfRegistry && s.pullsAsStable(set, t.Detail), t.Text)
 	}
