@@ -104,6 +104,11 @@ func suspectHistogram(text v1alpha1.Selector, at *field.Path) field.ErrorList {
 // suspectQuery looks at a query of one's own.
 func suspectQuery(query string, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
+	for _, comment := range promql.Comments(query) {
+		if strings.ContainsAny(comment, "{[") {
+			errs = append(errs, suspect(at, "the comment %q seems to hide a part of the query: a YAML block that begins with > joins its lines, so begin it with |", strings.TrimSpace(comment)))
+		}
+	}
 	for _, s := range promql.Selectors(query) {
 		errs = append(errs, suspectPatterns(s, at)...)
 		for _, c := range s.Conditions() {

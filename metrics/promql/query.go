@@ -109,6 +109,20 @@ type literal struct {
 	text       string
 }
 
+// Comments returns the comments of a query.
+func Comments(query string) []string {
+	var found []string
+	for lexer := parser.Lex(query); ; {
+		var item parser.Item
+		switch lexer.NextItem(&item); item.Typ {
+		case parser.EOF, parser.ERROR:
+			return found
+		case parser.COMMENT:
+			found = append(found, item.Val)
+		}
+	}
+}
+
 // literals of a query, in order, up to the first thing that is not PromQL. What
 // comes after is found by Check.
 func literals(query string) []literal {

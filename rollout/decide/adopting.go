@@ -172,6 +172,9 @@ func (d *decider) completeHandover() {
 	if !d.giveBackTraffic() || !d.awaitAdoption() || !d.ensureTemplate() {
 		return
 	}
+	if d.takesRoom() && !d.clearPods() {
+		return
+	}
 	switch t := &d.in.Target; {
 	case !d.observed:
 		d.await(WaitWorkload, awaitsObservation)
@@ -198,6 +201,13 @@ func (d *decider) completeHandover() {
 	case d.ensureClear():
 		d.finishAdopting(d.survivor())
 	}
+}
+
+// takesRoom reports whether the canary is to go before the workload has finished a rolling update of
+// its own. Under a quota or on full nodes, the canary would take the room that this update frees.
+func (d *decider) takesRoom() bool {
+	c := d.canary
+	return c != nil && d.rolled != nil && busiest(d.in.Sets) != nil && (d.takenOut || c.Refused || c.LacksRoom || d.rolled.Refused)
 }
 
 // awaitAdoption waits until the workload has adopted the canary, now that its

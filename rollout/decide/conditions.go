@@ -40,7 +40,8 @@ func (d *decider) assess() conditions.State {
 		return d.assessIdle()
 	}
 	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.queuedNote() + d.routeNote() + d.heldNote()}
-	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected
+	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected ||
+		d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWrite
 	return s
 }
 
@@ -117,7 +118,7 @@ func (d *decider) assessProblem() conditions.State {
 func (d *decider) state() string {
 	switch d.stage {
 	case v1alpha1.StageRollingBack:
-		if d.waiting.Reason == WaitStable {
+		if d.waiting.Reason == WaitStable || d.waiting.Reason == WaitWrite {
 			return v1alpha1.ReasonHeld
 		}
 		return v1alpha1.ReasonRollingBack
@@ -218,7 +219,11 @@ func (d *decider) releaseText() string {
 	text := ""
 	switch d.stage {
 	case v1alpha1.StageProgressing:
-		text = fmt.Sprintf("Release %d of revision %s is at %s with %s", number, canary, d.stepText(), d.exposureText())
+		where := "is at"
+		if d.isHeldByCluster() && d.st.Release.VerifiedAt == nil {
+			where = "has not reached"
+		}
+		text = fmt.Sprintf("Release %d of revision %s %s %s with %s", number, canary, where, d.stepText(), d.exposureText())
 		if len(d.gates) > 0 && d.gates[0].Type == v1alpha1.GateHold && d.gates[0].State != v1alpha1.GatePassed {
 			if why := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas).Ungated; why != "" {
 				text += "; " + why + ", so it is held for " + words.Span(gate.ImpliedHold)

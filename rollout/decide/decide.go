@@ -231,13 +231,13 @@ func (d *decider) run() {
 	if d.stage != v1alpha1.StageIdle {
 		d.updateCores()
 	}
-	if d.takenOut && len(d.in.Problems) == 0 {
-		d.in.Problems = []Problem{{Reason: v1alpha1.ReasonUnsupported, Message: d.takenOutText()}}
+	if d.takenOut && (len(d.in.Problems) == 0 || d.in.Target.Label == v1alpha1.RolloutOff) {
+		d.in.Problems = append([]Problem{{Reason: v1alpha1.ReasonUnsupported, Message: d.takenOutText()}}, d.in.Problems...)
 	}
 	if d.stage.UnderWay() {
 		d.guard()
 	}
-	if !d.in.Fresh && d.st == d.old && len(d.effects) > 0 {
+	if !d.in.Fresh && d.st == d.old && len(d.effects) > 0 && !d.repeatsFailure() {
 		// Nothing but less weight, on what the caches say: the rest can wait for
 		// live reads.
 		d.await(WaitExposure, "the data plane to accept the routes")

@@ -39,10 +39,10 @@ func awaitsController(stage v1alpha1.Stage, reason WaitReason, in *Input) bool {
 func (d *decider) explainWait() {
 	m, c, reason := &d.in.Memory, d.canary, d.waiting.Reason
 	switch {
+	case d.repeatsFailure():
+		d.await(WaitWrite, "the cluster to accept a write")
 	case m.HasFailure() && !d.in.Fresh:
 		d.readLiveIfIdle()
-	case m.HasFailure() && d.in.Now.Sub(m.failingSince) >= failingFor && slices.ContainsFunc(d.effects, m.isFailing):
-		d.await(WaitWrite, "the cluster to accept a write")
 	case awaitsController(d.stage, reason, d.in):
 		since := m.waitingSince
 		if since.IsZero() || m.exposureSeq != d.st.Record.ExposureSeq {
@@ -62,6 +62,12 @@ func (d *decider) explainWait() {
 	}
 }
 
+// repeatsFailure reports whether the pass has an effect that has been failing for a while.
+func (d *decider) repeatsFailure() bool {
+	m := &d.in.Memory
+	return m.HasFailure() && d.in.Now.Sub(m.failingSince) >= failingFor && slices.ContainsFunc(d.effects, m.isFailing)
+}
+
 // readLiveIfIdle asks for live reads, unless the pass has something to do that must not wait for them.
 func (d *decider) readLiveIfIdle() {
 	d.needLive = d.needLive || d.st == d.old && len(d.effects) == 0
@@ -77,7 +83,7 @@ func (d *decider) heldNote() string {
 	const blameless = ". This does not count against the version"
 	switch {
 	case d.waiting.Reason == WaitWrite:
-		return ". Weir keeps trying. If a policy or a quota refuses the write, exempt Weir from the policy or raise the quota. The error is: " + d.in.Memory.message
+		return ". Weir keeps trying. If a policy or a quota refuses the write, exempt Weir's ServiceAccount from the policy or raise the quota. The error is: " + d.in.Memory.message
 	case d.waiting.Reason == WaitObstacle && d.canary.LacksRoom:
 		return blameless + ". A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.letGoText()
 	case d.isHeldByCluster():

@@ -153,3 +153,18 @@ func TestUnobservedPushIsShown(t *testing.T) {
 	passAt(&in, unansweredFor, nil)
 	expectState(t, &in, "after a while", v1alpha1.ReasonReleasing, awaitsObservation)
 }
+
+// A lowering rests on the caches, and its failure must be shown all the same.
+func TestRefusedRollbackIsShown(t *testing.T) {
+	in := release(rollingBack(time.Second, func(in *Input) { in.Route.Weight, in.Route.Accepted = 2000, true }))
+	denial := errors.New("routes are frozen")
+	for _, after := range []time.Duration{0, failingFor, 2 * failingFor} {
+		in.Fresh, in.Now = false, now.Add(after)
+		in.Fresh = Decide(in).ReadLive
+		passAt(&in, after, denial)
+	}
+	expectState(t, &in, "after a while", v1alpha1.ReasonHeld, "routes are frozen")
+	if in.Fresh || conditionOf(&in.Rollout.Status, v1alpha1.ConditionReady).Status != metav1.ConditionFalse {
+		t.Errorf("the next attempt waits for live reads (%t), or the Rollout is ready", in.Fresh)
+	}
+}

@@ -31,9 +31,7 @@ func (r rollout) Decisions() []Decision {
 		return nil
 	}
 	all := answers(Gates(r.Rollout), nil)
-	// A promotion needs the cluster as much as a step that is not in force yet, unless its routes were rejected.
-	isPastCluster := r.Rollout.Status.Release.VerifiedAt != nil || r.Rollout.Status.Exposure.Rejection != ""
-	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) && isPastCluster {
+	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) {
 		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r.Rollout)})
 	}
 	return append(all, Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."})

@@ -155,7 +155,11 @@ func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 
 // helpsToPromote says whether a promotion would let the release go on. It asks for more
 // pods of the new version, so it does not where those that were asked for do not start.
+// Nor does it where the cluster keeps a step from taking effect, unless only that step's routes were rejected.
 func helpsToPromote(r *v1alpha1.Rollout) bool {
+	if state, _ := State(r); state == v1alpha1.ReasonHeld && r.Status.Release.VerifiedAt == nil && r.Status.Exposure.Rejection == "" {
+		return false
+	}
 	canary := &r.Status.Canary
 	return r.Status.Release.Stage == v1alpha1.StageProgressing && canary.AvailableReplicas > 0 && canary.AvailableReplicas >= canary.Replicas
 }

@@ -48,7 +48,7 @@ func (c *Client) mutationProblems(ctx context.Context, s *snapshot) ([]decide.Pr
 	reference := words.Reference(s.rollout.Namespace, s.rollout.Name)
 	return []decide.Problem{{Reason: v1alpha1.ReasonHeld, Message: fmt.Sprintf(
 		"an admission policy or webhook has changed %s of ReplicaSet %q, so Deployment %q could not adopt its pods: make the same change in the Deployment, "+
-			"or exempt ReplicaSets from the policy and start again with %s and %s",
+			"or exempt ReplicaSets from the policy and run %s, and after the rollback %s",
 		words.List(fields, 3), canary.Name, s.target.Name, words.Command("abort", reference), words.Command("retry", reference))}}, nil
 }
 

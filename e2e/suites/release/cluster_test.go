@@ -38,12 +38,31 @@ func awaitState(f *framework.Fixture, state string, phrases ...string) *v1alpha1
 	return r
 }
 
-// TestQuota: a quota has room for half a canary. The release warns at its start, is held long before
-// its deadline, and goes on when the quota is raised.
+// TestQuota: the release goes on when the quota is raised.
 func TestQuota(t *testing.T) {
 	t.Parallel()
+	f := exceedQuota(t, "quota")
+	f.MustKubectl(framework.Admin, "", "patch", "quota", "pods", "--patch", `{"spec": {"hard": {"pods": "8"}}}`)
+	f.Await("the promotion", framework.Promoted(1))
+	f.AtRest()
+	f.NoneFailed()
+}
+
+// TestLetGoUnderQuota: the canary makes room for the Deployment's own rolling update.
+func TestLetGoUnderQuota(t *testing.T) {
+	t.Parallel()
+	f := exceedQuota(t, "quota-letgo")
+	f.Weir(0, framework.Admin, "letgo", framework.Name)
+	f.Must(f.AwaitDeployment(t.Context(), "the rolling update", func(d *appsv1.Deployment) bool { return !d.Spec.Paused && framework.RolledOut(d) }))
+	f.NoneFailed()
+}
+
+// exceedQuota starts a release under a quota that has room for half a canary. The release warns at
+// its start, and is held long before its deadline.
+func exceedQuota(t *testing.T, namespace string) *framework.Fixture {
+	t.Helper()
 	steps := []v1alpha1.Step{framework.Hold(25, "2s"), framework.Hold(50, "2s"), framework.Hold(100, "2s")}
-	f := open(t, "quota", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: steps, ProgressDeadline: "10m"})
+	f := open(t, namespace, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: steps, ProgressDeadline: "10m"})
 	quota := &corev1.ResourceQuota{
 		ObjectMeta: f.Meta("pods"),
 		Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("6")}},
@@ -63,10 +82,7 @@ func TestQuota(t *testing.T) {
 	if got := len(f.PodsOf(r.Status.Stable.Revision)); got != 4 {
 		t.Errorf("stable has %d pods, not 4", got)
 	}
-	f.Must(framework.Edit(t.Context(), f.Admin, quota, func(q *corev1.ResourceQuota) { q.Spec.Hard[corev1.ResourcePods] = resource.MustParse("8") }))
-	f.Await("the promotion", framework.Promoted(1))
-	f.AtRest()
-	f.NoneFailed()
+	return f
 }
 
 // policy is an admission policy for a namespace, with its binding. It also fails the writes of a
@@ -101,6 +117,13 @@ func enforce(f *framework.Fixture, manifests string) (remove func()) {
 	return func() { f.MustKubectl(framework.Admin, manifests, "delete", "-f", "-") }
 }
 
+// freeze enforces a policy that refuses an operation on a resource.
+func freeze(f *framework.Fixture, operation, resource string) (remove func()) {
+	f.T.Helper()
+	return enforce(f, fmt.Sprintf(policy, "Validating", f.Namespace, operation, resource,
+		`validations: [{expression: "false", message: nothing changes today}]`, "validationActions: [Deny]"))
+}
+
 // TestRefusedWrite: a policy refuses something that a release needs. The release is held past its
 // deadline, quotes the policy, and goes on when that is gone.
 func TestRefusedWrite(t *testing.T) {
@@ -108,10 +131,8 @@ func TestRefusedWrite(t *testing.T) {
 	for kind, operation := range map[string]string{"httproutes": "UPDATE", "replicasets": "CREATE", "pods": "CREATE"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			namespace := "frozen-" + kind
-			f := open(t, namespace, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50), ProgressDeadline: "20s"})
-			remove := enforce(f, fmt.Sprintf(policy, "Validating", namespace, operation, kind,
-				`validations: [{expression: "false", message: nothing changes today}]`, "validationActions: [Deny]"))
+			f := open(t, "frozen-"+kind, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50), ProgressDeadline: "20s"})
+			remove := freeze(f, operation, kind)
 			f.Push("v2", nil)
 			awaitState(f, v1alpha1.ReasonHeld, "nothing changes today")
 			f.Consistently("the release to be held", 21*time.Second, framework.InState(v1alpha1.ReasonHeld))
@@ -123,6 +144,20 @@ func TestRefusedWrite(t *testing.T) {
 			f.NoneFailed()
 		})
 	}
+}
+
+// TestRefusedRollback: a rollback that cannot take the canary's traffic away says so.
+func TestRefusedRollback(t *testing.T) {
+	t.Parallel()
+	f := open(t, "frozen-rollback", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
+	f.Push("v2", nil)
+	f.Await("the step", framework.AtStep(0))
+	remove := freeze(f, "UPDATE", "httproutes")
+	f.Weir(0, framework.Admin, "abort", framework.Name)
+	awaitState(f, v1alpha1.ReasonHeld, "nothing changes today")
+	remove()
+	f.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))
+	f.NoneFailed()
 }
 
 // TestMutatedCanary: a policy changes the template of the canary's ReplicaSet, which the Deployment

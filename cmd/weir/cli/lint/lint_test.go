@@ -170,6 +170,7 @@ func TestBlindMetrics(t *testing.T) {
 		"Job":        {"the job is the name of the Service", ratio(`r{job="web",code=~"5.."}`, "r"), "ratio.bad", "remove it"},
 		"JobQuery":   {"in a query, too", condition(`max(m{job="web"})`), "condition.query", `write job=~"web(-canary)?"`},
 		"Both":       {"a query of a dashboard", condition(`histogram_quantile(0.9, sum by (le) (rate(r_bucket[5m])))`), "condition.query", `add pod=~"{{canaryPods}}"`},
+		"Comment":    {"a folded block has put the divisor into a comment", condition(`sum(r{pod=~"{{canaryPods}}",code="503"}) # errors / sum(r{pod=~"{{canaryPods}}"})`), "condition.query", "seems to hide a part of the query"},
 		"NoFailure":  {"a service that never fails has no value", condition(`sum(rate(r{pod=~"{{canaryPods}}",code="503"}[1m])) / sum(rate(r{pod=~"{{canaryPods}}"}[1m]))`), "condition.query", "or vector(0)) / ..., or use type Ratio"},
 	}
 	l := newLinter(t)

@@ -130,6 +130,9 @@ func (in *Input) addObject(file string, d *document, object *unstructured.Unstru
 	case hasItems && !isOurs:
 		return in.addItems(file, d, object, prefix)
 	case !isOurs && kind == "":
+		if last := len(in.Objects) - 1; last >= 0 && in.Objects[last].isOurs && in.Objects[last].File == file && prefix == "" && len(object.Object) > 0 {
+			return fmt.Errorf("it has no kind: if it is part of %s %s, remove the --- before it", in.Objects[last].Kind, in.Objects[last].Name)
+		}
 		return nil // It is no manifest: it may be the values of a chart.
 	}
 	text, err := json.Marshal(object.Object)
@@ -190,8 +193,8 @@ func meantForWeir(object *unstructured.Unstructured) bool {
 	}
 	// Kubernetes' own group has none of Weir's kinds. The values of a chart have no metadata.
 	group := object.GroupVersionKind().Group
-	return (group == "" || strings.HasPrefix(group, "weir")) && object.Object["metadata"] != nil &&
-		ownKinds().Recognizes(v1alpha1.GroupVersion.WithKind(object.GetKind()))
+	return object.Object["metadata"] != nil && ownKinds().Recognizes(v1alpha1.GroupVersion.WithKind(object.GetKind())) &&
+		(group == "" || strings.HasPrefix(group, "weir") || mostLike(group, []string{v1alpha1.GroupVersion.Group}) != "")
 }
 
 // ownKinds returns a scheme with Weir's kinds.
