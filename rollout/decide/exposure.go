@@ -267,9 +267,11 @@ func (d *decider) weigh() {
 // restoreSessions puts back the session rules that somebody has removed from a route.
 func (d *decider) restoreSessions() {
 	if d.ensureSealed() {
-		d.weigh()
+		d.expose()
 	}
-	d.await(WaitExposure, "the session rules to be restored in the routes")
+	if d.available >= d.size() {
+		d.await(WaitExposure, "the session rules to be restored in the routes")
+	}
 }
 
 // ensureSealed stamps the objects of the release that no write of this process has

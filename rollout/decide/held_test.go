@@ -168,3 +168,9 @@ func TestRefusedRollbackIsShown(t *testing.T) {
 		t.Errorf("the next attempt waits for live reads (%t), or the Rollout is ready", in.Fresh)
 	}
 }
+
+// Session rules come back by a raise, which needs the pods of a workload that has grown meanwhile.
+func TestSessionsAfterScaleUp(t *testing.T) {
+	in := release(func(in *Input) { in.Route.Loose, in.Target.Replicas = true, 20 })
+	expectPass(t, &in, "after the scale-up", WaitPods, EffectScaleCanary)
+}

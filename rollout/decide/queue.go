@@ -84,13 +84,13 @@ func (d *decider) queuedNote() string {
 }
 
 // endsWithCanary reports whether the handover is to leave the workload with the canary's pods. A paused
-// workload ends with its largest set.
+// workload ends with its largest set, and gets the canary only when no other is larger.
 func (d *decider) endsWithCanary() bool {
 	if d.queued() == "" {
 		return d.in.Target.Revision == d.st.Canary.Revision
 	}
 	c := d.canary
-	return c != nil && !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.active() && s.Size > c.Size })
+	return c != nil && (!d.handedOver || !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.active() && s.Size > c.Size }))
 }
 
 // warnBehind warns if release after release is superseded.

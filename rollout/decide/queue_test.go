@@ -54,3 +54,14 @@ func TestQueue(t *testing.T) {
 		}
 	}
 }
+
+// The canary has followed a scale-down, and the stable ReplicaSet has not yet.
+func TestQueueKeepsServicesOnCanary(t *testing.T) {
+	in := release(func(in *Input) {
+		in.Rollout.Spec.OnNewVersion, in.Rollout.Status.Release.Stage = v1alpha1.NewVersionQueue, v1alpha1.StageAdopting
+		in.Target.Revision, in.Target.Generation, in.Target.Replicas = "wd", 6, 2
+		in.Route = &Route{Accepted: true, Processed: true}
+		in.Backends[0].Revision, in.Backends[0].Seen = "wc", "wc"
+	})
+	expectPass(t, &in, "before the adoption", WaitWorkload)
+}

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -89,7 +90,12 @@ func queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
 	release := &r.Status.Release
 	if release.QueuedRevision != "" {
 		line := fmt.Sprintf("Revision %s is queued, and is released when release %d has ended.", release.QueuedRevision, release.Number)
-		if release.Stage.GoesUp() {
+		switch {
+		case slices.ContainsFunc(r.Status.History, func(h v1alpha1.HistoryEntry) bool {
+			return h.Revision == release.QueuedRevision && (h.Result == v1alpha1.ResultRolledBack || h.Result == v1alpha1.ResultAborted)
+		}):
+			line = fmt.Sprintf("Revision %s is queued. It was rolled back before, so it may need a retry when release %d has ended.", release.QueuedRevision, release.Number)
+		case release.Stage.GoesUp():
 			line += " To go on to it now, run " + words.Command("abort", Reference(r)) + "."
 		}
 		lines = append(lines, line)
