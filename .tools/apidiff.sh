@@ -14,6 +14,12 @@ if [ ! -e "$api" ]; then
 	mv "$api.part" "$api"
 fi
 report=$("$apidiff" -m -incompatible "$api" $module)
+# A line about a promoted method names the type without its package. Drop it if only cmd has such a type.
+for type in $(sed -nE 's/.*, method set of [*]?(\w+):.*/\1/p' <<<"$report" | sort -u); do
+	if ! grep -rqE --include='*.go' --exclude-dir=cmd --exclude-dir=e2e "^(type |\s+)$type(\[.*\])? (struct|interface) " "$release"; then
+		report=$(sed -E "/, method set of [*]?$type:/d" <<<"$report")
+	fi
+done
 if grep -vE "^$|^- (package $module|[.])/cmd/" <<<"$report"; then
 	echo "apidiff: these changes break users of $(basename "$release"). Keep the old names, as deprecated aliases if need be." >&2
 	exit 1
