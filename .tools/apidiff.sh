@@ -14,9 +14,9 @@ if [ ! -e "$api" ]; then
 	mv "$api.part" "$api"
 fi
 report=$("$apidiff" -m -incompatible "$api" $module)
-# A line about a promoted method names the type without its package. Drop it if only cmd has such a type.
+# A line about a promoted method names the type without its package. Drop it if only cmd has such a struct.
 for type in $(sed -nE 's/.*, method set of [*]?(\w+):.*/\1/p' <<<"$report" | sort -u); do
-	if ! grep -rqE --include='*.go' --exclude-dir=cmd --exclude-dir=e2e "^(type |\s+)$type(\[.*\])? (struct|interface) " "$release"; then
+	if ! grep -rqE --include='*.go' --exclude-dir=cmd --exclude-dir=e2e "^(type |\s+)$type(\[.*\])? struct " "$release"; then
 		report=$(sed -E "/, method set of [*]?$type:/d" <<<"$report")
 	fi
 done
