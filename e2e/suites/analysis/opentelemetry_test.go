@@ -201,14 +201,15 @@ func TestOpenTelemetryUnusable(t *testing.T) {
 	pushed.metric = "unusable"
 	classic, notPromoted, otherLabel := pushed, pushed, pushed
 	classic.isClassic = true
-	notPromoted.pod, notPromoted.namespace = "pod_name", "namespace_name"
+	// Series without a namespace could be anybody's, so this case needs a metric of its own.
+	notPromoted.metric, notPromoted.pod, notPromoted.namespace = "unpromoted", "pod_name", "namespace_name"
 	otherLabel.pod = "pod_id"
 	for namespace, tc := range map[string]struct {
 		pushed, expected exporter
 		metric           v1alpha1.Metric
 		want             string
 	}{
-		"otel-not-promoted": {notPromoted, notPromoted, serverErrors(name), "promote the resource attribute k8s.pod.name"},
+		"otel-not-promoted": {notPromoted, notPromoted, serverErrors("unpromoted_seconds"), "promote the resource attribute k8s.pod.name"},
 		"otel-other-label":  {pushed, otherLabel, serverErrors(name), "set podLabel: k8s_pod_name in the MetricSource"},
 		"otel-classic":      {classic, classic, serverErrors(name), "write unusable_seconds_count"},
 		"otel-gauge": {pushed, pushed, v1alpha1.Metric{
