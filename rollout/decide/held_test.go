@@ -174,3 +174,13 @@ func TestSessionsAfterScaleUp(t *testing.T) {
 	in := release(func(in *Input) { in.Route.Loose, in.Target.Replicas = true, 20 })
 	expectPass(t, &in, "after the scale-up", WaitPods, EffectScaleCanary)
 }
+
+// A second ReplicaSet that serves nobody keeps the Services from being narrowed, and so a fix from starting.
+func TestFixStartsBesideBrokenBypass(t *testing.T) {
+	in := beforeExposure(func(in *Input) {
+		in.Sets[0].Available = 0
+		in.Sets[1] = Set{Name: "web-s2", Revision: "s2", Hash: "s2", Owner: OwnerTarget, Size: 2, Pods: 2, Labelled: true}
+		in.Backends[0].Revision, in.Backends[0].Seen = "", ""
+	})
+	expectPass(t, &in, "without any available pod", WaitRemoval, EffectExpelSet)
+}

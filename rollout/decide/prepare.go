@@ -90,8 +90,8 @@ func (d *decider) removeOthers() bool {
 	if d.stable == nil || d.stable.Size == 0 {
 		return false
 	}
-	if d.stable.Available == 0 && d.available == 0 {
-		return false // Another one may be all that serves.
+	if d.stable.Available == 0 && d.available == 0 && busiest(d.in.Sets) != nil {
+		return false // Another one is all that serves.
 	}
 	for i := range d.in.Sets {
 		// The workload's controller may have scaled up a set of its history by an old view, and a
