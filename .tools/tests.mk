@@ -188,7 +188,7 @@ suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
 
 # e2e/cmd/cassandra/README.md lists the scenarios. ALL=1 runs all, in two halves of about the same length.
 MAIN_SCENARIOS := Check RestartAll BadConfiguration Cut NodeDiesMeanwhile BrokenConfigMap SlowStart
-FIRST_HALF     := $(MAIN_SCENARIOS) BadInput CutBeforeRestart AbortInSecondDatacenter DayAfter
+FIRST_HALF     := $(MAIN_SCENARIOS) BadInput CutBeforeRestart Probe AbortInSecondDatacenter DayAfter
 suite-cassandra: TESTS = $(or $(subst |, ,$(SCENARIOS)),$(if $(ALL),$(FIRST_HALF),$(MAIN_SCENARIOS)))
 suite-cassandra suite-upgrade other-rings: FLAGS = -timeout 2h -artifacts -outputdir $(CURDIR)/.out
 

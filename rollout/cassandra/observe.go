@@ -110,3 +110,11 @@ func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port in
 	}
 	k.ring.Hear(poll)
 }
+
+// probe sends probes. If r.Nodes cannot, they count as refused.
+func (r *Reconciler) probe(ctx context.Context, k *known, probes []ring.Probe) {
+	if p, ok := r.Nodes.(prober); ok && len(probes) > 0 {
+		probes = p.Probe(ctx, probes)
+	}
+	k.ring.Probed(probes, r.Now())
+}

@@ -27,6 +27,11 @@ type Nodes interface {
 	Ask(ctx context.Context, targets []nodes.Target) map[types.UID]nodes.Answer
 }
 
+// prober is implemented by Nodes that can make quiet nodes exchange messages.
+type prober interface {
+	Probe(ctx context.Context, probes []ring.Probe) (answered []ring.Probe)
+}
+
 // Sets reads and writes the StatefulSets and pods of a ring.
 type Sets interface {
 	Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) (sets.Facts, error)
@@ -154,6 +159,7 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 	}
 	k.failure = r.act(ctx, o, d.Effects)
 	r.tell(ctx, o, d)
+	r.probe(ctx, k, d.Probes)
 	checked, err := r.check(ctx, o, k) // Also after a failure: that is when people look.
 	if err == nil {
 		err = r.showNodes(ctx, o)

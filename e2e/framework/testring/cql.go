@@ -26,10 +26,13 @@ func (d dialer) DialContext(ctx context.Context, network, address string) (net.C
 	return conn, err
 }
 
+// Dialer returns a dialer that reaches the nodes from outside the sandbox.
+func (r *Ring) Dialer() gocql.Dialer { return dialer{control.NewClient(r.Dir)} }
+
 // driver configures a client that reaches a node from outside the sandbox.
 func (r *Ring) driver(n Node) *gocql.ClusterConfig {
 	config := gocql.NewCluster(n.Status.PodIP)
-	config.Dialer = dialer{control.NewClient(r.Dir)}
+	config.Dialer = r.Dialer()
 	config.Authenticator = gocql.PasswordAuthenticator{Username: "cassandra", Password: "cassandra"} // The default, if a node asks.
 	config.ProtoVersion, config.NumConns = 4, 1
 	config.Timeout, config.ConnectTimeout = 30*time.Second, 10*time.Second

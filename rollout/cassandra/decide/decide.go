@@ -35,6 +35,7 @@ type decider struct {
 
 	effects []Effect
 	events  []Event
+	probes  []ring.Probe
 	waiting Waiting
 	wakeAt  time.Time
 	gates   []gate.Gate
@@ -137,6 +138,9 @@ func (d *decider) decision() Decision {
 		}
 	}
 	out := Decision{Waiting: d.waiting, WakeAt: d.wakeAt, Effects: d.effects, Answers: answers}
+	if d.in.Fresh {
+		out.Probes = d.probes
+	}
 	if recorded {
 		out.Status, out.Events = d.st, d.events
 	}
@@ -208,6 +212,9 @@ func (d *decider) awaitController(s *Set) {
 // awaitRing says what of the ring keeps the next node from restarting.
 func (d *decider) awaitRing(o *ring.Obstacle, message string) {
 	d.waiting = Waiting{Reason: WaitRing, Short: o.Short, Message: message, Since: o.Since}
+	if d.probes == nil {
+		d.probes = d.in.Ring.Probes(o)
+	}
 	if o.Lasting {
 		d.waiting.Reason = WaitHeld
 	}

@@ -73,6 +73,16 @@ func (d *decider) whyWait(n *node, purpose v1alpha1.RestartPurpose) *ring.Obstac
 	return d.whyPause(n)
 }
 
+// awaitProbes reports whether quiet replicas must be probed before a node restarts, and waits if so.
+// It is the last check before a restart, because its evidence expires within seconds.
+func (d *decider) awaitProbes(n *node) bool {
+	why := d.in.Ring.WhyQuiet(d.fact(n))
+	if why != nil {
+		d.awaitRing(why, fmt.Sprintf("%s cannot restart yet. %s", n.title(), why.Text()))
+	}
+	return why != nil
+}
+
 // whyPause finds the other node that is the last to have been ready for long enough, whoever has restarted it.
 func (d *decider) whyPause(n *node) (o *ring.Obstacle) {
 	least, until := d.in.Rollout.Spec.PauseAfterNode.Or(0), d.in.Now

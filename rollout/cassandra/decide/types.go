@@ -147,6 +147,8 @@ type Decision struct {
 	Events []Event
 	// Answers to Approvals, for their status, best effort.
 	Answers []gate.Answer
+	// Probes are to be sent before the next poll.
+	Probes []ring.Probe
 	// WakeAt is when the decision can change by time alone; zero when only an event, or another
 	// poll, can change it.
 	WakeAt time.Time

@@ -288,6 +288,9 @@ func (d *decider) restartNext(most int) {
 				return
 			}
 		}
+		if d.awaitProbes(n) {
+			return
+		}
 		with := d.rackOf(i, most-1)
 		d.permit()
 		d.remember(n.set).Partition = new(n.ordinal - n.set.First - int32(len(with)))
@@ -339,6 +342,9 @@ func (d *decider) serveRequest() bool {
 		}
 		if why := d.whyWait(n, v1alpha1.RestartRequest); why != nil {
 			d.awaitRing(why, fmt.Sprintf("The requested restart of %s has to wait. %s", n.title(), why.Text()))
+			continue
+		}
+		if d.awaitProbes(n) {
 			continue
 		}
 		d.restart(n, v1alpha1.RestartRequest, n.pod.Revision, *gate.Second(d.in.Now))

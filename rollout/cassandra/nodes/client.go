@@ -89,6 +89,8 @@ type Client struct {
 // connection to one node.
 type connection interface {
 	ask(ctx context.Context) (*ring.Answer, error)
+	// probe may be called at the same time as any method.
+	probe(ctx context.Context, token string) (answered bool)
 	close()
 }
 

@@ -33,6 +33,11 @@ func (f *fake) ask(ctx context.Context) (*ring.Answer, error) {
 	}
 }
 
+func (f *fake) probe(ctx context.Context, _ string) bool {
+	_, err := f.ask(ctx)
+	return err == nil
+}
+
 func (f *fake) close() {
 	f.closed.Add(1)
 	time.Sleep(f.closing)

@@ -31,36 +31,48 @@ func (r *Ring) whyCut(except *exceptions) *Obstacle {
 	return r.sayCut(from, to)
 }
 
-// whyUnproven finds two replicas that are not known to be connected, although they would have to
-// form a quorum without a node of some rack. All nodes of a rack need the same proof, so a quiet ring
-// waits for gossip once, and not before each restart.
-func (r *Ring) whyUnproven(at int, except *exceptions) *Obstacle {
+// whyUnproven returns an obstacle if the restart of a node depends on two replicas that are not known
+// to be connected.
+func (r *Ring) whyUnproven(f *Fact, except *exceptions) *Obstacle {
 	if !r.isLarge() || except.unproven {
 		return nil
 	}
-	f := &r.facts[at]
-	among := func(nodes []int) *Obstacle {
-		for _, i := range nodes {
-			for _, j := range nodes {
-				if i != j && r.link(i, j) != Connected && !except.has(i) && !except.has(j) &&
-					r.facts[i].Datacenter == f.Datacenter && r.facts[j].Datacenter == f.Datacenter {
-					o := r.sayCut(i, j)
-					o.Message += " They may have to form a quorum. Without requests between them, gossip takes minutes to show that."
-					return o
-				}
+	return r.findUnproven(f, func(i, j int) bool { return r.link(i, j) != Connected && !except.has(i) && !except.has(j) })
+}
+
+// findUnproven returns an obstacle for the first of the quorum pairs of f that lacks proof, or nil.
+func (r *Ring) findUnproven(f *Fact, lacksProof func(i, j int) bool) *Obstacle {
+	pairs := r.quorumPairs(f, lacksProof)
+	if len(pairs) == 0 {
+		return nil
+	}
+	o := r.sayCut(pairs[0][0], pairs[0][1])
+	o.Message += " They may have to form a quorum, so Weir tests them by reading system_traces.sessions. " +
+		"If its role may not, it waits for gossip, which takes minutes."
+	o.restarting = f
+	return o
+}
+
+// quorumPairs returns the senders and receivers that match, and that may have to form a quorum without
+// a node in the rack of f. If the token ranges are unknown, any two nodes of the datacenter may.
+func (r *Ring) quorumPairs(f *Fact, match func(i, j int) bool) (pairs [][2]int) {
+	nodes := r.nodesOf(f.Datacenter)
+	for _, i := range nodes {
+		for _, j := range nodes {
+			if i != j && match(i, j) {
+				pairs = append(pairs, [2]int{i, j})
 			}
 		}
+	}
+	if len(pairs) == 0 {
 		return nil
 	}
-	anywhere := among(r.nodesOf(f.Datacenter))
-	if anywhere == nil {
-		return nil
-	}
+	needed := make([]bool, len(r.pairs))
 	inRack := func(i int) bool { return r.facts[i].sharesRack(f) }
 	for _, k := range r.replications(f.Datacenter) {
 		ranges := r.ranges(k, f.Datacenter)
 		if ranges == nil {
-			return anywhere
+			return pairs
 		}
 		for _, replicas := range ranges {
 			others := slices.DeleteFunc(slices.Clone(replicas), inRack)
@@ -70,12 +82,14 @@ func (r *Ring) whyUnproven(at int, except *exceptions) *Obstacle {
 			if len(others) < len(replicas)-1 {
 				others = replicas // While one of the rack restarts, another is needed.
 			}
-			if o := among(others); o != nil {
-				return o
+			for _, i := range others {
+				for _, j := range others {
+					needed[i*len(r.facts)+j] = true
+				}
 			}
 		}
 	}
-	return nil
+	return slices.DeleteFunc(pairs, func(p [2]int) bool { return !needed[p[0]*len(r.facts)+p[1]] })
 }
 
 // sayCut says that messages from one node do not reach another, as far as is known.

@@ -19,13 +19,15 @@
 // none. Where nothing was sent, what was known before holds for a while.
 //
 // In a large ring, gossip takes minutes to pass between every two nodes. There, a restart needs
-// proof only for the replicas that may have to form a quorum. A cut between any two nodes stops it.
+// proof only for the replicas that may have to form a quorum, and probes make those exchange
+// messages. A cut between any two nodes stops it.
 //
 // # Files
 //
 //	poll.go      what the nodes said
 //	ring.go      the facts, and how a poll changes them
 //	pairs.go     which nodes are connected, and cut.go which of them have to be
+//	probe.go     which quiet nodes must exchange a message before a restart
 //	obstacle.go  why a node may not restart, and quorum.go which keyspaces would suffer
 //	tokens.go    which nodes have the same data, and whether a whole rack may restart
 //	back.go      whether a node that restarted is back

@@ -47,6 +47,9 @@ type Obstacle struct {
 	IsFault bool
 	// Since when it has been so, zero if that is not known.
 	Since time.Time
+
+	// restarting is the node whose restart waits, if probes can clear the obstacle.
+	restarting *Fact
 }
 
 // Text is the message with its remedy.
@@ -118,7 +121,7 @@ func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
 		o = r.WhyNotRack(f)
 	}
 	if o == nil {
-		o = r.whyUnproven(at, except)
+		o = r.whyUnproven(f, except)
 	}
 	if o == nil {
 		o = f.Obstacle()

@@ -43,6 +43,8 @@ type pair struct {
 	// flowing is since when the sender has sent without any trouble, although the receiver has counted
 	// nothing; zero if it has not.
 	flowing time.Time
+	// probedAt is when a probe of the pair was last served or refused.
+	probedAt time.Time
 }
 
 // counters are what the two nodes of a pair say in one poll.

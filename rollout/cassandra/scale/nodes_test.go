@@ -20,6 +20,8 @@ const (
 	hintsTake = 20 * time.Second
 	// A sender notices a cut when its messages have gone unacknowledged for so long.
 	userTimeout = 30 * time.Second
+	// rangeTimeout is the default of range_request_timeout.
+	rangeTimeout = 10 * time.Second
 	// requestInterval is the time between two requests from one replica to another in a busy ring.
 	requestInterval = 50 * time.Millisecond
 )
@@ -38,6 +40,9 @@ type network struct {
 	// order is that of the rows in system tables, which is not that of the pods.
 	order     []*node
 	addresses int
+	// refusesProbes is true if Weir may not read system_traces. probes counts the reads otherwise.
+	refusesProbes bool
+	probes        int
 }
 
 type node struct {
@@ -133,11 +138,18 @@ func (w *network) lock() (unlock func()) {
 	return w.mutex.Unlock
 }
 
-// exchange sends a message, and its answer if it arrives.
-func (n *node) exchange(peer *node, at time.Time) {
-	if n.links[peer.index].send(1, at) {
-		peer.links[n.index].send(1, at)
-	}
+// exchange sends a message, and its answer if it arrives. It reports whether both arrive.
+func (n *node) exchange(peer *node, at time.Time) bool {
+	return n.links[peer.index].send(1, at) && peer.links[n.index].send(1, at)
+}
+
+// readFromOwner sends a read to the node that has a token, and reports whether that node answers.
+func (n *node) readFromOwner(token int64) bool {
+	defer n.lock()()
+	n.probes++
+	text := strconv.FormatInt(token, 10)
+	owner := n.nodes[slices.IndexFunc(n.nodes, func(peer *node) bool { return slices.Contains(peer.tokens, text) })]
+	return owner.isUp && n.exchange(owner, time.Now())
 }
 
 func (l *link) send(count int64, at time.Time) (arrives bool) {
@@ -287,6 +299,7 @@ var tables = map[string]table{
 			return []any{peer.id, peer.stopped.UnixMilli()}
 		}),
 	},
+	"system_traces.sessions": {[]string{"session_id uuid"}, always()},
 	"system_views.streaming": {[]string{"operation text", "status text"}, always()},
 	"system_views.settings":  {[]string{"name text", "value text"}, always([]any{"max_hint_window", "3h"})},
 	"system_schema.keyspaces": {

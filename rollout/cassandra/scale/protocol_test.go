@@ -37,10 +37,11 @@ type table struct {
 
 var selection = regexp.MustCompile(`^SELECT (.+) FROM ([a-z_0-9.]+)`)
 
-// serve answers the requests on a connection, until it or the node's process ends.
+// serve answers the requests on a connection concurrently, until it or the node's process ends.
 func serve(conn net.Conn, n *node) {
 	defer func() { _ = conn.Close() }()
-	for header := make([]byte, 9); ; {
+	for {
+		header := make([]byte, 9)
 		if _, err := io.ReadFull(conn, header); err != nil {
 			return
 		}
@@ -48,16 +49,32 @@ func serve(conn net.Conn, n *node) {
 		if _, err := io.ReadFull(conn, body); err != nil {
 			return
 		}
-		time.Sleep(n.latency())
-		if !n.isServing() {
-			return
-		}
-		opcode, answer := respond(n, header[4], body)
-		time.Sleep(n.latency())
-		if _, err := conn.Write(append(appendInt([]byte{0x84, 0, header[2], header[3], opcode}, len(answer)), answer...)); err != nil {
-			return
-		}
+		go func() {
+			time.Sleep(n.latency())
+			if !n.isServing() {
+				_ = conn.Close()
+				return
+			}
+			opcode, answer := respond(n, header[4], body)
+			time.Sleep(n.latency())
+			_, _ = conn.Write(append(appendInt([]byte{0x84, 0, header[2], header[3], opcode}, len(answer)), answer...))
+		}()
 	}
+}
+
+// readToken coordinates the read of a token from system_traces. It returns the body of an error, or nil.
+func readToken(n *node, parameters []byte) []byte {
+	if n.refusesProbes {
+		return appendString(appendInt(nil, gocql.ErrCodeUnauthorized), "User weir has no SELECT permission on <table system_traces.sessions> or any of its parents")
+	}
+	// The flags, the number of values and the length of the first one are between these two.
+	consistency, token := gocql.Consistency(binary.BigEndian.Uint16(parameters)), int64(binary.BigEndian.Uint64(parameters[9:]))
+	if consistency != gocql.All || n.readFromOwner(token) { // At a lower level, another replica may serve it.
+		return nil
+	}
+	time.Sleep(rangeTimeout)
+	out := append(appendString(appendInt(nil, gocql.ErrCodeReadTimeout), "Operation timed out"), parameters[:2]...)
+	return append(appendInt(appendInt(out, 1), 2), 1) // One of two replicas has answered, with data.
 }
 
 // respond answers one request. The ID of a prepared statement is its text.
@@ -82,11 +99,20 @@ func respond(n *node, opcode byte, body []byte) (byte, []byte) {
 	for i, at := range selected {
 		columns[i] = t.columns[at]
 	}
+	byToken := strings.Contains(statement, "WHERE token(")
 	if opcode == opPrepare {
 		const prepared = 4
 		parameters := slices.Repeat([]string{"in list"}, strings.Count(statement, "?"))
+		if byToken {
+			parameters = []string{"token bigint"}
+		}
 		out := appendColumns(appendString(appendInt(nil, prepared), statement), parameters, 0)
 		return opResult, appendColumns(out, columns)
+	}
+	if byToken {
+		if failure := readToken(n, body[2+len(statement):]); failure != nil {
+			return opError, failure
+		}
 	}
 	const withRows = 2
 	rows := t.rows(n)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/cassandra/decide"
 )
 
 var isLarge = os.Getenv("WEIR_SIM_LARGE") != ""
@@ -46,12 +47,14 @@ func TestHealthyRings(t *testing.T) {
 						added = append(added, r.downAt.Sub(c.restarts[i].readyAt).Round(time.Second))
 					}
 					slices.Sort(added)
-					t.Logf("the first restart begins after %s; Weir adds %s (median) and at most %s to each of the next %d",
-						c.restarts[0].downAt.Sub(pushed).Round(time.Second), added[len(added)/2], slices.Max(added), len(added))
-					// The time is simulated. In a quiet ring, gossip misses a pair for too long about once in 2,000 restarts.
-					if !isBusy {
-						added = added[:len(added)-1]
+					first := c.restarts[0].downAt.Sub(pushed).Round(time.Second)
+					t.Logf("the first restart begins after %s; Weir adds %s (median) and at most %s to each of the next %d, with %d probes each",
+						first, added[len(added)/2], slices.Max(added), len(added), c.probes/s.restarts)
+					if isBusy && c.probes > 0 {
+						t.Errorf("Weir has sent %d probes to a busy ring", c.probes)
 					}
+					// The time is simulated. Every release first waits for further templates.
+					added = append(added, first-decide.SettleTime)
 					if limit := map[int]time.Duration{1: 45 * time.Second, 3: time.Minute}[s.regions]; slices.Max(added) > limit {
 						t.Errorf("Weir adds %s to a restart", slices.Max(added))
 					}
@@ -69,24 +72,29 @@ func TestCuts(t *testing.T) {
 	}
 	// The release begins in the first rack.
 	replicas := func(w *network) (from, to *node) { return w.ranges(0)[0][1], w.ranges(0)[0][2] }
+	reversed := func(w *network) (from, to *node) { to, from = replicas(w); return from, to }
 	strangers := func(w *network) (from, to *node) { return w.nodes[each-1], w.nodes[each-2] }
 	for name, tc := range map[string]struct {
-		isBusy bool
-		pair   func(*network) (from, to *node)
+		isBusy, refusesProbes bool
+		pair                  func(*network) (from, to *node)
 		// during is true if the cut begins during the first restart. stopsAfter are the restarts until Weir
-		// can know of it: a pair without requests shows a cut only when gossip picks it.
+		// can know of it: a pair without requests or probes shows a cut only when gossip picks it.
 		during     bool
 		stopsAfter int
 	}{
 		"replicas, busy, before":  {isBusy: true, pair: replicas},
 		"replicas, busy, during":  {isBusy: true, pair: replicas, during: true, stopsAfter: 1},
 		"replicas, quiet, before": {pair: replicas},
-		"replicas, quiet, during": {pair: replicas, during: true, stopsAfter: 10},
+		"replicas, quiet, during": {pair: replicas, during: true, stopsAfter: 1},
+		"reversed, quiet, during": {pair: reversed, during: true, stopsAfter: 1},
+		"probes refused, before":  {refusesProbes: true, pair: replicas},
+		"probes refused, during":  {refusesProbes: true, pair: replicas, during: true, stopsAfter: 10},
 		"same rack, busy, during": {isBusy: true, pair: strangers, during: true, stopsAfter: 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, newNetwork(1, each, tc.isBusy), "")
+				c.refusesProbes = tc.refusesProbes
 				c.run(5*time.Minute, func() bool { return false })
 				from, to := tc.pair(c.network)
 				if c.push(); tc.during {
@@ -104,6 +112,26 @@ func TestCuts(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestCutWithoutGossip checks that a cut between quiet replicas stops the next restart, even if gossip
+// never picks that pair.
+func TestCutWithoutGossip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, newNetwork(1, 30, false), "")
+		c.push()
+		c.awaitRestarts(1)
+		replicas := c.ranges(0)[0]
+		replicas[1].setCut(replicas[2], true)
+		unlock := c.lock()
+		for _, n := range replicas[1:] {
+			n.nextGossip = n.nextGossip.Add(time.Hour)
+		}
+		unlock()
+		if !c.run(5*time.Minute, func() bool { return len(c.cuts) > 0 }) || len(c.restarts) > 1 {
+			t.Errorf("after %d restarts: %s", len(c.restarts), c.ready().Message)
+		}
+	})
 }
 
 // TestWholeRacks restarts three racks of ten nodes by rack, and compares that with restarts by node.

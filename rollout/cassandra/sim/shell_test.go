@@ -90,6 +90,7 @@ func (s *shell) Decide(fresh bool) faults.Step {
 		}
 		return faults.Reading
 	}
+	s.ring.Probed(d.Probes, w.Now) // These nodes refuse probes, which gives the least evidence.
 	w.mutateDecision(&in, &d)
 	record := cmp.Or(d.Status, &o.Status)
 	s.record.Restarting, s.record.RestartingWith = record.Restarting, record.RestartingWith
