@@ -32,6 +32,8 @@ type prober interface {
 	Probe(ctx context.Context, probes []ring.Probe) (answered []ring.Probe)
 }
 
+var _ prober = (*nodes.Client)(nil)
+
 // Sets reads and writes the StatefulSets and pods of a ring.
 type Sets interface {
 	Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) (sets.Facts, error)

@@ -50,6 +50,8 @@ func (c *conversation) probe(ctx context.Context, token string) bool {
 		value = number.Int64()
 	}
 	err := c.session.Query(probeQuery, value).Consistency(gocql.All).ExecContext(ctx)
+	// Unavailable counts as a refusal: it lasts if the keyspace has more replicas than the datacenter has
+	// nodes. If the cause is a cut instead, the attempts to reconnect show it.
 	var refusal gocql.RequestError
-	return err == nil || errors.As(err, &refusal) && refusal.Code() != gocql.ErrCodeReadTimeout
+	return err == nil || errors.As(err, &refusal) && refusal.Code() != gocql.ErrCodeReadTimeout && refusal.Code() != gocql.ErrCodeOverloaded
 }

@@ -46,10 +46,13 @@ func (r *Ring) findUnproven(f *Fact, lacksProof func(i, j int) bool) *Obstacle {
 	if len(pairs) == 0 {
 		return nil
 	}
-	o := r.sayCut(pairs[0][0], pairs[0][1])
-	o.Message += " They may have to form a quorum, so Weir tests them by reading system_traces.sessions. " +
-		"If its role may not, it waits for gossip, which takes minutes."
-	o.restarting = f
+	from, to := pairs[0][0], pairs[0][1]
+	o := r.sayCut(from, to)
+	o.Message += " They may have to form a quorum, so Weir tests them by reading system_traces.sessions at consistency ALL. " +
+		"If the nodes refuse that, it waits for gossip, which takes minutes."
+	if !r.isRecent(r.pairs[from*len(r.facts)+to].probedAt) { // Do not repeat a refused probe at every poll.
+		o.restarting = f
+	}
 	return o
 }
 

@@ -22,12 +22,14 @@ func (r *Ring) WhyQuiet(f *Fact) *Obstacle {
 	if !r.isLarge() {
 		return nil
 	}
-	recently := r.at.Add(-r.timing.Answer)
 	return r.findUnproven(f, func(i, j int) bool {
 		p := &r.pairs[i*len(r.facts)+j]
-		return p.heardAt.Before(recently) && p.probedAt.Before(recently) && r.canProbe(f, i, j)
+		return !r.isRecent(p.heardAt) && !r.isRecent(p.probedAt) && r.canProbe(f, i, j)
 	})
 }
+
+// isRecent reports whether evidence from time t is new enough for a restart to begin.
+func (r *Ring) isRecent(t time.Time) bool { return r.at.Sub(t) <= r.timing.Answer }
 
 // canProbe reports whether nodes i and j can be probed before another node, f, restarts.
 func (r *Ring) canProbe(f *Fact, i, j int) bool {
@@ -50,7 +52,7 @@ func (r *Ring) Probes(o *Obstacle) (probes []Probe) {
 	return probes
 }
 
-// Probed records the probes that did not time out. It must be called before the next poll.
+// Probed records the probes that nodes have served or refused. It must be called before the next poll.
 //
 // Only counters prove a connection. If a node refuses probes, its pairs rely on gossip.
 func (r *Ring) Probed(probes []Probe, at time.Time) {
