@@ -20,7 +20,7 @@ func (p *Provider) admissionProblem(ctx context.Context, v *view) error {
 			continue
 		}
 		canary := routed(newCanary(v.Target, user, p.CopyLabels(user.Labels)), canaryPaths(user, v.Pairs), routing(0, nil), 0)
-		err := p.Client.Create(ctx, canary, client.DryRunAll, client.FieldOwner(ownership.Controller))
+		err := p.Client.Create(ctx, copyUpstream(canary, user), client.DryRunAll, client.FieldOwner(ownership.Controller))
 		var refusal apierrors.APIStatus
 		// A webhook that cannot be called is an internal error, and may be back in a moment.
 		if errors.As(err, &refusal) && (apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || isFromWebhook(err) && !apierrors.IsInternalError(err)) {
