@@ -67,23 +67,20 @@ func (c *Client) explainJob(ctx context.Context, job *batchv1.Job, fact *gate.Jo
 		fact.Why, fact.Blocked = why, fact.Pending
 	}
 	for i := range pods {
-		isDisrupted := slices.ContainsFunc(pods[i].Status.Conditions, func(c corev1.PodCondition) bool {
-			return c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue
-		})
-		if start := lastStart(&pods[i]); !start.IsZero() && (!isDisrupted || i == 0) {
+		if start := lastStart(&pods[i]); !start.IsZero() && !podstatus.IsDisrupted(&pods[i]) {
 			fact.Started = start
 		}
 	}
 }
 
-// waitsForCluster reports whether a Job's pod has yet to start, or only a mesh's proxy is left of it.
+// waitsForCluster reports whether a Job's pod has yet to start or to be replaced, or only a
+// mesh's proxy is left of it.
 func waitsForCluster(pod *corev1.Pod) bool {
-	isRunning := func(s corev1.ContainerStatus) bool { return s.State.Running != nil }
+	if podstatus.IsDisrupted(pod) {
+		return true
+	}
 	if pod.Status.Phase == corev1.PodPending {
-		initializes := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-			return c.Type == corev1.PodInitialized && c.Status == corev1.ConditionFalse
-		})
-		return !initializes || !slices.ContainsFunc(pod.Status.InitContainerStatuses, isRunning)
+		return !podstatus.IsInitializing(pod)
 	}
 	return pod.Status.Phase == corev1.PodRunning && !slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
 		return nativeSidecars[s.Name] == "" && (s.State.Terminated == nil || s.State.Terminated.ExitCode != 0)
@@ -111,6 +108,12 @@ func (c *Client) jobObstacle(ctx context.Context, job *batchv1.Job, pods []corev
 		return ""
 	}
 	pod := &pods[0]
+	if podstatus.IsDisrupted(pod) {
+		return fmt.Sprintf("the cluster has taken pod %s away and has not replaced it yet%s", pod.Name, words.Because(podstatus.CreateFailure(ctx, c.live, job)))
+	}
+	if who := whyUntouched(pod); who != "" && c.now().Sub(pod.CreationTimestamp.Time) > eventsAfter {
+		return "it waits for " + who
+	}
 	if condition := unschedulable(pod); condition != nil {
 		return fmt.Sprintf("no node takes pod %s%s", pod.Name, words.Because(words.Headline(condition.Message)))
 	}
@@ -198,7 +201,7 @@ func (c *Client) lastLines(ctx context.Context, job *batchv1.Job) string {
 	if at < 0 || c.ReadLog == nil {
 		return ""
 	}
-	pod, own := &pods[at], slices.Concat(job.Spec.Template.Spec.InitContainers, job.Spec.Template.Spec.Containers)
+	pod, own := &pods[at], containers(&job.Spec.Template.Spec)
 	names := slices.DeleteFunc(podstatus.Logged(pod), func(name string) bool {
 		return !slices.ContainsFunc(own, func(c corev1.Container) bool { return c.Name == name })
 	})

@@ -104,6 +104,43 @@ func TestJobPods(t *testing.T) {
 	}
 }
 
+// A test cannot time out while the cluster keeps it from running, and the cause is named.
+func TestJobWaitsForCluster(t *testing.T) {
+	type all = []corev1.ContainerStatus
+	disrupted := []corev1.PodCondition{{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue}}
+	initializes := func(seed corev1.ContainerStatus) corev1.PodStatus {
+		return corev1.PodStatus{
+			Phase: corev1.PodPending, StartTime: new(metav1.NewTime(epoch)), InitContainerStatuses: all{stillRuns("istio-proxy"), seed},
+			Conditions: []corev1.PodCondition{{Type: corev1.PodInitialized, Status: corev1.ConditionFalse}},
+		}
+	}
+	noImage := corev1.ContainerStatus{Name: "seed", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}}
+	for name, tc := range map[string]struct {
+		status  corev1.PodStatus
+		age     time.Duration
+		pending bool
+		cause   string
+	}{
+		"NodeLost":      {status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: disrupted, ContainerStatuses: all{stillRuns("test")}}, pending: true, cause: "has not replaced"},
+		"NotReplaced":   {status: corev1.PodStatus{Phase: corev1.PodFailed, Conditions: disrupted}, pending: true, cause: "has not replaced"},
+		"BesideSidecar": {status: initializes(noImage), pending: true, cause: "cannot get its image"},
+		"Initializes":   {status: initializes(stillRuns("seed"))},
+		"JustCreated":   {status: corev1.PodStatus{Phase: corev1.PodPending}, pending: true},
+		"NoScheduler":   {status: corev1.PodStatus{Phase: corev1.PodPending}, age: time.Minute, pending: true, cause: "to schedule pod p"},
+	} {
+		job, pod := jobWithPod(tc.status)
+		pod.CreationTimestamp = metav1.NewTime(epoch.Add(-tc.age))
+		if len(pod.Spec.InitContainers) > 0 {
+			pod.Spec.InitContainers[0].RestartPolicy = new(corev1.ContainerRestartPolicyAlways)
+		}
+		c, _ := newTestClient(t, job, pod)
+		got, err := c.observeJobs(t.Context(), tested(), false)
+		if err != nil || len(got) != 1 || got[0].Pending != tc.pending || got[0].Blocked != (tc.cause != "") || !strings.Contains(got[0].Why, tc.cause) {
+			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+}
+
 // A Job is suspended whatever its log is like.
 func TestSuspendSavesLog(t *testing.T) {
 	const head = "pod p\ncontainer test:\n  "

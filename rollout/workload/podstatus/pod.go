@@ -9,10 +9,24 @@ import (
 
 // IsEnding reports whether somebody is taking a pod away, or it has ended for good.
 func IsEnding(pod *corev1.Pod) bool {
-	disrupted := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+	return IsDisrupted(pod) || pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
+}
+
+// IsDisrupted reports whether the cluster takes a pod away, as for a drain, a preemption or a lost node.
+func IsDisrupted(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue
 	})
-	return disrupted || pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
+}
+
+// IsInitializing reports whether a pod runs an init container that is no sidecar.
+func IsInitializing(pod *corev1.Pod) bool {
+	for i, status := range pod.Status.InitContainerStatuses {
+		if status.State.Running != nil && runsOnce(pod, i) {
+			return true
+		}
+	}
+	return false
 }
 
 // IsCreating reports whether a pod has a node, but waits for its volumes or its network.
