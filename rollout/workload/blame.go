@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/labels"
 )
 
 // What keeps pods from running is either the cluster's doing, and another version would
@@ -45,13 +47,16 @@ func isOfCluster(refusal string) bool {
 }
 
 // wouldRefuseStable reports whether a new stable pod would get the same refusal as a pod of a set:
-// the two differ only in what they run, and the refusal is not about that.
+// the two differ only in what they run and in metadata, and the refusal is about neither.
 func (s *snapshot) wouldRefuseStable(of set, refusal string) bool {
 	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
-	if !ok || aboutProgram.MatchString(refusal) {
+	if !ok {
 		return false
 	}
-	ours, theirs := &of.Spec.Template, &stable.Spec.Template
+	ours, theirs, rule := &of.Spec.Template, &stable.Spec.Template, withoutNames(refusal, of)
+	if aboutProgram.MatchString(rule) || namesDifference(rule, ours.Labels, theirs.Labels) || namesDifference(rule, ours.Annotations, theirs.Annotations) {
+		return false
+	}
 	for key := range theirs.Labels {
 		if _, ok := ours.Labels[key]; !ok {
 			return false
@@ -59,6 +64,26 @@ func (s *snapshot) wouldRefuseStable(of set, refusal string) bool {
 	}
 	isNamed := slices.ContainsFunc(containers(&ours.Spec), func(c corev1.Container) bool { return strings.Contains(refusal, c.Image) })
 	return !isNamed && equality.Semantic.DeepEqual(withoutProgram(&ours.Spec), withoutProgram(&theirs.Spec))
+}
+
+// withoutNames returns a refusal without the names of a set, its namespace and its containers.
+// That an application is called image-resizer does not make a refusal one of its image.
+func withoutNames(refusal string, of set) string {
+	pairs := []string{of.Name, " ", "/" + of.Namespace + "/", " ", strconv.Quote(of.Namespace), " "}
+	for _, c := range containers(&of.Spec.Template.Spec) {
+		pairs = append(pairs, strconv.Quote(c.Name), " ")
+	}
+	return strings.NewReplacer(pairs...).Replace(refusal)
+}
+
+// namesDifference reports whether a refusal names a label or annotation in which two templates differ.
+func namesDifference(refusal string, ours, theirs map[string]string) bool {
+	for key := range labels.Merge(ours, theirs) {
+		if key != HashLabel && ours[key] != theirs[key] && regexp.MustCompile(`\b`+regexp.QuoteMeta(key)+`\b`).MatchString(refusal) {
+			return true
+		}
+	}
+	return false
 }
 
 // aboutProgram matches a refusal that is about the fields which withoutProgram clears.

@@ -11,6 +11,8 @@ import (
 
 func TestRefusedLikeStable(t *testing.T) {
 	const security = `pods "web-x" is forbidden: violates PodSecurity "restricted:latest": runAsNonRoot != true`
+	annotate := func(t *corev1.PodTemplateSpec) { t.Annotations = map[string]string{"mesh.example/inject": "false"} }
+	rename := func(rs *appsv1.ReplicaSet) { rs.Spec.Template.Spec.Containers[0].Name = "registry" }
 	for name, tc := range map[string]struct {
 		refusal string
 		change  func(*corev1.PodTemplateSpec)
@@ -23,15 +25,19 @@ func TestRefusedLikeStable(t *testing.T) {
 		"LabelDropped":      {refusal: `denied the request: needs the label app`, change: func(t *corev1.PodTemplateSpec) { delete(t.Labels, "app") }},
 		"AboutImages":       {refusal: `admission webhook "policy" denied the request: images must be signed`},
 		"NamesTheImage":     {refusal: `admission webhook "policy" denied the request: web:v2 has a known flaw`},
+		"NamedLikeAField":   {refusal: `pods "image-resizer-w1-x" is forbidden: violates PodSecurity: container "registry" must set runAsNonRoot`, cluster: true},
+		"OwnAnnotation":     {refusal: `denied the request: mesh.example/inject must not be false`, change: annotate},
+		"OtherAnnotation":   {refusal: security, change: annotate, cluster: true},
+		"OwnLabel":          {refusal: `denied the request: rule failed at path /metadata/labels/team/`, change: func(t *corev1.PodTemplateSpec) { t.Labels["team"] = "typo" }},
 	} {
-		canary := canarySet(1, func(rs *appsv1.ReplicaSet) {
-			rs.Status.AvailableReplicas = 0
+		canary := canarySet(1, rename, func(rs *appsv1.ReplicaSet) {
+			rs.Name, rs.Status.AvailableReplicas = "image-resizer-w1", 0
 			rs.Status.Conditions = []appsv1.ReplicaSetCondition{{Type: appsv1.ReplicaSetReplicaFailure, Status: corev1.ConditionTrue, Message: tc.refusal}}
 			if tc.change != nil {
 				tc.change(&rs.Spec.Template)
 			}
 		})
-		if got := canaryOf(t, deployment(), owned(stableHash, "v1", 4), canary); (got.Obstacle != "") != tc.cluster || (got.Stuck == "") != tc.cluster {
+		if got := canaryOf(t, deployment(), owned(stableHash, "v1", 4, rename), canary); (got.Obstacle != "") != tc.cluster || (got.Stuck == "") != tc.cluster {
 			t.Errorf("%s: obstacle %q, stuck %q", name, got.Obstacle, got.Stuck)
 		}
 	}
