@@ -36,7 +36,7 @@ func TestJobGate(t *testing.T) {
 		"Running": {reason: "It has the time that the gate gives it.", job: job(gate.JobRunning, time.Minute, ""),
 			want:  v1alpha1.GateStatus{State: v1alpha1.GateWaiting, Message: "runs, until 2026-01-01T12:14:00Z at the latest", Deadline: until(now.Add(14 * time.Minute))},
 			again: now.Add(14 * time.Minute)},
-		"Late": {reason: "Then it has failed, also one that somebody has suspended.", job: job(gate.JobSuspended, 15*time.Minute, "none of its pods runs"),
+		"Late": {reason: "Then it has failed.", job: job(gate.JobRunning, 15*time.Minute, "none of its pods runs"),
 			want: v1alpha1.GateStatus{State: v1alpha1.GateFailed, Deadline: until(now),
 				Message: "job smoke was not complete within 15m: none of its pods runs; 'kubectl describe job/web-smoke-1 -n shop' shows its events"}},
 		"OwnDeadline": {reason: "Its template may give it less time. Its log is saved.",

@@ -106,7 +106,8 @@ func jobFacts(job *batchv1.Job) gate.Job {
 		fact.Timeout = time.Duration(seconds) * time.Second
 	}
 	if ptr.Deref(job.Spec.Suspend, false) {
-		fact.State = gate.JobSuspended
+		fact.State, fact.Why = gate.JobSuspended, "it is suspended"
+		fact.Pending, fact.Blocked = true, true
 	} else if ptr.Deref(job.Status.Ready, 0) == 0 {
 		fact.Why = "none of its pods runs"
 	}

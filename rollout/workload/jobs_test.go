@@ -115,6 +115,8 @@ func TestJobFacts(t *testing.T) {
 	}
 	pending := fact(gate.JobRunning, "none of its pods runs")
 	pending[0].Pending = true
+	suspended := fact(gate.JobSuspended, "it is suspended")
+	suspended[0].Pending, suspended[0].Blocked = true, true
 	cases := map[string]struct {
 		reason string
 		objs   []client.Object
@@ -127,8 +129,10 @@ func TestJobFacts(t *testing.T) {
 		"Active":    {reason: "And the other half of the permission.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Spec.Suspend = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have spec.suspend true`)},
 		"Off":       {reason: "Without rights nothing is read.", objs: []client.Object{cronJob()}, off: true, want: fact(gate.JobBarred, "the chart's value jobGates.enabled to be true")},
 		"Running":   {reason: "It waits for an image, perhaps.", objs: []client.Object{testJob()}, want: pending},
-		"Complete":  {reason: "It has passed.", objs: []client.Object{testJob(finished(batchv1.JobComplete, "CompletionsReached"))}, want: fact(gate.JobComplete, "")},
-		"Failed":    {reason: "It has not.", objs: []client.Object{testJob(finished(batchv1.JobFailed, "BackoffLimitExceeded"))}, want: fact(gate.JobFailed, "BackoffLimitExceeded")},
+		"Suspended": {reason: "A queue such as Kueue may keep it waiting, which says nothing about the version.",
+			objs: []client.Object{testJob(func(j *batchv1.Job) { j.Spec.Suspend = new(true) })}, want: suspended},
+		"Complete": {reason: "It has passed.", objs: []client.Object{testJob(finished(batchv1.JobComplete, "CompletionsReached"))}, want: fact(gate.JobComplete, "")},
+		"Failed":   {reason: "It has not.", objs: []client.Object{testJob(finished(batchv1.JobFailed, "BackoffLimitExceeded"))}, want: fact(gate.JobFailed, "BackoffLimitExceeded")},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
