@@ -53,9 +53,12 @@ func TestProbe(t *testing.T) {
 		}
 	}
 	f.Must(f.Cut(t.Context(), pair[:1], pair[1:]))
-	if len(client.Probe(t.Context(), probe)) > 0 {
-		t.Error("a probe is answered across a cut")
-	}
+	f.Eventually("a probe to time out", func(context.Context) error { // Cut lets the first packet of each connection pass.
+		if len(client.Probe(t.Context(), probe)) > 0 {
+			return errors.New("it is answered across the cut")
+		}
+		return nil
+	})
 	f.Must(f.Heal(t.Context()))
 	f.Eventually("the nodes to connect again", func(ctx context.Context) error {
 		_, err := f.Query(ctx, pair[0], "SELECT note FROM shop.orders WHERE id = 0")
