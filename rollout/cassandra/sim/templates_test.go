@@ -144,7 +144,8 @@ func (w *World) created(node int, seen *set, t template) {
 	if !held && w.rollsNatively(at.set, seen) == unmanaged {
 		w.openWindow(at.set, unmanaged) // Weir has yet to see this pod, which currentRevision does not fit.
 	}
-	old := k != nil && templateNamed(k.From) == t
+	// Once a release has finished, its template is the old one.
+	old := k != nil && (templateNamed(k.From) == t || k.From == "" && stageOf(w.status()) == v1alpha1.StageIdle && templateNamed(k.Revision) == t)
 	// The controller may still hold the revision of a set that was complete when its rollback began.
 	late := held && purpose == v1alpha1.RestartTakeBack && !wanted
 	// The status names the older template as the newest until the controller has written it.
