@@ -153,6 +153,7 @@ linters:
         metrics:
           list-mode: lax
           files: ["${base-path}/metrics/**", "!$test"]
+          allow: [github.com/weir-dev/weir/rollout/words$] # It only formats text.
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: evidence knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/providers, desc: evidence knows nothing of routes}

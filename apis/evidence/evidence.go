@@ -64,8 +64,8 @@ type Decline struct {
 // String names the metric and says what was seen.
 func (d Decline) String() string { return d.Metric + ": " + d.Message }
 
-// LooksWorse reports whether a metric declines. Until that stops or fails, no step may end. v may be nil.
-func (v *Verdict) LooksWorse() bool { return v != nil && len(v.Declines) > 0 }
+// IsDeclining reports whether a metric declines. Until that stops or fails, no step may end. v may be nil.
+func (v *Verdict) IsDeclining() bool { return v != nil && len(v.Declines) > 0 }
 
 // FailedDecline returns the first decline that is a failure, or nil. v may be nil.
 func (v *Verdict) FailedDecline() *Decline {

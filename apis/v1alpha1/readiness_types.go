@@ -15,8 +15,14 @@ const (
 // in progress, and False after a rollback or if Weir cannot release. It does not depend on readyWhen.
 const ConditionReleased = "Released"
 
-// ReasonNotManaged is the reason of ConditionReleased if a user has taken the workload away from Weir.
-const ReasonNotManaged = "NotManaged"
+// Reasons that only ConditionReleased has.
+const (
+	// ReasonNotManaged means that a user has told Weir to stop managing the workload.
+	ReasonNotManaged = "NotManaged"
+	// ReasonScaledToZero means that a StatefulSet has no pods, and would start all of them with an
+	// unreleased template.
+	ReasonScaledToZero = "ScaledToZero"
+)
 
 // ReadyWhenLabel is on a Deployment whose Rollout is ready only when promoted. Health checks of the
 // Deployment read it, because the Rollout's status is out of date right after a push.

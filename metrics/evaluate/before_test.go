@@ -79,7 +79,7 @@ func TestAllTraffic(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if checkVerdict(t, name, got, tc.value, tc.word, tc.message); got.LooksWorse() != tc.declines {
+			if checkVerdict(t, name, got, tc.value, tc.word, tc.message); got.IsDeclining() != tc.declines {
 				t.Errorf("the declines are %+v, want any: %t", got.Declines, tc.declines)
 			}
 		})
@@ -114,7 +114,7 @@ func TestNoPast(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if checkVerdict(t, name, got, tc.value, tc.word, tc.message); got.LooksWorse() != tc.declines {
+		if checkVerdict(t, name, got, tc.value, tc.word, tc.message); got.IsDeclining() != tc.declines {
 			t.Errorf("%s: the declines are %+v, want any: %t", name, got.Declines, tc.declines)
 		}
 	}
@@ -153,7 +153,7 @@ func TestReplaced(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.Value != tc.want || got.LooksWorse() != tc.declines {
+			if got.Value != tc.want || got.IsDeclining() != tc.declines {
 				t.Errorf("got %s (%s) with declines %+v, want %s, declining: %t", got.Value, got.Message, got.Declines, tc.want, tc.declines)
 			}
 		})
@@ -181,7 +181,7 @@ func TestLimitDeclines(t *testing.T) {
 		w := world{scrape: 15, pods: []pod{p}}
 		r := w.request(600, template(errorRate("1%")))
 		r.StableUntil = after(-60)
-		if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != fail || got.LooksWorse() != want {
+		if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != fail || got.IsDeclining() != want {
 			t.Errorf("with %g bad: got %s, %+v and error %v, want a decline: %t", rest, got.Value, got.Declines, err, want)
 		}
 	}
@@ -205,7 +205,7 @@ func TestConditionWithAllTraffic(t *testing.T) {
 		if r.AllTraffic = true; tc.isReplaced {
 			r.StableUntil = after(-60)
 		}
-		if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != tc.want || got.LooksWorse() != tc.declines {
+		if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != tc.want || got.IsDeclining() != tc.declines {
 			t.Errorf("%s: got %s, %+v and error %v, want %s, declining: %t", name, got.Value, got.Declines, err, tc.want, tc.declines)
 		}
 	}
@@ -218,7 +218,7 @@ func TestLimitWithoutData(t *testing.T) {
 	w := world{scrape: 15, pods: []pod{p}}
 	r := w.request(600, template(errorRate("1%")))
 	r.StableUntil, r.CanaryPods = after(-60), []string{"canary-1"}
-	if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || !got.LooksWorse() {
+	if got, err := w.evaluator().Evaluate(t.Context(), r); err != nil || !got.IsDeclining() {
 		t.Errorf("got %s (%s) and error %v, want a decline", got.Value, got.Message, err)
 	}
 }

@@ -48,10 +48,10 @@ func (l *look) found(c comparison, i inquiry, canary, stable tally.Counted) (out
 	case o.step == v1alpha1.VerdictInconclusive:
 		seen = step
 		o.reason, o.message = l.tooFew(c, step.canary, o.newest)
-	case i.lacksPast && (!l.young() || c.Kind().IsGross(step.canary, l.alpha)):
+	case i.lacksPast && (!l.young() || c.Kind().IsSevere(step.canary, l.alpha)):
 		seen, o.step, o.reason = step, v1alpha1.VerdictInconclusive, ReasonNoControl
 		o.message = "the stable version has no past to compare with, because it had too few events"
-		if c.Kind().IsGross(step.canary, l.alpha) { // The service may always do so badly, but a person has to say that.
+		if c.Kind().IsSevere(step.canary, l.alpha) { // The service may always do so badly, but a person has to say that.
 			o.excess, o.mayBeChance = step.canary.Bad/step.canary.Total, true
 			o.message = c.sideText(step.canary, " bad") + ", and " + o.message
 		}

@@ -63,8 +63,8 @@ const (
 	room = 3
 )
 
-// IsGross reports whether surely more requests fail than even a cold pod may, whatever stable does.
-func (k Kind) IsGross(c Counts, alpha float64) bool {
+// IsSevere reports whether surely more requests fail than even a cold pod may, whatever stable does.
+func (k Kind) IsSevere(c Counts, alpha float64) bool {
 	return k == Errors && c.countable() && LowerBound(c.Bad, c.Total, alpha) > gross
 }
 

@@ -42,6 +42,12 @@ func (d *decider) assess() conditions.State {
 	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.queuedNote() + d.routeNote() + d.heldNote()}
 	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected ||
 		d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWrite
+	// Only a rollback continues in spite of a problem.
+	if d.in.Target.Label == v1alpha1.RolloutOff {
+		s.ReleasedReason = v1alpha1.ReasonNotManaged
+	} else if p := d.routeProblem(); p != nil {
+		s.ReleasedReason = p.Reason
+	}
 	return s
 }
 

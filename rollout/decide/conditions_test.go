@@ -146,3 +146,19 @@ func TestReadyWhenLabel(t *testing.T) {
 		}
 	}
 }
+
+// TestReleasedReasonOfRollback checks that clients need not parse the message to tell rollbacks apart.
+func TestReleasedReasonOfRollback(t *testing.T) {
+	for want, change := range map[string]func(*Input){
+		v1alpha1.ReasonRollingBack: func(*Input) {},
+		v1alpha1.ReasonNotManaged:  func(in *Input) { in.Target.Label = v1alpha1.RolloutOff },
+		v1alpha1.ReasonUnsupported: func(in *Input) {
+			in.Problems = []Problem{{Reason: v1alpha1.ReasonUnsupported, Field: "spec.traffic.routeRefs"}}
+		},
+	} {
+		status := Decide(release(func(in *Input) { in.Target.Revision = in.Rollout.Status.Stable.Revision; change(in) })).Status
+		if got := conditionOf(status, v1alpha1.ConditionReleased).Reason; got != want || status.Release.Stage != v1alpha1.StageRollingBack {
+			t.Errorf("got %s in stage %s, want %s", got, status.Release.Stage, want)
+		}
+	}
+}

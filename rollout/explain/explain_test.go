@@ -266,17 +266,25 @@ func TestOverdue(t *testing.T) {
 	}
 }
 
-// A message may mention Weir's label without saying that the workload was taken out.
+// Only the reason shows that Weir has stopped managing the workload. A message may quote a user.
 func TestAdviceOnLabel(t *testing.T) {
-	for message, want := range map[string]string{
-		"the workload has the label weir.dev/rollout=off":     "without steps",
-		"run: kubectl delete ingress -l weir.dev/rollout=pay": "Weir releases no new version",
+	const message = "the workload has the label weir.dev/rollout=off"
+	for reason, want := range map[string]string{
+		v1alpha1.ReasonNotManaged:  "without steps",
+		v1alpha1.ReasonUnsupported: "Weir releases no new version",
 	} {
 		r := pay(func(r *v1alpha1.Rollout) {
-			r.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonUnsupported, Message: message}}
+			r.Status.Conditions = []metav1.Condition{
+				{Type: v1alpha1.ConditionReady, Reason: v1alpha1.ReasonUnsupported, Message: message},
+				{Type: v1alpha1.ConditionReleased, Reason: reason, Message: message},
+			}
 		})
 		if next := strings.Join(New(r, noon).Next, "\n"); !strings.Contains(next, want) {
-			t.Errorf("%s: got %q, want %q", message, next, want)
+			t.Errorf("%s: got %q, want %q", reason, next, want)
+		}
+		r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageRollingBack, message
+		if got := SubjectOf(r).IsLetGo; got != (reason == v1alpha1.ReasonNotManaged) {
+			t.Errorf("%s: IsLetGo is %t during a rollback", reason, got)
 		}
 	}
 }

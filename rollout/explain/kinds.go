@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
 // rollout has the particulars of a Rollout.
@@ -38,14 +40,15 @@ func Weight(r *v1alpha1.Rollout) string {
 	return r.Status.Exposure.Configured
 }
 
+// releasedReason returns the reason of the Released condition, or "" if there is none.
+func releasedReason(list []metav1.Condition) string {
+	return conditions.Find(list, v1alpha1.ConditionReleased).Reason
+}
+
 // isLetGo reports whether the workload has the label that takes it away from Weir.
 func (r rollout) isLetGo() bool {
-	if release := &r.Status.Release; release.Stage == v1alpha1.StageRollingBack {
-		// Ready speaks of the rollback until the canary is gone.
-		return strings.Contains(release.Message, v1alpha1.RolloutLabel+"="+v1alpha1.RolloutOff)
-	}
-	if released := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReleased); released != nil {
-		return released.Reason == v1alpha1.ReasonNotManaged
+	if reason := releasedReason(r.Status.Conditions); reason != "" {
+		return reason == v1alpha1.ReasonNotManaged
 	}
 	// With an older controller, no other Rollout is Ready while it cannot release.
 	state, _ := State(r.Rollout)

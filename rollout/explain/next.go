@@ -57,7 +57,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 			return append([]string{restart}, afterRollback(r)...)
 		}
 	case v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported:
-		if _, message := State(r); strings.Contains(message, "has the label "+v1alpha1.RolloutLabel+"=") {
+		if (rollout{r}).isLetGo() {
 			return []string{"While it has this label, the Deployment rolls out each new template without steps."}
 		}
 		return []string{"Fix the problem described above. Running pods are not affected. Weir releases no new version until then."}
@@ -87,13 +87,10 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 
 // duringRollback says whether a rollback needs a person.
 func duringRollback(r *v1alpha1.Rollout) string {
-	// The reason for the rollback may name commands, too. What follows it is about the rollback itself.
-	_, message := State(r)
-	rest := strings.Replace(message, words.Line(r.Status.Release.Message), "", 1)
-	switch {
-	case strings.Contains(rest+r.Status.WaitingFor, "kubectl "):
-		return "The rollback may not finish by itself. The message above says what to run."
-	case strings.Contains(rest, "waiting for "):
+	if releasedReason(r.Status.Conditions) == v1alpha1.ReasonUnsupported {
+		return "The rollback may not finish by itself. The message above says what to do."
+	}
+	if state, _ := State(r); state == v1alpha1.ReasonHeld {
 		return "The rollback continues when what it is waiting for has happened. See the message above."
 	}
 	return "Nothing to do: Weir removes the canary's traffic first, then its pods."
@@ -184,7 +181,7 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 	case v1alpha1.GateAnalysis:
 		left = "" // Its deadline is for metrics that are missing.
 		if when := expected(r, now); when != "" {
-			left = "; at this traffic it " + outlookOf(gate) + " " + when
+			left = "; at this traffic it lets the step continue " + when
 		}
 		return "The analysis " + gate.Message + left + ". The canary needs requests to produce evidence."
 	case v1alpha1.GateApproval:
@@ -196,15 +193,6 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 		return fmt.Sprintf("Job %s is running%s. To follow it, run %s.", gate.Name, left, words.Kubectl("logs -f job/"+gate.Job, r.Namespace))
 	}
 	return ""
-}
-
-// outlookOf says what the analysis does when it lets the step go on. Only the gate's message
-// tells whether that is with a verdict.
-func outlookOf(gate *v1alpha1.GateStatus) string {
-	if strings.HasPrefix(gate.Message, "goes on ") {
-		return "goes on"
-	}
-	return "passes"
 }
 
 // approvalHint says how to answer a gate. left says how much time there is.

@@ -45,7 +45,7 @@ func (s *Subject) IsDown() bool {
 // IsScaledToZero reports whether scaling a StatefulSet up would start all its nodes with a
 // template that was not released.
 func (s *Subject) IsScaledToZero() bool {
-	return s.State == v1alpha1.ReasonBlocked && strings.Contains(s.Message, words.ScaledToZero)
+	return s.State == v1alpha1.ReasonBlocked && releasedReason(s.Conditions) == v1alpha1.ReasonScaledToZero
 }
 
 // warnings says what got past the gates.

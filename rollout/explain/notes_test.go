@@ -21,10 +21,11 @@ func TestWhatPeopleRead(t *testing.T) {
 			r.Status.Workload.ManagedBy = tool
 		}
 	}
-	rollingBack := func(rest string) func(*v1alpha1.Rollout) {
+	rollingBack := func(released string) func(*v1alpha1.Rollout) {
 		return func(r *v1alpha1.Rollout) {
-			r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageRollingBack, "see 'kubectl logs job/smoke'"
-			in(r, v1alpha1.ReasonRollingBack, "Release 7 is rolled back: "+r.Status.Release.Message+rest)
+			r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageRollingBack, "see 'kubectl logs job/smoke', or try weir.dev/rollout=off"
+			in(r, v1alpha1.ReasonRollingBack, "Release 7 is rolled back: "+r.Status.Release.Message)
+			r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionReleased, Reason: released})
 		}
 	}
 	for name, tc := range map[string]struct {
@@ -72,8 +73,8 @@ func TestWhatPeopleRead(t *testing.T) {
 			},
 			want: []string{"failed 2 times in this release: OOMKilled.", "has not reached all stable pods", "only if its mark is removed"},
 		},
-		"RollbackGoesOn":      {change: rollingBack(""), want: []string{"Nothing to do"}},
-		"RollbackNeedsPerson": {change: rollingBack("; run 'kubectl delete ingress x'"), want: []string{"says what to run"}, not: "Nothing to do"},
+		"RollbackGoesOn":      {change: rollingBack(v1alpha1.ReasonRollingBack), want: []string{"Nothing to do"}},
+		"RollbackNeedsPerson": {change: rollingBack(v1alpha1.ReasonUnsupported), want: []string{"says what to do"}, not: "Nothing to do"},
 		"UnknownWeight": {
 			change: func(r *v1alpha1.Rollout) { r.Status.Exposure.Configured = "unknown" },
 			event:  v1alpha1.EventWaiting, not: "unknown of the traffic",

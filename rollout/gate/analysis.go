@@ -37,11 +37,11 @@ func (s *Step) analysis(out *Standing) Gate {
 	asked := s.askedAt(before)
 	until := s.begin(&v1alpha1.GateStatus{AskedAt: asked}).Add(s.Terms.AwaitPass)
 	switch {
-	case before != nil && before.State == v1alpha1.GatePassed && !v.LooksWorse():
+	case before != nil && before.State == v1alpha1.GatePassed && !v.IsDeclining():
 		if value != v1alpha1.VerdictPass { // While people are asked, the verdict may come after all.
 			g.GateStatus = *before
 		}
-	case !meets(value, s.Terms.Require) || v.IsIdle() || v.LooksWorse():
+	case !meets(value, s.Terms.Require) || v.IsIdle() || v.IsDeclining():
 		switch {
 		case before == nil:
 			before = &v1alpha1.GateStatus{}
@@ -132,7 +132,7 @@ func (s *Step) describe(g *Gate, before *v1alpha1.GateStatus) {
 	default:
 		g.AskedAt, g.Deadline = s.askedAt(before), nil
 		g.Message += fmt.Sprintf(", it is %s%s", v.Step, words.Because(words.Headline(v.Message)))
-		if v.LooksWorse() {
+		if v.IsDeclining() {
 			g.Message = "looks worse than before: " + words.Headline(v.Declines[0].String())
 		}
 	}
@@ -179,7 +179,7 @@ func (s *Step) missingSince() time.Time {
 // share of them has another trouble.
 func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, due time.Time) bool {
 	v := s.Verdict
-	if s.Terms.Require != v1alpha1.RequirePass || !meets(v.Step, v1alpha1.RequireNoFailure) || v.IsIdle() || v.LooksWorse() || s.ShareOff != "" {
+	if s.Terms.Require != v1alpha1.RequirePass || !meets(v.Step, v1alpha1.RequireNoFailure) || v.IsIdle() || v.IsDeclining() || s.ShareOff != "" {
 		return false
 	}
 	if lacked == v1alpha1.GateNoVerdict || lacked == v1alpha1.GateFewRequests {

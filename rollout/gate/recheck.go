@@ -48,7 +48,7 @@ func Outage(r v1alpha1.RecheckStatus, stable *Verdict) string {
 
 // HasRecovered reports whether a verdict, which may be nil, has data and no metric that declines.
 func HasRecovered(v *Verdict) bool {
-	return v != nil && !v.LooksWorse() && v.MissingSince.IsZero() && !IsInconclusive(v)
+	return v != nil && !v.IsDeclining() && v.MissingSince.IsZero() && !IsInconclusive(v)
 }
 
 // IsInconclusive reports whether no metric of a verdict has seen enough to say anything.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
@@ -60,7 +59,9 @@ func TestReviewNews(t *testing.T) {
 	unchecked := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted, func(r *v1alpha1.Rollout) { r.Status.History[0].Bypassed = true })
 	skipped := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted, func(r *v1alpha1.Rollout) { r.Status.History[0].SkippedApprovals = []string{"leads"} })
 	down := rolloutIn("pay", v1alpha1.ReasonServiceDown, v1alpha1.StageAborted, failed)
-	stopped := rolloutIn("pay", v1alpha1.ReasonBlocked, v1alpha1.StageIdle, func(r *v1alpha1.Rollout) { r.Status.Conditions[0].Message = words.ScaledToZero })
+	stopped := rolloutIn("pay", v1alpha1.ReasonBlocked, v1alpha1.StageIdle, func(r *v1alpha1.Rollout) {
+		r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionReleased, Reason: v1alpha1.ReasonScaledToZero})
+	})
 	worse := rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted, func(r *v1alpha1.Rollout) {
 		r.Status.Conditions = append(r.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue})
 	})

@@ -59,7 +59,7 @@ func (w *World) notePast(p *process, old, now *v1alpha1.RolloutStatus) {
 	if old.Release.Recheck.Outage != "" || now.Release.Recheck.Outage == "" {
 		return
 	}
-	if v := &p.decidedBy; v.Revision != old.Stable.Revision || !v.LooksWorse() {
+	if v := &p.decidedBy; v.Revision != old.Stable.Revision || !v.IsDeclining() {
 		w.violate("H33", "release %d is excused, and the stable version was not shown to fail", now.Release.Number)
 	}
 	template := hashNamed(now.Release.FailedRevision).template

@@ -12,9 +12,6 @@ import (
 // MaxNote is how long the API server lets an event be.
 const MaxNote = 1024
 
-// ScaledToZero is part of the message about a StatefulSet that must not be scaled up as it is.
-const ScaledToZero = "has no pods and an unreleased template"
-
 // Line returns s on one line: white space becomes a space, and control characters, bidirectional
 // marks and other unprintable characters are dropped. It is for text that Weir did not write.
 func Line(s string) string {

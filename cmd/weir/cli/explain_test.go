@@ -133,12 +133,12 @@ func TestExplain(t *testing.T) {
 				r.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Message: "needs the verdict Pass, it is Inconclusive"}}
 				r.Status.Analysis.EstimatedTime = &metav1.Time{Time: noon.Add(4*time.Minute + 20*time.Second)}
 			}),
-			want: []string{"The analysis needs the verdict Pass, it is Inconclusive; at this traffic it passes in about 4m."},
+			want: []string{"The analysis needs the verdict Pass, it is Inconclusive; at this traffic it lets the step continue in about 4m."},
 		},
 		"Unproven": {
 			reason:  "a step that goes on without a verdict does not pass",
 			rollout: rolloutIn(v1alpha1.ReasonWaitingForEvidence, "Waits.", withoutRequests),
-			want:    []string{"The analysis goes on without a verdict at", "; at this traffic it goes on in about 3m."},
+			want:    []string{"The analysis goes on without a verdict at", "; at this traffic it lets the step continue in about 3m."},
 			not:     []string{"it passes"},
 		},
 		"Unanswered": {

@@ -43,6 +43,8 @@ type decider struct {
 	problems []Problem
 	// missing are the sets on record that are gone, or stopped with an unreleased template.
 	missing []setName
+	// scaledToZero is true if any of them is stopped.
+	scaledToZero bool
 }
 
 func newDecider(in *Input) *decider {

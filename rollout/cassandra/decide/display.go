@@ -226,6 +226,9 @@ func (d *decider) conditions() []metav1.Condition {
 	case reason == v1alpha1.ReasonStable:
 		s.Progress = conditions.Current
 	}
+	if d.scaledToZero {
+		s.ReleasedReason = v1alpha1.ReasonScaledToZero
+	}
 	return s.List(d.in.Rollout.Spec.ReadyWhen)
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // setName tells a StatefulSet from one of the same name in another cluster.
@@ -50,10 +49,10 @@ func (d *decider) miss(name setName, reason, why string) {
 // missStopped notes a set that was scaled to zero with an unreleased template. No admission policy
 // can refuse the scale-up, so people are warned once, for the first such set.
 func (d *decider) missStopped(name setName) {
-	warned := strings.Contains(d.recorded(v1alpha1.ConditionReady).Message, words.ScaledToZero) ||
-		slices.ContainsFunc(d.problems, func(p Problem) bool { return strings.Contains(p.Message, words.ScaledToZero) })
+	warned := d.scaledToZero || d.recorded(v1alpha1.ConditionReleased).Reason == v1alpha1.ReasonScaledToZero
+	d.scaledToZero = true
 	d.miss(name, v1alpha1.ReasonBlocked,
-		words.ScaledToZero+", which all its nodes would get at once. Unless they all ran it before, put the old template back before you scale it up.")
+		"has no pods and an unreleased template, which all its nodes would get at once. Unless they all ran it before, put the old template back before you scale it up.")
 	if !warned {
 		d.event(EventWarning, "ScaledToZero", "Hold", d.problems[len(d.problems)-1].Message)
 	}
