@@ -8,6 +8,9 @@ const (
 	// RolloutOff is the value of RolloutLabel that takes a workload out of Weir's
 	// hands.
 	RolloutOff = "off"
+	// OwnerKindAnnotation, on a StatefulSet, is the kind of the object that RolloutLabel names.
+	// The default is CassandraRollout.
+	OwnerKindAnnotation = "weir.dev/owner-kind"
 	// PinLabel, on a Service, is the revision that the pin policy keeps in the
 	// Service's selector.
 	PinLabel = "weir.dev/pin"
