@@ -8,7 +8,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TestDescriptionsAreParagraphs: kubectl explain wraps text itself, so no sentence of a CRD has a line break.
+// TestDescriptionsAreParagraphs checks that no sentence of a CRD has a line break, because kubectl
+// explain wraps text itself.
 func TestDescriptionsAreParagraphs(t *testing.T) {
 	broken := regexp.MustCompile(`"description":"[^"]*\w{2}\\n\w+`)
 	for _, file := range crdFiles(t) {

@@ -1,5 +1,5 @@
-// Package charts embeds the Helm chart, so that the binary and the tests read
-// the CRDs and policies of the very build that they belong to.
+// Package charts embeds the Helm chart, so that the binary and the tests use the CRDs and policies of
+// the same build.
 package charts
 
 import "embed"
@@ -9,8 +9,8 @@ import "embed"
 //go:embed all:weir
 var FS embed.FS
 
-// CRDDir is the directory of the CRDs in FS, one a file.
+// CRDDir is the directory in FS that has one file per CRD.
 const CRDDir = "weir/crds"
 
-// WarningsFile says in FS what the writers of Rollouts are warned of.
+// WarningsFile is the file in FS that lists the admission warnings for Rollouts.
 const WarningsFile = "weir/files/warnings.yaml"

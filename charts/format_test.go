@@ -13,8 +13,8 @@ import (
 
 type props = apiextensionsv1.JSONSchemaProps
 
-// TestFieldsOnlyWiden: an object that was stored with the first v1alpha1 must open whole. The API
-// server drops a field that the schema has lost, and refuses updates for a limit that has narrowed.
+// TestFieldsOnlyWiden checks that objects stored with the first v1alpha1 schema remain valid. The API
+// server drops fields that a schema has lost, and refuses updates that break a tighter limit.
 func TestFieldsOnlyWiden(t *testing.T) {
 	var first map[string]props
 	if err := yaml.UnmarshalStrict(read(t, os.DirFS("testdata"), "first-fields.yaml"), &first); err != nil || len(first) == 0 {
@@ -35,7 +35,7 @@ func TestFieldsOnlyWiden(t *testing.T) {
 	}
 }
 
-// narrowings says for each keyword whether it refuses or changes a value that it used to take.
+// narrowings reports for each schema keyword whether it now refuses or changes a value that was valid.
 func narrowings(was, is *props) map[string]bool {
 	return map[string]bool{
 		"type":          is.Type != was.Type || is.Format != was.Format || is.XIntOrString != was.XIntOrString,
@@ -64,7 +64,7 @@ func isSubset[T any](part, whole []T) bool {
 	})
 }
 
-// fields of all CRDs by their paths, such as Rollout.spec.steps[].weight.
+// fields returns the schemas of all CRD fields by path, such as Rollout.spec.steps[].weight.
 func fields(t *testing.T) map[string]props {
 	t.Helper()
 	all := map[string]props{}

@@ -27,18 +27,17 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// targetLabels are those that Prometheus adds to each series, or whoever joins clusters.
+// targetLabels returns the labels that scraping or federation adds to each series.
 func targetLabels() []string {
 	return []string{"job", "instance", "namespace", "exported_namespace", "cluster"}
 }
 
-// rule of a rules file.
 type rule struct {
 	Record, Alert, Expr string
 	Labels, Annotations map[string]string
 }
 
-// rules of the alerts.
+// rules returns the chart's alerting and recording rules.
 func rules(t *testing.T) []rule {
 	t.Helper()
 	var file struct{ Groups []struct{ Rules []rule } }
@@ -52,7 +51,7 @@ func rules(t *testing.T) []rule {
 	return file.Groups[0].Rules
 }
 
-// TestAlertsSayWhatToDo: whoever is woken finds the command in the alert, and more in the manual.
+// TestAlertsSayWhatToDo checks that each alert names a command and is in the manual.
 func TestAlertsSayWhatToDo(t *testing.T) {
 	manual, err := os.ReadFile("../docs/alerts.md")
 	if err != nil {
@@ -72,8 +71,8 @@ func TestAlertsSayWhatToDo(t *testing.T) {
 	}
 }
 
-// TestQueriesFindWhatIsExported: each selector of the alerts and of the board finds a series of the
-// registry that the controller and the server export.
+// TestQueriesFindWhatIsExported checks that each selector of the alerts and the Grafana dashboard
+// matches a series that Weir exports.
 func TestQueriesFindWhatIsExported(t *testing.T) {
 	all := exported(t)
 	for _, r := range rules(t) {
@@ -102,7 +101,7 @@ func TestQueriesFindWhatIsExported(t *testing.T) {
 	}
 }
 
-// check looks for the series and labels of a query, and gives the series.
+// check verifies that the series and labels of a query exist, and returns the series.
 func check(t *testing.T, all map[string][]labels.Labels, name, query string) (found []labels.Labels) {
 	t.Helper()
 	expr, err := parser.NewParser(parser.Options{}).ParseExpr(query)
@@ -140,7 +139,7 @@ func check(t *testing.T, all map[string][]labels.Labels, name, query string) (fo
 	return found
 }
 
-// alternatives takes a selector apart, so that each word of a =~ "one|another" has to be there.
+// alternatives expands each matcher such as =~"a|b" into one selector per alternative.
 func alternatives(matchers []*labels.Matcher) [][]*labels.Matcher {
 	all := [][]*labels.Matcher{nil}
 	for _, m := range matchers {
@@ -159,7 +158,7 @@ func alternatives(matchers []*labels.Matcher) [][]*labels.Matcher {
 	return all
 }
 
-// exported are the series of a controller and a server that have seen everything, by their names.
+// exported returns every series that the controller and the server can export, by metric name.
 func exported(t *testing.T) map[string][]labels.Labels {
 	t.Helper()
 	weir, err := telemetry.New(ctrlmetrics.Registry, time.Now)
@@ -211,7 +210,7 @@ func exported(t *testing.T) map[string][]labels.Labels {
 	return all
 }
 
-// runLibrary has the library export what it does for each controller and each lease.
+// runLibrary makes controller-runtime register its metrics for a controller and a lease.
 func runLibrary(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

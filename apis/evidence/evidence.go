@@ -1,5 +1,5 @@
-// Package evidence is what measurements say of a release, in the words that those who
-// measure, those who carry the traffic and those who decide have in common.
+// Package evidence defines the results of an analysis. The analysis, the traffic providers and the
+// controllers share these types.
 package evidence
 
 import (
@@ -8,60 +8,55 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Verdict is what an analysis says, about one revision in one release.
+// Verdict is the result of analyzing one revision in one release.
 type Verdict struct {
 	Release  int64
 	Revision string
-	// StepStart is status.release.verifiedAt as it was when Step was asked for; zero when
-	// it was not set.
+	// StepStart is the value of status.release.verifiedAt that Step was computed for, or zero if it was unset.
 	StepStart time.Time
-	// Value is the verdict since the first exposure, on which a failure acts; Step the one
-	// since StepStart, which a gate needs.
+	// Value covers the time since the first exposure, and can fail the release. Step covers the time
+	// since StepStart, and can pass a gate.
 	Value, Step v1alpha1.VerdictValue
-	// Lone says that the canary fails, or does not pass, because its only pod is a little
-	// worse. The cause may be the pod or its node. A second pod would tell.
+	// Lone is true if the canary fails, or does not pass, because its only pod is slightly worse. A
+	// second pod would show whether the version or the node is the cause.
 	Lone bool
-	// Reason is a word, Message explains the verdict to people.
+	// Reason is machine-readable, and Message explains the verdict to users.
 	Reason, Message string
-	// WindowStart and WindowEnd bound the data. MissingSince is since when data
-	// have been missing, for NoData: the time of the look where the data cannot
-	// say so themselves.
+	// WindowStart and WindowEnd bound the data. For NoData, MissingSince is when the data stopped, or
+	// the time of the evaluation if that is unknown.
 	WindowStart, WindowEnd, MissingSince time.Time
 	Metrics                              []v1alpha1.MetricStatus
-	// PassAt is when a Pass of the step can be expected at the traffic that it has had.
-	// It is zero when that cannot be said, since the step is too young, has passed, or is
-	// not on its way to a Pass. Of a canary without requests it is years away.
+	// PassAt is when the step is expected to pass at its current request rate. It is zero if the step has just
+	// begun, has passed, or is not approaching a Pass. For a canary without requests, it is years away.
 	PassAt time.Time
-	// SoonestPass is when, at the traffic that the step has had, one of the metrics that have
-	// yet to pass could do so if the canary is no worse than the stable version. It is zero
-	// when that is not known. After a step's timeout it says that the traffic does not
-	// suffice, whatever the canary does.
+	// SoonestPass is the earliest time at which a pending metric could pass, at the current request rate
+	// and if the canary is no worse than stable. It is zero if unknown. A time after the step's timeout
+	// means that the traffic is too low.
 	SoonestPass time.Time
-	// NextLook is when another look can say more.
+	// NextLook is when the next evaluation is due.
 	NextLook time.Time
-	// Work is what the pods of the canary, and of both versions, have counted in this step,
-	// where no route gives the canary a share of the requests. Zero when it is not known.
+	// Work counts the events of this step if no route sets the canary's share. It is zero if unknown.
 	Work Work
-	// NoControl says that none of the metrics that have yet to pass has anything to be compared with.
+	// NoControl is true if no pending metric has a baseline to be compared with.
 	NoControl bool
-	// Declines are the required metrics in which the canary does badly at the moment, while there
-	// is no stable version with traffic beside it. An outage may be the cause as well as the version.
+	// Declines are the required metrics in which the canary currently does badly while the stable
+	// version has no traffic. The cause may be the version or an outage.
 	Declines []Decline
 }
 
 // Decline is a metric in which a version does worse than the stable version did earlier, or
 // breaks a limit.
 type Decline struct {
-	// Metric is its name, and Message says what was seen.
+	// Metric is the name of the metric, and Message describes the decline.
 	Metric, Message string
-	// Excess is by how much it is worse, in a unit of the metric's own.
+	// Excess is the size of the decline, in the metric's unit.
 	Excess float64
-	// IsProven says that it is no chance, and IsFailure that it has also lasted long enough for the
-	// verdict Fail.
+	// IsProven is true if the decline is statistically significant. IsFailure is true if it has also
+	// lasted long enough for the verdict Fail.
 	IsProven, IsFailure bool
 }
 
-// String names the metric and says what was seen.
+// String returns the name of the metric and the message.
 func (d Decline) String() string { return d.Metric + ": " + d.Message }
 
 // IsDeclining reports whether a metric declines. Until that stops or fails, no step may end. v may be nil.
@@ -80,28 +75,26 @@ func (v *Verdict) FailedDecline() *Decline {
 	return nil
 }
 
-// ReasonNoWork is the reason of a verdict on a canary that has had nothing to do, while stable
-// pods had. It proves nothing, so it is not enough for any step, and no lack of requests.
+// ReasonNoWork means that the canary was idle while stable pods had work. Such a verdict passes no step,
+// and does not count as low traffic.
 const ReasonNoWork = "NoWork"
 
-// IsIdle reports whether the canary has had nothing to do, while stable pods had.
+// IsIdle reports whether the canary was idle while stable pods had work.
 func (v *Verdict) IsIdle() bool { return v.Reason == ReasonNoWork }
 
-// Work are numbers of events.
+// Work counts the events of the canary and of both versions.
 type Work struct{ Canary, Total float64 }
 
-// RequestCounters are the series in which what carries the traffic counts requests, by the
-// Service to which it sent each, as PromQL selectors.
+// RequestCounters holds PromQL selectors for the series in which a data plane counts requests by
+// destination Service.
 type RequestCounters struct {
-	// Total select all requests, Failed those of them that failed: a series that any of
-	// these selects. Each of Failed has a selector of Total's conditions and more.
+	// Total selects all requests, and Failed the failed ones. A series counts if any selector matches
+	// it. Each selector of Failed adds matchers to one of Total.
 	Total, Failed []v1alpha1.Selector
-	// Durations select the histograms of how long requests took, without the suffix
-	// _bucket. Empty where there are none.
+	// Durations selects the histograms of request durations, if any, without the suffix _bucket.
 	Durations []v1alpha1.Selector
-	// PodTotal, PodFailed and PodDurations are what the proxies of the pods themselves count,
-	// which tells how much pods differ. Empty where there are none, or where they count
-	// durations in other buckets than Durations.
+	// PodTotal, PodFailed and PodDurations select the counts of the pods' own proxies, which show how much pods
+	// differ. They are empty if there are no such series, or if their buckets differ from those of Durations.
 	PodTotal, PodFailed, PodDurations []v1alpha1.Selector
 	// ServiceLabel and NamespaceLabel are the labels that name the Service to which a
 	// request was sent, and its namespace.

@@ -20,7 +20,7 @@ type AnalysisTemplate struct {
 	// spec names the metrics.
 	// +required
 	Spec AnalysisTemplateSpec `json:"spec"`
-	// status says whether the template can be used.
+	// status reports whether the template can be used.
 	// +optional
 	Status AnalysisTemplateStatus `json:"status,omitzero"`
 }
@@ -50,7 +50,7 @@ type ClusterAnalysisTemplate struct {
 	// spec names the metrics.
 	// +required
 	Spec AnalysisTemplateSpec `json:"spec"`
-	// status says whether the template can be used.
+	// status reports whether the template can be used.
 	// +optional
 	Status AnalysisTemplateStatus `json:"status,omitzero"`
 }
@@ -71,7 +71,7 @@ type AnalysisTemplateSpec struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	MetricSourceName string `json:"metricSourceName,omitempty"`
-	// parameters are values that a Rollout passes to the queries. Write {{args.<name>}} inside
+	// parameters are values that a Rollout passes to the queries. Write {{args.NAME}} inside
 	// a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}},
 	// {{canaryPods}} and {{stablePods}} are always available. The last two are regular
 	// expressions.
@@ -123,12 +123,12 @@ const (
 	MetricCondition MetricType = "Condition"
 )
 
-// MetricRole says whether a metric may stop a release.
+// MetricRole controls whether a metric may stop a release.
 //
 // +kubebuilder:validation:Enum=Required;Advisory
 type MetricRole string
 
-// Whether a metric may stop a release.
+// Values of MetricRole.
 const (
 	RoleRequired MetricRole = "Required"
 	RoleAdvisory MetricRole = "Advisory"
@@ -151,7 +151,7 @@ type Metric struct {
 	// type is the kind of metric. Set the field of the same name, too.
 	// +required
 	Type MetricType `json:"type"`
-	// role says whether the metric can stop a release. An Advisory metric is only reported.
+	// role controls whether the metric can stop a release. An Advisory metric is only reported.
 	// +optional
 	// +default="Required"
 	Role MetricRole `json:"role,omitempty"`
@@ -288,7 +288,7 @@ type CountMetric struct {
 // +kubebuilder:validation:Enum=Higher;Lower
 type Direction string
 
-// Which values are worse.
+// Values of Direction.
 const (
 	WorseHigher Direction = "Higher"
 	WorseLower  Direction = "Lower"
@@ -303,7 +303,7 @@ type GaugeMetric struct {
 	// must match one series per pod.
 	// +required
 	Value Selector `json:"value"`
-	// worse says whether higher or lower values are worse.
+	// worse specifies whether higher or lower values are worse.
 	// +required
 	Worse Direction `json:"worse"`
 	// tolerance says how much worse the new version's values may be than the stable version's.
@@ -367,7 +367,7 @@ type Limit struct {
 	Value string `json:"value"`
 }
 
-// AnalysisTemplateStatus says whether a template can be used.
+// AnalysisTemplateStatus reports whether a template can be used.
 type AnalysisTemplateStatus struct {
 	// observedGeneration is the generation of the template that this status describes.
 	// +optional

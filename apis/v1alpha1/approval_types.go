@@ -43,18 +43,18 @@ type ApprovalList struct {
 	Items           []Approval `json:"items"`
 }
 
-// ApprovalAction is what a person decided.
+// ApprovalAction is the decision of an approver.
 //
 // +kubebuilder:validation:Enum=Approve;Reject;Promote;Abort;Retry
 type ApprovalAction string
 
-// What a person may decide.
+// Values of ApprovalAction.
 const (
-	// ActionApprove lets a gate pass.
+	// ActionApprove passes a gate.
 	ActionApprove ApprovalAction = "Approve"
-	// ActionReject lets a gate fail, which ends the release.
+	// ActionReject fails a gate, which ends the release.
 	ActionReject ApprovalAction = "Reject"
-	// ActionPromote skips the steps that are left.
+	// ActionPromote skips the remaining steps.
 	ActionPromote ApprovalAction = "Promote"
 	// ActionAbort rolls the release back.
 	ActionAbort ApprovalAction = "Abort"
@@ -98,7 +98,7 @@ type ApprovalSpec struct {
 	Approver *Approver `json:"approver,omitempty"`
 }
 
-// ApprovalTarget names what a decision is about, in the Approval's namespace.
+// ApprovalTarget names a Rollout or CassandraRollout in the Approval's namespace.
 type ApprovalTarget struct {
 	// kind of the target.
 	// +required
@@ -118,10 +118,10 @@ type ApprovalTarget struct {
 	UID types.UID `json:"uid"`
 }
 
-// ChannelApprover begins the name of an approver that is the system of a Channel.
+// ChannelApprover is the prefix of an approver's name if a Channel has answered.
 const ChannelApprover = "channel:"
 
-// Approver is who decided.
+// Approver is the user who made a decision.
 type Approver struct {
 	// username is the Kubernetes user name. For an answer from another system, it is
 	// "channel:" followed by the name of the Channel.
@@ -131,7 +131,7 @@ type Approver struct {
 	Username string `json:"username"`
 }
 
-// ApprovalStatus says whether a decision counted.
+// ApprovalStatus reports whether a decision counted.
 type ApprovalStatus struct {
 	// conditions holds the Accepted condition. It is True with the reason Counted, or False
 	// with the reason WrongRelease, NotAsked, Expired, SameUser or ChangeAuthor.
@@ -142,7 +142,7 @@ type ApprovalStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// ConditionAccepted of an Approval says whether it counted.
+// ConditionAccepted reports whether an Approval counted.
 const ConditionAccepted = "Accepted"
 
 // Reasons of the Accepted condition of an Approval.

@@ -59,7 +59,7 @@ type CassandraRolloutStatus struct {
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=1000
-	Ill []IllNode `json:"ill,omitempty"`
+	Ill []DownNode `json:"ill,omitempty"`
 	// nodes lists the nodes in the terms of nodetool status, as of the last status update. It
 	// is informational.
 	// +optional
@@ -90,7 +90,7 @@ type CassandraRolloutStatus struct {
 	History []HistoryEntry `json:"history,omitempty"`
 }
 
-// StatefulSet returns the record of a StatefulSet, or nil.
+// StatefulSet returns the status of a StatefulSet, or nil.
 func (s *CassandraRolloutStatus) StatefulSet(datacenter, name string) *StatefulSetStatus {
 	for i := range s.Datacenters {
 		if dc := &s.Datacenters[i]; dc.Name == datacenter {
@@ -112,7 +112,7 @@ func (s *CassandraRolloutStatus) RestartingNodes() []RestartingNode {
 	return append([]RestartingNode{*s.Restarting}, s.RestartingWith...)
 }
 
-// RestartOf returns the record of a node that is restarting, or nil.
+// RestartOf returns the entry of a restarting node, or nil.
 func (s *CassandraRolloutStatus) RestartOf(datacenter, pod string) *RestartingNode {
 	if s.Restarting == nil || s.Restarting.Datacenter != datacenter {
 		return nil
@@ -222,15 +222,15 @@ func (s *StatefulSetStatus) HasFailed() bool {
 // +kubebuilder:validation:Enum=Update;TakeBack;Cure;Request
 type RestartPurpose string
 
-// Why Weir restarts a node.
+// Values of RestartPurpose.
 const (
-	// RestartUpdate gives it the new template.
+	// RestartUpdate gives the node the new template.
 	RestartUpdate RestartPurpose = "Update"
-	// RestartTakeBack gives it the template from before the release.
-	RestartTakeBack RestartPurpose = "TakeBack"
-	// RestartCure gives a node that is down the new template.
-	RestartCure RestartPurpose = "Cure"
-	// RestartRequest was asked for by a person, and leaves the template as it is.
+	// RestartRollback gives the node the template from before the release.
+	RestartRollback RestartPurpose = "TakeBack"
+	// RestartRecovery gives a node that is down the new template.
+	RestartRecovery RestartPurpose = "Cure"
+	// RestartRequest restarts the node at a user's request, with its current template.
 	RestartRequest RestartPurpose = "Request"
 )
 
@@ -253,7 +253,7 @@ type RestartingNode struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	HostID string `json:"hostID,omitempty"`
-	// purpose says why it restarts.
+	// purpose is the reason for the restart.
 	// +required
 	Purpose RestartPurpose `json:"purpose"`
 	// revision is the revision of the replacement pod.
@@ -281,8 +281,8 @@ type RestartingNode struct {
 	UnreachableSeconds int64 `json:"unreachableSeconds,omitempty"`
 }
 
-// IllNode is a node that has been down for 5 minutes or longer.
-type IllNode struct {
+// DownNode is a node that has been down for 5 minutes or longer.
+type DownNode struct {
 	// datacenter of the node.
 	// +required
 	// +kubebuilder:validation:MaxLength=48
@@ -339,12 +339,12 @@ type CassandraNodeStatus struct {
 	Updated bool `json:"updated,omitempty"`
 }
 
-// CheckResult says what a check found.
+// CheckResult is the result of a check.
 //
 // +kubebuilder:validation:Enum=Pass;Warn;Fail
 type CheckResult string
 
-// What a check may find.
+// Values of CheckResult.
 const (
 	CheckPass CheckResult = "Pass"
 	CheckWarn CheckResult = "Warn"

@@ -57,9 +57,9 @@ type CassandraRolloutSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	Datacenters []CassandraDatacenter `json:"datacenters"`
 
-	// steps run in each datacenter. A step restarts nodes until enough are updated, and then
-	// waits for its gates. If the last step is not 100%, Weir adds one that is. Defaults to
-	// one node and then all nodes, with a 5m hold after each step.
+	// steps run in each datacenter. A step restarts nodes until enough are updated, and then waits for
+	// its gates. If the last step is not 100%, Weir adds one that is. Defaults to one node and then all
+	// nodes, with a soak time of 5m after each step.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
@@ -149,12 +149,12 @@ type CassandraRolloutSpec struct {
 	Notifications []Notification `json:"notifications,omitempty"`
 }
 
-// RestartUnit is what restarts at a time.
+// RestartUnit is the group of nodes that restarts at a time.
 //
 // +kubebuilder:validation:Enum=Node;Rack
 type RestartUnit string
 
-// What may restart at a time.
+// Values of RestartUnit.
 const (
 	RestartByNode RestartUnit = "Node"
 	RestartByRack RestartUnit = "Rack"
@@ -241,7 +241,7 @@ type CassandraStep struct {
 	// +kubebuilder:validation:Pattern=`^([1-9]|[1-9][0-9]|100)%$`
 	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.endsWith('%') : self >= 1",message="nodes is a number from 1, or a share of the datacenter's nodes from '1%' to '100%'"
 	Nodes intstr.IntOrString `json:"nodes"`
-	// gates must pass after the nodes have rejoined. Defaults to a 5m hold.
+	// gates must pass after the nodes have rejoined. Defaults to a soak time of 5m.
 	// +optional
 	Gates *Gates `json:"gates,omitempty"`
 }
@@ -295,5 +295,5 @@ const (
 	GateSchemaFrozen = "schema-frozen"
 )
 
-// ReasonBlocked of the Ready condition: no release is under way, and none could begin.
+// ReasonBlocked is the reason of the Ready condition if no release is in progress and none could start.
 const ReasonBlocked = "Blocked"

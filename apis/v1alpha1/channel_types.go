@@ -28,7 +28,7 @@ type Channel struct {
 	// spec defines how to reach the chat or system, and which events it receives.
 	// +required
 	Spec ChannelSpec `json:"spec"`
-	// status says whether messages arrive.
+	// status reports whether messages arrive.
 	// +optional
 	Status ChannelStatus `json:"status,omitzero"`
 }
@@ -77,7 +77,7 @@ type ChannelSpec struct {
 	NamespaceSelector *metav1.LabelSelector `json:"namespaceSelector,omitempty"`
 }
 
-// SecretName is that of the Secret that says how to reach the Channel.
+// SecretName returns the name of the Secret with the Channel's address and credentials.
 func (s *ChannelSpec) SecretName() string {
 	if s.Webhook != nil {
 		return s.Webhook.SecretRef.Name
@@ -85,7 +85,7 @@ func (s *ChannelSpec) SecretName() string {
 	return s.Slack.SecretRef.Name
 }
 
-// WebhookChannel is where signed requests go.
+// WebhookChannel configures a receiver of signed requests.
 type WebhookChannel struct {
 	// secretRef names a Secret in Weir's namespace. The key "url" holds the URL. The key
 	// "secret" holds the signing key: whsec_ followed by at least 24 bytes in base64. During a
@@ -95,7 +95,7 @@ type WebhookChannel struct {
 	SecretRef SecretReference `json:"secretRef"`
 }
 
-// SlackChannel is where messages to Slack go, and who may answer there.
+// SlackChannel configures a Slack channel and its approvers.
 type SlackChannel struct {
 	// secretRef names a Secret in Weir's namespace. For plain messages, put the URL of an
 	// incoming webhook in the key "url". For messages with buttons, put the tokens of a Slack
@@ -107,8 +107,7 @@ type SlackChannel struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[CG][A-Z0-9]{6,31}$')",message="channel is an ID such as C0123ABCDEF, since names change: Slack shows it at the end of the channel's details"
 	// +kubebuilder:validation:MaxLength=64
 	Channel string `json:"channel,omitempty"`
-	// mention is the ID of a Slack user group to mention when a release needs approval or is
-	// held.
+	// mention is the ID of a Slack user group to mention when a release needs approval or is blocked.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="self.matches('^S[A-Z0-9]{6,31}$')",message="mention is the ID of a user group, such as S0123ABCDEF"
 	// +kubebuilder:validation:MaxLength=64
@@ -150,24 +149,23 @@ type SlackUser struct {
 // +kubebuilder:validation:Enum=Started;Advanced;Waiting;Held;RolledBack;Promoted
 type ReleaseEvent string
 
-// What people are told of releases.
+// Values of ReleaseEvent.
 const (
-	// EventStarted: a release begins.
+	// EventStarted means that a release has begun.
 	EventStarted ReleaseEvent = "Started"
-	// EventAdvanced: it reaches its next step.
+	// EventAdvanced means that a release has reached its next step.
 	EventAdvanced ReleaseEvent = "Advanced"
-	// EventWaiting: a gate waits for a person.
+	// EventWaiting means that a gate is waiting for an approver.
 	EventWaiting ReleaseEvent = "Waiting"
-	// EventHeld: the release cannot go on by itself, or the Rollout cannot release.
+	// EventHeld means that a release is blocked, or that the Rollout cannot release.
 	EventHeld ReleaseEvent = "Held"
-	// EventRolledBack: a metric, a deadline or a person ended the release.
+	// EventRolledBack means that a metric, a deadline or a user has ended the release.
 	EventRolledBack ReleaseEvent = "RolledBack"
-	// EventPromoted: the new version is the stable one.
+	// EventPromoted means that the new version has become stable.
 	EventPromoted ReleaseEvent = "Promoted"
 )
 
-// Reported says whether an event is among those that were chosen. Without a choice
-// all are but Advanced.
+// Reported reports whether e is in chosen. An empty list selects every event except Advanced.
 func (e ReleaseEvent) Reported(chosen []ReleaseEvent) bool {
 	if len(chosen) == 0 {
 		return e != EventAdvanced
@@ -197,7 +195,7 @@ type ChannelReference struct {
 	Name string `json:"name"`
 }
 
-// ChannelStatus says whether messages arrive.
+// ChannelStatus reports whether messages arrive.
 type ChannelStatus struct {
 	// observedGeneration is the generation of the spec that this status describes.
 	// +optional

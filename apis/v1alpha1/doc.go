@@ -1,13 +1,11 @@
 // Package v1alpha1 is the API of Weir, group weir.dev.
 //
-// A Rollout makes the releases of one workload progressive; the workload stays
-// the user's own. A CassandraRollout does so for a ring of Cassandra nodes. An AnalysisTemplate says which metrics a release must keep.
-// An Approval records one human decision. A MetricSource says where metrics
-// are read.
+// A Rollout releases new versions of a workload in steps, and a CassandraRollout does so for a Cassandra
+// ring. An AnalysisTemplate lists the metrics that a release must pass, and a MetricSource says where to
+// read them. An Approval records one decision of a user.
 //
-// Validation lives in the schemas (CEL), so that a bad object is refused when
-// it is applied. What a schema cannot know (other objects) is reported in the
-// Stalled condition.
+// The schemas validate objects with CEL when they are applied. Errors that involve other objects are
+// reported in the conditions.
 //
 // Rules test an int-or-string with "type(self) in [string]". Before Kubernetes 1.34,
 // the estimated cost of "==" ignores maxLength, and exceeds the limit in nested lists.

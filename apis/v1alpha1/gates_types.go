@@ -6,7 +6,7 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 //
 // +kubebuilder:validation:MinProperties=1
 type Gates struct {
-	// hold is the minimum time to stay at this step. It starts when Weir has verified the
+	// hold is the soak time: the minimum time to stay at this step. It starts when Weir has verified the
 	// step's traffic, and it must pass without interruption.
 	// +optional
 	Hold Duration `json:"hold,omitempty"`
@@ -14,8 +14,8 @@ type Gates struct {
 	// step has this gate by default.
 	// +optional
 	Analysis *AnalysisGate `json:"analysis,omitempty"`
-	// approvals lists the decisions needed from people or other systems. By default, Weir asks
-	// for them after the other gates have passed. Names must be unique across all steps.
+	// approvals lists the decisions needed from users or other systems. By default, Weir asks for them
+	// after the other gates have passed. Names must be unique across all steps.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -33,30 +33,30 @@ type Gates struct {
 	Jobs []JobGate `json:"jobs,omitempty"`
 }
 
-// RequiredVerdict is what a step needs of the analysis.
+// RequiredVerdict is the verdict that a step needs.
 //
 // +kubebuilder:validation:Enum=Pass;NoFailure
 type RequiredVerdict string
 
-// What a step may need of the analysis.
+// Values of RequiredVerdict.
 const (
 	// RequirePass waits for evidence that the new version is good.
 	RequirePass RequiredVerdict = "Pass"
-	// RequireNoFailure is content without evidence that it is bad.
+	// RequireNoFailure needs only the absence of evidence that the new version is bad.
 	RequireNoFailure RequiredVerdict = "NoFailure"
 )
 
-// TimeoutAction is what happens when a wait for a verdict has lasted too long.
+// TimeoutAction is the action when a verdict does not arrive in time.
 //
 // +kubebuilder:validation:Enum=Hold;Advance;Rollback
 type TimeoutAction string
 
-// HoldAction is what happens when something is missing for too long.
+// HoldAction is the action when metrics or an approval do not arrive in time.
 //
 // +kubebuilder:validation:Enum=Hold;Rollback
 type HoldAction string
 
-// What happens when a wait has lasted too long.
+// Values of TimeoutAction and HoldAction.
 const (
 	OnTimeoutHold     TimeoutAction = "Hold"
 	OnTimeoutAdvance  TimeoutAction = "Advance"
@@ -88,12 +88,12 @@ type AnalysisGate struct {
 	OnLowTraffic TimeoutAction `json:"onLowTraffic,omitempty"`
 }
 
-// ChangeAuthorPolicy says whether the author of the change may approve it.
+// ChangeAuthorPolicy controls whether the author of a change may approve it.
 //
 // +kubebuilder:validation:Enum=Allowed;Excluded
 type ChangeAuthorPolicy string
 
-// AskPolicy says when people are asked.
+// AskPolicy controls when approvers are asked.
 //
 // +kubebuilder:validation:Enum=AfterOtherGates;Immediately
 type AskPolicy string
@@ -107,8 +107,8 @@ const (
 	AskImmediately     AskPolicy = "Immediately"
 )
 
-// ApprovalGate waits for a decision from people or from another system. To answer it, a
-// user needs the RBAC verb approve on rollouts/<gate name>.
+// ApprovalGate waits for a decision from users or from another system. To answer it, a user needs the
+// RBAC verb approve on rollouts/GATE_NAME.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.channelRef) || !has(self.minApprovals) || self.minApprovals == 1",message="a gate with channelRef needs one approval, since a system approves once: omit minApprovals, and use a separate gate for people",fieldPath=".minApprovals"
 type ApprovalGate struct {
@@ -123,7 +123,7 @@ type ApprovalGate struct {
 	// Authorized users can still answer the gate themselves.
 	// +optional
 	ChannelRef *ChannelReference `json:"channelRef,omitempty"`
-	// minApprovals is the number of different people that must approve.
+	// minApprovals is the number of different users who must approve.
 	// +optional
 	// +default=1
 	// +kubebuilder:validation:Minimum=1
@@ -177,16 +177,16 @@ type CronJobReference struct {
 	Name string `json:"name"`
 }
 
-// GateState is where a gate stands.
+// GateState is the state of a gate.
 //
 // +kubebuilder:validation:Enum=Pending;Waiting;Passed;Failed
 type GateState string
 
-// Where a gate stands.
+// Values of GateState.
 const (
-	// GatePending: not asked yet.
+	// GatePending means that the gate has not started.
 	GatePending GateState = "Pending"
-	// GateWaiting: asked, not answered.
+	// GateWaiting means that the gate has started and has no result yet.
 	GateWaiting GateState = "Waiting"
 	// GatePassed lets the step end.
 	GatePassed GateState = "Passed"
@@ -194,21 +194,20 @@ const (
 	GateFailed GateState = "Failed"
 )
 
-// GateReason says why a gate does not get what it needs.
+// GateReason explains why a gate has no result.
 //
 // +kubebuilder:validation:Enum=NoData;NoVerdict;FewRequests;CannotRun
 type GateReason string
 
-// Why an analysis has not said what its gate needs, or a Job has not. An analysis that has let
-// its step go on all the same keeps the reason.
+// Values of GateReason. An analysis gate that passes without a verdict keeps its reason.
 const (
-	// GateNoData: the metrics are missing.
+	// GateNoData means that metrics are missing.
 	GateNoData GateReason = "NoData"
-	// GateNoVerdict: the timeout is over, though there were requests enough.
+	// GateNoVerdict means that the timeout has passed although there were enough requests.
 	GateNoVerdict GateReason = "NoVerdict"
-	// GateFewRequests: the canary gets too few requests or pods for a verdict within the timeout.
+	// GateFewRequests means that the canary has too few requests or pods for a verdict within the timeout.
 	GateFewRequests GateReason = "FewRequests"
-	// GateCannotRun: the Job of the gate cannot be made, or the cluster keeps it from running.
+	// GateCannotRun means that the gate's Job cannot be created, or that the cluster keeps it from running.
 	GateCannotRun GateReason = "CannotRun"
 )
 
@@ -256,7 +255,7 @@ type GateStatus struct {
 	// deadline is when the gate times out.
 	// +optional
 	Deadline *metav1.Time `json:"deadline,omitempty"`
-	// approvers are the people whose approval counts.
+	// approvers are the users whose approval counts.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=16

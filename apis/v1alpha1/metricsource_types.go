@@ -28,7 +28,7 @@ type MetricSource struct {
 	// spec says where the metrics are.
 	// +required
 	Spec MetricSourceSpec `json:"spec"`
-	// status says whether the source answers.
+	// status reports whether the source answers.
 	// +optional
 	Status MetricSourceStatus `json:"status,omitzero"`
 }
@@ -146,7 +146,7 @@ type SecretReference struct {
 	Name string `json:"name"`
 }
 
-// MetricSourceStatus says whether a source answers.
+// MetricSourceStatus reports whether a source answers.
 type MetricSourceStatus struct {
 	// observedGeneration is the generation of the spec that this status describes.
 	// +optional

@@ -1,11 +1,11 @@
 package v1alpha1
 
-// NewVersionPolicy says what a version that is pushed during a release does to that release.
+// NewVersionPolicy controls what happens when a version is pushed during a release.
 //
 // +kubebuilder:validation:Enum=Supersede;Queue
 type NewVersionPolicy string
 
-// What a new version does to the release in progress.
+// Values of NewVersionPolicy.
 const (
 	NewVersionSupersede NewVersionPolicy = "Supersede"
 	NewVersionQueue     NewVersionPolicy = "Queue"

@@ -1,11 +1,11 @@
 package v1alpha1
 
-// ReadyWhen says from when on a release counts as ready.
+// ReadyWhen controls when a release counts as ready.
 //
 // +kubebuilder:validation:Enum=Started;Promoted
 type ReadyWhen string
 
-// From when on a release counts as ready.
+// Values of ReadyWhen.
 const (
 	ReadyWhenStarted  ReadyWhen = "Started"
 	ReadyWhenPromoted ReadyWhen = "Promoted"

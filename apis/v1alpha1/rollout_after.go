@@ -10,10 +10,9 @@ import (
 //
 // +kubebuilder:validation:MinProperties=1
 type Expedite struct {
-	// revertsWithin lets a version return in one step if it was stable less than this long ago. It
-	// gets all traffic as soon as its pods are ready, without holds, approvals or smoke tests. A
-	// version that was rolled back, or that such a revert took away, goes through the steps. At
-	// most 168h.
+	// revertsWithin lets a version return in one step if it was stable less than this long ago. It gets
+	// all traffic as soon as its pods are ready, without soak times, approvals or smoke tests. A version
+	// that was rolled back, or that such a revert replaced, goes through the steps. At most 168h.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') || duration(self) <= duration('168h')",message="revertsWithin may be at most 168h: an older version may no longer fit its data, so let it go through the steps"
 	RevertsWithin Duration `json:"revertsWithin,omitempty"`
@@ -30,10 +29,10 @@ func (s *RolloutSpec) RevertsWithin() time.Duration {
 // RecheckStatus is the test of the stable version after a version has failed with all traffic.
 // If the stable version fails as much, the cause is an outage and not the new version.
 type RecheckStatus struct {
-	// startTime is when the traffic went back.
+	// startTime is when the traffic returned to the stable version.
 	// +optional
 	StartTime *metav1.MicroTime `json:"startTime,omitempty"`
-	// metric is the one that the new version failed.
+	// metric is the metric that the new version failed.
 	// +optional
 	// +kubebuilder:validation:MaxLength=320
 	Metric string `json:"metric,omitempty"`
@@ -58,8 +57,8 @@ type WatchStatus struct {
 	Degraded string `json:"degraded,omitempty"`
 }
 
-// ConditionDegraded is there while Weir watches a promoted version. It is True while the service
-// does clearly worse than before the release.
+// ConditionDegraded is present while Weir watches a promoted version. It is True while the service does
+// clearly worse than before the release.
 const ConditionDegraded = "Degraded"
 
 // Reasons of the Degraded condition.

@@ -1,7 +1,6 @@
 package v1alpha1
 
-// ExposureStatus is the share of the traffic that goes to the canary: four
-// different facts, as percentages.
+// ExposureStatus is the canary's share of the traffic, from desired to measured, in percent.
 type ExposureStatus struct {
 	// desired is the share that the release currently allows.
 	// +optional
@@ -29,8 +28,8 @@ type ExposureStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=2048
 	Message string `json:"message,omitempty"`
-	// rejection is the data plane's answer to a change of the routes that Weir has therefore undone.
-	// The release is held until the Rollout's spec changes.
+	// rejection is the data plane's reason for rejecting a change of the routes, which Weir has undone.
+	// The release is blocked until the Rollout's spec changes.
 	// +optional
 	// +kubebuilder:validation:MaxLength=2048
 	Rejection string `json:"rejection,omitempty"`

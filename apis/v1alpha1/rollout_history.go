@@ -7,7 +7,7 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // +kubebuilder:validation:Enum=Promoted;RolledBack;Superseded;Aborted
 type ReleaseResult string
 
-// How a release may end.
+// Values of ReleaseResult.
 const (
 	ResultPromoted   ReleaseResult = "Promoted"
 	ResultRolledBack ReleaseResult = "RolledBack"
@@ -37,7 +37,7 @@ type HistoryEntry struct {
 	// endTime of the release.
 	// +optional
 	EndTime *metav1.Time `json:"endTime,omitempty"`
-	// approvers are the people whose approvals counted.
+	// approvers are the users whose approvals counted.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=16
@@ -66,14 +66,14 @@ type HistoryEntry struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Replaced string `json:"replaced,omitempty"`
-	// replacedCore is the core of that revision.
+	// replacedCore is the core hash of the replaced revision.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	ReplacedCore string `json:"replacedCore,omitempty"`
 	// cause says why the release was rolled back.
 	// +optional
 	Cause Cause `json:"cause,omitempty"`
-	// core is the hash of the template without its restart marks.
+	// core is the hash of the template without its restart annotations.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Core string `json:"core,omitempty"`

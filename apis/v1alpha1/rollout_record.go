@@ -2,8 +2,8 @@ package v1alpha1
 
 // Record is the controller's own bookkeeping.
 type Record struct {
-	// seq counts the status writes that record a decision. Weir stamps every object it writes
-	// with the current seq, and never overwrites an object that has a higher stamp.
+	// seq counts the status updates that record a decision. Weir puts it on every object that it writes,
+	// as a fencing token, and never overwrites an object with a higher token.
 	// +optional
 	Seq int64 `json:"seq,omitempty"`
 	// exposureSeq is the seq at which the allowed exposure last changed, or was found overwritten.
@@ -39,7 +39,7 @@ type Record struct {
 	// reverted, Weir replaces only those stable pods that do not serve.
 	// +optional
 	RestartDeferred bool `json:"restartDeferred,omitempty"`
-	// standIn is the version that serves traffic while the stable version has no pods. It is
+	// standIn is the fallback revision, which serves traffic while the stable version has no pods. It is
 	// the canary, or a former canary that was rolled back or superseded.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
@@ -48,8 +48,8 @@ type Record struct {
 	// all its pods or the workload was scaled to zero.
 	// +optional
 	Lowered bool `json:"lowered,omitempty"`
-	// asleep is true if traffic was lowered because the workload was scaled to zero. When the
-	// workload scales up again, stable pods start first. They also do after a restore.
+	// asleep is true if the canary's traffic was removed because the workload was scaled to zero. When
+	// the workload scales up again, stable pods start first. They also do after a restore.
 	// +optional
 	Asleep bool `json:"asleep,omitempty"`
 	// unmet is true if the release was rolled back before any user could reach it.
@@ -58,8 +58,8 @@ type Record struct {
 	// bypassed is true if the workload began to roll the version out before its gates had passed.
 	// +optional
 	Bypassed bool `json:"bypassed,omitempty"`
-	// lowerings counts how often traffic was lowered in this release. The third time fails the
-	// release.
+	// lowerings counts how often the canary's traffic was removed in this release. The third time fails
+	// the release.
 	// +optional
 	Lowerings int32 `json:"lowerings,omitempty"`
 	// jobs is true if Jobs created by gates may still exist.

@@ -60,7 +60,7 @@ type RolloutStatus struct {
 // +kubebuilder:validation:Enum=AdmissionPolicy;Paused
 type HoldMode string
 
-// How new templates are held.
+// Values of HoldMode.
 const (
 	// HoldAdmissionPolicy pauses the workload in the write that changes its
 	// template.
@@ -70,7 +70,7 @@ const (
 	HoldPaused HoldMode = "Paused"
 )
 
-// WorkloadStatus is what was seen of the workload.
+// WorkloadStatus is the observed state of the workload.
 type WorkloadStatus struct {
 	// uid of the workload.
 	// +optional
@@ -132,24 +132,22 @@ type Stage string
 
 // The stages of a release.
 const (
-	// StageIdle: no release is under way. The empty stage means the same.
+	// StageIdle means that no release is in progress. So does the empty stage.
 	StageIdle Stage = "Idle"
-	// StageProgressing: the release walks its steps.
+	// StageProgressing means that the release is running its steps.
 	StageProgressing Stage = "Progressing"
-	// StagePromoting: the steps have passed; the canary goes to full size and
-	// full weight.
+	// StagePromoting means that all steps have passed, and the canary is getting full size and weight.
 	StagePromoting Stage = "Promoting"
-	// StageAdopting: the canary's pods become the workload's own. There is no
-	// way back from here but a new release.
+	// StageAdopting means that the workload is adopting the canary's pods. The release can no longer be
+	// rolled back.
 	StageAdopting Stage = "Adopting"
-	// StageRollingBack: the canary's traffic and then its pods are taken away.
+	// StageRollingBack means that Weir is removing the canary's traffic and then its pods.
 	StageRollingBack Stage = "RollingBack"
-	// StageAborted: the canary is gone and the workload waits, held, for a
-	// template other than the one that failed.
+	// StageAborted means that the canary is gone, and the workload is held until its template changes.
 	StageAborted Stage = "Aborted"
 )
 
-// UnderWay tells whether a release, or what remains of it, may be there.
+// UnderWay reports whether a release or its rollback is in progress.
 func (s Stage) UnderWay() bool {
 	switch s {
 	case "", StageIdle, StageAborted:
@@ -159,7 +157,7 @@ func (s Stage) UnderWay() bool {
 	}
 }
 
-// GoesUp reports whether the release is on its way to all pods, and nothing is handed over.
+// GoesUp reports whether the stage is Progressing or Promoting, in which exposure may increase.
 func (s Stage) GoesUp() bool { return s == StageProgressing || s == StagePromoting }
 
 // Cause says why a release was rolled back.
@@ -167,7 +165,7 @@ func (s Stage) GoesUp() bool { return s == StageProgressing || s == StagePromoti
 // +kubebuilder:validation:Enum=Failed;UserAbort;DeadlineExceeded;Superseded;Reverted;TargetGone;Deleted
 type Cause string
 
-// Why a release was rolled back.
+// Values of Cause.
 const (
 	CauseFailed           Cause = "Failed"
 	CauseUserAbort        Cause = "UserAbort"
@@ -226,8 +224,8 @@ type ReleaseStatus struct {
 	// stableDownSince is when the stable version lost its last available pod.
 	// +optional
 	StableDownSince *metav1.MicroTime `json:"stableDownSince,omitempty"`
-	// exposedSeconds is how long the step had traffic before the workload was scaled to zero.
-	// This time counts toward the step's hold when the workload scales up again.
+	// exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time
+	// counts toward the step's soak time when the workload scales up again.
 	// +optional
 	ExposedSeconds int64 `json:"exposedSeconds,omitempty"`
 	// deadline is when the step's pods and traffic must be in place. It is unset while the
@@ -308,7 +306,7 @@ type PodFailures struct {
 	Message string `json:"message,omitempty"`
 }
 
-// CommandStatus is a decision of a person that was followed.
+// CommandStatus is a user's decision that Weir has carried out.
 type CommandStatus struct {
 	// action is the requested action.
 	// +optional
@@ -323,29 +321,29 @@ type CommandStatus struct {
 	Approval string `json:"approval,omitempty"`
 }
 
-// VerdictValue is what an analysis says of a version.
+// VerdictValue is the result of an analysis.
 //
 // +kubebuilder:validation:Enum=Pass;NoFailure;Fail;Inconclusive;Unproven;NoData
 type VerdictValue string
 
-// What an analysis may say.
+// Values of VerdictValue.
 const (
-	// VerdictPass: there is evidence that the version is good.
+	// VerdictPass means that there is evidence that the version is good.
 	VerdictPass VerdictValue = "Pass"
-	// VerdictNoFailure: there are sound data and no evidence that it is bad.
+	// VerdictNoFailure means that the data is usable and has no evidence that the version is bad.
 	VerdictNoFailure VerdictValue = "NoFailure"
-	// VerdictFail: there is evidence that the version is bad.
+	// VerdictFail means that there is evidence that the version is bad.
 	VerdictFail VerdictValue = "Fail"
-	// VerdictInconclusive: there are too few data for a verdict.
+	// VerdictInconclusive means that there is too little data for a verdict.
 	VerdictInconclusive VerdictValue = "Inconclusive"
-	// VerdictUnproven: a step of the release has gone on without a verdict, since the
-	// canary got too few requests or pods for one. It is recorded and never asked for.
+	// VerdictUnproven means that a step continued without a verdict, because the canary had too few
+	// requests or pods. It appears only in the status.
 	VerdictUnproven VerdictValue = "Unproven"
-	// VerdictNoData: the metrics are missing, late or not usable.
+	// VerdictNoData means that the metrics are missing, late or unusable.
 	VerdictNoData VerdictValue = "NoData"
 )
 
-// AnalysisStatus is the evidence on which a decision rests.
+// AnalysisStatus is the evidence behind a decision.
 type AnalysisStatus struct {
 	// verdict is the worst verdict among the required metrics.
 	// +optional
@@ -398,14 +396,13 @@ type MetricStatus struct {
 
 // Condition types of a Rollout, as kstatus reads them.
 const (
-	// ConditionReady: False when somebody must act, because a release was rolled back or
-	// the Rollout cannot work. During a release it is True, or Unknown with ReadyWhenPromoted.
-	// Its reason is the state that people read.
+	// ConditionReady is False if a user must act, because a release was rolled back or the Rollout cannot work.
+	// During a release it is True, or Unknown with ReadyWhenPromoted. Its reason is the state of the Rollout.
 	ConditionReady = "Ready"
-	// ConditionReconciling: True during a release with ReadyWhenPromoted, and otherwise False.
+	// ConditionReconciling is True during a release with ReadyWhenPromoted, and otherwise False.
 	ConditionReconciling = "Reconciling"
-	// ConditionStalled: True when only a change of the Rollout's spec can help. With
-	// ReadyWhenPromoted, it is True whenever Ready is False.
+	// ConditionStalled is True if only a change of the Rollout's spec can help. With ReadyWhenPromoted,
+	// it is True whenever Ready is False.
 	ConditionStalled = "Stalled"
 )
 

@@ -219,18 +219,18 @@ type Step struct {
 	// +kubebuilder:validation:XValidation:rule="type(self) in [string] ? self.endsWith('%') : self >= 0",message="replicas is a number of pods from 0, or a share of the workload's replicas from '0%' to '100%'"
 	Replicas *intstr.IntOrString `json:"replicas,omitempty"`
 	Extras   `json:",inline"`
-	// gates are what the step waits for once its exposure is in effect. Defaults to the
-	// analysis, or to a hold of 5m if there is none.
+	// gates are what the step waits for once its exposure is in effect. Defaults to the analysis, or to
+	// a soak time of 5m if there is none.
 	// +optional
 	Gates *Gates `json:"gates,omitempty"`
 }
 
-// Enforcement says whether an analysis decides.
+// Enforcement controls whether an analysis decides or only reports.
 //
 // +kubebuilder:validation:Enum=Enforce;Report
 type Enforcement string
 
-// Whether an analysis decides.
+// Values of Enforcement.
 const (
 	EnforcementEnforce Enforcement = "Enforce"
 	EnforcementReport  Enforcement = "Report"
@@ -241,7 +241,7 @@ const (
 // +kubebuilder:validation:Enum=Low;Normal;High
 type Sensitivity string
 
-// How much worse a new version may be.
+// Values of Sensitivity.
 const (
 	SensitivityLow    Sensitivity = "Low"
 	SensitivityNormal Sensitivity = "Normal"
@@ -290,10 +290,9 @@ type Analysis struct {
 	// to Hold.
 	// +optional
 	OnTimeout TimeoutAction `json:"onTimeout,omitempty"`
-	// onLowTraffic is the action when the metrics work but the canary gets too few requests to
-	// pass within the timeout. With Advance, the step ends after 5m, or after its hold if that
-	// is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout.
-	// Defaults to Advance.
+	// onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the
+	// timeout. With Advance, the step ends after 5m, or after its soak time if that is longer, and is recorded
+	// as Unproven. Hold and Rollback take effect at the timeout. Defaults to Advance.
 	// +optional
 	OnLowTraffic TimeoutAction `json:"onLowTraffic,omitempty"`
 	// onMissingData is the action when metrics have been missing for the length of the timeout.
@@ -302,7 +301,7 @@ type Analysis struct {
 	OnMissingData HoldAction `json:"onMissingData,omitempty"`
 }
 
-// Reports tells whether there is an analysis that only says what it would have done.
+// Reports reports whether the analysis is in Report mode. It is false for nil.
 func (a *Analysis) Reports() bool { return a != nil && a.Enforcement == EnforcementReport }
 
 // TemplateReference names an analysis template.
@@ -361,45 +360,45 @@ type Capacity struct {
 	ScaleDownDelay Duration `json:"scaleDownDelay,omitempty"`
 }
 
-// FailurePolicy says what becomes of a version that failed.
+// FailurePolicy controls what happens to a version that fails.
 //
 // +kubebuilder:validation:Enum=Rollback;Hold
 type FailurePolicy string
 
-// What becomes of a version that failed.
+// Values of FailurePolicy.
 const (
 	FailureRollback FailurePolicy = "Rollback"
 	FailureHold     FailurePolicy = "Hold"
 )
 
-// ZeroPolicy says what becomes of a version that is pushed at zero replicas.
+// ZeroPolicy controls what happens to a version that is pushed at zero replicas.
 //
 // +kubebuilder:validation:Enum=Hold;Promote
 type ZeroPolicy string
 
-// What becomes of a version that is pushed at zero replicas.
+// Values of ZeroPolicy.
 const (
 	ZeroHold    ZeroPolicy = "Hold"
 	ZeroPromote ZeroPolicy = "Promote"
 )
 
-// StableDownPolicy says how a release goes on while the stable version has no pod.
+// StableDownPolicy controls a release while the stable version has no available pod.
 //
 // +kubebuilder:validation:Enum=Advance;Hold
 type StableDownPolicy string
 
-// How a release goes on while the stable version has no pod.
+// Values of StableDownPolicy.
 const (
 	StableDownAdvance StableDownPolicy = "Advance"
 	StableDownHold    StableDownPolicy = "Hold"
 )
 
-// DeletionPolicy says what becomes of the workload with its Rollout's deletion.
+// DeletionPolicy controls what happens to the workload when its Rollout is deleted.
 //
 // +kubebuilder:validation:Enum=KeepStable;KeepPaused;Release
 type DeletionPolicy string
 
-// What becomes of the workload when its Rollout is deleted.
+// Values of DeletionPolicy.
 const (
 	DeletionKeepStable DeletionPolicy = "KeepStable"
 	DeletionKeepPaused DeletionPolicy = "KeepPaused"

@@ -29,11 +29,10 @@ type OtherCallers string
 
 // The values of OtherCallers.
 const (
-	// OtherCallersStable narrows the user's Service to the stable version for
-	// the length of a release.
+	// OtherCallersStable pins the user's Service to the stable version during a release.
 	OtherCallersStable OtherCallers = "Stable"
-	// OtherCallersShared leaves the Service as it is: all that reaches it, also
-	// through a route, meets the new version by its share of the pods.
+	// OtherCallersShared leaves the Service unchanged. Its requests, including those from a route, reach
+	// the new version in proportion to its pods.
 	OtherCallersShared OtherCallers = "Shared"
 )
 
@@ -152,7 +151,7 @@ type TrafficStatus struct {
 	PreviewService string `json:"previewService,omitempty"`
 }
 
-// PreviewServiceName is the name of the preview Service, empty for none.
+// PreviewServiceName returns the name of the preview Service, or "" if there is none.
 func (s *RolloutSpec) PreviewServiceName() string {
 	if s.Traffic == nil {
 		return ""
@@ -160,7 +159,7 @@ func (s *RolloutSpec) PreviewServiceName() string {
 	return s.Traffic.PreviewServiceName
 }
 
-// Provider is the traffic provider that the spec asks for.
+// Provider returns the traffic provider that the spec selects.
 func (s *RolloutSpec) Provider() TrafficProvider {
 	switch {
 	case s.Traffic == nil:

@@ -9,8 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// FullWeight is all of the traffic. Weights are counted in parts per 10,000
-// (hundredths of a percent) wherever they are not written by people.
+// FullWeight is all of the traffic. Internally, weights are in parts per 10,000.
 const FullWeight int32 = 10000
 
 // Duration is a length of time in the Gateway API format (GEP-2257), such as 90s, 10m or
@@ -20,8 +19,7 @@ const FullWeight int32 = 10000
 // +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')",message="a duration is written as 90s, 10m or 1h30m: up to four numbers, each followed by h, m, s or ms"
 type Duration string
 
-// Parse gives the duration, or an error that shows the value. The empty
-// string is an error: whether a default applies is the caller's to know.
+// Parse returns the duration, or an error that quotes the value. The empty string is an error.
 func (d Duration) Parse() (time.Duration, error) {
 	v, err := time.ParseDuration(string(d))
 	if err != nil {
@@ -30,12 +28,11 @@ func (d Duration) Parse() (time.Duration, error) {
 	return v, nil
 }
 
-// Or gives the duration, or def when it is empty. The schema admits only what
-// parses, so a value that does not can only come from before a downgrade; it
-// counts as def.
+// Or returns the duration, or def if it is empty or invalid. The schema rejects invalid values, so they
+// can appear only after a downgrade.
 func (d Duration) Or(def time.Duration) time.Duration {
 	if d == "" {
-		return def // The usual case, for which Parse would write an error.
+		return def // Avoid building an error in the common case.
 	}
 	v, err := d.Parse()
 	if err != nil {
@@ -47,9 +44,8 @@ func (d Duration) Or(def time.Duration) time.Duration {
 // percentage is a weight written as a string.
 var percentage = regexp.MustCompile(`^([0-9]{1,3})(?:[.]([0-9]{1,2}))?%$`)
 
-// ParseWeight reads a weight as people write it, a whole percent (5) or a
-// string such as "0.1%", and gives parts per 10,000. Nil is 0. It reads every
-// percentage that FormatWeight writes, which is more than the schema admits.
+// ParseWeight converts a whole percentage (5) or a string such as "0.1%" to parts per 10,000. Nil is 0.
+// It accepts every result of FormatWeight, which is more than the schema allows.
 func ParseWeight(w *intstr.IntOrString) (int32, error) {
 	if w == nil {
 		return 0, nil
@@ -64,8 +60,7 @@ func ParseWeight(w *intstr.IntOrString) (int32, error) {
 	if m == nil {
 		return 0, fmt.Errorf("weight %q is not a percentage such as 5 or \"0.1%%\"", w.StrVal)
 	}
-	// Whole percent and hundredths side by side are the parts per 10,000; five
-	// digits cannot overflow, so the error has nothing to say.
+	// The digits without the decimal point are the parts per 10,000. Five digits cannot overflow.
 	parts, _ := strconv.ParseInt(m[1]+(m[2] + "00")[:2], 10, 32)
 	if parts > int64(FullWeight) {
 		return 0, fmt.Errorf("weight %q is not between 0%% and 100%%", w.StrVal)

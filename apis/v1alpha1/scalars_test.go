@@ -48,7 +48,7 @@ func TestParseWeight(t *testing.T) {
 		"AboveFull":    {"more than everything as text is an error", text("100.01%"), outcome[int32]{Err: `weight "100.01%" is not between 0% and 100%`}},
 		"NoUnit":       {"text without its unit may mean a fraction or a percentage", text("0.1"), outcome[int32]{Err: notAPercentage("0.1")}},
 		"TooFine":      {"a third decimal would be rounded in silence", text("0.001%"), outcome[int32]{Err: notAPercentage("0.001%")}},
-		"Exponent":     {"floating point notation is not for people", text("1e1%"), outcome[int32]{Err: notAPercentage("1e1%")}},
+		"Exponent":     {"floating point notation is not accepted", text("1e1%"), outcome[int32]{Err: notAPercentage("1e1%")}},
 		"NotANumber":   {"NaN would compare false with every bound", text("NaN%"), outcome[int32]{Err: notAPercentage("NaN%")}},
 		"Empty":        {"no text is no weight", text(""), outcome[int32]{Err: notAPercentage("")}},
 	}
@@ -83,7 +83,7 @@ func TestFormatWeight(t *testing.T) {
 	}
 }
 
-// Status shows weights as text; every one of them must mean what was configured.
+// TestEveryWeightSurvivesPrinting checks that ParseWeight reverses FormatWeight.
 func TestEveryWeightSurvivesPrinting(t *testing.T) {
 	for w := range FullWeight + 1 {
 		printed := intstr.FromString(FormatWeight(w))

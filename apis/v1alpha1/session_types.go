@@ -21,7 +21,7 @@ package v1alpha1
 // than others.
 type SessionAffinity struct {
 	// cookieName is the name of the cookie. Rollouts that share a host need different names.
-	// Defaults to weir-<Rollout name>.
+	// Defaults to weir-ROLLOUT_NAME.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128

@@ -10,10 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// ValidateSpec finds what is wrong with the spec of a Rollout and cannot be said
-// in its schema. It is what the controller reports as InvalidSpec and what
-// `weir lint` says offline. Everything that depends on other objects is the
-// controller's alone.
+// ValidateSpec returns the errors in a spec that its schema cannot express. The controller reports them
+// as InvalidSpec, and lint reports them offline. It does not check references to other objects.
 func ValidateSpec(spec *RolloutSpec) field.ErrorList {
 	path := field.NewPath("spec", "steps")
 	var (
@@ -89,7 +87,7 @@ func validateReplicas(before, now *intstr.IntOrString, path *field.Path) field.E
 		"the step before has %s: without routes the number of pods is the exposure, which may not go down", before.String()))}
 }
 
-// validateGates finds durations that the grammar admits and that mean nothing.
+// validateGates returns an error for each duration that does not parse.
 func validateGates(gates *Gates, path *field.Path) field.ErrorList {
 	if gates == nil {
 		return nil

@@ -2,11 +2,9 @@ package v1alpha1
 
 // Labels and annotations that Weir reads and writes.
 const (
-	// RolloutLabel, on a workload, names its Rollout. The hold policy selects by
-	// it; removing it is the way to take a workload out of Weir's hands.
+	// RolloutLabel, on a workload, names its Rollout. The hold policy selects workloads by it.
 	RolloutLabel = "weir.dev/rollout"
-	// RolloutOff is the value of RolloutLabel that takes a workload out of Weir's
-	// hands.
+	// RolloutOff is the value of RolloutLabel that makes Weir stop managing a workload.
 	RolloutOff = "off"
 	// OwnerKindAnnotation, on a StatefulSet, is the kind of the object that RolloutLabel names.
 	// The default is CassandraRollout.
@@ -14,69 +12,63 @@ const (
 	// PinLabel, on a Service, is the revision that the pin policy keeps in the
 	// Service's selector.
 	PinLabel = "weir.dev/pin"
-	// PinOff is the value of PinLabel by which people widen a Service again when
-	// Weir is down: the pin policy then takes the revision out of the selector.
-	// Taking the label off cannot mean that, since that is what a plain replace
-	// does.
+	// PinOff is the value of PinLabel that unpins a Service while Weir is down: the pin policy removes the
+	// revision from the selector. Removing the label does not unpin, because kubectl replace removes it too.
 	PinOff = "off"
 	// PinBoth is the value of PinLabel while a Service without a route selects both versions.
 	PinBoth = "both"
-	// HeldAnnotation, on a Service, says what Weir has put in the place of what its user
-	// wrote, since that fits only a version that is not released yet. Each entry is
-	// "selector" or a port, what was written, and what is in its place.
+	// HeldAnnotation, on a Service, lists the values that Weir has replaced because they fit only an
+	// unreleased version. Each entry has "selector" or a port, the user's value and Weir's value.
 	HeldAnnotation = "weir.dev/held"
 	// ManagedLabel marks objects that Weir made. Its value is the name of the
 	// Rollout.
 	ManagedLabel = "weir.dev/managed-by"
-	// HandoverAnnotation, on a Deployment, makes the veto policy refuse new
-	// ReplicaSets while the canary is handed over to it.
+	// HandoverAnnotation, on a Deployment, is the handover lock. The policy weir-veto refuses new
+	// ReplicaSets while it is set.
 	HandoverAnnotation = "weir.dev/handover"
 	// SplitAnnotation, on a route, holds the weights that the split policy keeps
 	// in it.
 	SplitAnnotation = "weir.dev/split"
-	// SeqAnnotation is the stamp: the number of the record on which Weir's last
-	// write of the object rests.
+	// SeqAnnotation is the fencing token: the value of status.record.seq at Weir's last write of the object.
 	SeqAnnotation = "weir.dev/seq"
-	// ChangeAuthorAnnotation, on a workload, names who made the change, where
-	// the writer is a robot. Anybody who may change the workload may write it.
+	// ChangeAuthorAnnotation, on a workload, names the author of a change that a tool has applied.
+	// Anyone who can update the workload can set it.
 	ChangeAuthorAnnotation = "weir.dev/change-author"
 	// ChangedByAnnotation, on a workload, is the user who wrote the template. The
 	// hold policy writes it and lets nobody else do so; without the policy it is
 	// absent.
 	ChangedByAnnotation = "weir.dev/changed-by"
-	// ResumeRefusedAnnotation, on a workload, is the user who last tried to
-	// un-pause it. The hold policy writes it, and takes it off when Weir
-	// un-pauses.
+	// ResumeRefusedAnnotation, on a workload, is the user who last tried to resume it. The hold policy
+	// sets it, and removes it when Weir resumes the workload.
 	ResumeRefusedAnnotation = "weir.dev/resume-refused"
-	// PausedByAnnotation, on a workload, says who has paused it: PausedByWeir,
-	// PausedByRollback, or the user who did. Weir ends only pauses of its own. A
-	// workload with the label of a Rollout and without this was paused by an older Weir.
+	// PausedByAnnotation, on a workload, is PausedByWeir, PausedByRollback, or the user who paused it. Weir ends
+	// only its own pauses. A managed workload without it was paused by an older version of Weir.
 	PausedByAnnotation = "weir.dev/paused-by"
-	// PausedByWeir says that Weir holds the template.
+	// PausedByWeir means that Weir holds the template.
 	PausedByWeir = "weir"
-	// PausedByRollback says that Weir holds the template since it was rolled back.
+	// PausedByRollback means that Weir holds the template because it was rolled back.
 	PausedByRollback = "weir-rollback"
-	// PausedBySomebody says that it was paused before it had a Rollout.
+	// PausedBySomebody means that the workload was paused before it had a Rollout.
 	PausedBySomebody = "somebody"
-	// RestartedAnnotation, on a ReplicaSet, is when its pods were last to be restarted.
+	// RestartedAnnotation, on a ReplicaSet, is the time of the last request to restart its pods.
 	RestartedAnnotation = "weir.dev/restarted"
 	// ChangeRefAnnotation, on a workload, names the change, such as a commit.
 	ChangeRefAnnotation = "weir.dev/change-ref"
-	// RestartAnnotation, on a pod of Cassandra, is the UID of that pod: a person has asked
-	// Weir to restart it, and not its successor.
+	// RestartAnnotation, on a Cassandra pod, requests its restart. The value is the pod's UID, so the
+	// request does not apply to its replacement.
 	RestartAnnotation = "weir.dev/restart"
-	// CheckAnnotation, on a CassandraRollout, is when a person has asked Weir to look for what
-	// would keep a release from starting. Clocks differ, so only a change of the value counts.
+	// CheckAnnotation, on a CassandraRollout, requests a check of the ring. The value is a time, but
+	// only a change of it counts, because clocks differ.
 	CheckAnnotation = "weir.dev/check-requested-at"
-	// GateLabel, on a CronJob, says with the value GateAllowed that gates may run it.
+	// GateLabel with the value GateAllowed lets gates run a CronJob.
 	GateLabel   = "weir.dev/gate"
 	GateAllowed = "true"
-	// ReleaseAnnotation, RevisionAnnotation and PreviewAnnotation, on the Job of a gate and its
-	// pods, are the number of the release, its version, and the preview Service. There
-	// RolloutLabel is an annotation, too.
+	// ReleaseAnnotation, RevisionAnnotation and PreviewAnnotation, on the Job of a gate and its pods,
+	// are the release number, the revision and the preview Service. These objects also have RolloutLabel
+	// as an annotation.
 	ReleaseAnnotation  = "weir.dev/release"
 	RevisionAnnotation = "weir.dev/revision"
 	PreviewAnnotation  = "weir.dev/preview"
-	// Finalizer, on a Rollout, is there only while a release or its remains are.
+	// Finalizer is on a Rollout from the start of a release until its objects are removed.
 	Finalizer = "weir.dev/release"
 )

@@ -191,8 +191,8 @@ spec:
                               the braces, as in {"http.server.request.duration_seconds"}
                             rule: '!self.matches(''^[^{(]*[.]'')'
                         worse:
-                          description: worse says whether higher or lower values are
-                            worse.
+                          description: worse specifies whether higher or lower values
+                            are worse.
                           enum:
                           - Higher
                           - Lower
@@ -333,7 +333,7 @@ spec:
                           || self.tolerance.absolute.endsWith(''%'')'
                     role:
                       default: Required
-                      description: role says whether the metric can stop a release.
+                      description: role controls whether the metric can stop a release.
                         An Advisory metric is only reported.
                       enum:
                       - Required
@@ -377,7 +377,7 @@ spec:
                 x-kubernetes-list-type: map
               parameters:
                 description: |-
-                  parameters are values that a Rollout passes to the queries. Write {{args.<name>}} inside a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}}, {{canaryPods}} and {{stablePods}} are always available. The last two are regular expressions.
+                  parameters are values that a Rollout passes to the queries. Write {{args.NAME}} inside a PromQL string, and Weir inserts the escaped value. {{namespace}}, {{workload}}, {{canaryPods}} and {{stablePods}} are always available. The last two are regular expressions.
                 items:
                   description: Parameter is a value that a Rollout gives to a template.
                   properties:
@@ -404,7 +404,7 @@ spec:
             - metrics
             type: object
           status:
-            description: status says whether the template can be used.
+            description: status reports whether the template can be used.
             properties:
               conditions:
                 description: |-

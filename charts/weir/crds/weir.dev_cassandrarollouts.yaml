@@ -94,7 +94,7 @@ spec:
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
-                      onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the timeout. With Advance, the step ends after 5m, or after its hold if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. Defaults to Advance.
+                      onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the timeout. With Advance, the step ends after 5m, or after its soak time if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. Defaults to Advance.
                     enum:
                     - Hold
                     - Advance
@@ -240,10 +240,10 @@ spec:
                     type: object
                   approvals:
                     description: |-
-                      approvals lists the decisions needed from people or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
+                      approvals lists the decisions needed from users or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
                     items:
                       description: |-
-                        ApprovalGate waits for a decision from people or from another system. To answer it, a user needs the RBAC verb approve on rollouts/<gate name>.
+                        ApprovalGate waits for a decision from users or from another system. To answer it, a user needs the RBAC verb approve on rollouts/GATE_NAME.
                       properties:
                         ask:
                           default: AfterOtherGates
@@ -275,8 +275,8 @@ spec:
                           type: object
                         minApprovals:
                           default: 1
-                          description: minApprovals is the number of different people
-                            that must approve.
+                          description: minApprovals is the number of different users
+                            who must approve.
                           format: int32
                           maximum: 10
                           minimum: 1
@@ -327,7 +327,7 @@ spec:
                     x-kubernetes-list-type: map
                   hold:
                     description: |-
-                      hold is the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
+                      hold is the soak time: the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -527,7 +527,7 @@ spec:
                         properties:
                           gates:
                             description: gates must pass after the nodes have rejoined.
-                              Defaults to a 5m hold.
+                              Defaults to a soak time of 5m.
                             minProperties: 1
                             properties:
                               analysis:
@@ -571,10 +571,10 @@ spec:
                                 type: object
                               approvals:
                                 description: |-
-                                  approvals lists the decisions needed from people or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
+                                  approvals lists the decisions needed from users or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
                                 items:
                                   description: |-
-                                    ApprovalGate waits for a decision from people or from another system. To answer it, a user needs the RBAC verb approve on rollouts/<gate name>.
+                                    ApprovalGate waits for a decision from users or from another system. To answer it, a user needs the RBAC verb approve on rollouts/GATE_NAME.
                                   properties:
                                     ask:
                                       default: AfterOtherGates
@@ -608,7 +608,7 @@ spec:
                                     minApprovals:
                                       default: 1
                                       description: minApprovals is the number of different
-                                        people that must approve.
+                                        users who must approve.
                                       format: int32
                                       maximum: 10
                                       minimum: 1
@@ -661,7 +661,7 @@ spec:
                                 x-kubernetes-list-type: map
                               hold:
                                 description: |-
-                                  hold is the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
+                                  hold is the soak time: the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
                                 maxLength: 24
                                 type: string
                                 x-kubernetes-validations:
@@ -859,14 +859,14 @@ spec:
                 type: string
               steps:
                 description: |-
-                  steps run in each datacenter. A step restarts nodes until enough are updated, and then waits for its gates. If the last step is not 100%, Weir adds one that is. Defaults to one node and then all nodes, with a 5m hold after each step.
+                  steps run in each datacenter. A step restarts nodes until enough are updated, and then waits for its gates. If the last step is not 100%, Weir adds one that is. Defaults to one node and then all nodes, with a soak time of 5m after each step.
                 items:
                   description: |-
                     CassandraStep restarts nodes of a datacenter until enough of them are new, and then waits for its gates.
                   properties:
                     gates:
                       description: gates must pass after the nodes have rejoined.
-                        Defaults to a 5m hold.
+                        Defaults to a soak time of 5m.
                       minProperties: 1
                       properties:
                         analysis:
@@ -910,10 +910,10 @@ spec:
                           type: object
                         approvals:
                           description: |-
-                            approvals lists the decisions needed from people or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
+                            approvals lists the decisions needed from users or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
                           items:
                             description: |-
-                              ApprovalGate waits for a decision from people or from another system. To answer it, a user needs the RBAC verb approve on rollouts/<gate name>.
+                              ApprovalGate waits for a decision from users or from another system. To answer it, a user needs the RBAC verb approve on rollouts/GATE_NAME.
                             properties:
                               ask:
                                 default: AfterOtherGates
@@ -946,7 +946,7 @@ spec:
                               minApprovals:
                                 default: 1
                                 description: minApprovals is the number of different
-                                  people that must approve.
+                                  users who must approve.
                                 format: int32
                                 maximum: 10
                                 minimum: 1
@@ -998,7 +998,7 @@ spec:
                           x-kubernetes-list-type: map
                         hold:
                           description: |-
-                            hold is the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
+                            hold is the soak time: the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
                           maxLength: 24
                           type: string
                           x-kubernetes-validations:
@@ -1367,7 +1367,7 @@ spec:
                   description: HistoryEntry is how one release ended.
                   properties:
                     approvers:
-                      description: approvers are the people whose approvals counted.
+                      description: approvers are the users whose approvals counted.
                       items:
                         maxLength: 512
                         type: string
@@ -1391,7 +1391,7 @@ spec:
                       type: string
                     core:
                       description: core is the hash of the template without its restart
-                        marks.
+                        annotations.
                       maxLength: 63
                       type: string
                     endTime:
@@ -1420,7 +1420,7 @@ spec:
                       maxLength: 63
                       type: string
                     replacedCore:
-                      description: replacedCore is the core of that revision.
+                      description: replacedCore is the core hash of the replaced revision.
                       maxLength: 63
                       type: string
                     result:
@@ -1464,7 +1464,7 @@ spec:
                 description: |-
                   ill lists nodes that have been down for at least 5 minutes, and nodes that have returned but missed writes.
                 items:
-                  description: IllNode is a node that has been down for 5 minutes
+                  description: DownNode is a node that has been down for 5 minutes
                     or longer.
                   properties:
                     datacenter:
@@ -1551,7 +1551,7 @@ spec:
                 properties:
                   asleep:
                     description: |-
-                      asleep is true if traffic was lowered because the workload was scaled to zero. When the workload scales up again, stable pods start first. They also do after a restore.
+                      asleep is true if the canary's traffic was removed because the workload was scaled to zero. When the workload scales up again, stable pods start first. They also do after a restore.
                     type: boolean
                   bypassed:
                     description: bypassed is true if the workload began to roll the
@@ -1586,7 +1586,7 @@ spec:
                     type: boolean
                   lowerings:
                     description: |-
-                      lowerings counts how often traffic was lowered in this release. The third time fails the release.
+                      lowerings counts how often the canary's traffic was removed in this release. The third time fails the release.
                     format: int32
                     type: integer
                   releaseSeq:
@@ -1599,7 +1599,7 @@ spec:
                     type: boolean
                   seq:
                     description: |-
-                      seq counts the status writes that record a decision. Weir stamps every object it writes with the current seq, and never overwrites an object that has a higher stamp.
+                      seq counts the status updates that record a decision. Weir puts it on every object that it writes, as a fencing token, and never overwrites an object with a higher token.
                     format: int64
                     type: integer
                   stableCore:
@@ -1608,7 +1608,7 @@ spec:
                     type: string
                   standIn:
                     description: |-
-                      standIn is the version that serves traffic while the stable version has no pods. It is the canary, or a former canary that was rolled back or superseded.
+                      standIn is the fallback revision, which serves traffic while the stable version has no pods. It is the canary, or a former canary that was rolled back or superseded.
                     maxLength: 63
                     type: string
                   stepsGeneration:
@@ -1699,7 +1699,7 @@ spec:
                     type: string
                   exposedSeconds:
                     description: |-
-                      exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time counts toward the step's hold when the workload scales up again.
+                      exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time counts toward the step's soak time when the workload scales up again.
                     format: int64
                     type: integer
                   failedRevision:
@@ -1722,7 +1722,7 @@ spec:
                       description: GateStatus is one gate of the current step.
                       properties:
                         approvers:
-                          description: approvers are the people whose approval counts.
+                          description: approvers are the users whose approval counts.
                           items:
                             maxLength: 512
                             type: string
@@ -1851,7 +1851,7 @@ spec:
                         format: int64
                         type: integer
                       metric:
-                        description: metric is the one that the new version failed.
+                        description: metric is the metric that the new version failed.
                         maxLength: 320
                         type: string
                       outage:
@@ -1860,7 +1860,8 @@ spec:
                         maxLength: 512
                         type: string
                       startTime:
-                        description: startTime is when the traffic went back.
+                        description: startTime is when the traffic returned to the
+                          stable version.
                         format: date-time
                         type: string
                     type: object
@@ -1890,7 +1891,7 @@ spec:
                       description: GateStatus is one gate of the current step.
                       properties:
                         approvers:
-                          description: approvers are the people whose approval counts.
+                          description: approvers are the users whose approval counts.
                           items:
                             maxLength: 512
                             type: string
@@ -2054,7 +2055,7 @@ spec:
                     maxLength: 64
                     type: string
                   purpose:
-                    description: purpose says why it restarts.
+                    description: purpose is the reason for the restart.
                     enum:
                     - Update
                     - TakeBack
@@ -2123,7 +2124,7 @@ spec:
                       maxLength: 64
                       type: string
                     purpose:
-                      description: purpose says why it restarts.
+                      description: purpose is the reason for the restart.
                       enum:
                       - Update
                       - TakeBack

@@ -123,8 +123,8 @@ spec:
                         change: Slack shows it at the end of the channel''s details'
                       rule: self.matches('^[CG][A-Z0-9]{6,31}$')
                   mention:
-                    description: |-
-                      mention is the ID of a Slack user group to mention when a release needs approval or is held.
+                    description: mention is the ID of a Slack user group to mention
+                      when a release needs approval or is blocked.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -225,7 +225,7 @@ spec:
                 types
               rule: has(self.webhook) == (self.type == 'Webhook')
           status:
-            description: status says whether messages arrive.
+            description: status reports whether messages arrive.
             properties:
               conditions:
                 description: |-

@@ -215,7 +215,7 @@ spec:
                 for other types
               rule: has(self.prometheus) == (self.type == 'Prometheus')
           status:
-            description: status says whether the source answers.
+            description: status reports whether the source answers.
             properties:
               conditions:
                 description: conditions holds the Ready condition. It is True if the

@@ -102,7 +102,7 @@ spec:
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
-                      onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the timeout. With Advance, the step ends after 5m, or after its hold if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. Defaults to Advance.
+                      onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the timeout. With Advance, the step ends after 5m, or after its soak time if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. Defaults to Advance.
                     enum:
                     - Hold
                     - Advance
@@ -238,7 +238,7 @@ spec:
                 properties:
                   revertsWithin:
                     description: |-
-                      revertsWithin lets a version return in one step if it was stable less than this long ago. It gets all traffic as soon as its pods are ready, without holds, approvals or smoke tests. A version that was rolled back, or that such a revert took away, goes through the steps. At most 168h.
+                      revertsWithin lets a version return in one step if it was stable less than this long ago. It gets all traffic as soon as its pods are ready, without soak times, approvals or smoke tests. A version that was rolled back, or that such a revert replaced, goes through the steps. At most 168h.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -410,7 +410,7 @@ spec:
                           == (self.type == 'Abort')
                     gates:
                       description: |-
-                        gates are what the step waits for once its exposure is in effect. Defaults to the analysis, or to a hold of 5m if there is none.
+                        gates are what the step waits for once its exposure is in effect. Defaults to the analysis, or to a soak time of 5m if there is none.
                       minProperties: 1
                       properties:
                         analysis:
@@ -454,10 +454,10 @@ spec:
                           type: object
                         approvals:
                           description: |-
-                            approvals lists the decisions needed from people or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
+                            approvals lists the decisions needed from users or other systems. By default, Weir asks for them after the other gates have passed. Names must be unique across all steps.
                           items:
                             description: |-
-                              ApprovalGate waits for a decision from people or from another system. To answer it, a user needs the RBAC verb approve on rollouts/<gate name>.
+                              ApprovalGate waits for a decision from users or from another system. To answer it, a user needs the RBAC verb approve on rollouts/GATE_NAME.
                             properties:
                               ask:
                                 default: AfterOtherGates
@@ -490,7 +490,7 @@ spec:
                               minApprovals:
                                 default: 1
                                 description: minApprovals is the number of different
-                                  people that must approve.
+                                  users who must approve.
                                 format: int32
                                 maximum: 10
                                 minimum: 1
@@ -542,7 +542,7 @@ spec:
                           x-kubernetes-list-type: map
                         hold:
                           description: |-
-                            hold is the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
+                            hold is the soak time: the minimum time to stay at this step. It starts when Weir has verified the step's traffic, and it must pass without interruption.
                           maxLength: 24
                           type: string
                           x-kubernetes-validations:
@@ -893,7 +893,7 @@ spec:
                     properties:
                       cookieName:
                         description: |-
-                          cookieName is the name of the cookie. Rollouts that share a host need different names. Defaults to weir-<Rollout name>.
+                          cookieName is the name of the cookie. Rollouts that share a host need different names. Defaults to weir-ROLLOUT_NAME.
                         maxLength: 128
                         minLength: 1
                         pattern: ^[A-Za-z0-9][-A-Za-z0-9._]*$
@@ -1213,7 +1213,7 @@ spec:
                     type: integer
                   rejection:
                     description: |-
-                      rejection is the data plane's answer to a change of the routes that Weir has therefore undone. The release is held until the Rollout's spec changes.
+                      rejection is the data plane's reason for rejecting a change of the routes, which Weir has undone. The release is blocked until the Rollout's spec changes.
                     maxLength: 2048
                     type: string
                 type: object
@@ -1224,7 +1224,7 @@ spec:
                   description: HistoryEntry is how one release ended.
                   properties:
                     approvers:
-                      description: approvers are the people whose approvals counted.
+                      description: approvers are the users whose approvals counted.
                       items:
                         maxLength: 512
                         type: string
@@ -1248,7 +1248,7 @@ spec:
                       type: string
                     core:
                       description: core is the hash of the template without its restart
-                        marks.
+                        annotations.
                       maxLength: 63
                       type: string
                     endTime:
@@ -1277,7 +1277,7 @@ spec:
                       maxLength: 63
                       type: string
                     replacedCore:
-                      description: replacedCore is the core of that revision.
+                      description: replacedCore is the core hash of the replaced revision.
                       maxLength: 63
                       type: string
                     result:
@@ -1328,7 +1328,7 @@ spec:
                 properties:
                   asleep:
                     description: |-
-                      asleep is true if traffic was lowered because the workload was scaled to zero. When the workload scales up again, stable pods start first. They also do after a restore.
+                      asleep is true if the canary's traffic was removed because the workload was scaled to zero. When the workload scales up again, stable pods start first. They also do after a restore.
                     type: boolean
                   bypassed:
                     description: bypassed is true if the workload began to roll the
@@ -1363,7 +1363,7 @@ spec:
                     type: boolean
                   lowerings:
                     description: |-
-                      lowerings counts how often traffic was lowered in this release. The third time fails the release.
+                      lowerings counts how often the canary's traffic was removed in this release. The third time fails the release.
                     format: int32
                     type: integer
                   releaseSeq:
@@ -1376,7 +1376,7 @@ spec:
                     type: boolean
                   seq:
                     description: |-
-                      seq counts the status writes that record a decision. Weir stamps every object it writes with the current seq, and never overwrites an object that has a higher stamp.
+                      seq counts the status updates that record a decision. Weir puts it on every object that it writes, as a fencing token, and never overwrites an object with a higher token.
                     format: int64
                     type: integer
                   stableCore:
@@ -1385,7 +1385,7 @@ spec:
                     type: string
                   standIn:
                     description: |-
-                      standIn is the version that serves traffic while the stable version has no pods. It is the canary, or a former canary that was rolled back or superseded.
+                      standIn is the fallback revision, which serves traffic while the stable version has no pods. It is the canary, or a former canary that was rolled back or superseded.
                     maxLength: 63
                     type: string
                   stepsGeneration:
@@ -1476,7 +1476,7 @@ spec:
                     type: string
                   exposedSeconds:
                     description: |-
-                      exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time counts toward the step's hold when the workload scales up again.
+                      exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time counts toward the step's soak time when the workload scales up again.
                     format: int64
                     type: integer
                   failedRevision:
@@ -1490,7 +1490,7 @@ spec:
                       description: GateStatus is one gate of the current step.
                       properties:
                         approvers:
-                          description: approvers are the people whose approval counts.
+                          description: approvers are the users whose approval counts.
                           items:
                             maxLength: 512
                             type: string
@@ -1614,7 +1614,7 @@ spec:
                         format: int64
                         type: integer
                       metric:
-                        description: metric is the one that the new version failed.
+                        description: metric is the metric that the new version failed.
                         maxLength: 320
                         type: string
                       outage:
@@ -1623,7 +1623,8 @@ spec:
                         maxLength: 512
                         type: string
                       startTime:
-                        description: startTime is when the traffic went back.
+                        description: startTime is when the traffic returned to the
+                          stable version.
                         format: date-time
                         type: string
                     type: object

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Extras are the routing features of a step other than its weight.
+// Extras holds the routing rules of a step: its matches, mirror and fault.
 type Extras struct {
 	// matches sends selected requests to the new version, regardless of the weight. Use it for
 	// testers or for a group of users. A request must satisfy one of the matches, in addition
@@ -59,11 +59,11 @@ type Match struct {
 // +kubebuilder:validation:Enum=Exact;RegularExpression
 type MatchType string
 
-// How a value is compared.
+// Values of MatchType.
 const (
 	// MatchExact compares the whole value.
 	MatchExact MatchType = "Exact"
-	// MatchRegularExpression is for the whole value, in RE2 syntax.
+	// MatchRegularExpression matches the whole value with an RE2 expression.
 	MatchRegularExpression MatchType = "RegularExpression"
 )
 
@@ -127,7 +127,7 @@ type Fault struct {
 	Weight int32 `json:"weight"`
 }
 
-// FaultDelayed lets requests wait.
+// FaultDelayed delays requests.
 type FaultDelayed struct {
 	// duration is how long to delay each request.
 	// +required
@@ -135,7 +135,7 @@ type FaultDelayed struct {
 	Duration Duration `json:"duration"`
 }
 
-// FaultAborted answers requests instead of the version.
+// FaultAborted answers requests with an HTTP status instead of forwarding them.
 type FaultAborted struct {
 	// httpStatus is the status code to respond with.
 	// +required
@@ -144,22 +144,22 @@ type FaultAborted struct {
 	HTTPStatus int32 `json:"httpStatus"`
 }
 
-// ID tells extras apart, by what they say. It is empty where there are none.
+// ID returns a hash of the routing rules, or "" if there are none.
 func (e *Extras) ID() string {
 	if e == nil || len(e.Matches) == 0 && e.Mirror == nil && e.Fault == nil {
 		return ""
 	}
 	text, err := json.Marshal(e)
 	if err != nil {
-		return "" // Strings and numbers can always be written.
+		return "" // Marshaling strings and numbers cannot fail.
 	}
 	h := fnv.New64a()
 	_, _ = h.Write(text)
 	return strconv.FormatUint(h.Sum64(), 36)
 }
 
-// Extras are those of a step by their ID, nil for none. What a step says by now is
-// not what an older record meant.
+// Extras returns the routing rules with the given ID, or nil. Rules that were edited after the ID was
+// recorded are not found.
 func (s *RolloutSpec) Extras(id string) *Extras {
 	if id == "" {
 		return nil
