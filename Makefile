@@ -82,7 +82,7 @@ bench-judge: ## Compare the analysis with other judges of canaries, on simulated
 	@$(BIN)/weir-bench-judge --out .out/judge.json --plots .out
 
 .PHONY: generate
-generate: ## Write generated code and CRDs anew
+generate: ## Regenerate deep copies, CRDs and the reference pages
 	go generate ./...
 
 .PHONY: tidy

@@ -1,6 +1,7 @@
 package weir
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,15 +10,25 @@ import (
 	"testing"
 )
 
-// TestLinks: every relative link of the manual leads to a file, and to a heading of it if it names one.
+// TestLinks checks that every relative link in a Markdown file leads to an existing file and heading.
 func TestLinks(t *testing.T) {
-	pages, err := filepath.Glob("docs/*.md")
+	var pages []string
+	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+		if (path == ".git" || path == ".out") && entry.IsDir() {
+			return fs.SkipDir
+		}
+		if filepath.Ext(path) == ".md" {
+			pages = append(pages, path)
+		}
+		return err
+	})
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
 	link := regexp.MustCompile(`\]\(([^):#\s]*)(?:#([^)\s]+))?\)`)
-	for _, page := range append(pages, "README.md", "charts/weir/README.md") {
-		for _, match := range link.FindAllStringSubmatch(read(t, page), -1) {
+	code := regexp.MustCompile("`[^`\n]+`")
+	for _, page := range pages {
+		for _, match := range link.FindAllStringSubmatch(code.ReplaceAllString(read(t, page), ""), -1) {
 			target, anchor := page, match[2]
 			if match[1] != "" {
 				target = filepath.Join(filepath.Dir(page), match[1])
@@ -31,7 +42,7 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// anchors are the names by which links refer to the headings of a page.
+// anchors returns the link anchors of a page's headings.
 func anchors(page string) []string {
 	var all []string
 	punctuation := regexp.MustCompile(`[^\w -]`)

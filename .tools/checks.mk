@@ -20,3 +20,7 @@ lint: $(LINT) ## Run the linters, the import rule among them
 .PHONY: apidiff
 apidiff: $(APIDIFF) $(PREVIOUS) ## Fail if the exported Go API breaks that of the last release
 	@.tools/apidiff.sh $(APIDIFF) $(PREVIOUS)
+
+.PHONY: vulncheck
+vulncheck: $(GOVULNCHECK) ## Fail if the product calls code with a known vulnerability (needs the internet)
+	@$(GOVULNCHECK) ./...

@@ -98,7 +98,10 @@ $(BIN)/cass-operator: e2e/cmd/cassandra/build-operator.sh
 LINT      := $(BIN)/golangci-lint-v2.15.0
 GOTESTSUM := $(BIN)/gotestsum-v1.13.0
 APIDIFF   := $(BIN)/apidiff-v0.0.0-20261211212107-2c960c75c82f
+GOVULNCHECK := $(BIN)/govulncheck-v1.10.0
 
+$(BIN)/govulncheck-%:
+	@$(call install,golang.org/x/vuln/cmd/govulncheck,30 seconds)
 $(BIN)/golangci-lint-%:
 	@$(call install,github.com/golangci/golangci-lint/v2/cmd/golangci-lint,4 minutes)
 $(BIN)/gotestsum-%:

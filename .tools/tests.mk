@@ -1,4 +1,4 @@
-# The tests. docs/development.md describes them.
+# The tests. docs/contributing/development.md describes them.
 
 export GOTESTSUM
 export RERUN := $(BIN)/weir-rerun

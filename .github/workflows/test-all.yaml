@@ -10,6 +10,13 @@ on:
 permissions:
   contents: read
 jobs:
+  govulncheck:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with: {go-version-file: go.mod}
+      - run: make vulncheck
   parts:
     runs-on: ubuntu-latest
     outputs:

@@ -27,7 +27,7 @@ watchNamespaces: []
 cassandra:
   enabled: true
   # Adds a ServiceAccount with which a Weir in another cluster can restart Cassandra nodes
-  # in this one (see docs/cassandra-regions.md).
+  # in this one (see docs/cassandra/regions.md).
   remoteAccess: false
   # The namespaces in which that ServiceAccount has rights. Required with remoteAccess.
   remoteNamespaces: []
@@ -89,7 +89,7 @@ metricSource:
     exemptClusterTemplates: []
 
 analysisTemplates:
-  # The ClusterAnalysisTemplate cassandra (see docs/cassandra-metrics.md).
+  # The ClusterAnalysisTemplate cassandra (see docs/cassandra/metrics.md).
   cassandra:
     create: false
   # A ClusterAnalysisTemplate for workloads in Istio or Linkerd. It judges errors and

@@ -1,5 +1,5 @@
 # A Cassandra ring in three Kubernetes clusters. Weir runs in the first one, and an
-# administrator has created the RemoteClusters us and ap (see ../cassandra-regions.md).
+# administrator has created the RemoteClusters us and ap (see ../cassandra/regions.md).
 apiVersion: weir.dev/v1alpha1
 kind: CassandraRollout
 metadata: {name: shop}
