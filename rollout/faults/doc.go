@@ -1,25 +1,22 @@
-// Package faults simulates what goes wrong around a controller of Kubernetes, so that a
-// model of one can be tried in thousands of histories a second: caches that lag, reads
-// that others write between, answers that get lost, crashes between any two steps, and
-// processes that lose their lease and write once more, later.
+// Package faults injects faults into a model of a Kubernetes controller, at thousands of runs a second.
+// It simulates stale caches, writes between two reads, lost responses, crashes between any two steps,
+// and late writes by processes that have lost their lease.
 //
-// A model brings the objects, everybody who writes them, and a Shell: what its
-// controller does in one pass, cut into steps. This package knows no kind of object.
+// The package knows no object types. A model provides the objects, the actors that write them, and a
+// [Reconciler], which splits one reconcile of its controller into steps.
 //
 //	type cluster struct {
-//		*faults.World
-//		owner faults.Versions[Owner] // status.record is in it
+//		*faults.Environment
+//		owner faults.Versions[Owner] // holds the status
 //		sets  faults.Versions[[]set]
 //	}
 //
-//	c := &cluster{World: faults.New(seed)}
-//	c.Begin(func(p *faults.Process) faults.Shell { return &shell{p, c} }, &c.owner, &c.sets)
-//	c.Storm(c, 400)
+//	c := &cluster{Environment: faults.New(seed)}
+//	c.Begin(func(p *faults.Process) faults.Reconciler { return &reconciler{p, c} }, &c.owner, &c.sets)
+//	c.RunSchedule(c, 400)
 //
-// A schedule is one history, made from its seed: a storm of events in random order,
-// then calm, in which everything must come to rest. Time is simulated, and there is one
-// goroutine. The model notes with Violate what must never be. Search tries many seeds at
-// a time, and Shrink leaves out the events of a bad one that are not to blame.
-// CheckTranscripts runs histories that were written by hand, and compares what
-// happens with what is written.
+// A schedule is one run, generated from a seed: a fault phase of random events, then a recovery phase in
+// which the system must settle. It uses simulated time and one goroutine. The model reports broken
+// invariants with Violate. [Search] tries many seeds in parallel, and [Shrink] minimizes a failing
+// schedule. [CheckTranscripts] runs scripted scenarios and compares their output.
 package faults

@@ -12,50 +12,49 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the outputs in the transcripts")
 
-// The smallest model with a record: the user wants a number, and the controller first
-// records it and then writes it into a light.
+// cluster is a minimal model. The user requests a number. The controller records the number in the
+// status, then writes it to a second object, the light.
 type cluster struct {
-	*faults.World
+	*faults.Environment
 	owner faults.Versions[owner]
 	light faults.Versions[light]
-	// careless controllers write whatever the light's stamp is.
-	careless bool
-	// shown is the highest record that the light has shown.
+	// unfenced makes the controller ignore the light's fencing token.
+	unfenced bool
+	// shown is the highest sequence number that was written to the light.
 	shown int
 }
 
 type owner struct{ wanted, recorded, seq int }
 
-type light struct{ number, stamp int }
+type light struct{ number, token int }
 
 const (
 	kindOwner = faults.Owner
 	kindLight = faults.Kind(1)
 )
 
-func newCluster(seed uint64, careless bool) *cluster {
-	c := &cluster{World: faults.New(seed), careless: careless}
+func newCluster(seed uint64, unfenced bool) *cluster {
+	c := &cluster{Environment: faults.New(seed), unfenced: unfenced}
 	c.Faults = faults.Rates{Crash: 20, SplitRead: 100, LostAnswer: 20, Depose: 10, Lag: 5, Skew: 1000}
-	c.Begin(func(p *faults.Process) faults.Shell { return &shell{Process: p, c: c} }, &c.owner, &c.light)
+	c.Begin(func(p *faults.Process) faults.Reconciler { return &reconciler{Process: p, c: c} }, &c.owner, &c.light)
 	return c
 }
 
-// shell of the controller.
-type shell struct {
+type reconciler struct {
 	*faults.Process
 	c *cluster
-	// number and seq of the record, written at a version of the owner.
+	// number and seq are the recorded number and the sequence number of its status update.
 	number, seq int
 	at, read    faults.Version
 	done        bool
 }
 
-func (s *shell) Exists(faults.Version) bool { return true }
-func (s *shell) Reads(faults.Kind) bool     { return true }
-func (s *shell) More() bool                 { return !s.done }
-func (s *shell) Finish()                    {}
+func (s *reconciler) Exists(faults.Version) bool { return true }
+func (s *reconciler) Reads(faults.Kind) bool     { return true }
+func (s *reconciler) More() bool                 { return !s.done }
+func (s *reconciler) Finish()                    {}
 
-func (s *shell) Decide(bool) faults.Step {
+func (s *reconciler) Decide(bool) faults.Step {
 	o := s.c.owner.At(s.View[kindOwner])
 	s.number, s.seq, s.at = o.wanted, o.seq, s.View[kindOwner]
 	s.done = s.c.light.At(s.View[kindLight]).number == o.wanted
@@ -66,7 +65,7 @@ func (s *shell) Decide(bool) faults.Step {
 	return faults.Recording
 }
 
-func (s *shell) Record() bool {
+func (s *reconciler) Record() bool {
 	if s.c.owner.Head() != s.at {
 		return false
 	}
@@ -78,19 +77,19 @@ func (s *shell) Record() bool {
 	return true
 }
 
-func (s *shell) Check() bool {
+func (s *reconciler) Check() bool {
 	s.read = s.c.light.Head()
-	return s.c.careless || s.c.light.Live().stamp <= s.seq && s.c.owner.Head() == s.at
+	return s.c.unfenced || s.c.light.Live().token <= s.seq && s.c.owner.Head() == s.at
 }
 
-func (s *shell) Write() bool {
-	if !s.c.careless && s.c.light.Head() != s.read {
+func (s *reconciler) Write() bool {
+	if !s.c.unfenced && s.c.light.Head() != s.read {
 		return false
 	}
-	*s.c.light.Next() = light{number: s.number, stamp: s.seq}
+	*s.c.light.Next() = light{number: s.number, token: s.seq}
 	s.c.Log("%s shows %d", s.Term, s.number)
 	if s.seq < s.c.shown {
-		s.c.Violate("Order", "record %d is shown after record %d", s.seq, s.c.shown)
+		s.c.Violate("Order", "status update %d is shown after status update %d", s.seq, s.c.shown)
 	}
 	s.c.shown, s.done = max(s.c.shown, s.seq), true
 	return true
@@ -110,7 +109,7 @@ func (c *cluster) Event() {
 	case n < 8:
 		c.StepStopped()
 	case n < 9:
-		c.Pass()
+		c.AdvanceTime()
 	default:
 		c.want(c.Rand.IntN(4))
 	}
@@ -131,37 +130,37 @@ func (c *cluster) CheckRest() {
 	}
 }
 
-func search(careless bool) faults.Result {
+func search(unfenced bool) faults.Result {
 	return faults.Search(1, 3000, func(seed uint64) faults.Result {
-		c := newCluster(seed, careless)
-		c.Storm(c, 200)
+		c := newCluster(seed, unfenced)
+		c.RunSchedule(c, 200)
 		return faults.Result{Seed: seed, Violations: c.Violations, Counts: map[string]int{"shown": c.shown}}
 	})
 }
 
-// TestSearch: a careful controller stands all faults, and a careless one does not.
+// TestSearch checks that a controller with fencing survives all faults, and that one without fails.
 func TestSearch(t *testing.T) {
 	if r := search(false); len(r.Violations) > 0 || r.Counts["shown"] == 0 {
-		t.Errorf("a careful controller fails at seed %d, or shows nothing (%d records): %v", r.Seed, r.Counts["shown"], r.Violations)
+		t.Errorf("a fenced controller fails at seed %d, or shows nothing (%d status updates): %v", r.Seed, r.Counts["shown"], r.Violations)
 	}
 	r := search(true)
 	if len(r.Violations) == 0 {
-		t.Fatal("no fault makes a careless controller fail")
+		t.Fatal("no fault makes an unfenced controller fail")
 	}
 	again := newCluster(r.Seed, true)
-	again.Storm(again, 200)
+	again.RunSchedule(again, 200)
 	if len(again.Violations) == 0 || again.Violations[0] != r.Violations[0] {
 		t.Errorf("seed %d gives %q, and then %q", r.Seed, r.Violations, again.Violations)
 	}
 }
 
-// TestShrink: of a storm that makes a careless controller fail, few events are to blame.
+// TestShrink checks that a failing schedule is reduced to a few events.
 func TestShrink(t *testing.T) {
 	const events = 200
 	run := func(seed uint64, skip map[int]bool) *cluster {
 		c := newCluster(seed, true)
 		c.Apart, c.Skip = true, skip
-		c.Storm(c, events)
+		c.RunSchedule(c, events)
 		return c
 	}
 	seed := uint64(1)
@@ -172,17 +171,17 @@ func TestShrink(t *testing.T) {
 	if left := events - len(skip); left > 20 {
 		t.Errorf("%d events are left of %d", left, events)
 	}
-	whole, part := run(seed, nil).Violations, run(seed, skip).Violations
-	if len(part) == 0 || part[0][:5] != whole[0][:5] {
-		t.Errorf("the whole storm violates %q, the rest %q", whole, part)
+	original, part := run(seed, nil).Violations, run(seed, skip).Violations
+	if len(part) == 0 || part[0][:5] != original[0][:5] {
+		t.Errorf("the full schedule violates %q, the shrunk one %q", original, part)
 	}
-	calm := faults.Shrink(events, func(map[int]bool) []string { return nil })
-	if len(calm) != 0 {
-		t.Errorf("of a storm that violates nothing %d events are left out", len(calm))
+	clean := faults.Shrink(events, func(map[int]bool) []string { return nil })
+	if len(clean) != 0 {
+		t.Errorf("Shrink skips %d events of a schedule without violations", len(clean))
 	}
 }
 
-// TestCrashes: the end is the same wherever the leader dies.
+// TestCrashes checks that the final state does not depend on when the leader crashes.
 func TestCrashes(t *testing.T) {
 	steps := 6
 	for first := 0; first <= steps; first++ {
@@ -199,7 +198,7 @@ func TestCrashes(t *testing.T) {
 
 type script struct{ c *cluster }
 
-func (s *script) News() string { return s.c.News(false) }
+func (s *script) News() string { return s.c.Output(false) }
 
 func (s *script) Run(words []string) error {
 	switch words[0] {
@@ -211,9 +210,9 @@ func (s *script) Run(words []string) error {
 		s.c.want(n)
 	case "settle":
 		s.c.Settle(s.c)
-	case "stop": // right before it writes the light
+	case "stop": // Stop the leader just before it writes the light.
 		if !s.c.Until(s.c, func(p *faults.Process) bool { return p.Next() == faults.Writing }) {
-			return fmt.Errorf("it does not come to that")
+			return fmt.Errorf("the leader never reaches that point")
 		}
 		stopped := s.c.Leader
 		s.c.NewLeader()
@@ -242,7 +241,7 @@ func TestTranscriptError(t *testing.T) {
 	}
 }
 
-// TestVersions: a cache sees an older state, but none that is not kept any more.
+// TestVersions checks that At returns old states, down to the oldest that is still kept.
 func TestVersions(t *testing.T) {
 	var v faults.Versions[int]
 	for i := 1; i <= 20; i++ {

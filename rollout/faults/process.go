@@ -2,105 +2,100 @@ package faults
 
 import "time"
 
-// Step is what a process does next in its pass.
+// Step is the next action of a process within a reconcile.
 type Step uint8
 
-// The steps. What others do may come between any two.
+// The steps of a reconcile. Other actors may run between any two.
 const (
-	// Resting is between two passes.
+	// Resting means that no reconcile is in progress.
 	Resting Step = iota
-	// Reading is a pass that reads from the API server.
+	// Reading reads from the API server.
 	Reading
-	// Recording is about to write the decision into the status of the owner.
+	// Recording writes the decision to the owner's status.
 	Recording
-	// Checking is about to read the object of an effect, and what must be true before it.
+	// Checking reads the object of an effect and checks the effect's preconditions.
 	Checking
-	// Writing is about to write that object.
+	// Writing writes the object of an effect.
 	Writing
 )
 
-// Shell is what a process does in each step of a pass. It knows what is decided; the
-// process knows when it comes to that, and what goes wrong.
-type Shell interface {
-	// Exists says whether the owner exists in a version.
+// Reconciler implements the steps of a reconcile. A [Process] schedules them and injects faults.
+type Reconciler interface {
+	// Exists reports whether the owner exists at the given version.
 	Exists(owner Version) bool
-	// Reads says whether live reads include the objects of a kind; others are taken from
-	// the cache. The owner is read at the beginning of the pass.
+	// Reads reports whether live reads include kind. Other kinds come from the cache. The owner is read
+	// at the start of the reconcile.
 	Reads(kind Kind) bool
-	// Decide makes a decision on the versions in Process.View. fresh says that they were
-	// read from the API server. What comes next is Recording; Checking if there is nothing
-	// to record; Reading if the decision needs live reads; or Resting.
+	// Decide makes a decision from the versions in Process.View. fresh is true if they were read live.
+	// It returns the next step: Recording, Checking if the status is unchanged, Reading if the decision
+	// needs live reads, or Resting.
 	Decide(fresh bool) Step
-	// Record writes the decision, by compare-and-swap. It is false on a conflict.
+	// Record updates the status by compare-and-swap. It returns false on a conflict.
 	Record() bool
-	// More says whether the decision has another effect.
+	// More reports whether the decision has another effect.
 	More() bool
-	// Check reads the object that the next effect writes, and then what must be true
-	// before. It is false if the effect is not possible any more.
+	// Check reads the object of the next effect, then reports whether its preconditions hold.
 	Check() bool
-	// Write performs the effect, by compare-and-swap. It is false on a conflict.
+	// Write performs the effect by compare-and-swap. It returns false on a conflict.
 	Write() bool
-	// Finish ends a pass that came to its end.
+	// Finish is called after a reconcile has performed all its effects.
 	Finish()
 }
 
-// Process is one process of a controller. One is the leader; those that lost their
-// lease may not know that yet.
+// Process is a controller process: the leader, or a former leader that has not noticed losing its lease.
 type Process struct {
-	// Term is its identity.
+	// Term identifies the process.
 	Term string
-	// View is what the decision in hand rests on, and ReadAt when that was read live.
+	// View holds the versions that the current decision is based on. ReadAt is the last live read.
 	View   View
 	ReadAt time.Time
-	// WakeAt is when it makes another pass by itself, zero for never.
+	// WakeAt is the time of the next scheduled reconcile, or zero if there is none.
 	WakeAt time.Time
-	// Skew of its clock.
+	// Skew is the offset of the process's clock.
 	Skew time.Duration
-	// Passes that it has begun.
+	// Passes counts the reconciles that the process has started.
 	Passes int
 
-	world *World
-	shell Shell
-	cache View
-	step  Step
-	// dirty says that something changed since the last pass, live that the next pass
-	// reads live from its start.
+	env        *Environment
+	reconciler Reconciler
+	cache      View
+	step       Step
+	// dirty is true if another reconcile is needed. live makes that reconcile start with live reads.
 	dirty, live bool
-	// again says that the pass before came to nothing, so that this one reads the owner
-	// live; wrote is the owner's version after the last write of the process.
+	// again is true after a failed reconcile, and makes the retry read the owner live. wrote is the
+	// owner's version after this process last wrote it.
 	again bool
 	wrote Version
-	// left are the steps that a process still makes after it lost its lease.
+	// left is the number of steps that the process still runs after losing its lease.
 	left int
 }
 
-// Clock of the process.
-func (p *Process) Clock() time.Time { return p.world.Now.Add(p.Skew) }
+// Clock returns the current time, including the process's skew.
+func (p *Process) Clock() time.Time { return p.env.Now.Add(p.Skew) }
 
-// Next is the step that it makes next.
+// Next returns the step that the process runs next.
 func (p *Process) Next() Step { return p.step }
 
-// Cached is the version that the cache of the process has.
+// Cached returns the version of kind in the process's cache.
 func (p *Process) Cached(kind Kind) Version { return p.cache[kind] }
 
-// Wake gives the process a reason for another pass.
+// Wake requests another reconcile.
 func (p *Process) Wake() { p.dirty = true }
 
-// WakeLive is Wake for a pass that reads live from its start.
+// WakeLive requests a reconcile that starts with live reads.
 func (p *Process) WakeLive() { p.live, p.dirty = true, true }
 
-// Wrote tells the process that an effect has written the owner.
-func (p *Process) Wrote() { p.wrote = p.world.Head(Owner) }
+// Wrote must be called after an effect has written the owner.
+func (p *Process) Wrote() { p.wrote = p.env.Head(Owner) }
 
-// Due says whether the process has a reason for a step.
+// Due reports whether the process has a step to run.
 func (p *Process) Due() bool {
 	return p.step != Resting || p.dirty || !p.WakeAt.IsZero() && !p.Clock().Before(p.WakeAt)
 }
 
-// Advance brings one cache closer to the API server, by so many versions. It is false
-// when it was there.
+// Advance moves a cache forward by at most by versions. It reports whether the cache was stale.
 func (p *Process) Advance(kind Kind, by Version) bool {
-	head := p.world.Head(kind)
+	head := p.env.Head(kind)
 	if p.cache[kind] == head {
 		return false
 	}
@@ -109,16 +104,16 @@ func (p *Process) Advance(kind Kind, by Version) bool {
 	return true
 }
 
-// CatchUp brings all caches up to date. It is false when they were.
+// CatchUp brings all caches up to date. It reports whether any was stale.
 func (p *Process) CatchUp() bool {
 	moved := false
-	for kind := range p.world.kinds() {
+	for kind := range p.env.kinds() {
 		moved = p.Advance(kind, depth) || moved
 	}
 	return moved
 }
 
-// Step makes one step of a pass. It is false when there is nothing to do.
+// Step runs one step of a reconcile. It returns false if there is nothing to do.
 func (p *Process) Step() bool {
 	if !p.Due() {
 		return false
@@ -127,38 +122,37 @@ func (p *Process) Step() bool {
 	case Resting:
 		p.begin()
 	case Reading:
-		for kind := p.world.kinds() / 2; kind < p.world.kinds(); kind++ {
+		for kind := p.env.kinds() / 2; kind < p.env.kinds(); kind++ {
 			p.read(kind)
 		}
 		p.decide(true)
 	case Recording:
-		if p.written(p.shell.Record()) {
-			p.wrote = p.world.Head(Owner)
+		if p.written(p.reconciler.Record()) {
+			p.wrote = p.env.Head(Owner)
 			p.proceed()
 		}
 	case Checking:
-		if p.shell.Check() {
+		if p.reconciler.Check() {
 			p.step = Writing
 		} else {
 			p.giveUp()
 		}
 	case Writing:
-		if p.written(p.shell.Write()) {
+		if p.written(p.reconciler.Write()) {
 			p.proceed()
 		}
 	}
 	return true
 }
 
-// begin a pass.
 func (p *Process) begin() {
 	p.dirty = false
 	p.Passes++
 	p.View = p.cache
-	// The owner is that of the cache, or as the process wrote it last if that is newer. It
-	// is read live after a pass that came to nothing, and where the cache has none.
-	if p.View[Owner] = max(p.cache[Owner], p.wrote); p.again || !p.shell.Exists(p.cache[Owner]) {
-		p.View[Owner] = p.world.Head(Owner)
+	// Use the cached owner, or this process's last write if that is newer. Read the owner live on a
+	// retry, or if it is missing from the cache.
+	if p.View[Owner] = max(p.cache[Owner], p.wrote); p.again || !p.reconciler.Exists(p.cache[Owner]) {
+		p.View[Owner] = p.env.Head(Owner)
 	}
 	p.again = false
 	if p.live {
@@ -169,29 +163,28 @@ func (p *Process) begin() {
 	p.decide(false)
 }
 
-// read one kind from the API server, if live reads include it.
+// read fetches kind from the API server, if live reads include it.
 func (p *Process) read(kind Kind) {
-	if kind != Owner && p.shell.Reads(kind) {
-		p.View[kind] = p.world.Head(kind)
+	if kind != Owner && p.reconciler.Reads(kind) {
+		p.View[kind] = p.env.Head(kind)
 	}
 }
 
-// readLive reads from the API server, sometimes in two parts with something in between.
+// readLive reads from the API server. A SplitRead fault lets other actors run halfway through.
 func (p *Process) readLive() {
-	p.ReadAt = p.world.Now
-	for kind := range p.world.kinds() {
+	p.ReadAt = p.env.Now
+	for kind := range p.env.kinds() {
 		p.read(kind)
 	}
-	if p.world.strikes(p.world.Faults.SplitRead) {
+	if p.env.injects(p.env.Faults.SplitRead) {
 		p.step = Reading
 		return
 	}
 	p.decide(true)
 }
 
-// decide lets the shell decide.
 func (p *Process) decide(fresh bool) {
-	switch next := p.shell.Decide(fresh); {
+	switch next := p.reconciler.Decide(fresh); {
 	case next == Reading && !fresh:
 		p.readLive()
 	case next == Checking:
@@ -203,34 +196,34 @@ func (p *Process) decide(fresh bool) {
 	}
 }
 
-// proceed to the next effect, or to the end of the pass.
+// proceed moves on to the next effect, or finishes the reconcile.
 func (p *Process) proceed() {
-	if p.shell.More() {
+	if p.reconciler.More() {
 		p.step = Checking
 		return
 	}
 	p.step = Resting
-	p.shell.Finish()
+	p.reconciler.Finish()
 }
 
-// written says whether a write was made and its answer arrived. If not, the pass ends.
+// written reports whether a write succeeded and its response arrived. If not, it ends the reconcile.
 func (p *Process) written(made bool) bool {
 	if !made {
 		p.giveUp()
 		return false
 	}
-	if !p.world.strikes(p.world.Faults.LostAnswer) {
+	if !p.env.injects(p.env.Faults.LostAnswer) {
 		return true
 	}
-	p.world.Log("%s: the answer is lost", p.Term)
+	p.env.Log("%s: the response is lost", p.Term)
 	p.giveUp()
-	// Some such errors are tried again at once, others by a new pass.
-	p.again = p.world.Chance(1, 2)
+	// The controller retries some errors immediately, and requeues after others.
+	p.again = p.env.Chance(1, 2)
 	p.live = p.again
 	return false
 }
 
-// giveUp ends the pass; the next one reads live at once.
+// giveUp ends the reconcile and requests an immediate retry with live reads.
 func (p *Process) giveUp() {
 	p.step = Resting
 	p.live, p.dirty, p.again = true, true, true

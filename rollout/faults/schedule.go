@@ -9,51 +9,49 @@ import (
 	"time"
 )
 
-// Bounds of the calm.
+// Limits on the length of the recovery phase.
 const (
-	maxRounds = 4000
-	maxPasses = 600
+	maxRounds     = 4000
+	maxReconciles = 600
 )
 
-// Model is a cluster with everybody who writes to it.
+// Model is a simulated cluster and the actors that write to it.
 type Model interface {
-	// Event lets one of them act, drawn at random: the leader (StepLeader), a cache
-	// (AdvanceCache), time (Pass), a process that was stopped (StepStopped), other
-	// controllers, users.
+	// Event runs one random actor: the leader (StepLeader), a cache (AdvanceCache), the clock
+	// (AdvanceTime), a former leader (StepStopped), another controller or a user.
 	Event()
-	// Breathe lets everybody but users act once, in a fixed order, without faults. It is
-	// false when nobody has anything to do.
+	// Breathe runs every actor except users once, in a fixed order and without faults. It reports
+	// whether any had work to do.
 	Breathe() bool
-	// NextTime is when something can happen by time alone, zero if nothing can.
+	// NextTime returns when the next timer fires, or zero if there is none.
 	NextTime() time.Time
-	// CheckState checks what must be true in every state.
+	// CheckState checks the invariants that hold in every state.
 	CheckState()
-	// CheckRest checks what must be true when nothing moves any more.
+	// CheckRest checks the invariants that hold once the system has settled.
 	CheckRest()
-	// Where says where the release stands, and what for, to explain why there is no rest.
+	// Where describes the state of the release, for the error message if it never settles.
 	Where() string
 }
 
-// Storm runs a schedule: so many events, and the calm. It ends at the first violation.
-func (w *World) Storm(m Model, events int) {
+// RunSchedule runs the given number of random events, then calls Settle. It stops at the first violation.
+func (env *Environment) RunSchedule(m Model, events int) {
 	for i := range events {
-		if w.Skip[i] {
+		if env.Skip[i] {
 			continue
 		}
-		if w.Apart {
-			w.source.Seed(w.Seed, uint64(i))
+		if env.Apart {
+			env.source.Seed(env.Seed, uint64(i))
 		}
 		m.Event()
-		if m.CheckState(); len(w.Violations) > 0 {
+		if m.CheckState(); len(env.Violations) > 0 {
 			return
 		}
 	}
-	w.Settle(m)
+	env.Settle(m)
 }
 
-// Shrink finds a part of a storm that violates the same invariant as the whole, so that
-// its log is short. run makes the schedule without some of the events, in a World whose
-// events are Apart, and returns its violations. Shrink returns the events to skip.
+// Shrink returns events that a failing schedule can skip and still violate the same invariant. run must
+// run the schedule with Apart set and the given events skipped, and return its violations.
 func Shrink(events int, run func(skip map[int]bool) []string) map[int]bool {
 	broken := func(skip map[int]bool) string {
 		if violations := run(skip); len(violations) > 0 {
@@ -63,14 +61,14 @@ func Shrink(events int, run func(skip map[int]bool) []string) map[int]bool {
 		return ""
 	}
 	skip := map[int]bool{}
-	whole := broken(skip)
-	for size := (events + 1) / 2; size > 0 && whole != ""; size /= 2 {
+	original := broken(skip)
+	for size := (events + 1) / 2; size > 0 && original != ""; size /= 2 {
 		for from := 0; from < events; from += size {
 			fewer := maps.Clone(skip)
 			for i := from; i < min(from+size, events); i++ {
 				fewer[i] = true
 			}
-			if len(fewer) > len(skip) && broken(fewer) == whole {
+			if len(fewer) > len(skip) && broken(fewer) == original {
 				skip = fewer
 			}
 		}
@@ -78,73 +76,70 @@ func Shrink(events int, run func(skip map[int]bool) []string) map[int]bool {
 	return skip
 }
 
-// Settle is the calm after the storm: users and faults have stopped, caches catch up, and
-// everything must come to rest.
-func (w *World) Settle(m Model) {
-	w.Calm, w.stopped = true, nil
-	passes := w.Leader.Passes
+// Settle runs the recovery phase: users and faults stop, caches catch up, and all activity must end.
+func (env *Environment) Settle(m Model) {
+	env.Calm, env.stopped = true, nil
+	reconciles := env.Leader.Passes
 	for range maxRounds {
-		if w.Leader.Passes-passes > maxPasses {
-			w.Violate("L1", "no rest after %d passes in %s", maxPasses, m.Where())
+		if env.Leader.Passes-reconciles > maxReconciles {
+			env.Violate("L1", "no rest after %d reconciles in %s", maxReconciles, m.Where())
 			return
 		}
 		moved := m.Breathe()
-		if m.CheckState(); len(w.Violations) > 0 {
+		if m.CheckState(); len(env.Violations) > 0 {
 			return
 		}
-		if !moved && !w.skip(m) {
+		if !moved && !env.skip(m) {
 			m.CheckRest()
 			return
 		}
 	}
-	w.Violate("L1", "no rest after %d rounds in %s", maxRounds, m.Where())
+	env.Violate("L1", "no rest after %d rounds in %s", maxRounds, m.Where())
 }
 
-// skip the time until something can happen. It is false when nothing can.
-func (w *World) skip(m Model) bool {
+// skip advances the clock to the next timer. It returns false if there is none.
+func (env *Environment) skip(m Model) bool {
 	at := m.NextTime()
 	if at.IsZero() {
 		return false
 	}
-	w.Now = at
-	w.Leader.Wake()
+	env.Now = at
+	env.Leader.Wake()
 	return true
 }
 
-// SettleWithCrashes is Settle with a leader that dies after its steps first and second.
-// It returns how many steps there were. Run it with every pair of them: the end must be
-// the same.
-func (w *World) SettleWithCrashes(m Model, first, second int) int {
+// SettleWithCrashes is like Settle, but crashes the leader after steps first and second. It returns the
+// number of steps. Every pair of crash points should lead to the same final state.
+func (env *Environment) SettleWithCrashes(m Model, first, second int) int {
 	steps := 0
 	for range maxRounds {
 		switch {
-		case w.Leader.Step():
+		case env.Leader.Step():
 			if steps++; steps == first || steps == second {
-				w.NewLeader()
+				env.NewLeader()
 			}
 		case m.Breathe():
-		case !w.skip(m):
+		case !env.skip(m):
 			m.CheckRest()
 			return steps
 		}
 		m.CheckState()
 	}
-	w.Violate("L1", "no rest after %d rounds in %s", maxRounds, m.Where())
+	env.Violate("L1", "no rest after %d rounds in %s", maxRounds, m.Where())
 	return steps
 }
 
-// Until lets the leader and the cluster act until the leader is about to do what there
-// says. It is false if it does not come to that.
-func (w *World) Until(m Model, there func(*Process) bool) bool {
+// Until runs the model until reached returns true for the leader, and reports whether that happened.
+func (env *Environment) Until(m Model, reached func(*Process) bool) bool {
 	for range maxRounds {
-		if there(w.Leader) {
+		if reached(env.Leader) {
 			return true
 		}
 		switch {
-		case w.Leader.step != Resting:
-			w.Leader.Step()
+		case env.Leader.step != Resting:
+			env.Leader.Step()
 		case m.Breathe():
-		case !w.skip(m):
+		case !env.skip(m):
 			return false
 		}
 		m.CheckState()
@@ -152,17 +147,17 @@ func (w *World) Until(m Model, there func(*Process) bool) bool {
 	return false
 }
 
-// Result of one schedule, or the sum of many.
+// Result is the outcome of one schedule, or the sum of many.
 type Result struct {
-	// Seed of the violations.
+	// Seed identifies the schedule that caused Violations.
 	Seed       uint64
 	Violations []string
-	// Counts of whatever the model counts, by name.
+	// Counts holds the model's counters by name.
 	Counts map[string]int
 }
 
-// Search runs n schedules of consecutive seeds, several at a time, and adds up what they
-// counted. It stops at the first that violates an invariant, and returns its seed.
+// Search runs n schedules with consecutive seeds in parallel, and sums their counters. It stops at the
+// first violation, and returns that schedule's seed.
 func Search(first, n uint64, run func(seed uint64) Result) Result {
 	var total Result
 	var mu sync.Mutex
@@ -188,7 +183,7 @@ func Search(first, n uint64, run func(seed uint64) Result) Result {
 	return total
 }
 
-// add the counts of another result. Of two violations the lower seed wins.
+// add merges o into r. If both have violations, the lower seed wins.
 func (r *Result) add(o *Result) {
 	if len(o.Violations) > 0 && (len(r.Violations) == 0 || o.Seed < r.Seed) {
 		r.Violations, r.Seed = o.Violations, o.Seed

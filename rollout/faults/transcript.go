@@ -14,13 +14,12 @@ import (
 type Script interface {
 	// Run performs one command.
 	Run(words []string) error
-	// News is what has happened since the last call: see World.News.
+	// News returns the output since the last call. See [Environment.Output].
 	News() string
 }
 
-// RunTranscript runs a transcript and returns it with the outputs as they are now. A
-// transcript is a text of blocks: commands, a line of dashes, and what they print. What
-// follows a # is a comment.
+// RunTranscript runs a transcript and returns it with its actual output. A transcript consists of blocks
+// of commands, a line of dashes, and output. A # starts a comment.
 func RunTranscript(text string, s Script) (string, error) {
 	var out strings.Builder
 	lines := strings.Split(text, "\n")
@@ -36,7 +35,7 @@ func RunTranscript(text string, s Script) (string, error) {
 			continue
 		}
 		out.WriteString("----\n" + s.News() + "\n")
-		for i+1 < len(lines) && lines[i+1] != "" { // the old output
+		for i+1 < len(lines) && lines[i+1] != "" { // Skip the old output.
 			i++
 		}
 		i++
@@ -44,11 +43,11 @@ func RunTranscript(text string, s Script) (string, error) {
 	return strings.TrimRight(out.String(), "\n") + "\n", nil
 }
 
-// News is what has happened since the last call: what processes do, and last what they
-// wait for, which is a line with " waits (". all includes what everybody else does.
-func (w *World) News(all bool) string {
-	text := w.trace.String()[w.told:]
-	w.told = w.trace.Len()
+// Output returns the log since the last call. Of the lines that contain " waits (", it keeps only the
+// latest, at the end. Actors other than the controller are included only if all is true.
+func (env *Environment) Output(all bool) string {
+	text := env.trace.String()[env.printed:]
+	env.printed = env.trace.Len()
 	var out []string
 	wait := ""
 	for line := range strings.Lines(text) {
@@ -58,7 +57,7 @@ func (w *World) News(all bool) string {
 		case strings.Contains(what, " decides on "):
 		case strings.Contains(what, " waits ("):
 			wait = line
-		case all || told(what):
+		case all || isAlwaysShown(what):
 			out = append(out, strings.TrimRight(line, " "))
 		}
 	}
@@ -68,8 +67,7 @@ func (w *World) News(all bool) string {
 	return strings.Join(out, "\n") + "\n"
 }
 
-// told says whether a line is always part of the news.
-func told(what string) bool {
+func isAlwaysShown(what string) bool {
 	for _, start := range []string{"term", "  event", "race", "VIOLATION", "="} {
 		if strings.HasPrefix(what, start) {
 			return true
@@ -78,9 +76,8 @@ func told(what string) bool {
 	return false
 }
 
-// CheckTranscripts runs every transcript in a folder and compares what it prints with
-// what is written; with update it writes that instead. run returns the transcript with its
-// outputs as they are now, and what was violated.
+// CheckTranscripts compares each transcript in folder with its actual output, or rewrites it if update
+// is true. run returns the transcript with its actual output, and any violations.
 func CheckTranscripts(t *testing.T, folder string, update bool, run func(text string) (string, []string, error)) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(folder, "*.txt"))
@@ -107,7 +104,7 @@ func CheckTranscripts(t *testing.T, folder string, update bool, run func(text st
 				return
 			}
 			if diff := cmp.Diff(string(want), got); diff != "" {
-				t.Errorf("what happens is not what is written (run the test with -update to write it):\n%s", diff)
+				t.Errorf("the output differs from the transcript (run the test with -update to rewrite it):\n%s", diff)
 			}
 		})
 	}

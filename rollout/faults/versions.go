@@ -3,21 +3,20 @@ package faults
 // Version numbers the states of one kind of objects.
 type Version uint32
 
-// depth is how many versions of a kind are kept: a cache lags at most one less.
+// depth is the number of versions kept of each kind. A cache lags by at most depth-1.
 const depth = 8
 
-// Versions are the newest states of all objects of one kind. The newest is the API
-// server's; caches see an older one. Each write makes a version, so T must not share
-// memory that is changed in place.
+// Versions holds the recent states of all objects of one kind. The API server has the newest, and caches
+// may have older ones. States are shallow copies, so never modify data that T points to.
 type Versions[T any] struct {
 	ring [depth]T
 	head Version
 }
 
-// Live is the newest state. It must not be changed.
+// Live returns the newest state. The caller must not modify it.
 func (v *Versions[T]) Live() *T { return &v.ring[v.head%depth] }
 
-// Next makes a new version, to be changed.
+// Next adds a copy of the newest state, and returns it for the caller to modify.
 func (v *Versions[T]) Next() *T {
 	now := v.Live()
 	v.head++
@@ -25,7 +24,7 @@ func (v *Versions[T]) Next() *T {
 	return v.Live()
 }
 
-// At is the state of a version, or the oldest one that is kept.
+// At returns the state at version, or the oldest state if that version is no longer kept.
 func (v *Versions[T]) At(version Version) *T {
 	if v.head-version >= depth {
 		version = v.head - depth + 1
@@ -33,25 +32,22 @@ func (v *Versions[T]) At(version Version) *T {
 	return &v.ring[version%depth]
 }
 
-// Head is the newest version.
+// Head returns the newest version.
 func (v *Versions[T]) Head() Version { return v.head }
 
-// Kind of objects: its place in the arguments of World.Begin.
+// Kind identifies an object type by its index in the objects passed to [Environment.Begin].
 type Kind int
 
-// Owner is the kind whose status holds the record of the controller.
+// Owner is the kind in whose status the controller records its decisions.
 const Owner Kind = 0
 
-// maxKinds of objects in one world.
 const maxKinds = 12
 
 // View names a version of each kind.
 type View [maxKinds]Version
 
-// Cache is one of somebody else than the simulated controller, such as the
-// StatefulSet controller.
+// Cache is the cache of another controller, such as the StatefulSet controller.
 type Cache struct {
-	Kind Kind
-	// Version that it has.
+	Kind    Kind
 	Version *Version
 }

@@ -1,5 +1,4 @@
-// Package simtest holds what the tests of the simulations share: the seeds to run, and
-// the limits on how often a check may be waived.
+// Package simtest provides the simulations' seeds, and limits how often a check may be waived.
 package simtest
 
 import (
@@ -21,8 +20,8 @@ func Seeds(t testing.TB, defaultSchedules uint64) (first, n uint64) {
 	return first, n
 }
 
-// Replay returns the command that runs n schedules from a seed on. pkg is the path of
-// the simulation from the root of the repository, such as ./rollout/sim.
+// Replay returns the command that runs n schedules, starting at seed first. pkg is the simulation's path
+// from the repository root, such as ./rollout/sim.
 func Replay(pkg string, first, n uint64) string {
 	return fmt.Sprintf("WEIR_SIM_SEED=%d WEIR_SIM_SCHEDULES=%d go test -count=1 -timeout 0 -v -run '^TestSchedules$' %s", first, n, pkg)
 }
