@@ -8,16 +8,14 @@ import (
 )
 
 const (
-	// decidedAge is how old what was read for a decision may be for an effect of
-	// it to rest on that.
+	// decidedAge is how long effects may be checked against the objects read for their decision.
 	decidedAge = 2 * time.Second
-	// recordAge is for how long a record confirms what was read before it.
-	recordAge = time.Second
+	// confirmationAge is how long a successful status update confirms the reads that preceded it.
+	confirmationAge = time.Second
 )
 
-// basis is what the check of an effect rests on: the Rollout as it was recorded,
-// and the workload with its sets, as they are or as they were read for the
-// decision.
+// basis is the state that an effect is checked against: the recorded status, the Deployment and its
+// ReplicaSets. The objects are either live, or as they were read for the decision.
 type basis struct {
 	status        *v1alpha1.RolloutStatus
 	target        target
@@ -25,33 +23,33 @@ type basis struct {
 	targetVersion version
 }
 
-// liveBasis is what the API server has.
-func (w *World) liveBasis() basis {
-	return basis{status: w.status(), target: *w.target.live(), sets: *w.sets.live(), targetVersion: w.target.Head()}
+// liveBasis returns the API server's current state.
+func (env *environment) liveBasis() basis {
+	return basis{status: env.status(), target: *env.target.live(), sets: *env.sets.live(), targetVersion: env.target.Head()}
 }
 
-// keep what was read for a decision.
+// keep saves the objects that were read for a decision.
 func (p *process) keep(fresh bool) {
 	p.acted, p.recordedAt, p.decidedOn = false, time.Time{}, nil
-	p.kept = basis{target: *p.w.target.at(p.View[kindTarget]), sets: *p.w.sets.at(p.View[kindSets]), targetVersion: p.View[kindTarget]}
+	p.kept = basis{target: *p.env.target.at(p.View[kindTarget]), sets: *p.env.sets.at(p.View[kindSets]), targetVersion: p.View[kindTarget]}
 	if fresh {
 		p.decidedOn = &p.kept
 	}
 }
 
-// restsOn is what was read for the decision, nil if that is no longer of use.
-func (p *process) restsOn() *basis {
-	if p.decidedOn == nil || p.acted || p.w.Now.Sub(p.ReadAt) > decidedAge {
+// decisionBasis returns the objects that were read live for the decision, or nil if they are out of date.
+func (p *process) decisionBasis() *basis {
+	if p.decidedOn == nil || p.acted || p.env.Now.Sub(p.ReadAt) > decidedAge {
 		return nil
 	}
-	p.decidedOn.status = &p.w.rollout.at(p.rv).Status
+	p.decidedOn.status = &p.env.rollout.at(p.rv).Status
 	return p.decidedOn
 }
 
-// basis of an effect. The handover reads the workload and the canary anew; the
-// adoption writes the canary, and sees by confirmed that the workload is as it was.
+// basis returns the state to check e against. BeginHandOver reads the Deployment and the canary again.
+// Adopt writes the canary, and relies on confirmed to detect a change to the Deployment.
 func (p *process) basis(e *decide.Effect) basis {
-	live, decided := p.w.liveBasis(), p.restsOn()
+	live, decided := p.env.liveBasis(), p.decisionBasis()
 	if decided == nil {
 		return live
 	}
@@ -70,7 +68,7 @@ func (p *process) basis(e *decide.Effect) basis {
 			if now := live.sets.byID(s.id); now != nil {
 				*s = *now
 			} else {
-				s.size, s.available = 0, 0 // It is gone, which refuses the effect.
+				s.size, s.available = 0, 0 // The ReplicaSet is gone, so the check must fail.
 			}
 		}
 		return b
@@ -79,29 +77,29 @@ func (p *process) basis(e *decide.Effect) basis {
 	}
 }
 
-// confirms says whether the record of the pass is confirmation enough of a change
-// to an object that is still as it was read for the decision.
+// confirms reports whether this reconcile's status update is enough to confirm e, without reading the
+// Rollout again. The object of e must be unchanged since the decision.
 func (p *process) confirms(e *decide.Effect, ref int64) bool {
 	switch e.Kind {
 	case decide.EffectSetWeight:
-		return !e.Raise // Lowering is fenced by the stamp alone.
+		return !e.Raise // A decrease needs only the fencing token.
 	case decide.EffectLabel, decide.EffectUnlabel, decide.EffectPause, decide.EffectUnpause, decide.EffectEndHandOver,
 		decide.EffectSealCanary, decide.EffectScaleCanary, decide.EffectShrinkSet, decide.EffectExpelSet, decide.EffectUnveto:
 	default:
 		return false
 	}
-	decided := p.restsOn()
-	if e.Raise || decided == nil || p.recordedAt.IsZero() || p.w.Now.Sub(p.recordedAt) > recordAge {
+	decided := p.decisionBasis()
+	if e.Raise || decided == nil || p.recordedAt.IsZero() || p.env.Now.Sub(p.recordedAt) > confirmationAge {
 		return false
 	}
 	if kept := decided.sets.find(hashNamed(e.Revision)); e.Kind == decide.EffectExpelSet && (kept == nil || kept.size == 0) {
-		return false // The set is deleted, which is always confirmed.
+		return false // This deletes the ReplicaSet, which always needs confirmation.
 	}
-	have, ok := p.w.reference(p, e, decided)
+	have, ok := p.env.reference(p, e, decided)
 	return ok && have == ref
 }
 
-// named is the set of an effect, nil when it is not there.
+// named returns the ReplicaSet that e writes, or nil if it does not exist.
 func (b *basis) named(e *decide.Effect) *set {
 	for i := range b.sets.n {
 		if b.sets.list[i].hash.name() == e.Name {
@@ -111,13 +109,13 @@ func (b *basis) named(e *decide.Effect) *set {
 	return nil
 }
 
-// revision of the workload's template.
+// revision returns the revision of the Deployment's template.
 func (b *basis) revision() string {
 	n := namer{status: b.status, all: &b.sets, uid: b.target.uid}
 	return n.revision(b.target.template)
 }
 
-// runs says whether a set of the workload's own has pods of a template.
+// runs reports whether the Deployment has an active ReplicaSet of the given template.
 func (b *basis) runs(of template) bool {
 	all := &b.sets
 	for i := range all.n {

@@ -5,42 +5,42 @@ import (
 	"testing"
 )
 
-// TestChecksAfterRecreate damages the cluster in a release after the workload was recreated. The exemption
-// for that has ended by then, so each damage must be found.
+// TestChecksAfterRecreate checks that the exemption for a recreated workload expires. It damages the
+// cluster during a later release, and expects a violation.
 func TestChecksAfterRecreate(t *testing.T) {
 	const (
-		recreated = "world routes=1 steps=10:hold=1m,100\ncalm\nrecreate\nsettle\ndeploy B\n"
-		atStep    = recreated + "calm\n"
+		recreated = "env routes=1 steps=10:hold=1m,100\nsync\nrecreate\nsettle\ndeploy B\n"
+		atStep    = recreated + "sync\n"
 	)
 	stable, canary := hash{template: 1}, hash{template: 2, weir: true}
-	resize := func(w *World, h hash, size int32) {
-		before := *w.sets.live().find(h)
-		after := w.sets.next().find(h)
+	resize := func(env *environment, h hash, size int32) {
+		before := *env.sets.live().find(h)
+		after := env.sets.next().find(h)
 		after.size = size
-		w.dc.pass.d = *w.target.live()
-		w.checkDeploymentWrite(&before, after)
+		env.dc.current.d = *env.target.live()
+		env.checkDeploymentWrite(&before, after)
 	}
 	for _, c := range []struct {
-		want, story string
-		damage      func(*World)
+		want, transcript string
+		damage           func(*environment)
 	}{
-		{"H5", atStep, func(w *World) {
-			resize(w, stable, 1)
-			w.dc.sets, w.dc.seenSets = w.sets.Head(), w.sets.Head()
+		{"H5", atStep, func(env *environment) {
+			resize(env, stable, 1)
+			env.dc.sets, env.dc.seenSets = env.sets.Head(), env.sets.Head()
 		}},
-		{"H12", atStep, func(w *World) { w.services.next().canary = service{} }},
-		{"I13", recreated + "until Adopt\nstep 2\n", func(w *World) { resize(w, canary, 1) }},
-		{"I14", atStep, func(w *World) { resize(w, canary, 4) }},
+		{"H12", atStep, func(env *environment) { env.services.next().canary = service{} }},
+		{"I13", recreated + "until Adopt\nstep 2\n", func(env *environment) { resize(env, canary, 1) }},
+		{"I14", atStep, func(env *environment) { resize(env, canary, 4) }},
 	} {
 		t.Run(c.want, func(t *testing.T) {
-			_, w, err := runTranscript(c.story, None)
-			if err != nil || len(w.Violations) > 0 {
-				t.Fatalf("before the damage: %v, %v", err, w.Violations)
+			_, env, err := runTranscript(c.transcript, None)
+			if err != nil || len(env.Violations) > 0 {
+				t.Fatalf("before the damage: %v, %v", err, env.Violations)
 			}
-			c.damage(w)
-			w.touched = true
-			if w.CheckState(); len(w.Violations) == 0 || !strings.HasPrefix(w.Violations[0], c.want+":") {
-				t.Errorf("violations are %q, want %s", w.Violations, c.want)
+			c.damage(env)
+			env.touched = true
+			if env.CheckState(); len(env.Violations) == 0 || !strings.HasPrefix(env.Violations[0], c.want+":") {
+				t.Errorf("violations are %q, want %s", env.Violations, c.want)
 			}
 		})
 	}

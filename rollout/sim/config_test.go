@@ -8,24 +8,22 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Config is what one schedule is about: the Rollout, the cluster, and which
-// faults and users there are.
+// Config describes the Rollout, the cluster and the fault rates of one schedule.
 type Config struct {
-	// Replicas, Surge, Unavailable and HistoryLimit of the Deployment.
+	// Replicas, Surge, Unavailable and HistoryLimit configure the Deployment.
 	Replicas, Surge, Unavailable int32
 	HistoryLimit                 int
-	// Labelled says that the Deployment carries Weir's label from the start.
+	// Labelled gives the Deployment Weir's label from the start.
 	Labelled bool
-	// Fresh says that nothing has run before: there is no stable version.
+	// Fresh starts the schedule without a ReplicaSet, and so without a stable version.
 	Fresh bool
-	// Quota is the number of pods that fit, 0 for no limit.
+	// Quota is the maximum number of pods, or 0 for no limit.
 	Quota int32
-	// Routes is their number; 0 is the native provider.
+	// Routes is the number of routes, which is 0 for the native provider.
 	Routes int
-	// Switched says that the spec names the Service and no route.
+	// Switched is true if the spec names a Service instead of a route.
 	Switched bool
-	// Hold mode of the cluster. Policies says which of the other policies are
-	// there: pin, split.
+	// Hold is the cluster's hold mode. PinPolicy and SplitPolicy enable the other admission policies.
 	Hold            v1alpha1.HoldMode
 	PinPolicy       bool
 	SplitPolicy     bool
@@ -40,53 +38,51 @@ type Config struct {
 	OtherCallers    v1alpha1.OtherCallers
 	Sessions        bool
 	Deadline, Drain v1alpha1.Duration
-	// Turns says that a push turns the user's Service to the port of its new version.
-	Turns bool
-	// Prunes says that a push takes the ConfigMaps of other versions away.
+	// PortChanges makes each push change the Service's target port to that of the new version.
+	PortChanges bool
+	// Prunes makes each push delete the ConfigMaps of other versions.
 	Prunes bool
-	// Preview says that the spec asks for a preview Service.
+	// Preview adds a preview Service to the spec.
 	Preview bool
-	// Silent says that the gateway never reports on a route.
+	// Silent keeps the gateway from ever updating a route's status.
 	Silent bool
-	// Few says that the canary gets too few requests for a verdict.
+	// Few gives the canary too few requests for a verdict.
 	Few bool
-	// Idle says that it gets nothing to do while stable pods do, and Blind that neither
-	// version counts what the metrics ask for.
-	Idle, Blind bool
-	// Reverts says that a version which was stable lately may skip the steps, and Outages that the
-	// stable version may fail after a release.
+	// Idle gives the canary no work while stable pods have some. NoMetrics means that neither version
+	// exports the queried metrics.
+	Idle, NoMetrics bool
+	// Reverts lets a recently stable version skip the steps. Outages lets the stable version fail after
+	// a release.
 	Reverts, Outages bool
-	// Tests says that steps have smoke tests.
+	// Tests adds smoke tests to the steps.
 	Tests bool
-	// BadNode says that the first pod of each canary is worse than others, for its node. It fails
-	// odd releases, and keeps even ones from passing.
+	// BadNode puts the first pod of each canary on a bad node. The pod fails the analysis in
+	// odd-numbered releases, and keeps it from passing in even-numbered ones.
 	BadNode bool
 
-	// Weather: how often, out of 1000 events, each kind of fault or user acts.
-	Weather weather
-	// Mutant is a defect that is switched on, none for 0.
+	Rates faultRates
+	// Mutant is the injected defect, or None.
 	Mutant Mutant
-	// ConfirmFirst confirms effects before it reads their object rather than after.
+	// ConfirmFirst confirms an effect before reading its object, which is the wrong order.
 	ConfirmFirst bool
-	// Twice runs every decision twice and compares.
+	// Twice makes every decision twice, to check that the core is deterministic.
 	Twice bool
 }
 
-// weather is how often things happen, in thousandths of all events.
-type weather struct {
+// faultRates holds the relative frequencies of faults and user actions.
+type faultRates struct {
 	crash, depose, wake, flaky, splitRead int
-	killPod, metrics, lie, skew           int
+	killPod, metrics, falseFailure, skew  int
 	deploy, revert, scale, zero, pause    int
 	abort, approve, retry, promote        int
 	steps, rewrite, strip, remove         int
 	resume, policy, recreate, drift       int
 	drain, nodes, outage                  int
 	kubelet, restore, replace, freeze     int // out of 100 faults
-	lag                                   int // out of 10: how seldom caches advance
-	quiet                                 int // how much of the weather the leader has instead
+	lag                                   int // chance in 10 that a cache fails to advance
+	quiet                                 int // events in 1000 that run the leader instead of a fault
 }
 
-// spec is the Rollout's.
 func (c *Config) spec() v1alpha1.RolloutSpec {
 	spec := v1alpha1.RolloutSpec{
 		WorkloadRef:      v1alpha1.WorkloadReference{APIVersion: "apps/v1", Kind: "Deployment", Name: "web"},
@@ -118,7 +114,7 @@ func (c *Config) spec() v1alpha1.RolloutSpec {
 	return spec
 }
 
-// pct and pods write the values of a step.
+// pct and pods build the weight and the replicas of a step.
 func pct(n int) *intstr.IntOrString     { v := intstr.FromInt32(int32(n)); return &v }
 func pods(s string) *intstr.IntOrString { v := intstr.Parse(s); return &v }
 func held(d string) *v1alpha1.Gates     { return &v1alpha1.Gates{Hold: v1alpha1.Duration(d)} }
@@ -130,19 +126,19 @@ func approved(names ...string) []v1alpha1.ApprovalGate {
 	return gates
 }
 
-// stepLists are the plans that schedules choose from, and edit to.
+// stepLists returns the values of spec.steps that a schedule may start with or change to.
 func (c *Config) stepLists() [][]v1alpha1.Step {
 	if c.Switched {
 		return switchedSteps()
 	}
-	two := []v1alpha1.ApprovalGate{{Name: "sre", MinApprovals: 2, ChangeAuthor: v1alpha1.ChangeAuthorExcluded}}
+	hadTwoPods := []v1alpha1.ApprovalGate{{Name: "sre", MinApprovals: 2, ChangeAuthor: v1alpha1.ChangeAuthorExcluded}}
 	timed := []v1alpha1.ApprovalGate{{Name: "qa", MinApprovals: 1, Ask: v1alpha1.AskImmediately, Timeout: "5m", OnTimeout: v1alpha1.HoldActionRollback}}
 	if c.Routes == 0 {
 		return [][]v1alpha1.Step{
 			{{Weight: pct(10), Gates: held("0s")}, {Weight: pct(30), Gates: held("0s")}, {Weight: pct(30), Replicas: pods("100%"), Gates: held("0s")}},
 			{{Replicas: pods("1"), Gates: held("1m")}, {Replicas: pods("50%"), Gates: held("30s")}},
 			{{Replicas: pods("1")}, {Replicas: pods("2"), Gates: &v1alpha1.Gates{Approvals: approved("go")}}, {Replicas: pods("100%")}},
-			{{Weight: pct(5), Gates: &v1alpha1.Gates{Hold: "20s", Approvals: two}}, {Weight: pct(40), Gates: &v1alpha1.Gates{Approvals: timed}}},
+			{{Weight: pct(5), Gates: &v1alpha1.Gates{Hold: "20s", Approvals: hadTwoPods}}, {Weight: pct(40), Gates: &v1alpha1.Gates{Approvals: timed}}},
 		}
 	}
 	return [][]v1alpha1.Step{
@@ -150,7 +146,7 @@ func (c *Config) stepLists() [][]v1alpha1.Step {
 		{{Weight: pct(5), Gates: held("1m")}, {Weight: pct(25), Gates: held("30s")}, {Weight: pct(50), Gates: held("1m")}},
 		{{Name: "preview", Replicas: pods("100%"), Gates: held("10s")}, {Name: "live", Weight: pct(100), Gates: held("1m")}},
 		{{Weight: pct(20)}, {Weight: pct(50), Gates: &v1alpha1.Gates{Approvals: approved("go")}}, {Weight: pct(50), Gates: held("0s")}},
-		{{Name: "a", Weight: pct(5), Gates: held("0s")}, {Name: "b", Weight: pct(30), Gates: &v1alpha1.Gates{Hold: "20s", Approvals: two}}, {Name: "c", Weight: pct(60), Gates: &v1alpha1.Gates{Approvals: timed}}},
+		{{Name: "a", Weight: pct(5), Gates: held("0s")}, {Name: "b", Weight: pct(30), Gates: &v1alpha1.Gates{Hold: "20s", Approvals: hadTwoPods}}, {Name: "c", Weight: pct(60), Gates: &v1alpha1.Gates{Approvals: timed}}},
 		{{Name: "b", Weight: pct(10), Gates: &v1alpha1.Gates{Approvals: approved("go")}}, {Name: "a", Weight: pct(80), Gates: held("40s")}},
 		{{Weight: pct(1), Replicas: pods("2"), Gates: held("10s")}, {Weight: pct(40)}},
 		{{Name: "shadow", Replicas: pods("50%"), Extras: mirrored(20), Gates: held("20s")}, {Weight: pct(10), Gates: held("0s")}, {Weight: pct(50), Gates: held("0s")}},
@@ -160,7 +156,7 @@ func (c *Config) stepLists() [][]v1alpha1.Step {
 	}
 }
 
-// randomConfig draws the subject and the weather of a schedule.
+// randomConfig returns the configuration of a random schedule.
 func randomConfig(rng *rand.Rand) Config {
 	one := func(n int) bool { return rng.IntN(n) == 0 }
 	c := Config{
@@ -211,10 +207,10 @@ func randomConfig(rng *rand.Rand) Config {
 	if one(10) {
 		c.OtherCallers = v1alpha1.OtherCallersShared
 	}
-	c.Weather = randomWeather(rng)
+	c.Rates = randomFaultRates(rng)
 	c.Preview = c.Routes > 0 && one(3)
 	c.Sessions = c.Routes > 0 && one(3)
-	c.Turns, c.Prunes = c.Routes > 0 && one(3), one(4)
+	c.PortChanges, c.Prunes = c.Routes > 0 && one(3), one(4)
 	if a := c.Analysis; a != nil {
 		a.OnLowTraffic = []v1alpha1.TimeoutAction{"", v1alpha1.OnTimeoutAdvance, v1alpha1.OnTimeoutHold, v1alpha1.OnTimeoutRollback}[rng.IntN(4)]
 		switch rng.IntN(6) {
@@ -223,7 +219,7 @@ func randomConfig(rng *rand.Rand) Config {
 		case 2:
 			c.Idle = c.Routes == 0
 		case 3:
-			c.Blind = one(2)
+			c.NoMetrics = one(2)
 		case 4:
 			c.BadNode = true
 		}
@@ -246,27 +242,26 @@ func randomConfig(rng *rand.Rand) Config {
 		}
 		return 0
 	}
-	we := &c.Weather
-	we.kubelet, we.restore, we.replace, we.freeze = seldom(40), seldom(4), seldom(8), seldom(8)
-	c.Reverts, c.Outages = we.deploy%3 == 0, we.deploy%2 == 0 // Without a draw, the seeds of the hunts stay valid.
-	if we.deploy%4 == 1 {
+	freq := &c.Rates
+	freq.kubelet, freq.restore, freq.replace, freq.freeze = seldom(40), seldom(4), seldom(8), seldom(8)
+	c.Reverts, c.Outages = freq.deploy%3 == 0, freq.deploy%2 == 0 // Another random draw would invalidate the mutants' seeds.
+	if freq.deploy%4 == 1 {
 		c.OnNewVersion = v1alpha1.NewVersionQueue
 	}
 	return c
 }
 
-// randomWeather switches on some faults and some users: what fails together
-// differs from seed to seed.
-func randomWeather(rng *rand.Rand) weather {
+// randomFaultRates enables a random subset of faults and user actions, so that each seed combines different ones.
+func randomFaultRates(rng *rand.Rand) faultRates {
 	some := func(rate int) int {
 		if rng.IntN(2) == 0 {
 			return 0
 		}
 		return 1 + rng.IntN(rate)
 	}
-	return weather{
+	return faultRates{
 		crash: some(40), depose: some(10), wake: 60, flaky: some(60), splitRead: some(300),
-		killPod: some(20), metrics: some(8), lie: some(3), skew: some(2000),
+		killPod: some(20), metrics: some(8), falseFailure: some(3), skew: some(2000),
 		deploy: 4 + rng.IntN(12), revert: some(8), scale: some(10), zero: some(4), pause: some(6),
 		abort: some(6), approve: some(30), retry: some(10), promote: some(6),
 		steps: some(6), rewrite: some(6), strip: some(4), remove: some(2),

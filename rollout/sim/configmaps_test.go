@@ -5,35 +5,34 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// configName is the ConfigMap of a template, without which no pod of that starts.
+// configName returns the name of the ConfigMap that pods of t need in order to start.
 func configName(t template) string { return "web-" + t.String() }
 
-// pushConfig is what a push with a template does to ConfigMaps: it brings its own, and takes
-// the others away, at once or some time later.
-func (w *World) pushConfig(t template) {
-	if !w.cfg.Prunes {
+// pushConfig creates the ConfigMap of t, and prunes the others either now or later.
+func (env *environment) pushConfig(t template) {
+	if !env.cfg.Prunes {
 		return
 	}
-	w.pruned[t] = false
-	if w.pruning = w.chance(2, 3); !w.pruning {
-		w.prune()
+	env.pruned[t] = false
+	if env.pruning = env.chance(2, 3); !env.pruning {
+		env.prune()
 	}
 }
 
-// prune takes away the ConfigMaps that are not in Git any more.
-func (w *World) prune() {
-	w.pruning = false
-	for t := range w.pruned {
-		w.pruned[t] = template(t) != w.target.live().template
+// prune deletes the ConfigMaps that are no longer in Git.
+func (env *environment) prune() {
+	env.pruning = false
+	for t := range env.pruned {
+		env.pruned[t] = template(t) != env.target.live().template
 	}
-	w.touched = true
-	w.log("gitops: prunes all ConfigMaps but %s", configName(w.target.live().template))
+	env.touched = true
+	env.log("gitops: prunes all ConfigMaps but %s", configName(env.target.live().template))
 }
 
-// observeStable shows what the pods of the stable version lack while another one is held.
+// observeStable adds the stable version's missing ConfigMap to the input, while another version is held.
 func (p *process) observeStable(in *decide.Input) {
-	stable, newest := hashNamed(in.Rollout.Status.Stable.Revision), p.w.target.at(p.View[kindTarget]).template
-	if !in.Fresh || stable.template == newest || !p.w.pruned[stable.template] {
+	stable, newest := hashNamed(in.Rollout.Status.Stable.Revision), p.env.target.at(p.View[kindTarget]).template
+	if !in.Fresh || stable.template == newest || !p.env.pruned[stable.template] {
 		return
 	}
 	for i := range in.Sets {
@@ -43,14 +42,13 @@ func (p *process) observeStable(in *decide.Input) {
 	}
 }
 
-// checkConfig: H23, at rest people are told of the ConfigMap without which the stable version
-// cannot start pods.
-func (w *World) checkConfig() {
-	st, t := w.status(), w.target.live()
+// checkConfig checks H23: at rest, the status reports a missing ConfigMap that keeps stable pods from starting.
+func (env *environment) checkConfig() {
+	st, t := env.status(), env.target.live()
 	stable := hashNamed(st.Stable.Revision)
-	s := w.sets.live().find(stable)
-	if s != nil && t.template != stable.template && t.paused && s.available < s.size && w.pruned[stable.template] &&
-		st.Stable.Trouble == "" && !w.exemptIf(st.Release.Stage == v1alpha1.StageAdopting || w.rollout.live().DeletionTimestamp != nil, configUntold) {
-		w.violate("H23", "%s lacks pods, and nobody is told that ConfigMap %s is gone", stable, configName(stable.template))
+	s := env.sets.live().find(stable)
+	if s != nil && t.template != stable.template && t.paused && s.available < s.size && env.pruned[stable.template] &&
+		st.Stable.Trouble == "" && !env.exemptIf(st.Release.Stage == v1alpha1.StageAdopting || env.rollout.live().DeletionTimestamp != nil, configUnreported) {
+		env.violate("H23", "%s lacks pods, and the status does not report that ConfigMap %s is gone", stable, configName(stable.template))
 	}
 }

@@ -10,28 +10,28 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// crashWorld is one release in calm weather, from a new template to its end.
-func crashWorld(routes int, switched bool, hold v1alpha1.HoldMode, q quality) *World {
+// newCrashEnvironment returns a fault-free environment in which a new template was just pushed.
+func newCrashEnvironment(routes int, switched bool, hold v1alpha1.HoldMode, q quality) *environment {
 	cfg := Config{Replicas: 3, Surge: 1, HistoryLimit: 10, Labelled: true, Hold: hold, PinPolicy: true, SplitPolicy: true,
 		ExemptRevert: true, Deadline: "10m", Drain: "30s", Routes: routes, Switched: switched,
 		Steps: parseSteps("34:hold=1m,100"), Analysis: &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "golden"}}}}
-	w := newWorld(1, cfg)
-	w.Calm = true
-	w.quality[2] = q
-	for w.Breathe() {
+	env := newEnvironment(1, cfg)
+	env.Calm = true
+	env.quality[2] = q
+	for env.Breathe() {
 	}
-	w.deploy(2, "alice")
-	return w
+	env.deploy(2, "alice")
+	return env
 }
 
-// end is what must be the same however the leader died.
-func (w *World) end() string {
-	st := w.status()
+// end describes the final state, which crashes must not change.
+func (env *environment) end() string {
+	st := env.status()
 	return fmt.Sprintf("%s %s stable %s canary %s failed %s\n%s", stageOf(st), st.Release.Cause, st.Stable.Revision, st.Canary.Revision,
-		st.Release.FailedRevision, strings.ReplaceAll(w.objects(), "; ", "\n"))
+		st.Release.FailedRevision, strings.ReplaceAll(env.objects(), "; ", "\n"))
 }
 
-// TestCrashes lets the leader die at every pair of micro-steps of a release: H6.
+// TestCrashes checks H6 by crashing the leader at every pair of reconcile steps in a release.
 func TestCrashes(t *testing.T) {
 	runs, most := 0, 0
 	for _, c := range []struct {
@@ -46,20 +46,20 @@ func TestCrashes(t *testing.T) {
 		{"HoldPaused", 1, false, v1alpha1.HoldPaused},
 	} {
 		for q := good; q < qualities; q++ {
-			plain := crashWorld(c.routes, c.switched, c.hold, q)
+			plain := newCrashEnvironment(c.routes, c.switched, c.hold, q)
 			n := plain.SettleWithCrashes(plain, 0, 0)
 			want, writes := plain.end(), plain.ledger.writes
 			for first := 1; first <= n; first++ {
 				for second := first; second <= n+8; second++ {
-					w := crashWorld(c.routes, c.switched, c.hold, q)
-					w.SettleWithCrashes(w, first, second)
-					if len(w.Violations) > 0 {
-						t.Fatalf("%s, pods %d, crashes after %d and %d: %v", c.name, q, first, second, w.Violations)
+					env := newCrashEnvironment(c.routes, c.switched, c.hold, q)
+					env.SettleWithCrashes(env, first, second)
+					if len(env.Violations) > 0 {
+						t.Fatalf("%s, pods %d, crashes after %d and %d: %v", c.name, q, first, second, env.Violations)
 					}
-					if diff := cmp.Diff(want, w.end()); diff != "" {
+					if diff := cmp.Diff(want, env.end()); diff != "" {
 						t.Fatalf("%s, pods %d, crashes after %d and %d end otherwise:\n%s", c.name, q, first, second, diff)
 					}
-					most = max(most, w.ledger.writes-writes)
+					most = max(most, env.ledger.writes-writes)
 					runs++
 				}
 			}

@@ -7,43 +7,42 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// deploymentController is the controller of Deployments in
-// kube-controller-manager, modelled line by line as to which ReplicaSet it
-// prefers, scales, creates and deletes. It reads caches; its writes carry the
+// deploymentController models the Kubernetes Deployment controller. It follows the original line by line
+// in choosing which ReplicaSet to scale, create or delete. It reads from caches, and writes with the
 // resourceVersion that it read.
 type deploymentController struct {
 	target, sets version
-	// retry says that its last write failed, or was refused.
+	// retry is true if the last write failed or was rejected.
 	retry bool
-	// seen are the versions of its last pass.
+	// seenTarget and seenSets are the versions that the last sync read.
 	seenTarget, seenSets version
-	// pass is used again each time: allocating it would slow the simulation.
-	pass dcPass
+	// current is reused, because allocating it for each sync would slow the simulation.
+	current deploymentSync
 }
 
-// pending says whether it has anything to look at.
+// pending reports whether the controller needs to sync.
 func (d *deploymentController) pending() bool {
 	return d.retry || d.seenTarget != d.target || d.seenSets != d.sets
 }
 
-// dcPass is one sync of one Deployment.
-type dcPass struct {
-	w    *World
+// deploymentSync is one sync of one Deployment.
+type deploymentSync struct {
+	env  *environment
 	d    target
 	all  [2 * maxTemplates]set
 	n    int
 	fail bool
 }
 
-// syncDeployment is one pass over the Deployment.
-func (w *World) syncDeployment() {
-	w.dc.seenTarget, w.dc.seenSets, w.dc.retry = w.dc.target, w.dc.sets, false
-	p := &w.dc.pass
-	p.w, p.d, p.n, p.fail = w, *w.target.at(w.dc.target), 0, false
-	if p.d.uid == 0 || w.target.live().uid != p.d.uid {
+// syncDeployment runs one sync of the Deployment controller.
+func (env *environment) syncDeployment() {
+	env.dc.seenTarget, env.dc.seenSets, env.dc.retry = env.dc.target, env.dc.sets, false
+	p := &env.dc.current
+	p.env, p.d, p.n, p.fail = env, *env.target.at(env.dc.target), 0, false
+	if p.d.uid == 0 || env.target.live().uid != p.d.uid {
 		return
 	}
-	cached := w.sets.at(w.dc.sets)
+	cached := env.sets.at(env.dc.sets)
 	for i := range cached.n {
 		s := &p.all[p.n]
 		*s = cached.list[i]
@@ -51,26 +50,26 @@ func (w *World) syncDeployment() {
 			continue
 		}
 		if s.owner != decide.OwnerTarget && !p.write(s, "adopts", func(s *set) { s.owner = decide.OwnerTarget }) {
-			w.dc.retry = true
+			env.dc.retry = true
 			return
 		}
 		p.n++
 	}
 	p.sync()
-	w.dc.retry = w.dc.retry || p.fail
+	env.dc.retry = env.dc.retry || p.fail
 }
 
-func (p *dcPass) sync() {
+func (p *deploymentSync) sync() {
 	if p.d.actsPaused != p.d.paused {
-		// Its condition is written first, with the resourceVersion of its cache.
-		if p.w.target.Head() != p.w.dc.target {
+		// The controller first updates the paused condition, using the cached resourceVersion.
+		if p.env.target.Head() != p.env.dc.target {
 			p.fail = true
 			return
 		}
-		p.w.target.next().actsPaused = p.d.paused
-		p.w.touched = true
-		p.w.log("deployment controller sees paused %t", p.d.paused)
-		p.w.dc.target = p.w.target.Head()
+		p.env.target.next().actsPaused = p.d.paused
+		p.env.touched = true
+		p.env.log("deployment controller sees paused %t", p.d.paused)
+		p.env.dc.target = p.env.target.Head()
 	}
 	if p.d.paused || p.isScalingEvent() {
 		newSet := p.newSet(false)
@@ -102,9 +101,9 @@ func (p *dcPass) sync() {
 	p.status()
 }
 
-// write changes a ReplicaSet by compare-and-swap, both the live one and the copy.
-func (p *dcPass) write(s *set, what string, change func(*set)) bool {
-	live := p.w.sets.live().byID(s.id)
+// write updates a ReplicaSet by compare-and-swap, and applies the same change to the local copy s.
+func (p *deploymentSync) write(s *set, what string, change func(*set)) bool {
+	live := p.env.sets.live().byID(s.id)
 	if live == nil || live.rv != s.rv {
 		p.fail = true
 		return false
@@ -112,21 +111,21 @@ func (p *dcPass) write(s *set, what string, change func(*set)) bool {
 	before := *live
 	change(s)
 	s.rv++
-	ns := p.w.sets.next().byID(s.id)
+	ns := p.env.sets.next().byID(s.id)
 	change(ns)
 	ns.rv++
-	p.w.touched = true
-	p.w.log("deployment controller %s %s: size %d", what, s.hash, ns.size)
-	p.w.checkDeploymentWrite(&before, ns)
+	p.env.touched = true
+	p.env.log("deployment controller %s %s: size %d", what, s.hash, ns.size)
+	p.env.checkDeploymentWrite(&before, ns)
 	return true
 }
 
-// status records that the generation was acted on.
-func (p *dcPass) status() {
+// status updates status.observedGeneration and status.replicas.
+func (p *deploymentSync) status() {
 	if p.fail {
 		return
 	}
-	live := p.w.target.live()
+	live := p.env.target.live()
 	pods := int32(0)
 	for i := range p.n {
 		pods += p.all[i].pods
@@ -134,10 +133,10 @@ func (p *dcPass) status() {
 	if live.observed >= p.d.generation && live.statusReplicas == pods {
 		return
 	}
-	t := p.w.target.next()
+	t := p.env.target.next()
 	t.observed = max(t.observed, p.d.generation)
 	t.statusReplicas = pods
-	p.w.touched = true
+	p.env.touched = true
 }
 
 // byAge sorts as the controller does: by creation, then by name.
@@ -151,8 +150,8 @@ func byAge(a, b *set) int {
 	return 1
 }
 
-// sorted are the sets for which keep is true, in an order.
-func (p *dcPass) sorted(keep func(*set) bool, order func(a, b *set) int) []*set {
+// sorted returns the ReplicaSets for which keep is true, in the given order.
+func (p *deploymentSync) sorted(keep func(*set) bool, order func(a, b *set) int) []*set {
 	list := make([]*set, 0, p.n)
 	for i := range p.n {
 		if keep(&p.all[i]) {
@@ -165,8 +164,9 @@ func (p *dcPass) sorted(keep func(*set) bool, order func(a, b *set) int) []*set 
 
 func active(s *set) bool { return s.size > 0 }
 
-// newSet finds the oldest set with the Deployment's template, or makes one.
-func (p *dcPass) newSet(create bool) *set {
+// newSet returns the oldest ReplicaSet with the Deployment's template. If there is none and create is
+// true, it creates one.
+func (p *deploymentSync) newSet(create bool) *set {
 	var found *set
 	for i := range p.n {
 		if s := &p.all[i]; s.hash.template == p.d.template && (found == nil || byAge(s, found) < 0) {
@@ -174,9 +174,9 @@ func (p *dcPass) newSet(create bool) *set {
 		}
 	}
 	if found != nil {
-		// It copies the Deployment's annotations to the set.
-		if p.d.vetoed && !found.vetoed {
-			p.write(found, "annotates", func(s *set) { s.vetoed = true })
+		// The controller copies the Deployment's annotations to the ReplicaSet.
+		if p.d.locked && !found.locked {
+			p.write(found, "annotates", func(s *set) { s.locked = true })
 		}
 		return found
 	}
@@ -186,37 +186,36 @@ func (p *dcPass) newSet(create bool) *set {
 	return p.create()
 }
 
-// create makes the new set, unless the veto refuses it.
-func (p *dcPass) create() *set {
+// create creates the new ReplicaSet, unless the handover lock forbids it.
+func (p *deploymentSync) create() *set {
 	h := hash{template: p.d.template}
-	if p.d.vetoed {
-		p.w.log("deployment controller may not create %s: vetoed", h)
+	if p.d.locked {
+		p.env.log("deployment controller may not create %s: locked", h)
 		p.fail = true
 		return nil
 	}
-	if p.w.sets.live().find(h) != nil {
+	if p.env.sets.live().find(h) != nil {
 		p.fail = true
 		return nil
 	}
-	// As the real one does, in one write with the size that the rolling update
-	// allows.
-	size := max(0, min(p.d.replicas+p.w.cfg.Surge-p.total(), p.d.replicas))
-	p.w.lastID++
-	s := set{id: p.w.lastID, rv: 1, hash: h, owner: decide.OwnerTarget, labelled: true, ownerUID: p.d.uid,
-		size: size, created: p.w.Now.Unix(), desired: p.d.replicas, max: p.d.replicas + p.w.cfg.Surge}
-	ns := p.w.sets.next()
+	// Like the real controller, start with the size that the rolling update allows.
+	size := max(0, min(p.d.replicas+p.env.cfg.Surge-p.total(), p.d.replicas))
+	p.env.lastID++
+	s := set{id: p.env.lastID, rv: 1, hash: h, owner: decide.OwnerTarget, labelled: true, ownerUID: p.d.uid,
+		size: size, created: p.env.Now.Unix(), desired: p.d.replicas, max: p.d.replicas + p.env.cfg.Surge}
+	ns := p.env.sets.next()
 	ns.list[ns.n] = s
 	ns.n++
 	p.all[p.n] = s
 	p.n++
-	p.w.touched = true
-	p.w.log("deployment controller creates %s with size %d", h, size)
-	p.w.checkDeploymentWrite(&set{hash: h}, &s)
+	p.env.touched = true
+	p.env.log("deployment controller creates %s with size %d", h, size)
+	p.env.checkDeploymentWrite(&set{hash: h}, &s)
 	return &p.all[p.n-1]
 }
 
-// total is the size of all sets.
-func (p *dcPass) total() int32 {
+// total returns the sum of all ReplicaSet sizes.
+func (p *deploymentSync) total() int32 {
 	n := int32(0)
 	for i := range p.n {
 		n += p.all[i].size
@@ -224,11 +223,11 @@ func (p *dcPass) total() int32 {
 	return n
 }
 
-// scaleTo sets the size of a set, with the annotations about the Deployment.
-func (p *dcPass) scaleTo(s *set, size int32) {
-	d, m := p.d.replicas, p.d.replicas+p.w.cfg.Surge
+// scaleTo resizes a ReplicaSet and updates its desired-replicas and max-replicas annotations.
+func (p *deploymentSync) scaleTo(s *set, size int32) {
+	d, m := p.d.replicas, p.d.replicas+p.env.cfg.Surge
 	if p.d.replicas == 0 {
-		m = p.w.cfg.Surge
+		m = p.env.cfg.Surge
 	}
 	if s.size == size && s.desired == d && s.max == m {
 		return
@@ -236,8 +235,8 @@ func (p *dcPass) scaleTo(s *set, size int32) {
 	p.write(s, "scales", func(s *set) { s.size, s.desired, s.max = size, d, m })
 }
 
-// isScalingEvent: the Deployment's replicas have changed.
-func (p *dcPass) isScalingEvent() bool {
+// isScalingEvent reports whether the Deployment's replicas have changed.
+func (p *deploymentSync) isScalingEvent() bool {
 	for i := range p.n {
 		if s := &p.all[i]; active(s) && s.desired >= 0 && s.desired != p.d.replicas {
 			return true
@@ -246,8 +245,8 @@ func (p *dcPass) isScalingEvent() bool {
 	return false
 }
 
-// scale sizes the sets while the Deployment is paused or is being scaled.
-func (p *dcPass) scale(newSet *set) {
+// scale resizes the ReplicaSets while the Deployment is paused or being scaled.
+func (p *deploymentSync) scale(newSet *set) {
 	if one := p.activeOrLatest(newSet); one != nil {
 		if one.size != p.d.replicas {
 			p.scaleTo(one, p.d.replicas)
@@ -265,9 +264,9 @@ func (p *dcPass) scale(newSet *set) {
 	p.proportion()
 }
 
-// activeOrLatest is the only active set; without any the new one, else the
-// newest.
-func (p *dcPass) activeOrLatest(newSet *set) *set {
+// activeOrLatest returns the only active ReplicaSet, or nil if there are several. If none is active, it
+// returns newSet, or else the newest ReplicaSet.
+func (p *deploymentSync) activeOrLatest(newSet *set) *set {
 	var only, latest *set
 	n := 0
 	for i := range p.n {
@@ -291,11 +290,11 @@ func (p *dcPass) activeOrLatest(newSet *set) *set {
 	}
 }
 
-// proportion spreads the replicas over several active sets.
-func (p *dcPass) proportion() {
+// proportion distributes the replicas over several active ReplicaSets.
+func (p *deploymentSync) proportion() {
 	allowed := int32(0)
 	if p.d.replicas > 0 {
-		allowed = p.d.replicas + p.w.cfg.Surge
+		allowed = p.d.replicas + p.env.cfg.Surge
 	}
 	add := allowed - p.total()
 	order := func(a, b *set) int { // newer first on a tie
@@ -333,8 +332,8 @@ func (p *dcPass) proportion() {
 	}
 }
 
-// share of a set in what is added or taken.
-func (p *dcPass) share(s *set, add, added int32) int32 {
+// share returns how many of the added or removed replicas go to s.
+func (p *deploymentSync) share(s *set, add, added int32) int32 {
 	if s.size == 0 || add == added {
 		return 0
 	}
@@ -347,7 +346,7 @@ func (p *dcPass) share(s *set, add, added int32) int32 {
 			before = p.d.statusReplicas
 		}
 		if before > 0 {
-			fraction = int32(math.Round(float64(s.size)*float64(p.d.replicas+p.w.cfg.Surge)/float64(before))) - s.size
+			fraction = int32(math.Round(float64(s.size)*float64(p.d.replicas+p.env.cfg.Surge)/float64(before))) - s.size
 		}
 	}
 	if add > 0 {
@@ -356,17 +355,17 @@ func (p *dcPass) share(s *set, add, added int32) int32 {
 	return max(fraction, add-added)
 }
 
-// growth is the size that the rolling update allows the new set.
-func (p *dcPass) growth(s *set) int32 {
-	room := p.d.replicas + p.w.cfg.Surge - p.total()
+// growth returns the size that the rolling update allows for the new ReplicaSet.
+func (p *deploymentSync) growth(s *set) int32 {
+	room := p.d.replicas + p.env.cfg.Surge - p.total()
 	if room <= 0 {
 		return s.size
 	}
 	return s.size + min(room, p.d.replicas-s.size)
 }
 
-// reconcileNew sizes the new set; true if it did.
-func (p *dcPass) reconcileNew(s *set) bool {
+// reconcileNew resizes the new ReplicaSet, and reports whether that was needed.
+func (p *deploymentSync) reconcileNew(s *set) bool {
 	switch {
 	case s == nil || s.size == p.d.replicas:
 		return false
@@ -381,13 +380,13 @@ func (p *dcPass) reconcileNew(s *set) bool {
 	return false
 }
 
-// reconcileOld takes pods of old sets away; true if it did.
-func (p *dcPass) reconcileOld(newSet *set) bool {
+// reconcileOld scales down old ReplicaSets, and reports whether it scaled any.
+func (p *deploymentSync) reconcileOld(newSet *set) bool {
 	old := p.sorted(func(s *set) bool { return s != newSet && active(s) }, byAge)
 	if len(old) == 0 || newSet == nil {
 		return false
 	}
-	least := p.d.replicas - p.w.cfg.Unavailable
+	least := p.d.replicas - p.env.cfg.Unavailable
 	room := p.total() - least - (newSet.size - newSet.available)
 	if room <= 0 {
 		return false
@@ -415,24 +414,24 @@ func (p *dcPass) reconcileOld(newSet *set) bool {
 	return scaled
 }
 
-// cleanup deletes the oldest empty sets beyond the history limit.
-func (p *dcPass) cleanup(newSet *set) {
+// cleanup deletes the oldest empty ReplicaSets beyond the history limit.
+func (p *deploymentSync) cleanup(newSet *set) {
 	old := p.sorted(func(s *set) bool { return s != newSet }, byAge)
-	excess := len(old) - p.w.cfg.HistoryLimit
+	excess := len(old) - p.env.cfg.HistoryLimit
 	for _, s := range old {
 		if excess <= 0 {
 			return
 		}
 		excess--
-		live := p.w.sets.live().byID(s.id)
+		live := p.env.sets.live().byID(s.id)
 		if s.size != 0 || s.pods != 0 || live == nil || live.rv != s.rv {
 			continue
 		}
-		if s.hash.String() == p.w.status().Stable.Revision {
-			p.w.ledger.cleaned = s.hash
+		if s.hash.String() == p.env.status().Stable.Revision {
+			p.env.ledger.cleaned = s.hash
 		}
-		p.w.sets.next().remove(s.id)
-		p.w.touched = true
-		p.w.log("deployment controller deletes %s from the history", s.hash)
+		p.env.sets.next().remove(s.id)
+		p.env.touched = true
+		p.env.log("deployment controller deletes %s from the history", s.hash)
 	}
 }

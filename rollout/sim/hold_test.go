@@ -8,41 +8,41 @@ import (
 // This file checks that the workload runs only versions that were promoted: H14, H24, I14 and I15, and
 // the beginning of the handover.
 
-// isPausedByUser reports whether the pause of the workload is not Weir's.
-func (w *World) isPausedByUser(t *target) bool {
-	return t.paused && w.ledger.wantsPause
+// isPausedByUser reports whether a user, rather than Weir, has paused the workload.
+func (env *environment) isPausedByUser(t *target) bool {
+	return t.paused && env.ledger.wantsPause
 }
 
 // overlookPause waives H24 for a user's pause that Weir cannot tell from its own.
-func (w *World) overlookPause() {
-	w.exemptIf(w.ledger.wantsPause, pauseOverlooked)
-	w.ledger.wantsPause = false
+func (env *environment) overlookPause() {
+	env.exemptIf(env.ledger.wantsPause, pauseOverlooked)
+	env.ledger.wantsPause = false
 }
 
 // noteRejection remembers the version of a rollback if deleting the Rollout must not ship it.
-func (w *World) noteRejection(old, now *v1alpha1.RolloutStatus) {
-	l := &w.ledger
+func (env *environment) noteRejection(old, now *v1alpha1.RolloutStatus) {
+	l := &env.ledger
 	switch now.Release.Cause {
 	case v1alpha1.CauseFailed, v1alpha1.CauseUserAbort, v1alpha1.CauseDeadlineExceeded:
 	case v1alpha1.CauseDeleted:
 		if !l.verified && stageOf(old) == v1alpha1.StageProgressing && old.Release.StepIndex == 0 {
-			w.exemptIf((l.served || l.podsUp) && now.Release.FailedRevision == "", servedUnconfirmed)
+			env.exemptIf((l.served || l.podsUp) && now.Release.FailedRevision == "", servedUnconfirmed)
 			return
 		}
 	default:
 		return
 	}
-	l.rejected, l.changesAtRejection = hashNamed(old.Canary.Revision).template, w.target.live().changes
-	if w.target.live().template != l.rejected {
+	l.rejected, l.changesAtRejection = hashNamed(old.Canary.Revision).template, env.target.live().changes
+	if env.target.live().template != l.rejected {
 		l.changesAtRejection--
 	}
 }
 
-// checkNewStable checks H14 for a record that changes the stable version. Without one, any template
-// may be resumed.
-func (w *World) checkNewStable(p *process, old, now *v1alpha1.RolloutStatus) {
-	l, stable := &w.ledger, hashNamed(now.Stable.Revision)
-	l.blessed[stable.template], l.cleaned = true, hash{}
+// checkNewStable checks H14 for a status update that changes the stable version. Forgetting the stable
+// version is unsafe, because any template may then be resumed.
+func (env *environment) checkNewStable(p *process, old, now *v1alpha1.RolloutStatus) {
+	l, stable := &env.ledger, hashNamed(now.Stable.Revision)
+	l.mayRun[stable.template], l.cleaned = true, hash{}
 	l.restoredHeld = l.restoredHeld && stable.template == 0
 	if stable.template == l.rejected {
 		l.rejected = 0
@@ -51,71 +51,71 @@ func (w *World) checkNewStable(p *process, old, now *v1alpha1.RolloutStatus) {
 		return
 	}
 	switch seen := &p.kept.sets; {
-	case seen.find(hashNamed(old.Stable.Revision)) == nil && w.exempt(stableForgottenGone):
+	case seen.find(hashNamed(old.Stable.Revision)) == nil && env.exempt(stableForgottenGone):
 	default:
-		w.violate("H14", "stable %s is forgotten, and its set is there", old.Stable.Revision)
+		env.violate("H14", "stable %s is forgotten, and its set is there", old.Stable.Revision)
 	}
 }
 
-// checkLetGo checks H14 and H24 for a workload whose Rollout is gone.
-func (w *World) checkLetGo(before, t *target) {
-	l := &w.ledger
+// checkUnmanaged checks H14 and H24 for a workload whose Rollout is gone.
+func (env *environment) checkUnmanaged(before, t *target) {
+	l := &env.ledger
 	l.leftPaused, l.restoredHeld = t.paused, l.restoredHeld && t.paused
 	if !before.paused || t.paused {
 		return
 	}
-	if w.isPausedByUser(before) {
-		w.violate("H24", "the workload is resumed, and it was not Weir that had paused it")
+	if env.isPausedByUser(before) {
+		env.violate("H24", "the workload is resumed, and it was not Weir that had paused it")
 	}
-	// Only the annotation can tell that a version was rolled back, now that the status is gone.
+	// With the status gone, only the annotation shows that a version was rolled back.
 	switch unmarked := before.mark != byRollback; {
 	case t.template != l.rejected:
-	case unmarked && t.changes != l.changesAtRejection && w.exempt(rejectedPushedAgain):
-	case unmarked && (l.forced || l.unguarded) && w.exempt(rejectedUnmarked):
+	case unmarked && t.changes != l.changesAtRejection && env.exempt(rejectedPushedAgain):
+	case unmarked && (l.forced || l.unguarded) && env.exempt(rejectedUnmarked):
 	default:
-		w.violate("H14", "template %s is let go, which was rolled back", t.template)
+		env.violate("H14", "template %s is resumed, although it was rolled back", t.template)
 	}
-	w.resumed(t.template)
+	env.resumed(t.template)
 }
 
 // checkUnpause checks H14 and H24.
-func (w *World) checkUnpause(p *process) {
-	t, ro := w.target.live(), w.rollout.live()
-	if w.isPausedByUser(t) {
-		w.violate("H24", "the workload is resumed, and it was not Weir that had paused it")
+func (env *environment) checkUnpause(p *process) {
+	t, ro := env.target.live(), env.rollout.live()
+	if env.isPausedByUser(t) {
+		env.violate("H24", "the workload is resumed, and it was not Weir that had paused it")
 	}
 	switch {
-	case ro.exists && w.mayResume(p, &ro.Rollout):
-	case w.rollout.Head() != p.rv && w.mayResume(p, &p.rollout) && w.exempt(staleResume):
+	case ro.exists && env.mayResume(p, &ro.Rollout):
+	case env.rollout.Head() != p.rv && env.mayResume(p, &p.rollout) && env.exempt(staleResume):
 	default:
-		w.violate("H14", "the workload is resumed at template %s, and stable is %s", t.template, ro.Status.Stable.Revision)
+		env.violate("H14", "the workload is resumed at template %s, and stable is %s", t.template, ro.Status.Stable.Revision)
 	}
-	w.resumed(t.template)
+	env.resumed(t.template)
 }
 
 // resumed remembers that Weir has let the workload roll to a template.
-func (w *World) resumed(t template) {
-	st := w.status()
-	w.ledger.blessed[t] = true
+func (env *environment) resumed(t template) {
+	st := env.status()
+	env.ledger.mayRun[t] = true
 	if t != hashNamed(st.Stable.Revision).template && (stageOf(st) != v1alpha1.StageAdopting || t != hashNamed(st.Canary.Revision).template) {
-		w.ledger.bypassed = true
+		env.ledger.bypassed = true
 	}
 }
 
 // mayResume reports whether a Rollout allows the workload to roll to its template.
-func (w *World) mayResume(p *process, ro *v1alpha1.Rollout) bool {
-	t, st := w.target.live(), &ro.Status
+func (env *environment) mayResume(p *process, ro *v1alpha1.Rollout) bool {
+	t, st := env.target.live(), &ro.Status
 	stable, canary := hashNamed(st.Stable.Revision), hashNamed(st.Canary.Revision)
-	deleting, rejected := ro.DeletionTimestamp != nil, t.template == w.ledger.rejected
+	deleting, rejected := ro.DeletionTimestamp != nil, t.template == env.ledger.rejected
 	switch {
 	case t.template == stable.template:
 		return true
 	case stable.template == 0:
-		return deleting || !w.hasOlderVersion(p)
+		return deleting || !env.hasOlderVersion(p)
 	case stageOf(st) == v1alpha1.StageAdopting:
-		return t.template == canary.template && (follows(w.sets.live(), st) || follows(&p.kept.sets, st))
+		return t.template == canary.template && (follows(env.sets.live(), st) || follows(&p.kept.sets, st))
 	case !deleting && t.replicas == 0:
-		return ro.Spec.OnScaledToZero == v1alpha1.ZeroPromote || p.on.sets.find(stable) == nil && w.exempt(nothingToReturnTo)
+		return ro.Spec.OnScaledToZero == v1alpha1.ZeroPromote || p.on.sets.find(stable) == nil && env.exempt(nothingToReturnTo)
 	case !deleting:
 		return false
 	case st.Record.StandIn != "": // A fix that is pushed during an outage is rolled out.
@@ -123,50 +123,50 @@ func (w *World) mayResume(p *process, ro *v1alpha1.Rollout) bool {
 	case stageOf(st).UnderWay(), ro.Spec.DeletionPolicy == v1alpha1.DeletionKeepPaused:
 		return false
 	default:
-		return !rejected || ro.Spec.DeletionPolicy == v1alpha1.DeletionRelease || !p.sawStable(stable) && w.exempt(nothingToReturnTo)
+		return !rejected || ro.Spec.DeletionPolicy == v1alpha1.DeletionRelease || !p.sawStable(stable) && env.exempt(nothingToReturnTo)
 	}
 }
 
-// sawStable reports whether the process has seen the stable set as one of the workload's.
+// sawStable reports whether p has read a stable ReplicaSet that belongs to the current Deployment.
 func (p *process) sawStable(stable hash) bool {
 	s := p.kept.sets.find(stable)
 	return s != nil && s.ownerUID == p.kept.target.uid
 }
 
-// checkHandover checks H5 at the beginning of the handover. What the process checked must have been
-// right. Only what has changed between that check and the write is a race.
-func (w *World) checkHandover(p *process, e *decide.Effect, st *v1alpha1.RolloutStatus) {
+// checkHandover checks H5 at the start of the handover. The preconditions must have held when p checked
+// them. Only a change between the check and the write is exempt as a race.
+func (env *environment) checkHandover(p *process, e *decide.Effect, st *v1alpha1.RolloutStatus) {
 	h := hashNamed(e.Revision)
-	t, c := w.target.live(), w.sets.live().find(h)
+	t, c := env.target.live(), env.sets.live().find(h)
 	full := func(c *set, t *target) bool { return c != nil && c.size == t.replicas && c.available >= t.replicas }
 	switch recorded := &p.rollout.Status; {
 	case stageOf(recorded) != v1alpha1.StageAdopting || recorded.Canary.Revision != e.Revision:
-		w.violate("H5", "the handover of %s begins in %s", h, stageOf(recorded))
+		env.violate("H5", "the handover of %s begins in %s", h, stageOf(recorded))
 	case !full(p.on.sets.find(h), &p.on.target) || p.on.target.template != h.template && (!p.on.target.paused || !isQueued(recorded, p.on.revision())):
-		w.violate("H5", "the handover of %s begins without all of its pods, or at another template", h)
-	case stageOf(st) != v1alpha1.StageAdopting && w.stale(p) && w.exempt(staleHandover):
+		env.violate("H5", "the handover of %s begins without all of its pods, or at another template", h)
+	case stageOf(st) != v1alpha1.StageAdopting && env.stale(p) && env.exempt(staleHandover):
 	case stageOf(st) != v1alpha1.StageAdopting:
-		w.violate("H5", "the handover of %s begins in %s", h, stageOf(st))
-	case !full(c, t) && w.exempt(podsChangedBeforeHandover):
-	case w.shielded() && (w.anySplit() || w.services.live().user.pin != hash{} && w.services.live().user.pin != h):
-		w.violate("H5", "the handover begins before traffic follows the pods")
+		env.violate("H5", "the handover of %s begins in %s", h, stageOf(st))
+	case !full(c, t) && env.exempt(podsChangedBeforeHandover):
+	case env.pinsService() && (env.anySplit() || env.services.live().user.pin != hash{} && env.services.live().user.pin != h):
+		env.violate("H5", "the handover begins before traffic follows the pods")
 	case t.template != p.on.target.template:
-		w.exempt(templateChangedBeforeHandover)
+		env.exempt(templateChangedBeforeHandover)
 	}
-	w.ledger.blessed[h.template] = true
+	env.ledger.mayRun[h.template] = true
 }
 
 // dcIsCurrent reports whether the caches of the Deployment controller are up to date.
-func (w *World) dcIsCurrent() bool {
-	return w.dc.sets == w.sets.Head() && w.dc.target == w.target.Head()
+func (env *environment) dcIsCurrent() bool {
+	return env.dc.sets == env.sets.Head() && env.dc.target == env.target.Head()
 }
 
-// expire takes back what the workload was allowed to run, when it neither does nor can any more.
-func (w *World) expire(st *v1alpha1.RolloutStatus) {
-	if !w.dcIsCurrent() {
+// expire withdraws the permission to run templates that the workload no longer runs and cannot start.
+func (env *environment) expire(st *v1alpha1.RolloutStatus) {
+	if !env.dcIsCurrent() {
 		return
 	}
-	l, t, all := &w.ledger, w.target.live(), w.sets.live()
+	l, t, all := &env.ledger, env.target.live(), env.sets.live()
 	stable := hashNamed(st.Stable.Revision)
 	var used [maxTemplates + 1]bool
 	used[t.template] = !t.paused
@@ -180,51 +180,51 @@ func (w *World) expire(st *v1alpha1.RolloutStatus) {
 		}
 	}
 	for i := range used {
-		l.blessed[i] = l.blessed[i] && used[i]
+		l.mayRun[i] = l.mayRun[i] && used[i]
 	}
-	if s := all.find(stable); s != nil && s.size == t.replicas && !w.runsOther(s) && (t.paused || t.template == stable.template) {
+	if s := all.find(stable); s != nil && s.size == t.replicas && !env.runsOther(s) && (t.paused || t.template == stable.template) {
 		l.bypassed, l.displaced, l.revived = false, false, false
 	}
 }
 
-// checkGrowth checks I14 when the Deployment controller gives a set more pods.
-func (w *World) checkGrowth(before, after *set) {
-	l, t := &w.ledger, w.target.live()
-	// A paused workload gives pods to an empty set only if it sees no set with a size. It then takes the
-	// set of its template, or else the newest one.
-	starts := w.dc.pass.d.paused && before.size == 0
-	second := starts && w.runsOther(after)
+// checkGrowth checks I14 when the Deployment controller scales up a ReplicaSet.
+func (env *environment) checkGrowth(before, after *set) {
+	l, t := &env.ledger, env.target.live()
+	// A paused Deployment scales up an empty ReplicaSet only if it sees no active one. It chooses the
+	// ReplicaSet of its template, or else the newest.
+	starts := env.dc.current.d.paused && before.size == 0
+	second := starts && env.runsOther(after)
 	l.revived = l.revived || second
-	if starts && !second && after.hash.String() != w.status().Stable.Revision {
+	if starts && !second && after.hash.String() != env.status().Stable.Revision {
 		l.displaced = true
 	}
 	switch {
-	case l.blessed[after.hash.template], !w.rollout.live().exists, w.status().Stable.Revision == "":
-	case !t.labelled && w.exempt(labelMissing):
-	case second && w.exempt(revivedBesideStable):
-	case starts && !second && w.exempt(revivedFromZero):
+	case l.mayRun[after.hash.template], !env.rollout.live().exists, env.status().Stable.Revision == "":
+	case !t.labelled && env.exempt(labelMissing):
+	case second && env.exempt(revivedSecondSet):
+	case starts && !second && env.exempt(revivedFromZero):
 	default:
-		w.violate("I14", "the workload gives %s %d pods, which was not promoted", after.hash, after.size)
+		env.violate("I14", "the workload gives %s %d pods, which was not promoted", after.hash, after.size)
 	}
-	l.blessed[after.hash.template] = true
+	l.mayRun[after.hash.template] = true
 }
 
-// checkAsleep checks I15 at rest: a held workload without replicas would start the stable version.
-func (w *World) checkAsleep() {
-	t, all, st := w.target.live(), w.sets.live(), w.status()
+// checkScaledToZero checks I15 at rest: a held workload without replicas would start the stable version.
+func (env *environment) checkScaledToZero() {
+	t, all, st := env.target.live(), env.sets.live(), env.status()
 	stable := all.find(hashNamed(st.Stable.Revision))
 	if t.replicas > 0 || !t.paused || stable == nil {
 		return
 	}
-	p := dcPass{w: w, d: *t}
-	p.d.vetoed = false // It is to write nothing.
+	p := deploymentSync{env: env, d: *t}
+	p.d.locked = false // Keep newSet from writing the annotation.
 	for i := range all.n {
 		if s := all.list[i]; s.owner == decide.OwnerTarget {
 			p.all[p.n] = s
 			p.n++
 		}
 	}
-	if next := p.activeOrLatest(p.newSet(false)); next != nil && !w.ledger.blessed[next.hash.template] {
-		w.violate("I15", "a scale-up would start %s, which was not promoted", next.hash)
+	if next := p.activeOrLatest(p.newSet(false)); next != nil && !env.ledger.mayRun[next.hash.template] {
+		env.violate("I15", "a scale-up would start %s, which was not promoted", next.hash)
 	}
 }

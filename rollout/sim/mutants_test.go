@@ -9,101 +9,99 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// Mutant is a defect that can be switched on, to show that it would be found.
-// Each takes away one rule, in the simulated shell or between shell and core.
+// Mutant is a defect that is injected to show that the simulation detects it. Each removes one rule from
+// the simulated reconciler, or alters the core's input or output.
 type Mutant int
 
 // The mutants.
 const (
 	None Mutant = iota
-	// PodsBeforePin makes canary pods before the user's Service is narrowed.
+	// PodsBeforePin creates canary pods before the user's Service is pinned.
 	PodsBeforePin
-	// AbsoluteLowering writes the weight it believes in, rather than the smaller
-	// one.
-	AbsoluteLowering
-	// NoGenerationRule does not ignore observations older than the record.
+	// AbsoluteDecrease writes the target weight of a decrease even if the route's weight is already lower.
+	AbsoluteDecrease
+	// NoGenerationRule accepts a cached Deployment that is older than the status.
 	NoGenerationRule
-	// NoCAS writes over whatever is there.
+	// NoCAS writes without compare-and-swap.
 	NoCAS
 	// ApprovalWithoutNumber lets an Approval count for every release.
 	ApprovalWithoutNumber
-	// NoLiveRead takes caches for live reads.
+	// NoLiveRead treats cached reads as live reads.
 	NoLiveRead
 	// NoRestoreBeforeHandover hands over while the routes still split.
 	NoRestoreBeforeHandover
-	// ClockNotReset lets the clock of a step run on while its exposure is gone.
+	// ClockNotReset keeps a step's soak timer running after its exposure is lost.
 	ClockNotReset
-	// NoStamp writes objects that carry a newer stamp.
-	NoStamp
-	// NoSeal does not stamp after the record of a rollback.
-	NoSeal
-	// NoSweep leaves sets that belong to no release.
+	// NoToken overwrites objects that have a newer fencing token.
+	NoToken
+	// NoFence does not fence objects at the start of a rollback.
+	NoFence
+	// NoSweep does not delete ReplicaSets that belong to no release.
 	NoSweep
 	// NoSettleRule does not wait for the workload's controller.
 	NoSettleRule
-	// NoCheckBeforeRaise raises without looking at the live objects again.
-	NoCheckBeforeRaise
+	// NoCheckBeforeIncrease increases exposure without checking the live objects again.
+	NoCheckBeforeIncrease
 	// NoTerm gives every process the same name.
 	NoTerm
 	// UnpauseAnything resumes the workload whatever its template.
 	UnpauseAnything
-	// NoTakeoverStamps raises before a new process has stamped the objects.
-	NoTakeoverStamps
-	// NoSetSeal stamps only the routes after the record of a rollback.
-	NoSetSeal
-	// NoStampInForce takes an exposure for in force whatever its stamp.
-	NoStampInForce
-	// NoBackendStamp does not stamp the canary's Services.
-	NoBackendStamp
+	// NoTakeoverFence lets a new leader increase exposure before it has fenced the objects.
+	NoTakeoverFence
+	// NoSetFence fences the routes at the start of a rollback, but not the ReplicaSet.
+	NoSetFence
+	// AppliedWithoutToken treats a weight as applied even if the route has an old fencing token.
+	AppliedWithoutToken
+	// NoBackendFence does not fence the canary Services.
+	NoBackendFence
 	// ConfirmBeforeRead confirms an effect before it reads the object, rather than
 	// between read and write.
 	ConfirmBeforeRead
-	// NoPruning leaves sets of the history that the workload's controller would
-	// prefer.
+	// NoPruning keeps old ReplicaSets that the Deployment controller would prefer to the canary.
 	NoPruning
-	// KeepExtras lowers the weight, and leaves the extras that a route carries.
-	KeepExtras
-	// ExtrasByIndex keeps the extras of a step that was edited.
-	ExtrasByIndex
-	// PreviewLeft takes the canary's pods from under the preview.
+	// KeepRules decreases a route's weight, but keeps its routing rules.
+	KeepRules
+	// RulesByIndex keeps the old routing rules of an edited step.
+	RulesByIndex
+	// PreviewLeft deletes the canary pods while the preview Service selects them.
 	PreviewLeft
-	// NothingIsFew takes missing data for too few requests.
-	NothingIsFew
-	// AlwaysEnforced lets an analysis decide that only reports.
+	// NoDataIsLowTraffic treats missing data as low traffic.
+	NoDataIsLowTraffic
+	// AlwaysEnforced enforces a report-only analysis.
 	AlwaysEnforced
-	// IdleIsFew takes a canary without work for one with too few requests.
-	IdleIsFew
-	// BlameForDrains takes pods that were taken away for pods that have failed.
+	// IdleIsLowTraffic treats an idle canary as one with low traffic.
+	IdleIsLowTraffic
+	// BlameForDrains treats drained pods as failed pods.
 	BlameForDrains
 	// DeadlineOfStep counts the deadline of a pod from the beginning of the step.
 	DeadlineOfStep
-	// CondemnAlone takes a failure of the only pod for one of the version.
-	CondemnAlone
-	// ShipsAtZero promotes what is pushed at zero replicas at once.
+	// NoOutlierCheck blames the version for a failure of its only pod.
+	NoOutlierCheck
+	// ShipsAtZero immediately promotes a template that is pushed at zero replicas.
 	ShipsAtZero
-	// WaitForTheLast keeps a set until its last pod has ended, which some never do.
-	WaitForTheLast
-	// PauseIsOurs takes each pause for Weir's own.
+	// WaitForLastPod keeps a ReplicaSet until its last pod has terminated, which may never happen.
+	WaitForLastPod
+	// PauseIsOurs treats every pause as Weir's own.
 	PauseIsOurs
-	// NothingLetGo leaves a workload paused whose Rollout is gone.
-	NothingLetGo
-	// TurnedIsMeant leaves a Service as the push has turned it.
-	TurnedIsMeant
-	// AnewUnseen does not miss a Service that the caches do not have.
-	AnewUnseen
-	// RollBackToNothing takes stable for available when a release is rolled back.
+	// OrphanStaysPaused leaves a workload paused after its Rollout is deleted.
+	OrphanStaysPaused
+	// IgnoresPortChange accepts a pushed target port that does not reach the stable version.
+	IgnoresPortChange
+	// IgnoresRecreatedService ignores a Service that is missing from the cache.
+	IgnoresRecreatedService
+	// RollBackToNothing assumes that stable is available during a rollback.
 	RollBackToNothing
-	// OldAtTheEnd has the Services take all pods while the older ones are there.
-	OldAtTheEnd
-	// EndedIsPassed takes a smoke test that has failed for one that has succeeded.
+	// EarlyUnpin unpins the Services while old pods still exist.
+	EarlyUnpin
+	// EndedIsPassed treats a failed smoke test as successful.
 	EndedIsPassed
-	// NarrowBeforeSlices narrows a Service before its EndpointSlices have shown both versions.
-	NarrowBeforeSlices
-	// WidenBeforeShrink widens a Service while the surplus pods of a preview are still there.
-	WidenBeforeShrink
-	// NoServiceSeal does not stamp a Service whose selector stays as it is.
-	NoServiceSeal
-	// GoneForGood takes a workload that was recreated once for recreated in every later release.
+	// PinBeforeSlices pins a Service to one version before its EndpointSlices have shown both.
+	PinBeforeSlices
+	// UnpinBeforeShrink makes a Service select both versions while a preview's surplus pods still exist.
+	UnpinBeforeShrink
+	// NoServiceFence does not fence a Service whose selector is unchanged.
+	NoServiceFence
+	// GoneForGood keeps treating a recreated workload as deleted in every later release.
 	GoneForGood
 	// DeletionShipsFailed resumes a template that was rolled back when the Rollout is deleted.
 	DeletionShipsFailed
@@ -111,9 +109,9 @@ const (
 	DeletionIgnoresKeepPaused
 	// EarlyHandover begins the handover before the adoption is recorded.
 	EarlyHandover
-	// LetsGoFailed resumes a template that is marked as rolled back when its Rollout is gone.
-	LetsGoFailed
-	// KeepsHistoryAtZero leaves the sets that the Deployment controller would start instead of stable.
+	// OrphanShipsFailed resumes a template that is marked as rolled back when its Rollout is gone.
+	OrphanShipsFailed
+	// KeepsHistoryAtZero keeps ReplicaSets that the Deployment controller would start instead of stable.
 	KeepsHistoryAtZero
 	// EarlyAnalysisRollback applies onTimeout: Rollback after a tenth of the timeout.
 	EarlyAnalysisRollback
@@ -127,47 +125,46 @@ const (
 	ReadyIsUp
 	// FailuresGoWithPods counts only the failures of pods that are still there.
 	FailuresGoWithPods
-	// RestoredIsNew takes a workload that was restored under Weir's hold for one that has never run.
+	// RestoredIsNew treats a held workload that was restored from a backup as one that has never run.
 	RestoredIsNew
 	// RevertForgets forgets a failed version when its template is reverted.
 	RevertForgets
 	// MarkUnread overlooks that a restored workload is marked as rolled back.
 	MarkUnread
-	// WrittenIsServed takes a weight for served once it is in the route.
+	// WrittenIsServed treats a weight as applied as soon as it is written to the route.
 	WrittenIsServed
-	// RevertForth lets a version return in one step that a revert took away.
-	RevertForth
+	// RevertOfRevert lets a version skip the steps although a revert replaced it.
+	RevertOfRevert
 	// ExcusedAgain forgets that an outage has ended a release of the version.
 	ExcusedAgain
-	// NoKeptSize lets a paused workload scale the set that it adopts in proportion.
+	// NoKeptSize lets a paused Deployment apply proportional scaling to the ReplicaSet that it adopts.
 	NoKeptSize
 	mutants
 )
 
-// String names the mutant.
 func (m Mutant) String() string {
-	return [...]string{"None", "PodsBeforePin", "AbsoluteLowering", "NoGenerationRule", "NoCAS", "ApprovalWithoutNumber", "NoLiveRead",
-		"NoRestoreBeforeHandover", "ClockNotReset", "NoStamp", "NoSeal", "NoSweep", "NoSettleRule", "NoCheckBeforeRaise", "NoTerm",
-		"UnpauseAnything", "NoTakeoverStamps", "NoSetSeal", "NoStampInForce", "NoBackendStamp", "ConfirmBeforeRead", "NoPruning", "KeepExtras", "ExtrasByIndex", "PreviewLeft",
-		"NothingIsFew", "AlwaysEnforced", "IdleIsFew", "BlameForDrains", "DeadlineOfStep", "CondemnAlone",
+	return [...]string{"None", "PodsBeforePin", "AbsoluteDecrease", "NoGenerationRule", "NoCAS", "ApprovalWithoutNumber", "NoLiveRead",
+		"NoRestoreBeforeHandover", "ClockNotReset", "NoToken", "NoFence", "NoSweep", "NoSettleRule", "NoCheckBeforeIncrease", "NoTerm",
+		"UnpauseAnything", "NoTakeoverFence", "NoSetFence", "AppliedWithoutToken", "NoBackendFence", "ConfirmBeforeRead", "NoPruning", "KeepRules", "RulesByIndex", "PreviewLeft",
+		"NoDataIsLowTraffic", "AlwaysEnforced", "IdleIsLowTraffic", "BlameForDrains", "DeadlineOfStep", "NoOutlierCheck",
 		"ShipsAtZero",
-		"WaitForTheLast",
-		"PauseIsOurs", "NothingLetGo", "TurnedIsMeant", "AnewUnseen",
-		"RollBackToNothing", "OldAtTheEnd", "EndedIsPassed",
-		"NarrowBeforeSlices", "WidenBeforeShrink", "NoServiceSeal",
-		"GoneForGood", "DeletionShipsFailed", "DeletionIgnoresKeepPaused", "EarlyHandover", "LetsGoFailed",
+		"WaitForLastPod",
+		"PauseIsOurs", "OrphanStaysPaused", "IgnoresPortChange", "IgnoresRecreatedService",
+		"RollBackToNothing", "EarlyUnpin", "EndedIsPassed",
+		"PinBeforeSlices", "UnpinBeforeShrink", "NoServiceFence",
+		"GoneForGood", "DeletionShipsFailed", "DeletionIgnoresKeepPaused", "EarlyHandover", "OrphanShipsFailed",
 		"KeepsHistoryAtZero", "EarlyAnalysisRollback", "EarlyAnalysisAdvance", "PromoteCarriesOver", "EarlyApprovalRollback",
-		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertForth", "ExcusedAgain",
+		"ReadyIsUp", "FailuresGoWithPods", "RestoredIsNew", "RevertForgets", "MarkUnread", "WrittenIsServed", "RevertOfRevert", "ExcusedAgain",
 		"NoKeptSize"}[m]
 }
 
-// mutateInput shows the core something other than what is there.
-func (w *World) mutateInput(in *decide.Input) {
-	if w.cfg.Mutant == None {
+// mutateInput applies the mutant to the core's input.
+func (env *environment) mutateInput(in *decide.Input) {
+	if env.cfg.Mutant == None {
 		return
 	}
 	st := &in.Rollout.Status
-	switch w.cfg.Mutant {
+	switch env.cfg.Mutant {
 	case PodsBeforePin:
 		for i := range in.Backends {
 			if b := &in.Backends[i]; !b.Canary && st.Stable.Revision != "" && stageOf(st) == v1alpha1.StageProgressing {
@@ -190,11 +187,11 @@ func (w *World) mutateInput(in *decide.Input) {
 			in.Route.Split, in.Route.Accepted, in.Route.Processed = false, true, true
 			in.Backends[0].Revision = ""
 		}
-	case TurnedIsMeant:
+	case IgnoresPortChange:
 		for i := range in.Backends {
 			in.Backends[i].Apart, in.Backends[i].Outdated = false, in.Backends[i].Canary && in.Backends[i].Outdated
 		}
-	case AnewUnseen:
+	case IgnoresRecreatedService:
 		if len(in.Backends) > 0 && !in.Backends[0].Exists {
 			in.Backends = in.Backends[1:]
 		}
@@ -202,19 +199,19 @@ func (w *World) mutateInput(in *decide.Input) {
 		if stageOf(st) == v1alpha1.StageRollingBack {
 			in.Preview = nil
 		}
-	case NothingIsFew:
+	case NoDataIsLowTraffic:
 		if v := in.Verdict; v != nil && v.Step == v1alpha1.VerdictNoData {
 			few := *v
 			few.Value, few.Step, few.SoonestPass = v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive, in.Now.Add(3*time.Hour)
 			in.Verdict = &few
 		}
-	case IdleIsFew:
+	case IdleIsLowTraffic:
 		if v := in.Verdict; v != nil && v.Reason == evidence.ReasonNoWork {
 			few := *v
 			few.Reason, few.SoonestPass = "FewRequests", in.Now.Add(3*time.Hour)
 			in.Verdict = &few
 		}
-	case CondemnAlone:
+	case NoOutlierCheck:
 		if v := in.Verdict; v != nil {
 			proven := *v
 			proven.Lone = false
@@ -230,7 +227,7 @@ func (w *World) mutateInput(in *decide.Input) {
 	case BlameForDrains, DeadlineOfStep:
 		for i := range in.Sets {
 			s := &in.Sets[i]
-			if w.cfg.Mutant == BlameForDrains {
+			if env.cfg.Mutant == BlameForDrains {
 				s.Faltering = s.Available < s.Size
 			} else {
 				s.Stalled = time.Time{}
@@ -242,14 +239,14 @@ func (w *World) mutateInput(in *decide.Input) {
 				s.Available = s.Size
 			}
 		}
-	case OldAtTheEnd:
+	case EarlyUnpin:
 		for i := range in.Sets {
 			if s := &in.Sets[i]; s.Hash == st.Stable.Revision && stageOf(st) == v1alpha1.StageAdopting {
 				s.Size, s.Pods = 0, 0
 			}
 		}
-	case NarrowBeforeSlices, WidenBeforeShrink, NoServiceSeal:
-		w.mutateSwitch(in)
+	case PinBeforeSlices, UnpinBeforeShrink, NoServiceFence:
+		env.mutateSwitch(in)
 	case EndedIsPassed:
 		endedIsPassed(in)
 	case PauseIsOurs:
@@ -266,30 +263,30 @@ func (w *World) mutateInput(in *decide.Input) {
 			}
 		}
 	case GoneForGood:
-		if w.target.live().uid > 1 && st.Release.VerifiedAt != nil {
+		if env.target.live().uid > 1 && st.Release.VerifiedAt != nil {
 			in.Target.UID += "x"
 		}
 	case KeepsHistoryAtZero:
 		if in.Target.Replicas == 0 {
-			w.hideSets(in, st)
+			env.hideSets(in, st)
 		}
 	case DeletionShipsFailed, DeletionIgnoresKeepPaused, EarlyAnalysisRollback, EarlyAnalysisAdvance, EarlyApprovalRollback:
 		in.Rollout = in.Rollout.DeepCopy()
-		w.mutateSpec(&in.Rollout.Spec)
-	case ReadyIsUp, FailuresGoWithPods, RestoredIsNew, RevertForgets, MarkUnread, WrittenIsServed, RevertForth, ExcusedAgain:
-		w.mutateProof(in)
+		env.mutateSpec(&in.Rollout.Spec)
+	case ReadyIsUp, FailuresGoWithPods, RestoredIsNew, RevertForgets, MarkUnread, WrittenIsServed, RevertOfRevert, ExcusedAgain:
+		env.mutateEvidence(in)
 	case NoSettleRule:
 		in.Target.ObservedGeneration = in.Target.Generation
 	default:
-		w.mutateStamps(in, st)
+		env.mutateTokens(in, st)
 	}
 }
 
-// mutateProof hides from the core what speaks against going on.
-func (w *World) mutateProof(in *decide.Input) {
+// mutateEvidence hides evidence from the core that should stop the release.
+func (env *environment) mutateEvidence(in *decide.Input) {
 	rollout := *in.Rollout
 	in.Rollout = &rollout
-	switch st, m := &rollout.Status, w.cfg.Mutant; {
+	switch st, m := &rollout.Status, env.cfg.Mutant; {
 	case m == ReadyIsUp:
 		in.Failures = nil
 	case m == FailuresGoWithPods:
@@ -300,12 +297,12 @@ func (w *World) mutateProof(in *decide.Input) {
 		st.History = nil
 	case m == MarkUnread && st.Release.Number == 0 && in.Target.PausedBy == v1alpha1.PausedByRollback:
 		in.Target.PausedBy = v1alpha1.PausedByWeir
-	case m == RevertForth, m == ExcusedAgain && st.Release.Stage.GoesUp():
+	case m == RevertOfRevert, m == ExcusedAgain && st.Release.Stage.GoesUp():
 		rollout := *in.Rollout
 		rollout.Status.History = slices.Clone(st.History)
 		for i := range rollout.Status.History {
 			h := &rollout.Status.History[i]
-			h.Revert, h.Outage = h.Revert && m != RevertForth, h.Outage && m != ExcusedAgain
+			h.Revert, h.Outage = h.Revert && m != RevertOfRevert, h.Outage && m != ExcusedAgain
 		}
 		in.Rollout = &rollout
 	case m == WrittenIsServed && in.Route != nil:
@@ -313,18 +310,18 @@ func (w *World) mutateProof(in *decide.Input) {
 	}
 }
 
-// mutateSpec changes the copy of the spec that the core is shown.
-func (w *World) mutateSpec(spec *v1alpha1.RolloutSpec) {
+// mutateSpec applies the mutant to the core's copy of the spec.
+func (env *environment) mutateSpec(spec *v1alpha1.RolloutSpec) {
 	switch a, keeps := spec.Analysis, spec.DeletionPolicy == v1alpha1.DeletionKeepPaused; {
-	case w.cfg.Mutant == DeletionShipsFailed && !keeps:
+	case env.cfg.Mutant == DeletionShipsFailed && !keeps:
 		spec.DeletionPolicy = v1alpha1.DeletionRelease
-	case w.cfg.Mutant == DeletionIgnoresKeepPaused && keeps:
+	case env.cfg.Mutant == DeletionIgnoresKeepPaused && keeps:
 		spec.DeletionPolicy = ""
-	case w.cfg.Mutant == EarlyAnalysisRollback && a != nil && a.OnTimeout == v1alpha1.OnTimeoutRollback && !w.few,
-		w.cfg.Mutant == EarlyAnalysisAdvance && a != nil && a.OnTimeout == v1alpha1.OnTimeoutAdvance && !w.few && a.OnMissingData != v1alpha1.HoldActionRollback:
+	case env.cfg.Mutant == EarlyAnalysisRollback && a != nil && a.OnTimeout == v1alpha1.OnTimeoutRollback && !env.few,
+		env.cfg.Mutant == EarlyAnalysisAdvance && a != nil && a.OnTimeout == v1alpha1.OnTimeoutAdvance && !env.few && a.OnMissingData != v1alpha1.HoldActionRollback:
 		a.Timeout = v1alpha1.Duration((a.Timeout.Or(0) / 10).String())
 		a.OnLowTraffic = v1alpha1.OnTimeoutHold
-	case w.cfg.Mutant == EarlyApprovalRollback:
+	case env.cfg.Mutant == EarlyApprovalRollback:
 		for i := range spec.Steps {
 			for j, g := range approvals(spec.Steps[i].Gates) {
 				spec.Steps[i].Gates.Approvals[j].Timeout = v1alpha1.Duration((g.Timeout.Or(0) / 10).String())
@@ -333,35 +330,35 @@ func (w *World) mutateSpec(spec *v1alpha1.RolloutSpec) {
 	}
 }
 
-// mutateStamps shows stamps or sets other than those that are there.
-func (w *World) mutateStamps(in *decide.Input, st *v1alpha1.RolloutStatus) {
+// mutateTokens falsifies fencing tokens or hides ReplicaSets in the core's input.
+func (env *environment) mutateTokens(in *decide.Input, st *v1alpha1.RolloutStatus) {
 	rollingBack := stageOf(st) == v1alpha1.StageRollingBack
 	var route, canary int64
-	switch w.cfg.Mutant {
-	case NoTakeoverStamps:
+	switch env.cfg.Mutant {
+	case NoTakeoverFence:
 		if rollingBack {
 			break
 		}
-		// Newer than any record, and too new to be outrun.
+		// Use tokens so high that no status update overtakes them.
 		route, canary = 1<<60, 1<<60
-	case NoSeal:
+	case NoFence:
 		if rollingBack {
 			route, canary = st.Record.ExposureSeq, st.Record.ExposureSeq
 		}
-	case NoSetSeal:
+	case NoSetFence:
 		if rollingBack {
 			canary = st.Record.ExposureSeq
 		}
-	case NoStampInForce:
+	case AppliedWithoutToken:
 		if stageOf(st) == v1alpha1.StageProgressing {
 			route = st.Record.ExposureSeq
 		}
-	case NoBackendStamp:
+	case NoBackendFence:
 		for i := range in.Backends {
 			in.Backends[i].Stamp = max(in.Backends[i].Stamp, st.Record.ReleaseSeq)
 		}
 	case NoSweep, NoPruning:
-		w.hideSets(in, st)
+		env.hideSets(in, st)
 	default:
 	}
 	if in.Route != nil && (in.Route.Split || rollingBack) {
@@ -374,13 +371,13 @@ func (w *World) mutateStamps(in *decide.Input, st *v1alpha1.RolloutStatus) {
 	}
 }
 
-func (w *World) hideSets(in *decide.Input, st *v1alpha1.RolloutStatus) {
+func (env *environment) hideSets(in *decide.Input, st *v1alpha1.RolloutStatus) {
 	kept := in.Sets[:0]
 	for i := range in.Sets {
 		s := in.Sets[i]
-		stray := s.Owner == decide.OwnerWeir && s.Hash != st.Canary.Revision
-		twin := s.Owner == decide.OwnerTarget && s.Size == 0 && s.Pods == 0 && s.Hash != st.Stable.Revision && s.Hash != st.Canary.Revision
-		if w.cfg.Mutant == NoSweep && stray || w.cfg.Mutant != NoSweep && twin {
+		leftover := s.Owner == decide.OwnerWeir && s.Hash != st.Canary.Revision
+		duplicate := s.Owner == decide.OwnerTarget && s.Size == 0 && s.Pods == 0 && s.Hash != st.Stable.Revision && s.Hash != st.Canary.Revision
+		if env.cfg.Mutant == NoSweep && leftover || env.cfg.Mutant != NoSweep && duplicate {
 			continue
 		}
 		kept = append(kept, s)
@@ -388,9 +385,9 @@ func (w *World) hideSets(in *decide.Input, st *v1alpha1.RolloutStatus) {
 	in.Sets = kept
 }
 
-// mutateDecision changes what the core has decided.
-func (w *World) mutateDecision(in *decide.Input, d *decide.Decision) {
-	if w.cfg.Mutant == NoSetSeal && d.Status != nil && stageOf(d.Status) == v1alpha1.StageRollingBack {
+// mutateDecision applies the mutant to the core's decision.
+func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
+	if env.cfg.Mutant == NoSetFence && d.Status != nil && stageOf(d.Status) == v1alpha1.StageRollingBack {
 		kept := d.Effects[:0]
 		for _, e := range d.Effects {
 			if e.Kind != decide.EffectSealCanary {
@@ -399,16 +396,16 @@ func (w *World) mutateDecision(in *decide.Input, d *decide.Decision) {
 		}
 		d.Effects = kept
 	}
-	if t := &in.Target; w.cfg.Mutant == EarlyHandover && in.Fresh && t.Paused && d.Waiting.Reason == decide.WaitHold {
+	if t := &in.Target; env.cfg.Mutant == EarlyHandover && in.Fresh && t.Paused && d.Waiting.Reason == decide.WaitHold {
 		d.Effects = append(d.Effects, decide.Effect{Kind: decide.EffectBeginHandOver, Revision: t.Revision, Size: t.Replicas, Raise: true})
 	}
-	if w.cfg.Mutant == KeepExtras && len(d.Effects) > 0 && d.Effects[0].Kind == decide.EffectSetWeight && !d.Effects[0].Raise {
-		d.Effects[0].Extras = w.routes.live().list[0].extras
+	if env.cfg.Mutant == KeepRules && len(d.Effects) > 0 && d.Effects[0].Kind == decide.EffectSetWeight && !d.Effects[0].Raise {
+		d.Effects[0].Extras = env.routes.live().list[0].rules
 	}
-	if w.cfg.Mutant == ExtrasByIndex && d.Status != nil && stageOf(d.Status) == v1alpha1.StageProgressing && d.Status.Record.DesiredExtras == "" {
+	if env.cfg.Mutant == RulesByIndex && d.Status != nil && stageOf(d.Status) == v1alpha1.StageProgressing && d.Status.Record.DesiredExtras == "" {
 		d.Status.Record.DesiredExtras = in.Rollout.Status.Record.DesiredExtras
 	}
-	if w.cfg.Mutant != ClockNotReset || d.Status == nil {
+	if env.cfg.Mutant != ClockNotReset || d.Status == nil {
 		return
 	}
 	old, now := &in.Rollout.Status, d.Status
@@ -418,9 +415,9 @@ func (w *World) mutateDecision(in *decide.Input, d *decide.Decision) {
 	}
 }
 
-// checkTwice asks the core again, and compares what it says.
-func (w *World) checkTwice(in decide.Input, first decide.Decision) {
+// checkTwice checks that the core makes the same decision again for the same input.
+func (env *environment) checkTwice(in decide.Input, first decide.Decision) {
 	if !sameDecision(first, decide.Decide(in)) {
-		w.violate("purity", "two decisions on one input differ")
+		env.violate("purity", "two decisions on one input differ")
 	}
 }

@@ -5,60 +5,57 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// previewName is the name of the preview Service, in schedules with one.
 const previewName = "web-preview"
 
-// observePreview shows the preview Service that the status names, or else the spec, or
-// that is there though nobody names it.
+// observePreview adds the preview Service to the input if it exists, or if the status or the spec names it.
 func (p *process) observePreview(in *decide.Input) {
 	name := in.Rollout.Status.Traffic.PreviewService
 	if name == "" && in.Rollout.Spec.Traffic != nil {
 		name = in.Rollout.Spec.Traffic.PreviewServiceName
 	}
-	v, sl := p.w.services.at(p.View[kindServices]).preview, p.w.slices.at(p.View[kindSlices]).preview
+	v, sl := p.env.services.at(p.View[kindServices]).preview, p.env.slices.at(p.View[kindSlices]).preview
 	if name == "" && !v.exists {
 		return
 	}
 	name = previewName
-	p.preview = decide.Backend{Name: name, Exists: v.exists, Revision: pinName(v.pin), Seen: pinName(sl.seen), Stamp: v.stamp,
+	p.preview = decide.Backend{Name: name, Exists: v.exists, Revision: pinName(v.pin), Seen: pinName(sl.seen), Stamp: v.token,
 		ReadyCanary: sl.count(hashNamed(in.Rollout.Status.Canary.Revision))}
 	in.Preview = &p.preview
 }
 
 // performPreview writes the preview Service.
-func (w *World) performPreview(p *process, e *decide.Effect) {
-	v := &w.services.next().preview
+func (env *environment) performPreview(p *process, e *decide.Effect) {
+	v := &env.services.next().preview
 	v.rv++
 	if e.Kind == decide.EffectDeletePreview {
 		*v = service{rv: v.rv}
 		return
 	}
-	v.exists, v.stamp, v.pin = true, p.seq, hash{}
-	v.ownerRollout = w.rollout.at(p.View[kindRollout]).UID
+	v.exists, v.token, v.pin = true, p.seq, hash{}
+	v.ownerRollout = env.rollout.at(p.View[kindRollout]).UID
 	if e.Revision != "" {
 		v.pin = hashNamed(e.Revision)
 	}
 }
 
-// collectPreview is the garbage collector: the preview goes with the Rollout.
-func (w *World) collectPreview() bool {
-	v, ro := w.services.live().preview, w.rollout.live()
+// collectPreview garbage-collects the preview Service of a deleted Rollout.
+func (env *environment) collectPreview() bool {
+	v, ro := env.services.live().preview, env.rollout.live()
 	if !v.exists || ro.exists && ro.UID == v.ownerRollout {
 		return false
 	}
-	w.services.next().preview = service{rv: v.rv + 1}
-	w.touched = true
-	w.log("garbage collector deletes the preview Service")
+	env.services.next().preview = service{rv: v.rv + 1}
+	env.touched = true
+	env.log("garbage collector deletes the preview Service")
 	return true
 }
 
-// togglePreview asks for a preview in the spec, or does not any more, where the API
-// server lets users do that.
-func (w *World) togglePreview() {
-	if s := w.stage(); !w.shielded() || s != v1alpha1.StageIdle && s != v1alpha1.StageAborted {
+// togglePreview adds or removes the preview Service in the spec, if validation would allow the change.
+func (env *environment) togglePreview() {
+	if s := env.stage(); !env.pinsService() || s != v1alpha1.StageIdle && s != v1alpha1.StageAborted {
 		return
 	}
-	w.userRollout(func(r *v1alpha1.Rollout) {
+	env.userRollout(func(r *v1alpha1.Rollout) {
 		traffic := *r.Spec.Traffic
 		if traffic.PreviewServiceName == "" {
 			traffic.PreviewServiceName = previewName
@@ -69,20 +66,19 @@ func (w *World) togglePreview() {
 	})
 }
 
-// losePreview is a user who deletes the preview Service.
-func (w *World) losePreview() {
-	if v := w.services.live().preview; v.exists {
-		w.services.next().preview = service{rv: v.rv + 1}
-		w.touched = true
-		w.log("user: deletes the preview Service")
+// losePreview simulates a user who deletes the preview Service.
+func (env *environment) losePreview() {
+	if v := env.services.live().preview; v.exists {
+		env.services.next().preview = service{rv: v.rv + 1}
+		env.touched = true
+		env.log("user: deletes the preview Service")
 	}
 }
 
-// checkPreviewWrite: H17. A canary gets its first pods only when the preview selects
-// it, so that a preview never shows the stable version for the new one; and pods are
-// taken away only when the preview does not select them.
-func (w *World) checkPreviewWrite(p *process, e *decide.Effect, st *v1alpha1.RolloutStatus) {
-	v := w.services.live().preview
+// checkPreviewWrite checks H17. The preview must select the canary before its first pod exists, so that users
+// never mistake stable for the new version. It must stop selecting the canary before the pods are deleted.
+func (env *environment) checkPreviewWrite(p *process, e *decide.Effect, st *v1alpha1.RolloutStatus) {
+	v := env.services.live().preview
 	if st.Traffic.PreviewService == "" || !v.exists {
 		return
 	}
@@ -90,31 +86,30 @@ func (w *World) checkPreviewWrite(p *process, e *decide.Effect, st *v1alpha1.Rol
 	shown := e.Kind == decide.EffectDeleteCanary && e.Revision == st.Canary.Revision && pinName(v.pin) == e.Revision
 	switch {
 	case !early && !shown:
-	case w.stale(p) && w.exempt(stalePreview):
+	case env.stale(p) && env.exempt(stalePreview):
 	case early:
-		w.violate("H17", "the canary %s is made while the preview selects %q", e.Revision, pinName(v.pin))
-	case !p.preview.Exists && w.exempt(latePreview): // A stopped process has created it since this one read.
+		env.violate("H17", "the canary %s is made while the preview selects %q", e.Revision, pinName(v.pin))
+	case !p.preview.Exists && env.exempt(latePreview): // A former leader created the preview after p's read.
 	default:
-		w.violate("H17", "pods of %s go while the preview shows them", e.Revision)
+		env.violate("H17", "pods of %s go while the preview shows them", e.Revision)
 	}
 }
 
-// checkPreview: H17 and L4, at rest the preview is there if it is asked for, and
-// selects whatever the workload runs. Only beside a failed canary that is kept for
-// study it selects the stable version.
-func (w *World) checkPreview(st *v1alpha1.RolloutStatus) {
-	traffic, v := w.rollout.live().Spec.Traffic, w.services.live().preview
+// checkPreview checks H17 and L4: at rest, the preview exists if the spec requests it, and selects all
+// pods of the workload. While a failed canary is kept for debugging, it selects only the stable version.
+func (env *environment) checkPreview(st *v1alpha1.RolloutStatus) {
+	traffic, v := env.rollout.live().Spec.Traffic, env.services.live().preview
 	wanted := traffic != nil && traffic.PreviewServiceName != ""
-	want, kept := hash{}, w.canaryOfWeir() != nil
+	want, kept := hash{}, env.canaryOfWeir() != nil
 	if kept {
 		want = hashNamed(st.Stable.Revision)
 	}
 	switch {
-	case kept && !v.exists: // It is made, or made anew, when the canary has gone.
-		w.exemptIf(wanted, previewMissing)
+	case kept && !v.exists: // The preview is created once the canary is gone.
+		env.exemptIf(wanted, previewMissing)
 	case !kept && v.exists != wanted:
-		w.violate("L4", "there is a preview Service: %t, and the spec asks for one: %t", v.exists, wanted)
+		env.violate("L4", "there is a preview Service: %t, and the spec asks for one: %t", v.exists, wanted)
 	case v.pin != want:
-		w.violate("H17", "at rest the preview selects %q, not %q", pinName(v.pin), pinName(want))
+		env.violate("H17", "at rest the preview selects %q, not %q", pinName(v.pin), pinName(want))
 	}
 }

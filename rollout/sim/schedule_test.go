@@ -6,218 +6,215 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// events is the number of events of a storm, before the calm.
+// events is the number of events in the fault phase.
 const events = 400
 
-// run makes one schedule from a seed, without the events to skip. With trace it
-// keeps what happened. A mutant is a defect that is switched on.
-func run(seed uint64, mutant Mutant, skip map[int]bool, trace bool) *World {
+// run runs the schedule of a seed with the given mutant, omitting the events in skip. trace enables the log.
+func run(seed uint64, mutant Mutant, skip map[int]bool, trace bool) *environment {
 	cfg := randomConfig(rand.New(rand.NewPCG(seed, 0xc0f)))
 	cfg.Mutant = mutant
-	cfg.ConfirmFirst = mutant == ConfirmBeforeRead || mutant == NoStamp
+	cfg.ConfirmFirst = mutant == ConfirmBeforeRead || mutant == NoToken
 	cfg.Twice = seed%64 == 0 && mutant == None
-	w := newWorld(seed, cfg)
-	w.Apart, w.Skip = true, skip
+	env := newEnvironment(seed, cfg)
+	env.Apart, env.Skip = true, skip
 	if trace {
-		w.Trace()
+		env.Trace()
 	}
 	for t := 1; t <= maxTemplates; t++ {
-		if w.chance(1, 2) {
-			w.quality[t] = quality(w.Rand.IntN(int(qualities)))
+		if env.chance(1, 2) {
+			env.quality[t] = quality(env.Rand.IntN(int(qualities)))
 		}
 	}
 	if !cfg.Fresh {
-		w.quality[1] = good
+		env.quality[1] = good
 	}
-	w.logSubject()
-	w.Storm(w, events)
-	return w
+	env.logConfig()
+	env.RunSchedule(env, events)
+	return env
 }
 
-// Event lets one part of the world act, drawn at random among those that have
-// something to do, by a few tries.
-func (w *World) Event() {
+// Event runs one random actor. It makes up to four attempts to find one that has work to do.
+func (env *environment) Event() {
 	for range 4 {
-		if w.draw() {
+		if env.draw() {
 			return
 		}
 	}
 }
 
-// draw lets one part of the world act. It is false when that part has nothing
-// to do.
-func (w *World) draw() bool {
-	if w.cfg.Tests && w.chance(1, 16) {
-		return w.stepJobs()
+// draw runs one random actor, and reports whether it had work to do.
+func (env *environment) draw() bool {
+	if env.cfg.Tests && env.chance(1, 16) {
+		return env.stepJobs()
 	}
-	n := w.Rand.IntN(1000)
+	n := env.Rand.IntN(1000)
 	switch {
 	case n < 390:
-		return w.StepLeader()
+		return env.StepLeader()
 	case n < 590:
-		return w.AdvanceCache()
+		return env.AdvanceCache()
 	case n < 670:
-		pending := w.dc.pending()
-		w.syncDeployment()
+		pending := env.dc.pending()
+		env.syncDeployment()
 		return pending
 	case n < 750:
-		all := w.sets.live()
-		return all.n > 0 && w.stepPods(w.Rand.IntN(all.n))
+		all := env.sets.live()
+		return all.n > 0 && env.stepPods(env.Rand.IntN(all.n))
 	case n < 810:
-		return w.routed() && w.stepGateway(w.Rand.IntN(w.routes.live().n))
+		return env.routed() && env.stepGateway(env.Rand.IntN(env.routes.live().n))
 	case n < 850:
-		return w.syncSlices()
+		return env.syncSlices()
 	case n < 900:
-		w.pass()
+		env.tick()
 	case n < 920:
-		return w.leader.look()
+		return env.leader.evaluate()
 	case n < 925:
-		return w.collect()
-	case n < 925+w.cfg.Weather.quiet:
-		return w.StepLeader()
+		return env.collect()
+	case n < 925+env.cfg.Rates.quiet:
+		return env.StepLeader()
 	default:
-		w.weather()
+		env.injectFault()
 	}
 	return true
 }
 
-// pass lets time pass, or a deposed process wake up.
-func (w *World) pass() {
-	if w.chance(1, 3) {
-		w.StepStopped()
+// tick advances the clock, or runs a step of a former leader.
+func (env *environment) tick() {
+	if env.chance(1, 3) {
+		env.StepStopped()
 		return
 	}
-	w.Pass()
+	env.AdvanceTime()
 }
 
-// weather is a fault or a user.
-func (w *World) weather() {
-	if w.pruning && w.chance(1, 3) {
-		w.prune()
+// injectFault injects a random fault or user action.
+func (env *environment) injectFault() {
+	if env.pruning && env.chance(1, 3) {
+		env.prune()
 	}
-	if w.cfg.Tests && w.chance(1, 8) {
-		w.disturbTests()
+	if env.cfg.Tests && env.chance(1, 8) {
+		env.disturbTests()
 		return
 	}
-	if w.disturb() {
+	if env.disturb() {
 		return
 	}
-	we := &w.cfg.Weather
+	freq := &env.cfg.Rates
 	rates := [...]int{
-		we.killPod, we.metrics, we.deploy, we.revert, we.scale, we.zero, we.pause, we.abort, we.approve, we.retry,
-		we.promote, we.steps, we.rewrite, we.strip, we.remove, we.resume, we.recreate, we.drift, we.drain, we.nodes, we.outage,
+		freq.killPod, freq.metrics, freq.deploy, freq.revert, freq.scale, freq.zero, freq.pause, freq.abort, freq.approve, freq.retry,
+		freq.promote, freq.steps, freq.rewrite, freq.strip, freq.remove, freq.resume, freq.recreate, freq.drift, freq.drain, freq.nodes, freq.outage,
 	}
-	n := w.Rand.IntN(120)
+	n := env.Rand.IntN(120)
 	for i, rate := range rates {
 		if n -= rate; n < 0 {
-			w.act(i)
+			env.act(i)
 			return
 		}
 	}
 }
 
-// disturb lets a kubelet, a backup, a tool or the data plane act. It reports whether one did.
-func (w *World) disturb() bool {
-	we := &w.cfg.Weather
-	often := func(percent int) bool { return percent > 0 && w.chance(percent, 100) }
+// disturb may inject a pod failure, a restore, a replace or a data plane freeze. It reports whether it did.
+func (env *environment) disturb() bool {
+	freq := &env.cfg.Rates
+	often := func(percent int) bool { return percent > 0 && env.chance(percent, 100) }
 	switch {
-	case w.ledger.restoring && often(50):
-		w.finishRestore()
-	case often(we.kubelet):
-		w.disturbPods()
-	case often(we.restore):
-		w.restore()
-	case often(we.replace):
-		w.replaceTarget(template(1 + w.Rand.IntN(maxTemplates)))
-	case often(we.freeze):
-		w.freeze(!w.frozen)
+	case env.ledger.restoring && often(50):
+		env.finishRestore()
+	case often(freq.kubelet):
+		env.disturbPods()
+	case often(freq.restore):
+		env.restore()
+	case often(freq.replace):
+		env.replaceTarget(template(1 + env.Rand.IntN(maxTemplates)))
+	case often(freq.freeze):
+		env.freeze(!env.frozen)
 	default:
 		return false
 	}
 	return true
 }
 
-// act is what the i-th rate of weather is about.
-func (w *World) act(i int) {
+// act performs the action for index i of the rates in injectFault.
+func (env *environment) act(i int) {
 	switch i {
 	case 0:
-		if all := w.sets.live(); all.n > 0 {
-			w.killPod(w.Rand.IntN(all.n))
+		if all := env.sets.live(); all.n > 0 {
+			env.killPod(env.Rand.IntN(all.n))
 		}
 	case 1:
-		w.metricsUp = !w.metricsUp && !w.cfg.Blind
-		w.log("metrics are there: %t", w.metricsUp)
+		env.metricsUp = !env.metricsUp && !env.cfg.NoMetrics
+		env.log("metrics are there: %t", env.metricsUp)
 	case 2:
-		w.deploy(template(1+w.Rand.IntN(maxTemplates)), []string{"alice", "bob"}[w.Rand.IntN(2)])
+		env.deploy(template(1+env.Rand.IntN(maxTemplates)), []string{"alice", "bob"}[env.Rand.IntN(2)])
 	case 3:
-		if t := hashNamed(w.status().Stable.Revision).template; t != 0 {
-			w.deploy(t, "alice")
+		if t := hashNamed(env.status().Stable.Revision).template; t != 0 {
+			env.deploy(t, "alice")
 		}
 	case 4:
-		w.scale(int32(1 + w.Rand.IntN(int(w.cfg.Replicas)*2)))
+		env.scale(int32(1 + env.Rand.IntN(int(env.cfg.Replicas)*2)))
 	case 5:
-		w.scale(0)
+		env.scale(0)
 	case 6:
-		w.setPaused(!w.rollout.live().Spec.Paused)
+		env.setPaused(!env.rollout.live().Spec.Paused)
 	case 7:
-		w.randomSay(v1alpha1.ActionAbort)
+		env.randomApproval(v1alpha1.ActionAbort)
 	case 8:
-		w.randomSay(v1alpha1.ActionApprove)
+		env.randomApproval(v1alpha1.ActionApprove)
 	case 9:
-		w.randomSay(v1alpha1.ActionRetry)
+		env.randomApproval(v1alpha1.ActionRetry)
 	case 10:
-		w.randomSay(v1alpha1.ActionPromote)
+		env.randomApproval(v1alpha1.ActionPromote)
 	default:
-		w.actRarely(i)
+		env.actRarely(i)
 	}
 }
 
-func (w *World) actRarely(i int) {
+func (env *environment) actRarely(i int) {
 	switch i {
 	case 11:
-		if w.chance(1, 4) {
-			w.togglePreview()
+		if env.chance(1, 4) {
+			env.togglePreview()
 			return
 		}
-		lists := w.cfg.stepLists()
-		steps := lists[w.Rand.IntN(len(lists))]
-		if w.cfg.Tests && w.chance(3, 4) {
+		lists := env.cfg.stepLists()
+		steps := lists[env.Rand.IntN(len(lists))]
+		if env.cfg.Tests && env.chance(3, 4) {
 			steps = tested(steps)
 		}
-		w.userRollout(func(r *v1alpha1.Rollout) { r.Spec.Steps = steps })
-		w.log("user: edits the steps")
+		env.userRollout(func(r *v1alpha1.Rollout) { r.Spec.Steps = steps })
+		env.log("user: edits the steps")
 	case 12:
-		w.applyRoutes(w.chance(1, 2))
+		env.applyRoutes(env.chance(1, 2))
 	case 13:
-		switch w.Rand.IntN(5) {
+		switch env.Rand.IntN(5) {
 		case 0:
-			w.applyService()
+			env.applyService()
 		case 1, 2:
-			w.renewService()
+			env.recreateService()
 		default:
-			w.dropLabel()
+			env.dropLabel()
 		}
 	case 14:
-		switch ro := w.rollout.live(); {
+		switch ro := env.rollout.live(); {
 		case !ro.exists:
-			w.recreateRollout()
+			env.recreateRollout()
 		case ro.DeletionTimestamp != nil:
-			w.deleteByForce()
+			env.deleteByForce()
 		default:
-			w.deleteRollout()
+			env.deleteRollout()
 		}
 	case 15:
-		pause := w.chance(1, 3)
-		w.userTarget(func(d *target) { d.paused = pause })
+		pause := env.chance(1, 3)
+		env.userTarget(func(d *target) { d.paused = pause })
 	case 16:
-		w.recreate()
+		env.recreate()
 	case 17:
-		w.vandal()
+		env.deleteRandomObject()
 	case 18:
-		w.drain()
+		env.drain()
 	case 19:
-		w.fillNodes()
+		env.fillNodes()
 	case 20:
-		w.breakStable()
+		env.breakStable()
 	}
 }

@@ -18,54 +18,53 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the outputs in the transcripts")
 
-// transcripts are where the documented behaviour of the core lives.
+// transcripts is the directory of the scenarios that document the core's behavior.
 const transcripts = "../decide/testdata"
 
-// TestTranscripts runs every transcript and compares what it prints. See the README
-// beside them for the commands.
+// TestTranscripts checks the output of every transcript. The README in their directory lists the commands.
 func TestTranscripts(t *testing.T) {
 	faults.CheckTranscripts(t, transcripts, *update, func(text string) (string, []string, error) {
-		got, w, err := runTranscript(text, None)
+		got, env, err := runTranscript(text, None)
 		if err != nil {
 			return "", nil, err
 		}
-		return got, w.Violations, nil
+		return got, env.Violations, nil
 	})
 }
 
-// runTranscript runs a transcript, perhaps with a defect switched on, and gives
-// it with the outputs as they are now, and the world as it ends.
-func runTranscript(text string, mutant Mutant) (string, *World, error) {
+// runTranscript runs a transcript with the given mutant. It returns the transcript with its actual
+// output, and the final environment.
+func runTranscript(text string, mutant Mutant) (string, *environment, error) {
 	s := &script{mutant: mutant}
 	got, err := faults.RunTranscript(text, s)
-	if err == nil && s.w == nil {
-		err = fmt.Errorf("there is no world")
+	if err == nil && s.env == nil {
+		err = fmt.Errorf("the transcript has no env command")
 	}
-	return got, s.w, err
+	return got, s.env, err
 }
 
 // script is the state of a transcript.
 type script struct {
-	w      *World
+	env    *environment
 	mutant Mutant
 	// old is the process that was deposed.
 	old *process
 	all bool
-	// writes at the last count.
-	writes, records int
+	// writes and records are the ledger's counters at the last "writes" command.
+	writes, statusUpdates int
 }
 
-// News is what happened since the last time: with "log all" everything.
-func (s *script) News() string { return s.w.News(s.all) }
+// News returns the output since the last call. After "log all", it includes every actor.
+func (s *script) News() string { return s.env.Output(s.all) }
 
 // Run performs one command.
 func (s *script) Run(words []string) error {
 	name, args := words[0], words[1:]
-	if name == "world" {
-		return s.world(args)
+	if name == "env" {
+		return s.createEnv(args)
 	}
-	if s.w == nil {
-		return fmt.Errorf("begin with the command world")
+	if s.env == nil {
+		return fmt.Errorf("begin with the command env")
 	}
 	arg := func(i int) string {
 		if i < len(args) {
@@ -75,110 +74,110 @@ func (s *script) Run(words []string) error {
 	}
 	if run, ok := s.simple()[name]; ok {
 		run(arg)
-		s.w.CheckState()
+		s.env.CheckState()
 		return nil
 	}
 	return s.timed(name, arg)
 }
 
-// simple are the commands that cannot fail.
+// simple returns the commands that cannot fail.
 func (s *script) simple() map[string]func(arg func(int) string) {
-	w := s.w
-	say := func(action v1alpha1.ApprovalAction, gated bool) func(func(int) string) {
+	env := s.env
+	createApproval := func(action v1alpha1.ApprovalAction, gated bool) func(func(int) string) {
 		return func(arg func(int) string) {
 			gate, user := "", arg(0)
 			if gated {
 				gate, user = arg(0), arg(1)
 			}
-			w.say(action, gate, user, nil)
+			env.createApproval(action, gate, user, nil)
 		}
 	}
 	return map[string]func(func(int) string){
-		"log":            func(arg func(int) string) { s.all = arg(0) == "all" },
-		"deploy":         func(arg func(int) string) { w.deploy(templateNamed(arg(0)), arg(1)) },
-		"revert":         func(func(int) string) { w.deploy(hashNamed(w.status().Stable.Revision).template, "alice") },
-		"scale":          func(arg func(int) string) { w.scale(atoi(arg(0))) },
-		"pause":          func(func(int) string) { w.setPaused(true) },
-		"unpause":        func(func(int) string) { w.setPaused(false) },
-		"approve":        say(v1alpha1.ActionApprove, true),
-		"reject":         say(v1alpha1.ActionReject, true),
-		"abort":          say(v1alpha1.ActionAbort, false),
-		"promote":        say(v1alpha1.ActionPromote, false),
-		"retry":          say(v1alpha1.ActionRetry, false),
-		"delete":         func(func(int) string) { w.deleteRollout() },
-		"force":          func(func(int) string) { w.deleteByForce() },
-		"create":         func(func(int) string) { w.recreateRollout() },
-		"resume":         func(func(int) string) { w.userTarget(func(d *target) { d.paused = false }) },
-		"hold":           func(func(int) string) { w.userTarget(func(d *target) { d.paused = true }) },
-		"apply-routes":   func(func(int) string) { w.applyRoutes(false) },
-		"replace-routes": func(func(int) string) { w.applyRoutes(true) },
-		"apply-service":  func(func(int) string) { w.applyService() },
-		"renew-service":  func(func(int) string) { w.renewService() },
-		"drop-label":     func(func(int) string) { w.dropLabel() },
-		"recreate":       func(func(int) string) { w.recreate() },
-		"requests":       func(arg func(int) string) { w.few, w.idle = arg(0) == "few", arg(0) == "none" },
-		"metrics":        func(arg func(int) string) { w.metricsUp = arg(0) == "up" },
-		"outage":         func(arg func(int) string) { w.hasOutage = arg(0) == "begins" },
-		"quality":        func(arg func(int) string) { w.quality[templateNamed(arg(0))] = qualityNamed(arg(1)) },
+		"log":              func(arg func(int) string) { s.all = arg(0) == "all" },
+		"deploy":           func(arg func(int) string) { env.deploy(templateNamed(arg(0)), arg(1)) },
+		"revert":           func(func(int) string) { env.deploy(hashNamed(env.status().Stable.Revision).template, "alice") },
+		"scale":            func(arg func(int) string) { env.scale(atoi(arg(0))) },
+		"pause":            func(func(int) string) { env.setPaused(true) },
+		"unpause":          func(func(int) string) { env.setPaused(false) },
+		"approve":          createApproval(v1alpha1.ActionApprove, true),
+		"reject":           createApproval(v1alpha1.ActionReject, true),
+		"abort":            createApproval(v1alpha1.ActionAbort, false),
+		"promote":          createApproval(v1alpha1.ActionPromote, false),
+		"retry":            createApproval(v1alpha1.ActionRetry, false),
+		"delete":           func(func(int) string) { env.deleteRollout() },
+		"force":            func(func(int) string) { env.deleteByForce() },
+		"create":           func(func(int) string) { env.recreateRollout() },
+		"resume":           func(func(int) string) { env.userTarget(func(d *target) { d.paused = false }) },
+		"hold":             func(func(int) string) { env.userTarget(func(d *target) { d.paused = true }) },
+		"apply-routes":     func(func(int) string) { env.applyRoutes(false) },
+		"replace-routes":   func(func(int) string) { env.applyRoutes(true) },
+		"apply-service":    func(func(int) string) { env.applyService() },
+		"recreate-service": func(func(int) string) { env.recreateService() },
+		"drop-label":       func(func(int) string) { env.dropLabel() },
+		"recreate":         func(func(int) string) { env.recreate() },
+		"requests":         func(arg func(int) string) { env.few, env.idle = arg(0) == "few", arg(0) == "none" },
+		"metrics":          func(arg func(int) string) { env.metricsUp = arg(0) == "up" },
+		"outage":           func(arg func(int) string) { env.hasOutage = arg(0) == "begins" },
+		"quality":          func(arg func(int) string) { env.quality[templateNamed(arg(0))] = qualityNamed(arg(1)) },
 		"steps": func(arg func(int) string) {
 			steps := parseSteps(arg(0))
-			w.userRollout(func(r *v1alpha1.Rollout) { r.Spec.Steps = steps })
+			env.userRollout(func(r *v1alpha1.Rollout) { r.Spec.Steps = steps })
 		},
 		"tests": func(arg func(int) string) {
-			w.testsHang, w.barredUntil = arg(0) == "hang", time.Time{}
+			env.testsHang, env.barredUntil = arg(0) == "hang", time.Time{}
 			if arg(0) == "barred" {
-				w.barredUntil = w.Now.Add(24 * time.Hour)
+				env.barredUntil = env.Now.Add(24 * time.Hour)
 			}
 		},
-		"preview": func(func(int) string) { w.togglePreview() },
-		"kill":    func(arg func(int) string) { s.each(arg(0), w.killPod) },
-		"drain":   func(arg func(int) string) { s.each(arg(0), w.drainNode) },
-		"restart": func(arg func(int) string) { s.one(arg(0), w.restartPod) },
-		"evict":   func(arg func(int) string) { s.one(arg(0), func(i int) { w.evictPod(i, arg(1) == "own") }) },
-		"collect": func(arg func(int) string) { s.one(arg(0), w.collectPod) },
-		"restore": func(func(int) string) { w.restore() },
-		"replace": func(arg func(int) string) { w.replaceTarget(templateNamed(arg(0))) },
-		"gateway": func(arg func(int) string) { w.freeze(arg(0) == "down") },
-		"crash":   func(func(int) string) { w.log("%s crashes", w.leader.Term); w.NewLeader() },
-		"depose":  func(func(int) string) { s.old = w.leader; w.log("%s is stopped", s.old.Term); w.NewLeader() },
-		"nature":  func(func(int) string) { s.nature() },
-		"pods":    func(func(int) string) { s.pods() },
-		"status":  func(func(int) string) { w.log("= %s", summary(w.status())) },
-		"objects": func(func(int) string) { w.log("= %s", w.objects()) },
-		"writes":  func(func(int) string) { s.count() },
+		"preview":     func(func(int) string) { env.togglePreview() },
+		"kill":        func(arg func(int) string) { s.each(arg(0), env.killPod) },
+		"drain":       func(arg func(int) string) { s.each(arg(0), env.drainNode) },
+		"restart":     func(arg func(int) string) { s.one(arg(0), env.restartPod) },
+		"evict":       func(arg func(int) string) { s.one(arg(0), func(i int) { env.evictPod(i, arg(1) == "own") }) },
+		"collect":     func(arg func(int) string) { s.one(arg(0), env.collectPod) },
+		"restore":     func(func(int) string) { env.restore() },
+		"replace":     func(arg func(int) string) { env.replaceTarget(templateNamed(arg(0))) },
+		"gateway":     func(arg func(int) string) { env.freeze(arg(0) == "down") },
+		"crash":       func(func(int) string) { env.log("%s crashes", env.leader.Term); env.NewLeader() },
+		"depose":      func(func(int) string) { s.old = env.leader; env.log("%s is stopped", s.old.Term); env.NewLeader() },
+		"run-cluster": func(func(int) string) { s.runCluster() },
+		"pods":        func(func(int) string) { s.pods() },
+		"status":      func(func(int) string) { env.log("= %s", summary(env.status())) },
+		"objects":     func(func(int) string) { env.log("= %s", env.objects()) },
+		"writes":      func(func(int) string) { s.count() },
 	}
 }
 
-// timed are the commands that let processes act, or time pass.
+// timed runs a command that steps processes or advances the clock.
 func (s *script) timed(name string, arg func(int) string) error {
-	w := s.w
+	env := s.env
 	switch name {
 	case "tick":
 		d, err := time.ParseDuration(arg(0))
 		if err != nil {
 			return fmt.Errorf("cannot tick: %w", err)
 		}
-		w.Now = w.Now.Add(d)
-		w.leader.Wake()
-	case "calm":
-		for i := 0; w.Breathe(); i++ {
-			if w.CheckState(); i > 4000 {
-				return fmt.Errorf("no calm")
+		env.Now = env.Now.Add(d)
+		env.leader.Wake()
+	case "sync":
+		for i := 0; env.Breathe(); i++ {
+			if env.CheckState(); i > 4000 {
+				return fmt.Errorf("the cluster does not become idle")
 			}
 		}
 	case "settle":
-		w.Settle(w)
+		env.Settle(env)
 	case "step", "old":
-		p := w.leader
+		p := env.leader
 		if name == "old" {
 			p = s.old
 		}
 		for range max(1, atoi(arg(0))) {
-			if p == w.leader {
+			if p == env.leader {
 				p.CatchUp()
 			}
 			p.Step()
-			w.CheckState()
+			env.CheckState()
 		}
 	case "until":
 		return s.until(arg(0))
@@ -188,54 +187,53 @@ func (s *script) timed(name string, arg func(int) string) error {
 	return nil
 }
 
-// until lets the leader and the cluster act until the leader is about to
-// perform an effect of a kind, or to write a record of a stage.
+// until runs the simulation until the leader is about to perform the named effect or record the named stage.
 func (s *script) until(what string) error {
 	there := func(*faults.Process) bool {
-		switch p := s.w.leader; p.Next() {
+		switch p := s.env.leader; p.Next() {
 		case faults.Recording:
 			return string(stageOf(p.decision.Status)) == what
 		case faults.Checking, faults.Writing:
-			return string(p.decision.Effects[p.effect].Kind) == what
+			return effectName(p.decision.Effects[p.effect].Kind) == what
 		default:
 			return false
 		}
 	}
-	if !s.w.Until(s.w, there) {
-		return fmt.Errorf("it does not come to that")
+	if !s.env.Until(s.env, there) {
+		return fmt.Errorf("the leader never reaches that point")
 	}
 	return nil
 }
 
-// nature lets everything but Weir act until nothing moves.
-func (s *script) nature() {
-	w := s.w
+// runCluster runs every actor except Weir until all are idle.
+func (s *script) runCluster() {
+	env := s.env
 	for moved := true; moved; {
-		moved = w.natureMoves()
-		w.CheckState()
+		moved = env.stepCluster()
+		env.CheckState()
 	}
 }
 
 func (s *script) pods() {
-	for i := range s.w.sets.live().n {
-		for s.w.stepPods(i) {
+	for i := range s.env.sets.live().n {
+		for s.env.stepPods(i) {
 		}
 	}
 }
 
-// each does something to every available pod of a set.
+// each calls do until the named ReplicaSet has no available pod.
 func (s *script) each(name string, do func(set int)) {
-	all := s.w.sets.live()
+	all := s.env.sets.live()
 	for i := range all.n {
-		for all := s.w.sets.live(); all.list[i].hash.String() == name && all.list[i].available > 0; all = s.w.sets.live() {
+		for all := s.env.sets.live(); all.list[i].hash.String() == name && all.list[i].available > 0; all = s.env.sets.live() {
 			do(i)
 		}
 	}
 }
 
-// one does something to one pod of a set.
+// one calls do once for the named ReplicaSet.
 func (s *script) one(name string, do func(set int)) {
-	all := s.w.sets.live()
+	all := s.env.sets.live()
 	if i := slices.IndexFunc(all.list[:all.n], func(s set) bool { return s.hash.String() == name }); i >= 0 {
 		do(i)
 	}
@@ -243,16 +241,16 @@ func (s *script) one(name string, do func(set int)) {
 
 // count prints the writes since the last count.
 func (s *script) count() {
-	l := &s.w.ledger
-	s.w.log("= %d writes, %d of them records", l.writes-s.writes, l.records-s.records)
-	s.writes, s.records = l.writes, l.records
+	l := &s.env.ledger
+	s.env.log("= %d writes, %d of them status updates", l.writes-s.writes, l.statusUpdates-s.statusUpdates)
+	s.writes, s.statusUpdates = l.writes, l.statusUpdates
 }
 
-// world makes the cluster.
-func (s *script) world(args []string) error {
+// createEnv creates the environment from key=value arguments.
+func (s *script) createEnv(args []string) error {
 	cfg := Config{Replicas: 4, Surge: 1, HistoryLimit: 10, Labelled: true, Hold: v1alpha1.HoldAdmissionPolicy, PinPolicy: true,
 		SplitPolicy: true, ExemptRevert: true, Deadline: "10m", Drain: "30s", Tests: true, Mutant: s.mutant}
-	cfg.ConfirmFirst = s.mutant == ConfirmBeforeRead || s.mutant == NoStamp
+	cfg.ConfirmFirst = s.mutant == ConfirmBeforeRead || s.mutant == NoToken
 	for _, a := range args {
 		key, value, _ := strings.Cut(a, "=")
 		set, ok := settings[key]
@@ -261,34 +259,34 @@ func (s *script) world(args []string) error {
 		}
 		set(&cfg, value)
 	}
-	s.w = newWorld(1, cfg)
-	s.w.Calm = true
-	s.w.Trace()
+	s.env = newEnvironment(1, cfg)
+	s.env.Calm = true
+	s.env.Trace()
 	return nil
 }
 
-// settings of a world.
+// settings holds the keys of the "env" command.
 var settings = map[string]func(*Config, string){
-	"replicas":    func(c *Config, v string) { c.Replicas = atoi(v) },
-	"surge":       func(c *Config, v string) { c.Surge = atoi(v) },
-	"unavailable": func(c *Config, v string) { c.Unavailable = atoi(v) },
-	"history":     func(c *Config, v string) { c.HistoryLimit = int(atoi(v)) },
-	"routes":      func(c *Config, v string) { c.Routes = int(atoi(v)) },
-	"service":     func(c *Config, v string) { c.Switched = v == "yes" },
-	"quota":       func(c *Config, v string) { c.Quota = atoi(v) },
-	"steps":       func(c *Config, v string) { c.Steps = parseSteps(v) },
-	"hold":        func(c *Config, v string) { c.Hold = v1alpha1.HoldMode(v) },
-	"on-failure":  func(c *Config, v string) { c.OnFailure = v1alpha1.FailurePolicy(v) },
-	"deletion":    func(c *Config, v string) { c.DeletionPolicy = v1alpha1.DeletionPolicy(v) },
-	"down":        func(c *Config, v string) { c.OnDown = v1alpha1.StableDownPolicy(v) },
-	"on-new":      func(c *Config, v string) { c.OnNewVersion = v1alpha1.NewVersionPolicy(v) },
-	"at-zero":     func(c *Config, v string) { c.OnZero = v1alpha1.ZeroPolicy(v) },
-	"preview":     func(c *Config, v string) { c.Preview = v == "yes" },
-	"turns":       func(c *Config, v string) { c.Turns = v == "yes" },
-	"reports":     func(c *Config, v string) { c.Silent = v == "never" },
-	"callers":     func(c *Config, v string) { c.OtherCallers = v1alpha1.OtherCallers(v) },
-	"deadline":    func(c *Config, v string) { c.Deadline = v1alpha1.Duration(v) },
-	"drain":       func(c *Config, v string) { c.Drain = v1alpha1.Duration(v) },
+	"replicas":     func(c *Config, v string) { c.Replicas = atoi(v) },
+	"surge":        func(c *Config, v string) { c.Surge = atoi(v) },
+	"unavailable":  func(c *Config, v string) { c.Unavailable = atoi(v) },
+	"history":      func(c *Config, v string) { c.HistoryLimit = int(atoi(v)) },
+	"routes":       func(c *Config, v string) { c.Routes = int(atoi(v)) },
+	"service":      func(c *Config, v string) { c.Switched = v == "yes" },
+	"quota":        func(c *Config, v string) { c.Quota = atoi(v) },
+	"steps":        func(c *Config, v string) { c.Steps = parseSteps(v) },
+	"hold":         func(c *Config, v string) { c.Hold = v1alpha1.HoldMode(v) },
+	"on-failure":   func(c *Config, v string) { c.OnFailure = v1alpha1.FailurePolicy(v) },
+	"deletion":     func(c *Config, v string) { c.DeletionPolicy = v1alpha1.DeletionPolicy(v) },
+	"down":         func(c *Config, v string) { c.OnDown = v1alpha1.StableDownPolicy(v) },
+	"on-new":       func(c *Config, v string) { c.OnNewVersion = v1alpha1.NewVersionPolicy(v) },
+	"at-zero":      func(c *Config, v string) { c.OnZero = v1alpha1.ZeroPolicy(v) },
+	"preview":      func(c *Config, v string) { c.Preview = v == "yes" },
+	"port-changes": func(c *Config, v string) { c.PortChanges = v == "yes" },
+	"reports":      func(c *Config, v string) { c.Silent = v == "never" },
+	"callers":      func(c *Config, v string) { c.OtherCallers = v1alpha1.OtherCallers(v) },
+	"deadline":     func(c *Config, v string) { c.Deadline = v1alpha1.Duration(v) },
+	"drain":        func(c *Config, v string) { c.Drain = v1alpha1.Duration(v) },
 	"analysis": func(c *Config, v string) {
 		c.Analysis = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "golden"}}, Timeout: v1alpha1.Duration(v)}
 	},
@@ -368,15 +366,15 @@ func qualityNamed(s string) quality {
 	return map[string]quality{"good": good, "slow": slow, "failing": failing, "stuck": stuck, "crashing": crashing}[s]
 }
 
-// objects prints what is there.
-func (w *World) objects() string {
+// objects describes the objects in the cluster.
+func (env *environment) objects() string {
 	var b strings.Builder
-	t, all, rs, sv := w.target.live(), w.sets.live(), w.routes.live(), w.services.live()
+	t, all, rs, sv := env.target.live(), env.sets.live(), env.routes.live(), env.services.live()
 	fmt.Fprintf(&b, "workload %s replicas %d", t.template, t.replicas)
 	for _, flag := range []struct {
 		on   bool
 		name string
-	}{{t.paused, "paused"}, {t.vetoed, "vetoed"}, {!t.labelled, "not labelled"}} {
+	}{{t.paused, "paused"}, {t.locked, "locked"}, {!t.labelled, "not labelled"}} {
 		if flag.on {
 			b.WriteString(" " + flag.name)
 		}
@@ -384,25 +382,25 @@ func (w *World) objects() string {
 	for i := range all.n {
 		s := &all.list[i]
 		fmt.Fprintf(&b, "; set %s of %s %d/%d", s.hash, s.owner, s.available, s.size)
-		if s.vetoed {
-			b.WriteString(" vetoed")
+		if s.locked {
+			b.WriteString(" locked")
 		}
 	}
 	for i := range rs.n {
 		if r := &rs.list[i]; r.split {
-			fmt.Fprintf(&b, "; route %d canary %s%s", i, percent(r.weight), extrasNote(r.extras))
+			fmt.Fprintf(&b, "; route %d canary %s%s", i, percent(r.weight), rulesNote(r.rules))
 		} else {
 			fmt.Fprintf(&b, "; route %d as written", i)
 		}
 	}
-	if w.shielded() {
+	if env.pinsService() {
 		if sv.user.pin == (hash{}) {
-			b.WriteString("; Service wide")
+			b.WriteString("; Service unpinned")
 		} else {
 			fmt.Fprintf(&b, "; Service pinned to %s", sv.user.pin)
 		}
-		if sv.user.lead != 0 {
-			fmt.Fprintf(&b, " at port %d", sv.user.lead)
+		if sv.user.targetPort != 0 {
+			fmt.Fprintf(&b, " at port %d", sv.user.targetPort)
 		}
 		if sv.canary.exists {
 			b.WriteString("; canary's Service")
@@ -413,7 +411,7 @@ func (w *World) objects() string {
 			fmt.Fprintf(&b, "; preview of %s", sv.preview.pin)
 		}
 	}
-	if ro := w.rollout.live(); !ro.exists {
+	if ro := env.rollout.live(); !ro.exists {
 		b.WriteString("; no Rollout")
 	} else if len(ro.Finalizers) > 0 {
 		b.WriteString("; finalizer")

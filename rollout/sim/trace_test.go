@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"strings"
@@ -10,30 +11,39 @@ import (
 	"github.com/weir-dev/weir/rollout/faults"
 )
 
-// sameDecision compares two decisions whole.
 func sameDecision(a, b decide.Decision) bool { return reflect.DeepEqual(a, b) }
 
-// logSubject begins a trace with what it is about.
-func (w *World) logSubject() {
-	if !w.Tracing() {
+// logConfig logs the configuration of the schedule.
+func (env *environment) logConfig() {
+	if !env.Tracing() {
 		return
 	}
-	c := &w.cfg
-	w.log("%d replicas, surge %d, provider %s, %d routes, hold %s, %d steps, analysis %+v, few requests %t, idle %t, blind %t, onFailure %q, deletionPolicy %q, callers %q, quota %d, pin policy %t, split policy %t",
-		c.Replicas, c.Surge, w.provider(), c.Routes, c.Hold, len(c.Steps), c.Analysis, c.Few, c.Idle, c.Blind, c.OnFailure, c.DeletionPolicy, c.OtherCallers, c.Quota, c.PinPolicy, c.SplitPolicy)
-	w.log("qualities %v", w.quality)
+	c := &env.cfg
+	env.log("%d replicas, surge %d, provider %s, %d routes, hold %s, %d steps, analysis %+v, few requests %t, idle %t, no metrics %t, onFailure %q, deletionPolicy %q, callers %q, quota %d, pin policy %t, split policy %t",
+		c.Replicas, c.Surge, env.provider(), c.Routes, c.Hold, len(c.Steps), c.Analysis, c.Few, c.Idle, c.NoMetrics, c.OnFailure, c.DeletionPolicy, c.OtherCallers, c.Quota, c.PinPolicy, c.SplitPolicy)
+	env.log("qualities %v", env.quality)
 }
 
-// describe prints an effect.
+// effectNames holds the effects whose name in transcripts differs from their string value.
+var effectNames = map[decide.EffectKind]string{
+	decide.EffectDeleteTwin: "DeleteDuplicate",
+	decide.EffectSealCanary: "FenceCanary",
+	decide.EffectUnveto:     "Unlock",
+	decide.EffectWiden:      "Unpin",
+}
+
+func effectName(kind decide.EffectKind) string { return cmp.Or(effectNames[kind], string(kind)) }
+
+// describe formats an effect for the log.
 func describe(e *decide.Effect, p *process) string {
 	var b strings.Builder
-	b.WriteString(string(e.Kind))
+	b.WriteString(effectName(e.Kind))
 	switch e.Kind {
 	case decide.EffectSetWeight:
 		if e.Raise {
 			b.WriteString(" up")
 		}
-		fmt.Fprintf(&b, " %s%s on route %d", percent(e.Weight), extrasNote(e.Extras), p.route)
+		fmt.Fprintf(&b, " %s%s on route %d", percent(e.Weight), rulesNote(e.Extras), p.route)
 	case decide.EffectRestoreRoute:
 		fmt.Fprintf(&b, " %d", p.route)
 	case decide.EffectCreateCanary:
@@ -51,9 +61,9 @@ func describe(e *decide.Effect, p *process) string {
 	return b.String()
 }
 
-func (w *World) logDecision(p *process, fresh bool, d *decide.Decision) {
+func (env *environment) logDecision(p *process, fresh bool, d *decide.Decision) {
 	if d.Status == nil && len(d.Effects) == 0 {
-		w.log("%s waits (%s): %s", p.Term, d.Waiting.Reason, d.Waiting.Message)
+		env.log("%s waits (%s): %s", p.Term, d.Waiting.Reason, d.Waiting.Message)
 		return
 	}
 	view := "caches"
@@ -62,22 +72,22 @@ func (w *World) logDecision(p *process, fresh bool, d *decide.Decision) {
 	}
 	kinds := make([]string, len(d.Effects))
 	for i := range d.Effects {
-		kinds[i] = string(d.Effects[i].Kind)
+		kinds[i] = effectName(d.Effects[i].Kind)
 	}
-	w.log("%s decides on %s: record %t, effects %v", p.Term, view, d.Status != nil, kinds)
+	env.log("%s decides on %s: status update %t, effects %v", p.Term, view, d.Status != nil, kinds)
 }
 
-func (w *World) logRecord(p *process, now *v1alpha1.RolloutStatus) {
-	if !w.Tracing() {
+func (env *environment) logStatus(p *process, now *v1alpha1.RolloutStatus) {
+	if !env.Tracing() {
 		return
 	}
-	w.log("%s records %d: %s", p.Term, now.Record.Seq, summary(now))
+	env.log("%s records %d: %s", p.Term, now.Record.Seq, summary(now))
 	for _, e := range p.decision.Events {
-		w.log("  event %s %s: %s", e.Type, e.Reason, e.Message)
+		env.log("  event %s %s: %s", e.Type, e.Reason, e.Message)
 	}
 }
 
-// summary prints what a status says.
+// summary formats a status for the log.
 func summary(st *v1alpha1.RolloutStatus) string {
 	var b strings.Builder
 	r := &st.Release
@@ -95,7 +105,7 @@ func summary(st *v1alpha1.RolloutStatus) string {
 		fmt.Fprintf(&b, " queued %s", r.QueuedRevision)
 	}
 	if st.Record.Lowered {
-		fmt.Fprintf(&b, " lowered (%d)", st.Record.Lowerings)
+		fmt.Fprintf(&b, " decreased (%d)", st.Record.Lowerings)
 	}
 	if r.VerifiedAt != nil {
 		fmt.Fprintf(&b, " verified %s", faults.SinceEpoch(r.VerifiedAt.Time))

@@ -2,9 +2,8 @@ package sim
 
 import "github.com/weir-dev/weir/apis/v1alpha1"
 
-// askedExtras are those of the record, as long as a step of the spec says what
-// they are.
-func askedExtras(ro *v1alpha1.Rollout) string {
+// recordedRules returns the ID of the recorded routing rules, or "" if no step defines them any longer.
+func recordedRules(ro *v1alpha1.Rollout) string {
 	id := ro.Status.Record.DesiredExtras
 	if ro.Spec.Extras(id) == nil {
 		return ""
@@ -12,16 +11,15 @@ func askedExtras(ro *v1alpha1.Rollout) string {
 	return id
 }
 
-// drawn is the weight at which users are drawn where the routes have one, 0 where
-// there are no sessions.
-func (w *World) drawn(weight int32) int32 {
-	if !w.cfg.Sessions {
+// sessionWeight returns the weight at which new sessions go to the canary, or 0 without session affinity.
+func (env *environment) sessionWeight(weight int32) int32 {
+	if !env.cfg.Sessions {
 		return 0
 	}
 	return weight
 }
 
-// mirrored and cohort write extras.
+// mirrored and cohort build routing rules.
 func mirrored(weight int32) v1alpha1.Extras {
 	return v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: weight}}
 }
@@ -30,23 +28,23 @@ func cohort(value string) v1alpha1.Extras {
 	return v1alpha1.Extras{Matches: []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Name: "x-cohort", Value: value}}}}}
 }
 
-// extrasNote names extras in a log, if there are any.
-func extrasNote(id string) string {
+// rulesNote describes routing rules for the log.
+func rulesNote(id string) string {
 	switch id {
 	case "":
 		return ""
-	case extrasIDs[0]:
+	case ruleIDs[0]:
 		return ", mirrored"
-	case extrasIDs[1]:
+	case ruleIDs[1]:
 		return ", cohort b"
-	case extrasIDs[2]:
+	case ruleIDs[2]:
 		return ", cohort c"
 	default:
-		return ", extras " + id
+		return ", rules " + id
 	}
 }
 
-var extrasIDs = func() (ids [3]string) {
+var ruleIDs = func() (ids [3]string) {
 	for i, e := range []v1alpha1.Extras{mirrored(20), cohort("b"), cohort("c")} {
 		ids[i] = e.ID()
 	}

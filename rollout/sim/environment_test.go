@@ -14,7 +14,7 @@ import (
 // version numbers the states of one kind of objects.
 type version = faults.Version
 
-// history is the newest states of one kind of objects.
+// history holds the recent states of one kind of object.
 type history[T any] struct{ faults.Versions[T] }
 
 func (h *history[T]) live() *T        { return h.Live() }
@@ -33,13 +33,13 @@ const (
 	kindJobs
 )
 
-// template of the workload: 0 is none, then A, B, C and so on.
+// template identifies a pod template: 0 is none, then A, B, C and so on.
 type template uint8
 
 // maxTemplates bounds the templates, and with them the ReplicaSets.
 const maxTemplates = 5
 
-// hash of a ReplicaSet: of the Deployment's own scheme, or of Weir's.
+// hash is the pod-template-hash of a ReplicaSet, computed by the Deployment controller or by Weir.
 type hash struct {
 	template template
 	weir     bool
@@ -70,13 +70,13 @@ func (h hash) index() int {
 	return 0
 }
 
-// String is the value of the label pod-template-hash.
+// String returns the value of the pod-template-hash label.
 func (h hash) String() string { return hashNames[h.index()][h.template] }
 
-// name of the ReplicaSet with this hash.
+// name returns the name of the ReplicaSet with this hash.
 func (h hash) name() string { return setNames[h.index()][h.template] }
 
-// hashNamed is the hash of a revision.
+// hashNamed returns the hash of a revision.
 func hashNamed(revision string) hash {
 	if revision == v1alpha1.PinBoth {
 		return both
@@ -99,16 +99,15 @@ type target struct {
 	generation, observed int64
 	template             template
 	replicas             int32
-	paused, vetoed       bool
-	// mark says whose pause it is.
+	paused, locked       bool
+	// mark is the annotation that names who paused the Deployment.
 	mark pauser
-	// actsPaused is the condition by which the controller says what it has seen.
+	// actsPaused is true if the Deployment controller has acknowledged the pause in a condition.
 	actsPaused bool
 	labelled   bool
-	// author of the newest change, and the number of changes of the template.
-	author  string
-	changes int
-	// statusReplicas as the controller last wrote it.
+	// author made the latest template change. changes counts the template changes.
+	author         string
+	changes        int
 	statusReplicas int32
 	created        time.Time
 }
@@ -132,23 +131,23 @@ type set struct {
 	rv    int32
 	hash  hash
 	owner decide.Owner
-	// labelled: its labels match the Deployment's selector.
-	labelled, vetoed      bool
+	// labelled is true if the ReplicaSet's labels match the Deployment's selector.
+	labelled, locked      bool
 	size, pods, available int32
 	created               int64
-	stamp                 int64
+	token                 int64
 	desired, max          int32 // annotations of the Deployment controller, -1 when absent
 	crash                 bool
 	obstacle              bool
-	// faltering: pods that served have failed by themselves. moved is when its pods last came,
-	// got available or went.
+	// faltering is true if available pods have failed on their own. moved is when a pod was last
+	// created, removed or became available.
 	faltering bool
 	moved     time.Time
 	ownerUID  int
 	failure   podFailure
-	// used says that it has had a pod. Pods take long to end, some for ever.
+	// used is true if the ReplicaSet has ever had a pod. Such a pod may never finish terminating.
 	used bool
-	// late means that a process created it by a record that was no longer the newest.
+	// late is true if a process with a stale status created the ReplicaSet.
 	late bool
 }
 
@@ -158,7 +157,7 @@ type sets struct {
 	n    int
 }
 
-// find gives the set of a hash, nil if there is none.
+// find returns the ReplicaSet with hash h, or nil.
 func (s *sets) find(h hash) *set {
 	for i := range s.n {
 		if s.list[i].hash == h {
@@ -192,19 +191,19 @@ type route struct {
 	rv     int32
 	split  bool
 	weight int32
-	// extras by their ID.
-	extras string
-	// session is the weight at which users are drawn, 0 for none.
+	// rules is the ID of the routing rules.
+	rules string
+	// session is the weight at which new sessions go to the canary, or 0 without session affinity.
 	session int32
-	stamp   int64
-	// generation, and the one that the gateway has accepted. served is the weight
-	// that its data plane sends to the canary, and servedExtras what else it does.
+	token   int64
+	// accepted is the last generation that the gateway has accepted. served and servedRules are the
+	// canary weight and the routing rules in the data plane.
 	generation, accepted int32
 	served               int32
-	servedExtras         string
+	servedRules          string
 	servedGeneration     int32
 	foreign              bool
-	// changed is when it got its generation.
+	// changed is when Weir last changed the generation.
 	changed time.Time
 }
 
@@ -218,21 +217,20 @@ type routes struct {
 type service struct {
 	rv     int32
 	exists bool
-	// pin is the revision that it is narrowed to.
+	// pin is the revision that the Service selects.
 	pin   hash
-	stamp int64
-	// ownerUID is the Deployment with which the canary's Service goes.
+	token int64
+	// ownerUID is the Deployment that owns the canary Service.
 	ownerUID int
-	// ownerRollout is the Rollout with which the preview goes.
+	// ownerRollout is the Rollout that owns the preview Service.
 	ownerRollout types.UID
-	// hidden says that the canary's Service was last written while the user's took its
-	// pods as well, and so without what monitoring finds it by.
+	// hidden is true if the canary Service is hidden from monitoring, because the user's Service
+	// selected the same pods when it was last written.
 	hidden bool
-	// asked is where its user has it lead, and lead where it does.
-	asked, lead port
+	// asked is the target port in the user's manifest. targetPort is the actual one.
+	asked, targetPort port
 }
 
-// services: the user's, its twin, and the preview.
 type services struct {
 	user, canary, preview service
 }
@@ -266,9 +264,9 @@ type rolloutObject struct {
 	v1alpha1.Rollout
 }
 
-// World is the cluster.
-type World struct {
-	*faults.World
+// environment is the simulated cluster.
+type environment struct {
+	*faults.Environment
 	cfg Config
 
 	rollout   history[rolloutObject]
@@ -283,111 +281,107 @@ type World struct {
 	lastID    int32
 	quality   [maxTemplates + 1]quality
 	metricsUp bool
-	// hasOutage says that whichever version has the traffic fails.
+	// hasOutage makes every version fail its analysis.
 	hasOutage bool
-	// pruned says of which templates the ConfigMap is gone; pruning says that old ones are
-	// about to be taken away.
+	// pruned marks the templates whose ConfigMap is deleted. pruning is true while a prune is pending.
 	pruned  [maxTemplates + 1]bool
 	pruning bool
-	// few says that the canary gets too few requests for a verdict, and idle that it gets
-	// none while stable pods do.
+	// few is true if the canary gets too few requests for a verdict. idle is true if only stable pods get any.
 	few, idle bool
-	// testsHang says that smoke tests do not end, and barredUntil how long none may begin.
+	// testsHang keeps smoke tests from finishing. None may start before barredUntil.
 	testsHang   bool
 	barredUntil time.Time
 	// frozen means that the data plane does not follow the routes.
 	frozen bool
-	// resting says that nothing moves any more.
+	// resting is true while the settled state is being checked.
 	resting bool
-	// lookedAgain says that the calm goes on after the leader was called once more.
-	lookedAgain bool
+	// resettling is true while CheckRest lets the system settle a second time.
+	resettling bool
 
 	dc     deploymentController
 	leader *process
 	ledger ledger
-	// touched says that something changed since the last look at the state.
+	// touched is true if an object has changed since the last CheckState.
 	touched bool
 }
 
-// newWorld makes a cluster with one Deployment at template A, all up, and its
-// Rollout.
-func newWorld(seed uint64, cfg Config) *World {
-	w := &World{World: faults.New(seed), cfg: cfg, metricsUp: !cfg.Blind, few: cfg.Few, idle: cfg.Idle}
+// newEnvironment returns a cluster with a healthy Deployment at template A, and its Rollout.
+func newEnvironment(seed uint64, cfg Config) *environment {
+	env := &environment{Environment: faults.New(seed), cfg: cfg, metricsUp: !cfg.NoMetrics, few: cfg.Few, idle: cfg.Idle}
 	n := cfg.Replicas
-	*w.target.next() = target{uid: 1, generation: 1, observed: 1, template: 1, replicas: n, statusReplicas: n, labelled: cfg.Labelled}
-	s := w.sets.next()
+	*env.target.next() = target{uid: 1, generation: 1, observed: 1, template: 1, replicas: n, statusReplicas: n, labelled: cfg.Labelled}
+	s := env.sets.next()
 	if !cfg.Fresh {
-		w.lastID++
-		s.list[0] = set{id: w.lastID, rv: 1, hash: hash{template: 1}, owner: decide.OwnerTarget, labelled: true, ownerUID: 1,
-			size: n, pods: n, available: n, created: w.Now.Unix(), desired: n, max: n + cfg.Surge}
+		env.lastID++
+		s.list[0] = set{id: env.lastID, rv: 1, hash: hash{template: 1}, owner: decide.OwnerTarget, labelled: true, ownerUID: 1,
+			size: n, pods: n, available: n, created: env.Now.Unix(), desired: n, max: n + cfg.Surge}
 		s.n = 1
 	} else {
-		w.target.live().observed = 0
-		w.target.live().statusReplicas = 0
+		env.target.live().observed = 0
+		env.target.live().statusReplicas = 0
 	}
-	r := w.routes.next()
+	r := env.routes.next()
 	r.n = cfg.Routes
 	for i := range r.n {
-		r.list[i] = route{rv: 1, generation: 1, accepted: 1, servedGeneration: 1, changed: w.Now}
+		r.list[i] = route{rv: 1, generation: 1, accepted: 1, servedGeneration: 1, changed: env.Now}
 		if cfg.Silent {
 			r.list[i].accepted = 0
 		}
 	}
-	w.services.next().user = service{rv: 1, exists: true}
-	if cfg.Turns {
+	env.services.next().user = service{rv: 1, exists: true}
+	if cfg.PortChanges {
 		first := template(1).port()
-		w.services.live().user.asked, w.services.live().user.lead = first, first
+		env.services.live().user.asked, env.services.live().user.targetPort = first, first
 	}
-	w.slices.next()
-	w.approvals.next()
-	w.jobs.next()
-	ro := w.rollout.next()
+	env.slices.next()
+	env.approvals.next()
+	env.jobs.next()
+	ro := env.rollout.next()
 	ro.exists = true
 	ro.Name, ro.UID, ro.Generation = "web", "u1", 1
-	ro.CreationTimestamp = metav1.NewTime(w.Now)
+	ro.CreationTimestamp = metav1.NewTime(env.Now)
 	ro.Spec = cfg.spec()
-	w.ledger.blessed[1] = true
-	w.syncSlices()
-	w.dc.target, w.dc.sets = w.target.Head(), w.sets.Head()
-	w.Others = []faults.Cache{{Kind: kindTarget, Version: &w.dc.target}, {Kind: kindSets, Version: &w.dc.sets}}
-	we := &cfg.Weather
-	w.Faults = faults.Rates{Crash: we.crash, SplitRead: we.splitRead, LostAnswer: we.flaky, Depose: we.depose, Lag: we.lag, Skew: we.skew}
-	// In the order of the kinds.
-	objects := []interface{ Head() version }{&w.rollout, &w.target, &w.sets, &w.routes, &w.services, &w.slices, &w.approvals}
+	env.ledger.mayRun[1] = true
+	env.syncSlices()
+	env.dc.target, env.dc.sets = env.target.Head(), env.sets.Head()
+	env.Others = []faults.Cache{{Kind: kindTarget, Version: &env.dc.target}, {Kind: kindSets, Version: &env.dc.sets}}
+	freq := &cfg.Rates
+	env.Faults = faults.Rates{Crash: freq.crash, SplitRead: freq.splitRead, LostAnswer: freq.flaky, Depose: freq.depose, Lag: freq.lag, Skew: freq.skew}
+	// The order must match the kind constants.
+	objects := []interface{ Head() version }{&env.rollout, &env.target, &env.sets, &env.routes, &env.services, &env.slices, &env.approvals}
 	if cfg.Tests {
-		objects = append(objects, &w.jobs)
+		objects = append(objects, &env.jobs)
 	}
-	w.Begin(w.start, objects...)
-	return w
+	env.Begin(env.start, objects...)
+	return env
 }
 
-// routed says whether the traffic is split by routes.
-func (w *World) routed() bool { return w.cfg.Routes > 0 }
+// routed reports whether routes split the traffic.
+func (env *environment) routed() bool { return env.cfg.Routes > 0 }
 
-// provider of the traffic.
-func (w *World) provider() v1alpha1.TrafficProvider {
-	if w.routed() {
+func (env *environment) provider() v1alpha1.TrafficProvider {
+	if env.routed() {
 		return v1alpha1.ProviderGatewayAPI
 	}
-	if w.cfg.Switched {
+	if env.cfg.Switched {
 		return v1alpha1.ProviderService
 	}
 	return v1alpha1.ProviderKubernetes
 }
 
-// status is the newest recorded status.
-func (w *World) status() *v1alpha1.RolloutStatus { return &w.rollout.live().Status }
+// status returns the newest recorded status.
+func (env *environment) status() *v1alpha1.RolloutStatus { return &env.rollout.live().Status }
 
-// stage is the newest recorded stage.
-func (w *World) stage() v1alpha1.Stage {
-	if s := w.status().Release.Stage; s != "" {
+// stage returns the newest recorded stage.
+func (env *environment) stage() v1alpha1.Stage {
+	if s := env.status().Release.Stage; s != "" {
 		return s
 	}
 	return v1alpha1.StageIdle
 }
 
-// chance is true with a probability of n in m.
-func (w *World) chance(n, m int) bool { return w.Chance(n, m) }
+// chance returns true with a probability of n in m.
+func (env *environment) chance(n, m int) bool { return env.Chance(n, m) }
 
 // log adds a line to the trace.
-func (w *World) log(format string, args ...any) { w.Log(format, args...) }
+func (env *environment) log(format string, args ...any) { env.Log(format, args...) }

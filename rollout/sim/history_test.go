@@ -1,0 +1,86 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/weir-dev/weir/apis/evidence"
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
+)
+
+// revertsWithin is the value of spec.expedite.revertsWithin if Config.Reverts is set.
+const revertsWithin = 10 * time.Minute
+
+// templateHistory is the release history of a template under the current Rollout.
+type templateHistory struct {
+	// replacedAt is when the template last stopped being stable. byRevert is true if a revert replaced it.
+	replacedAt time.Time
+	byRevert   bool
+	// excusedIn is the template's latest release whose failure was attributed to an outage.
+	excusedIn int64
+}
+
+// declining returns the metrics of a version that fails while it has all traffic.
+func declining() []evidence.Decline {
+	return []evidence.Decline{{Metric: "errors", Message: "5 of 100 requests failed", Excess: 0.05, IsProven: true, IsFailure: true}}
+}
+
+// evaluateStable evaluates the stable version after a release, and reports whether the verdict changed. In
+// the fault phase, outages start and end at random.
+func (p *process) evaluateStable(ro *v1alpha1.Rollout) bool {
+	env, release := p.env, &ro.Status.Release
+	since := release.Recheck.StartTime
+	if since == nil {
+		since = release.Watch.StartTime
+	}
+	if since == nil || !env.cfg.Outages {
+		return false
+	}
+	v := gate.Verdict{Release: release.Number, Revision: ro.Status.Stable.Revision, StepStart: since.Time, Value: v1alpha1.VerdictNoFailure}
+	if env.hasOutage || !env.Calm && env.chance(2, 3) {
+		v.Value, v.Declines = v1alpha1.VerdictFail, declining()
+	}
+	if p.evaluated && p.evaluatedUID == ro.UID && p.verdict.Release == v.Release && p.verdict.StepStart.Equal(v.StepStart) && p.verdict.Value == v.Value {
+		return false
+	}
+	p.verdict, p.evaluated, p.evaluatedUID = v, true, ro.UID
+	p.Wake()
+	env.log("%s: analysis of the stable version says %s", p.Term, v.Value)
+	return true
+}
+
+// noteHistory tracks which template was replaced, and checks H33 if a failure is attributed to an outage.
+func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus) {
+	if old.Stable.Revision != "" && hashNamed(now.Stable.Revision).template != hashNamed(old.Stable.Revision).template {
+		was := &env.ledger.histories[hashNamed(old.Stable.Revision).template]
+		was.replacedAt, was.byRevert = env.Now, old.Release.Revert && old.Release.Number == now.Release.Number
+	}
+	if old.Release.Recheck.Outage != "" || now.Release.Recheck.Outage == "" {
+		return
+	}
+	if v := &p.decidedBy; v.Revision != old.Stable.Revision || !v.IsDeclining() {
+		env.violate("H33", "release %d is excused, and the stable version was not shown to fail", now.Release.Number)
+	}
+	template := hashNamed(now.Release.FailedRevision).template
+	const remembered = 10 // the length of status.history
+	if in := env.ledger.histories[template].excusedIn; in > 0 && now.Release.Number-in <= remembered {
+		env.violate("H33", "release %d is excused, and so was release %d of the same version", now.Release.Number, in)
+	}
+	env.ledger.histories[template].excusedIn = now.Release.Number
+}
+
+// isExcused reports whether the template's last failure was attributed to an outage.
+func (env *environment) isExcused(template template) bool {
+	return env.ledger.histories[template].excusedIn == env.ledger.failed[template]
+}
+
+// checkRevert checks H32 for a release that starts as a revert.
+func (env *environment) checkRevert(now *v1alpha1.RolloutStatus) {
+	template := hashNamed(now.Canary.Revision).template
+	switch was := env.ledger.histories[template]; {
+	case !env.cfg.Reverts, was.replacedAt.IsZero(), env.Now.Sub(was.replacedAt) > revertsWithin+time.Minute:
+		env.violate("H32", "release %d skips its steps, and %s was not stable lately", now.Release.Number, now.Canary.Revision)
+	case was.byRevert, env.ledger.failed[template] > 0:
+		env.violate("H32", "release %d skips its steps, and %s was rolled back or reverted away", now.Release.Number, now.Canary.Revision)
+	}
+}
