@@ -8,62 +8,62 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 )
 
-// This file checks that abort leads out of every wait: L2.
+// This file checks L2: an abort ends a release, whatever it is waiting for.
 
-// abortAtRest aborts a release that waits, whatever for, and lets everything come to rest again.
-func (w *World) abortAtRest() {
-	o := w.owner.Live()
-	if len(w.Violations) > 0 || !o.exists || o.DeletionTimestamp != nil || stageOf(&o.Status) != v1alpha1.StageProgressing {
+// abortAtRest aborts a waiting release, and lets the system settle again.
+func (env *environment) abortAtRest() {
+	o := env.owner.Live()
+	if len(env.Violations) > 0 || !o.exists || o.DeletionTimestamp != nil || stageOf(&o.Status) != v1alpha1.StageProgressing {
 		return
 	}
 	number := o.Status.Release.Number
-	w.say(v1alpha1.ActionAbort, "", "alice")
-	w.calmed = false
-	w.Settle(w)
-	if stageOf(w.status()) == v1alpha1.StageProgressing && w.status().Release.Number == number {
-		w.Violate("L2", "abort does not end release %d: %s", number, w.ledger.waiting.Message)
+	env.createApproval(v1alpha1.ActionAbort, "", "alice")
+	env.recoveryStarted = false
+	env.Settle(env)
+	if stageOf(env.status()) == v1alpha1.StageProgressing && env.status().Release.Number == number {
+		env.Violate("L2", "abort does not end release %d: %s", number, env.ledger.waiting.Message)
 	}
 }
 
-// nextStep matches a message that tells a person what to do.
+// nextStep matches a message that gives the user a next step.
 var nextStep = regexp.MustCompile(`[.:,] ([Rr]un|Check|Bring|Raise|Add|Look at|see|Create|Correct|Select|put|Drop|Fix) `)
 
 // checkRollback checks a rollback that is at rest.
-func (w *World) checkRollback(why *decide.Waiting) {
-	st := w.status()
+func (env *environment) checkRollback(why *decide.Waiting) {
+	st := env.status()
 	if stageOf(st) != v1alpha1.StageRollingBack {
 		return
 	}
 	if !nextStep.MatchString(why.Message) {
-		w.Violate("L2", "the rollback waits, and names no next step: %s", why.Message)
+		env.Violate("L2", "the rollback waits, and names no next step: %s", why.Message)
 	}
 	isUnderWay := func(r v1alpha1.RestartingNode) bool {
-		p := &w.pods.Live()[w.nodeOf(r.Datacenter, r.Pod)]
+		p := &env.pods.Live()[env.nodeOf(r.Datacenter, r.Pod)]
 		return podUID(p.uid) != r.PodUID || !p.ready
 	}
-	if st.Release.Cause != v1alpha1.CauseUserAbort || w.isStopped() || w.hasTask || slices.ContainsFunc(st.RestartingNodes(), isUnderWay) ||
-		!w.cfg.Allow && min(w.cfg.Factor, w.cfg.Racks*w.cfg.Nodes)-1 <= w.cfg.Factor/2 {
+	if st.Release.Cause != v1alpha1.CauseUserAbort || env.isStopped() || env.hasTask || slices.ContainsFunc(st.RestartingNodes(), isUnderWay) ||
+		!env.cfg.Allow && min(env.cfg.Factor, env.cfg.Racks*env.cfg.Nodes)-1 <= env.cfg.Factor/2 {
 		return
 	}
-	for node, at := range w.places {
-		k, p, c := w.known(at.set), &w.pods.Live()[node], &w.nodes[node]
+	for node, at := range env.places {
+		k, p, c := env.known(at.set), &env.pods.Live()[node], &env.nodes[node]
 		goesBack := datacenterNames[at.datacenter] == st.Datacenter && k.HasFailed() && p.ready && p.template != templateNamed(k.From)
-		if goesBack && !c.rewritten && !c.cordoned && !c.bare && w.isHealthyWithout(node) {
-			w.Violate("L2", "%s is not rolled back, although all other nodes are well: %s", w.podName(node), why.Message)
+		if goesBack && !c.rewritten && !c.cordoned && !c.emptyTable && env.isHealthyWithout(node) {
+			env.Violate("L2", "%s is not rolled back, although all other nodes are healthy: %s", env.podName(node), why.Message)
 		}
 	}
 }
 
-func (w *World) isHealthyWithout(node int) bool {
-	for i := range w.places {
+func (env *environment) isHealthyWithout(node int) bool {
+	for i := range env.places {
 		if i == node {
 			continue
 		}
-		if !w.nodes[i].up || w.nodes[i].deaf {
+		if !env.nodes[i].up || env.nodes[i].unreachable {
 			return false
 		}
 		for j := range i {
-			if j != node && w.cut[i][j] {
+			if j != node && env.cut[i][j] {
 				return false
 			}
 		}

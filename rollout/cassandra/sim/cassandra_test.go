@@ -7,150 +7,149 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// quality of a template: what Cassandra does with it.
+// quality is how Cassandra behaves with a template.
 type quality uint8
 
 const (
-	good      quality = iota
-	slow              // it takes longer than the deadline to start
-	broken            // it starts nowhere
-	picky             // it does not start on every other node
-	rewriting         // it writes data that older templates cannot read
-	sluggish          // it starts, and its metrics are bad
-	isolating         // it starts, and reaches no other node
-	mute              // it starts and serves, but does not answer Weir
+	good         quality = iota
+	slow                 // takes longer than the deadline to start
+	broken               // never starts
+	partlyBroken         // starts only on even-numbered nodes
+	rewriting            // writes data that older templates cannot read
+	degraded             // starts, but has bad metrics
+	isolating            // starts, but reaches no other node
+	unresponsive         // serves, but does not answer Weir
 	qualities
 )
 
-var qualityNames = [qualities]string{"good", "slow", "broken", "picky", "rewriting", "sluggish", "isolating", "mute"}
+var qualityNames = [qualities]string{"good", "slow", "broken", "partly-broken", "rewriting", "degraded", "isolating", "unresponsive"}
 
 // cassandra is the process of a node, and its volume.
 type cassandra struct {
 	up bool
-	// host is its ID. It changes when the volume is lost.
+	// host is the node's host ID. It changes when the volume is lost.
 	host int
-	// generation is the second in which it started; its address changes with it.
+	// generation is derived from the node's start time. The address changes with it.
 	generation int64
-	// needs is the lowest template with which it starts, 0 for any: its data have outgrown the
-	// heap of older ones.
+	// needs is the oldest template whose heap is large enough for the node's data, or 0 for any.
 	needs template
-	// formats of its data: rewriting templates have written the new one.
+	// rewritten is true if the node has written data in the new format.
 	rewritten bool
-	// lostVolume says that its next pod begins with an empty volume.
+	// lostVolume makes the node's next pod start with an empty volume.
 	lostVolume bool
 	cordoned   bool
-	// stuck says that its pod, once deleted, does not go away and so is not replaced.
+	// stuck keeps the node's deleted pod from terminating, so that it is not replaced.
 	stuck bool
-	// major is the version that it last started with, and tables counts the changes of its schema.
+	// major is the version that the node last started with. tables counts its schema changes.
 	major  int32
 	tables int
-	// bare says that it has a table without columns, with which it does not start.
-	bare, repairing bool
-	// deaf says that Weir cannot reach it, although it serves.
-	deaf bool
-	// running is the quality of the template that it last started with.
+	// emptyTable is true if the node has a table without columns, which keeps it from starting.
+	emptyTable, repairing bool
+	// unreachable is true if the node serves, but Weir cannot reach it.
+	unreachable bool
+	// running is the quality of the template that the node last started with.
 	running quality
-	// downAt is when it went down last, and hintsUntil when it has got its missed writes.
+	// downAt is when the node last went down. hintsUntil is when the replay of its hints ends.
 	downAt, hintsUntil time.Time
-	// streamsUntil is how long it streams data.
+	// streamsUntil is when the node stops streaming data.
 	streamsUntil time.Time
 }
 
-// traffic is what nodes have counted, and who can reach whom.
+// traffic holds the message counters and the network cuts between nodes.
 type traffic struct {
-	// sent by one node to another, and received there.
+	// The counters are indexed by sender, then receiver.
 	sent, received, pending [maxNodes][maxNodes]int32
 	cut                     [maxNodes][maxNodes]bool
 	cutAt                   [maxNodes][maxNodes]time.Time
-	// passedAt is when a message got through last.
+	// passedAt is when a message was last delivered.
 	passedAt [maxNodes][maxNodes]time.Time
 	at       time.Time
 }
 
-// starts says whether the container of a node starts with a template.
-func (w *World) starts(node int, t template) bool {
-	n := &w.nodes[node]
-	switch w.quality[t] {
+// starts reports whether a node can start with template t.
+func (env *environment) starts(node int, t template) bool {
+	n := &env.nodes[node]
+	switch env.quality[t] {
 	case broken:
 		return false
-	case picky:
+	case partlyBroken:
 		if node%2 == 1 {
 			return false
 		}
 	default:
 	}
-	if n.rewritten && w.quality[t] != rewriting {
+	if n.rewritten && env.quality[t] != rewriting {
 		return false
 	}
-	return t >= n.needs && !n.bare
+	return t >= n.needs && !n.emptyTable
 }
 
-// startTime is how long a container takes to start or to fail.
-func (w *World) startTime(t template) time.Duration {
-	if w.quality[t] == slow {
+// startTime returns how long a container takes to start or to fail.
+func (env *environment) startTime(t template) time.Duration {
+	if env.quality[t] == slow {
 		return 90 * time.Minute
 	}
 	return 20 * time.Second
 }
 
 // gossip lets all nodes that can reach each other exchange messages.
-func (w *World) gossip() {
-	passed := w.Now.Sub(w.at)
+func (env *environment) gossip() {
+	passed := env.Now.Sub(env.at)
 	if passed < time.Second {
 		return
 	}
-	w.at = w.Now
-	for i := range w.places {
-		for j := range w.places {
-			if i == j || !w.nodes[i].up || !w.nodes[j].up {
+	env.at = env.Now
+	for i := range env.places {
+		for j := range env.places {
+			if i == j || !env.nodes[i].up || !env.nodes[j].up {
 				continue
 			}
 			switch {
-			case !w.cut[i][j]:
-				w.sent[i][j]++
-				w.received[i][j]++
-				w.passedAt[i][j], w.pending[i][j] = w.Now, 0
-			case w.Now.Sub(w.cutAt[i][j]) < 40*time.Second:
-				w.sent[i][j]++
+			case !env.cut[i][j]:
+				env.sent[i][j]++
+				env.received[i][j]++
+				env.passedAt[i][j], env.pending[i][j] = env.Now, 0
+			case env.Now.Sub(env.cutAt[i][j]) < 40*time.Second:
+				env.sent[i][j]++
 			default:
-				w.pending[i][j]++ // The sender has noticed.
+				env.pending[i][j]++ // The sender has noticed the cut.
 			}
 		}
 	}
 }
 
 // goDown ends the process of a node.
-func (w *World) goDown(node int) {
-	if n := &w.nodes[node]; n.up {
-		n.up, n.downAt = false, w.Now
+func (env *environment) goDown(node int) {
+	if n := &env.nodes[node]; n.up {
+		n.up, n.downAt = false, env.Now
 	}
 }
 
-// comeUp starts it.
-func (w *World) comeUp(node int, t template) {
-	n := &w.nodes[node]
+// comeUp starts the process of a node with template t.
+func (env *environment) comeUp(node int, t template) {
+	n := &env.nodes[node]
 	if n.lostVolume {
 		n.lostVolume = false
 		n.host += maxNodes
 		n.rewritten = false
 	}
-	n.up, n.generation, n.hintsUntil = true, w.Now.Unix()*maxNodes+int64(node), w.Now.Add(15*time.Second)
-	n.major = w.majors[t]
-	n.rewritten = n.rewritten || w.quality[t] == rewriting
+	n.up, n.generation, n.hintsUntil = true, env.Now.Unix()*maxNodes+int64(node), env.Now.Add(15*time.Second)
+	n.major = env.majors[t]
+	n.rewritten = n.rewritten || env.quality[t] == rewriting
 	before := n.running
-	if n.running = w.quality[t]; before == mute || n.running == mute {
-		n.deaf = n.running == mute
+	if n.running = env.quality[t]; before == unresponsive || n.running == unresponsive {
+		n.unreachable = n.running == unresponsive
 	}
-	for i := range w.places {
+	for i := range env.places {
 		if before == isolating || n.running == isolating {
-			w.setCut(node, i, n.running == isolating || w.nodes[i].running == isolating)
+			env.setCut(node, i, n.running == isolating || env.nodes[i].running == isolating)
 		}
-		w.sent[i][node], w.received[i][node], w.sent[node][i], w.received[node][i] = 0, 0, 0, 0
-		w.pending[i][node], w.pending[node][i] = 0, 0
+		env.sent[i][node], env.received[i][node], env.sent[node][i], env.received[node][i] = 0, 0, 0, 0
+		env.pending[i][node], env.pending[node][i] = 0, 0
 	}
 }
 
-// Names of hosts and addresses, made once.
+// hostNames holds precomputed host IDs.
 var hostNames = func() (names [maxNodes * 64]string) {
 	for i := range names {
 		names[i] = "host-" + strconv.Itoa(i)
@@ -163,7 +162,7 @@ var (
 	newFormats = []string{"big-nb", "big-oa"}
 )
 
-// keyspaces of a ring by their replication factor.
+// keyspaces holds the keyspaces of a ring for each replication factor.
 var keyspaces = func() (list [4][]ring.Keyspace) {
 	for factor := range list {
 		f := strconv.Itoa(factor)
@@ -175,13 +174,13 @@ var keyspaces = func() (list [4][]ring.Keyspace) {
 	return list
 }()
 
-// address of a node. It changes with every restart.
-func (w *World) address(node int) string {
-	n := &w.nodes[node]
-	if n.generation != w.addressed[node].generation {
-		w.addressed[node] = addressed{n.generation, "10.0." + strconv.Itoa(node) + "." + strconv.FormatInt(n.generation, 36)}
+// address returns the address of a node, which changes with every restart.
+func (env *environment) address(node int) string {
+	n := &env.nodes[node]
+	if n.generation != env.addressed[node].generation {
+		env.addressed[node] = addressed{n.generation, "10.0." + strconv.Itoa(node) + "." + strconv.FormatInt(n.generation, 36)}
 	}
-	return w.addressed[node].name
+	return env.addressed[node].name
 }
 
 type addressed struct {
@@ -189,7 +188,7 @@ type addressed struct {
 	name       string
 }
 
-// answers are what the nodes said last to one process. They are made anew in place.
+// answers holds the nodes' latest responses to one process. Each poll overwrites them.
 type answers struct {
 	list   [maxNodes]ring.Answer
 	at     [maxNodes]time.Time
@@ -197,68 +196,68 @@ type answers struct {
 	gossip [maxNodes]ring.Gossip
 	hints  [maxNodes]ring.Hints
 	nodes  [maxNodes]ring.Node
-	// asked is when the newest poll was, and said when each node answered one.
-	asked time.Time
-	said  [maxNodes]time.Time
+	// asked is the time of the latest poll. answered is when each node last responded.
+	asked    time.Time
+	answered [maxNodes]time.Time
 }
 
 var streaming = []ring.Stream{{Operation: "Rebuild", Status: "started"}}
 
-// ask polls all nodes that a process can reach.
-func (s *shell) ask() ring.Poll {
-	w, a := s.w, &s.answers
-	w.gossip()
-	n := len(w.places)
+// pollNodes polls all nodes that a process can reach.
+func (s *reconciler) pollNodes() ring.Poll {
+	env, a := s.env, &s.answers
+	env.gossip()
+	n := len(env.places)
 	hints := 0
-	a.asked = w.Now
+	a.asked = env.Now
 	for i := range n {
-		c := &w.nodes[i]
-		a.gossip[i] = ring.Gossip{Address: w.address(i), HostID: hostNames[c.host], Generation: c.generation, Status: "NORMAL", Formats: oldFormats}
+		c := &env.nodes[i]
+		a.gossip[i] = ring.Gossip{Address: env.address(i), HostID: hostNames[c.host], Generation: c.generation, Status: "NORMAL", Formats: oldFormats}
 		if c.rewritten {
 			a.gossip[i].Formats = newFormats
 		}
 		if !c.up {
 			a.gossip[i].Status = "shutdown"
-		} else if w.Now.Before(c.hintsUntil) && !c.downAt.IsZero() {
+		} else if env.Now.Before(c.hintsUntil) && !c.downAt.IsZero() {
 			a.hints[hints] = ring.Hints{HostID: hostNames[c.host], Oldest: c.downAt}
 			hints++
 		}
 	}
-	all, live := w.sets.At(s.View[kindSets]), w.pods.Live() // It asks the nodes of the sets that it has read.
+	all, live := env.sets.At(s.View[kindSets]), env.pods.Live() // Poll only the StatefulSets that the process has read.
 	count := 0
 	for i := range n {
-		at, c, p := &w.places[i], &w.nodes[i], &live[i]
-		if all[at.set].uid == 0 || at.ordinal >= int32(all[at.set].replicas) || w.lost[at.datacenter] {
+		at, c, p := &env.places[i], &env.nodes[i], &live[i]
+		if all[at.set].uid == 0 || at.ordinal >= int32(all[at.set].replicas) || env.lost[at.datacenter] {
 			continue
 		}
 		out := &a.nodes[count]
 		count++
 		*out = ring.Node{
-			Datacenter: datacenterNames[at.datacenter], Pod: w.podName(i), UID: podUID(p.uid), Terminating: p.terminating,
+			Datacenter: datacenterNames[at.datacenter], Pod: env.podName(i), UID: podUID(p.uid), Terminating: p.terminating,
 			Ready: p.ready && !p.terminating, ChangedAt: p.changedAt, Cordoned: c.cordoned,
 		}
-		if r := w.restartIn(&w.owner.At(s.View[kindOwner]).Status, i); r != nil {
+		if r := env.restartIn(&env.owner.At(s.View[kindOwner]).Status, i); r != nil {
 			out.RecordedHostID = r.HostID
 		}
-		if c.up && !c.deaf && p.uid != 0 {
+		if c.up && !c.unreachable && p.uid != 0 {
 			s.answer(i, a.hints[:hints])
 		}
 		if a.pods[i] == p.uid && p.uid != 0 {
 			out.Answer, out.AnsweredAt = &a.list[i], a.at[i]
 		}
 	}
-	return ring.Poll{At: w.Now, Nodes: a.nodes[:count]}
+	return ring.Poll{At: env.Now, Nodes: a.nodes[:count]}
 }
 
-// answer is what one node says.
-func (s *shell) answer(i int, hints []ring.Hints) {
-	w, a := s.w, &s.answers
-	c, one, n := &w.nodes[i], &a.list[i], len(w.places)
-	a.at[i], a.said[i], a.pods[i] = w.Now, w.Now, w.pods.Live()[i].uid
-	one.HostID, one.Generation, one.Datacenter = hostNames[c.host], c.generation, datacenterNames[w.places[i].datacenter]
-	one.MaxHintWindow, one.Rack, one.Tokens = w.cfg.HintWindow, setNames[w.rackOf(i)], w.tokens[i][:]
-	one.Version, one.Schema, one.Keyspaces, one.Gossip, one.Hints, one.Streams = versionNames[c.major], versionNames[c.major], w.keyspaces, a.gossip[:n], hints, nil
-	if w.Now.Before(c.streamsUntil) {
+// answer fills in the response of node i.
+func (s *reconciler) answer(i int, hints []ring.Hints) {
+	env, a := s.env, &s.answers
+	c, one, n := &env.nodes[i], &a.list[i], len(env.places)
+	a.at[i], a.answered[i], a.pods[i] = env.Now, env.Now, env.pods.Live()[i].uid
+	one.HostID, one.Generation, one.Datacenter = hostNames[c.host], c.generation, datacenterNames[env.places[i].datacenter]
+	one.MaxHintWindow, one.Rack, one.Tokens = env.cfg.HintWindow, setNames[env.rackOf(i)], env.tokens[i][:]
+	one.Version, one.Schema, one.Keyspaces, one.Gossip, one.Hints, one.Streams = versionNames[c.major], versionNames[c.major], env.keyspaces, a.gossip[:n], hints, nil
+	if env.Now.Before(c.streamsUntil) {
 		one.Streams = streaming
 	}
 	s.answerUpgrade(c, one)
@@ -267,7 +266,7 @@ func (s *shell) answer(i int, hints []ring.Hints) {
 	}
 	for j := range n {
 		address := a.gossip[j].Address
-		one.Inbound[j] = ring.Inbound{Address: address, Received: int64(w.received[j][i])}
-		one.Outbound[j] = ring.Outbound{Address: address, Sent: int64(w.sent[i][j]), Pending: int64(w.pending[i][j])}
+		one.Inbound[j] = ring.Inbound{Address: address, Received: int64(env.received[j][i])}
+		one.Outbound[j] = ring.Outbound{Address: address, Sent: int64(env.sent[i][j]), Pending: int64(env.pending[i][j])}
 	}
 }

@@ -1,41 +1,36 @@
-// Package sim is a model of a Cassandra ring in one or more clusters, in which the decisions
-// about its nodes are tried: the StatefulSet controller line by line and in the four ways in
-// which its versions differ, the kubelet, Cassandra with its gossip and its volumes, admission,
-// users, and the shell around the decisions. Package faults adds caches that lag, crashes
-// between any two steps and leaders that write late.
-//
-// A schedule is one history, made from a seed: a storm of events in random order, then calm, in
-// which everything must come to rest.
+// Package sim runs the Cassandra decision core against a simulated ring in one or more clusters. It
+// models the StatefulSet controller of several Kubernetes versions, the kubelet, Cassandra's gossip and
+// volumes, admission, users and the reconciler. Package faults adds stale caches, crashes and late
+// writes by former leaders, and generates random schedules.
 //
 // # Invariants
 //
-// W is checked at a write, S in every state.
+// W is checked at each write, S in every state. "At rest" means that the system has settled.
 //
-//	K1  W  no node that is up goes down because of Weir while another that did is not back,
-//	       unless they restart as one rack
-//	K2  W  no keyspace loses LOCAL_QUORUM because of Weir, by what the nodes said
-//	K3  W  Weir takes down only the pods that status.restarting and restartingWith name
-//	K4  S  no partition is lower than the record allows, but for one write on its way
-//	K5  W  a node that did not answer, and a pair without messages, never count as healthy; what is
-//	       wrong when a node goes down began too late for the last poll to show it
-//	K6  W  a template that starts nowhere reaches one node or rack in a release; or a second one, if the
-//	       first does not start with its old template either
-//	K7  W  a template that has failed starts nowhere, unless a person wants it again
-//	K9     a crash at any two points leads to the same end
-//	K10 W  people have approved what goes on, for this release and this datacenter
-//	K11 W  no process that may still start is ended because of a clock
-//	K12 W  a major version changes only from 4 to 5, and only with the schema frozen
-//	K13 W  no node restarts that has reported a table without columns
-//	K14 W  an analysed step ends only on a verdict about that step
-//	K15 W  the old template of a set stays on record while the set is deleted or has no pods
-//	K16 W  nodes restart together only if every token range keeps its quorum without their rack, and
-//	       never before another node of their datacenter has its template
-//	L1     in calm everything comes to rest, with a true reason: every set is held, and a node
-//	       that its new template would cure is cured, or waits for people
-//	L2     abort ends a release, whatever it waits for. Its rollback does not wait for a fault of a
-//	       node that is to go back, and otherwise says what a person can do
+//	K1   W  Weir takes down only one healthy node or rack at a time
+//	K2   W  no restart costs a keyspace its LOCAL_QUORUM, according to the nodes' responses
+//	K3   W  Weir takes down only the pods listed in status.restarting and restartingWith
+//	K4   S  no partition is lower than the status allows, except while a write is in flight
+//	K5   W  an unresponsive node or a link without messages never counts as healthy; any fault
+//	        that exists when a node goes down began too late for the last poll to show it
+//	K6   W  a template that cannot start reaches only one node or rack per release, or a second
+//	        if the first also fails with its old template
+//	K7   W  a failed template starts again only at a user's request
+//	K9      crashes at any two points lead to the same final state
+//	K10  W  a release proceeds only with approvals for this release and datacenter
+//	K11  W  a timeout never kills a process that may still start
+//	K12  W  a major version changes only from 4 to 5, and only with the schema frozen
+//	K13  W  a node that has reported a table without columns is not restarted
+//	K14  W  a step with an analysis ends only on a verdict for that step
+//	K15  W  the status keeps the old template of a StatefulSet that is deleted or has no pods
+//	K16  W  a rack restarts together only if every token range keeps its quorum, and only after
+//	        another node of its datacenter has the template
+//	L1      the system settles, any reason to wait is true, every StatefulSet is held, and a down
+//	        node that its new template would fix is restarted or waits for a user
+//	L2      an abort ends any waiting release; a node's own fault never blocks its rollback,
+//	        and a blocked rollback gives the user a next step
 //
-// K8, that no template is written, holds by construction: no effect could.
+// K8 (Weir never writes a template) holds by construction, because there is no such effect.
 //
 // # Exemptions
 //
@@ -46,6 +41,5 @@
 //
 // # Planted defects
 //
-// TestMutants switches on one defect at a time. It passes if the expected invariant fails with the
-// defect, and the same history is clean without it.
+// TestMutants injects one defect at a time. The expected invariant must fail with it, and hold without it.
 package sim

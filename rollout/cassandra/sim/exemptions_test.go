@@ -8,14 +8,14 @@ const (
 	scaledDown = "a restarting node is scaled away"
 
 	// K3, K4, K6, K7: the StatefulSet controller acts on a partition that Weir did not write.
-	unmanaged = "the StatefulSet is not managed"
-	loosened  = "a user has lowered the partition"
+	unmanaged   = "the StatefulSet is not managed"
+	resetByUser = "a user has decreased the partition"
 
 	// K3: the StatefulSet controller deletes pods by name, and its cache still has an earlier pod.
 	outdatedPod = "the controller deletes the successor of the pod that it sees"
 
-	// K4, K7: the record has withdrawn a partition, and the write that raises it has not landed.
-	holdInFlight = "the partition is about to be raised"
+	// K4, K7: the status no longer allows a low partition, but the write that increases it is pending.
+	holdInFlight = "the partition is about to be increased"
 
 	// K4, K6, K7: a held pod gets status.currentRevision, which Weir has not corrected yet.
 	recreated    = "currentRevision: the StatefulSet was recreated"
@@ -31,24 +31,24 @@ const (
 	// K7, K5, K11: a user has asked for the restart of this node.
 	requested = "a user has requested the restart"
 
-	// K5: a node that gets its old template may itself be silent or cut off.
+	// K5: a node that is being rolled back may itself be unresponsive or cut off.
 	ownFault = "a node is rolled back despite its own fault"
 
 	// K5: Kubernetes has no transaction that spans a poll and a write.
 	lateFailure  = "a node or a link fails after the last poll"
 	lateRecovery = "the restarting node recovers after the last poll"
 
-	// K6: the first node says nothing against the template, or the release no longer uses it there.
+	// K6: the first node's failure does not implicate the template, or that node has a newer template.
 	nodeAtFault   = "the first node fails with its old template too"
 	interrupted   = "the restart of the first node was interrupted"
 	templateFixed = "the first node has a newer template"
 
-	// K10, K12, K14: gates that the release need not pass, or not again.
+	// K10, K12, K14: the release may skip the gate, or has already passed it.
 	promoted            = "a user has promoted the release"
 	reverting           = "nodes return to their old template"
 	approvedBeforeRetry = "the approval predates the retry of a node"
 
-	// K11: a pod that is still starting is deleted for another reason than a timeout.
+	// K11: a pod that is still starting is deleted for a reason other than a timeout.
 	wrongTemplate = "a starting pod has the wrong template"
 
 	// L1: the release may rest, because it waits for something that only a user can change.
@@ -76,7 +76,7 @@ const (
 var limits = simtest.Limits{
 	scaledDown:          1_000,
 	unmanaged:           160_000,
-	loosened:            200_000,
+	resetByUser:         200_000,
 	outdatedPod:         65,
 	holdInFlight:        550_000,
 	recreated:           12_000,
@@ -118,12 +118,12 @@ var limits = simtest.Limits{
 }
 
 // exempt counts an exemption and returns true, or returns false if name is empty.
-func (w *World) exempt(name string) bool {
+func (env *environment) exempt(name string) bool {
 	if name == "" {
 		return false
 	}
-	if !w.ledger.exemptions.Used(name) {
-		w.Log("exemption: %s", name)
+	if !env.ledger.exemptions.Used(name) {
+		env.Log("exemption: %s", name)
 	}
-	return w.ledger.exemptions.Use(name)
+	return env.ledger.exemptions.Use(name)
 }

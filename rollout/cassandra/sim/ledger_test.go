@@ -12,19 +12,19 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
-// ledger is what the invariants need to remember.
+// ledger tracks what really happened in a schedule, so that the invariants need not trust Weir's status.
 type ledger struct {
-	records, writes, releases, restarts, racks, cures, freezes int
-	exemptions                                                 simtest.Exemptions
+	statusUpdates, writes, releases, restarts, racks, recoveries, freezes int
+	exemptions                                                            simtest.Exemptions
 
 	release
-	// fallen nodes went down because of Weir, and are not yet up again.
-	fallen [maxNodes]bool
-	// rack numbers the latest restart of each node if that was one of a whole rack, and is zero otherwise.
+	// downByWeir marks the nodes that Weir took down and that are not up again yet.
+	downByWeir [maxNodes]bool
+	// rack identifies the rack restart that last included each node, or is zero if the node restarted alone.
 	rack [maxNodes]int
 	// had is the template of each node's last pod.
 	had [maxNodes]template
-	// polls are those on which Weir's last write to take each node down was based.
+	// polls holds, for each node, the poll that Weir relied on when it last took the node down.
 	polls [maxNodes]poll
 	// retriedPod and acceptedHost are the pod and the host ID of each node at its last retry.
 	retriedPod   [maxNodes]types.UID
@@ -32,16 +32,16 @@ type ledger struct {
 
 	windows [maxSets]window
 	failed  [maxSets]failure
-	// withdrawn is the last record that has raised the lowest allowed partition of each set.
+	// withdrawn is, for each StatefulSet, the last status update that increased its minimum partition.
 	withdrawn [maxSets]int64
-	// freed is the resourceVersion of each set when Weir stopped managing it.
+	// freed is the resourceVersion of each StatefulSet when Weir stopped managing it.
 	freed   [maxSets]int32
 	waiting decide.Waiting
 }
 
 // release is the part of the ledger that ends with a release.
 type release struct {
-	// since is its first number.
+	// since is the release's number before any retry.
 	since    int64
 	promoted bool
 	// entered is the revision of the datacenter whose steps have begun.
@@ -49,102 +49,101 @@ type release struct {
 	attempts [maxTemplates + 1][maxNodes]attempt
 }
 
-// poll is when Weir asked the nodes, and whether the pod that it took down was ready then.
+// poll records when Weir polled the nodes, and whether the pod that it then took down was ready.
 type poll struct {
 	at    time.Time
 	ready bool
-	// alone is true if the other nodes were scaled away, so that nobody could be asked about them.
+	// alone is true if all other nodes were scaled away, so that none could be polled.
 	alone bool
 }
 
-// maxSilence is how long ago the last message between two nodes may be if they count as connected.
+// maxSilence is how long two nodes may exchange no message and still count as connected.
 const maxSilence = 90 * time.Second
 
-// takenDown checks that a node may go down because of Weir.
-func (w *World) takenDown(node int, by string) {
-	l := &w.ledger
-	if !w.isRestarting(node) {
-		w.Violate("K3", "%s takes down %s, which no record names", by, w.podName(node))
+// takenDown checks that Weir is allowed to take a node down.
+func (env *environment) takenDown(node int, by string) {
+	l := &env.ledger
+	if !env.isRestarting(node) {
+		env.Violate("K3", "%s takes down %s, which the status does not list", by, env.podName(node))
 		return
 	}
-	if !w.pods.Live()[node].ready {
+	if !env.pods.Live()[node].ready {
 		return
 	}
 	l.restarts++
-	for other := range w.places {
-		if l.fallen[other] && other != node && !w.restartsWith(node, other) && (w.sets.Live()[w.places[other].set].replicas > 0 || !w.exempt(scaledDown)) {
-			w.Violate("K1", "%s takes down %s while %s is not back", by, w.podName(node), w.podName(other))
+	for other := range env.places {
+		if l.downByWeir[other] && other != node && !env.restartsWith(node, other) && (env.sets.Live()[env.places[other].set].replicas > 0 || !env.exempt(scaledDown)) {
+			env.Violate("K1", "%s takes down %s while %s is not back", by, env.podName(node), env.podName(other))
 		}
 	}
-	l.fallen[node] = true
-	w.checkRanges(node, by)
-	w.checkRing(node, by)
+	l.downByWeir[node] = true
+	env.checkRanges(node, by)
+	env.checkRing(node, by)
 }
 
-// checkRing checks that whatever is wrong with the ring when a node goes down is too recent for
-// Weir to have seen it.
-func (w *World) checkRing(node int, by string) {
-	last := w.ledger.polls[node]
+// checkRing checks K5 when a node goes down: any fault in the ring must be too recent for Weir to have seen.
+func (env *environment) checkRing(node int, by string) {
+	last := env.ledger.polls[node]
 	unseen := func(since time.Time, delay time.Duration) bool {
-		return last.at.Sub(since) <= delay && w.exempt(lateFailure) || !last.ready && w.exempt(lateRecovery) || last.alone && w.exempt(requested)
+		return last.at.Sub(since) <= delay && env.exempt(lateFailure) || !last.ready && env.exempt(lateRecovery) || last.alone && env.exempt(requested)
 	}
-	purpose := w.restartIn(w.status(), node).Purpose
-	for i := range w.places {
-		if c := &w.nodes[i]; i != node && !c.up && !w.restartsWith(node, i) && !unseen(c.downAt, ring.Normal.Answer) {
-			w.Violate("K5", "%s takes down %s although %s was down before the last poll", by, w.podName(node), w.podName(i))
+	purpose := env.restartIn(env.status(), node).Purpose
+	for i := range env.places {
+		if c := &env.nodes[i]; i != node && !c.up && !env.restartsWith(node, i) && !unseen(c.downAt, ring.Normal.Answer) {
+			env.Violate("K5", "%s takes down %s although %s was down before the last poll", by, env.podName(node), env.podName(i))
 		}
 		for j := range i {
-			if w.cut[i][j] && !w.isExcused(i, node, purpose) && !w.isExcused(j, node, purpose) && !unseen(w.cutAt[i][j], maxSilence) {
-				w.Violate("K5", "%s takes down %s although %s and %s were cut off before the last poll", by, w.podName(node), w.podName(i), w.podName(j))
+			if env.cut[i][j] && !env.isExcused(i, node, purpose) && !env.isExcused(j, node, purpose) && !unseen(env.cutAt[i][j], maxSilence) {
+				env.Violate("K5", "%s takes down %s although %s and %s were cut off before the last poll", by, env.podName(node), env.podName(i), env.podName(j))
 			}
 		}
 	}
 }
 
-// isExcused reports whether a node may be silent or cut off while one restarts, which may be itself.
-func (w *World) isExcused(i, node int, purpose v1alpha1.RestartPurpose) bool {
+// isExcused reports whether node i may be unresponsive or cut off while node restarts. The two may be equal.
+func (env *environment) isExcused(i, node int, purpose v1alpha1.RestartPurpose) bool {
 	if i != node {
-		return w.restartsWith(node, i)
+		return env.restartsWith(node, i)
 	}
-	return purpose == v1alpha1.RestartRequest && w.exempt(requested) || purpose == v1alpha1.RestartTakeBack && w.exempt(ownFault)
+	return purpose == v1alpha1.RestartRequest && env.exempt(requested) || purpose == v1alpha1.RestartTakeBack && env.exempt(ownFault)
 }
 
-// raised notes the poll on which a write is based that may take a node down.
-func (w *World) raised(s *shell, node int) {
-	w.ledger.polls[node] = poll{s.answers.asked, s.readPods[node].ready, w.isAlone(s, node)}
+// notePoll saves the poll behind a write that may take a node down.
+func (env *environment) notePoll(s *reconciler, node int) {
+	env.ledger.polls[node] = poll{s.answers.asked, s.readPods[node].ready, env.isAlone(s, node)}
 }
 
-// isAlone reports whether a user wants a restart or a rollback of the only node that is left, which does not
-// answer, and has allowed every keyspace to become unavailable.
-func (w *World) isAlone(s *shell, node int) bool {
+// isAlone reports whether node is the only one left, is unresponsive, and is being rolled back or
+// restarted on request. The spec must also allow every keyspace to become unavailable.
+func (env *environment) isAlone(s *reconciler, node int) bool {
 	left := 0
-	for i := range w.nsets {
+	for i := range env.nsets {
 		left += int(s.readSets[i].replicas)
 	}
-	r := w.restartIn(&s.record, node)
-	return left == 1 && w.cfg.Allow && r != nil && (r.Purpose == v1alpha1.RestartRequest || r.Purpose == v1alpha1.RestartTakeBack) &&
+	r := env.restartIn(&s.status, node)
+	return left == 1 && env.cfg.Allow && r != nil && (r.Purpose == v1alpha1.RestartRequest || r.Purpose == v1alpha1.RestartTakeBack) &&
 		!s.ring.Find(r.Datacenter, r.Pod).IsUp()
 }
 
 // deleted checks the deletion of a pod by Weir.
-func (w *World) deleted(s *shell, node int, p *pod) {
-	if seen := &s.readPods[node]; w.isRestarting(node) && !seen.ready && !seen.cannotStart() {
+func (env *environment) deleted(s *reconciler, node int, p *pod) {
+	if seen := &s.readPods[node]; env.isRestarting(node) && !seen.ready && !seen.cannotStart() {
 		switch {
-		case p.template != templateNamed(w.restartIn(&s.record, node).Revision) && w.exempt(wrongTemplate):
-		case (p.requested || w.ledger.retriedPod[node] == podUID(p.uid)) && w.exempt(requested):
+		case p.template != templateNamed(env.restartIn(&s.status, node).Revision) && env.exempt(wrongTemplate):
+		case (p.requested || env.ledger.retriedPod[node] == podUID(p.uid)) && env.exempt(requested):
 		default:
-			w.Violate("K11", "%s ends the process of %s, which may still start", s.Term, w.podName(node))
+			env.Violate("K11", "%s ends the process of %s, which may still start", s.Term, env.podName(node))
 		}
 	}
-	w.raised(s, node)
-	w.takenDown(node, s.Term)
+	env.notePoll(s, node)
+	env.takenDown(node, s.Term)
 }
 
-// recorded checks a record.
-func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
-	l := &w.ledger
-	for i := range w.nsets {
-		if w.allowed(i) > w.allowedIn(old, i) {
+// recorded checks the invariants of a status update.
+func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus) {
+	l := &env.ledger
+	for i := range env.nsets {
+		if env.allowed(i) > env.allowedIn(old, i) {
 			l.withdrawn[i] = now.Record.Seq
 		}
 	}
@@ -152,148 +151,148 @@ func (w *World) recorded(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
 	if r != nil && !r.Cancelled {
 		was := old.RestartOf(r.Datacenter, r.Pod)
 		if begins = was == nil || was.Cancelled || r.Purpose != was.Purpose || r.Revision != was.Revision || !r.DownSince.Equal(&was.DownSince); begins {
-			w.trackRack(s, now)
+			env.trackRack(s, now)
 		}
 	}
-	w.trackRelease(s, old, now)
-	w.trackFailures(s, old, now)
-	w.checkFailure(s, old, now)
-	w.checkRefusal(old, now)
-	w.checkMissing(s, old)
-	w.checkFreeze(old, now)
-	w.checkVerdict(s, old, now)
-	w.checkBetween(s, now, begins && r.Purpose == v1alpha1.RestartUpdate)
+	env.trackRelease(s, old, now)
+	env.trackFailures(s, old, now)
+	env.checkFailure(s, old, now)
+	env.checkRefusal(old, now)
+	env.checkMissing(s, old)
+	env.checkFreeze(old, now)
+	env.checkVerdict(s, old, now)
+	env.checkBetween(s, now, begins && r.Purpose == v1alpha1.RestartUpdate)
 	if !begins {
 		return
 	}
-	switch node := w.nodeOf(r.Datacenter, r.Pod); r.Purpose {
+	switch node := env.nodeOf(r.Datacenter, r.Pod); r.Purpose {
 	case v1alpha1.RestartCure:
-		l.cures++
-		if !w.isApproved(v1alpha1.GateUnhealthy, now, r.DownSince.Add(-clockSkew)) {
-			w.Violate("K10", "%s gets its cure without an approval from after it went down", r.Pod)
+		l.recoveries++
+		if !env.isApproved(v1alpha1.GateUnhealthy, now, r.DownSince.Add(-clockSkew)) {
+			env.Violate("K10", "%s gets its recovery restart without an approval from after it went down", r.Pod)
 		}
 	case v1alpha1.RestartUpdate:
-		w.checkStep(s, node, now)
-		w.checkVersion(s, node, now)
+		env.checkStep(s, node, now)
+		env.checkVersion(s, node, now)
 	default:
 	}
 }
 
 // checkFailure checks that a release fails only because of a pod that cannot start, or its analysis.
 // Otherwise its rollback would end a process that may still start.
-func (w *World) checkFailure(s *shell, old, now *v1alpha1.CassandraRolloutStatus) {
+func (env *environment) checkFailure(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus) {
 	if !hasStopped(old, now) || now.Release.Cause != v1alpha1.CauseFailed || now.Release.Command.Action == v1alpha1.ActionAbort || s.verdict.Value == v1alpha1.VerdictFail {
 		return
 	}
 	if stageOf(now) == v1alpha1.StageAborted && now.History[0].Refused {
 		return // Nothing is rolled back.
 	}
-	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[w.nodeOf(r.Datacenter, r.Pod)].cannotStart() }) {
-		w.Violate("K11", "the release fails although its node may still start: %s", now.Release.Message)
+	if !slices.ContainsFunc(old.RestartingNodes(), func(r v1alpha1.RestartingNode) bool { return s.readPods[env.nodeOf(r.Datacenter, r.Pod)].cannotStart() }) {
+		env.Violate("K11", "the release fails although its node may still start: %s", now.Release.Message)
 	}
 }
 
-// checkMissing checks that a record keeps the way back of the sets that are deleted or scaled to zero.
-func (w *World) checkMissing(s *shell, old *v1alpha1.CassandraRolloutStatus) {
-	for i := range w.nsets {
+// checkMissing checks K15: the status keeps the old template of a StatefulSet that is deleted or scaled to zero.
+func (env *environment) checkMissing(s *reconciler, old *v1alpha1.CassandraRolloutStatus) {
+	for i := range env.nsets {
 		seen := &s.readSets[i]
 		if seen.uid != 0 && seen.replicas > 0 {
 			continue
 		}
-		was, is := w.knownIn(old, i), w.known(i)
+		was, is := env.knownIn(old, i), env.known(i)
 		if was != nil && was.From != "" && templateNamed(was.From) != seen.update && (is == nil || is.From != was.From) {
-			w.Violate("K15", "the old template of %s is forgotten, although its nodes are in the ring", w.setName(i))
+			env.Violate("K15", "the old template of %s is forgotten, although its nodes are in the ring", env.setName(i))
 		}
 	}
 }
 
-// checkRaise checks a decision by which a node may go down that is up.
-func (w *World) checkRaise(s *shell, d *decide.Decision) {
+// checkRestartEffects checks each effect of d that may take down a ready node.
+func (env *environment) checkRestartEffects(s *reconciler, d *decide.Decision) {
 	for i := range d.Effects {
 		e := &d.Effects[i]
 		if e.Kind != decide.EffectRelease && (e.Kind != decide.EffectDeletePod || !e.Ready) {
 			continue
 		}
-		if node := w.nodeOf(e.Datacenter, e.Pod); s.readPods[node].ready {
-			w.checkPoll(s, node)
+		if node := env.nodeOf(e.Datacenter, e.Pod); s.readPods[node].ready {
+			env.checkPoll(s, node)
 		}
 	}
 }
 
-// checkPoll checks what the nodes said when one of them was chosen to go down.
-func (w *World) checkPoll(s *shell, node int) {
-	if slices.Contains(w.lost[:], true) {
-		w.Violate("K5", "%s may restart although a region is lost", w.podName(node))
+// checkPoll checks that the latest poll allowed Weir to take the node down.
+func (env *environment) checkPoll(s *reconciler, node int) {
+	if slices.Contains(env.lost[:], true) {
+		env.Violate("K5", "%s may restart although a region is lost", env.podName(node))
 	}
-	if c := &w.nodes[node]; c.bare && c.up && !c.deaf {
-		w.Violate("K13", "%s may restart although it has a table without columns", w.podName(node))
+	if c := &env.nodes[node]; c.emptyTable && c.up && !c.unreachable {
+		env.Violate("K13", "%s may restart although it has a table without columns", env.podName(node))
 	}
-	if len(w.places) > 1 && w.isAlone(s, node) && w.exempt(requested) {
+	if len(env.places) > 1 && env.isAlone(s, node) && env.exempt(requested) {
 		return
 	}
 	var purpose v1alpha1.RestartPurpose
-	if r := w.restartIn(&s.record, node); r != nil {
+	if r := env.restartIn(&s.status, node); r != nil {
 		purpose = r.Purpose
 	}
-	// The record that begins a rack is not written yet, so all its nodes have to be well.
+	// Until a rack's restart is recorded in the status, all its nodes must be healthy.
 	isExcused := func(i int) bool {
-		return (i == node || w.restartIn(&w.owner.At(s.View[kindOwner]).Status, i) != nil) && w.isExcused(i, node, purpose)
+		return (i == node || env.restartIn(&env.owner.At(s.View[kindOwner]).Status, i) != nil) && env.isExcused(i, node, purpose)
 	}
 	here := 0
-	for i, at := range w.places {
-		if at.datacenter == w.places[node].datacenter && at.ordinal < int32(s.readSets[at.set].replicas) {
+	for i, at := range env.places {
+		if at.datacenter == env.places[node].datacenter && at.ordinal < int32(s.readSets[at.set].replicas) {
 			here++
 		}
-		if s.answers.asked.Sub(s.answers.said[i]) > ring.Normal.Answer && !isExcused(i) {
-			w.Violate("K5", "%s may restart although %s has not answered", w.podName(node), w.podName(i))
+		if s.answers.asked.Sub(s.answers.answered[i]) > ring.Normal.Answer && !isExcused(i) {
+			env.Violate("K5", "%s may restart although %s has not answered", env.podName(node), env.podName(i))
 		}
 		for j := range i {
-			if silence := s.answers.asked.Sub(w.passedAt[i][j]); silence > maxSilence && !isExcused(i) && !isExcused(j) {
-				w.Violate("K5", "%s may restart although nothing has passed between %s and %s for %s", w.podName(node), w.podName(i), w.podName(j), silence)
+			if silence := s.answers.asked.Sub(env.passedAt[i][j]); silence > maxSilence && !isExcused(i) && !isExcused(j) {
+				env.Violate("K5", "%s may restart although nothing has passed between %s and %s for %s", env.podName(node), env.podName(i), env.podName(j), silence)
 			}
 		}
 	}
-	if factor := w.cfg.Factor; !w.cfg.Allow && min(factor, here)-1 <= factor/2 {
-		w.Violate("K2", "without %s keyspace shop has %d replicas of %d", w.podName(node), min(factor, here)-1, factor)
+	if factor := env.cfg.Factor; !env.cfg.Allow && min(factor, here)-1 <= factor/2 {
+		env.Violate("K2", "without %s keyspace shop has %d replicas of %d", env.podName(node), min(factor, here)-1, factor)
 	}
 }
 
 // CheckState checks what must be true in every state.
-func (w *World) CheckState() {
-	l, all := &w.ledger, w.sets.Live()
-	for i := range w.places {
-		if l.fallen[i] && w.nodes[i].up {
-			l.fallen[i] = false
+func (env *environment) CheckState() {
+	l, all := &env.ledger, env.sets.Live()
+	for i := range env.places {
+		if l.downByWeir[i] && env.nodes[i].up {
+			l.downByWeir[i] = false
 		}
 	}
-	if !w.owner.Live().exists || w.owner.Live().DeletionTimestamp != nil {
+	if !env.owner.Live().exists || env.owner.Live().DeletionTimestamp != nil {
 		return
 	}
-	for i := range w.nsets {
+	for i := range env.nsets {
 		switch s := &all[i]; {
-		case s.uid == 0 || !s.labelled || s.partition >= decide.Held || s.partition >= w.allowed(i):
-		case w.cfg.Mutant == NoPolicy: // It lowers partitions by definition, and has to be found by the harm.
-		case s.loose && w.exempt(loosened):
-		case s.stamp < l.withdrawn[i] && w.exempt(holdInFlight):
+		case s.uid == 0 || !s.labelled || s.partition >= decide.Held || s.partition >= env.allowed(i):
+		case env.cfg.Mutant == NoPolicy: // This mutant always resets partitions, so another check must detect it.
+		case s.partitionReset && env.exempt(resetByUser):
+		case s.token < l.withdrawn[i] && env.exempt(holdInFlight):
 		default:
-			w.Violate("K4", "the partition of %s is %d, and the record allows %d", w.setName(i), s.partition, w.allowed(i))
+			env.Violate("K4", "the partition of %s is %d, and the status allows %d", env.setName(i), s.partition, env.allowed(i))
 		}
 	}
 }
 
 // checkRefusal checks that a release is refused only if all its templates have failed before, and
 // nobody has asked for a retry.
-func (w *World) checkRefusal(old, now *v1alpha1.CassandraRolloutStatus) {
+func (env *environment) checkRefusal(old, now *v1alpha1.CassandraRolloutStatus) {
 	if !hasEnded(old, now) || !now.History[0].Refused {
 		return
 	}
 	failed, untried := false, false
-	for i := range w.nsets {
-		was, is := w.knownIn(old, i), w.knownIn(now, i)
+	for i := range env.nsets {
+		was, is := env.knownIn(old, i), env.knownIn(now, i)
 		again := was != nil && is != nil && was.FailedRevision != "" && was.FailedRevision == is.Revision
 		failed, untried = failed || again, untried || !again && isChanged(is)
 	}
 	if !failed || untried || stageOf(old) == v1alpha1.StageAborted && isRetry(old, now) {
-		w.Violate("K7", "release %d is refused, although a template may be tried", now.History[0].Number)
+		env.Violate("K7", "release %d is refused, although a template may be tried", now.History[0].Number)
 	}
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// Mutant is a defect that can be switched on, to show that it would be found. Each takes away
-// one rule.
+// Mutant is a defect that is injected to show that the simulation detects it. Each removes one rule.
 type Mutant int
 
 // The mutants.
@@ -18,71 +17,70 @@ const (
 	None Mutant = iota
 	// NoFailedRevision forgets which templates have failed.
 	NoFailedRevision
-	// NoArithmetic does not ask which keyspaces lose their quorum.
-	NoArithmetic
-	// NoPairs takes all nodes that are up for connected.
+	// NoQuorumCheck does not check whether keyspaces lose their quorum.
+	NoQuorumCheck
+	// NoPairs assumes that all nodes that are up can reach each other.
 	NoPairs
-	// UnknownIsUp takes a ready pod that does not answer for up.
+	// UnknownIsUp treats a ready but unresponsive pod as up.
 	UnknownIsUp
 	// NoCancel lets the next node restart as soon as a restart is cancelled.
 	NoCancel
-	// NoCAS writes over whatever is there.
+	// NoCAS writes without compare-and-swap.
 	NoCAS
-	// NoSeal does not wait until older writes are known to fail.
-	NoSeal
+	// NoFence does not fence objects against older writes.
+	NoFence
 	// NoObservation does not wait for the StatefulSets' controller.
 	NoObservation
-	// NoGuard does not mind which template lost pods return with.
+	// NoGuard does not control which template a replacement pod gets.
 	NoGuard
-	// NoCure leaves ill nodes alone.
-	NoCure
-	// NoPolicy: no admission policy holds templates while others replace whole objects.
+	// NoRecovery never gives a down node a recovery restart.
+	NoRecovery
+	// NoPolicy removes the admission policy, so that replacing a StatefulSet resets its partition.
 	NoPolicy
-	// NoStamp writes objects that carry a newer stamp.
-	NoStamp
-	// NoConfirm performs effects whose record is no longer the newest.
+	// NoToken overwrites objects that have a newer fencing token.
+	NoToken
+	// NoConfirm performs effects that are based on a stale status.
 	NoConfirm
-	// LostIsGone takes a region that cannot be reached for one without StatefulSets.
+	// LostIsGone treats an unreachable region as one without StatefulSets.
 	LostIsGone
 	// NoTags does not read versions from images.
 	NoTags
 	// NoTables does not look for tables without columns.
 	NoTables
-	// AnyVerdict takes the verdict on an earlier step for one on this step.
+	// AnyVerdict applies an earlier step's verdict to the current step.
 	AnyVerdict
 	// RetryPromotes skips the gates of the spec after a retry.
 	RetryPromotes
-	// RetryCures gives down nodes the new template without an approval after a retry.
-	RetryCures
+	// RetryRecovers gives down nodes the new template without an approval after a retry.
+	RetryRecovers
 	// KeepsHostID goes on waiting for a lost volume after a retry.
 	KeepsHostID
 	// OwnCut ignores the cuts of the node that restarts first.
 	OwnCut
-	// Timeout takes a pod that needs more than half an hour for one that cannot start.
+	// Timeout assumes that a pod cannot start if it takes more than half an hour.
 	Timeout
-	// OwnFaultCounts lets what is wrong with a node block its rollback.
+	// OwnFaultCounts lets a node's own fault block its rollback.
 	OwnFaultCounts
 	mutants
 )
 
-// String names the mutant.
 func (m Mutant) String() string {
 	return [...]string{
-		"None", "NoFailedRevision", "NoArithmetic", "NoPairs", "UnknownIsUp", "NoCancel", "NoCAS", "NoSeal", "NoObservation", "NoGuard", "NoCure",
-		"NoPolicy", "NoStamp", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
-		"RetryPromotes", "RetryCures", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts",
+		"None", "NoFailedRevision", "NoQuorumCheck", "NoPairs", "UnknownIsUp", "NoCancel", "NoCAS", "NoFence", "NoObservation", "NoGuard", "NoRecovery",
+		"NoPolicy", "NoToken", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
+		"RetryPromotes", "RetryRecovers", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts",
 	}[m]
 }
 
-// mutatePoll lets the nodes say something else.
-func (s *shell) mutatePoll(p ring.Poll) ring.Poll {
+// mutatePoll applies the mutant to the nodes' responses.
+func (s *reconciler) mutatePoll(p ring.Poll) ring.Poll {
 	for i := range p.Nodes {
 		n := &p.Nodes[i]
 		if n.Answer == nil {
 			continue
 		}
-		switch s.w.cfg.Mutant {
-		case NoArithmetic:
+		switch s.env.cfg.Mutant {
+		case NoQuorumCheck:
 			n.Answer.Keyspaces = nil
 		case NoTables:
 			n.Answer.Tables = nil
@@ -106,25 +104,25 @@ func (s *shell) mutatePoll(p ring.Poll) ring.Poll {
 	return p
 }
 
-// mutateInput shows the core something other than what is there.
-func (w *World) mutateInput(in *decide.Input) {
+// mutateInput applies the mutant to the core's input.
+func (env *environment) mutateInput(in *decide.Input) {
 	switch r := &in.Rollout.Status.Release; {
-	case w.cfg.Mutant == LostIsGone:
+	case env.cfg.Mutant == LostIsGone:
 		in.Problems = nil
-	case w.cfg.Mutant == AnyVerdict && r.VerifiedAt != nil:
+	case env.cfg.Mutant == AnyVerdict && r.VerifiedAt != nil:
 		stale := *in.Verdict
 		stale.Release, stale.StepStart, in.Verdict = r.Number, r.VerifiedAt.Time, &stale
-	case w.cfg.Mutant == RetryPromotes && r.Command.Action == v1alpha1.ActionRetry:
+	case env.cfg.Mutant == RetryPromotes && r.Command.Action == v1alpha1.ActionRetry:
 		in.Rollout = in.Rollout.DeepCopy()
 		in.Rollout.Spec.Between, in.Rollout.Spec.Steps = nil, stepLists[3]
-	case w.cfg.Mutant == RetryCures && r.Command.Action == v1alpha1.ActionRetry:
+	case env.cfg.Mutant == RetryRecovers && r.Command.Action == v1alpha1.ActionRetry:
 		in.Rollout = in.Rollout.DeepCopy()
 		in.Rollout.Status.Release.SafetyGates = []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: v1alpha1.GateUnhealthy, State: v1alpha1.GatePassed}}
 	}
 	for i := range in.Sets {
 		s := &in.Sets[i]
-		switch w.cfg.Mutant {
-		case NoSeal:
+		switch env.cfg.Mutant {
+		case NoFence:
 			seq := in.Rollout.Status.Record.ExposureSeq
 			s.Stamp = max(s.Stamp, seq)
 			for j := range s.Pods {
@@ -145,7 +143,7 @@ func (w *World) mutateInput(in *decide.Input) {
 					p.CannotStart = "it takes too long"
 				}
 			}
-		case NoCure:
+		case NoRecovery:
 			for j := range s.Pods {
 				if p := &s.Pods[j]; !p.Ready && in.Rollout.Status.Restarting == nil {
 					p.Revision = s.UpdateRevision
@@ -156,18 +154,18 @@ func (w *World) mutateInput(in *decide.Input) {
 	}
 }
 
-// mutateDecision changes what the core has decided.
-func (w *World) mutateDecision(in *decide.Input, d *decide.Decision) {
-	switch w.cfg.Mutant {
+// mutateDecision applies the mutant to the core's decision.
+func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
+	switch env.cfg.Mutant {
 	case NoFailedRevision:
 		for i := 0; d.Status != nil && i < len(d.Status.Datacenters); i++ {
 			for j := range d.Status.Datacenters[i].StatefulSets {
 				d.Status.Datacenters[i].StatefulSets[j].FailedRevision = ""
 			}
 		}
-	case NoSeal:
+	case NoFence:
 		d.Effects = slices.DeleteFunc(d.Effects, func(e decide.Effect) bool {
-			return e.Kind == decide.EffectSealPod || e.Kind == decide.EffectHold && w.sets.Live()[w.setOf(e.Datacenter, e.Set)].partition >= e.Partition
+			return e.Kind == decide.EffectSealPod || e.Kind == decide.EffectHold && env.sets.Live()[env.setOf(e.Datacenter, e.Set)].partition >= e.Partition
 		})
 	case NoCancel:
 		if d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.Cancelled {

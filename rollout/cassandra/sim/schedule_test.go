@@ -15,90 +15,90 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
-// storm is the number of events before the calm.
-const storm = 200
+// events is the number of events in the fault phase.
+const events = 200
 
-// run makes one schedule from a seed. A mutant is a defect that is switched on.
-func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *World) {
+// run runs the schedule of a seed with the given mutant. trace enables the log.
+func run(seed uint64, mutant Mutant, trace bool) (faults.Result, *environment) {
 	r := rand.New(rand.NewPCG(seed, 0xca55))
 	cfg := randomConfig(r)
 	cfg.Mutant = mutant
-	w := newWorld(seed, cfg)
-	w.randomRates(r)
+	env := newEnvironment(seed, cfg)
+	env.randomRates(r)
 	if trace {
-		w.Trace()
+		env.Trace()
 	}
 	for t := 2; t <= maxTemplates; t++ {
 		if r.IntN(2) == 0 {
-			w.quality[t] = quality(r.IntN(int(qualities)))
+			env.quality[t] = quality(r.IntN(int(qualities)))
 		}
 		if cfg.Major != 0 {
-			w.majors[t] = [...]int32{4, 5, 5, 5, 5, 6}[r.IntN(6)]
+			env.majors[t] = [...]int32{4, 5, 5, 5, 5, 6}[r.IntN(6)]
 		}
 	}
-	if node := r.IntN(12 * len(w.places)); node < len(w.places) { // It is ill from the start.
-		w.nodes[node].needs = 2
-		w.die(node)
+	if node := r.IntN(12 * len(env.places)); node < len(env.places) { // Sometimes start with a node down.
+		env.nodes[node].needs = 2
+		env.die(node)
 	}
-	w.Log("%+v, qualities %v, majors %v", cfg, w.quality, w.majors)
-	w.Storm(w, storm)
+	env.Log("%+v, qualities %v, majors %v", cfg, env.quality, env.majors)
+	env.RunSchedule(env, events)
 	if r.IntN(4) == 0 {
-		w.abortAtRest()
+		env.abortAtRest()
 	}
-	l := &w.ledger
-	counts := map[string]int{"records": l.records, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "racks": l.racks, "cures": l.cures, "freezes": l.freezes}
+	l := &env.ledger
+	counts := map[string]int{"status updates": l.statusUpdates, "writes": l.writes, "releases": l.releases, "restarts": l.restarts, "racks": l.racks, "recoveries": l.recoveries, "freezes": l.freezes}
 	l.exemptions.AddTo(counts)
-	return faults.Result{Seed: seed, Violations: w.Violations, Counts: counts}, w
+	return faults.Result{Seed: seed, Violations: env.Violations, Counts: counts}, env
 }
 
-// Event lets one part of the world act.
-func (w *World) Event() {
+// Event runs one random actor.
+func (env *environment) Event() {
 	for range 4 {
-		if w.draw() {
+		if env.draw() {
 			return
 		}
 	}
 }
 
-func (w *World) draw() bool {
-	switch n := w.Rand.IntN(100); {
+func (env *environment) draw() bool {
+	switch n := env.Rand.IntN(100); {
 	case n < 45:
-		return w.StepLeader()
+		return env.StepLeader()
 	case n < 55:
-		return w.AdvanceCache()
+		return env.AdvanceCache()
 	case n < 68:
-		return w.syncSet(w.Rand.IntN(w.nsets))
+		return env.syncSet(env.Rand.IntN(env.nsets))
 	case n < 78:
-		return w.stepPod(w.Rand.IntN(len(w.places)))
+		return env.stepPod(env.Rand.IntN(len(env.places)))
 	case n < 80:
-		w.StepStopped()
+		env.StepStopped()
 	case n < 92:
-		w.Pass()
+		env.AdvanceTime()
 	default:
-		w.act()
+		env.act()
 	}
 	return true
 }
 
-// Breathe lets everybody but users act once.
-func (w *World) Breathe() bool {
-	if !w.calmed {
-		w.calmed, w.lead.quiet = true, 0 // What was mended in silence is found by polls alone.
-		w.Leader.WakeLive()
-		if w.cfg.Kind {
-			w.mend()
+// Breathe runs every actor except users once. It reports whether any had work to do.
+func (env *environment) Breathe() bool {
+	if !env.recoveryStarted {
+		env.recoveryStarted, env.lead.quiet = true, 0 // Resume polling, because some fixes trigger no event.
+		env.Leader.WakeLive()
+		if env.cfg.Cooperative {
+			env.fixFaults()
 		}
 	}
-	if w.cfg.Kind && w.ledger.waiting.Reason == decide.WaitApproval && w.approveNow() {
+	if env.cfg.Cooperative && env.ledger.waiting.Reason == decide.WaitApproval && env.approveNow() {
 		return true
 	}
-	moved := w.Leader.CatchUp()
-	moved = w.Leader.Step() || moved
-	for w.cfg.Brisk && w.Leader.Next() != faults.Resting && w.Leader.Step() {
-		w.CheckState()
+	moved := env.Leader.CatchUp()
+	moved = env.Leader.Step() || moved
+	for env.cfg.Fast && env.Leader.Next() != faults.Resting && env.Leader.Step() {
+		env.CheckState()
 	}
-	for w.stepCluster() {
-		if moved = true; !w.cfg.Brisk {
+	for env.stepCluster() {
+		if moved = true; !env.cfg.Fast {
 			break
 		}
 	}
@@ -106,28 +106,28 @@ func (w *World) Breathe() bool {
 }
 
 // stepCluster lets the StatefulSet controller and the kubelets act once.
-func (w *World) stepCluster() (moved bool) {
-	w.controller.sets, w.controller.pods = w.sets.Head(), w.pods.Head()
-	for i := range w.nsets {
-		moved = w.syncSet(i) || moved
+func (env *environment) stepCluster() (moved bool) {
+	env.controller.sets, env.controller.pods = env.sets.Head(), env.pods.Head()
+	for i := range env.nsets {
+		moved = env.syncSet(i) || moved
 	}
-	for i := range w.places {
-		moved = w.stepPod(i) || moved
+	for i := range env.places {
+		moved = env.stepPod(i) || moved
 	}
 	return moved
 }
 
-// NextTime is when something can happen by time alone.
-func (w *World) NextTime() time.Time {
-	next := w.nextPodTime()
-	for i := range w.places {
-		if at := w.nodes[i].streamsUntil; at.After(w.Now) && (next.IsZero() || at.Before(next)) {
+// NextTime returns when the next timer fires, or zero if there is none.
+func (env *environment) NextTime() time.Time {
+	next := env.nextPodTime()
+	for i := range env.places {
+		if at := env.nodes[i].streamsUntil; at.After(env.Now) && (next.IsZero() || at.Before(next)) {
 			next = at
 		}
 	}
-	if at := w.Leader.WakeAt; !at.IsZero() {
-		if at = at.Add(-w.Leader.Skew); !at.After(w.Now) {
-			at = w.Now.Add(time.Second)
+	if at := env.Leader.WakeAt; !at.IsZero() {
+		if at = at.Add(-env.Leader.Skew); !at.After(env.Now) {
+			at = env.Now.Add(time.Second)
 		}
 		if next.IsZero() || at.Before(next) {
 			next = at
@@ -136,48 +136,56 @@ func (w *World) NextTime() time.Time {
 	return next
 }
 
-func (w *World) Where() string {
-	return fmt.Sprintf("%s, waiting (%s) for %s", stageOf(w.status()), w.ledger.waiting.Reason, w.ledger.waiting.Message)
+func (env *environment) Where() string {
+	return fmt.Sprintf("%s, waiting (%s) for %s", stageOf(env.status()), env.ledger.waiting.Reason, env.ledger.waiting.Message)
 }
 
-// TestSchedules runs schedules of consecutive seeds, each in a world of its own.
+// TestSchedules checks the invariants in random schedules with consecutive seeds.
 func TestSchedules(t *testing.T) {
 	const pkg = "./rollout/cassandra/sim"
 	first, n := simtest.Seeds(t, 10000)
-	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // Little is alive at a time.
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // The live heap is small.
 	total := faults.Search(first, n, func(seed uint64) faults.Result {
 		r, _ := run(seed, None, false)
 		return r
 	})
 	if len(total.Violations) > 0 {
-		_, w := run(total.Seed, None, true)
-		t.Fatalf("%s\n%s\nreplay: %s", w.Logged(), total.Violations[0], simtest.Replay(pkg, total.Seed, 1))
+		_, env := run(total.Seed, None, true)
+		t.Fatalf("%s\n%s\nreplay: %s", env.Logged(), total.Violations[0], simtest.Replay(pkg, total.Seed, 1))
 	}
 	c := total.Counts
-	t.Logf("%d schedules: %d releases, %d restarts, %d whole racks, %d cures, %d freezes, %d records, %d writes",
-		n, c["releases"], c["restarts"], c["racks"], c["cures"], c["freezes"], c["records"], c["writes"])
+	t.Logf("%d schedules: %d releases, %d restarts, %d whole racks, %d recoveries, %d freezes, %d status updates, %d writes",
+		n, c["releases"], c["restarts"], c["racks"], c["recoveries"], c["freezes"], c["status updates"], c["writes"])
 	if limits.Check(t, c, n); t.Failed() {
 		t.Logf("replay: %s", simtest.Replay(pkg, first, n))
 	}
 }
 
-// checkTwice asks the core again, and compares what it says.
-func (w *World) checkTwice(in *decide.Input, first *decide.Decision) {
+// checkTwice checks that the core makes the same decision again for the same input.
+func (env *environment) checkTwice(in *decide.Input, first *decide.Decision) {
 	if !reflect.DeepEqual(*first, decide.Decide(*in)) {
-		w.Violate("purity", "two decisions on one input differ")
+		env.Violate("purity", "two decisions on one input differ")
 	}
 }
 
-// describe prints an effect.
-func (w *World) describe(e *decide.Effect) string {
+// effectName returns the name of an effect in transcripts.
+func effectName(kind decide.EffectKind) string {
+	if kind == decide.EffectSealPod {
+		return "FencePod"
+	}
+	return string(kind)
+}
+
+// describe formats an effect for the log.
+func (env *environment) describe(e *decide.Effect) string {
 	var b strings.Builder
-	b.WriteString(string(e.Kind))
+	b.WriteString(effectName(e.Kind))
 	if e.Pod != "" {
 		b.WriteString(" " + e.Pod)
 	} else if e.Set != "" {
 		b.WriteString(" " + e.Set)
 	}
-	if w.cfg.Regions && e.Datacenter != "" {
+	if env.cfg.Regions && e.Datacenter != "" {
 		b.WriteString(" (" + e.Datacenter + ")")
 	}
 	switch e.Kind {
@@ -193,17 +201,17 @@ func (w *World) describe(e *decide.Effect) string {
 	return b.String()
 }
 
-func (w *World) logRecord(s *shell, st *v1alpha1.CassandraRolloutStatus) {
-	if !w.Tracing() {
+func (env *environment) logStatus(s *reconciler, st *v1alpha1.CassandraRolloutStatus) {
+	if !env.Tracing() {
 		return
 	}
-	w.Log("%s records %d: %s", s.Term, st.Record.Seq, summary(st))
+	env.Log("%s records %d: %s", s.Term, st.Record.Seq, summary(st))
 	for _, e := range s.decision.Events {
-		w.Log("  event %s %s: %s", e.Type, e.Reason, e.Message)
+		env.Log("  event %s %s: %s", e.Type, e.Reason, e.Message)
 	}
 }
 
-// summary prints what a status says.
+// summary formats a status for the log.
 func summary(st *v1alpha1.CassandraRolloutStatus) string {
 	var b strings.Builder
 	r := &st.Release
@@ -222,9 +230,9 @@ func summary(st *v1alpha1.CassandraRolloutStatus) string {
 		}
 		b.WriteString(")")
 	}
-	for _, ill := range st.Ill {
-		fmt.Fprintf(&b, ", ill %s", ill.Pod)
-		if ill.MissedWrites {
+	for _, down := range st.Ill {
+		fmt.Fprintf(&b, ", down %s", down.Pod)
+		if down.MissedWrites {
 			b.WriteString(" (missed writes)")
 		}
 	}

@@ -18,11 +18,10 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the outputs in the transcripts")
 
-// transcripts are where the documented behaviour of the decisions lives.
+// transcripts is the directory of the scenarios that document the core's behavior.
 const transcripts = "../decide/testdata"
 
-// TestTranscripts runs every transcript and compares what it prints. See the README beside them
-// for the commands.
+// TestTranscripts checks the output of every transcript. The README in their directory lists the commands.
 func TestTranscripts(t *testing.T) {
 	faults.CheckTranscripts(t, transcripts, *update, func(text string) (string, []string, error) {
 		s := &script{}
@@ -30,22 +29,22 @@ func TestTranscripts(t *testing.T) {
 		if err != nil {
 			return "", nil, err
 		}
-		return got, s.w.Violations, nil
+		return got, s.env.Violations, nil
 	})
 }
 
 // script is the state of a transcript.
 type script struct {
-	w      *World
+	env    *environment
 	mutant Mutant
 	// stopped is the process that has lost its lease and does not know it.
 	stopped *faults.Process
 }
 
-// News is what has happened since the last call, without what repeats itself.
+// News returns the output since the last call, without repeated lines.
 func (s *script) News() string {
 	var out []string
-	for _, line := range strings.Split(strings.TrimSuffix(s.w.News(false), "\n"), "\n") {
+	for _, line := range strings.Split(strings.TrimSuffix(s.env.Output(false), "\n"), "\n") {
 		if n := len(out); n > 0 && len(line) > 10 && len(out[n-1]) > 10 && line[10:] == out[n-1][10:] {
 			continue
 		}
@@ -57,11 +56,11 @@ func (s *script) News() string {
 // Run performs one command.
 func (s *script) Run(words []string) error {
 	name, args := words[0], words[1:]
-	if name == "world" {
-		return s.world(args)
+	if name == "env" {
+		return s.createEnv(args)
 	}
-	if s.w == nil {
-		return fmt.Errorf("begin with the command world")
+	if s.env == nil {
+		return fmt.Errorf("begin with the command env")
 	}
 	arg := func(i int) string {
 		if i < len(args) {
@@ -69,11 +68,11 @@ func (s *script) Run(words []string) error {
 		}
 		return ""
 	}
-	w := s.w
-	w.calmed = false // People have done something: the next polls are close to each other again.
+	env := s.env
+	env.recoveryStarted = false // Reset the poll backoff after each command.
 	if run, ok := s.acts()[name]; ok {
 		run(arg)
-		w.CheckState()
+		env.CheckState()
 		return nil
 	}
 	switch name {
@@ -84,8 +83,8 @@ func (s *script) Run(words []string) error {
 		}
 		s.wait(span)
 	case "until":
-		if !w.Until(w, func(p *faults.Process) bool { return s.isAbout(p, arg(0)) }) {
-			return fmt.Errorf("it does not come to that")
+		if !env.Until(env, func(p *faults.Process) bool { return s.isAboutTo(p, arg(0)) }) {
+			return fmt.Errorf("the leader never reaches that point")
 		}
 	default:
 		return fmt.Errorf("there is no such command")
@@ -93,103 +92,103 @@ func (s *script) Run(words []string) error {
 	return nil
 }
 
-// acts are the commands that cannot fail.
+// acts returns the commands that cannot fail.
 func (s *script) acts() map[string]func(arg func(int) string) {
-	w := s.w
-	say := func(action v1alpha1.ApprovalAction) func(func(int) string) {
-		return func(arg func(int) string) { w.say(action, arg(0), "alice") }
+	env := s.env
+	createApproval := func(action v1alpha1.ApprovalAction) func(func(int) string) {
+		return func(arg func(int) string) { env.createApproval(action, arg(0), "alice") }
 	}
 	node := func(do func(node int)) func(func(int) string) {
-		return func(arg func(int) string) { do(w.nodeNamed(arg(0))) }
+		return func(arg func(int) string) { do(env.nodeNamed(arg(0))) }
 	}
 	return map[string]func(func(int) string){
 		"deploy": func(arg func(int) string) {
 			only := -1
 			if arg(1) != "" {
-				only = w.setNamed(arg(1))
+				only = env.setNamed(arg(1))
 			}
-			w.deploy(templateNamed(arg(0)), only)
+			env.deploy(templateNamed(arg(0)), only)
 		},
-		"settle":  func(func(int) string) { w.Settle(w) },
-		"approve": say(v1alpha1.ActionApprove), "reject": say(v1alpha1.ActionReject),
-		"abort": say(v1alpha1.ActionAbort), "promote": say(v1alpha1.ActionPromote), "retry": say(v1alpha1.ActionRetry),
-		"pause":       func(func(int) string) { w.pause(true) },
-		"resume":      func(func(int) string) { w.pause(false) },
-		"restart":     node(w.request),
-		"die":         node(w.die),
-		"drain":       node(w.drain),
-		"loosen":      func(arg func(int) string) { w.loosen(w.setNamed(arg(0))) },
-		"lose-volume": node(func(n int) { w.nodes[n].lostVolume = true }),
+		"settle":  func(func(int) string) { env.Settle(env) },
+		"approve": createApproval(v1alpha1.ActionApprove), "reject": createApproval(v1alpha1.ActionReject),
+		"abort": createApproval(v1alpha1.ActionAbort), "promote": createApproval(v1alpha1.ActionPromote), "retry": createApproval(v1alpha1.ActionRetry),
+		"pause":           func(func(int) string) { env.pause(true) },
+		"resume":          func(func(int) string) { env.pause(false) },
+		"restart":         node(env.request),
+		"die":             node(env.die),
+		"drain":           node(env.drain),
+		"reset-partition": func(arg func(int) string) { env.resetPartition(env.setNamed(arg(0))) },
+		"lose-volume":     node(func(n int) { env.nodes[n].lostVolume = true }),
 		"outgrow": func(arg func(int) string) {
-			n := w.nodeNamed(arg(0))
-			w.nodes[n].needs = templateNamed(arg(1))
-			w.die(n)
+			n := env.nodeNamed(arg(0))
+			env.nodes[n].needs = templateNamed(arg(1))
+			env.die(n)
 		},
-		"cut":    func(arg func(int) string) { w.setCut(w.nodeNamed(arg(0)), w.nodeNamed(arg(1)), true) },
-		"heal":   func(func(int) string) { w.heal() },
-		"scale":  func(arg func(int) string) { w.scale(w.setNamed(arg(0)), int8(atoi(arg(1)))) },
-		"orphan": func(arg func(int) string) { w.orphan(w.setNamed(arg(0))) },
-		"remake": func(arg func(int) string) { w.recreate(w.setNamed(arg(0))) },
+		"cut":      func(arg func(int) string) { env.setCut(env.nodeNamed(arg(0)), env.nodeNamed(arg(1)), true) },
+		"heal":     func(func(int) string) { env.heal() },
+		"scale":    func(arg func(int) string) { env.scale(env.setNamed(arg(0)), int8(atoi(arg(1)))) },
+		"orphan":   func(arg func(int) string) { env.orphan(env.setNamed(arg(0))) },
+		"recreate": func(arg func(int) string) { env.recreate(env.setNamed(arg(0))) },
 		"template": func(arg func(int) string) {
 			for q := good; q < qualities; q++ {
 				if qualityNames[q] == arg(1) {
-					w.quality[templateNamed(arg(0))] = q
+					env.quality[templateNamed(arg(0))] = q
 				}
 			}
 		},
-		"version": func(arg func(int) string) { w.majors[templateNamed(arg(0))] = atoi(arg(1)) },
-		"alter":   func(arg func(int) string) { w.alter(w.nodeNamed(arg(0)), arg(1) == "harmful") },
-		"repair":  node(func(n int) { w.nodes[n].repairing = true }),
-		"lose":    func(arg func(int) string) { w.lose(slices.Index(datacenterNames[:], arg(0)), true) },
-		"task":    func(func(int) string) { w.hasTask = true },
-		"blind":   func(func(int) string) { w.blind = true },
-		"stop":    func(func(int) string) { s.stopped = w.Leader; w.NewLeader() },
-		"wake":    func(arg func(int) string) { s.wake(arg(0)) },
-		"delete":  func(func(int) string) { w.remove() },
-		"objects": func(func(int) string) { w.Log("= %s", w.objects()) },
+		"version":      func(arg func(int) string) { env.majors[templateNamed(arg(0))] = atoi(arg(1)) },
+		"alter":        func(arg func(int) string) { env.alter(env.nodeNamed(arg(0)), arg(1) == "harmful") },
+		"repair":       node(func(n int) { env.nodes[n].repairing = true }),
+		"lose":         func(arg func(int) string) { env.lose(slices.Index(datacenterNames[:], arg(0)), true) },
+		"task":         func(func(int) string) { env.hasTask = true },
+		"metrics-down": func(func(int) string) { env.noMetrics = true },
+		"stop":         func(func(int) string) { s.stopped = env.Leader; env.NewLeader() },
+		"wake":         func(arg func(int) string) { s.wake(arg(0)) },
+		"delete":       func(func(int) string) { env.remove() },
+		"objects":      func(func(int) string) { env.Log("= %s", env.objects()) },
 	}
 }
 
-// wake lets the stopped process make steps, as many as there are letters.
+// wake runs the given number of steps of the former leader, and at least one.
 func (s *script) wake(steps string) {
 	for range max(1, atoi(steps)) {
 		s.stopped.Step()
 	}
 }
 
-// isAbout says whether a process is about to write the next effect of a kind, or a record.
-func (s *script) isAbout(p *faults.Process, what string) bool {
-	lead := s.w.lead
+// isAboutTo reports whether p is about to perform the named effect, or to update the status if what is "UpdateStatus".
+func (s *script) isAboutTo(p *faults.Process, what string) bool {
+	lead := s.env.lead
 	switch p.Next() {
 	case faults.Recording:
-		return what == "Record"
+		return what == "UpdateStatus"
 	case faults.Checking, faults.Writing:
-		return lead.effect < len(lead.decision.Effects) && string(lead.decision.Effects[lead.effect].Kind) == what
+		return lead.effect < len(lead.decision.Effects) && effectName(lead.decision.Effects[lead.effect].Kind) == what
 	default:
 	}
 	return false
 }
 
-// wait lets the world act for some time.
+// wait runs the simulation for the given duration.
 func (s *script) wait(span time.Duration) {
-	w := s.w
-	w.Calm = true
-	for end := w.Now.Add(span); ; {
-		for w.Breathe() {
-			w.CheckState()
+	env := s.env
+	env.Calm = true
+	for end := env.Now.Add(span); ; {
+		for env.Breathe() {
+			env.CheckState()
 		}
-		at := w.NextTime()
+		at := env.NextTime()
 		if at.IsZero() || at.After(end) {
-			w.Now = end
+			env.Now = end
 			return
 		}
-		w.Now = at
-		w.Leader.Wake()
+		env.Now = at
+		env.Leader.Wake()
 	}
 }
 
-// world makes a ring.
-func (s *script) world(args []string) error {
+// createEnv creates the environment from key=value arguments.
+func (s *script) createEnv(args []string) error {
 	cfg := Config{Datacenters: 2, Racks: 3, Nodes: 1, Factor: 3, Kubernetes: from137, Policy: true, HintWindow: 3 * time.Hour, Mutant: s.mutant}
 	for _, a := range args {
 		key, value, _ := strings.Cut(a, "=")
@@ -228,9 +227,9 @@ func (s *script) world(args []string) error {
 			return fmt.Errorf("there is no such setting: %s", key)
 		}
 	}
-	s.w = newWorld(1, cfg)
-	s.w.Calm = true
-	s.w.Trace()
+	s.env = newEnvironment(1, cfg)
+	s.env.Calm = true
+	s.env.Trace()
 	return nil
 }
 
@@ -239,18 +238,18 @@ func atoi(s string) int32 {
 	return int32(n)
 }
 
-// objects prints what is there.
-func (w *World) objects() string {
+// objects describes the StatefulSets and their pods.
+func (env *environment) objects() string {
 	var parts []string
-	all, pods := w.sets.Live(), w.pods.Live()
-	for i := range w.nsets {
+	all, pods := env.sets.Live(), env.pods.Live()
+	for i := range env.nsets {
 		s := &all[i]
-		text := fmt.Sprintf("%s template %s", w.setName(i), s.template)
+		text := fmt.Sprintf("%s template %s", env.setName(i), s.template)
 		if s.partition < decide.Held {
 			text += fmt.Sprintf(" from pod %d on", s.partition)
 		}
-		for o := range w.cfg.Nodes {
-			if p := &pods[w.first[i]+o]; p.uid == 0 {
+		for o := range env.cfg.Nodes {
+			if p := &pods[env.first[i]+o]; p.uid == 0 {
 				text += " -"
 			} else if p.ready {
 				text += " " + p.template.String()

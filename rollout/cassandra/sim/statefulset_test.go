@@ -4,26 +4,25 @@ import (
 	"time"
 )
 
-// syncSet is one sync of the StatefulSet controller, line by line after
-// pkg/controller/statefulset/stateful_set_control.go of Kubernetes 1.37.2. It acts on its own
-// caches. It is false when it has changed nothing.
-func (w *World) syncSet(i int) bool {
-	seen, pods := w.sets.At(w.controller.sets)[i], w.pods.At(w.controller.pods)
+// syncSet runs one sync of the StatefulSet controller on its caches, and reports whether anything
+// changed. It closely follows pkg/controller/statefulset/stateful_set_control.go of Kubernetes 1.37.2.
+func (env *environment) syncSet(i int) bool {
+	seen, pods := env.sets.At(env.controller.sets)[i], env.pods.At(env.controller.pods)
 	if seen.uid == 0 {
 		return false
 	}
-	c := sync{w: w, i: i, set: seen, first: w.first[i], update: seen.template, current: seen.current}
+	c := sync{env: env, i: i, set: seen, first: env.first[i], update: seen.template, current: seen.current}
 	if c.current == 0 {
 		c.current = c.update
 	}
-	c.pods = pods[c.first : c.first+w.cfg.Nodes]
+	c.pods = pods[c.first : c.first+env.cfg.Nodes]
 	c.run()
 	return c.writeStatus() || c.changed
 }
 
-// sync is one sync in the making.
+// sync holds the state of one StatefulSet sync.
 type sync struct {
-	w               *World
+	env             *environment
 	i, first        int
 	set             set
 	pods            []pod
@@ -33,7 +32,7 @@ type sync struct {
 
 // run creates, deletes and replaces pods.
 func (c *sync) run() {
-	monotonic := !c.w.cfg.Parallel
+	monotonic := !c.env.cfg.Parallel
 	for o := range int(c.set.replicas) {
 		p := &c.pods[o]
 		if p.uid == 0 {
@@ -55,7 +54,7 @@ func (c *sync) run() {
 			}
 		}
 	}
-	if c.w.cfg.Kubernetes == before135 {
+	if c.env.cfg.Kubernetes == before135 {
 		c.replaceHighest()
 		return
 	}
@@ -76,13 +75,13 @@ func (c *sync) replaceHighest() {
 	}
 }
 
-// replaceSome is the way with maxUnavailable, which is 1 here.
+// replaceSome models the controller's maxUnavailable code path, with a value of 1.
 func (c *sync) replaceSome() {
 	unavailable, waiting := 0, 0
 	for o := range int(c.set.replicas) {
 		if p := &c.pods[o]; p.uid == 0 || !p.ready || p.terminating {
 			unavailable++
-			if c.w.cfg.Parallel && p.uid != 0 && p.template != c.update && !p.terminating && c.w.cfg.Kubernetes == from137 {
+			if c.env.cfg.Parallel && p.uid != 0 && p.template != c.update && !p.terminating && c.env.cfg.Kubernetes == from137 {
 				waiting++
 			}
 		}
@@ -90,7 +89,7 @@ func (c *sync) replaceSome() {
 	if unavailable >= 1 && waiting == 0 {
 		return
 	}
-	if c.w.cfg.Parallel && c.w.cfg.Kubernetes == from137 {
+	if c.env.cfg.Parallel && c.env.cfg.Kubernetes == from137 {
 		for o := int(c.set.replicas) - 1; o >= int(c.set.partition); o-- {
 			if p := &c.pods[o]; p.uid != 0 && p.template != c.update && !p.ready && !p.terminating {
 				c.delete(o, true)
@@ -105,53 +104,53 @@ func (c *sync) replaceSome() {
 	}
 }
 
-// create makes a pod, of the current revision below the partition.
+// create creates a pod. Below the partition, the pod gets the current revision.
 func (c *sync) create(ordinal int) {
-	w, node := c.w, c.first+ordinal
-	if w.pods.Live()[node].uid != 0 || w.sets.Live()[c.i].uid != c.set.uid {
-		return // It exists by now, or the set does not.
+	env, node := c.env, c.first+ordinal
+	if env.pods.Live()[node].uid != 0 || env.sets.Live()[c.i].uid != c.set.uid {
+		return // The pod already exists, or the StatefulSet is gone.
 	}
 	t := c.update
 	if int32(ordinal) < c.set.partition {
 		t = c.current
 	}
-	w.lastUID++
-	w.pods.Next()[node] = pod{uid: w.lastUID, rv: 1, template: t, changedAt: w.Now, startsAt: w.Now.Add(w.startTime(t))}
+	env.lastUID++
+	env.pods.Next()[node] = pod{uid: env.lastUID, rv: 1, template: t, changedAt: env.Now, startsAt: env.Now.Add(env.startTime(t))}
 	c.changed = true
-	w.Log("controller: creates %s with %s", w.podName(node), t)
-	w.created(node, &c.set, t)
+	env.Log("controller: creates %s with %s", env.podName(node), t)
+	env.created(node, &c.set, t)
 }
 
-// delete ends a pod by its name, without preconditions.
+// delete deletes a pod by name, without preconditions.
 func (c *sync) delete(ordinal int, replace bool) {
-	w, node := c.w, c.first+ordinal
-	p := &w.pods.Live()[node]
+	env, node := c.env, c.first+ordinal
+	p := &env.pods.Live()[node]
 	if p.uid == 0 || p.terminating {
 		return
 	}
 	switch {
-	case !replace, w.exempt(w.rollsNatively(c.i, &c.set)):
-	case c.pods[ordinal].uid != p.uid && !w.isRestarting(node) && w.exempt(outdatedPod):
+	case !replace, env.exempt(env.rollsNatively(c.i, &c.set)):
+	case c.pods[ordinal].uid != p.uid && !env.isRestarting(node) && env.exempt(outdatedPod):
 	default:
-		w.takenDown(node, "the controller of "+w.setName(c.i))
+		env.takenDown(node, "the controller of "+env.setName(c.i))
 	}
-	w.Log("controller: replaces %s", w.podName(node))
-	w.endPod(node)
+	env.Log("controller: replaces %s", env.podName(node))
+	env.endPod(node)
 	c.changed = true
 }
 
-// endPod begins the end of a pod.
-func (w *World) endPod(node int) {
-	p := &w.pods.Next()[node]
+// endPod starts the termination of a pod.
+func (env *environment) endPod(node int) {
+	p := &env.pods.Next()[node]
 	p.rv++
-	p.terminating, p.ready, p.changedAt, p.startsAt = true, false, w.Now, w.Now.Add(10*time.Second)
-	w.goDown(node)
+	p.terminating, p.ready, p.changedAt, p.startsAt = true, false, env.Now, env.Now.Add(10*time.Second)
+	env.goDown(node)
 }
 
-// writeStatus writes the status, after a conflict over what others have written there. It is
-// false when there is nothing new.
+// writeStatus updates the StatefulSet's status, and reports whether it changed. After a conflict, it
+// overwrites the other writer's changes.
 func (c *sync) writeStatus() bool {
-	w := c.w
+	env := c.env
 	updated, ready, all := 0, 0, 0
 	for o := range c.pods {
 		p := &c.pods[o]
@@ -173,65 +172,65 @@ func (c *sync) writeStatus() bool {
 	if c.set.observed == c.set.generation && c.set.current == current && c.set.update == c.update {
 		return false
 	}
-	live := &w.sets.Live()[c.i]
+	live := &env.sets.Live()[c.i]
 	if live.uid != c.set.uid {
 		return false
 	}
 	if live.rv != c.set.rv {
-		if !w.Calm && w.Chance(1, 2) {
-			return false // Its cache has not caught up: it tries again later.
+		if !env.Calm && env.Chance(1, 2) {
+			return false // The cache is still stale, so the controller retries later.
 		}
-		w.controller.sets = w.sets.Head()
+		env.controller.sets = env.sets.Head()
 	}
 	if live.observed == c.set.generation && live.current == current && live.update == c.update {
 		return false
 	}
 	if live.current != current {
-		w.changedRevision(c.i, &c.set, current)
+		env.changedRevision(c.i, &c.set, current)
 	}
-	s := &w.sets.Next()[c.i]
+	s := &env.sets.Next()[c.i]
 	s.rv++
 	s.observed, s.current, s.update = c.set.generation, current, c.update
 	return true
 }
 
-// stepPod lets the kubelet act on a pod. It is false when there is nothing to do yet.
-func (w *World) stepPod(node int) bool {
-	p := &w.pods.Live()[node]
-	if p.uid == 0 || p.ready || w.Now.Before(p.startsAt) {
+// stepPod runs the kubelet for a pod. It reports whether anything changed.
+func (env *environment) stepPod(node int) bool {
+	p := &env.pods.Live()[node]
+	if p.uid == 0 || p.ready || env.Now.Before(p.startsAt) {
 		return false
 	}
 	if p.terminating {
-		if w.nodes[node].stuck {
+		if env.nodes[node].stuck {
 			return false
 		}
-		w.pods.Next()[node] = pod{}
+		env.pods.Next()[node] = pod{}
 		return true
 	}
-	if w.nodes[node].cordoned || !w.starts(node, p.template) {
+	if env.nodes[node].cordoned || !env.starts(node, p.template) {
 		if p.failures >= 3 {
-			return false // It goes on failing.
+			return false // The pod stays in its crash loop.
 		}
-		n := &w.pods.Next()[node]
+		n := &env.pods.Next()[node]
 		n.rv++
 		n.failures++
-		n.startsAt = w.Now.Add(20 * time.Second)
+		n.startsAt = env.Now.Add(20 * time.Second)
 		return true
 	}
-	n := &w.pods.Next()[node]
+	n := &env.pods.Next()[node]
 	n.rv++
-	n.ready, n.changedAt, n.failures = true, w.Now, 0
-	w.comeUp(node, p.template)
-	w.Log("%s is up with %s", w.podName(node), p.template)
+	n.ready, n.changedAt, n.failures = true, env.Now, 0
+	env.comeUp(node, p.template)
+	env.Log("%s is up with %s", env.podName(node), p.template)
 	return true
 }
 
-// nextPodTime is when the kubelet has something to do, zero for never.
-func (w *World) nextPodTime() time.Time {
+// nextPodTime returns when a kubelet next has work to do, or zero if none will.
+func (env *environment) nextPodTime() time.Time {
 	var next time.Time
-	all := w.pods.Live()
-	for i := range w.places {
-		if p := &all[i]; p.uid != 0 && !p.ready && p.startsAt.After(w.Now) && (next.IsZero() || p.startsAt.Before(next)) {
+	all := env.pods.Live()
+	for i := range env.places {
+		if p := &all[i]; p.uid != 0 && !p.ready && p.startsAt.After(env.Now) && (next.IsZero() || p.startsAt.Before(next)) {
 			next = p.startsAt
 		}
 	}

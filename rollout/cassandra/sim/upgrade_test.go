@@ -12,45 +12,45 @@ import (
 
 var versionNames = [...]string{4: "4.1.10", 5: "5.0.6", 6: "6.0.0"}
 
-// The versions of the tables, healthy and with one that has no columns.
-var healthyTables, bareTables = func() (healthy, bare [8]ring.Tables) {
+// healthyTables and brokenTables hold the schema versions. In brokenTables, a table has no columns.
+var healthyTables, brokenTables = func() (healthy, emptyTable [8]ring.Tables) {
 	for i := range healthy {
 		healthy[i] = ring.Tables{Hash: strconv.Itoa(i), Columns: map[string]uint64{"shop.orders": uint64(i + 1)}}
-		bare[i] = healthy[i]
-		bare[i].Bare = []string{"shop.orders"}
+		emptyTable[i] = healthy[i]
+		emptyTable[i].Bare = []string{"shop.orders"}
 	}
-	return healthy, bare
+	return healthy, emptyTable
 }()
 
-// tag is the major version that the image of a template shows.
-func (w *World) tag(t template) int32 {
-	if w.cfg.Untagged {
+// tag returns the major version in the image tag of t, or 0 if images are untagged.
+func (env *environment) tag(t template) int32 {
+	if env.cfg.Untagged {
 		return 0
 	}
-	return w.majors[t]
+	return env.majors[t]
 }
 
 // alter changes the schema through a node. Only nodes of its major version get the change. A
 // harmful one leaves older nodes with a table without columns.
-func (w *World) alter(through int, harmful bool) {
-	by := w.nodes[through]
-	for i := range w.places {
-		if c := &w.nodes[i]; c.major == by.major {
+func (env *environment) alter(through int, harmful bool) {
+	by := env.nodes[through]
+	for i := range env.places {
+		if c := &env.nodes[i]; c.major == by.major {
 			c.tables = (by.tables + 1) % len(healthyTables)
 		} else if harmful && c.major < by.major {
-			c.bare = true
+			c.emptyTable = true
 		}
 	}
-	w.Log("user: alters a table through %s", w.podName(through))
+	env.Log("user: alters a table through %s", env.podName(through))
 }
 
 // answerUpgrade adds tables and repairs to the answer of a node.
-func (s *shell) answerUpgrade(c *cassandra, a *ring.Answer) {
+func (s *reconciler) answerUpgrade(c *cassandra, a *ring.Answer) {
 	a.Tables, a.Repairs = &healthyTables[c.tables], ring.RepairsUnknown
-	if c.bare {
-		a.Tables = &bareTables[c.tables]
+	if c.emptyTable {
+		a.Tables = &brokenTables[c.tables]
 	}
-	if s.w.owner.At(s.View[kindOwner]).Status.Upgrade != nil {
+	if s.env.owner.At(s.View[kindOwner]).Status.Upgrade != nil {
 		if a.Repairs = ring.RepairsNone; c.repairing {
 			a.Repairs = ring.RepairsRunning
 		}
@@ -59,11 +59,11 @@ func (s *shell) answerUpgrade(c *cassandra, a *ring.Answer) {
 
 // checkVersion checks the update of a healthy node to another major version. Without tags, the
 // versions that the nodes report show the change from the second node on.
-func (w *World) checkVersion(s *shell, node int, st *v1alpha1.CassandraRolloutStatus) {
-	from, to := w.tag(s.readPods[node].template), w.tag(templateNamed(st.Restarting.Revision))
-	if w.cfg.Untagged {
+func (env *environment) checkVersion(s *reconciler, node int, st *v1alpha1.CassandraRolloutStatus) {
+	from, to := env.tag(s.readPods[node].template), env.tag(templateNamed(st.Restarting.Revision))
+	if env.cfg.Untagged {
 		from = int32(len(versionNames))
-		for i := range w.places {
+		for i := range env.places {
 			major := int32(slices.Index(versionNames[:], s.answers.list[i].Version))
 			from, to = min(from, major), max(to, major)
 		}
@@ -71,33 +71,33 @@ func (w *World) checkVersion(s *shell, node int, st *v1alpha1.CassandraRolloutSt
 	if from == to || from == 4 && to == 5 && st.Upgrade != nil {
 		return
 	}
-	if k := w.known(w.places[node].set); k.From != k.Revision || !w.exempt(reverting) {
-		w.Violate("K12", "%s goes from Cassandra %d to %d, schema frozen: %t", w.podName(node), from, to, st.Upgrade != nil)
+	if k := env.known(env.places[node].set); k.From != k.Revision || !env.exempt(reverting) {
+		env.Violate("K12", "%s goes from Cassandra %d to %d, schema frozen: %t", env.podName(node), from, to, st.Upgrade != nil)
 	}
 }
 
 // checkFreeze checks that users have agreed to a freeze, and again after the schema has changed.
-func (w *World) checkFreeze(old, now *v1alpha1.CassandraRolloutStatus) {
+func (env *environment) checkFreeze(old, now *v1alpha1.CassandraRolloutStatus) {
 	if now.Upgrade == nil || now.Upgrade == old.Upgrade {
 		return
 	}
-	w.ledger.freezes++
+	env.ledger.freezes++
 	var since time.Time
 	if old.Upgrade != nil {
 		since = old.Upgrade.FrozenAt.Add(-clockSkew)
 	}
-	if !w.isApproved(v1alpha1.GateSchemaFrozen, now, since) && !w.isApproved(v1alpha1.GateSchemaFrozen, old, since) {
-		w.Violate("K10", "the schema counts as frozen without an approval")
+	if !env.isApproved(v1alpha1.GateSchemaFrozen, now, since) && !env.isApproved(v1alpha1.GateSchemaFrozen, old, since) {
+		env.Violate("K10", "the schema counts as frozen without an approval")
 	}
 }
 
 // hasUnsupportedVersion reports whether a node has, or is to get, a version that Weir refuses.
-func (w *World) hasUnsupportedVersion() bool {
-	for i, at := range w.places {
-		to := w.majors[w.sets.Live()[at.set].template]
-		// Weir knows the version that a node has reported last.
-		from := int32(slices.Index(versionNames[:], cmp.Or(w.lead.answers.list[i].Version, versionNames[w.nodes[i].major])))
-		if max(from, to) == 6 || to < w.majors[w.ledger.had[i]] || from < w.status().Release.MajorVersion {
+func (env *environment) hasUnsupportedVersion() bool {
+	for i, at := range env.places {
+		to := env.majors[env.sets.Live()[at.set].template]
+		// Weir knows only the version that the node last reported.
+		from := int32(slices.Index(versionNames[:], cmp.Or(env.lead.answers.list[i].Version, versionNames[env.nodes[i].major])))
+		if max(from, to) == 6 || to < env.majors[env.ledger.had[i]] || from < env.status().Release.MajorVersion {
 			return true
 		}
 	}
