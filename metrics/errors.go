@@ -2,36 +2,34 @@ package metrics
 
 import "fmt"
 
-// Failure says in a word why there are no usable data. It is the reason of a
-// verdict NoData.
+// Failure identifies why no usable data is available. It is the reason of a NoData verdict.
 type Failure string
 
-// Why there are no usable data.
+// Values of Failure.
 const (
-	// SourceUnavailable: no answer in time, or one that cannot be understood.
+	// SourceUnavailable means that the source did not respond in time, or sent an invalid response.
 	SourceUnavailable Failure = "SourceUnavailable"
-	// StaleData: an answer, but its newest samples are from long ago.
+	// StaleData means that the newest samples are too old.
 	StaleData Failure = "StaleData"
-	// NoSeries: an answer without any value.
+	// NoSeries means that the query returned no series.
 	NoSeries Failure = "NoSeries"
-	// SeveralSeries: several values where one is needed.
+	// SeveralSeries means that the query returned more than one series.
 	SeveralSeries Failure = "SeveralSeries"
-	// NotANumber: a value that is NaN or infinite.
+	// NotANumber means that the value is NaN or infinite.
 	NotANumber Failure = "NotANumber"
-	// BadQuery: a query that cannot be parsed or computed.
+	// BadQuery means that the query cannot be parsed or executed.
 	BadQuery Failure = "BadQuery"
-	// AnswerTooLarge: an answer beyond the limit of its size.
+	// AnswerTooLarge means that the response exceeds a size limit.
 	AnswerTooLarge Failure = "AnswerTooLarge"
 )
 
-// Error is why a source gave no data. Its text is for people and bounded: it
-// holds no secret, no body of an answer and no header.
+// Error describes why a source returned no data. Its text is shown to users, so it is limited in length
+// and contains no secrets, response bodies or headers.
 type Error struct {
 	Failure Failure
-	// Message says what was asked and what came, with the remedy where there is
-	// one.
+	// Message describes the query, the response and the remedy, if there is one.
 	Message string
-	// Err is the cause, nil where the answer itself is at fault.
+	// Err is the underlying error. It is nil if the response itself is the problem.
 	Err error
 }
 
@@ -43,5 +41,5 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s: %v", e.Message, e.Err)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }

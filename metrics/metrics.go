@@ -1,12 +1,10 @@
-// Package metrics is the vocabulary between a release and its evidence.
+// Package metrics defines the types shared by metric sources, the analysis and the controllers.
 //
-// A Source answers queries. An evaluation (package evaluate) turns the metrics
-// of a release's analysis templates into one Verdict, from raw samples that it
-// can read again after a restart: it keeps no state that a verdict rests on.
+// A Source runs queries. Package evaluate turns the metrics of a release's analysis templates into one
+// Verdict. The verdict depends only on raw samples, which can be read again after a restart.
 //
-// One rule holds in every package below this one: missing data never pass and
-// never fail. Whatever a source could not say is an Error or a Missing value,
-// and ends in the verdict NoData, which holds the release.
+// In all subpackages, missing data never passes or fails a release. It is reported as an Error or a
+// Missing value and results in a NoData verdict, which halts the release.
 package metrics
 
 import (
@@ -27,156 +25,145 @@ type Sample struct {
 type Series struct {
 	// Owner is the name of the pod or Service that the series belongs to.
 	Owner string
-	// Labels of the series, its name among them as __name__.
+	// Labels includes the metric name as __name__.
 	Labels  map[string]string
 	Samples []Sample
 	// IsHistogram is true if the samples are the counts of a native histogram.
 	IsHistogram bool
 }
 
-// TargetInfo is the series that the OTLP receiver writes for each process that pushes metrics.
-// Such a process has no series up.
+// TargetInfo is the metric that the OTLP receiver writes for each process that pushes metrics. Such a
+// process has no "up" series.
 const TargetInfo = "target_info"
 
-// Distribution is one sample of a histogram: how many events have been counted in each
-// bucket. It is the same for native and for classic histograms.
+// Distribution is one sample of a native or classic histogram.
 type Distribution struct {
 	Time time.Time
-	// Count of all events.
+	// Count is the total number of observations.
 	Count float64
-	// Buckets with events, by rising Upper. They do not contain each other. Events
-	// beyond the last finite bound are in a bucket whose Upper is +Inf.
+	// Buckets holds the non-empty buckets, sorted by Upper. They are not cumulative. Observations above
+	// the last finite bound are in a bucket whose Upper is +Inf.
 	Buckets []Bucket
 }
 
-// Bucket counts the events above Lower, up to Upper.
+// Bucket counts the observations in the interval (Lower, Upper].
 type Bucket struct{ Lower, Upper, Count float64 }
 
 // Histogram is one series of samples of a histogram, oldest first.
 type Histogram struct {
 	// Owner is the name of the pod or Service that the series belongs to.
 	Owner string
-	// Labels of the series, its name among them as __name__, without le.
+	// Labels includes the metric name as __name__, and omits le.
 	Labels  map[string]string
 	Samples []Distribution
 }
 
-// Value is what a query gave at one time: one number, or the reason why there
-// is none.
+// Value is the result of a query at one point in time.
 type Value struct {
 	Time  time.Time
 	Value float64
-	// Missing says why there is no value; empty when there is one.
+	// Missing is the reason why there is no value. It is empty if Value is valid.
 	Missing Failure
 }
 
-// Looks are the times at which a query is asked: Count of them, the first at
-// Start, Step apart.
-type Looks struct {
+// QueryRange describes the points of a range query: Count points, Step apart, beginning at Start.
+type QueryRange struct {
 	Start time.Time
 	Step  time.Duration
 	Count int
 }
 
-// Owners are the objects whose series are asked for.
+// Owners identifies the pods or Services whose series are queried.
 type Owners struct {
 	Namespace string
-	// Names of the objects: of pods, or of Services where Label is set.
+	// Names holds pod names, or Service names if Label is set.
 	Names []string
-	// Workload stands for the names of all pods that a Deployment has, and has had.
+	// Workload, if set, selects all current and former pods of the named Deployment.
 	Workload string
-	// Label and NamespaceLabel are the labels of series that name the object and its
-	// namespace. Empty: those by which the source names pods.
+	// Label and NamespaceLabel are the series labels that hold the owner's name and namespace. They
+	// default to the source's pod and namespace labels.
 	Label, NamespaceLabel string
 }
 
-// RequestCounters are the series in which what carries the traffic counts requests.
+// RequestCounters describes the request metrics of a mesh or gateway.
 type RequestCounters = evidence.RequestCounters
 
-// Source answers queries. It bounds their number, time and size. Methods may be
-// called from several goroutines. An error, always an *Error, means that there
-// are no data, never that there is nothing wrong.
+// Source runs queries and limits their concurrency, duration and size. It is safe for concurrent use.
+// Errors are of type *Error, and callers must treat them as missing data, never as success.
 type Source interface {
-	// Values are what a PromQL query gives at each look, in order. More or fewer
-	// than one value, one that is not a number, or one that rests on samples of
-	// long ago, is Missing. The namespace is the one on whose behalf is asked.
-	Values(ctx context.Context, namespace, query string, looks Looks) ([]Value, error)
-	// Counters are the raw samples, from start (exclusive) to end, of a counter
-	// for the given owners. Those without samples have no series.
+	// Values runs a PromQL query on behalf of a namespace and returns its result at each point. A result
+	// is Missing unless it is exactly one finite number computed from recent samples.
+	Values(ctx context.Context, namespace, query string, points QueryRange) ([]Value, error)
+	// Counters returns the owners' raw counter samples in the interval (start, end]. Owners without
+	// samples have no series.
 	Counters(ctx context.Context, selector v1alpha1.Selector, owners Owners, start, end time.Time) ([]Series, error)
-	// Histograms are the raw samples, from start (exclusive) to end, of a histogram for
-	// the given owners, be it native or classic. Those without samples have no series.
-	// The bounds of buckets may differ from owner to owner, and from sample to sample:
-	// clients merge the buckets of a native histogram when these become too many.
+	// Histograms returns the owners' raw samples of a native or classic histogram in the interval
+	// (start, end]. Owners without samples have no series. Bucket bounds may differ between owners and
+	// between samples, because clients merge native buckets when there are too many.
 	Histograms(ctx context.Context, selector v1alpha1.Selector, owners Owners, start, end time.Time) ([]Histogram, error)
-	// RequestsByService are the raw samples, from start (exclusive) to end, of
-	// the counter of requests that each of the given Services served, as the
-	// source's requestsByService says. ok is false where it says nothing.
+	// RequestsByService returns the raw samples of the Services' request counter in the interval (start,
+	// end]. ok is false if the source has no requestsByService setting.
 	RequestsByService(ctx context.Context, namespace string, services []string, start, end time.Time) (series []Series, ok bool, err error)
 }
 
-// Speller is a Source that knows the names of all series that some pods have at a time. They
-// tell a typing error from a metric that has not counted anything yet.
-type Speller interface {
+// NameLister is implemented by a Source that can list the metric names of pods. The names distinguish a
+// typo from a metric that has no series yet.
+type NameLister interface {
 	Names(ctx context.Context, owners Owners, at time.Time) ([]string, error)
 }
 
 // Template is an analysis template with its source and its arguments.
 type Template struct {
-	// Ref as "Kind/name", for messages.
-	Ref string
-	// Spec of the template.
+	// Ref identifies the template in messages, as "Kind/name".
+	Ref  string
 	Spec v1alpha1.AnalysisTemplateSpec
-	// Args given by the Rollout.
+	// Args holds the arguments from the Rollout.
 	Args map[string]string
 }
 
-// Request is one look at a release.
+// Request is the input to one evaluation of a release.
 type Request struct {
 	Namespace, Workload            string
 	Release                        int64
 	StableRevision, CanaryRevision string
-	// StablePods and CanaryPods are the names of the pods of each version, those that are
-	// gone after the others, as long as they served in the window. Of many the first ones
-	// are looked at.
+	// StablePods and CanaryPods name the pods of each version. Deleted pods that served during the
+	// evaluated period come last. If there are many pods, only the first are queried.
 	StablePods, CanaryPods []string
-	// StableServices and CanaryServices are the Services of each version. Empty where
-	// no Service tells them apart.
+	// StableServices and CanaryServices name the Services of each version. They are empty if the
+	// versions have no separate Services.
 	StableServices, CanaryServices []string
-	// Requests are the counters of what carries the traffic, for metrics that name a
-	// signal. Nil while they are not known, or where there are none.
+	// Requests describes the counters of the mesh or gateway, for metrics that use a signal. It is nil
+	// if there are none or they are not known yet.
 	Requests *RequestCounters
 	// Start is when the canary was first exposed in this release; StepStart is
 	// when the current step's exposure was verified, zero when it is not.
 	Start, StepStart time.Time
-	// Now is the time of the look.
+	// Now is the time of the evaluation.
 	Now       time.Time
 	Templates []Template
-	// FalseRollbackRate is the probability with which a good release may fail, over all
-	// its metrics and looks, from 0 to 1. Zero means 1 %.
+	// FalseRollbackRate is the maximum probability, from 0 to 1, that a good release fails, across all
+	// metrics and evaluations. Zero means 1%.
 	FalseRollbackRate float64
-	// Sensitivity of metrics that state no tolerance. Empty means Normal.
+	// Sensitivity applies to metrics without a tolerance. Empty means Normal.
 	Sensitivity v1alpha1.Sensitivity
-	// WarmUp is how long after its first scrape a pod is cold.
+	// WarmUp is how long a pod counts as cold after its first scrape.
 	WarmUp time.Duration
-	// Weight is the share of the traffic, in parts per 10,000, that this step gives the canary.
-	// Zero means that it is not known how much the canary ought to get.
+	// Weight is the canary's share of the traffic in this step, in parts per 10,000. Zero means unknown.
 	Weight int32
-	// NextWeight is the share of the traffic, in parts per 10,000, that the step after
-	// this one gives the canary: the more it is, the more a Pass has to prove. Zero means
-	// all of it.
+	// NextWeight is the canary's share of the traffic in the next step, in parts per 10,000. A higher
+	// weight requires more evidence for a Pass. Zero means all traffic.
 	NextWeight int32
-	// AllTraffic says that this step gives the stable version no traffic. The canary is then compared
-	// with what that version did earlier, as it is whenever it has nearly all events.
+	// AllTraffic is true if this step gives the stable version no traffic. The canary is then compared
+	// with that version's history, as it is whenever it has nearly all events.
 	AllTraffic bool
-	// StableUntil is set if the stable version does not serve any more, and is until when it served
-	// alone. The canary is compared with the hour before, and serves behind StableServices.
-	// StablePods are the pods of that hour. Without any, they are those that the workload had then.
+	// StableUntil is set if the stable version no longer serves, and is the last time it served alone.
+	// The canary then runs behind StableServices and is compared with the hour before StableUntil.
+	// StablePods names the pods of that hour; if it is empty, they are looked up in the source.
 	StableUntil time.Time
 }
 
-// Verdict is what an evaluation says, about one revision in one release.
+// Verdict is the result of evaluating one revision in one release.
 type Verdict = evidence.Verdict
 
-// Never is later than any release lasts.
+// Never returns a time later than the end of any release.
 func Never(now time.Time) time.Time { return now.AddDate(10, 0, 0) }
