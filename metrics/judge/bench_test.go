@@ -6,15 +6,14 @@ import (
 	"testing"
 )
 
-// BenchmarkInquiry: one window, with the events of 150 requests a second of which the
-// canary gets a tenth.
-func BenchmarkInquiry(b *testing.B) {
-	for _, questions := range []int{1, 5} {
-		b.Run(fmt.Sprintf("%dquestions", questions), func(b *testing.B) {
+// BenchmarkExperiment measures one window at 150 requests per second and a canary weight of 10%.
+func BenchmarkExperiment(b *testing.B) {
+	for _, thresholds := range []int{1, 5} {
+		b.Run(fmt.Sprintf("%dquestions", thresholds), func(b *testing.B) {
 			random := rand.New(rand.NewPCG(1, 7))
 			windows := make([]Pair, 240)
 			for i := range windows {
-				for range questions {
+				for range thresholds {
 					canary := draw(random, 225, 0.02)
 					windows[i].Canary = append(windows[i].Canary, canary)
 					windows[i].All = append(windows[i].All, canary)
@@ -22,26 +21,26 @@ func BenchmarkInquiry(b *testing.B) {
 				}
 			}
 			c := ordinary
-			c.Questions = questions
-			inquiry, n := c.Begin(), 0
+			c.Questions = thresholds
+			experiment, n := c.Begin(), 0
 			for b.Loop() {
-				inquiry.Add(windows[n%len(windows)])
+				experiment.Add(windows[n%len(windows)])
 				n++
 			}
 		})
 	}
 }
 
-// BenchmarkCalibration: ten pods, and an hour of windows of 15 seconds.
+// BenchmarkCalibration measures the calibration of ten pods over an hour of 15-second windows.
 func BenchmarkCalibration(b *testing.B) {
-	for _, questions := range []int{1, 5} {
-		b.Run(fmt.Sprintf("%dquestions", questions), func(b *testing.B) {
+	for _, thresholds := range []int{1, 5} {
+		b.Run(fmt.Sprintf("%dquestions", thresholds), func(b *testing.B) {
 			random := rand.New(rand.NewPCG(1, 8))
 			past := make(Past, 10)
 			for i := range past {
 				for range 240 {
 					var counts []Counts
-					for range questions {
+					for range thresholds {
 						counts = append(counts, draw(random, 225, 0.02))
 					}
 					past[i] = append(past[i], counts)

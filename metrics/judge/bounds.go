@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Later is the share of all events that are slower than a bound if each takes so much longer, and
-// are not else. Within a bucket events are taken for evenly spread, in the logarithm.
+// Later returns the share of events that would cross bound if every duration increased by longer. It
+// assumes a log-uniform distribution within each bucket.
 func Later(buckets map[float64]float64, bound, longer float64) float64 {
 	all, moved, lower := 0.0, 0.0, 0.0
 	for _, upper := range slices.Sorted(maps.Keys(buckets)) {
@@ -27,11 +27,10 @@ func Later(buckets map[float64]float64, bound, longer float64) float64 {
 	return moved / all
 }
 
-// Bounds of durations by which two versions are compared, chosen from the upper bounds
-// of the buckets of a histogram with their events: those beyond which about half, a
-// fifth, a twentieth, a hundredth and a five-hundredth of all events lie. Few bounds
-// suffice, since a version that is slower is so at several of them, and each costs some
-// of the evidence. Where all events lie in one bucket its end is the only bound.
+// Bounds chooses latency thresholds from a histogram, given as counts by upper bound. It picks the
+// bucket bounds near the 50th, 80th, 95th, 99th and 99.8th percentiles. A few thresholds suffice,
+// because a slowdown shows at several of them, and each additional threshold costs statistical power. If
+// all events are in one bucket, its upper bound is the only threshold.
 func Bounds(buckets map[float64]float64) []float64 {
 	all := 0.0
 	for _, count := range buckets {

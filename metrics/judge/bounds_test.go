@@ -21,7 +21,7 @@ func TestBounds(t *testing.T) {
 		"Coarse":    {reason: "one bound stands for all shares that it is near to or beyond", buckets: map[float64]float64{0.1: 995, 0.2: 4, inf: 1}, want: []float64{0.1, 0.2}},
 		"Fast":      {reason: "a slower version has events beyond the bucket that has all", buckets: map[float64]float64{0.1: 0, 0.2: 1000, 0.3: 0, inf: 0}, want: []float64{0.2}},
 		"OneBucket": {reason: "all that has no upper end is in the last one", buckets: map[float64]float64{inf: 1000}},
-		"AllSlow":   {reason: "a bound below all events tells nothing apart", buckets: map[float64]float64{0.1: 0, 0.2: 0, inf: 1000}},
+		"AllSlow":   {reason: "a bound below all events is useless", buckets: map[float64]float64{0.1: 0, 0.2: 0, inf: 1000}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := Bounds(tc.buckets); !slices.Equal(got, tc.want) {
@@ -31,7 +31,7 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// TestAnyBounds: of any histogram, bounds are few, rise, and have events on both sides.
+// TestAnyBounds checks that random histograms give at most five ascending thresholds with events on both sides.
 func TestAnyBounds(t *testing.T) {
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 10))

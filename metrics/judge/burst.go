@@ -5,24 +5,24 @@ import (
 	"time"
 )
 
-// Bursts describes the short times in which one stable pod failed far more than usual, as it may in
-// a long garbage collection or after a lost connection. The zero value has seen none.
+// Bursts describes the short periods in which one stable pod failed far more than usual, for example
+// during a long garbage collection or after a lost connection. The zero value means no bursts.
 type Bursts struct {
 	// Peak is the highest share of bad events in a burst.
 	Peak float64
-	// Count of them, and the Windows of single pods in which they were looked for.
+	// Count is the number of bursts, and Windows the number of observed windows, summed over the pods.
 	Count, Windows float64
 }
 
-// streak is a stretch of windows with too many bad events to be mild.
+// streak is a sequence of windows with a very high share of bad events.
 type streak struct {
 	seen    Counts
 	windows int
-	// isShared says that it has hit the other version, too.
+	// isShared is true if the other version was affected too.
 	isShared bool
 }
 
-// add a window, and return the streak that it ends.
+// add processes a window. If the window ends a streak, add returns that streak.
 func (s *streak) add(c Counts, isHigh bool) (ended streak) {
 	if isHigh {
 		s.seen, s.windows = s.seen.Plus(c), s.windows+1
@@ -32,32 +32,32 @@ func (s *streak) add(c Counts, isHigh bool) (ended streak) {
 	return ended
 }
 
-// burstWindows is the most windows of a length that a burst lasts. It is zero if the length is unknown.
+// burstWindows returns the maximum number of windows in a burst, or zero if the window length is unknown.
 func burstWindows(length time.Duration) int {
 	if length <= 0 {
 		return 0
 	}
-	return int((leastDuration - 1) / length)
+	return int((minDeclineDuration - 1) / length)
 }
 
-// learn from a streak in the events of so many pods together.
+// learn records s if it is a burst. The counts in s are summed over the given number of pods.
 func (b *Bursts) learn(s streak, pods, longest int) {
-	if s.windows <= longest && s.seen.Bad >= endured && !s.isShared {
+	if s.windows <= longest && s.seen.Bad >= minCap && !s.isShared {
 		b.Peak = max(b.Peak, min(1, float64(pods)*s.seen.Bad/s.seen.Total))
 		b.Count++
 	}
 }
 
-// isHigh reports whether the counts of the last question are far above a usual share.
+// isHigh reports whether c, the counts at the highest threshold, is far above the usual share.
 func (k Kind) isHigh(c Counts, usual float64) bool {
-	return c.countable() && !k.isMild(c, room*usual*c.Total)
+	return c.countable() && !k.isMild(c, safetyFactor*usual*c.Total)
 }
 
-// bursts of the pods in the last question. If bad events mostly come in smaller groups, the largest
-// group is one of those, and no burst.
+// bursts returns the pods' bursts at the highest threshold. If most bad events come in small clusters,
+// the largest clusters are ordinary variation and do not count as bursts.
 func (p Past) bursts(kind Kind, longest int) (b Bursts) {
 	last := len(p[0][0]) - 1
-	usual := medianShare(slices.Collect(slices.Chunk(p.Sum(), spell)), last)
+	usual := medianShare(slices.Collect(slices.Chunk(p.Sum(), blockWindows)), last)
 	var inSmall, inLarge float64
 	for _, pod := range p {
 		var s streak
@@ -66,7 +66,7 @@ func (p Past) bursts(kind Kind, longest int) (b Bursts) {
 				b.Windows++
 			}
 			ended := s.add(window[last], kind.isHigh(window[last], usual))
-			if b.learn(ended, 1, longest); ended.seen.Bad < endured {
+			if b.learn(ended, 1, longest); ended.seen.Bad < minCap {
 				inSmall += ended.seen.Bad
 			} else {
 				inLarge += ended.seen.Bad
@@ -79,10 +79,10 @@ func (p Past) bursts(kind Kind, longest int) (b Bursts) {
 	return b
 }
 
-// burstFilter leaves out the bursts of canary pods, if stable pods have had such bursts. Their size
-// says nothing about the version then. One that is longer, higher or more frequent still counts.
+// burstFilter excludes bursts of canary pods if stable pods have had similar bursts. Longer, higher or
+// more frequent bursts still count.
 type burstFilter struct {
-	// Bursts are those before the release and during it.
+	// Bursts describes the stable pods before and during the release.
 	Bursts
 	kind    Kind
 	control Control
@@ -90,18 +90,18 @@ type burstFilter struct {
 	pods    []streak
 	// canary counts the streaks of the canary's pods.
 	canary Bursts
-	// leftOut are the bad events that do not count, and latest the highest share among those of the
-	// newest window.
+	// leftOut counts the excluded bad events. latest is the highest excluded share in the newest window.
 	leftOut, latest float64
 }
 
-// watch the stable version in a window. A few pods often have their first burst during the release.
-// Only their sum is known. Among many pods, what shows in the sum is not the burst of a single one.
+// watch learns from the stable counts of a window, because a small workload often has its first burst
+// during the release. Only the sum over the stable pods is known, and with many pods a visible burst
+// cannot come from a single pod, so the pod count is capped.
 func (f *burstFilter) watch(p Pair) {
 	last, pods := len(p.Stable)-1, max(1, f.control.Pods)
 	usual := f.control.usual(last).Share
 	f.Windows += float64(pods)
-	f.learn(f.stable.add(p.Stable[last], f.kind.isHigh(p.Stable[last], usual)), min(pods, fewestPods), burstWindows(f.control.Window))
+	f.learn(f.stable.add(p.Stable[last], f.kind.isHigh(p.Stable[last], usual)), min(pods, minPods), burstWindows(f.control.Window))
 	if f.stable.windows > 0 && f.kind.isHigh(p.All[last], usual) {
 		f.stable.isShared = true
 	}
@@ -126,7 +126,7 @@ func (f *burstFilter) apply(p Pair) Pair {
 	return p
 }
 
-// bursting follows the pods in a window, and returns those that have a burst like the stable pods'.
+// bursting updates each pod's streak and returns the pods whose burst resembles those of the stable pods.
 func (f *burstFilter) bursting(each [][]Counts) (pods []int) {
 	f.pods = append(f.pods, make([]streak, max(0, len(each)-len(f.pods)))...)
 	serving, high := 0, 0
@@ -148,15 +148,15 @@ func (f *burstFilter) bursting(each [][]Counts) (pods []int) {
 		}
 	}
 	f.canary.Windows += float64(serving)
-	if len(pods) == 0 || high > mostLoners(serving) || f.canary.Count > room*(1+f.canary.Windows*f.Count/f.Windows) {
+	if len(pods) == 0 || high > maxOutliers(serving) || f.canary.Count > safetyFactor*(1+f.canary.Windows*f.Count/f.Windows) {
 		return nil
 	}
 	return pods
 }
 
-// InBursts is how many bad events of the canary do not count, because stable pods have such bursts, too.
-func (i *Inquiry) InBursts() float64 { return i.bursts.leftOut }
+// InBursts returns the number of bad canary events that were excluded because stable pods have similar bursts.
+func (e *Experiment) InBursts() float64 { return e.bursts.leftOut }
 
-// Burst is the share of bad events of a pod whose burst has not ended yet, or else zero. It may be
-// the beginning of a fault, so there is no Pass meanwhile.
-func (i *Inquiry) Burst() float64 { return i.bursts.latest }
+// Burst returns the share of bad events in a pod's ongoing burst, or zero. A burst may be the start of a
+// fault, so the canary cannot pass until it ends.
+func (e *Experiment) Burst() float64 { return e.bursts.latest }

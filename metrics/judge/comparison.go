@@ -7,235 +7,231 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Counts are bad events among all events. Where things are counted by time, Total is
-// the seconds that pods ran.
+// Counts holds the numbers of bad and total events. For event rates, Total is the pod run time in seconds.
 type Counts struct{ Bad, Total float64 }
 
-// Plus adds counts up.
+// Plus returns the sum of c and other.
 func (c Counts) Plus(other Counts) Counts {
 	return Counts{Bad: c.Bad + other.Bad, Total: c.Total + other.Total}
 }
 
-// minus is never negative. In a mesh, pods may report events before their callers do.
+// minus subtracts other from c and clamps at zero. In a mesh, pods may report events before their callers do.
 func (c Counts) minus(other Counts) Counts {
 	return Counts{Bad: max(0, c.Bad-other.Bad), Total: max(0, c.Total-other.Total)}
 }
 
-// Pair is what both versions did in one window: one entry for each question that is
-// asked of the same events, such as how many took longer than each of some durations.
+// Pair holds the counts of both versions in one window. Each slice has one entry per latency threshold,
+// or a single entry for other metrics.
 type Pair struct {
-	// Canary are its pods that have run for a while; All has the others, too.
+	// Canary covers the warm canary pods. All also includes the cold pods.
 	Canary, All []Counts
 	Stable      []Counts
-	// Pods of the canary that served in the window, zero where that is not known.
+	// Pods is the number of canary pods that served in the window, or zero if unknown.
 	Pods int
-	// Each is Canary pod by pod. A pod has the same index in all windows, and nil while it does not
-	// run. Without Each, a failure is always the version's fault.
+	// Each breaks down Canary by pod. A pod keeps its index across windows, and its entry is nil while
+	// it is not running. Without Each, every failure is attributed to the version.
 	Each [][]Counts
 }
 
-// Comparison is the question whether a canary is worse than the stable version at the
-// same moments, asked of each window for as long as the release lasts.
+// Comparison configures a sequential test of whether a canary is worse than the stable version over the
+// same period.
 type Comparison struct {
 	Control
-	// Alpha bounds the probability that a canary that is no worse than tolerated ever fails.
+	// Alpha bounds the probability that a canary within the tolerance ever fails.
 	Alpha float64
 	// Beta bounds the probability that a canary passes a step though it is as bad as the
 	// step's margin.
 	Beta float64
-	// Kind of what is counted.
+	// Kind is the kind of metric.
 	Kind Kind
-	// Questions that are asked of the same events.
+	// Questions is the number of thresholds.
 	Questions int
-	// ColdToo says that pods count while they are cold, too, if they are much worse.
+	// ColdToo is true if cold pods can fail the canary by being much worse.
 	ColdToo bool
 }
 
 const (
-	// gross is by how much more a pod may fail while it is cold, as a share of all its
-	// events: caches are filled and code is compiled then, and a version that fails every
-	// request need not wait for that.
-	gross = 0.05
-	// grossPart of alpha is for that.
-	grossPart = 0.1
-	// room is how many times the evidence against any stable pod that against a canary must
-	// be, in logarithms.
-	room = 3
+	// coldMargin is the additional share of bad events that a cold pod may have while it fills caches and
+	// compiles code. A version that fails every request is still caught during warm-up.
+	coldMargin = 0.05
+	// coldAlphaShare is the fraction of alpha spent on the test of cold pods.
+	coldAlphaShare = 0.1
+	// safetyFactor is the factor by which the log evidence against a canary must exceed that against any
+	// stable pod.
+	safetyFactor = 3
 )
 
-// IsSevere reports whether surely more requests fail than even a cold pod may, whatever stable does.
+// IsSevere reports whether the error ratio is significantly above the allowance for cold pods,
+// regardless of the stable version.
 func (k Kind) IsSevere(c Counts, alpha float64) bool {
-	return k == Errors && c.countable() && LowerBound(c.Bad, c.Total, alpha) > gross
+	return k == Errors && c.countable() && LowerBound(c.Bad, c.Total, alpha) > coldMargin
 }
 
-// clearly better than the margin is a canary that passes within so many times the windows that
-// one takes which does as the stable version does. To others it is not requests that lack.
-const clearly = 8
+// maxPassDelay limits the estimated time to a pass, as a multiple of the time needed by a canary that matches
+// the stable version. A slower canary is too close to the margin, not short of requests.
+const maxPassDelay = 8
 
-// Inquiry is a Comparison under way.
-type Inquiry struct {
+// Experiment is the state of a running Comparison.
+type Experiment struct {
 	comparison Comparison
-	// warm is about pods that have run for a while, cold about all.
-	warm, cold *trial
-	step       proof
-	appeal     *appeal
-	bursts     burstFilter
-	// before is for the windows in which the canary is alone, nil without any.
-	before *before
-	// forgiven says that this step has had its fresh start without a loner.
-	forgiven bool
+	// warm tests the warm pods, and cold tests all pods.
+	warm, cold   *sequentialTest
+	step         nonInferiorityTest
+	outlierCheck *outlierCheck
+	bursts       burstFilter
+	// historical tests the windows in which the canary has all traffic. It is nil until Recall succeeds.
+	historical *historicalTest
+	// droppedEvidence is true once this step has discarded negative evidence because of an outlier pod.
+	droppedEvidence bool
 }
 
-// Begin an inquiry. The whole release is its first step.
-func (c Comparison) Begin() *Inquiry {
-	i := &Inquiry{
-		comparison: c,
-		appeal:     newAppeal(c),
-		bursts:     burstFilter{Bursts: c.Bursts, kind: c.Kind, control: c.Control},
-		warm:       newTrial(c.Control, c.Questions, 0, c.required(c.Alpha*(1-grossPart))),
-		cold:       newTrial(c.Control, c.Questions, gross, c.required(c.Alpha*grossPart)),
+// Begin starts the comparison. Until Step or Continue is called, all windows belong to one step.
+func (c Comparison) Begin() *Experiment {
+	e := &Experiment{
+		comparison:   c,
+		outlierCheck: newOutlierCheck(c),
+		bursts:       burstFilter{Bursts: c.Bursts, kind: c.Kind, control: c.Control},
+		warm:         newSequentialTest(c.Control, c.Questions, 0, c.required(c.Alpha*(1-coldAlphaShare))),
+		cold:         newSequentialTest(c.Control, c.Questions, coldMargin, c.required(c.Alpha*coldAlphaShare)),
 	}
-	i.Step(c.Tolerated)
-	return i
+	e.Step(c.Tolerated)
+	return e
 }
 
-// required evidence for a failure, as a logarithm. Where it is not known how pods
-// differ, the odds must be the square.
+// required returns the log evidence needed for a failure. If the variation between pods is unknown, the
+// required odds are squared.
 func (c Comparison) required(alpha float64) float64 {
 	if !c.Known {
 		return -2 * math.Log(alpha)
 	}
-	return max(-math.Log(alpha), room*c.Habit)
+	return max(-math.Log(alpha), safetyFactor*c.Habit)
 }
 
-// Step begins anew what a pass rests on: it refutes that the canary is as bad as the
-// margin, or clearly worse than tolerated where that is more.
-func (i *Inquiry) Step(margin Margin) {
-	i.step = newProof(margin, i.comparison)
-	i.step.tolerant, i.forgiven = true, false
+// Step begins a step and discards the evidence for a pass. To pass, the canary must be significantly
+// better than margin, which is increased if it is too close to the tolerance.
+func (e *Experiment) Step(margin Margin) {
+	e.step = newNonInferiorityTest(margin, e.comparison)
+	e.step.tolerant, e.droppedEvidence = true, false
 }
 
 // Continue begins a step in which the evidence since the last call of Step still counts.
-func (i *Inquiry) Continue() { i.step, i.forgiven = i.step.continued(), false }
+func (e *Experiment) Continue() { e.step, e.droppedEvidence = e.step.continued(), false }
 
-// Add a window. Windows come in order.
-func (i *Inquiry) Add(p Pair) {
-	i.bursts.watch(p)
-	p = i.bursts.apply(p)
-	i.warm.setPods(p.Pods)
-	i.cold.setPods(p.Pods)
-	i.warm.add(p.Canary, p.Stable)
-	if i.comparison.ColdToo {
-		i.cold.add(p.All, p.Stable)
+// Add processes a window. Windows must be added in order.
+func (e *Experiment) Add(p Pair) {
+	e.bursts.watch(p)
+	p = e.bursts.apply(p)
+	e.warm.setPods(p.Pods)
+	e.cold.setPods(p.Pods)
+	e.warm.add(p.Canary, p.Stable)
+	if e.comparison.ColdToo {
+		e.cold.add(p.All, p.Stable)
 	}
-	a := i.appeal
-	was := a.ruling
-	a.add(p, i.warm)
-	if was != cleared && a.ruling == cleared || !i.forgiven && len(a.loners) > 0 {
-		i.step.forgive()
-		i.forgiven = true
+	check := e.outlierCheck
+	was := check.state
+	check.add(p, e.warm)
+	if was != cleared && check.state == cleared || !e.droppedEvidence && len(check.outliers) > 0 {
+		e.step.dropNegativeEvidence()
+		e.droppedEvidence = true
 	}
-	i.step.add(p.without(a.loners, a.buffer))
+	e.step.add(p.without(check.outliers, check.buffer))
 }
 
-// Odds of an inquiry.
+// Odds describes the evidence against a canary, as log-likelihood ratios.
 type Odds struct {
-	// Against the canary as the largest that there ever were, and Required for a failure.
-	// Both are logarithms.
+	// Against is the highest evidence so far, and Required is the evidence needed for a failure.
 	Against, Required float64
 }
 
-// Odds that the canary is worse than tolerated.
-func (i *Inquiry) Odds() Odds {
-	t := i.strongest()
+// Odds returns the evidence that the canary is worse than tolerated.
+func (e *Experiment) Odds() Odds {
+	t := e.strongest()
 	return Odds{Against: t.largest, Required: t.required}
 }
 
-// Suspected says that the canary looks worse than tolerated by now, and has not failed only
-// because it takes more than Alpha asks for where pods differ, or where nobody knows.
-func (i *Inquiry) Suspected() bool {
-	suspected := func(t *trial) bool { return t.bad >= MinBad && t.log() >= -math.Log(i.comparison.Alpha) }
-	if i.Decline() != nil || i.Burst() > 0 {
+// Suspected reports whether the canary currently looks worse than tolerated. It may not have failed yet,
+// because high or unknown variation between pods requires more evidence than Alpha alone.
+func (e *Experiment) Suspected() bool {
+	suspected := func(t *sequentialTest) bool { return t.bad >= MinBad && t.log() >= -math.Log(e.comparison.Alpha) }
+	if e.Decline() != nil || e.Burst() > 0 {
 		return true
 	}
-	if i.appeal.ruling == cleared {
-		return suspected(i.cold)
+	if e.outlierCheck.state == cleared {
+		return suspected(e.cold)
 	}
-	return i.appeal.ruling == pending || suspected(i.warm) || suspected(i.cold)
+	return e.outlierCheck.state == pending || suspected(e.warm) || suspected(e.cold)
 }
 
-// HasFailed reports whether the verdict is Fail. That is final, unless the failure IsLone.
-func (i *Inquiry) HasFailed() bool {
-	return i.cold.hasFailed() || i.appeal.ruling == upheld || i.IsLone() || i.FatalDecline() != nil
+// HasFailed reports whether the verdict is Fail. The failure is final unless IsSinglePodFailure is true.
+func (e *Experiment) HasFailed() bool {
+	return e.cold.hasFailed() || e.outlierCheck.state == confirmed || e.IsSinglePodFailure() || e.FatalDecline() != nil
 }
 
-// IsLone reports whether the canary has failed because its only pod is a little worse. The failure
+// IsSinglePodFailure reports whether the canary has failed because its only pod is a little worse. The failure
 // stands until a second pod clears the version.
-func (i *Inquiry) IsLone() bool {
-	return i.appeal.ruling == pending && i.appeal.lone && !i.cold.hasFailed() && i.FatalDecline() == nil
+func (e *Experiment) IsSinglePodFailure() bool {
+	return e.outlierCheck.state == pending && e.outlierCheck.singlePod && !e.cold.hasFailed() && e.FatalDecline() == nil
 }
 
-// StallTime is how long a step lasts before it is worth asking whether it IsStalled.
+// StallTime is how long a step must run before IsStalled is meaningful.
 const StallTime = 5 * time.Minute
 
-// IsStalled reports whether the canary has one pod, and would long have passed the step if that pod
-// did as the stable version does. More requests may never decide that, but a second pod can.
-func (i *Inquiry) IsStalled() bool {
+// IsStalled reports whether a single-pod canary is taking far longer to pass than it would if it matched
+// the stable version. More requests may never settle the verdict, but a second pod can.
+func (e *Experiment) IsStalled() bool {
 	const overdue = 2
-	return len(i.appeal.serving) == 1 && i.Verdict() == v1alpha1.VerdictNoFailure && i.step.before+i.step.windows > overdue*i.AlikeAfter()
+	return len(e.outlierCheck.serving) == 1 && e.Verdict() == v1alpha1.VerdictNoFailure && e.step.before+e.step.windows > overdue*e.AlikeAfter()
 }
 
-// Loners are the pods that a pass leaves out at the moment, as indices of Pair.Each.
-func (i *Inquiry) Loners() []int { return i.appeal.loners }
+// Outliers returns the pods currently excluded from the evidence for a pass, as indices into Pair.Each.
+func (e *Experiment) Outliers() []int { return e.outlierCheck.outliers }
 
-// strongest is the trial that is nearest to a failure, or furthest beyond.
-func (i *Inquiry) strongest() *trial {
-	if i.cold.largest-i.cold.required > i.warm.largest-i.warm.required {
-		return i.cold
+// strongest returns the test with the most evidence relative to its failure boundary.
+func (e *Experiment) strongest() *sequentialTest {
+	if e.cold.largest-e.cold.required > e.warm.largest-e.warm.required {
+		return e.cold
 	}
-	return i.warm
+	return e.warm
 }
 
-// Verdict is Fail, or since the step began Pass, NoFailure or Inconclusive.
-func (i *Inquiry) Verdict() v1alpha1.VerdictValue {
+// Verdict returns Fail if the canary has failed. Otherwise it returns the current step's verdict.
+func (e *Experiment) Verdict() v1alpha1.VerdictValue {
 	switch {
-	case i.HasFailed():
+	case e.HasFailed():
 		return v1alpha1.VerdictFail
-	case i.step.canary[0].Total < MinTotal:
+	case e.step.canary[0].Total < MinTotal:
 		return v1alpha1.VerdictInconclusive
-	case i.appeal.ruling != pending && i.Decline() == nil && i.Burst() == 0 && i.step.log() >= i.needed():
+	case e.outlierCheck.state != pending && e.Decline() == nil && e.Burst() == 0 && e.step.log() >= e.needed():
 		return v1alpha1.VerdictPass
 	}
 	return v1alpha1.VerdictNoFailure
 }
 
-// needed evidence for a pass, as a logarithm: where pods differ so that a failure needs
-// more than alpha asks for, a pass needs more than beta does, in proportion.
-func (i *Inquiry) needed() float64 {
-	c := i.comparison
+// needed returns the log evidence needed for a pass. Variation between pods increases it by the same
+// factor as the evidence needed for a failure.
+func (e *Experiment) needed() float64 {
+	c := e.comparison
 	return -math.Log(c.Beta) * c.required(c.Alpha) / -math.Log(c.Alpha)
 }
 
-// PassAfter is how many windows of this step a pass takes in all, with those that had no
-// events, if they go on as they were: infinitely many where there is nothing to count, or
-// where the canary is not clearly better than the margin.
-func (i *Inquiry) PassAfter() float64 {
-	after := i.step.windowsFor(i.needed())
-	if after > clearly*i.AlikeAfter() {
+// PassAfter estimates the total number of windows, including empty ones, that this step needs to pass.
+// It returns +Inf if there are no events, or if the canary is not clearly better than the margin.
+func (e *Experiment) PassAfter() float64 {
+	after := e.step.windowsFor(e.needed())
+	if after > maxPassDelay*e.AlikeAfter() {
 		return math.Inf(1)
 	}
 	return after
 }
 
-// AlikeAfter is how many it takes at the same traffic if the canary does as the stable
-// version does.
-func (i *Inquiry) AlikeAfter() float64 { return i.step.alike().windowsFor(i.needed()) }
+// AlikeAfter is like PassAfter, but assumes that the canary matches the stable version.
+func (e *Experiment) AlikeAfter() float64 { return e.step.alike().windowsFor(e.needed()) }
 
-// Counted is how many windows of this step there are since there is something to compare.
-func (i *Inquiry) Counted() float64 { return i.step.windows }
+// Counted returns the number of windows in this step since data first became available to compare.
+func (e *Experiment) Counted() float64 { return e.step.windows }
 
-// Worst is the question with the strongest evidence against the canary.
-func (i *Inquiry) Worst() int { return i.strongest().worst() }
+// Worst returns the index of the threshold with the strongest evidence against the canary.
+func (e *Experiment) Worst() int { return e.strongest().worst() }
 
-// Seen are the events of both versions in this step, one entry for each question.
-func (i *Inquiry) Seen() (canary, stable []Counts) { return i.step.canary, i.step.stable }
+// Seen returns both versions' counts in this step, one entry per threshold.
+func (e *Experiment) Seen() (canary, stable []Counts) { return e.step.canary, e.step.stable }

@@ -9,22 +9,21 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// ordinary is a comparison as a release has it, with stable pods that differ by chance
-// alone.
+// ordinary is a typical comparison, with stable pods that differ only by chance.
 var ordinary = Comparison{
 	Control: Control{Tolerated: Margin{Relative: 1.25, Absolute: 0.0002}, Known: true},
 	Alpha:   0.01, Beta: 0.05, Questions: 1, ColdToo: true,
 }
 
-// passing is the margin of a step, as a release has it.
+// passing is a typical non-inferiority margin.
 var passing = Margin{Relative: 2, Absolute: 0.005}
 
-// pair is a window with one question, in which all pods of the canary are warm.
+// pair returns a window with one threshold and no cold pods.
 func pair(canary, stable Counts) Pair {
 	return Pair{Canary: []Counts{canary}, All: []Counts{canary}, Stable: []Counts{stable}}
 }
 
-// draw how many of so many events are bad.
+// draw returns binomially distributed counts.
 func draw(random *rand.Rand, total int, share float64) Counts {
 	c := Counts{Total: float64(total)}
 	good := func() float64 { return math.Floor(math.Log(1-random.Float64()) / math.Log1p(-share)) }
@@ -34,16 +33,15 @@ func draw(random *rand.Rand, total int, share float64) Counts {
 	return c
 }
 
-// TestWholeInquiry: a canary at the tolerated margin fails at any time with probability
-// at most alpha, and one at the margin of the step passes at any time with probability at
-// most beta, though the share of the stable version changes all the time, and the weight.
-// Both are rarer here, in 60 windows: the bounds are for ever.
-func TestWholeInquiry(t *testing.T) {
+// TestErrorBounds checks the error bounds while the stable share and the weight vary. A canary at the
+// tolerance must fail with probability at most alpha, and a canary at the step's margin must pass with
+// probability at most beta. The bounds cover unlimited time, so the rates in 60 windows are lower.
+func TestErrorBounds(t *testing.T) {
 	const runs = 1000
 	for name, tc := range map[string]struct {
 		reason string
 		shares []float64
-		// canary and stable events of a window, at first.
+		// canary and stable are the initial events per window.
 		canary, stable int
 	}{
 		"Rare":     {"few bad events", []float64{0.002, 0.01}, 20, 60},
@@ -88,17 +86,17 @@ func TestWholeInquiry(t *testing.T) {
 	}
 }
 
-// TestRequired: how much a failure and a pass need, by what is known of the stable pods.
+// TestRequired checks how the calibration affects the evidence needed to fail and to pass.
 func TestRequired(t *testing.T) {
 	for name, tc := range map[string]struct {
 		reason  string
 		control Control
-		// odds that a failure needs, and a pass.
+		// fail and pass are the required odds.
 		fail, pass float64
 	}{
-		"Calm":     {reason: "what alpha and beta say", control: Control{Known: true}, fail: 100 / 0.9, pass: 20},
+		"Uniform":  {reason: "what alpha and beta say", control: Control{Known: true}, fail: 100 / 0.9, pass: 20},
 		"Unknown":  {reason: "the square where nothing is known", fail: 100 / 0.9 * 100 / 0.9, pass: 400},
-		"Chance":   {reason: "stable pods that look a little guilty change nothing", control: Control{Known: true, Habit: math.Log(4)}, fail: 100 / 0.9, pass: 20},
+		"Chance":   {reason: "weak evidence against a stable pod changes nothing", control: Control{Known: true, Habit: math.Log(4)}, fail: 100 / 0.9, pass: 20},
 		"Suspects": {reason: "the third power of the odds against the worst of them", control: Control{Known: true, Habit: math.Log(100)}, fail: 1e6, pass: 8000},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -113,8 +111,7 @@ func TestRequired(t *testing.T) {
 	}
 }
 
-// TestOneWindow: what happens between two scrapes is one event, however bad it is. Two
-// windows are enough.
+// TestOneWindow checks that a single window never fails a canary, but two windows can.
 func TestOneWindow(t *testing.T) {
 	for _, control := range []Control{{}, {Known: true}, {Known: true, Habit: 1}, {Known: true, Habit: 10}} {
 		for _, alpha := range []float64{0.0001, 0.01, 0.05, 0.1, 0.2} {
@@ -131,13 +128,13 @@ func TestOneWindow(t *testing.T) {
 	}
 }
 
-// TestFail: which failures need how much.
+// TestFail checks how many bad events fail warm and cold pods.
 func TestFail(t *testing.T) {
 	for name, tc := range map[string]struct {
 		reason  string
 		canary  Counts
 		windows int
-		// cold pods are all that the canary has; else they count as the warm ones do.
+		// cold makes all canary pods cold. warmOnly turns off ColdToo.
 		cold, warmOnly bool
 		want           bool
 	}{
@@ -166,8 +163,7 @@ func TestFail(t *testing.T) {
 	}
 }
 
-// TestLateThird: two unlucky requests are forgotten in time, so that a third one long after
-// them fails nothing either.
+// TestLateThird checks that two early errors and a third much later do not add up to a failure.
 func TestLateThird(t *testing.T) {
 	for good, want := range map[float64]v1alpha1.VerdictValue{0: v1alpha1.VerdictFail, 1e5: v1alpha1.VerdictPass} {
 		i := ordinary.Begin()
@@ -181,8 +177,7 @@ func TestLateThird(t *testing.T) {
 	}
 }
 
-// TestEmptyWindows: those without events of the canary make no difference: neither before
-// its first one, however many there are, nor later.
+// TestEmptyWindows checks that windows without canary events do not change the result.
 func TestEmptyWindows(t *testing.T) {
 	empty := func(random *rand.Rand) Pair {
 		return Pair{Canary: make([]Counts, 2), All: make([]Counts, 2), Stable: anyCounts(random)}
@@ -215,8 +210,7 @@ func TestEmptyWindows(t *testing.T) {
 	}
 }
 
-// TestOneMoreBad event of the canary among as many never speaks for it, and one more of
-// the stable version never against it, whenever it happens.
+// TestOneMoreBad checks that an additional bad event never favors the version in which it occurs.
 func TestOneMoreBad(t *testing.T) {
 	const slack = 1e-9
 	for seed := range uint64(500) {
@@ -227,7 +221,7 @@ func TestOneMoreBad(t *testing.T) {
 		for range 12 {
 			windows = append(windows, anyPair(random))
 		}
-		judged := func() *Inquiry {
+		judged := func() *Experiment {
 			i := c.Begin()
 			i.Step(passing)
 			for _, p := range windows {
@@ -236,14 +230,14 @@ func TestOneMoreBad(t *testing.T) {
 			return i
 		}
 		before := judged()
-		changed, question := random.IntN(len(windows)), random.IntN(2)
+		changed, threshold := random.IntN(len(windows)), random.IntN(2)
 		for name, arm := range map[string][]Counts{"canary": windows[changed].Canary, "stable": windows[changed].Stable} {
-			if arm[question].Bad == arm[question].Total {
+			if arm[threshold].Bad == arm[threshold].Total {
 				continue
 			}
-			arm[question].Bad++
+			arm[threshold].Bad++
 			after := judged()
-			arm[question].Bad--
+			arm[threshold].Bad--
 			warm, cold, pass := after.warm.largest-before.warm.largest, after.cold.largest-before.cold.largest, before.step.log()-after.step.log()
 			if name == "stable" {
 				warm, cold, pass = -warm, -cold, -pass
@@ -255,11 +249,10 @@ func TestOneMoreBad(t *testing.T) {
 	}
 }
 
-// TestOutage: one that both versions share for a minute, such as that of a database, says
-// nothing for a canary that fails one percent of its own, where the stable version fails
-// 0.2 %. A good one waits the minute and a window longer, and no more.
+// TestOutage checks that a one-minute outage of both versions does not help a bad canary to pass, and
+// delays a good canary by only that minute and one window.
 func TestOutage(t *testing.T) {
-	// windows with errors of both versions, and of the canary alone.
+	// windows returns windows with a shared error ratio and an additional ratio for the canary.
 	windows := func(random *rand.Rand, number int, both, own float64) (list []Pair) {
 		for range number {
 			list = append(list, pair(draw(random, 150, both+(1-both)*own), draw(random, 1350, both)))
@@ -284,9 +277,9 @@ func TestOutage(t *testing.T) {
 	for seed := range uint64(runs) {
 		random := rand.New(rand.NewPCG(seed, 16))
 		outage, good := windows(random, 4, 0.5, 0), windows(random, 100, 0.002, 0)
-		calm, late := passAfter(usual, good), passAfter(usual, slices.Concat(outage, good[:1], good))
-		if calm == 0 || late != calm+len(outage)+1 {
-			t.Errorf("seed %d: a good canary passes after %d windows, and after %d with an outage of %d", seed, calm, late, len(outage))
+		healthy, late := passAfter(usual, good), passAfter(usual, slices.Concat(outage, good[:1], good))
+		if healthy == 0 || late != healthy+len(outage)+1 {
+			t.Errorf("seed %d: a good canary passes after %d windows, and after %d with an outage of %d", seed, healthy, late, len(outage))
 		}
 		bad := slices.Concat(windows(random, 4, 0.5, 0.01), windows(random, 100, 0.002, 0.01))
 		if passAfter(usual, bad) > 0 {
@@ -297,13 +290,12 @@ func TestOutage(t *testing.T) {
 		}
 	}
 	if float64(passed) > ordinary.Beta*runs || unaware < runs/2 {
-		t.Errorf("of %d bad canaries %d passed, and %d where nobody knows what is usual", runs, passed, unaware)
+		t.Errorf("of %d bad canaries %d passed, and %d without a baseline", runs, passed, unaware)
 	}
 }
 
-// TestBursts: events that come in bursts in both versions at once, such as those of a job
-// that runs each few minutes, keep no canary from passing that has its part of them a
-// scrape earlier or later.
+// TestBursts checks that a canary passes despite periodic bursts in both versions, even if its bursts
+// are scraped one window earlier or later.
 func TestBursts(t *testing.T) {
 	for _, late := range []int{-1, 0, 1} {
 		c := ordinary
@@ -327,14 +319,14 @@ func TestBursts(t *testing.T) {
 	}
 }
 
-// TestPassAfter: if windows go on as they were, a pass comes when it was said to.
+// TestPassAfter checks that PassAfter is accurate under constant traffic.
 func TestPassAfter(t *testing.T) {
 	inf := math.Inf(1)
 	for name, tc := range map[string]struct {
 		reason         string
 		margin         Margin
 		canary, stable Counts
-		every          int // Window with events.
+		every          int // The canary has events in one of this many windows.
 		never          bool
 	}{
 		"Good":     {reason: "the usual case", margin: passing, canary: Counts{Total: 10}, stable: Counts{Total: 90}},
@@ -347,12 +339,12 @@ func TestPassAfter(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			i := ordinary.Begin()
-			i.Add(pair(Counts{Total: 7}, Counts{Total: 7})) // Of the step before.
+			i.Add(pair(Counts{Total: 7}, Counts{Total: 7})) // This window belongs to the previous step.
 			i.Step(tc.margin)
 			if got := i.PassAfter(); got != inf {
 				t.Errorf("before any window: a pass after %v, want never", got)
 			}
-			var said []float64
+			var estimates []float64
 			windows, every := 0, max(1, tc.every)
 			for i.Verdict() != v1alpha1.VerdictPass && windows < 3000 {
 				for range every - 1 {
@@ -360,25 +352,25 @@ func TestPassAfter(t *testing.T) {
 				}
 				i.Add(pair(tc.canary, tc.stable))
 				windows += every
-				said = append(said, i.PassAfter())
+				estimates = append(estimates, i.PassAfter())
 			}
 			if tc.never {
-				if slices.Min(said) != inf {
-					t.Errorf("%s: a pass after %v windows, want never", tc.reason, slices.Min(said))
+				if slices.Min(estimates) != inf {
+					t.Errorf("%s: a pass after %v windows, want never", tc.reason, slices.Min(estimates))
 				}
 				return
 			}
-			for n, got := range said[len(said)/10:] {
+			for n, got := range estimates[len(estimates)/10:] {
 				if math.Abs(got-float64(windows)) > float64(every)+float64(windows)/100 {
-					t.Fatalf("%s: after %d windows %v were said, and it took %v", tc.reason, n+1, got, windows)
+					t.Fatalf("%s: after %d windows %v were predicted, and it took %v", tc.reason, n+1, got, windows)
 				}
 			}
 		})
 	}
 }
 
-// TestAlikeAfter: what can be had at a traffic does not depend on the canary's luck, nor on
-// how long nothing was scraped at first.
+// TestAlikeAfter checks that AlikeAfter does not depend on the canary's errors, and that initial windows
+// without scrapes only shift the estimate.
 func TestAlikeAfter(t *testing.T) {
 	after := func(lost int, canary Counts) (pass, alike float64) {
 		i := ordinary.Begin()
@@ -403,9 +395,8 @@ func TestAlikeAfter(t *testing.T) {
 	}
 }
 
-// FuzzInquiry: whatever was counted, the odds are numbers, and nothing passes without
-// sound counts of both versions.
-func FuzzInquiry(f *testing.F) {
+// FuzzExperiment checks that the odds are never NaN, and that a pass requires valid counts for both versions.
+func FuzzExperiment(f *testing.F) {
 	f.Add([]byte{1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
 	f.Add([]byte{0, 9, 9, 0, 9, 9, 9, 9, 9, 9, 1, 4, 0, 9, 0, 0, 0, 9})
 	f.Fuzz(func(t *testing.T, raw []byte) {
@@ -422,7 +413,7 @@ func FuzzInquiry(f *testing.F) {
 		for window := 1; len(raw) > 0; window++ {
 			p := pair(Counts{next(), next()}, Counts{next(), next()})
 			canary, stable := p.Canary[0], p.Stable[0]
-			compared = compared || min(canary.Total, stable.Total) > 0 && max(canary.Bad, canary.Total, stable.Bad, stable.Total) <= uncountable
+			compared = compared || min(canary.Total, stable.Total) > 0 && max(canary.Bad, canary.Total, stable.Bad, stable.Total) <= maxCount
 			i.Add(p)
 			odds, verdict, after := i.Odds(), i.Verdict(), i.PassAfter()
 			if !(odds.Against >= 0) || !(odds.Required > 0) || !(after >= 0) {
@@ -435,10 +426,10 @@ func FuzzInquiry(f *testing.F) {
 	})
 }
 
-// TestContinue: evidence of earlier steps shortens a step, but does not outweigh what that step shows.
+// TestContinue checks that evidence from earlier steps shortens a step but cannot outweigh its own data.
 func TestContinue(t *testing.T) {
 	stable := []Counts{{Bad: 1, Total: 1000}}
-	// passesAfter is how many windows a step takes after so many good ones of an earlier step, or 0.
+	// passesAfter returns the windows needed to pass after the given number of earlier good windows, or 0.
 	passesAfter := func(earlier int, share float64) int {
 		i := Comparison{Control: Control{Tolerated: Tolerated(Errors, ""), Known: true}, Alpha: 0.01, Beta: 0.05, Questions: 1}.Begin()
 		i.Step(Passing(100, 1))

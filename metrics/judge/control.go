@@ -8,67 +8,64 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 )
 
-// Past is what the stable pods did before a release: for each pod its windows, and in
-// each of them the counts of every question, or none where the pod did not run.
+// Past holds the stable pods' counts before a release, indexed by pod, window and threshold. A window is
+// empty if the pod was not running.
 type Past [][][]Counts
 
-// fewestPods of which habits can be told from chance.
-const fewestPods = 3
+// minPods is the number of pods needed to estimate the variation between pods.
+const minPods = 3
 
-// Control is what the stable pods have shown before a release of how much pods differ
-// that run the same version. It keeps such differences from being taken for the
-// version's, where a test made for independent events would roll back one good release
-// in two.
+// Control describes the variation between stable pods before a release, so that a test does not
+// attribute such variation to the new version. A test that assumed independent events would roll back
+// half of all good releases.
 type Control struct {
 	// Tolerated is the margin of the metric.
 	Tolerated Margin
-	// Usual is what was seen in each question, without those about which nothing is known.
+	// Usual holds the baseline for each threshold. Thresholds without data are omitted.
 	Usual []Usual
-	// Habit is the largest evidence, as a logarithm, that one of the pods was worse than the
-	// others, when each is judged as a canary would be. Where pods fail in bursts one of them
-	// soon looks guilty, and then a canary that looks no worse is not.
+	// Habit is the highest log evidence against any stable pod when it is tested as a canary against the others
+	// (an A/A test). Bursty pods soon look bad in such a test, so a canary must look worse to fail.
 	Habit float64
-	// Known says that there were enough pods to tell, and Pods how many.
+	// Known is true if the variation could be estimated. Pods is the number of observed pods.
 	Known bool
 	Pods  int
-	// Window is the length of a window, and Bursts are those of single pods.
+	// Window is the window length. Bursts describes the bursts of individual pods.
 	Window time.Duration
 	Bursts Bursts
 }
 
-// Usual is what is usual in one question.
+// Usual is the baseline of the stable pods at one threshold.
 type Usual struct {
-	// Share of bad events.
+	// Share is the share of bad events.
 	Share float64
-	// Dispersion divides all evidence: events that come in groups of so many are worth one.
+	// Dispersion is the overdispersion factor. Log evidence is divided by it, so a cluster counts as one event.
 	Dispersion float64
-	// Lasting is the part of Dispersion that comes from pods that differ all the time. More
-	// events do not even that out, so a pass does not wait for them.
+	// Lasting is the part of Dispersion due to persistent differences between pods. More events do not
+	// average it out, so it does not delay a pass.
 	Lasting float64
-	// Times as large as that of the others the share of a single pod may be for good.
+	// Times is the factor by which one pod's share may persistently exceed that of the others.
 	Times float64
-	// More is a share of all events that is tolerated besides.
+	// More is an additional absolute tolerance, as a share of all events.
 	More float64
 }
 
-// grouping is the part of the dispersion that more events even out.
+// grouping returns the part of the dispersion that averages out with more events.
 func (u Usual) grouping() float64 { return u.Dispersion - u.Lasting }
 
-// usual in a question, as far as it is known.
-func (c Control) usual(question int) Usual {
-	if question < len(c.Usual) {
-		return c.Usual[question]
+// usual returns the baseline at a threshold, or a neutral default if it is unknown.
+func (c Control) usual(threshold int) Usual {
+	if threshold < len(c.Usual) {
+		return c.Usual[threshold]
 	}
 	return Usual{Share: 1, Dispersion: 1}
 }
 
-// Margin that is tolerated in a question: that of the metric, widened to what a single pod
-// may differ by for good.
-func (c Control) Margin(question int) Margin { return c.marginOf(question, 1) }
+// Margin returns the metric's tolerance at a threshold, increased to cover the variation of a single pod.
+func (c Control) Margin(threshold int) Margin { return c.marginOf(threshold, 1) }
 
-// marginOf so many canary pods: together they differ less from the others than one does.
-func (c Control) marginOf(question, pods int) Margin {
-	m, times := c.Tolerated, c.usual(question).Times
+// marginOf is like Margin for the given number of canary pods, whose mean varies less than a single pod.
+func (c Control) marginOf(threshold, pods int) Margin {
+	m, times := c.Tolerated, c.usual(threshold).Times
 	if pods > 1 && times > 1 {
 		others := 0.0
 		if c.Pods > 0 {
@@ -77,57 +74,54 @@ func (c Control) marginOf(question, pods int) Margin {
 		times = math.Pow(times, math.Sqrt((1/float64(pods)+others)/(1+others)))
 	}
 	m.Relative = max(m.Relative, times)
-	m.Absolute += c.usual(question).More
+	m.Absolute += c.usual(threshold).More
 	return m
 }
 
-// WithMore tolerates so much more in each question.
+// WithMore returns a copy of c with an additional absolute tolerance for each threshold.
 func (c Control) WithMore(more []float64) Control {
 	list := make([]Usual, max(len(more), len(c.Usual)))
-	for question := range list {
-		list[question] = c.usual(question)
-		if question < len(more) {
-			list[question].More = more[question]
+	for threshold := range list {
+		list[threshold] = c.usual(threshold)
+		if threshold < len(more) {
+			list[threshold].More = more[threshold]
 		}
 	}
 	c.Usual = list
 	return c
 }
 
-// outage says that the stable version does much worse than it used to, and than anybody would
-// put up with.
+// outage reports whether the stable version is far worse than both its baseline and the error budget.
 func (c Control) outage(stable []Counts) bool {
-	for question, n := range stable {
-		if n.unusual(c.usual(question).Share) {
+	for threshold, n := range stable {
+		if n.unusual(c.usual(threshold).Share) {
 			return true
 		}
 	}
 	return false
 }
 
-// unusual says that there are far more bad events than the usual share lets one expect.
+// unusual reports whether c has far more bad events than the usual share predicts.
 func (c Counts) unusual(usual float64) bool { return c.Bad > 3+(3*usual+budget)*c.Total }
 
-// farthest is by how many times a single pod is ever expected to exceed the others, and no
-// further than half way to failing everything: a few pods that differ would else excuse
-// anything.
-const farthest = 30
+// maxPodRatio caps the factor by which one pod is expected to exceed the others. Without this cap and
+// halfWay, a few dissimilar pods would make any canary acceptable.
+const maxPodRatio = 30
 
-// Calibration is what a test is to be, whatever pods do.
+// Calibration holds the parameters for computing a Control.
 type Calibration struct {
 	Tolerated Margin
-	// Alpha bounds the probability that it fails a good version.
+	// Alpha bounds the probability that a good version fails.
 	Alpha float64
-	// Kind of what is counted.
+	// Kind is the kind of metric.
 	Kind Kind
-	// Spread is by how much pods may differ for good where there are too few to tell, as a
-	// standard deviation of the logarithm of their shares.
+	// Spread is the prior standard deviation of the pods' log shares. It matters if there are few pods.
 	Spread float64
-	// Window is the length of a window. Without it, no burst of a pod is left out.
+	// Window is the window length. If it is zero, no bursts are excluded.
 	Window time.Duration
 }
 
-// Control of a test by what the stable pods did.
+// Control estimates the variation between pods from their history.
 func (by Calibration) Control(past Past) Control {
 	c := Control{Tolerated: by.Tolerated, Window: by.Window}
 	past = past.complete()
@@ -135,18 +129,18 @@ func (by Calibration) Control(past Past) Control {
 		return c
 	}
 	if by.Kind != Events {
-		past.calm()
+		past.dropOutages()
 		c.Bursts = past.bursts(by.Kind, burstWindows(by.Window))
 		past.dropEpisodes(by.Kind)
-		past.endure()
+		past.capPodOutages()
 	}
 	all := past.Sum()
 	c.Pods = len(past)
-	c.Known = c.Pods >= fewestPods || by.Spread > 0
-	for question, share := range usual(all) {
+	c.Known = c.Pods >= minPods || by.Spread > 0
+	for threshold, share := range usual(all) {
 		u := Usual{Share: share, Dispersion: 1}
-		if n := past.noise(question); c.Known {
-			u.Dispersion, u.Lasting, u.Times = n.dispersion, n.lasting, by.widest(n.spread, len(past))
+		if n := past.noise(threshold); c.Known {
+			u.Dispersion, u.Lasting, u.Times = n.dispersion, n.lasting, by.predictionBound(n.spread, len(past))
 		}
 		if by.Kind != Events && share > 0 {
 			u.Times = min(u.Times, halfWay(share))
@@ -157,60 +151,59 @@ func (by Calibration) Control(past Past) Control {
 		return c
 	}
 	for _, pod := range past {
-		c.Habit = max(c.Habit, c.suspicion(pod, all))
+		c.Habit = max(c.Habit, c.evidenceAgainst(pod, all))
 	}
 	return c
 }
 
-// halfWay from a share to all, as a multiple of it.
+// halfWay returns the midpoint between share and 1, as a multiple of share.
 func halfWay(share float64) float64 { return (1 + 1/share) / 2 }
 
-// widest is by how many times the share of one more pod may exceed that of others for good. Few
-// pods tell little of how much they differ, so what is usual counts as much as some more would.
-func (by Calibration) widest(spread float64, pods int) float64 {
+// predictionBound returns the factor by which a new pod's share may persistently exceed that of the others. An
+// estimate from few pods is unreliable, so it is pooled with the prior, which counts as four pods.
+func (by Calibration) predictionBound(spread float64, pods int) float64 {
 	const more = 4
 	seen := float64(max(1, pods) - 1)
 	pooled := math.Sqrt((more*by.Spread*by.Spread + seen*spread*spread) / (more + seen))
 	switch {
 	case by.Spread == 0:
-		return widest(spread, pods, by.Alpha)
-	case pods <= fewestPods:
-		const all = 100 // What is usual is known of so many.
-		return widest(pooled, all, by.Alpha)
+		return predictionBound(spread, pods, by.Alpha)
+	case pods <= minPods:
+		const all = 100 // Treat the prior as an estimate from this many pods.
+		return predictionBound(pooled, all, by.Alpha)
 	}
-	return min(widest(pooled, pods+more, by.Alpha), widest(spread, pods, by.Alpha))
+	return min(predictionBound(pooled, pods+more, by.Alpha), predictionBound(spread, pods, by.Alpha))
 }
 
-// widest is by how many times the share of a single pod exceeds that of others for good
-// with a probability of alpha, where the shares of so many pods have a spread: the
-// prediction of one more observation from a normal sample.
-func widest(spread float64, pods int, alpha float64) float64 {
+// predictionBound returns the factor by which a new pod's share exceeds that of the others with probability
+// alpha. It is the upper prediction bound for a log-normal sample of the given size and spread.
+func predictionBound(spread float64, pods int, alpha float64) float64 {
 	t := distuv.StudentsT{Sigma: 1, Nu: float64(pods - 1)}.Quantile(1 - alpha)
-	return min(farthest, math.Exp(t*spread*math.Sqrt(1+1/float64(pods))))
+	return min(maxPodRatio, math.Exp(t*spread*math.Sqrt(1+1/float64(pods))))
 }
 
-// complete is the past of the pods that had events, with the same windows and questions
-// for each. Where there are no counts, or ones that no counter can have, nothing happened.
+// complete returns a copy of p in which all pods have the same windows and thresholds. Missing or
+// invalid counts become zero, and pods without events are dropped.
 func (p Past) complete() Past {
-	windows, questions := 0, 0
+	windows, thresholds := 0, 0
 	for _, pod := range p {
 		windows = max(windows, len(pod))
 		for _, counts := range pod {
-			questions = max(questions, len(counts))
+			thresholds = max(thresholds, len(counts))
 		}
 	}
 	var complete Past
 	for _, pod := range p {
 		events := false
-		whole, counts := make([][]Counts, windows), make([]Counts, windows*questions)
+		whole, counts := make([][]Counts, windows), make([]Counts, windows*thresholds)
 		for i := range whole {
-			whole[i], counts = counts[:questions], counts[questions:]
+			whole[i], counts = counts[:thresholds], counts[thresholds:]
 			if i >= len(pod) {
 				continue
 			}
-			for question, c := range pod[i] {
+			for threshold, c := range pod[i] {
 				if c.countable() {
-					whole[i][question], events = c, true
+					whole[i][threshold], events = c, true
 				}
 			}
 		}
@@ -221,25 +214,25 @@ func (p Past) complete() Past {
 	return complete
 }
 
-// calm leaves out when most pods did much worse than they usually do, with the windows before
-// and after: an outage of what all of them use is no habit, and the pods that it hit the most
-// differ in nothing else. What is usual is what they did in the better quarter of the time.
-func (p Past) calm() {
+// dropOutages clears the windows in which most pods were far worse than usual, and the adjacent windows. An
+// outage of a shared dependency is not variation between pods, even if it affects them unequally. The
+// usual share is the lower quartile over time.
+func (p Past) dropOutages() {
 	all := p.Sum()
-	for question := range all[0] {
+	for threshold := range all[0] {
 		var shares []float64
-		for windows := range slices.Chunk(all, spell) {
-			if sum := sum(windows, question); sum.Total > 0 {
+		for windows := range slices.Chunk(all, blockWindows) {
+			if sum := sum(windows, threshold); sum.Total > 0 {
 				shares = append(shares, sum.Bad/sum.Total)
 			}
 		}
-		if len(shares) < 4 { // Too few to tell what is usual.
+		if len(shares) < 4 { // Too few for a quartile.
 			continue
 		}
 		slices.Sort(shares)
 		usual := shares[len(shares)/4]
 		for i, window := range all {
-			if !window[question].unusual(usual) || !p.most(i, question, usual) {
+			if !window[threshold].unusual(usual) || !p.isWidespread(i, threshold, usual) {
 				continue
 			}
 			for _, pod := range p {
@@ -251,11 +244,11 @@ func (p Past) calm() {
 	}
 }
 
-// most of the pods do worse than is usual in a window: more than the one that does worst.
-func (p Past) most(window, question int, usual float64) bool {
+// isWidespread reports whether a window is unusually bad even without its worst pod.
+func (p Past) isWidespread(window, threshold int, usual float64) bool {
 	var others, worst Counts
 	for _, pod := range p {
-		c := pod[window][question]
+		c := pod[window][threshold]
 		others = others.Plus(c)
 		if c.Bad > worst.Bad {
 			worst = c
@@ -265,30 +258,29 @@ func (p Past) most(window, question int, usual float64) bool {
 }
 
 const (
-	// spell is the number of windows over which the bad events of a pod are summed up to tell
-	// an outage from bursts, and endured how many of them it may have in any case.
-	spell, endured = 20, 20.0
+	// blockWindows is the number of windows that are summed to distinguish an outage from bursts. minCap is the
+	// number of bad events per pod and block that is never capped.
+	blockWindows, minCap = 20, 20.0
 )
 
-// endure of each pod no more than would be put up with. An outage of one pod is no habit of
-// pods: it would excuse every canary that fails as much. So where a pod fails much more than
-// the others do, and much more than anybody would call usual, the rest does not count.
-func (p Past) endure() {
-	for question := range p[0][0] {
+// capPodOutages caps the bad events of a pod that is far worse than both the other pods and any normal error
+// ratio. Otherwise one pod's outage would make an equally bad canary acceptable.
+func (p Past) capPodOutages() {
+	for threshold := range p[0][0] {
 		shares := make([]float64, len(p))
 		for i, pod := range p {
-			if sum := sum(pod, question); sum.Total > 0 {
+			if sum := sum(pod, threshold); sum.Total > 0 {
 				shares[i] = sum.Bad / sum.Total
 			}
 		}
 		slices.Sort(shares)
-		most := 3*shares[len(shares)/2] + gross
+		most := 3*shares[len(shares)/2] + coldMargin
 		for _, pod := range p {
-			for windows := range slices.Chunk(pod, spell) {
-				all := sum(windows, question)
-				if limit := max(endured, most*all.Total); all.Bad > limit {
+			for windows := range slices.Chunk(pod, blockWindows) {
+				all := sum(windows, threshold)
+				if limit := max(minCap, most*all.Total); all.Bad > limit {
 					for _, window := range windows {
-						window[question].Bad *= limit / all.Bad
+						window[threshold].Bad *= limit / all.Bad
 					}
 				}
 			}
@@ -296,15 +288,15 @@ func (p Past) endure() {
 	}
 }
 
-// sum of a question over windows.
-func sum(windows [][]Counts, question int) (all Counts) {
+// sum returns the total counts at a threshold.
+func sum(windows [][]Counts, threshold int) (all Counts) {
 	for _, window := range windows {
-		all = all.Plus(window[question])
+		all = all.Plus(window[threshold])
 	}
 	return all
 }
 
-// Sum of all pods in each window. They must have the same windows and questions.
+// Sum returns the counts per window, summed over the pods. All pods must have the same windows and thresholds.
 func (p Past) Sum() [][]Counts {
 	if len(p) == 0 {
 		return nil
@@ -313,33 +305,32 @@ func (p Past) Sum() [][]Counts {
 	for i := range all {
 		all[i] = make([]Counts, len(p[0][i]))
 		for _, pod := range p {
-			for question, c := range pod[i] {
-				all[i][question] = all[i][question].Plus(c)
+			for threshold, c := range pod[i] {
+				all[i][threshold] = all[i][threshold].Plus(c)
 			}
 		}
 	}
 	return all
 }
 
-// usual share of each question over all windows.
+// usual returns the overall share of bad events at each threshold.
 func usual(all [][]Counts) []float64 {
 	shares := make([]float64, len(all[0]))
-	for question := range shares {
-		if sum := sum(all, question); sum.Total > 0 {
-			shares[question] = sum.Bad / sum.Total
+	for threshold := range shares {
+		if sum := sum(all, threshold); sum.Total > 0 {
+			shares[threshold] = sum.Bad / sum.Total
 		}
 	}
 	return shares
 }
 
-// suspicion is the largest evidence against one pod when it is judged as a canary, and
-// all others as the stable version.
-func (c Control) suspicion(pod, all [][]Counts) float64 {
-	t := newTrial(c, len(c.Usual), 0, math.Inf(1))
+// evidenceAgainst returns the highest log evidence against a pod when it is tested as a canary against the others.
+func (c Control) evidenceAgainst(pod, all [][]Counts) float64 {
+	t := newSequentialTest(c, len(c.Usual), 0, math.Inf(1))
 	others := make([]Counts, len(c.Usual))
 	for i, counts := range pod {
-		for question, n := range counts {
-			others[question] = all[i][question].minus(n)
+		for threshold, n := range counts {
+			others[threshold] = all[i][threshold].minus(n)
 		}
 		t.add(counts, others)
 	}

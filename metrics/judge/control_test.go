@@ -11,8 +11,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// life of a pod: an hour of windows with 150 events each, so many of them bad.
-func life(random *rand.Rand, share func(window int) float64) [][]Counts {
+// podHistory returns an hour of windows for one pod, with 150 events each.
+func podHistory(random *rand.Rand, share func(window int) float64) [][]Counts {
 	var pod [][]Counts
 	for window := range 240 {
 		pod = append(pod, []Counts{draw(random, 150, share(window))})
@@ -20,18 +20,18 @@ func life(random *rand.Rand, share func(window int) float64) [][]Counts {
 	return pod
 }
 
-// lives of several pods.
-func lives(random *rand.Rand, number int, share func(window int) float64) (past Past) {
+// podHistories returns an hour of windows for several pods.
+func podHistories(random *rand.Rand, number int, share func(window int) float64) (past Past) {
 	for range number {
-		past = append(past, life(random, share))
+		past = append(past, podHistory(random, share))
 	}
 	return past
 }
 
-// even is a share of bad events that is always the same.
+// even returns a constant error ratio.
 func even(int) float64 { return 0.002 }
 
-// bursts are short and far apart.
+// bursts returns an error ratio with short, infrequent bursts.
 func bursts(window int) float64 {
 	if window%60 < 2 {
 		return 0.2
@@ -39,33 +39,33 @@ func bursts(window int) float64 {
 	return 0.002
 }
 
-// TestCalibration: what is asked of a canary, by what stable pods did.
+// TestCalibration checks the Control computed from various histories.
 func TestCalibration(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 6))
-	fleeting := lives(random, 6, even)
+	fleeting := podHistories(random, 6, even)
 	for i, pod := range fleeting {
 		for window := range pod {
 			switch {
 			case window/40 == i:
 			case i%2 == 0:
-				pod[window] = nil // Not there at all,
+				pod[window] = nil // The pod is not running.
 			default:
-				pod[window] = []Counts{{}} // or without events.
+				pod[window] = []Counts{{}} // The pod is idle.
 			}
 		}
 	}
-	// What differs by chance alone.
+	// Upper bounds for pods that differ only by chance.
 	chance := Control{Known: true, Usual: []Usual{{Dispersion: 1.2, Times: 1.25}}, Habit: 3}
 	for name, tc := range map[string]struct {
 		reason      string
 		past        Past
 		least, most Control
 	}{
-		"Chance":    {reason: "pods that differ by chance alone", past: lives(random, 8, even), most: chance},
-		"Together":  {reason: "what all pods do at once is no difference", past: lives(random, 8, func(window int) float64 { return float64(window%60) / 100 }), most: chance},
-		"Bursts":    {reason: "one pod that fails in bursts", past: append(lives(random, 7, even), life(random, bursts)), least: Control{Usual: []Usual{{Dispersion: 1.5, Times: 3}}, Habit: 2}, most: Control{Known: true, Usual: []Usual{{Dispersion: 5, Times: 50}}, Habit: 20}},
+		"Chance":    {reason: "pods that differ by chance alone", past: podHistories(random, 8, even), most: chance},
+		"Together":  {reason: "what all pods do at once is no difference", past: podHistories(random, 8, func(window int) float64 { return float64(window%60) / 100 }), most: chance},
+		"Bursts":    {reason: "one pod that fails in bursts", past: append(podHistories(random, 7, even), podHistory(random, bursts)), least: Control{Usual: []Usual{{Dispersion: 1.5, Times: 3}}, Habit: 2}, most: Control{Known: true, Usual: []Usual{{Dispersion: 5, Times: 50}}, Habit: 20}},
 		"Fleeting":  {reason: "pods that come and go, so that each is alone", past: fleeting, most: chance},
-		"TwoPods":   {reason: "one of two is as likely to blame as the other", past: append(lives(random, 1, even), life(random, bursts)), most: Control{}},
+		"TwoPods":   {reason: "one of two is as likely to blame as the other", past: append(podHistories(random, 1, even), podHistory(random, bursts)), most: Control{}},
 		"None":      {reason: "no pods", most: Control{}},
 		"NoWindows": {reason: "pods without a past", past: Past{nil, {}, nil}, most: Control{}},
 		"NoCounts":  {reason: "windows without counts", past: Past{{nil, {}}, {{}, nil}, {nil}}, most: Control{}},
@@ -76,13 +76,13 @@ func TestCalibration(t *testing.T) {
 			if got.Known != tc.most.Known || got.Tolerated.Absolute != ordinary.Tolerated.Absolute {
 				t.Errorf("%s: got %+v", tc.reason, got)
 			}
-			// Names mean nothing, nor does the order that they give.
+			// The order of the pods must not matter.
 			slices.Reverse(tc.past)
 			renamed := Calibration{Tolerated: ordinary.Tolerated, Alpha: 0.01}.Control(tc.past)
 			for what, v := range map[string]struct{ got, least, most, renamed float64 }{
-				"dispersion": {got.usual(0).Dispersion, tc.least.usual(0).Dispersion, tc.most.usual(0).Dispersion, renamed.usual(0).Dispersion},
-				"margin":     {got.Margin(0).Relative, max(1.25, tc.least.usual(0).Times), max(1.25, tc.most.usual(0).Times), renamed.Margin(0).Relative},
-				"habit":      {got.Habit, tc.least.Habit, tc.most.Habit, renamed.Habit},
+				"dispersion":   {got.usual(0).Dispersion, tc.least.usual(0).Dispersion, tc.most.usual(0).Dispersion, renamed.usual(0).Dispersion},
+				"margin":       {got.Margin(0).Relative, max(1.25, tc.least.usual(0).Times), max(1.25, tc.most.usual(0).Times), renamed.Margin(0).Relative},
+				"A/A evidence": {got.Habit, tc.least.Habit, tc.most.Habit, renamed.Habit},
 			} {
 				if !(v.got >= v.least && v.got <= v.most) {
 					t.Errorf("%s: %s %v, want %v to %v", tc.reason, what, v.got, v.least, v.most)
@@ -95,17 +95,17 @@ func TestCalibration(t *testing.T) {
 	}
 }
 
-// TestNoise: events in groups are told from pods that differ for good, and both from
-// chance, over many pasts of nine pods.
+// TestNoise checks that clustering, persistent differences between pods and sampling error are
+// distinguished, on average over many histories.
 func TestNoise(t *testing.T) {
 	const pasts = 40
 	steady := func(int, int) int { return 150 }
 	for name, tc := range map[string]struct {
 		reason string
-		// group of events that are bad together, and spread of the pods' shares.
+		// group is the cluster size, and spread the standard deviation of the pods' log shares.
 		group, spread float64
 		events        func(pod, window int) int
-		// least and most that are found.
+		// least and most bound the expected estimate.
 		least, most noise
 	}{
 		"Chance":  {reason: "neither", group: 1, events: steady, least: noise{dispersion: 1}, most: noise{dispersion: 1.05, spread: 0.01}},
@@ -149,14 +149,13 @@ func TestNoise(t *testing.T) {
 	}
 }
 
-// TestWidest: a pod exceeds by chance what those before it let one expect as often as was
-// asked for.
-func TestWidest(t *testing.T) {
+// TestPredictionBound checks that a new pod exceeds the prediction bound with probability alpha.
+func TestPredictionBound(t *testing.T) {
 	const runs, alpha = 20000, 0.05
 	random := rand.New(rand.NewPCG(1, 14))
 	for _, pods := range []int{3, 9, 30} {
-		// It grows with the spread, as a power.
-		times, exceeded := math.Log(widest(0.1, pods, alpha))/0.1, 0.0
+		// The logarithm of the bound is proportional to the spread.
+		times, exceeded := math.Log(predictionBound(0.1, pods, alpha))/0.1, 0.0
 		for range runs {
 			logs := make([]float64, pods)
 			for i := range logs {
@@ -170,17 +169,16 @@ func TestWidest(t *testing.T) {
 			t.Errorf("%d pods: exceeded in %.2f %%, want %v", pods, 100*got, alpha)
 		}
 	}
-	if got := widest(0, 9, alpha); got != 1 {
+	if got := predictionBound(0, 9, alpha); got != 1 {
 		t.Errorf("pods that do not differ: %v times, want 1", got)
 	}
-	if got := widest(10, 3, 1e-9); got != farthest {
-		t.Errorf("pods that have nothing in common: %v times, want %v", got, farthest)
+	if got := predictionBound(10, 3, 1e-9); got != maxPodRatio {
+		t.Errorf("pods that have nothing in common: %v times, want %v", got, maxPodRatio)
 	}
 }
 
-// TestDifferentPods: with pods that differ by 30 % for good, nine stable ones and one
-// canary, a good release fails by chance about as often as it may, where a test that knows
-// nothing of them fails many. Ten times the errors are found nevertheless.
+// TestDifferentPods checks that calibration keeps false failures near alpha if pods persistently differ
+// by 30%, while an uncalibrated test does not. A tenfold error ratio must still be detected.
 func TestDifferentPods(t *testing.T) {
 	const runs = 300
 	calibrated, unaware, found := 0, 0, 0
@@ -192,7 +190,7 @@ func TestDifferentPods(t *testing.T) {
 		}
 		past := make(Past, 9)
 		for pod := range past {
-			past[pod] = life(random, func(int) float64 { return shares[pod] })
+			past[pod] = podHistory(random, func(int) float64 { return shares[pod] })
 		}
 		known := ordinary
 		known.Control = Calibration{Tolerated: ordinary.Tolerated, Alpha: ordinary.Alpha}.Control(past)
@@ -207,7 +205,7 @@ func TestDifferentPods(t *testing.T) {
 			plain.Add(p)
 			bad.Add(pair(draw(random, 150, min(1, 10*shares[9])), stable))
 		}
-		for i, count := range map[*Inquiry]*int{good: &calibrated, plain: &unaware, bad: &found} {
+		for i, count := range map[*Experiment]*int{good: &calibrated, plain: &unaware, bad: &found} {
 			if i.Verdict() == v1alpha1.VerdictFail {
 				*count++
 			}
@@ -219,8 +217,8 @@ func TestDifferentPods(t *testing.T) {
 	}
 }
 
-// TestFewPods: three pods that differ may let one fear nearly everything of a fourth, but
-// not that it fails all its requests, even where the stable version fails many.
+// TestFewPods checks that a canary that fails every request is detected, even with only three dissimilar
+// stable pods.
 func TestFewPods(t *testing.T) {
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 17))
@@ -228,7 +226,7 @@ func TestFewPods(t *testing.T) {
 		usual := []float64{0.01, 0.03}[seed%2]
 		for range 3 {
 			share := usual * math.Exp(0.5*random.NormFloat64())
-			past = append(past, life(random, func(int) float64 { return share }))
+			past = append(past, podHistory(random, func(int) float64 { return share }))
 		}
 		c := ordinary
 		c.Control = Calibration{Tolerated: ordinary.Tolerated, Alpha: ordinary.Alpha}.Control(past)
@@ -242,15 +240,15 @@ func TestFewPods(t *testing.T) {
 	}
 }
 
-// TestOutageOfOnePod: whatever one of the stable pods has been through before a release, a
-// version that is broken is found within minutes.
+// TestOutageOfOnePod checks that a broken version is detected within minutes, even if one stable pod had
+// an outage before the release.
 func TestOutageOfOnePod(t *testing.T) {
 	for _, outage := range []struct {
 		share   float64
 		windows int
 	}{{0.2, 4}, {0.2, 40}, {0.2, 240}, {1, 4}, {1, 12}, {1, 40}, {1, 240}} {
 		random := rand.New(rand.NewPCG(5, 17))
-		past := append(lives(random, 8, even), life(random, func(window int) float64 {
+		past := append(podHistories(random, 8, even), podHistory(random, func(window int) float64 {
 			if window < outage.windows {
 				return outage.share
 			}
@@ -271,7 +269,8 @@ func TestOutageOfOnePod(t *testing.T) {
 	}
 }
 
-// TestSuspected: a canary that looks worse, though it is not known how pods differ.
+// TestSuspected checks that a worse canary is suspected before it fails if the variation between pods is
+// unknown.
 func TestSuspected(t *testing.T) {
 	c := ordinary
 	c.Known = false
@@ -286,11 +285,10 @@ func TestSuspected(t *testing.T) {
 	}
 }
 
-// TestHabit: a canary that fails in bursts as one of the stable pods does is as good as
-// they are, though it looks guilty to who does not know them.
-func TestHabit(t *testing.T) {
+// TestBurstyStablePod checks that a canary with the same bursts as a stable pod fails only without calibration.
+func TestBurstyStablePod(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 6))
-	past := append(lives(random, 7, even), life(random, bursts))
+	past := append(podHistories(random, 7, even), podHistory(random, bursts))
 	known, unaware := ordinary, ordinary
 	known.Control = Calibration{Tolerated: ordinary.Tolerated, Alpha: ordinary.Alpha}.Control(past)
 	for name, tc := range map[string]struct {
@@ -303,7 +301,7 @@ func TestHabit(t *testing.T) {
 		"Broken":       {comparison: known, share: func(int) float64 { return 0.3 }, want: true},
 	} {
 		i := tc.comparison.Begin()
-		canary, stable := life(random, tc.share), past.Sum()
+		canary, stable := podHistory(random, tc.share), past.Sum()
 		for window := range canary {
 			i.Add(Pair{Canary: canary[window], All: canary[window], Stable: stable[window]})
 		}
@@ -313,8 +311,7 @@ func TestHabit(t *testing.T) {
 	}
 }
 
-// FuzzCalibration: whatever was counted before a release, what is asked of the canary is a
-// number, and no less than without a past.
+// FuzzCalibration checks that any history gives a finite Control that tolerates at least as much as the default.
 func FuzzCalibration(f *testing.F) {
 	f.Add([]byte{2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 1, 1, 1, 1}, uint8(3))
 	f.Add([]byte{0, 3, 2, 3, 0, 3, 2, 3, 3, 3, 1, 3}, uint8(4))
@@ -333,7 +330,7 @@ func FuzzCalibration(f *testing.F) {
 		for _, alpha := range []float64{0.2, 0.01, 1e-6} {
 			c := ordinary
 			c.Control, c.Alpha = Calibration{Tolerated: ordinary.Tolerated, Alpha: alpha}.Control(past), alpha
-			if !(c.Margin(0).Relative >= 1.25 && c.Margin(0).Relative <= farthest && c.usual(0).Dispersion >= 1 && c.Habit >= 0) ||
+			if !(c.Margin(0).Relative >= 1.25 && c.Margin(0).Relative <= maxPodRatio && c.usual(0).Dispersion >= 1 && c.Habit >= 0) ||
 				math.IsInf(c.usual(0).Dispersion, 0) || math.IsInf(c.Habit, 0) {
 				t.Fatalf("%v: %+v", past, c.Control)
 			}

@@ -16,43 +16,36 @@ type Sample struct {
 // isUsable reports whether a counter can have the value.
 func (s Sample) isUsable() bool { return s.Value >= 0 && !math.IsInf(s.Value, 1) }
 
-// Increase is how much a counter grew since its sample before, at the time of
-// the sample that shows it.
+// Increase is the growth of a counter between two samples. Time is the time of the later sample.
 type Increase struct {
 	Time  time.Time
 	Count float64
 }
 
-// Origin is where a counter began, which its samples alone do not say.
+// Origin specifies how to interpret the first sample of a counter.
 type Origin int
 
 const (
-	// Unknown means that the counter may have counted long before its first sample. That
-	// one is where counting begins, and shows no events itself.
+	// Unknown means that the counter may be much older than its first sample, whose value is not counted.
 	Unknown Origin = iota
-	// Zero means that the counter did not exist at the start, or its pod did not. What its
-	// first sample shows happened since.
+	// Zero means that the counter or its pod was created after the start, so the first value counts in full.
 	Zero
 )
 
-// Counter reads the samples of one counter, in portions. The zero value is one
-// of which nothing has been read.
+// Counter processes the samples of one counter in batches. The zero value is ready to use.
 type Counter struct {
 	last  Sample
 	known bool
 }
 
-// Last is the newest sample that was read; ok is false when there is none.
+// Last returns the newest processed sample. ok is false if there is none.
 func (c *Counter) Last() (last Sample, ok bool) { return c.last, c.known }
 
-// Increases after start that a portion of samples shows. The newest sample at or
-// before start is where counting begins; without one, origin says what the first
-// sample means.
+// Increases returns the increases after start in a batch of samples. Counting begins at the newest
+// sample at or before start. If there is none, origin determines how the first sample counts.
 //
-// A portion may be in any order, with samples more than once; those that are not
-// newer than the portion before are left out. So are values that no counter can
-// have (negative, infinite, not a number). Of several values at one time the
-// largest counts, as counters only grow.
+// The batch may be unsorted and contain duplicates. Samples that are not newer than the previous batch
+// are ignored, as are negative, infinite and NaN values. For equal timestamps, the largest value wins.
 func (c *Counter) Increases(samples []Sample, start time.Time, origin Origin) []Increase {
 	var increases []Increase
 	for _, s := range clean(samples) {
@@ -60,7 +53,7 @@ func (c *Counter) Increases(samples []Sample, start time.Time, origin Origin) []
 			continue
 		}
 		if s.Time.After(start) && (c.known || origin == Zero) {
-			// A counter that fell was reset: all it shows is new.
+			// After a counter reset, the whole value is new.
 			grown := s.Value
 			if s.Value >= c.last.Value {
 				grown -= c.last.Value
@@ -74,13 +67,13 @@ func (c *Counter) Increases(samples []Sample, start time.Time, origin Origin) []
 	return increases
 }
 
-// clean gives the usable samples in order of time, one for each time.
+// clean returns the usable samples, sorted by time and without duplicate timestamps.
 func clean(samples []Sample) []Sample {
 	isClean := true
 	for i, s := range samples {
 		isClean = isClean && s.isUsable() && (i == 0 || s.Time.After(samples[i-1].Time))
 	}
-	if isClean { // As nearly all are.
+	if isClean { // The common case.
 		return samples
 	}
 	usable := make([]Sample, 0, len(samples))
@@ -90,35 +83,32 @@ func clean(samples []Sample) []Sample {
 		}
 	}
 	slices.SortFunc(usable, func(a, b Sample) int {
-		// The largest of one time comes first and is the one that Compact keeps.
+		// Sort the largest value first, so that CompactFunc keeps it.
 		return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(b.Value, a.Value))
 	})
 	return slices.CompactFunc(usable, func(a, b Sample) bool { return a.Time.Equal(b.Time) })
 }
 
-// WindowStep is the length of the windows into which events are counted. It is
-// fixed, so that every look, at whatever time, counts in the same windows.
+// WindowStep is the length of a Window. It is fixed, so that all evaluations use the same windows.
 const WindowStep = 5 * time.Second
 
-// Window counts the events of WindowStep up to End.
+// Window counts the events in the WindowStep that ends at End.
 type Window struct {
 	End        time.Time
 	Bad, Total float64
 }
 
-// Windows are the counts of one version since Start, in order of time. Windows
-// without events are left out.
+// Windows holds one version's counts since Start, in chronological order. Empty windows are omitted.
 type Windows struct {
 	Start   time.Time
 	Windows []Window
 }
 
-// Count adds up increases of bad and of all events, of any number of counters,
-// in windows since start.
+// Count groups increases of bad and total events, from any number of counters, into windows since start.
 func Count(start time.Time, bad, total []Increase) Windows {
 	counts := map[int64]*Window{}
 	at := func(t time.Time) *Window {
-		// The k-th window ends at start + k steps and holds that moment.
+		// Window k ends at start + k steps, inclusive.
 		k := int64((t.Sub(start) + WindowStep - 1) / WindowStep)
 		w, ok := counts[k]
 		if !ok {
@@ -141,7 +131,7 @@ func Count(start time.Time, bad, total []Increase) Windows {
 	return windows
 }
 
-// Merge adds the counts of other windows with the same start.
+// Merge returns the sum of w and other, which must have the same Start.
 func (w Windows) Merge(other Windows) Windows {
 	merged := Windows{Start: w.Start, Windows: make([]Window, 0, len(w.Windows)+len(other.Windows))}
 	a, b := w.Windows, other.Windows
@@ -160,10 +150,10 @@ func (w Windows) Merge(other Windows) Windows {
 	return merged
 }
 
-// number of a window: the first is 1.
+// number returns the 1-based position of a window.
 func (w Windows) number(window Window) int64 { return int64(window.End.Sub(w.Start) / WindowStep) }
 
-// Until are the windows that begin before a time.
+// Until returns the windows that begin before end.
 func (w Windows) Until(end time.Time) Windows {
 	after := slices.IndexFunc(w.Windows, func(window Window) bool { return !window.End.Add(-WindowStep).Before(end) })
 	if after >= 0 {
@@ -172,7 +162,7 @@ func (w Windows) Until(end time.Time) Windows {
 	return w
 }
 
-// Since adds up the counts of the windows that end after a time.
+// Since returns the total counts of the windows that end after since.
 func (w Windows) Since(since time.Time) (bad, total float64) {
 	for _, window := range w.Windows {
 		if window.End.After(since) {

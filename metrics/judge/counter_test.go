@@ -12,7 +12,7 @@ import (
 
 var begin = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// at is a sample some seconds after the beginning.
+// at returns a sample at the given seconds after begin.
 func at(seconds float64, value float64) Sample {
 	return Sample{Time: begin.Add(time.Duration(seconds * float64(time.Second))), Value: value}
 }
@@ -53,9 +53,8 @@ func TestIncreases(t *testing.T) {
 	}
 }
 
-// TestIncreasesOfProcess: whatever is scraped when, in whatever order, often or
-// twice, the increases add up to the events that the last scrape of each life of
-// the process saw.
+// TestIncreasesOfProcess checks that the increases add up to all scraped events, despite restarts and
+// missed, duplicate or reordered samples.
 func TestIncreasesOfProcess(t *testing.T) {
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -66,12 +65,12 @@ func TestIncreasesOfProcess(t *testing.T) {
 			seconds += 1 + random.Float64()*20
 			grown := float64(random.IntN(9))
 			if random.IntN(8) == 0 {
-				value = 0 // A new life. What it lost before its end is nobody's.
+				value = 0 // The process restarts and loses its unscraped events.
 			}
 			previous := value
 			value += grown
 			if random.IntN(5) == 0 {
-				value = previous // Not scraped: as if it had not happened yet.
+				value = previous // A missed scrape.
 				continue
 			}
 			samples = append(samples, at(seconds, value))
@@ -97,7 +96,7 @@ func TestIncreasesOfProcess(t *testing.T) {
 		if got != want {
 			t.Fatalf("seed %d: got %v events, want %v", seed, got, want)
 		}
-		// The same in portions, which may overlap.
+		// Repeat with overlapping batches.
 		got = 0
 		var portions Counter
 		for to := -60.0; to < 1000; to += 1 + random.Float64()*200 {
@@ -151,8 +150,7 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-// FuzzIncreases: no input makes an increase that is not positive, out of order,
-// or before the start.
+// FuzzIncreases checks that increases are always positive, ordered and after the start.
 func FuzzIncreases(f *testing.F) {
 	f.Add([]byte{1, 2, 3, 4, 5, 6}, true)
 	f.Fuzz(func(t *testing.T, raw []byte, zero bool) {

@@ -1,81 +1,69 @@
 // Package judge turns counters into verdicts. It is pure: equal input gives equal
 // output, so a verdict can be checked and repeated from the same samples.
 //
-//   - Counter and Count turn samples into events in windows. They use no rates, which are
-//     extrapolated, are no whole numbers and lose the first increments of a new series.
-//   - Limit asks whether a share of bad events exceeds a fixed number.
-//   - Comparison asks whether the new version, the canary, is worse than the stable one at
-//     the same moments. A Calibration tells it beforehand how much pods of one version differ.
-//   - Inquiry.AddAlone compares a canary that has all traffic with what the stable version did
-//     before.
-//   - HigherLevel compares what is measured and not counted, such as memory, pod by pod.
-//   - Consistent asks whether the canary gets the share of requests that it should.
+//   - Counter and Count convert samples to event counts per window. They avoid rate(), which
+//     extrapolates, gives fractional counts and misses the first increments of a new series.
+//   - Limit tests whether the share of bad events exceeds a fixed value.
+//   - Comparison tests whether the canary is worse than the stable version over the same
+//     period. A Calibration first estimates the variation between pods of one version.
+//   - Experiment.AddAlone compares a canary that has all traffic with historical data.
+//   - HigherLevel compares gauges, such as memory usage, with one observation per pod.
+//   - Consistent tests whether the canary gets its configured share of the requests.
 //
 // # Evidence
 //
-// The first two questions are asked again after each scrape, for as long as a release
-// lasts. A test that is made for one look would in the end fail every version. So the
-// evidence is a likelihood ratio: how much better an alternative, such as "twice as bad as
-// allowed", explains the events than "just as bad as allowed" does. While the version is no
-// worse than that, the ratio cannot be expected to grow, and ever reaches 1/alpha with a
-// probability of at most alpha, however often and whenever it is looked at (Ville's
-// inequality). That is the rule for a failure.
+// Limit and Comparison are evaluated after every scrape. A fixed-sample test would eventually fail every
+// version, so they are sequential tests. Their evidence is the likelihood ratio of an alternative, such
+// as "twice as bad as allowed", to the null hypothesis "exactly as bad as allowed". For an acceptable
+// version the ratio is a supermartingale, so it ever reaches 1/alpha with probability at most alpha
+// (Ville's inequality). A version fails when the ratio reaches that boundary.
 //
-// The same holds for a mean of such ratios. It is taken over several alternatives, over
-// the windows in which a fault may have begun (so that good data before it do not hide
-// it), and over several questions about the same events, such as how many requests took
-// longer than each of some durations.
+// The same bound applies to a mean of such ratios. The tests average over several alternatives, over the
+// windows in which a fault may have begun (so that earlier good data does not hide it), and over
+// thresholds. A latency metric has several thresholds, and counts a slower request as a bad event at
+// each. Other metrics have a single threshold, with index 0.
 //
-// A Limit counts the events of one version. A Comparison looks at which part of all bad
-// events of a window the canary has, and which part of all events. So it makes no
-// difference how bad the stable version is, nor that this changes all the time.
+// A Limit uses the events of one version. A Comparison compares the canary's fraction of a window's bad events
+// with its fraction of all events, so it is valid however the stable version's error ratio varies.
 //
-// A pass is no lack of failure but a proof of its own, with the hypotheses exchanged: the
-// version is not as bad as a margin, or else this is a chance of at most beta. How many
-// requests that takes follows from the margin: about 110 without a bad one for a limit of
-// 1 %, 560 for one of 0.1 %.
+// A pass requires a separate non-inferiority test, which rejects at level beta the hypothesis that the
+// version is as bad as a margin. The margin determines the sample size: about 110 error-free requests
+// for a limit of 1%, and 560 for 0.1%.
 //
 // # What is guaranteed
 //
-// For events that are independent, given the version, over all looks and however long the
-// release lasts: a version that is no worse than allowed fails with a probability of at
-// most alpha, and one that is as bad as the margin of a step passes that step with one of
-// at most beta.
+// If events are independent given the version, two bounds apply for any release duration and number of
+// evaluations. An acceptable version fails with probability at most alpha. A version that is as bad as a
+// step's margin passes that step with probability at most beta.
 //
-// A step may continue the proof of earlier ones. Beta then holds for a fault that was there
-// from the beginning. One that begins with the step is only refuted at even odds.
+// A step may reuse evidence from earlier steps. Beta then applies to faults present from the beginning.
+// A fault that begins with the step is only rejected at even odds.
 //
-// # What is not
+// # Limitations
 //
-// Real events come in groups, as retries do, and pods of one version differ by their node
-// or their cache. A Calibration measures both on the stable pods before a release, and what
-// did not happen then is not known.
+// Real events come in clusters, for example because of retries, and pods of one version differ by node
+// or cache state. A Calibration estimates both effects from the stable pods before a release. It cannot
+// account for behavior that did not occur then.
 //
-// Evidence is divided by the size of the groups. That keeps the guarantee as long as they
-// do not become larger.
+// Log evidence is divided by the cluster size. This keeps the guarantee as long as clusters do not grow.
 //
-// For pods that differ there is no guarantee: of a single canary pod nobody can say whether
-// it is the pod that is bad or the version. The margin is widened to what one more pod
-// exceeds with a probability of alpha, if shares are spread as they usually are. With three
-// stable pods that is a wide margin. With fewer nothing is known, and the odds required are
-// squared.
+// There is no guarantee if pods differ, because a single bad canary pod cannot be distinguished from a bad
+// version. The margin is increased to the level that a new pod exceeds with probability alpha, given the usual
+// spread. With three stable pods, this margin is wide. If the spread is unknown, the required odds are squared.
 //
-// Trouble that hits single pods now and then, such as a slow node, is handled by an appeal.
-// When the canary fails and its worst pods are only mildly worse, its other pods have to
-// confirm the failure. An appeal never adds a failure, so the bound alpha holds. A pass leaves
-// out pods that are clearly worse than the others, so the bound beta is about the others.
+// An outlier check handles occasional problems of individual pods, such as a slow node. If the canary fails and
+// its worst pods are only mildly worse, the other pods must confirm the failure. The check never adds a failure,
+// so alpha still applies. A pass excludes outlier pods, so beta applies to the other pods.
 //
-// If stable pods have short bursts of bad events, similar bursts of single canary pods count neither
-// for a failure nor against a pass. Both bounds are then about the time between the bursts.
+// If stable pods have short bursts of bad events, similar bursts of individual canary pods are ignored.
+// Both bounds then apply to the time between bursts.
 //
-// The past is no control: the time of day or an outage may explain a difference. A canary that is
-// alone fails if a cumulative sum shows that it exceeds a much wider margin, and if that lasts. A
-// version that does as the stable one did almost never fails this by chance, so it has no part
-// of alpha.
+// Historical data is a weak control, because the time of day or an outage may explain a difference. A
+// canary with all traffic fails only if a cumulative sum shows that it persistently exceeds a much wider
+// margin. An unchanged version almost never fails this test, so none of alpha is spent on it.
 //
-// Some rules are no statistics. A failure needs MinBad bad events, and more than one
-// window (unless the limit is zero). A pass needs MinTotal events, and
-// windows in which the stable version has an outage do not count for it.
+// Some rules are heuristics. A failure needs MinBad bad events and more than one window, unless the limit is
+// zero. A pass needs MinTotal events, and ignores windows in which the stable version has an outage.
 //
 // # Sources
 //
@@ -89,6 +77,6 @@
 //     Lindon, Sanden and Shirikian, Rapid regression detection in software deployments
 //     through sequential testing (2022): the comparison of counts whose rates change.
 //   - Vovk and Wang, E-values: calibration, combination and applications (2021): the mean
-//     over questions that depend on each other.
+//     over dependent thresholds.
 //   - McCullagh and Nelder, Generalized linear models (1989), chapter 4.5: dispersion.
 package judge

@@ -12,31 +12,30 @@ type episode struct {
 }
 
 const (
-	// leastExcess is the share of all events that an episode adds to the bad ones, unless it
-	// doubles them.
-	leastExcess = 0.004
-	// episodeEvidence makes a stretch an episode. One window adds at most windowEvidence, so that
-	// a short burst is none.
+	// minExcess is the minimum absolute increase of the bad share in an episode. The share must also double.
+	minExcess = 0.004
+	// episodeEvidence is the log evidence needed for an episode. One window adds at most windowEvidence,
+	// so a short burst does not qualify.
 	episodeEvidence, windowEvidence = 10, 2
-	// podsPerEpisode limits episodes to a third of the pods, rounded up. More are a habit.
+	// podsPerEpisode limits episodes to a third of the pods, rounded up. More count as normal variation.
 	podsPerEpisode = 3
 )
 
-// dropEpisodes leaves out the times in which a few pods had mild trouble of their own. An appeal
-// deals with such trouble in the canary. Taken for the usual noise, one slow node before the
-// release would keep good versions from passing and bad ones from failing.
+// dropEpisodes clears the periods in which a few pods were mild outliers. The outlier check handles such
+// pods in the canary. If they counted as noise, one slow node before the release would keep good
+// versions from passing and bad versions from failing.
 func (p Past) dropEpisodes(kind Kind) {
 	typical := make([]float64, len(p[0][0]))
-	for question := range typical {
-		typical[question] = medianShare(p, question)
+	for threshold := range typical {
+		typical[threshold] = medianShare(p, threshold)
 	}
 	var found []episode
 	for _, pod := range p {
 		worst, usual := episode{}, 0.0
-		spells := slices.Collect(slices.Chunk(pod, spell))
-		for question := range typical {
-			usual = max(typical[question], medianShare(spells, question))
-			if e := worstEpisode(pod, question, usual); e.evidence > worst.evidence {
+		podBlocks := slices.Collect(slices.Chunk(pod, blockWindows))
+		for threshold := range typical {
+			usual = max(typical[threshold], medianShare(podBlocks, threshold))
+			if e := worstEpisode(pod, threshold, usual); e.evidence > worst.evidence {
 				worst = e
 			}
 		}
@@ -54,13 +53,13 @@ func (p Past) dropEpisodes(kind Kind) {
 	}
 }
 
-// worstEpisode is the stretch with the most evidence for a higher share than the usual one.
-func worstEpisode(pod [][]Counts, question int, usual float64) (worst episode) {
-	excess := max(usual, leastExcess)
-	perBad := math.Log1p(min(farthest, excess/usual))
+// worstEpisode returns the range of windows with the most evidence for a share above usual.
+func worstEpisode(pod [][]Counts, threshold int, usual float64) (worst episode) {
+	excess := max(usual, minExcess)
+	perBad := math.Log1p(min(maxPodRatio, excess/usual))
 	from, evidence := 0, 0.0
 	for i, window := range pod {
-		c := window[question]
+		c := window[threshold]
 		evidence += min(windowEvidence, c.Bad*perBad-c.Total*excess)
 		switch {
 		case evidence <= 0:
@@ -72,11 +71,11 @@ func worstEpisode(pod [][]Counts, question int, usual float64) (worst episode) {
 	return worst
 }
 
-// medianShare of bad events among stretches of windows. Of two in the middle it is the lower one.
-func medianShare(stretches [][][]Counts, question int) float64 {
+// medianShare returns the lower median of the shares of bad events in the given ranges of windows.
+func medianShare(stretches [][][]Counts, threshold int) float64 {
 	var shares []float64
 	for _, windows := range stretches {
-		if all := sum(windows, question); all.Total > 0 {
+		if all := sum(windows, threshold); all.Total > 0 {
 			shares = append(shares, all.Bad/all.Total)
 		}
 	}

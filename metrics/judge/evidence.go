@@ -2,19 +2,16 @@ package judge
 
 import "math"
 
-// above are the alternatives for a share beyond the limit: their odds as
-// multiples of those of the limit, evenly spaced in the logarithm from a little
-// to two thousand times. They count alike.
+// above holds the equally weighted alternatives for a share above the limit, as odds ratios to the limit.
 var above = spaced(1.25, 2000, 24) //nolint:gochecknoglobals // a table that nothing writes
 
-// below are the alternatives for a share within the limit, as multiples of the
-// odds of the version that must not pass.
-var below = lower(0.02, 0.05, 0.1, 0.17, 0.25, 0.35, 0.5) //nolint:gochecknoglobals // a table that nothing writes
+// below holds the alternatives for a share within the limit, as odds ratios to a share that must not pass.
+var below = withZeroOdds(0.02, 0.05, 0.1, 0.17, 0.25, 0.35, 0.5) //nolint:gochecknoglobals // a table that nothing writes
 
-// better are the alternatives for a canary that is better than a margin, which may be close:
-// one that is worse than the stable version, though no more than tolerated, passes too.
+// better holds the alternatives for a canary that is better than a margin. Some are close to the margin,
+// so that a canary that is worse than stable but within the tolerance can pass.
 var better = func() []alternative { //nolint:gochecknoglobals // a table that nothing writes
-	list := lower(0.02, 0.05, 0.1, 0.17, 0.25, 0.35, 0.5)
+	list := withZeroOdds(0.02, 0.05, 0.1, 0.17, 0.25, 0.35, 0.5)
 	list[1].weight, list[2].weight = 0.05, 0.05
 	for _, odds := range []float64{0.65, 0.8} {
 		list = append(list, alternative{odds: odds, weight: 0.05, log: math.Log(odds)})
@@ -25,9 +22,8 @@ var better = func() []alternative { //nolint:gochecknoglobals // a table that no
 // alternative is one of the hypotheses of a mixture. log is the logarithm of the odds.
 type alternative struct{ odds, weight, log float64 }
 
-// lower odds are the alternatives, besides those of a version without any bad event, which have
-// a larger weight.
-func lower(odds ...float64) []alternative {
+// withZeroOdds returns alternatives with the given odds, plus a more heavily weighted alternative with zero odds.
+func withZeroOdds(odds ...float64) []alternative {
 	list := []alternative{{odds: 0, weight: 0.3, log: math.Inf(-1)}}
 	for _, o := range odds {
 		list = append(list, alternative{odds: o, weight: 0.7 / float64(len(odds)), log: math.Log(o)})
@@ -35,7 +31,7 @@ func lower(odds ...float64) []alternative {
 	return list
 }
 
-// spaced are alternatives of equal weight, evenly spaced in the logarithm.
+// spaced returns equally weighted alternatives, evenly spaced on a log scale.
 func spaced(from, to float64, number int) []alternative {
 	list := make([]alternative, number)
 	for i := range list {
@@ -45,18 +41,17 @@ func spaced(from, to float64, number int) []alternative {
 	return list
 }
 
-// kernel is a mixture of alternatives against one share.
+// kernel is a mixture of alternatives to one hypothesized share.
 type kernel struct {
-	// certain: the share is zero, so that the first bad event refutes it.
+	// certain is true if the hypothesized share is zero, so that a single bad event rejects it.
 	certain bool
 	terms   []kernelTerm
 }
 
-// kernelTerm is the likelihood ratio of one alternative, in logarithms:
-// weight + bad*odds - total*event.
+// kernelTerm defines the weighted log-likelihood ratio of one alternative: weight + bad*odds - total*event.
 type kernelTerm struct{ weight, odds, event float64 }
 
-// against prepares a mixture for a share p:
+// against returns the mixture likelihood ratio for the null hypothesis that the share is p:
 //
 //	sum of weight * odds^bad / (1 + (odds-1) p)^total
 func against(alternatives []alternative, p float64) kernel {
@@ -67,7 +62,7 @@ func against(alternatives []alternative, p float64) kernel {
 	return k
 }
 
-// logRatio is the logarithm of the mixed likelihood ratio.
+// logRatio returns the logarithm of the mixture likelihood ratio.
 func (k kernel) logRatio(bad, total float64) float64 {
 	bad = max(0, min(bad, total))
 	if k.certain && bad > 0 {
@@ -84,8 +79,7 @@ func (k kernel) logRatio(bad, total float64) float64 {
 			log -= total * t.event
 		}
 		if math.IsNaN(log) {
-			// Bad events where there can be none, against good ones where there
-			// can be none: neither happened.
+			// The counts are impossible under both hypotheses, so the term adds nothing.
 			log = math.Inf(-1)
 		}
 		logs = append(logs, log)
@@ -93,8 +87,7 @@ func (k kernel) logRatio(bad, total float64) float64 {
 	return logSum(logs)
 }
 
-// gains are the logarithms of the likelihood ratios of one window, written into a
-// slice with a place for each alternative.
+// gains stores each alternative's log-likelihood ratio for one window in into, and returns it.
 func (k kernel) gains(bad, total float64, into []float64) []float64 {
 	bad = max(0, min(bad, total))
 	for i, t := range k.terms {
@@ -103,55 +96,53 @@ func (k kernel) gains(bad, total float64, into []float64) []float64 {
 	return into
 }
 
-// restarted is evidence that is counted anew from the beginning of each window,
-// all at once: the mean of a mixture over the windows in which a fault may have
-// begun, with the weights of latest. A window costs the same however many came
-// before it, as in the procedure of Shiryaev and Roberts.
-type restarted struct {
+// changeDetector accumulates evidence for a fault that may begin in any window. It averages the mixture over
+// all starting windows, weighted by onsetWeight. As in the Shiryaev-Roberts procedure, the cost per
+// window is constant.
+type changeDetector struct {
 	alternatives []alternative
-	// odds of each alternative, over all windows that have begun, and before the newest one.
+	// odds holds each alternative's likelihood ratio. before is the same without the newest window.
 	odds, before []float64
-	// rest is the weight of the windows to come.
+	// rest is the prior weight of future windows.
 	rest float64
 }
 
-func newRestarted(alternatives []alternative) *restarted {
-	return &restarted{
-		alternatives: alternatives, odds: make([]float64, len(alternatives)), before: make([]float64, len(alternatives)), rest: latest(1),
+func newChangeDetector(alternatives []alternative) *changeDetector {
+	return &changeDetector{
+		alternatives: alternatives, odds: make([]float64, len(alternatives)), before: make([]float64, len(alternatives)), rest: onsetWeight(1),
 	}
 }
 
-// latest is the weight of a fault that begins in the given window or later. The
-// first window has more than half: most faults are there from the beginning.
-// After that the weight falls a little faster than 1/n, the least that has a sum.
-func latest(window int64) float64 {
+// onsetWeight returns the prior probability that a fault begins in the given window or later. The first
+// window gets more than half, because most faults are present from the start. Later weights decay
+// slightly faster than 1/n, so that their sum converges.
+func onsetWeight(window int64) float64 {
 	if window <= 1 {
 		return 1
 	}
 	return 0.5 / math.Log(float64(window-1)+math.E)
 }
 
-// highest keeps odds from becoming infinite, which nothing could lower again.
-const highest = 1e300
+// maxOdds caps the odds, because infinite odds could never decrease again.
+const maxOdds = 1e300
 
-// add counts a window, in which each alternative gained a logarithm of likelihood.
-// Windows come in order; those left out had no events, so a fault that begins in one
-// of them may as well begin in this.
-func (r *restarted) add(window int64, gains []float64) {
-	rest := latest(window + 1)
+// add processes a window, given each alternative's log-likelihood ratio. Windows must be added in order.
+// Skipped windows had no events, so their prior weight moves to this window.
+func (r *changeDetector) add(window int64, gains []float64) {
+	rest := onsetWeight(window + 1)
 	begins := r.rest - rest
 	r.rest = rest
 	for i, gain := range gains {
 		r.before[i] = r.odds[i] + begins
-		r.odds[i] = min(r.before[i]*exp(gain), highest)
+		r.odds[i] = min(r.before[i]*exp(gain), maxOdds)
 	}
 }
 
-// forget what the newest window has shown.
-func (r *restarted) forget() { copy(r.odds, r.before) }
+// forget discards the evidence of the newest window.
+func (r *changeDetector) forget() { copy(r.odds, r.before) }
 
-// evidence that there is now: 1 before the first window, and more against the hypothesis.
-func (r *restarted) evidence() float64 {
+// evidence returns the current likelihood ratio against the null hypothesis. It starts at 1.
+func (r *changeDetector) evidence() float64 {
 	sum := r.rest
 	for i, a := range r.alternatives {
 		sum += a.weight * r.odds[i]
@@ -159,8 +150,7 @@ func (r *restarted) evidence() float64 {
 	return sum
 }
 
-// exp is math.Exp with a shortcut for the most common case: the data refute an alternative so
-// clearly that it adds nothing to any sum.
+// exp is math.Exp with a fast path for negligible results, which are the most common case.
 func exp(x float64) float64 {
 	if x < -40 {
 		return 0
@@ -168,7 +158,7 @@ func exp(x float64) float64 {
 	return math.Exp(x)
 }
 
-// logSum is the logarithm of the sum of numbers that are given as logarithms.
+// logSum returns the log-sum-exp of logs.
 func logSum(logs []float64) float64 {
 	largest := math.Inf(-1)
 	for _, log := range logs {

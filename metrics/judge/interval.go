@@ -6,8 +6,8 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 )
 
-// Interval in which the true share of bad events lies with 95 percent certainty, or their true rate
-// where they are counted by time. Both are exact: after Clopper and Pearson, and after Garwood.
+// Interval returns the exact 95% confidence interval for the share of bad events (Clopper-Pearson), or
+// for their rate if kind is Events (Garwood).
 func (c Counts) Interval(kind Kind) (low, high float64) {
 	const outside = 0.05
 	if kind == Events {
@@ -21,7 +21,7 @@ func (c Counts) Interval(kind Kind) (low, high float64) {
 		return low, high
 	}
 	high = 1
-	bad := min(c.Bad, c.Total) // Their scrapes may be a moment apart.
+	bad := min(c.Bad, c.Total) // The two counters may be scraped at different times.
 	if bad > 0 {
 		low = distuv.Beta{Alpha: bad, Beta: c.Total - bad + 1}.Quantile(outside / 2)
 	}

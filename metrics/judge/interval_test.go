@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestInterval compares with the tables of the exact intervals.
+// TestInterval checks the confidence intervals against tabulated values.
 func TestInterval(t *testing.T) {
 	cases := map[string]struct {
 		kind      Kind

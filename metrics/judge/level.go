@@ -7,24 +7,22 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 )
 
-// Fewest pods of which levels are compared. Each pod is one observation, however often it
-// was scraped: its values hang together.
+// Minimum pod counts for comparing gauges. Each pod is one observation, because its samples are correlated.
 const (
 	FewestCanaries = 2
 	FewestStables  = 5
 )
 
-// HigherLevel is the probability that chance alone puts the canary's pods so far above
-// the tolerated multiple of the stable pods' level: the one-sided t-test on the logarithms
-// of the level of each pod, with the spread of the stable pods for both. Levels that are
-// not positive are left out. ok is false where there are too few.
+// HigherLevel returns the p-value of a one-sided t-test that the canary's level exceeds the tolerated
+// multiple of the stable level. It uses log levels, with the stable pods' variance for both groups, and
+// ignores levels that are not positive. ok is false if there are too few pods.
 func HigherLevel(canary, stable []float64, tolerated float64) (p float64, ok bool) {
 	c, s := logs(canary), logs(stable)
 	if len(c) < FewestCanaries || len(s) < FewestStables {
 		return 1, false
 	}
 	mean, deviation := stat.MeanStdDev(s, nil)
-	// Pods that are all alike would make any difference certain.
+	// With zero variance, any difference would be significant.
 	deviation = max(deviation, 0.01)
 	n, m := float64(len(c)), float64(len(s))
 	t := (stat.Mean(c, nil) - mean - math.Log(tolerated)) / (deviation * math.Sqrt(1/n+1/m))

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// levels of pods that run one version, so many times as high as others.
+// levels returns log-normally distributed pod levels, scaled by times.
 func levels(random *rand.Rand, number int, times, spread float64) []float64 {
 	out := make([]float64, number)
 	for i := range out {
@@ -15,9 +15,8 @@ func levels(random *rand.Rand, number int, times, spread float64) []float64 {
 	return out
 }
 
-// TestHigherLevel: a canary at what is tolerated seems to be above it as often as the
-// level says, however few pods there are and whatever their spread, and one that is far
-// above it does so nearly always.
+// TestHigherLevel checks that the false positive rate equals the significance level for various pod
+// counts and spreads, and that a large increase is nearly always detected.
 func TestHigherLevel(t *testing.T) {
 	const runs, tolerated = 8000, 1.1
 	random := rand.New(rand.NewPCG(1, 11))
@@ -48,8 +47,8 @@ func TestHigherLevel(t *testing.T) {
 	}
 }
 
-// TestLevelsThatSayLittle: who knows little says little.
-func TestLevelsThatSayLittle(t *testing.T) {
+// TestDegenerateLevels checks the p-values for too few pods, invalid levels and zero variance.
+func TestDegenerateLevels(t *testing.T) {
 	alike := []float64{5, 5, 5, 5, 5}
 	for name, tc := range map[string]struct {
 		reason         string

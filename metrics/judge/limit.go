@@ -8,52 +8,47 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Rules that are no statistics.
+// Heuristic minimums that apply in addition to the statistical tests.
 const (
-	// MinBad is how many bad events a failure needs at least, unless the limit is
-	// zero: one unlucky request fails no release.
+	// MinBad is the minimum number of bad events for a failure, unless the limit is zero. It keeps one
+	// unlucky request from failing a release.
 	MinBad = 3
-	// MinTotal is how many events a verdict of any kind needs at least, apart
-	// from a failure.
+	// MinTotal is the minimum number of events for a Pass or NoFailure verdict.
 	MinTotal = 20
 )
 
 const (
-	// worseOdds and worseShare define the version that must not pass: three
-	// times the odds of the limit, and at least half a percent point more.
+	// worseOdds and worseShare define the share that must not pass: three times the odds of the limit,
+	// and at least half a percentage point above it.
 	worseOdds  = 3
 	worseShare = 0.005
 )
 
-// Limit is the test whether a share of bad events exceeds Max.
+// Limit is a sequential test of whether the share of bad events exceeds Max.
 type Limit struct {
 	// Max is the largest share that is acceptable, from 0 to 1.
 	Max float64
-	// Alpha bounds the probability that a version which keeps the limit ever
-	// fails.
+	// Alpha bounds the probability that a version within the limit ever fails.
 	Alpha float64
-	// Beta bounds the probability that a version which is much worse than the
-	// limit (see the package) passes, since one point in time.
+	// Beta bounds the probability that a version far above the limit passes a step.
 	Beta float64
 }
 
-// Finding is what the counts say.
+// Finding is the result of a Limit test.
 type Finding struct {
-	// Verdict is Fail, NoData (the counts contradict each other: more bad events
-	// than events), Inconclusive (fewer than MinTotal events), Pass or NoFailure.
+	// Verdict is Fail, NoData (more bad events than total events), Inconclusive (fewer than MinTotal
+	// events), Pass or NoFailure.
 	Verdict v1alpha1.VerdictValue
-	// Bad and Total events on which it rests: for Fail those of the time in which the share
-	// was clearly above the limit, else those since the time that was asked for.
+	// Bad and Total are the counts behind the verdict. For Fail, they cover the period from Begin to
+	// End. Otherwise they cover the period passed to Find.
 	Bad, Total float64
-	// Begin and End of that time, for Fail.
+	// Begin and End delimit the period in which the share was clearly above the limit. Only Fail sets them.
 	Begin, End time.Time
-	// Needed is about how many events a pass needs in all if the share stays as it
-	// is. Zero where the share is above the limit: no number is enough.
+	// Needed estimates the total events needed to pass at the current share. It is zero above the limit.
 	Needed float64
 }
 
-// Find judges a version: on everything whether it has failed, and on the events
-// since a time whether it passes.
+// Find tests all windows for a failure, and the windows after since for a pass.
 func (l Limit) Find(windows Windows, since time.Time) Finding {
 	bad, total := windows.Since(windows.Start)
 	if bad > total {
@@ -81,28 +76,27 @@ func (l Limit) Find(windows Windows, since time.Time) Finding {
 	return f
 }
 
-// CleanAfter is how many events a pass needs if none of them is bad.
+// CleanAfter returns the number of events needed to pass if none of them is bad.
 func (l Limit) CleanAfter() float64 { return l.needed(0, 0) }
 
-// exceeded tells whether there ever was enough evidence that the share is above the
-// limit.
+// exceeded reports whether there was ever enough evidence that the share is above the limit.
 func (l Limit) exceeded(windows Windows) bool {
-	kernel, odds := against(above, l.Max), newRestarted(above)
+	kernel, odds := against(above, l.Max), newChangeDetector(above)
 	gains := make([]float64, len(above))
 	required, bad := -math.Log(l.Alpha), 0.0
 	for _, w := range windows.Windows {
 		if kernel.certain && w.Bad > 0 {
 			return true
 		}
-		if w.Total > uncountable {
+		if w.Total > maxCount {
 			continue
 		}
 		for i, gain := range kernel.gains(w.Bad, w.Total, gains) {
-			gains[i] = min(gain, mostAtOnce(required))
+			gains[i] = min(gain, maxWindowGain(required))
 		}
 		odds.add(windows.number(w), gains)
 		bad += w.Bad
-		// Evidence falls with each event that is not bad.
+		// Only bad events increase the evidence.
 		if w.Bad > 0 && bad >= MinBad && math.Log(odds.evidence()) >= required {
 			return true
 		}
@@ -110,13 +104,13 @@ func (l Limit) exceeded(windows Windows) bool {
 	return false
 }
 
-// stretch of time, from the first to the last of its windows, with its events.
+// stretch is an inclusive range of windows with its counts.
 type stretch struct {
 	Counts
 	first, last int64
 }
 
-// worst is the stretch that speaks the most for a share above the limit.
+// worst returns the range of windows with the most evidence for a share above the limit.
 func (l Limit) worst(windows Windows) (worst stretch) {
 	kernel := against(above, l.Max)
 	gains, largest := make([]float64, len(above)), 0.0
@@ -125,13 +119,13 @@ func (l Limit) worst(windows Windows) (worst stretch) {
 		stretch
 	}, len(above))
 	for _, w := range windows.Windows {
-		if w.Total > uncountable {
+		if w.Total > maxCount {
 			continue
 		}
 		number := windows.number(w)
 		for i, gain := range kernel.gains(w.Bad, w.Total, gains) {
 			run := &runs[i]
-			if run.log <= 0 { // What came before speaks against it.
+			if run.log <= 0 { // Earlier windows only weaken the evidence, so start over.
 				run.log, run.stretch = 0, stretch{first: number}
 			}
 			run.log, run.Counts, run.last = run.log+gain, run.Plus(Counts{Bad: w.Bad, Total: w.Total}), number
@@ -143,16 +137,15 @@ func (l Limit) worst(windows Windows) (worst stretch) {
 	return worst
 }
 
-// mostOutages are told apart. A version that had more of them has never kept its limit.
-const mostOutages = 20
+// maxOutages limits the number of excluded outages. A version with more is regularly above its limit.
+const maxOutages = 20
 
-// Besides gives what both versions did besides the times in which the stable one was above the
-// limit: an outage of both, such as of their database, says nothing about the canary once it
-// is over. What ends less than a scrape away is left out as well, since pods are scraped at
-// different moments.
+// Besides returns both versions' windows without the periods in which the stable version exceeded the
+// limit. A past outage of a shared dependency is not evidence against the canary. One scrape interval on
+// either side is also removed, because pods are scraped at different times.
 func (l Limit) Besides(canary, stable Windows, scrape time.Duration) (restOfCanary, restOfStable Windows) {
 	around := int64((scrape + WindowStep - 1) / WindowStep)
-	for range mostOutages {
+	for range maxOutages {
 		if !l.exceeded(stable) {
 			break
 		}
@@ -169,10 +162,9 @@ func (l Limit) Besides(canary, stable Windows, scrape time.Duration) (restOfCana
 	return canary, stable
 }
 
-// LowerBound on the share of bad events: the share is at least as large, with a
-// probability of 1-alpha for all times together.
+// LowerBound returns an anytime-valid lower bound on the share of bad events, with confidence 1-alpha.
 func LowerBound(bad, total, alpha float64) float64 {
-	// The evidence against a share falls as the share grows.
+	// Bisect: the evidence against a hypothesized share decreases as that share grows.
 	low, high := 0.0, 1.0
 	for range 50 {
 		middle := (low + high) / 2
@@ -185,13 +177,12 @@ func LowerBound(bad, total, alpha float64) float64 {
 	return low
 }
 
-// refuted tells whether a version much worse than the limit is refuted.
+// refuted reports whether the counts reject the hypothesis that the share is far above the limit.
 func (l Limit) refuted(bad, total float64) bool {
 	return against(below, worse(l.Max)).logRatio(bad, total) >= -math.Log(l.Beta)
 }
 
-// needed is about how many events a pass needs if the share of bad ones stays
-// the same.
+// needed estimates the number of events needed to pass at the current share of bad events.
 func (l Limit) needed(bad, total float64) float64 {
 	share := 0.0
 	if total > 0 {
@@ -215,7 +206,7 @@ func (l Limit) needed(bad, total float64) float64 {
 	return max(high, MinTotal)
 }
 
-// worse is the share of a version that is much worse than the limit.
+// worse returns the lowest share that counts as far above the limit.
 func worse(limit float64) float64 {
 	odds := worseOdds * limit / (1 + (worseOdds-1)*limit)
 	return min(1, max(odds, limit+worseShare))

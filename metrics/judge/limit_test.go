@@ -11,13 +11,13 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// limits that the exact tests go through.
+// limits lists the limits that the exact tests cover.
 var limits = []float64{0.0001, 0.001, 0.005, 0.01, 0.05, 0.2, 0.5, 0.9}
 
-// ever is the exact probability that a rule is true at least once while events
-// are looked at one after the other, each bad with the probability p.
+// ever returns the exact probability that rule is ever true in a sequence of events that are each bad
+// with probability p.
 func ever(p float64, events int, rule func(bad, total float64) bool) float64 {
-	alive := []float64{1} // By the number of bad events so far.
+	alive := []float64{1} // Indexed by the number of bad events so far.
 	hit := 0.0
 	for n := 1; n <= events; n++ {
 		next := make([]float64, n+1)
@@ -26,7 +26,7 @@ func ever(p float64, events int, rule func(bad, total float64) bool) float64 {
 			next[x+1] += probability * p
 		}
 		for x := range next {
-			// What never happens is not worth asking.
+			// Skip states with negligible probability.
 			if next[x] > 1e-15 && rule(float64(x), float64(n)) {
 				hit += next[x]
 				next[x] = 0
@@ -37,8 +37,8 @@ func ever(p float64, events int, rule func(bad, total float64) bool) float64 {
 	return hit
 }
 
-// TestFalseAlarm: a version exactly at its limit, or better, fails with
-// probability at most alpha, though it is looked at after each single event.
+// TestFalseAlarm checks that a version within its limit fails with probability at most alpha, even if it
+// is tested after every event.
 func TestFalseAlarm(t *testing.T) {
 	for _, limit := range limits {
 		for _, alpha := range []float64{0.1, 0.01} {
@@ -53,8 +53,8 @@ func TestFalseAlarm(t *testing.T) {
 	}
 }
 
-// TestFalsePass: a version as bad as the one that must not pass does so with
-// probability at most beta, though it is looked at after each single event.
+// TestFalsePass checks that a version far above its limit passes with probability at most beta, even if
+// it is tested after every event.
 func TestFalsePass(t *testing.T) {
 	for _, limit := range limits {
 		l := Limit{Max: limit, Alpha: 0.01, Beta: 0.05}
@@ -71,8 +71,8 @@ func TestFalsePass(t *testing.T) {
 	}
 }
 
-// TestLowerBound: the bound is above the true share at any time with
-// probability at most alpha, and it is no idle bound.
+// TestLowerBound checks that the bound ever exceeds the true share with probability at most alpha, and
+// that it is reasonably tight.
 func TestLowerBound(t *testing.T) {
 	const alpha = 0.1
 	for _, p := range []float64{0.01, 0.1, 0.5} {
@@ -89,8 +89,8 @@ func TestLowerBound(t *testing.T) {
 	}
 }
 
-// TestExpectation: each likelihood ratio has, by enumeration, an expectation of
-// at most one for every share within the hypothesis.
+// TestExpectation checks by enumeration that each likelihood ratio has an expectation of at most 1 under
+// the null hypothesis.
 func TestExpectation(t *testing.T) {
 	const n = 60
 	for _, limit := range limits {
@@ -121,12 +121,12 @@ func TestExpectation(t *testing.T) {
 	}
 }
 
-// plain is the evidence at the last window, by its definition: the mean over
-// all windows in which a fault may have begun.
+// plain computes the evidence from its definition, as the weighted mean over all windows in which a
+// fault may have begun.
 func plain(windows Windows, limit float64) float64 {
 	evidence := against(above, limit)
 	last := windows.number(windows.Windows[len(windows.Windows)-1])
-	sum := latest(last + 1)
+	sum := onsetWeight(last + 1)
 	for begins := int64(1); begins <= last; begins++ {
 		var bad, total float64
 		for _, w := range windows.Windows {
@@ -135,14 +135,13 @@ func plain(windows Windows, limit float64) float64 {
 				total += w.Total
 			}
 		}
-		sum += (latest(begins) - latest(begins+1)) * math.Exp(evidence.logRatio(bad, total))
+		sum += (onsetWeight(begins) - onsetWeight(begins+1)) * math.Exp(evidence.logRatio(bad, total))
 	}
 	return sum
 }
 
-// TestRestarts: the whole evidence, with its restarts, by enumeration of every
-// sequence of 14 events in windows of their own, some with gaps between them.
-func TestRestarts(t *testing.T) {
+// TestChangeDetector checks the change detector on every sequence of 14 single-event windows, some with gaps.
+func TestChangeDetector(t *testing.T) {
 	const events = 14
 	const limit, alpha = 0.3, 0.2
 	l := Limit{Max: limit, Alpha: alpha}
@@ -150,7 +149,7 @@ func TestRestarts(t *testing.T) {
 	for sequence := range 1 << events {
 		windows := Windows{Start: begin}
 		probability := 1.0
-		evidence, kernel := newRestarted(above), against(above, limit)
+		evidence, kernel := newChangeDetector(above), against(above, limit)
 		ever, fails, bad := false, false, 0
 		for i := range events {
 			number := i + 1 + i/3
@@ -191,8 +190,7 @@ func TestRestarts(t *testing.T) {
 	}
 }
 
-// TestLateFault: a fault that appears after long good service is found nearly as
-// soon as one that is there from the beginning.
+// TestLateFault checks that a fault after a long healthy period is detected nearly as fast as an initial fault.
 func TestLateFault(t *testing.T) {
 	l := Limit{Max: 0.01, Alpha: 0.01, Beta: 0.05}
 	seconds := func(good time.Duration) float64 {
@@ -222,10 +220,10 @@ func TestLateFault(t *testing.T) {
 	}
 }
 
-// one is a release with its events in one window.
+// one returns a single window with the given counts.
 func one(bad, total float64) Windows { return over(1, bad, total) }
 
-// over so many windows the events of a release are spread evenly.
+// over spreads the given counts evenly over a number of windows.
 func over(number int, bad, total float64) Windows {
 	windows := Windows{Start: begin}
 	for i := range number {
@@ -254,7 +252,7 @@ func TestFind(t *testing.T) {
 		"OneGood":        {reason: "one good request says nothing", limit: 0.01, total: 1, want: inconclusive},
 		"OneBad":         {reason: "one bad request fails nothing", limit: 0.0001, bad: 1, total: 1, want: inconclusive},
 		"TwoBad":         {reason: "nor do two", limit: 0.0001, bad: 2, total: 2, want: inconclusive},
-		"ThreeBad":       {reason: "three of three do, and no least number of requests holds that up", limit: 0.01, bad: 3, total: 3, want: fail},
+		"ThreeBad":       {reason: "three of three do, even below the minimum number of requests", limit: 0.01, bad: 3, total: 3, want: fail},
 		"Few":            {reason: "good, but not enough for a pass", limit: 0.01, total: 100, want: noFailure},
 		"Enough":         {reason: "enough good requests", limit: 0.01, total: 200, want: pass},
 		"WithSome":       {reason: "some bad ones within the limit", limit: 0.01, bad: 3, total: 700, want: pass},
@@ -282,7 +280,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestFindSince: a failure rests on everything, a pass only on what came since.
+// TestFindSince checks that a failure uses all windows, and a pass only the windows of the step.
 func TestFindSince(t *testing.T) {
 	l := Limit{Max: 0.01, Alpha: 0.01, Beta: 0.05}
 	step := begin.Add(time.Minute)
@@ -308,7 +306,7 @@ func TestFindSince(t *testing.T) {
 	}
 }
 
-// TestFailureStays: once the evidence was there, good events do not undo it.
+// TestFailureStays checks that later good events do not undo a failure.
 func TestFailureStays(t *testing.T) {
 	l := Limit{Max: 0.01, Alpha: 0.01, Beta: 0.05}
 	windows := over(4, 40, 500)
@@ -319,8 +317,7 @@ func TestFailureStays(t *testing.T) {
 	}
 }
 
-// TestStaleEvidence: two unlucky requests are forgotten in time, so that a third one long
-// after them fails nothing either.
+// TestStaleEvidence checks that two early errors and a third much later do not add up to a failure.
 func TestStaleEvidence(t *testing.T) {
 	l := Limit{Max: 0.001, Alpha: 0.01, Beta: 0.05}
 	windows := one(2, 2)
@@ -335,8 +332,7 @@ func TestStaleEvidence(t *testing.T) {
 	}
 }
 
-// TestUncountable: a counter that is out of its mind for one window is no evidence, and
-// hides none.
+// TestUncountable checks that a window with implausibly large counts neither causes nor hides a failure.
 func TestUncountable(t *testing.T) {
 	l := Limit{Max: 0.01, Alpha: 0.01, Beta: 0.05}
 	for _, total := range []float64{1e13, math.MaxFloat64 / 2} {
@@ -355,8 +351,8 @@ func TestUncountable(t *testing.T) {
 	}
 }
 
-// TestNeeded: the number of events that a pass needs is the number at which it
-// passes, and the documented one.
+// TestNeeded checks that Needed equals the documented sample size, and that a version passes at exactly
+// that size.
 func TestNeeded(t *testing.T) {
 	for limit, want := range map[float64]float64{0: 670, 0.001: 558, 0.01: 113, 0.05: 23, 0.3: 20} {
 		l := Limit{Max: limit, Alpha: 0.01, Beta: 0.05}
@@ -373,7 +369,7 @@ func TestNeeded(t *testing.T) {
 	}
 }
 
-// TestMonotone: one more bad event among as many never makes a verdict better.
+// TestMonotone checks that an additional bad event never improves a verdict.
 func TestMonotone(t *testing.T) {
 	rank := map[v1alpha1.VerdictValue]int{
 		v1alpha1.VerdictPass: 0, v1alpha1.VerdictNoFailure: 1, v1alpha1.VerdictInconclusive: 1, v1alpha1.VerdictFail: 2, v1alpha1.VerdictNoData: 3,
@@ -393,8 +389,7 @@ func TestMonotone(t *testing.T) {
 	}
 }
 
-// TestPower: how many events a bad version is exposed to before it fails, by
-// enumeration, when it is looked at after each event.
+// TestPower checks by enumeration the median number of events until a bad version fails.
 func TestPower(t *testing.T) {
 	const limit = 0.01
 	cases := map[float64]int{0.05: 180, 0.1: 65, 0.2: 28, 1: 3}

@@ -2,30 +2,27 @@ package judge
 
 import "github.com/weir-dev/weir/apis/v1alpha1"
 
-// Margin is a share of bad events that depends on the stable version's: Relative times
-// that share, and Absolute on top.
+// Margin is a limit on the share of bad events: Relative times the stable version's share, plus Absolute.
 type Margin struct{ Relative, Absolute float64 }
 
-// Kind of what is counted, since versions differ by their nature in some things more
-// than in others.
+// Kind is a kind of metric. Kinds have different tolerances, because some naturally vary more than others.
 type Kind int
 
-// The kinds.
+// Kinds of metrics.
 const (
-	// Errors are bad events among all events.
+	// Errors is the ratio of bad events to all events.
 	Errors Kind = iota
-	// Durations are slow events among all events. Versions differ less in them: where all
-	// requests take a fifth longer, slow ones become more by about a half.
+	// Durations is the ratio of slow events to all events. It differs less between versions: if all
+	// requests take 20% longer, the number of slow requests grows by about half.
 	Durations
-	// Events are counted by the time that pods run.
+	// Events is the rate of events per second of pod run time.
 	Events
-	// Levels are values that go up and down.
+	// Levels is the value of a gauge.
 	Levels
 )
 
-// Tolerated is how much worse than the stable version a canary may be where nobody says:
-// so many times its share, and a little besides, since of a share of nothing every
-// multiple is nothing.
+// Tolerated returns the default tolerance. It includes a small absolute term, because a purely relative
+// tolerance would allow nothing if the stable share is zero.
 func Tolerated(kind Kind, s v1alpha1.Sensitivity) Margin {
 	normal, low, absolute := 1.25, 2.0, 0.0002
 	switch kind {
@@ -33,7 +30,7 @@ func Tolerated(kind Kind, s v1alpha1.Sensitivity) Margin {
 	case Durations:
 		normal, low = 1.05, 1.25
 	case Events:
-		absolute = 1.0 / 36000 // One event in ten hours of a pod.
+		absolute = 1.0 / 36000 // One event per ten pod-hours.
 	case Levels:
 		normal, low, absolute = 1.2, 1.5, 0
 	}
@@ -47,16 +44,16 @@ func Tolerated(kind Kind, s v1alpha1.Sensitivity) Margin {
 	return Margin{Relative: normal, Absolute: absolute}
 }
 
-// Spread by which pods of one version may differ where there are too few to tell.
+// Spread returns the default for Calibration.Spread.
 func Spread(kind Kind) float64 {
 	if kind == Durations {
-		return 0.17 // Of the slowest requests they have half as many again if they are a tenth slower.
+		return 0.17 // A pod that is 10% slower has 50% more requests in the tail.
 	}
 	return 0.3
 }
 
-// beyond is the margin, or a wider one if it is not clearly beyond what is tolerated of a
-// canary, at the usual share: whoever is tolerated must be able to pass.
+// beyond returns m, increased if necessary to be clearly above the tolerance at the given share. This
+// ensures that any tolerated canary can pass.
 func (m Margin) beyond(tolerated Margin, share float64) Margin {
 	const further = 1.2
 	missing := further*tolerated.Of(share) - m.Of(share)
@@ -70,33 +67,31 @@ func (m Margin) beyond(tolerated Margin, share float64) Margin {
 	return m
 }
 
-// Of a stable version's share is the largest that a canary may have.
+// Of returns the highest share that the canary may have, given the stable version's share.
 func (m Margin) Of(stable float64) float64 { return m.Relative*stable + m.Absolute }
 
 const (
-	// budget is the share of all requests that may fail by what a pass has not refuted.
+	// budget is the share of all requests that a fault may fail without being ruled out by a pass.
 	budget = 0.002
-	// fewest is how many may, at least, in the seconds that it takes to find a failure:
-	// services with little traffic need not wait for the proof of a difference that nobody
-	// would meet.
-	fewest   = 10.0
-	reaction = 120.0
-	// widestMargin and widestRelative are those of a step that leads to very little.
+	// minAllowedFailures is the number of failed requests that is always acceptable within the time to
+	// detect a fault. It keeps low-traffic services from waiting to rule out a difference that few users
+	// would see.
+	minAllowedFailures = 10.0
+	detectionSeconds   = 120.0
+	// widestMargin and widestRelative cap the margin if the next weight is very low.
 	widestMargin, widestRelative = 0.2, 3
-	// PassRelative is how many times as bad as the stable version a canary may be, besides,
-	// if the next step gives it all traffic.
+	// PassRelative is the relative part of the margin if the next step gives the canary all traffic.
 	PassRelative = 1.5
 )
 
-// Passing is the margin that a pass refutes, for a service with so many requests a second
-// (zero when that is not known) whose next step gives the canary a share of them: the
-// smaller that is, the less has to be proven. So whatever a bad version does after a step
-// has passed, it fails at most 0.2 % of all requests by it, or ten in two minutes, besides
-// half as many again as the service fails with the stable version.
+// Passing returns the non-inferiority margin for a step. rate is the service's requests per second, or
+// zero if unknown. next is the canary's traffic share in the next step; a smaller share gives a wider
+// margin. A version within the margin adds at most 50% to the service's failures, plus the larger of
+// 0.2% of all requests and ten requests in two minutes.
 func Passing(rate, next float64) Margin {
 	allowed := budget
 	if rate > 0 {
-		allowed = max(allowed, fewest/(rate*reaction))
+		allowed = max(allowed, minAllowedFailures/(rate*detectionSeconds))
 	}
 	return Margin{Relative: min(widestRelative, 1+(PassRelative-1)/next), Absolute: min(widestMargin, allowed/next)}
 }

@@ -45,7 +45,7 @@ func TestPassing(t *testing.T) {
 		"Hundredth":   {reason: "though no more than a fifth, however few they are", rate: 1000, next: 0.001, want: Margin{3, 0.2}},
 		"Little":      {reason: "ten failures in two minutes are allowed to everybody", rate: 10, next: 1, want: Margin{1.5, 10.0 / 1200}},
 		"VeryLittle":  {reason: "but a fifth at most there, too", rate: 0.1, next: 1, want: Margin{1.5, 0.2}},
-		"UnknownRate": {reason: "who does not know the rate allows no more than the share", next: 0.5, want: Margin{2, 0.004}},
+		"UnknownRate": {reason: "an unknown rate allows only the error budget", next: 0.5, want: Margin{2, 0.004}},
 		"NoNext":      {reason: "a step that leads to nothing", rate: 1000, want: Margin{3, 0.2}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -2,48 +2,45 @@ package judge
 
 import "math"
 
-// noise is how the counts of pods that run one version differ beyond chance.
+// noise describes the variation between pods of one version beyond sampling error.
 type noise struct {
-	// dispersion is the variance of counts in a window as a multiple of that of independent
-	// events, at least 1: events that come in groups, as retries do, have more. So have
-	// pods that differ, the more the more events they have.
+	// dispersion is the variance of a window's counts relative to that of independent events, and is at least 1.
+	// Clustered events, such as retries, increase it. So do differences between pods, more so at high traffic.
 	dispersion float64
-	// spread is by how much shares differ between pods for minutes and longer, by their
-	// node or their cache, as a standard deviation of their logarithm.
+	// spread is the standard deviation of the pods' log shares over minutes or longer. It reflects
+	// differences in nodes or caches.
 	spread float64
-	// lasting is the part of the dispersion that comes from pods that differ all the time.
+	// lasting is the part of dispersion due to persistent differences between pods.
 	lasting float64
 }
 
-// blocks are the lengths of time, in windows, over which shares are compared for the
-// spread.
+// blocks lists the block lengths, in windows, over which the spread is estimated.
 var blocks = []int{20, 80, 240} //nolint:gochecknoglobals // a table that nothing writes
 
-// noise of the pods in one question.
-func (p Past) noise(question int) noise {
-	n := noise{dispersion: max(1, p.dispersion(question, 1).ratio)}
+// noise estimates the variation between pods at one threshold.
+func (p Past) noise(threshold int) noise {
+	n := noise{dispersion: max(1, p.dispersion(threshold, 1).ratio)}
 	for _, block := range blocks {
-		d := p.dispersion(question, block)
+		d := p.dispersion(threshold, block)
 		if d.freedom == 0 {
 			continue
 		}
-		// What groups of events explain, and one and a half times the error of the estimate.
+		// Allow for clustering, plus 1.5 standard errors.
 		explained := n.dispersion * (1 + 1.5*math.Sqrt(2/d.freedom))
-		// Of shares with a normal logarithm, whose variance this is, relative to the mean.
+		// The remainder is the squared coefficient of variation of log-normal shares.
 		variance := max(0, d.ratio-explained) / d.mean
 		n.spread = max(n.spread, math.Sqrt(math.Log1p(variance)))
-		// Such differences add up over a block, and chance does not. The longest block tells best.
+		// Persistent differences accumulate over a block, so the longest block gives the best estimate.
 		n.lasting = min(n.dispersion-1, max(0, d.ratio-explained)/float64(block-1))
 	}
 	return n
 }
 
-// dispersion of counts: the ratio of their variance to that of independent events, by
-// Pearson's statistic, its degrees of freedom, and the mean count of a pod.
+// dispersion holds Pearson's dispersion statistic, its degrees of freedom and the mean count per pod.
 type dispersion struct{ ratio, freedom, mean float64 }
 
-// dispersion of the pods' counts over so many windows at a time.
-func (p Past) dispersion(question, block int) dispersion {
+// dispersion computes the dispersion between pods, with counts summed over block windows at a time.
+func (p Past) dispersion(threshold, block int) dispersion {
 	var d dispersion
 	cells := make([]Counts, len(p))
 	for from := 0; from+block <= len(p[0]); from += block {
@@ -51,7 +48,7 @@ func (p Past) dispersion(question, block int) dispersion {
 		for i, pod := range p {
 			cells[i] = Counts{}
 			for _, window := range pod[from : from+block] {
-				cells[i] = cells[i].Plus(window[question])
+				cells[i] = cells[i].Plus(window[threshold])
 			}
 			if cells[i].Total > 0 {
 				all = all.Plus(cells[i])

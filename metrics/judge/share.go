@@ -2,17 +2,14 @@ package judge
 
 import "math"
 
-// shareLevel is the probability with which a right share is taken for a wrong
-// one, at one look.
+// shareLevel is the significance level of one call to Consistent.
 const shareLevel = 1e-4
 
-// Consistent tells whether it is plausible that each of total requests reached
-// the canary with the probability want (0 to 1) when canary of them did. Both
-// counts are rounded. Without requests everything is plausible.
+// Consistent reports whether canary out of total requests is plausible if each request reaches the
+// canary with probability want. Both counts are rounded. It returns true if there are no requests.
 //
-// The test is the exact two-sided one of the binomial distribution, at one in
-// ten thousand. Gateways that deal out requests in turn deviate less than that;
-// ones that choose by connection deviate more.
+// It uses an exact two-sided binomial test at a level of 1 in 10,000. Round-robin gateways vary less
+// than the test assumes, and gateways that balance by connection vary more.
 func Consistent(canary, total, want float64) bool {
 	k, n := math.Round(canary), math.Round(total)
 	switch {
@@ -28,8 +25,7 @@ func Consistent(canary, total, want float64) bool {
 	return tail(k, n, want) > shareLevel/2
 }
 
-// tail is the probability of k of n or a number that lies further from the mean
-// on the same side.
+// tail returns the binomial tail probability from k outward, away from the mean.
 func tail(k, n, p float64) float64 {
 	step := -1.0
 	if k > n*p {
@@ -37,7 +33,7 @@ func tail(k, n, p float64) float64 {
 	}
 	term := math.Exp(logBinomial(k, n, p))
 	sum := 0.0
-	// Away from the mean the terms fall, in the end faster than geometrically.
+	// The terms eventually decay faster than geometrically, so the sum can stop early.
 	for ; k >= 0 && k <= n && term > sum*1e-12; k += step {
 		sum += term
 		if step > 0 {
@@ -49,7 +45,7 @@ func tail(k, n, p float64) float64 {
 	return sum
 }
 
-// logBinomial is the logarithm of the probability of k of n.
+// logBinomial returns the log probability of k successes in n trials.
 func logBinomial(k, n, p float64) float64 {
 	lgamma := func(x float64) float64 { v, _ := math.Lgamma(x + 1); return v }
 	return lgamma(n) - lgamma(k) - lgamma(n-k) + k*math.Log(p) + (n-k)*math.Log1p(-p)

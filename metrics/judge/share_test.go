@@ -18,9 +18,9 @@ func TestConsistent(t *testing.T) {
 		"FarBelow":    {reason: "half the share", canary: 250, total: 10000, want: 0.05},
 		"FewBelow":    {reason: "none of ten at 5 % is nothing unusual", canary: 0, total: 10, want: 0.05, consistent: true},
 		"ManyNone":    {reason: "none of a thousand is", canary: 0, total: 1000, want: 0.05},
-		"ZeroHeld":    {reason: "nothing asked, nothing came", canary: 0, total: 1000, want: 0, consistent: true},
+		"ZeroMet":     {reason: "nothing asked, nothing came", canary: 0, total: 1000, want: 0, consistent: true},
 		"ZeroBroken":  {reason: "at weight zero one request is one too many", canary: 1, total: 1000, want: 0},
-		"FullHeld":    {reason: "all asked, all came", canary: 1000, total: 1000, want: 1, consistent: true},
+		"FullMet":     {reason: "all asked, all came", canary: 1000, total: 1000, want: 1, consistent: true},
 		"FullBroken":  {reason: "at full weight none may go elsewhere", canary: 999, total: 1000, want: 1},
 		"Impossible":  {reason: "more than all", canary: 11, total: 10, want: 0.5},
 		"Large":       {reason: "large numbers are as exact", canary: 5_000_000, total: 100_000_000, want: 0.05, consistent: true},
@@ -36,8 +36,8 @@ func TestConsistent(t *testing.T) {
 	}
 }
 
-// TestConsistentLevel: by enumeration, a right share is refused with probability
-// at most the level, and the smallest counts that are refused are near it.
+// TestConsistentLevel checks by enumeration that a correct share is rejected with probability at most
+// shareLevel.
 func TestConsistentLevel(t *testing.T) {
 	for _, n := range []float64{1, 10, 100, 1000} {
 		for _, p := range []float64{0.001, 0.01, 0.05, 0.25, 0.5, 0.99} {

@@ -9,8 +9,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// verdict on a canary with a tenth of 2500 requests in each window, when pods of one version
-// may differ by a quarter.
+// verdict returns the verdict for a canary with 10% of 2,500 requests per window, if pods may differ by 25%.
 func verdict(share float64, windows int, bad func(window int) (canary, stable float64)) v1alpha1.VerdictValue {
 	control := Control{Tolerated: Tolerated(Errors, v1alpha1.SensitivityNormal), Known: true, Usual: []Usual{{Share: share, Dispersion: 1, Times: 1.25}}}
 	i := Comparison{Control: control, Alpha: 0.01, Beta: 0.05, Questions: 1}.Begin()
@@ -22,8 +21,7 @@ func verdict(share float64, windows int, bad func(window int) (canary, stable fl
 	return i.Verdict()
 }
 
-// TestToleratedPasses: a canary that is worse, but no more than tolerated, passes within the
-// half hour of a step, whatever the sensitivity tolerates.
+// TestToleratedPasses checks that a canary within the tolerance passes in 30 minutes at every sensitivity.
 func TestToleratedPasses(t *testing.T) {
 	if got := verdict(0.05, 120, func(int) (float64, float64) { return 0.06, 0.05 }); got != v1alpha1.VerdictPass {
 		t.Errorf("1.2 times as many errors: %s", got)
@@ -44,8 +42,8 @@ func TestToleratedPasses(t *testing.T) {
 	}
 }
 
-// TestOutageOfBothVersions blames neither, though one pod needs more of what is broken, and
-// though it is scraped before or after the others. A canary that is broken in it is found.
+// TestOutageOfBothVersions checks that a shared outage does not fail a canary that is affected somewhat
+// more, or scraped at a different time. A fully broken canary must still fail.
 func TestOutageOfBothVersions(t *testing.T) {
 	for _, late := range []int{-1, 0, 1} {
 		for _, length := range []int{1, 12, 80} {
@@ -74,7 +72,7 @@ func TestOutageOfBothVersions(t *testing.T) {
 	}
 }
 
-// TestOutageBefore the release is no habit of pods: 1 % errors are found as soon as without it.
+// TestOutageBefore checks that an outage before the release does not delay the detection of 1% errors.
 func TestOutageBefore(t *testing.T) {
 	found := func(outage int) int {
 		var after []int
@@ -83,7 +81,7 @@ func TestOutageBefore(t *testing.T) {
 			var past Past
 			for range 9 {
 				need := 0.2 + 0.13*random.Float64()
-				past = append(past, life(random, func(window int) float64 {
+				past = append(past, podHistory(random, func(window int) float64 {
 					if window >= 100 && window < 100+outage {
 						return need
 					}
@@ -101,15 +99,15 @@ func TestOutageBefore(t *testing.T) {
 		slices.Sort(after)
 		return after[len(after)/2]
 	}
-	calm := found(0)
+	healthy := found(0)
 	for _, outage := range []int{4, 12, 120} {
-		if got := found(outage); got > calm+1 {
-			t.Errorf("after an outage of %d windows half of the bad canaries are found after %d windows, else after %d", outage, got, calm)
+		if got := found(outage); got > healthy+1 {
+			t.Errorf("after an outage of %d windows half of the bad canaries are found after %d windows, else after %d", outage, got, healthy)
 		}
 	}
 }
 
-// TestMorePods: where pods differ, several of them together tell a smaller difference.
+// TestMorePods checks that more canary pods detect a fault sooner if pods vary.
 func TestMorePods(t *testing.T) {
 	control := Control{Tolerated: ordinary.Tolerated, Known: true, Pods: 9, Usual: []Usual{{Share: 0.01, Dispersion: 1, Times: 3}}}
 	found := func(pods int) (windows int) {
@@ -126,7 +124,7 @@ func TestMorePods(t *testing.T) {
 	if one, five := found(1), found(5); five*2 > one {
 		t.Errorf("five times the errors are found after %d windows in one pod, and after %d in five", one, five)
 	}
-	// The mean of several differs as much less as its error is smaller.
+	// The log margin shrinks with the standard error of the mean.
 	if got, want := control.marginOf(0, 9).Relative, math.Pow(3, math.Sqrt(0.2)); math.Abs(got-want) > 1e-9 {
 		t.Errorf("9 pods: %v times are tolerated, want %v", got, want)
 	}

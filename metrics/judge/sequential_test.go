@@ -7,18 +7,17 @@ import (
 	"testing"
 )
 
-// margins that the exact tests go through.
+// margins lists the margins that the exact tests cover.
 var margins = []Margin{{Relative: 1}, {Relative: 1, Absolute: 0.0002}, {Relative: 1.25, Absolute: 0.0502}, {Relative: 2, Absolute: 0.01}, {Relative: 11, Absolute: 0.2}}
 
-// outcome is one way in which the events of a version may turn out in a window.
+// outcome is one possible result of a window for one version.
 type outcome struct {
 	counts      []Counts
 	probability float64
 }
 
-// outcomes are all ways, by enumeration. There is a share of bad events for each
-// question; those that are bad in one are among those that are bad in the one before, as
-// are requests that took longer than each of some durations.
+// outcomes enumerates all results of a window, given the share of bad events at each threshold. As with
+// latency, the bad events at each threshold are a subset of those at the previous threshold.
 func outcomes(total int, shares ...float64) []outcome {
 	all, before := []outcome{{probability: 1}}, 1.0
 	for _, share := range shares {
@@ -40,7 +39,7 @@ func outcomes(total int, shares ...float64) []outcome {
 	return all
 }
 
-// binomial is the probability of each number of bad events.
+// binomial returns the probability of each number of bad events.
 func binomial(total int, share float64) []float64 {
 	chances := []float64{1}
 	for n := range total {
@@ -53,10 +52,10 @@ func binomial(total int, share float64) []float64 {
 	return chances
 }
 
-// chance is a window with all its outcomes, for both versions.
+// chance holds all possible outcomes of a window for both versions.
 type chance struct{ canary, stable []outcome }
 
-// every visits each way in which windows may turn out one after the other.
+// every calls visit for each possible sequence of outcomes.
 func every(windows []chance, visit func(way []Pair, probability float64)) {
 	way := make([]Pair, 0, len(windows))
 	var next func(probability float64)
@@ -77,9 +76,8 @@ func every(windows []chance, visit func(way []Pair, probability float64)) {
 	next(1)
 }
 
-// TestGainExpectation: each likelihood ratio has an expectation of at most one for every
-// pair of shares within its hypothesis, and of nearly one at the margin where bad events
-// are rare, so that nothing is given away.
+// TestGainExpectation checks that each likelihood ratio has an expectation of at most 1 under the null
+// hypothesis. For rare events at the margin, it must be close to 1, so that no power is lost.
 func TestGainExpectation(t *testing.T) {
 	expectations := func(margin Margin, alternatives []alternative, canary, stable []outcome) []float64 {
 		sums, gains := make([]float64, len(alternatives)), make([]float64, len(alternatives))
@@ -101,7 +99,7 @@ func TestGainExpectation(t *testing.T) {
 					for name, tc := range map[string]struct {
 						within       bool
 						alternatives []alternative
-					}{"more": {canary <= limit, more}, "below": {canary >= limit, below}} {
+					}{"more": {canary <= limit, worseThanMargin}, "below": {canary >= limit, below}} {
 						if !tc.within {
 							continue
 						}
@@ -119,8 +117,8 @@ func TestGainExpectation(t *testing.T) {
 	}
 }
 
-// TestGroups: where events are bad in groups, evidence that is divided by the size of the
-// groups, or by more, keeps its expectation. Undivided it does not.
+// TestGroups checks that, for clustered events, the expectation stays at most 1 only if the log evidence
+// is divided by at least the cluster size.
 func TestGroups(t *testing.T) {
 	grouped := func(total, group int, share float64) []outcome {
 		list := outcomes(total, share/float64(group))
@@ -133,9 +131,9 @@ func TestGroups(t *testing.T) {
 		for _, group := range []int{1, 2, 5} {
 			canary, stable := grouped(20, group, margin.Of(0.05)), grouped(60, group, 0.05)
 			for _, dispersion := range []float64{1, float64(group), 5} {
-				sums, gains := make([]float64, len(more)), make([]float64, len(more))
+				sums, gains := make([]float64, len(worseThanMargin)), make([]float64, len(worseThanMargin))
 				every([]chance{{canary, stable}}, func(way []Pair, probability float64) {
-					for i, gain := range margin.gains(more, way[0].Canary[0], way[0].Stable[0], gains) {
+					for i, gain := range margin.gains(worseThanMargin, way[0].Canary[0], way[0].Stable[0], gains) {
 						sums[i] += probability * math.Exp(gain/dispersion)
 					}
 				})
@@ -147,19 +145,19 @@ func TestGroups(t *testing.T) {
 	}
 }
 
-// grouping tells of two questions whose events come in groups of so many.
+// grouping returns a Control with two thresholds and the given cluster size.
 func grouping(tolerated Margin, group float64) Control {
 	return Control{Tolerated: tolerated, Usual: []Usual{{Share: 1, Dispersion: group}, {Share: 1, Dispersion: group}}}
 }
 
-// TestDispersion: groups of events are worth one event each, for a canary and against it.
+// TestDispersion checks that a cluster counts as one event, for both failing and passing.
 func TestDispersion(t *testing.T) {
 	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 18))
 		const group = 4
 		margin, inf := margins[random.IntN(len(margins))], math.Inf(1)
-		single, grouped := newTrial(grouping(margin, 1), 2, 0, inf), newTrial(grouping(margin, group), 2, 0, inf)
-		plain, divided := newProof(margin, Comparison{Questions: 2}), newProof(margin, Comparison{Control: grouping(margin, group), Questions: 2})
+		single, grouped := newSequentialTest(grouping(margin, 1), 2, 0, inf), newSequentialTest(grouping(margin, group), 2, 0, inf)
+		plain, divided := newNonInferiorityTest(margin, Comparison{Questions: 2}), newNonInferiorityTest(margin, Comparison{Control: grouping(margin, group), Questions: 2})
 		for range 10 {
 			p := anyPair(random)
 			single.add(p.Canary, p.Stable)
@@ -177,7 +175,7 @@ func TestDispersion(t *testing.T) {
 	}
 }
 
-// scaled are so many times the counts.
+// scaled multiplies the counts by a factor.
 func scaled(counts []Counts, by float64) []Counts {
 	out := slices.Clone(counts)
 	for i := range out {
@@ -187,9 +185,8 @@ func scaled(counts []Counts, by float64) []Counts {
 	return out
 }
 
-// changing windows: the stable version's share goes up and down, with the canary at the
-// margin all the time, and so does the part of the events that each version has. One
-// window has none. There are two questions.
+// changing returns windows with two thresholds in which the stable share and the traffic split vary,
+// while the canary stays at the margin. One window has no canary events.
 func changing(margin Margin) []chance {
 	return []chance{
 		{outcomes(1, margin.Of(0.2), margin.Of(0.1)), outcomes(2, 0.2, 0.1)},
@@ -199,21 +196,20 @@ func changing(margin Margin) []chance {
 	}
 }
 
-// TestTrialExpectation: over several windows, with restarts, whatever one window may add
-// at most and whatever divides the evidence, and as the mean over several questions about
-// the same events.
-func TestTrialExpectation(t *testing.T) {
+// TestSequentialExpectation checks that the evidence for a failure has an expectation of at most 1 over
+// several windows and thresholds, for various caps and dispersions.
+func TestSequentialExpectation(t *testing.T) {
 	for _, margin := range []Margin{{Relative: 1}, {Relative: 1.25, Absolute: 0.0502}, {Relative: 2, Absolute: 0.01}} {
 		for _, tc := range []struct{ most, dispersion, least float64 }{{math.Inf(1), 0, 0.9}, {math.Inf(1), 3, 0.6}, {2, 1, 0.9}, {0.5, 1.5, 0.8}} {
 			expectation, total := 0.0, 0.0
 			every(changing(margin), func(way []Pair, probability float64) {
-				trial := newTrial(grouping(margin, max(1, tc.dispersion)), 2, 0, math.Inf(1))
-				trial.most = tc.most
+				test := newSequentialTest(grouping(margin, max(1, tc.dispersion)), 2, 0, math.Inf(1))
+				test.most = tc.most
 				for _, p := range way {
-					trial.add(p.Canary, p.Stable)
+					test.add(p.Canary, p.Stable)
 				}
 				total += probability
-				expectation += probability * math.Exp(trial.log())
+				expectation += probability * math.Exp(test.log())
 			})
 			if math.Abs(total-1) > 1e-9 {
 				t.Fatalf("the ways have a probability of %v together", total)
@@ -225,9 +221,9 @@ func TestTrialExpectation(t *testing.T) {
 	}
 }
 
-// TestProofExpectation: what a pass rests on, likewise. All questions must be answered,
-// so it is enough that the canary is as bad as the margin in one of them.
-func TestProofExpectation(t *testing.T) {
+// TestNonInferiorityExpectation checks that the evidence for a pass has an expectation of at most 1 if the canary
+// is at the margin at even one threshold.
+func TestNonInferiorityExpectation(t *testing.T) {
 	for _, margin := range []Margin{{Relative: 1}, {Relative: 1.25, Absolute: 0.0502}, {Relative: 2, Absolute: 0.01}} {
 		windows := changing(margin)
 		for i, stable := range []float64{0.2, 0.02, 0, 0.3} {
@@ -236,11 +232,11 @@ func TestProofExpectation(t *testing.T) {
 		for dispersion, least := range map[float64]float64{1: 0.5, 3: 0.5} {
 			expectation := 0.0
 			every(windows, func(way []Pair, probability float64) {
-				proof := newProof(margin, Comparison{Control: grouping(margin, dispersion), Questions: 2})
+				test := newNonInferiorityTest(margin, Comparison{Control: grouping(margin, dispersion), Questions: 2})
 				for _, p := range way {
-					proof.add(p)
+					test.add(p)
 				}
-				expectation += probability * math.Exp(proof.log())
+				expectation += probability * math.Exp(test.log())
 			})
 			if !(expectation <= 1+1e-9) || expectation < least {
 				t.Errorf("%+v, dispersion %v: expectation %v, want at most 1 and no idle test", margin, dispersion, expectation)
@@ -249,24 +245,23 @@ func TestProofExpectation(t *testing.T) {
 	}
 }
 
-// TestSplit: what happens in a window counts alike when it is taken for several, as long
-// as both versions have the same part of the events in each.
+// TestSplit checks that splitting a window proportionally does not change the evidence.
 func TestSplit(t *testing.T) {
 	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		margin := margins[random.IntN(len(margins))]
-		whole, parts := newProof(margin, Comparison{Questions: 2}), newProof(margin, Comparison{Questions: 2})
-		sums := make([]float64, len(more))
+		whole, parts := newNonInferiorityTest(margin, Comparison{Questions: 2}), newNonInferiorityTest(margin, Comparison{Questions: 2})
+		sums := make([]float64, len(worseThanMargin))
 		for range 5 {
 			p := anyPair(random)
 			whole.add(p)
-			for i, gain := range margin.gains(more, p.Canary[0], p.Stable[0], make([]float64, len(more))) {
+			for i, gain := range margin.gains(worseThanMargin, p.Canary[0], p.Stable[0], make([]float64, len(worseThanMargin))) {
 				sums[i] += gain
 			}
 			for _, by := range []float64{0.5, 0.125, 0.375} {
 				part := Pair{Canary: scaled(p.Canary, by), All: scaled(p.Canary, by), Stable: scaled(p.Stable, by)}
 				parts.add(part)
-				for i, gain := range margin.gains(more, part.Canary[0], part.Stable[0], make([]float64, len(more))) {
+				for i, gain := range margin.gains(worseThanMargin, part.Canary[0], part.Stable[0], make([]float64, len(worseThanMargin))) {
 					sums[i] -= gain
 				}
 			}
@@ -280,14 +275,14 @@ func TestSplit(t *testing.T) {
 	}
 }
 
-// anyCounts for two questions about the same events, often none and often few.
+// anyCounts returns random counts for two thresholds. They are often zero or small.
 func anyCounts(random *rand.Rand) []Counts {
 	total := float64(random.IntN(1 + []int{0, 3, 50, 2000}[random.IntN(4)]))
 	bad := math.Floor(total * math.Pow(random.Float64(), 4))
 	return []Counts{{Bad: bad, Total: total}, {Bad: math.Floor(bad * random.Float64()), Total: total}}
 }
 
-// anyPair for two questions, with all pods of the canary warm.
+// anyPair returns a random window with two thresholds and no cold pods.
 func anyPair(random *rand.Rand) Pair {
 	canary := anyCounts(random)
 	return Pair{Canary: canary, All: canary, Stable: anyCounts(random)}

@@ -8,13 +8,13 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// windowsAt are so many windows of 1,500 requests with a share of bad ones.
+// windowsAt returns n windows of 1,500 requests with the given error ratio.
 func windowsAt(n int, share float64) [][]Counts {
 	return slices.Repeat([][]Counts{{{Bad: 1500 * share, Total: 1500}}}, n)
 }
 
-// alone begins the inquiry into a canary that is compared with a past.
-func alone(t *testing.T, past [][]Counts) *Inquiry {
+// alone starts an experiment that compares a canary with the given history.
+func alone(t *testing.T, past [][]Counts) *Experiment {
 	t.Helper()
 	control := Control{Tolerated: Tolerated(Errors, ""), Known: true}
 	i := Comparison{Control: control, Alpha: 0.01, Beta: 0.05, Kind: Errors, Questions: 1, ColdToo: true}.Begin()
@@ -27,9 +27,9 @@ func alone(t *testing.T, past [][]Counts) *Inquiry {
 
 func TestAlone(t *testing.T) {
 	const usual = 0.001
-	calm := windowsAt(240, usual)
+	healthy := windowsAt(240, usual)
 	with := func(n int, share float64) [][]Counts {
-		return slices.Concat(calm[:100], windowsAt(n, share), calm[:100])
+		return slices.Concat(healthy[:100], windowsAt(n, share), healthy[:100])
 	}
 	for name, tc := range map[string]struct {
 		past, canary [][]Counts
@@ -37,15 +37,15 @@ func TestAlone(t *testing.T) {
 		// failsAt is the number of windows until the failure, 0 for none.
 		failsAt int
 	}{
-		"as before":                          {past: calm, canary: windowsAt(100, usual)},
-		"twice as bad at another hour":       {past: calm, canary: windowsAt(100, 2*usual)},
-		"half fail":                          {past: calm, canary: windowsAt(9, 0.5), failsAt: 2},
-		"half fail while cold":               {past: calm, canary: windowsAt(9, 0.5), isCold: true, failsAt: 2},
-		"a tenth fail while cold":            {past: calm, canary: windowsAt(9, 0.1), isCold: true},
-		"a mild fault lasts 90 seconds":      {past: calm, canary: windowsAt(9, 0.05), failsAt: 6},
-		"a fault that begins late":           {past: calm, canary: slices.Concat(calm, windowsAt(9, 0.01)), failsAt: 246},
-		"a burst of a minute":                {past: calm, canary: with(4, 0.05)},
-		"everything fails in one window":     {past: calm, canary: with(1, 1)},
+		"as before":                          {past: healthy, canary: windowsAt(100, usual)},
+		"twice as bad at another hour":       {past: healthy, canary: windowsAt(100, 2*usual)},
+		"half fail":                          {past: healthy, canary: windowsAt(9, 0.5), failsAt: 2},
+		"half fail while cold":               {past: healthy, canary: windowsAt(9, 0.5), isCold: true, failsAt: 2},
+		"a tenth fail while cold":            {past: healthy, canary: windowsAt(9, 0.1), isCold: true},
+		"a mild fault lasts 90 seconds":      {past: healthy, canary: windowsAt(9, 0.05), failsAt: 6},
+		"a fault that begins late":           {past: healthy, canary: slices.Concat(healthy, windowsAt(9, 0.01)), failsAt: 246},
+		"a burst of a minute":                {past: healthy, canary: with(4, 0.05)},
+		"everything fails in one window":     {past: healthy, canary: with(1, 1)},
 		"a burst like those of stable":       {past: with(4, 0.2), canary: with(8, 0.2)},
 		"one that lasts three times as long": {past: with(4, 0.2), canary: windowsAt(20, 0.2), failsAt: 12},
 		"an earlier outage excuses nothing":  {past: with(80, 0.25), canary: windowsAt(9, 0.05), failsAt: 6},
@@ -69,20 +69,20 @@ func TestAlone(t *testing.T) {
 	}
 }
 
-// Pods that are cold stay so when one of them is left out.
-func TestColdLoner(t *testing.T) {
+// TestColdOutlier checks that excluding an outlier does not make the other cold pods count as warm.
+func TestColdOutlier(t *testing.T) {
 	i := alone(t, windowsAt(240, 0.001))
 	for range 20 {
 		p := ofPods(Counts{}, Counts{15, 500}, Counts{4, 500}, Counts{4, 500})
 		p.Canary = make([]Counts, 1)
 		i.AddAlone(p)
 	}
-	if i.HasFailed() || len(i.Loners()) != 1 {
-		t.Errorf("got the decline %+v and the loners %v, want one loner and no failure", i.FatalDecline(), i.Loners())
+	if i.HasFailed() || len(i.Outliers()) != 1 {
+		t.Errorf("got the decline %+v and the outliers %v, want one outlier and no failure", i.FatalDecline(), i.Outliers())
 	}
 }
 
-// A decline keeps a step from passing until it has been over for two minutes.
+// TestDeclineEnds checks that a decline prevents a pass until it has been over for two minutes.
 func TestDeclineEnds(t *testing.T) {
 	i := alone(t, windowsAt(240, 0.001))
 	for _, stage := range []struct {

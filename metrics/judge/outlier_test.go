@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestMild: what a pod's own trouble can explain.
+// TestMild checks which error counts can be explained by a pod-specific problem.
 func TestMild(t *testing.T) {
 	for name, tc := range map[string]struct {
 		kind Kind
@@ -28,7 +28,7 @@ func TestMild(t *testing.T) {
 	}
 }
 
-// ofPods is a window of canary pods.
+// ofPods returns a window with per-pod counts for the canary.
 func ofPods(stable Counts, pods ...Counts) Pair {
 	p := pair(Counts{}, stable)
 	for _, pod := range pods {
@@ -38,29 +38,29 @@ func ofPods(stable Counts, pods ...Counts) Pair {
 	return p
 }
 
-// TestAppeal: who is to blame, the version or a pod? Each phase has the shares of bad events of
-// the canary's pods for ten minutes.
-func TestAppeal(t *testing.T) {
-	const ok, worse, gross = 0.001, 0.02, 0.1
+// TestOutlierCheck checks whether failures are attributed to the version or to a pod. Each phase lists the
+// error ratios of the canary pods for ten minutes.
+func TestOutlierCheck(t *testing.T) {
+	const ok, worse, severe = 0.001, 0.02, 0.1
 	const pass, fail = v1alpha1.VerdictPass, v1alpha1.VerdictFail
 	for name, tc := range map[string]struct {
-		phases [][]float64
-		want   v1alpha1.VerdictValue
-		lone   bool
-		loners []int
+		phases    [][]float64
+		want      v1alpha1.VerdictValue
+		singlePod bool
+		outliers  []int
 	}{
-		"OnlyPod":          {phases: [][]float64{{worse}}, want: fail, lone: true},
-		"OnlyPodRecovers":  {phases: [][]float64{{worse}, {ok}}, want: fail, lone: true},
-		"OnlyPodIsGross":   {phases: [][]float64{{gross}}, want: fail},
-		"OnlyPodGetsGross": {phases: [][]float64{{worse}, {gross}}, want: fail},
-		"SecondClears":     {phases: [][]float64{{worse}, {worse, ok}}, want: pass, loners: []int{0}},
+		"OnlyPod":          {phases: [][]float64{{worse}}, want: fail, singlePod: true},
+		"OnlyPodRecovers":  {phases: [][]float64{{worse}, {ok}}, want: fail, singlePod: true},
+		"OnlyPodIsGross":   {phases: [][]float64{{severe}}, want: fail},
+		"OnlyPodGetsGross": {phases: [][]float64{{worse}, {severe}}, want: fail},
+		"SecondClears":     {phases: [][]float64{{worse}, {worse, ok}}, want: pass, outliers: []int{0}},
 		"SecondConfirms":   {phases: [][]float64{{worse}, {worse, worse}}, want: fail},
 		"ConfirmsLater":    {phases: [][]float64{{worse}, {worse, ok}, {worse, worse}}, want: fail},
 		"SecondGoes":       {phases: [][]float64{{worse}, {worse, ok}, {worse}}, want: fail},
-		"LonerGetsGross":   {phases: [][]float64{{worse, ok}, {gross, ok}}, want: fail},
+		"OutlierGetsGross": {phases: [][]float64{{worse, ok}, {severe, ok}}, want: fail},
 		"FailureIsFinal":   {phases: [][]float64{{worse, worse}, {ok, ok}}, want: fail},
-		"TroubleMoves":     {phases: [][]float64{{worse, ok}, {ok, ok}, {ok, worse}}, want: pass, loners: []int{1}},
-		"TwoOfFive":        {phases: [][]float64{{ok, worse, ok, worse, ok}}, want: pass, loners: []int{1, 3}},
+		"TroubleMoves":     {phases: [][]float64{{worse, ok}, {ok, ok}, {ok, worse}}, want: pass, outliers: []int{1}},
+		"TwoOfFive":        {phases: [][]float64{{ok, worse, ok, worse, ok}}, want: pass, outliers: []int{1, 3}},
 		"TwoOfFour":        {phases: [][]float64{{ok, worse, ok, worse}}, want: fail},
 	} {
 		i := ordinary.Begin()
@@ -74,28 +74,28 @@ func TestAppeal(t *testing.T) {
 				i.Add(ofPods(Counts{2, 2000}, pods...))
 			}
 		}
-		if i.Verdict() != tc.want || i.IsLone() != tc.lone || tc.want == pass && !slices.Equal(slices.Sorted(slices.Values(i.Loners())), tc.loners) {
-			t.Errorf("%s: got %s, lone %t, without %v; want %s, %t, %v", name, i.Verdict(), i.IsLone(), i.Loners(), tc.want, tc.lone, tc.loners)
+		if i.Verdict() != tc.want || i.IsSinglePodFailure() != tc.singlePod || tc.want == pass && !slices.Equal(slices.Sorted(slices.Values(i.Outliers())), tc.outliers) {
+			t.Errorf("%s: got %s, single pod %t, without %v; want %s, %t, %v", name, i.Verdict(), i.IsSinglePodFailure(), i.Outliers(), tc.want, tc.singlePod, tc.outliers)
 		}
 	}
 }
 
-// TestLastPodDuringAppeal: a failure stands when the pod that could have cleared it is gone.
-func TestLastPodDuringAppeal(t *testing.T) {
+// TestLastPodDuringOutlierCheck checks that a failure stands if the pod that could have refuted it is deleted.
+func TestLastPodDuringOutlierCheck(t *testing.T) {
 	i, stable, worse := ordinary.Begin(), Counts{2, 2000}, Counts{4, 200}
 	for range 20 {
 		i.Add(ofPods(stable, worse, Counts{0, 1}))
 	}
 	if i.Verdict() != v1alpha1.VerdictNoFailure || !i.Suspected() {
-		t.Fatalf("beside a pod with few requests: got %s, suspected %t", i.Verdict(), i.Suspected())
+		t.Fatalf("with a second pod with few requests: got %s, suspected %t", i.Verdict(), i.Suspected())
 	}
-	if i.Add(ofPods(stable, worse)); !i.IsLone() {
-		t.Errorf("alone: got %s, want a lone failure", i.Verdict())
+	if i.Add(ofPods(stable, worse)); !i.IsSinglePodFailure() {
+		t.Errorf("alone: got %s, want a single-pod failure", i.Verdict())
 	}
 }
 
-// TestRareErrorsOfAllPods: leaving out the worst pods does not hide errors that are so rare that
-// each window has them in few pods.
+// TestRareErrorsOfAllPods checks that excluding the worst pods does not hide errors that affect all
+// pods, but only a few in each window.
 func TestRareErrorsOfAllPods(t *testing.T) {
 	for seed := range uint64(20) {
 		random, i := rand.New(rand.NewPCG(seed, 3)), ordinary.Begin()
@@ -112,13 +112,13 @@ func TestRareErrorsOfAllPods(t *testing.T) {
 	}
 }
 
-// TestEpisodes: mild trouble of a few stable pods before a release does not blunt the analysis.
+// TestEpisodes checks that mild problems of a few stable pods before a release do not reduce sensitivity.
 func TestEpisodes(t *testing.T) {
 	for troubled, sharp := range map[int]bool{1: true, 3: true, 6: false} {
 		random := rand.New(rand.NewPCG(4, 4))
-		past := lives(random, 9-troubled, even)
+		past := podHistories(random, 9-troubled, even)
 		for pod := range troubled {
-			past = append(past, life(random, func(window int) float64 {
+			past = append(past, podHistory(random, func(window int) float64 {
 				if window/40 == pod {
 					return 0.02
 				}
@@ -132,20 +132,21 @@ func TestEpisodes(t *testing.T) {
 	}
 }
 
-// TestLasting: pods that always differ add to the dispersion, but not to what a pass waits for.
+// TestLasting checks that persistent differences between pods increase the dispersion but do not delay a pass.
 func TestLasting(t *testing.T) {
 	random := rand.New(rand.NewPCG(4, 5))
 	var past Past
 	for _, share := range []float64{0.1, 0.15, 0.2} {
-		past = append(past, life(random, func(int) float64 { return share }))
+		past = append(past, podHistory(random, func(int) float64 { return share }))
 	}
 	if u := (Calibration{Tolerated: ordinary.Tolerated, Alpha: 0.01}).Control(past).Usual[0]; u.Dispersion < 3 || u.grouping() > 1.2 {
 		t.Errorf("got %+v", u)
 	}
 }
 
-// TestWitness: what the second of two pods is blamed for, when only the first reports bad events.
-func TestWitness(t *testing.T) {
+// TestPodAttribution checks how many bad events are attributed to the second of two pods if only the first
+// reports any.
+func TestPodAttribution(t *testing.T) {
 	for name, tc := range map[string]struct {
 		callers, first []float64
 		want           float64
@@ -156,7 +157,7 @@ func TestWitness(t *testing.T) {
 		"OnlyCallers":  {[]float64{0, 6, 0, 0}, []float64{0, 2, 0, 0}, 2},
 		"NoOldCredit":  {[]float64{0, 0, 4, 0}, []float64{9, 0, 0, 0}, 2},
 	} {
-		w, got := Witness{}, 0.0
+		w, got := PodAttribution{}, 0.0
 		for k, bad := range tc.callers {
 			pods := [][]Counts{{{tc.first[k], 60}}, {{0, 60}}, nil}
 			w.Reconcile([]Counts{{bad, 100}}, pods)

@@ -1,19 +1,19 @@
 package judge
 
-// Witness says what each canary pod did where callers count for all pods together, as in a mesh.
-// The pods' own proxies say which pod had a bad event. Bad events that only the callers saw, such
-// as refused connections, are spread over all pods, so that leaving one out cannot hide them.
-// The zero value is ready for the first window.
-type Witness struct{ accounts []account }
+// PodAttribution attributes events to individual canary pods if callers count all pods together, as in a
+// mesh. It uses the counts of the pods' own proxies. Bad events that only the callers saw, such as refused
+// connections, are spread over all pods, so that excluding a pod cannot hide them. The zero value is ready
+// to use.
+type PodAttribution struct{ accounts []account }
 
-// account matches the bad events of one question. Callers and pods are scraped at different
-// moments, so either may report an event one window before the other.
+// account matches the bad events of callers and pods at one threshold. They are scraped at different
+// times, so either side may report an event one window before the other.
 type account struct {
-	// callers and pods are what each reported in the last window, and the other has not.
+	// callers and pods hold each side's unmatched bad events from the last window.
 	callers, pods float64
 }
 
-// settle a window, and return the callers' bad events of the one before that no pod has reported.
+// settle processes a window. It returns the callers' bad events from the previous window that no pod reported.
 func (a *account) settle(callers, pods float64) (unexplained float64) {
 	unexplained = max(0, a.callers-pods)
 	open := max(0, callers-a.pods) - max(0, pods-a.callers)
@@ -22,9 +22,9 @@ func (a *account) settle(callers, pods float64) (unexplained float64) {
 }
 
 // Reconcile rewrites the pods' own counts of a window, so that they cover the callers' counts.
-func (w *Witness) Reconcile(callers []Counts, pods [][]Counts) {
-	if w.accounts == nil {
-		w.accounts = make([]account, len(callers))
+func (p *PodAttribution) Reconcile(callers []Counts, pods [][]Counts) {
+	if p.accounts == nil {
+		p.accounts = make([]account, len(callers))
 	}
 	for q, all := range callers {
 		own, running := Counts{}, 0.0
@@ -33,7 +33,7 @@ func (w *Witness) Reconcile(callers []Counts, pods [][]Counts) {
 				own, running = own.Plus(pod[q]), running+1
 			}
 		}
-		unexplained := w.accounts[q].settle(all.Bad, own.Bad)
+		unexplained := p.accounts[q].settle(all.Bad, own.Bad)
 		for _, pod := range pods {
 			switch {
 			case pod == nil:

@@ -1,0 +1,167 @@
+package judge
+
+import "math"
+
+// nonInferiorityTest accumulates evidence that a canary is better than a margin at every threshold.
+type nonInferiorityTest struct {
+	margin  Margin
+	control Control
+	// tolerant is true if the margin is increased as needed to let any tolerated canary pass.
+	tolerant       bool
+	ratios         []logRatios
+	canary, stable []Counts
+	// windows counts the windows since data became available, and before counts the earlier windows.
+	// Windows without scrapes or warm canary pods do not help to predict a pass.
+	windows, before float64
+	// outage is true if the stable version had an outage in the newest window.
+	outage bool
+	// pods is the latest nonzero number of canary pods.
+	pods int
+}
+
+// maxPassingRatio caps the canary-to-stable ratio that can pass as variation between pods. A user has to
+// decide on larger differences.
+const maxPassingRatio = 2
+
+// logRatios holds each alternative's log-likelihood ratio at one threshold.
+type logRatios struct {
+	// sums covers the accepted windows. last covers the newest window, which is dropped if an outage follows.
+	sums, last []float64
+	// earlier covers previous steps.
+	earlier []float64
+}
+
+func newNonInferiorityTest(margin Margin, c Comparison) nonInferiorityTest {
+	p := nonInferiorityTest{
+		margin: margin, control: c.Control, ratios: make([]logRatios, c.Questions),
+		canary: make([]Counts, c.Questions), stable: make([]Counts, c.Questions),
+	}
+	for i := range p.ratios {
+		p.ratios[i] = logRatios{sums: make([]float64, len(better)), last: make([]float64, len(better)), earlier: make([]float64, len(better))}
+	}
+	return p
+}
+
+// add processes a window. It ignores outages of the stable version, whose many bad events would wrongly
+// favor the canary. It also ignores the adjacent windows, because pods are scraped at different times
+// and the canary's part of the outage may fall there.
+func (p *nonInferiorityTest) add(pair Pair) {
+	cold := pair.All[0].Total > 0 && pair.Canary[0].Total == 0
+	if p.windows > 0 || pair.Stable[0].Total > 0 && !cold {
+		p.windows++
+	} else {
+		p.before++
+	}
+	if pair.Pods > 0 {
+		p.pods = pair.Pods
+	}
+	after, outage := p.outage, p.control.outage(pair.Stable)
+	p.outage = outage
+	for i, a := range p.ratios {
+		p.canary[i], p.stable[i] = p.canary[i].Plus(pair.Canary[i]), p.stable[i].Plus(pair.Stable[i])
+		if !outage {
+			for j, gain := range a.last {
+				a.sums[j] += gain
+			}
+		}
+		if clear(a.last); !outage && !after {
+			p.gains(i, pair, a.last)
+		}
+	}
+}
+
+// gains stores each alternative's log-likelihood ratio for one window and threshold in into.
+func (p *nonInferiorityTest) gains(threshold int, pair Pair, into []float64) {
+	margin, usual := p.margin, p.control.usual(threshold)
+	if p.tolerant {
+		// One pod less, so that a second pod never makes a pass harder than it was for the first.
+		tolerated := p.control.marginOf(threshold, pair.Pods-1)
+		tolerated.Relative = min(tolerated.Relative, max(p.control.Tolerated.Relative, maxPassingRatio))
+		margin = margin.beyond(tolerated, usual.Share)
+	}
+	for j, gain := range margin.gains(better, pair.Canary[threshold], pair.Stable[threshold], into) {
+		into[j] = gain / usual.grouping()
+	}
+}
+
+// dropNegativeEvidence discards the evidence against a pass, after an outlier pod is found to have caused it.
+func (p *nonInferiorityTest) dropNegativeEvidence() {
+	for _, a := range p.ratios {
+		for j := range a.sums {
+			a.sums[j], a.last[j], a.earlier[j] = max(0, a.sums[j]), max(0, a.last[j]), max(0, a.earlier[j])
+		}
+	}
+}
+
+// continued returns the test for the next step, which starts with the evidence so far.
+func (p *nonInferiorityTest) continued() nonInferiorityTest {
+	next := newNonInferiorityTest(p.margin, Comparison{Control: p.control, Questions: len(p.ratios)})
+	next.tolerant, next.outage = p.tolerant, p.outage
+	for i, a := range p.ratios {
+		for j := range better {
+			next.ratios[i].earlier[j] = a.earlier[j] + a.sums[j] + a.last[j]
+		}
+	}
+	return next
+}
+
+// alike returns the state that the test would have if the canary had matched the stable version.
+func (p *nonInferiorityTest) alike() *nonInferiorityTest {
+	other := newNonInferiorityTest(p.margin, Comparison{Control: p.control, Questions: len(p.ratios)})
+	other.windows, other.before, other.tolerant = p.windows, p.before, p.tolerant
+	for i, stable := range p.stable {
+		other.ratios[i].earlier = p.ratios[i].earlier
+		other.canary[i] = Counts{Total: p.canary[i].Total}
+		if stable.Total > 0 {
+			other.canary[i].Bad = stable.Bad * p.canary[i].Total / stable.Total
+		}
+	}
+	for i := range p.stable {
+		p.gains(i, Pair{Canary: other.canary, Stable: p.stable, Pods: p.pods}, other.ratios[i].sums)
+	}
+	return &other
+}
+
+// log returns the lowest log evidence of any threshold, because all thresholds must pass.
+func (p *nonInferiorityTest) log() float64 { return p.scaled(1) }
+
+// scaled extrapolates the log evidence to factor times this step's windows. Earlier steps help only
+// while this step favors a pass, because its higher load may expose a new fault.
+func (p *nonInferiorityTest) scaled(factor float64) float64 {
+	least := math.Inf(1)
+	for _, logRatios := range p.ratios {
+		own, all := 0.0, 0.0 // If they overflow, there is enough evidence for any pass.
+		for j, a := range better {
+			gain := factor * (logRatios.sums[j] + logRatios.last[j])
+			own += a.weight * exp(gain)
+			all += a.weight * exp(gain+logRatios.earlier[j])
+		}
+		if own < 1 {
+			all = min(own, all)
+		}
+		least = min(least, all)
+	}
+	return math.Log(least)
+}
+
+// windowsFor estimates the number of windows needed to reach the given log evidence and MinTotal events.
+func (p *nonInferiorityTest) windowsFor(log float64) float64 {
+	enough := func(factor float64) bool {
+		return factor*p.canary[0].Total >= MinTotal && p.scaled(factor) >= log
+	}
+	low, high := 0.0, 1.0
+	for ; !enough(high); high *= 2 {
+		if high > 1e6 {
+			return math.Inf(1)
+		}
+		low = high
+	}
+	for range 10 {
+		if middle := (low + high) / 2; enough(middle) {
+			high = middle
+		} else {
+			low = middle
+		}
+	}
+	return p.before + high*p.windows
+}
