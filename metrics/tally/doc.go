@@ -1,9 +1,6 @@
-// Package tally counts the events of the versions of a workload, out of raw samples of
-// counters and histograms.
+// Package tally counts the events of each version of a workload from raw counter and histogram samples.
 //
-// A Measure says what is counted: bad events among all events. A Party is a version, as
-// series name it. A History adds up what has come since the last look, so that a release
-// that lasts for days is not read from its beginning each time; whoever begins without one
-// and reads everything has the same sums. Past is what pods did before a release. What
-// the numbers mean is for package evaluate to say.
+// A Measure defines the bad and total events. A VersionSelector identifies the series of one version. A
+// History accumulates counts, so that each evaluation reads only recent samples. Past holds the counts
+// from before a release. Package evaluate interprets the results.
 package tally

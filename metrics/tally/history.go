@@ -15,115 +15,107 @@ import (
 )
 
 const (
-	// Settled is the age after which no more samples come.
+	// Settled is the age after which no late samples are expected.
 	Settled = 5 * time.Minute
-	// Portion is the longest time that is read at once, and histogramPortion that of histograms,
-	// of which each sample is as long as dozens of a counter. It is halved where the answer is
-	// too large, down to about leastPortion.
+	// Portion is the longest range of one counter query. histogramPortion is shorter, because histogram samples
+	// are much larger. If a response is too large, the range is halved, down to about leastPortion.
 	Portion, histogramPortion, leastPortion = 2 * time.Hour, 10 * time.Minute, 5 * time.Minute
-	// longestLag is how far behind a server may be whose samples all count. Of one
-	// that lags more, those of the gap count where no counter was reset in it.
+	// longestLag is the largest ingestion delay at which all samples are still read. With a longer
+	// delay, events in the gap are counted only if their counter was not reset.
 	longestLag = 6 * time.Hour
-	// LongestWarmUp leaves a pod from before the release warm at its start: of such a pod
-	// no more than lookback is read.
+	// LongestWarmUp caps the warm-up, so that a pod older than the release is warm when the release
+	// starts. Only Lookback of its earlier samples is read.
 	LongestWarmUp = Lookback - time.Minute
 )
 
-// History is what has been counted of a Ratio so far. It saves reading: a
-// release that lasts for days is not read from its beginning at each look. It
-// holds nothing but sums of samples, so that one who begins without it, and reads
-// them all, has the same.
+// History accumulates the counts of a Measure, so that a long release is not read from the beginning in
+// each evaluation. It is only a cache: a new History that reads all samples gets the same counts.
 type History struct {
 	start  time.Time
 	origin judge.Origin
-	// warmUp is how long after its first sample an owner is cold.
+	// warmUp is how long an owner counts as cold after its first sample.
 	warmUp time.Duration
-	// until is up to when all samples of the owners have been read. Newer ones may have
-	// been, and are read again.
+	// Until is the time up to which all samples have been read. Later samples are read again.
 	Until  time.Time
 	owners map[string]bool
 	series map[string]*tracked
 	// born is the time of the first sample of each owner.
 	born map[string]time.Time
-	// windows of each question, and what of them is of owners that are warm.
+	// windows holds the counts per threshold. warm includes only warm owners.
 	windows, warm []judge.Windows
-	// bad events of each question by owner.
+	// bad holds the bad events by threshold and owner.
 	bad []map[string]float64
-	// byPod are the events of each warm pod of the canary, nil for other parties.
+	// byPod holds the events of each warm canary pod. It is nil for stable pods and for Services.
 	byPod map[podKey]events
-	// torn are the questions that some histogram cannot answer.
-	torn []bool
-	// heard is up to when the source has samples of others. Owners without any until then
-	// had no events.
+	// splitsBucket marks the thresholds that fall inside a bucket of some histogram.
+	splitsBucket []bool
+	// Heard is the time of the source's newest sample for other series. Owners without samples up to
+	// that time had no events.
 	Heard time.Time
-	// totals is the number of counters of all events, and labels how many of them have each
-	// label.
+	// totals is the number of series of total events. labels counts those series by label name.
 	totals int
 	labels map[string]int
-	// metric is what these labels have been.
+	// metric holds the observed label values.
 	metric promql.Metric
-	// targets are the times of the first sample since start of each of those that have
-	// counted before, nil where all began with the release. besides is what is known of
-	// the series of the other version.
+	// targets holds the time of each target's first sample since start. It is nil if all counters began
+	// with the release. others is the freshness of the other version's series.
 	targets map[Target]time.Time
-	besides Freshness
-	// latest are the newest events of each owner: enough of them to tell whether it has work.
+	others  Freshness
+	// latest holds enough of each owner's newest events to determine whether the owner is busy.
 	latest map[string][]judge.Increase
 }
 
-// Freshness of series: the time of the newest sample, and that between two scrapes,
-// zero when it is not known yet.
+// Freshness holds the time of the newest sample and the scrape interval. Each is zero if unknown.
 type Freshness struct {
 	Newest   time.Time
 	Interval time.Duration
 }
 
-// tracked is one counter.
+// tracked is the state of one counter series.
 type tracked struct {
 	counter judge.Counter
 	owner   string
 	from    Target
-	// gaps between its last samples.
+	// gaps holds the intervals between the latest samples.
 	gaps []time.Duration
 }
 
-// keptGaps is how many gaps between samples are kept of a counter.
+// keptGaps is the maximum length of tracked.gaps.
 const keptGaps = 10
 
-// Counted is what the counters of one version say at a look.
+// Counted is a snapshot of one version's counts.
 type Counted struct {
 	Windows, Warm []judge.Windows
-	// owners with samples of the total.
+	// Owners is the set of owners that have samples of total events.
 	Owners map[string]bool
-	// Of those samples, and of those of the other version where its series are read too.
+	// Freshness also covers the other version's series, if they are read.
 	Freshness
-	// lives of the owners.
+	// Lives holds the lifetime of each owner.
 	Lives map[string]Life
-	// anyBad tells whether there is a counter of bad events at all.
+	// AnyBad is true if any series of bad events exists.
 	AnyBad bool
-	// totals is the number of counters of all events, and labels how many of them have each
-	// label.
+	// Totals is the number of series of total events. labels counts those series by label name.
 	Totals int
 	labels map[string]int
-	// metric is what these labels have been.
+	// Metric holds the observed label values.
 	Metric promql.Metric
-	// busy is since when each owner has had judge.MinTotal events, of those that have had so many
-	// and are still there. gone is how many are not.
+	// Busy maps each running owner with at least judge.MinTotal events to the start of its latest
+	// judge.MinTotal events. Gone is the number of owners that are no longer scraped.
 	Busy map[string]time.Time
 	Gone int
-	// culprits are, for each question, the owner with nearly all bad events, empty where
-	// there is none or only one owner.
+	// Culprits names the owner with nearly all bad events at each threshold. An entry is empty if there
+	// is no such owner, or only one owner.
 	Culprits []string
-	// byPod are the events of each warm pod of the canary.
+	// byPod holds the events of each warm canary pod.
 	byPod map[podKey]events
-	// torn are the questions that some histogram cannot answer.
+	// Torn marks the thresholds that fall inside a bucket of some histogram.
 	Torn []bool
-	// elsewhere is the time of the newest sample of bad events that others count than all
-	// events, such as an exporter, of owners that are there. Zero where there is none.
+	// Elsewhere is the time of the newest sample of bad events that a separate target, such as an
+	// exporter, reported for a running owner. It is zero if there is none.
 	Elsewhere time.Time
 }
 
-// culprit is the one of several owners with nearly all bad events, if there is one.
+// culprit returns the owner with more than 80% of the bad events, or "".
 func culprit(bad map[string]float64) string {
 	sum := 0.0
 	for _, n := range bad {
@@ -137,23 +129,21 @@ func culprit(bad map[string]float64) string {
 	return ""
 }
 
-// Of a question are its windows.
-func (c Counted) Of(question int) judge.Windows {
-	if question < len(c.Windows) {
-		return c.Windows[question]
+// Of returns the windows for a threshold.
+func (c Counted) Of(threshold int) judge.Windows {
+	if threshold < len(c.Windows) {
+		return c.Windows[threshold]
 	}
 	return judge.Windows{}
 }
 
-// CounterQuery reads the counters of owners between two times, which are no more than a portion
-// apart.
+// CounterQuery reads the counters of a set of owners, one limited time range at a time.
 type CounterQuery struct {
 	portion time.Duration
 	read    func(ctx context.Context, owners []string, from, to time.Time) (counters, error)
 }
 
-// newHistory is one of series that began with the release, as those of the canary's
-// pods: each counts from zero.
+// newHistory returns a History for series that start from zero in the release, such as those of canary pods.
 func newHistory(start time.Time, warmUp time.Duration) *History {
 	return &History{
 		start: start, origin: judge.Zero, warmUp: min(warmUp, LongestWarmUp), Until: start.Add(-Lookback),
@@ -162,17 +152,16 @@ func newHistory(start time.Time, warmUp time.Duration) *History {
 	}
 }
 
-// newOlderHistory is one of series that may be older than the release: those of the
-// stable pods, and those of others than pods, such as proxies that call them. The
-// scrapes around the start do not say on which side of it a request was.
+// newOlderHistory returns a History for series that may predate the release, such as those of stable
+// pods and proxies. It ignores the increase across the start, which may include earlier requests.
 func newOlderHistory(start time.Time, warmUp time.Duration) *History {
 	h := newHistory(start, warmUp)
 	h.targets, h.byPod = map[Target]time.Time{}, nil
 	return h
 }
 
-// from is where a series begins to count: at the start, or, where its counter may be
-// older than the release, at the first scrape since. What that one shows is left out.
+// from returns the time after which a series is counted. That is the start of the release or, if the
+// counter may be older, its target's first scrape in the release.
 func (h *History) from(s metrics.Series) time.Time {
 	if first, ok := h.targets[ScrapedFrom(s)]; ok {
 		return first
@@ -180,20 +169,19 @@ func (h *History) from(s metrics.Series) time.Time {
 	return h.start
 }
 
-// Count adds what has come since, and gives the counts up to now. An error leaves
-// what was counted until then. Reading something again counts nothing twice, as
-// each counter knows its last sample.
-func (h *History) Count(ctx context.Context, ask CounterQuery, owners []string, now time.Time) (Counted, error) {
+// Count reads new samples and returns the counts up to now. Progress is kept on error. Samples that are
+// read again are not counted twice.
+func (h *History) Count(ctx context.Context, query CounterQuery, owners []string, now time.Time) (Counted, error) {
 	unknown := slices.DeleteFunc(slices.Clone(owners), func(owner string) bool { return h.owners[owner] })
-	// An owner is named soon after its birth, so of a long release the end suffices.
+	// Owners are listed soon after they start, so a new owner has only recent samples.
 	from := Later(h.start.Add(-Lookback), h.Until.Add(-Portion))
-	if err := read(ctx, ask, unknown, from, h.Until, func(c counters, _ time.Time) { h.add(c) }); err != nil {
+	if err := read(ctx, query, unknown, from, h.Until, func(c counters, _ time.Time) { h.add(c) }); err != nil {
 		return Counted{}, err
 	}
 	for _, owner := range unknown {
 		h.owners[owner] = true
 	}
-	err := read(ctx, ask, owners, h.Until, now, func(c counters, end time.Time) {
+	err := read(ctx, query, owners, h.Until, now, func(c counters, end time.Time) {
 		h.add(c)
 		h.settle(end, now)
 	})
@@ -203,8 +191,8 @@ func (h *History) Count(ctx context.Context, ask CounterQuery, owners []string, 
 	return h.counted(), nil
 }
 
-// settle notes up to when all has been read, now that it has been up to end. It does so
-// portion by portion: a long release may take several looks to read.
+// settle advances Until after a read up to end. It is called for each chunk, because reading a long
+// release may take several evaluations.
 func (h *History) settle(end, now time.Time) {
 	border := settledAt(Later(h.fresh().Newest, h.Heard), now)
 	if border.After(end) {
@@ -213,15 +201,14 @@ func (h *History) settle(end, now time.Time) {
 	h.Until = Later(h.Until, border)
 }
 
-// read asks for the samples of owners between two times, in portions. Each is added with
-// the time of its end.
-func read(ctx context.Context, ask CounterQuery, owners []string, from, to time.Time, add func(c counters, end time.Time)) error {
-	for length := ask.portion; len(owners) > 0 && from.Before(to); {
+// read queries the owners' samples in chunks, and calls add with each chunk and its end time.
+func read(ctx context.Context, query CounterQuery, owners []string, from, to time.Time, add func(c counters, end time.Time)) error {
+	for length := query.portion; len(owners) > 0 && from.Before(to); {
 		end := from.Add(length)
 		if end.After(to) {
 			end = to
 		}
-		c, err := ask.read(ctx, owners, from, end)
+		c, err := query.read(ctx, owners, from, end)
 		if asked := end.Sub(from); TooLarge(err) && asked > leastPortion {
 			length = asked / 2
 			continue
@@ -235,14 +222,14 @@ func read(ctx context.Context, ask CounterQuery, owners []string, from, to time.
 	return nil
 }
 
-// TooLarge says that less has to be asked for at once.
+// TooLarge reports whether err means that a query exceeded a size limit.
 func TooLarge(err error) bool {
 	var failure *metrics.Error
 	return errors.As(err, &failure) && failure.Failure == metrics.AnswerTooLarge
 }
 
-// settledAt is up to when all samples have come. Of a server that lags behind,
-// these are only those before what it has, unless that is very long ago.
+// settledAt returns the time up to which all samples have arrived. It is relative to the server's newest
+// sample, to allow for ingestion delay, but at most longestLag before now.
 func settledAt(newest, now time.Time) time.Time {
 	if newest.After(now) {
 		newest = now
@@ -254,43 +241,42 @@ func settledAt(newest, now time.Time) time.Time {
 	return border
 }
 
-// add counts samples.
 func (h *History) add(c counters) {
 	if h.targets != nil {
-		all := slices.Concat(append([][]metrics.Series{c.total, c.besides}, c.bad...)...)
+		all := slices.Concat(append([][]metrics.Series{c.total, c.others}, c.bad...)...)
 		for from, first := range FirstScrapes(all, h.start) {
 			if at, ok := h.targets[from]; !ok || first.Before(at) {
 				h.targets[from] = first
 			}
 		}
-		h.besides = h.besides.with(c.besides)
+		h.others = h.others.with(c.others)
 	}
-	// All series of an owner tell its age, before any of them is counted.
+	// Determine each owner's age from all its series before counting any of them.
 	for _, series := range append([][]metrics.Series{c.total}, c.bad...) {
-		h.age(series)
+		h.noteFirstSamples(series)
 	}
 	origin := h.origin
 	if c.clocks {
 		origin = judge.Unknown
 	}
-	total, warm := h.grown(totalKey, c.total, origin, nil)
+	total, warm := h.increases(totalKey, c.total, origin, nil)
 	h.keepLatest()
 	for i, series := range c.bad {
 		if len(h.windows) == i {
 			h.windows = append(h.windows, judge.Windows{Start: h.start})
 			h.warm = append(h.warm, judge.Windows{Start: h.start})
 			h.bad = append(h.bad, map[string]float64{})
-			h.torn = append(h.torn, false)
+			h.splitsBucket = append(h.splitsBucket, false)
 		}
-		h.torn[i] = h.torn[i] || i < len(c.torn) && c.torn[i]
-		bad, warmBad := h.grown(badKeyOf(i), series, h.origin, h.bad[i])
+		h.splitsBucket[i] = h.splitsBucket[i] || i < len(c.splitsBucket) && c.splitsBucket[i]
+		bad, warmBad := h.increases(badKeyOf(i), series, h.origin, h.bad[i])
 		h.windows[i] = h.windows[i].Merge(judge.Count(h.start, bad, total))
 		h.warm[i] = h.warm[i].Merge(judge.Count(h.start, warmBad, warm))
 	}
 }
 
-// age notes when owners had their first sample.
-func (h *History) age(series []metrics.Series) {
+// noteFirstSamples records the time of each owner's first sample.
+func (h *History) noteFirstSamples(series []metrics.Series) {
 	for _, s := range series {
 		if len(s.Samples) > 0 {
 			h.born[s.Owner] = Earlier(h.born[s.Owner], s.Samples[0].Time)
@@ -298,9 +284,8 @@ func (h *History) age(series []metrics.Series) {
 	}
 }
 
-// grown is by how much series have grown since the start, and what of it is of owners
-// that are warm.
-func (h *History) grown(prefix string, series []metrics.Series, origin judge.Origin, owners map[string]float64) (all, warm []judge.Increase) {
+// increases returns the new increases of the series, for all owners and for warm owners.
+func (h *History) increases(prefix string, series []metrics.Series, origin judge.Origin, owners map[string]float64) (all, warm []judge.Increase) {
 	for _, s := range series {
 		k := prefix + key(s.Labels)
 		t, ok := h.series[k]
@@ -335,7 +320,7 @@ func (h *History) grown(prefix string, series []metrics.Series, origin judge.Ori
 	return all, warm
 }
 
-// keepLatest forgets the events of each owner that are older than the newest judge.MinTotal.
+// keepLatest trims each owner's events to the newest judge.MinTotal.
 func (h *History) keepLatest() {
 	for owner, events := range h.latest {
 		slices.SortFunc(events, func(a, b judge.Increase) int { return a.Time.Compare(b.Time) })
@@ -348,9 +333,8 @@ func (h *History) keepLatest() {
 	}
 }
 
-// work is since when each owner has had judge.MinTotal events, if it is still there, and how many
-// owners are not.
-func (h *History) work(there time.Time) (busy map[string]time.Time, gone int) {
+// work computes Counted.Busy and Counted.Gone. Owners without samples since cutoff are gone.
+func (h *History) work(cutoff time.Time) (busy map[string]time.Time, gone int) {
 	last := map[string]time.Time{}
 	for key, t := range h.series {
 		if sample, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
@@ -364,7 +348,7 @@ func (h *History) work(there time.Time) (busy map[string]time.Time, gone int) {
 			sum += i.Count
 		}
 		switch {
-		case at.Before(there):
+		case at.Before(cutoff):
 			gone++
 		case sum >= judge.MinTotal:
 			busy[owner] = h.latest[owner][0].Time
@@ -373,12 +357,12 @@ func (h *History) work(there time.Time) (busy map[string]time.Time, gone int) {
 	return busy, gone
 }
 
-// counted is what all counters say. It shares nothing that a later look changes.
+// counted returns a snapshot that later calls to Count do not modify.
 func (h *History) counted() Counted {
 	c := Counted{
 		Windows: slices.Clone(h.windows), Warm: slices.Clone(h.warm),
 		Totals: h.totals, labels: maps.Clone(h.labels), Metric: promql.Metric{}, Lives: map[string]Life{},
-		Owners: map[string]bool{}, Freshness: h.fresh(), Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.torn),
+		Owners: map[string]bool{}, Freshness: h.fresh(), Culprits: make([]string, len(h.bad)), Torn: slices.Clone(h.splitsBucket),
 	}
 	for key, t := range h.series {
 		if strings.HasPrefix(key, badKey) {
@@ -389,9 +373,9 @@ func (h *History) counted() Counted {
 		}
 	}
 	c.Metric.Add(h.metric)
-	there := c.Newest.Add(-MaxAge(c.Interval))
-	c.Elsewhere = h.elsewhere(there)
-	c.Busy, c.Gone = h.work(there)
+	cutoff := c.Newest.Add(-MaxAge(c.Interval))
+	c.Elsewhere = h.newestExternal(cutoff)
+	c.Busy, c.Gone = h.work(cutoff)
 	c.byPod = make(map[podKey]events, len(h.byPod))
 	for k, e := range h.byPod {
 		c.byPod[k] = slices.Clone(e)
@@ -404,14 +388,13 @@ func (h *History) counted() Counted {
 	return c
 }
 
-// elsewhere is the time of the newest sample of bad events that others count than all
-// events, of owners that were there at a time.
-func (h *History) elsewhere(there time.Time) time.Time {
+// newestExternal computes Counted.Elsewhere for the owners with samples after cutoff.
+func (h *History) newestExternal(cutoff time.Time) time.Time {
 	own, alive := map[Target]bool{}, map[string]bool{}
 	for key, t := range h.series {
 		if last, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
 			own[t.from] = true
-			alive[t.owner] = alive[t.owner] || last.Time.After(there)
+			alive[t.owner] = alive[t.owner] || last.Time.After(cutoff)
 		}
 	}
 	newest := time.Time{}
@@ -423,9 +406,9 @@ func (h *History) elsewhere(there time.Time) time.Time {
 	return newest
 }
 
-// fresh is the freshness of the counters of all events.
+// fresh returns the freshness of the series of total events.
 func (h *History) fresh() Freshness {
-	f := h.besides
+	f := h.others
 	var gaps []time.Duration
 	for key, t := range h.series {
 		if last, ok := t.counter.Last(); ok && !strings.HasPrefix(key, badKey) {
@@ -439,7 +422,7 @@ func (h *History) fresh() Freshness {
 	return f
 }
 
-// with is the freshness when more series have been read.
+// with returns f updated with the given series.
 func (f Freshness) with(series []metrics.Series) Freshness {
 	if last := Newest(series); last.After(f.Newest) {
 		f.Newest = last
@@ -450,7 +433,7 @@ func (f Freshness) with(series []metrics.Series) Freshness {
 	return f
 }
 
-// gapsWith are the last gaps when samples follow.
+// gapsWith returns the latest intervals between samples, including the given new samples.
 func (t *tracked) gapsWith(samples []metrics.Sample) []time.Duration {
 	last, ok := t.counter.Last()
 	gaps := t.gaps
@@ -467,12 +450,12 @@ func (t *tracked) gapsWith(samples []metrics.Sample) []time.Duration {
 	return gaps[max(0, len(gaps)-keptGaps):]
 }
 
-// The same series may be a counter of bad and of all events.
+// Key prefixes, which are needed because one series can count toward both bad and total events.
 const badKey, totalKey = "bad:", "total:"
 
-func badKeyOf(question int) string { return badKey + strconv.Itoa(question) }
+func badKeyOf(threshold int) string { return badKey + strconv.Itoa(threshold) }
 
-// key tells a series from others.
+// key returns a unique key for a label set.
 func key(labels map[string]string) string {
 	names, text := make([]string, 0, 16), make([]byte, 0, 512)
 	for name := range labels {
@@ -480,13 +463,13 @@ func key(labels map[string]string) string {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		const separator = "\xff" // In no UTF-8 text.
+		const separator = "\xff" // This byte never occurs in UTF-8.
 		text = append(append(append(append(text, name...), separator...), labels[name]...), separator...)
 	}
 	return string(text)
 }
 
-// Samples in the words of the judge.
+// Samples converts the samples of a series to judge.Sample.
 func Samples(s metrics.Series) []judge.Sample {
 	list := make([]judge.Sample, len(s.Samples))
 	for i, sample := range s.Samples {

@@ -13,44 +13,42 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// Measure is what is counted of a version: bad events among all events.
+// Measure defines which events are counted, and which of them are bad.
 type Measure struct {
-	// bad select the bad events, total all events. An event is bad when any of bad
-	// selects it. A histogram has only total.
+	// Bad and Total select the bad and total events. An event is bad if any selector in Bad matches it.
+	// Histograms use only Total.
 	Bad, Total []promql.Selector
-	// bounds of durations, in the unit of the histogram: for each of them, a slower event
-	// is a bad one.
+	// Bounds holds the latency thresholds, in the histogram's unit. An event is bad at each threshold it
+	// exceeds.
 	Bounds []float64
-	// least is by how much longer than with the stable version an event has to take.
+	// Least is the smallest slowdown that counts, in the histogram's unit.
 	Least float64
-	// perTime counts bad events by the seconds that pods ran.
+	// PerTime is true if bad events are counted per second of pod run time.
 	PerTime bool
-	// by are the counters of what carries the traffic, nil for those of pods.
+	// By describes the mesh or gateway counters. It is nil if the pods export the counters.
 	By *metrics.RequestCounters
 }
 
-// Key tells a measure from others that count something else.
+// Key returns a cache key for the measure.
 func (m Measure) Key() string { return fmt.Sprint(m.Bad, m.Total, m.Bounds, m.Least, m.PerTime) }
 
-// IsHistogram tells whether all events are those of histograms.
+// IsHistogram reports whether the measure reads histograms.
 func (m Measure) IsHistogram() bool { return len(m.Bad) == 0 && !m.PerTime }
 
-// Questions are how many shares of bad events there are.
-func (m Measure) Questions() int { return max(1, len(m.Bounds)) }
+// Thresholds returns the number of latency thresholds, or 1 if the measure has none.
+func (m Measure) Thresholds() int { return max(1, len(m.Bounds)) }
 
-// Within tells whether what a selector of bad events selects is among the total, as
-// far as the text shows.
+// Within reports whether bad is syntactically a subset of a selector in Total.
 func (m Measure) Within(bad promql.Selector) bool {
 	return slices.ContainsFunc(m.Total, bad.Within)
 }
 
-// among tells whether a series of the total is one of bad events.
-func (m Measure) among(labels map[string]string) bool {
+// isBadSeries reports whether a series selected by Total counts bad events.
+func (m Measure) isBadSeries(labels map[string]string) bool {
 	return slices.ContainsFunc(m.Bad, func(s promql.Selector) bool { return m.Within(s) && s.Matches(labels) })
 }
 
-// Renamed is a label by which bad events are selected, and which all counters of the stable
-// version have, but none of the canary's: empty if there is none.
+// Renamed returns a label that Bad requires and that all stable series but no canary series have, or "".
 func (m Measure) Renamed(canary, stable Counted) string {
 	if canary.Totals == 0 || stable.Totals == 0 {
 		return ""
@@ -65,28 +63,27 @@ func (m Measure) Renamed(canary, stable Counted) string {
 	return ""
 }
 
-// Separate tells whether bad events have metrics of their own.
+// Separate reports whether bad events use a different metric name than total events.
 func (m Measure) Separate() bool {
 	return slices.ContainsFunc(m.Bad, func(bad promql.Selector) bool {
 		return !slices.ContainsFunc(m.Total, func(total promql.Selector) bool { return total.Name() == bad.Name() })
 	})
 }
 
-// counters are samples of one version, and of all events of the other one where what
-// counts them is shared. There is a list of bad ones for each question.
+// counters holds the samples of one version, with a list of bad series per threshold. For proxy
+// counters, others holds the series of the other version.
 type counters struct {
-	bad            [][]metrics.Series
-	total, besides []metrics.Series
-	// clocks says that total are the seconds that passed, of which the first sample shows
-	// none.
+	bad           [][]metrics.Series
+	total, others []metrics.Series
+	// clocks is true if total holds timestamps in seconds, so that the first sample is not an increase.
 	clocks bool
-	// torn are the questions whose bound lies within a bucket that has events.
-	torn []bool
+	// splitsBucket marks the thresholds that fall inside a non-empty bucket.
+	splitsBucket []bool
 }
 
-// of an owner are its own.
+// of returns the counters of one owner.
 func (c counters) of(owner string) counters {
-	one := counters{besides: c.besides, clocks: c.clocks, total: ownedBy(owner, c.total)}
+	one := counters{others: c.others, clocks: c.clocks, total: ownedBy(owner, c.total)}
 	for _, bad := range c.bad {
 		one.bad = append(one.bad, ownedBy(owner, bad))
 	}
@@ -97,8 +94,8 @@ func ownedBy(owner string, series []metrics.Series) []metrics.Series {
 	return slices.DeleteFunc(slices.Clone(series), func(s metrics.Series) bool { return s.Owner != owner })
 }
 
-// Query gives what reads the counters of a version.
-func (m Measure) Query(source metrics.Source, party Party) CounterQuery {
+// Query returns a CounterQuery for the selected version.
+func (m Measure) Query(source metrics.Source, sel VersionSelector) CounterQuery {
 	portion, find := Portion, m.events
 	switch {
 	case len(m.Bounds) > 0:
@@ -107,35 +104,34 @@ func (m Measure) Query(source metrics.Source, party Party) CounterQuery {
 		find = m.overTime
 	}
 	return CounterQuery{portion: portion, read: func(ctx context.Context, names []string, from, to time.Time) (counters, error) {
-		r := scan{ctx: ctx, source: source, party: party, owners: party.Owners, from: from, to: to}
-		r.owners.Names = slices.Concat(names, party.Others)
+		r := scan{ctx: ctx, source: source, sel: sel, owners: sel.Owners, from: from, to: to}
+		r.owners.Names = slices.Concat(names, sel.Others)
 		return find(r)
 	}}
 }
 
-// scan is one question to a source.
+// scan holds the state of one read from a source.
 type scan struct {
 	ctx      context.Context //nolint:containedctx // It lives as long as one call.
 	source   metrics.Source
-	party    Party
+	sel      VersionSelector
 	owners   metrics.Owners
 	from, to time.Time
-	besides  []metrics.Series
+	others   []metrics.Series
 }
 
-// counters of a selector that are the version's own. Those of the other one are kept.
+// counters returns the selected version's series, and saves the other version's series in r.others.
 func (r *scan) counters(s promql.Selector) ([]metrics.Series, error) {
 	series, err := r.source.Counters(r.ctx, v1alpha1.Selector(s.String()), r.owners, r.from, r.to)
-	own, besides := r.party.split(series)
-	r.besides = append(r.besides, besides...)
-	return own, err //nolint:wrapcheck // The source says what was asked and what came.
+	own, others := r.sel.split(series)
+	r.others = append(r.others, others...)
+	return own, err //nolint:wrapcheck // Source errors already describe the query.
 }
 
-// events are bad and all events. Where the text shows that bad events are among all
-// events, one question has both, of the same scrapes.
+// events reads bad and total events. If Bad is a subset of Total, one query returns both, from the same scrapes.
 func (m Measure) events(r scan) (counters, error) {
 	var bad, total []metrics.Series
-	// Bad events first: a scrape that comes in between adds to the total only.
+	// Read bad events first, so that a scrape between the queries adds only to the total.
 	for _, s := range m.Bad {
 		if m.Within(s) {
 			continue
@@ -154,48 +150,48 @@ func (m Measure) events(r scan) (counters, error) {
 		total = append(total, series...)
 	}
 	for _, series := range total {
-		if m.among(series.Labels) {
+		if m.isBadSeries(series.Labels) {
 			bad = append(bad, series)
 		}
 	}
-	return counters{bad: [][]metrics.Series{bad}, total: total, besides: r.besides}, nil
+	return counters{bad: [][]metrics.Series{bad}, total: total, others: r.others}, nil
 }
 
-// slower are the events of histograms that took longer than each bound.
+// slower reads histograms and counts the events above each threshold.
 func (m Measure) slower(r scan) (counters, error) {
-	c := counters{bad: make([][]metrics.Series, len(m.Bounds)), torn: make([]bool, len(m.Bounds))}
+	c := counters{bad: make([][]metrics.Series, len(m.Bounds)), splitsBucket: make([]bool, len(m.Bounds))}
 	for _, s := range m.Total {
 		histograms, err := r.source.Histograms(r.ctx, v1alpha1.Selector(s.String()), r.owners, r.from, r.to)
 		if err != nil {
-			return counters{}, err //nolint:wrapcheck // The source says what was asked and what came.
+			return counters{}, err //nolint:wrapcheck // Source errors already describe the query.
 		}
-		m.count(&c, r.party, histograms)
+		m.count(&c, r.sel, histograms)
 	}
 	return c, nil
 }
 
-// count adds the events of histograms, by the version whose they are.
-func (m Measure) count(c *counters, party Party, histograms []metrics.Histogram) {
+// count converts histograms to counters and adds them to c.
+func (m Measure) count(c *counters, sel VersionSelector, histograms []metrics.Histogram) {
 	for _, h := range histograms {
 		all, _ := countsAbove(h, math.Inf(-1))
-		if party.Shared() && !slices.Contains(party.Names, h.Owner) {
-			c.besides = append(c.besides, all)
+		if sel.Shared() && !slices.Contains(sel.Names, h.Owner) {
+			c.others = append(c.others, all)
 			continue
 		}
 		c.total = append(c.total, all)
 		for i, bound := range m.Bounds {
-			above, torn := countsAbove(h, bound)
-			if party.Version == Canary && m.Feelable(bound) > bound {
-				above, torn = countsBeyond(h, m.Feelable(bound)), false
+			above, splitsBucket := countsAbove(h, bound)
+			if sel.Version == Canary && m.CanaryThreshold(bound) > bound {
+				above, splitsBucket = countsBeyond(h, m.CanaryThreshold(bound)), false
 			}
-			c.bad[i], c.torn[i] = append(c.bad[i], above), c.torn[i] || torn
+			c.bad[i], c.splitsBucket[i] = append(c.bad[i], above), c.splitsBucket[i] || splitsBucket
 		}
 	}
 }
 
-// Feelable is the duration from which on an event of the canary counts as slower than a bound.
-// Beside a longer one the least difference is less than a bucket.
-func (m Measure) Feelable(bound float64) float64 {
+// CanaryThreshold returns the threshold that applies to the canary, which is bound plus Least. Least is ignored
+// if it is below a quarter of bound, because it is then smaller than a bucket.
+func (m Measure) CanaryThreshold(bound float64) float64 {
 	const part = 0.25
 	if m.Least < part*bound {
 		return bound
@@ -203,8 +199,7 @@ func (m Measure) Feelable(bound float64) float64 {
 	return bound + m.Least
 }
 
-// countsBeyond is the counter of the events of a histogram that certainly took longer than a
-// bound. It may lie within a bucket.
+// countsBeyond returns a counter of the events in buckets entirely above bound.
 func countsBeyond(h metrics.Histogram, bound float64) metrics.Series {
 	s := metrics.Series{Owner: h.Owner, Labels: h.Labels, Samples: make([]metrics.Sample, len(h.Samples))}
 	for i, d := range h.Samples {
@@ -216,23 +211,22 @@ func countsBeyond(h metrics.Histogram, bound float64) metrics.Series {
 	return s
 }
 
-// countsAbove is the counter of the events of a histogram above a bound. It is torn when
-// the bound lies within a bucket: nobody knows on which side of it the events were.
-func countsAbove(h metrics.Histogram, bound float64) (s metrics.Series, torn bool) {
+// countsAbove returns a counter of the events above bound. splitsBucket is true if bound falls inside a
+// bucket, which makes the count unreliable.
+func countsAbove(h metrics.Histogram, bound float64) (s metrics.Series, splitsBucket bool) {
 	s = metrics.Series{Owner: h.Owner, Labels: h.Labels, Samples: make([]metrics.Sample, len(h.Samples))}
 	for i, d := range h.Samples {
 		above := 0.0
 		for j := len(d.Buckets) - 1; j >= 0 && d.Buckets[j].Upper > bound; j-- {
 			above += d.Buckets[j].Count
-			torn = torn || d.Buckets[j].Lower < bound
+			splitsBucket = splitsBucket || d.Buckets[j].Lower < bound
 		}
 		s.Samples[i] = metrics.Sample{Time: d.Time, Value: above}
 	}
-	return s, torn
+	return s, splitsBucket
 }
 
-// overTime are events and the seconds that the pods ran, which is how long they have
-// been scraped.
+// overTime reads the bad events and the pods' run time, which it derives from successful scrapes.
 func (m Measure) overTime(r scan) (counters, error) {
 	var bad []metrics.Series
 	for _, s := range m.Bad {
@@ -244,7 +238,7 @@ func (m Measure) overTime(r scan) (counters, error) {
 	}
 	up, err := r.source.Counters(r.ctx, "up", r.owners, r.from, r.to)
 	if err != nil {
-		return counters{}, err //nolint:wrapcheck // The source says what was asked and what came.
+		return counters{}, err //nolint:wrapcheck // Source errors already describe the query.
 	}
 	up = succeeded(up)
 	for _, s := range up {
@@ -255,7 +249,7 @@ func (m Measure) overTime(r scan) (counters, error) {
 	return counters{bad: [][]metrics.Series{bad}, total: up, clocks: true}, nil
 }
 
-// Kind of what is counted.
+// Kind returns the kind of metric.
 func (m Measure) Kind() judge.Kind {
 	switch {
 	case m.PerTime:
@@ -266,14 +260,14 @@ func (m Measure) Kind() judge.Kind {
 	return judge.Errors
 }
 
-// Totals are the counters of all events of some owners.
+// Totals returns the owners' counters of total events.
 func (m Measure) Totals(ctx context.Context, source metrics.Source, owners metrics.Owners, from, to time.Time) ([]metrics.Series, error) {
 	var all []metrics.Series
 	for _, s := range m.Total {
 		if m.IsHistogram() {
 			histograms, err := source.Histograms(ctx, v1alpha1.Selector(s.String()), owners, from, to)
 			if err != nil {
-				return nil, err //nolint:wrapcheck // The source says what was asked and what came.
+				return nil, err //nolint:wrapcheck // Source errors already describe the query.
 			}
 			for _, h := range histograms {
 				count, _ := countsAbove(h, math.Inf(-1))
@@ -283,7 +277,7 @@ func (m Measure) Totals(ctx context.Context, source metrics.Source, owners metri
 		}
 		series, err := source.Counters(ctx, v1alpha1.Selector(s.String()), owners, from, to)
 		if err != nil {
-			return nil, err //nolint:wrapcheck // The source says what was asked and what came.
+			return nil, err //nolint:wrapcheck // Source errors already describe the query.
 		}
 		all = slices.Concat(all, series)
 	}

@@ -9,37 +9,36 @@ import (
 )
 
 const (
-	// pastTime is how long before a release the stable pods are looked at, to know by how
-	// much pods differ that run the same version.
+	// pastTime is the period before a release from which the variation between stable pods is estimated.
 	pastTime = time.Hour
 )
 
-// Past is what some of the stable pods did in the hour before a release.
+// Past holds the counts of a subset of the stable pods in the hour before a release.
 type Past struct {
 	Pods []string
-	// rows are the windows of those with events, and rate how many events a second all of
-	// them had since the first one.
+	// Rows holds the windows of the pods that had events. Rate is their combined events per second since
+	// the first event.
 	Rows judge.Past
 	Rate float64
-	// Sum has the windows of all pods together.
+	// Sum holds the windows summed over all pods.
 	Sum [][]judge.Counts
-	// interval between two scrapes, zero when it is not known.
+	// Interval is the scrape interval, or zero if unknown.
 	Interval time.Duration
-	// controls by what metrics may differ in that count the same.
+	// controls caches the results of Control. Metrics with the same Measure may have different calibrations.
 	controls map[judge.Calibration]judge.Control
 }
 
-// PastReading of what pods did before a release. Where that is much, it takes several looks.
+// PastReading is a resumable read of a Past. A large read may take several evaluations.
 type PastReading struct {
 	Pods      []string
 	histories []*History
-	// until is up to when all has been read.
+	// until is the time up to which samples have been read.
 	until time.Time
 }
 
-// ReadOn reads on to the start of the release. An error leaves what was read until then.
-func (r *PastReading) ReadOn(ctx context.Context, ask CounterQuery, start time.Time) error {
-	return read(ctx, ask, r.Pods, r.until, start, func(c counters, end time.Time) {
+// ReadOn continues reading up to the start of the release. Progress is kept on error.
+func (r *PastReading) ReadOn(ctx context.Context, query CounterQuery, start time.Time) error {
+	return read(ctx, query, r.Pods, r.until, start, func(c counters, end time.Time) {
 		for i, pod := range r.Pods {
 			r.histories[i].add(c.of(pod))
 		}
@@ -47,8 +46,8 @@ func (r *PastReading) ReadOn(ctx context.Context, ask CounterQuery, start time.T
 	})
 }
 
-// Past is what has been read.
-func (r *PastReading) Past(questions int, start time.Time) *Past {
+// Past returns the counts read so far.
+func (r *PastReading) Past(thresholds int, start time.Time) *Past {
 	p := &Past{Pods: r.Pods, controls: map[judge.Calibration]judge.Control{}}
 	var gaps []time.Duration
 	for _, h := range r.histories {
@@ -63,7 +62,7 @@ func (r *PastReading) Past(questions int, start time.Time) *Past {
 		if _, total := c.Of(0).Since(h.start); total > 0 {
 			events += total
 			first = Earlier(first, c.Of(0).Windows[0].End.Add(-judge.WindowStep))
-			p.Rows = append(p.Rows, Spread(c.Warm, questions, step, int64(pastTime/step)+1))
+			p.Rows = append(p.Rows, Spread(c.Warm, thresholds, step, int64(pastTime/step)+1))
 		}
 	}
 	if p.Sum = p.Rows.Sum(); events > 0 {
@@ -72,7 +71,7 @@ func (r *PastReading) Past(questions int, start time.Time) *Past {
 	return p
 }
 
-// Control is what the pods have shown of how much pods differ.
+// Control returns the estimated variation between the pods.
 func (p *Past) Control(by judge.Calibration) judge.Control {
 	c, ok := p.controls[by]
 	if !ok {
@@ -82,26 +81,24 @@ func (p *Past) Control(by judge.Calibration) judge.Control {
 	return c
 }
 
-// StepFor is the step between windows for scrapes so far apart: as many windows as
-// it takes for each pod to have been scraped.
+// StepFor returns the smallest multiple of judge.WindowStep that covers a scrape interval.
 func StepFor(interval time.Duration) time.Duration {
-	steps := math.Ceil(float64(interval) / float64(judge.WindowStep) * 0.99) // They are not quite even.
+	steps := math.Ceil(float64(interval) / float64(judge.WindowStep) * 0.99) // Allow for jitter.
 	return time.Duration(max(1, steps)) * judge.WindowStep
 }
 
-// Spread gives the counts of each question in windows of a step, those without events
-// among them.
-func Spread(windows []judge.Windows, questions int, step time.Duration, number int64) [][]judge.Counts {
+// Spread regroups the counts of each threshold into windows of length step, including empty windows.
+func Spread(windows []judge.Windows, thresholds int, step time.Duration, number int64) [][]judge.Counts {
 	rows := make([][]judge.Counts, max(number, 0))
-	cells := make([]judge.Counts, len(rows)*questions)
+	cells := make([]judge.Counts, len(rows)*thresholds)
 	for i := range rows {
-		rows[i] = cells[i*questions : (i+1)*questions]
+		rows[i] = cells[i*thresholds : (i+1)*thresholds]
 	}
-	for question, w := range windows {
+	for threshold, w := range windows {
 		for _, window := range w.Windows {
-			// The k-th ends at start + k steps and holds that moment.
+			// A window includes its end time.
 			if k := int64((window.End.Sub(w.Start) - 1) / step); k < number {
-				c := &rows[k][question]
+				c := &rows[k][threshold]
 				*c = c.Plus(judge.Counts{Bad: window.Bad, Total: window.Total})
 			}
 		}
@@ -109,7 +106,7 @@ func Spread(windows []judge.Windows, questions int, step time.Duration, number i
 	return rows
 }
 
-// NewPastReading of what pods did before a release that began at start.
+// NewPastReading returns a PastReading for a release that began at start.
 func NewPastReading(pods []string, start time.Time, warmUp time.Duration) *PastReading {
 	start = start.Add(-pastTime)
 	r := &PastReading{Pods: pods, until: start.Add(-Lookback)}

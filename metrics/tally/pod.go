@@ -9,7 +9,8 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// events of one pod, in order of time. They are small because a canary may have hundreds of pods.
+// events holds one pod's events in chronological order. It is compact, because a canary may have
+// hundreds of pods.
 type events []event
 
 type event struct {
@@ -18,7 +19,7 @@ type event struct {
 	count  float32
 }
 
-// with an increase.
+// with adds an increase and returns the updated slice.
 func (e events) with(start time.Time, i judge.Increase) events {
 	window := int32((i.Time.Sub(start) - 1) / judge.WindowStep)
 	at, ok := slices.BinarySearchFunc(e, window, func(e event, window int32) int { return cmp.Compare(e.window, window) })
@@ -29,7 +30,7 @@ func (e events) with(start time.Time, i judge.Increase) events {
 	return e
 }
 
-// take removes the events up to a time after the start, and returns their number.
+// take removes the events up to the given offset from the start, and returns their count.
 func (e *events) take(until time.Duration) (count float64) {
 	for ; len(*e) > 0 && time.Duration((*e)[0].window)*judge.WindowStep < until; *e = (*e)[1:] {
 		count += float64((*e)[0].count)
@@ -37,19 +38,19 @@ func (e *events) take(until time.Duration) (count float64) {
 	return count
 }
 
-// podKey names the events of a pod: all of them, or the bad ones of a question.
+// podKey identifies a pod's total events, or its bad events at one threshold.
 type podKey struct{ pod, counted string }
 
-// PodReader reads what each pod of the canary did while it was warm, window by window.
+// PodReader iterates over the windows of a release and returns the counts of each warm canary pod.
 type PodReader struct {
-	// Names of the pods, in the order of their counts.
+	// Names lists the pods in the order in which Next returns their counts.
 	Names []string
 	start time.Time
 	pods  []podCursor
 	row   [][]judge.Counts
 }
 
-// podCursor has the events of a pod that are not read yet.
+// podCursor holds the unread events of a pod.
 type podCursor struct {
 	seen   time.Time
 	total  events
@@ -57,21 +58,21 @@ type podCursor struct {
 	counts []judge.Counts
 }
 
-// ByPod reads some of the questions from the start of the release.
-func (c Counted) ByPod(questions []int) *PodReader {
+// ByPod returns a PodReader for the given thresholds, positioned at the start of the release.
+func (c Counted) ByPod(thresholds []int) *PodReader {
 	r := &PodReader{Names: slices.Sorted(maps.Keys(c.Owners)), start: c.Of(0).Start, row: make([][]judge.Counts, len(c.Owners))}
 	for _, name := range r.Names {
-		pod := podCursor{seen: c.Lives[name].seen, total: c.byPod[podKey{name, totalKey}], counts: make([]judge.Counts, len(questions))}
-		for _, question := range questions {
-			pod.bad = append(pod.bad, c.byPod[podKey{name, badKeyOf(question)}])
+		pod := podCursor{seen: c.Lives[name].seen, total: c.byPod[podKey{name, totalKey}], counts: make([]judge.Counts, len(thresholds))}
+		for _, threshold := range thresholds {
+			pod.bad = append(pod.bad, c.byPod[podKey{name, badKeyOf(threshold)}])
 		}
 		r.pods = append(r.pods, pod)
 	}
 	return r
 }
 
-// Next window, which has a length and ends at a time after the start. A pod that is gone has no
-// counts. The result is valid until the next call.
+// Next returns the counts of the next window, which ends at offset end from the start. The entry of a
+// deleted pod is nil. The result is valid until the next call.
 func (r *PodReader) Next(length, end time.Duration) [][]judge.Counts {
 	gone := r.start.Add(end - length - MaxAge(length))
 	for i := range r.pods {
@@ -80,8 +81,8 @@ func (r *PodReader) Next(length, end time.Duration) [][]judge.Counts {
 			continue
 		}
 		total := pod.total.take(end)
-		for question := range pod.bad {
-			pod.counts[question] = judge.Counts{Bad: pod.bad[question].take(end), Total: total}
+		for threshold := range pod.bad {
+			pod.counts[threshold] = judge.Counts{Bad: pod.bad[threshold].take(end), Total: total}
 		}
 		r.row[i] = pod.counts
 	}

@@ -8,19 +8,16 @@ import (
 )
 
 const (
-	// Lookback is how long before the start a counter may have had its last
-	// sample, from which counting begins.
+	// Lookback is how far before the start to search for a counter's initial value.
 	Lookback = 5 * time.Minute
-	// minStale is how old the newest sample may be at least; staleScrapes how
-	// many scrapes may be missed where they are further apart.
+	// A sample is stale if it is older than both minStale and staleScrapes scrape intervals.
 	minStale     = 30 * time.Second
 	staleScrapes = 3
-	// Grace is how long after an exposure the first samples may take to come,
-	// before they are missing.
+	// Grace is how long to wait for the first samples after an exposure before reporting missing data.
 	Grace = 2 * time.Minute
 )
 
-// succeeded are the scrapes that brought something: up is 1 for these.
+// succeeded filters "up" series to the samples of successful scrapes.
 func succeeded(up []metrics.Series) []metrics.Series {
 	var series []metrics.Series
 	for _, s := range up {
@@ -32,7 +29,7 @@ func succeeded(up []metrics.Series) []metrics.Series {
 	return series
 }
 
-// Newest is the time of the newest sample.
+// Newest returns the time of the newest sample.
 func Newest(series []metrics.Series) time.Time {
 	last := time.Time{}
 	for _, s := range series {
@@ -45,8 +42,7 @@ func Newest(series []metrics.Series) time.Time {
 	return last
 }
 
-// intervalOf is the usual time between the last samples of series, zero when it
-// is not known yet.
+// intervalOf returns the median interval between the latest samples, or zero if it is unknown.
 func intervalOf(series []metrics.Series) time.Duration {
 	var gaps []time.Duration
 	for _, s := range series {
@@ -55,7 +51,7 @@ func intervalOf(series []metrics.Series) time.Duration {
 	return median(gaps)
 }
 
-// MaxAge is how old the newest sample may be: a few scrapes may be missed.
+// MaxAge returns the age at which a sample is stale. It allows for a few missed scrapes.
 func MaxAge(interval time.Duration) time.Duration {
 	if interval == 0 {
 		return Grace
@@ -63,19 +59,17 @@ func MaxAge(interval time.Duration) time.Duration {
 	return max(minStale, staleScrapes*interval)
 }
 
-// Target is what was scraped. Prometheus names it on each series. Two jobs that scrape
-// one address are two targets: the series of each begin when that job does. The pod is
-// there for series that lack these labels.
+// Target identifies a scrape target. Two jobs that scrape the same address are separate targets, because
+// their series begin at different times. The pod distinguishes series without job and instance labels.
 type Target struct{ job, instance, pod string }
 
-// ScrapedFrom is the target of a series.
+// ScrapedFrom returns the target of a series.
 func ScrapedFrom(s metrics.Series) Target {
 	return Target{job: s.Labels["job"], instance: s.Labels["instance"], pod: s.Labels["pod"]}
 }
 
-// FirstScrapes are the times of the first sample of each target that is not before
-// start. A series that begins later began at zero, as its target was there and did not
-// have it.
+// FirstScrapes returns the time of each target's first sample at or after start. A series that appears
+// later must have started from zero, because the target did not export it before.
 func FirstScrapes(series []metrics.Series, start time.Time) map[Target]time.Time {
 	first := map[Target]time.Time{}
 	for _, s := range series {
@@ -87,13 +81,13 @@ func FirstScrapes(series []metrics.Series, start time.Time) map[Target]time.Time
 			if at, ok := first[from]; !ok || sample.Time.Before(at) {
 				first[from] = sample.Time
 			}
-			break // The others are later.
+			break // Samples are sorted by time.
 		}
 	}
 	return first
 }
 
-// Earlier gives the earlier of two times, of which a zero one is none.
+// Earlier returns the earlier of two times, ignoring a zero time.
 func Earlier(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
@@ -101,7 +95,7 @@ func Earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// Later gives the later of two times, of which a zero one is none.
+// Later returns the later of two times.
 func Later(a, b time.Time) time.Time {
 	if b.After(a) {
 		return b
@@ -109,10 +103,10 @@ func Later(a, b time.Time) time.Time {
 	return a
 }
 
-// Life of an owner is from its first sample to its newest one.
+// Life is the period from an owner's first sample to its newest sample.
 type Life struct{ born, seen time.Time }
 
-// Serving between two times were so many warm owners, and perhaps cold ones.
+// Serving returns the number of warm owners that ran between from and to, and whether any cold owner did.
 func (c Counted) Serving(from, to time.Time, warmUp time.Duration) (warm int, cold bool) {
 	for _, life := range c.Lives {
 		switch {
@@ -136,7 +130,7 @@ func (c Counted) HasBirth(from, to time.Time) bool {
 	return false
 }
 
-// median of durations, zero of none.
+// median sorts list and returns its median, or zero if it is empty.
 func median(list []time.Duration) time.Duration {
 	if len(list) == 0 {
 		return 0

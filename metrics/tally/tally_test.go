@@ -15,12 +15,12 @@ import (
 
 var start = time.Unix(1_000_000, 0)
 
-// source has the counters of some pods, each scraped every 15 s since long before.
+// source is a fake whose pods have been scraped every 15 seconds since an hour before start.
 type source struct {
 	metrics.Source
-	// served and failed are requests a scrape, by pod.
+	// served and failed hold the requests per scrape, by pod.
 	served, failed map[string]float64
-	// restarted is when a pod began to count from zero again.
+	// restarted holds the time of each pod's counter reset.
 	restarted map[string]time.Time
 	down      bool
 	asked     time.Duration
@@ -64,43 +64,43 @@ func selector(t *testing.T, text string) []promql.Selector {
 	return []promql.Selector{s}
 }
 
-// TestHistory: what is counted does not depend on when it was looked at.
+// TestHistory checks that the counts do not depend on how often Count is called.
 func TestHistory(t *testing.T) {
 	s := &source{
 		served: map[string]float64{"a": 10, "b": 20}, failed: map[string]float64{"b": 1},
 		restarted: map[string]time.Time{"a": start.Add(10 * time.Minute)},
 	}
 	m := tally.Measure{Bad: selector(t, `requests_total{code="500"}`), Total: selector(t, `requests_total`)}
-	party := tally.Party{Names: []string{"a", "b"}, Version: tally.Stable}
-	look := func(h *tally.History, after time.Duration) tally.Counted {
+	sel := tally.VersionSelector{Names: []string{"a", "b"}, Version: tally.Stable}
+	count := func(h *tally.History, after time.Duration) tally.Counted {
 		t.Helper()
-		c, err := h.Count(t.Context(), m.Query(s, party), party.Names, start.Add(after))
+		c, err := h.Count(t.Context(), m.Query(s, sel), sel.Names, start.Add(after))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return c
 	}
-	often := party.History(start, 0)
+	often := sel.History(start, 0)
 	for after := time.Minute; after < 30*time.Minute; after += time.Minute {
-		look(often, after)
+		count(often, after)
 	}
 	s.down = true
-	if _, err := often.Count(t.Context(), m.Query(s, party), party.Names, start.Add(30*time.Minute)); err == nil {
+	if _, err := often.Count(t.Context(), m.Query(s, sel), sel.Names, start.Add(30*time.Minute)); err == nil {
 		t.Error("a source that does not answer is no error")
 	}
 	s.down, s.asked = false, 0
-	c := look(often, 30*time.Minute)
+	c := count(often, 30*time.Minute)
 	if s.asked > 20*time.Minute {
-		t.Errorf("the last of many looks reads %s of samples again", s.asked)
+		t.Errorf("the last of many evaluations reads %s of samples again", s.asked)
 	}
-	once := look(party.History(start, 0), 30*time.Minute)
+	once := count(sel.History(start, 0), 30*time.Minute)
 	for name, c := range map[string]tally.Counted{"often": c, "once": once} {
-		// The scrape around the start does not say on which side of it a request was.
+		// The total is inexact, because events can be lost around the start and the counter reset.
 		if bad, total := c.Of(0).Since(start); bad != 120 || total < 3580 || total > 3600 {
-			t.Errorf("looked at %s: %v of %v failed, want 120 of about 3590", name, bad, total)
+			t.Errorf("counted %s: %v of %v failed, want 120 of about 3590", name, bad, total)
 		}
 		if c.Culprits[0] != "b" || len(c.Owners) != 2 || c.Interval != scrape || !c.Newest.Equal(start.Add(30*time.Minute)) {
-			t.Errorf("looked at %s: got %+v", name, c)
+			t.Errorf("counted %s: got %+v", name, c)
 		}
 	}
 	if warm, cold := c.Serving(start, start.Add(time.Minute), 0); warm != 2 || cold {
@@ -108,34 +108,33 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// TestPast: the hour before a release shows by how much pods differ.
+// TestPast checks the pod count, event rate and scrape interval read from the hour before a release.
 func TestPast(t *testing.T) {
 	s := &source{served: map[string]float64{"a": 10, "b": 20, "idle": 0}}
 	m := tally.Measure{Bad: selector(t, `requests_total{code="500"}`), Total: selector(t, `requests_total`)}
-	party := tally.Party{Names: []string{"a", "b", "idle"}, Version: tally.Stable}
-	reading := tally.NewPastReading(party.Names, start, 0)
-	if err := reading.ReadOn(t.Context(), m.Query(s, party), start); err != nil {
+	sel := tally.VersionSelector{Names: []string{"a", "b", "idle"}, Version: tally.Stable}
+	reading := tally.NewPastReading(sel.Names, start, 0)
+	if err := reading.ReadOn(t.Context(), m.Query(s, sel), start); err != nil {
 		t.Fatal(err)
 	}
-	past := reading.Past(m.Questions(), start)
+	past := reading.Past(m.Thresholds(), start)
 	if len(past.Rows) != 2 || past.Interval != scrape || past.Rate < 1.9 || past.Rate > 2.1 {
 		t.Errorf("%d pods had events, %v a second, scraped every %s; want 2, 2 and %s", len(past.Rows), past.Rate, past.Interval, scrape)
 	}
 }
 
-// TestShared: where proxies count for a Service, the series of the other version tell
-// since when they do.
+// TestShared checks that a selector for proxy counters covers the Services of both versions.
 func TestShared(t *testing.T) {
 	by := &metrics.RequestCounters{ServiceLabel: "service"}
 	m := tally.Measure{Total: selector(t, `requests_total`), By: by, Bounds: []float64{1, 2}}
-	party := tally.Party{Owners: metrics.Owners{Namespace: "shop", NamespaceLabel: "namespace", Label: "service"}, Names: []string{"web-canary"}, Others: []string{"web"}, Version: tally.Canary}
-	if !party.Shared() || party.Kind() != "Service" || party.Key() == (tally.Party{}).Key() {
-		t.Errorf("the party is %+v, of kind %s", party, party.Kind())
+	sel := tally.VersionSelector{Owners: metrics.Owners{Namespace: "shop", NamespaceLabel: "namespace", Label: "service"}, Names: []string{"web-canary"}, Others: []string{"web"}, Version: tally.Canary}
+	if !sel.Shared() || sel.Kind() != "Service" || sel.Key() == (tally.VersionSelector{}).Key() {
+		t.Errorf("the version selector is %+v, of kind %s", sel, sel.Kind())
 	}
-	if m.Kind() != judge.Durations || m.Questions() != 2 || !m.IsHistogram() {
+	if m.Kind() != judge.Durations || m.Thresholds() != 2 || !m.IsHistogram() {
 		t.Errorf("the measure is %+v", m)
 	}
-	if got, want := party.Describe(m.Total), `requests_total{namespace="shop",service=~"web|web-canary"}`; got != want {
+	if got, want := sel.Describe(m.Total), `requests_total{namespace="shop",service=~"web|web-canary"}`; got != want {
 		t.Errorf("described as %s, want %s", got, want)
 	}
 }
