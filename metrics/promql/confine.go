@@ -12,13 +12,12 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Scope is the series of one namespace.
+// Scope describes the series that belong to one namespace.
 type Scope struct {
 	Namespace string
-	// Labels assign a series to the namespace if one of them holds its name. The first is the
-	// one that Confine adds. There must be at least one.
+	// Labels lists the labels that can hold the namespace. Confine adds the first. Labels must not be empty.
 	Labels []string
-	// PodLabel holds the name of a pod.
+	// PodLabel is the label that holds the pod name.
 	PodLabel string
 }
 
@@ -39,9 +38,8 @@ func ScopeOf(spec *v1alpha1.PrometheusSource, template, namespace string) *Scope
 	return &Scope{Namespace: namespace, Labels: names, PodLabel: podLabel}
 }
 
-// Confine returns a query that reads only series of the scope. It adds the namespace to each
-// selector that lacks it. It returns an error if that would hide that a selector is meant for
-// other series.
+// Confine returns a query that reads only series in the scope, by adding the namespace to each selector
+// that lacks it. It returns an error if that could silently empty a selector meant for other series.
 //
 // The result is printed from the syntax tree, so the server never sees the original text.
 func (s Scope) Confine(query string) (string, error) {
@@ -70,8 +68,8 @@ func (s Scope) Check(query string) error {
 	return err
 }
 
-// outside parses a query and returns the selectors that are not limited to the scope. The grammar
-// has no experimental functions, so nothing but a selector reads series, as info() would.
+// outside parses a query and returns the selectors that are not limited to the scope. Only selectors can
+// read series, because experimental functions such as info() are disabled.
 func (s Scope) outside(query string) (parser.Expr, []*parser.VectorSelector, error) {
 	expr, err := grammar.ParseExpr(query)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 
 var team = Scope{Namespace: "team", Labels: []string{"namespace", "exported_namespace", "k8s.namespace.name"}, PodLabel: "pod"}
 
-// confined maps queries to what is sent for them.
+// confined maps queries to the expected result of Confine.
 var confined = map[string]string{
 	`sum(r)`:                        `sum(r{namespace="team"})`,
 	`{__name__=~".+"}`:              `{__name__=~".+",namespace="team"}`,
@@ -59,7 +59,7 @@ func TestConfine(t *testing.T) {
 	}
 }
 
-// FuzzConfine: no selector in the text that is sent matches a series of another namespace.
+// FuzzConfine checks that every selector in a confined query is limited to the namespace.
 func FuzzConfine(f *testing.F) {
 	for _, queries := range []map[string]string{confined, refused} {
 		for query := range queries {

@@ -1,10 +1,7 @@
-// Package promql reads and makes the PromQL of analysis templates: selectors of
-// counters, and queries with placeholders.
+// Package promql parses and builds the selectors and queries of analysis templates.
 //
-// It stands on the parser of Prometheus itself, so that what is refused here is
-// what a server would refuse, with the same words, without a server. Text is
-// never put together by hand: values go in as label matchers or as string
-// literals, which the code quotes. Whatever a value holds, it stays one value.
+// It uses the Prometheus parser, so it rejects the same queries as a server, with the same messages.
+// Values are inserted only as label matchers or quoted string literals, so they cannot inject PromQL.
 //
-// Everything here is pure and safe for use by several goroutines.
+// All functions are pure and safe for concurrent use.
 package promql

@@ -11,8 +11,7 @@ import (
 // Division is a quotient within a query.
 type Division struct{ Dividend, Divisor string }
 
-// Divisions of series by series in a query, the outermost first. A query that cannot be parsed has
-// none.
+// Divisions returns the vector-by-vector divisions in a query, outermost first, or nil if the query is invalid.
 func Divisions(query string) []Division {
 	var found []Division
 	inspect(query, func(node parser.Node) {
@@ -24,7 +23,7 @@ func Divisions(query string) []Division {
 	return found
 }
 
-// Counts tells whether a query counts events: by what goes with counters and histograms alone.
+// Counts reports whether a query calls a function that applies only to counters or histograms.
 func Counts(query string) bool {
 	counts := false
 	inspect(query, func(node parser.Node) {
@@ -35,7 +34,7 @@ func Counts(query string) bool {
 	return counts
 }
 
-// Alternative tells whether a query has the operator or, by which it may have a value in any case.
+// Alternative reports whether a query uses the "or" operator, which can supply a default value.
 func Alternative(query string) bool {
 	there := false
 	inspect(query, func(node parser.Node) {
@@ -45,8 +44,7 @@ func Alternative(query string) bool {
 	return there
 }
 
-// Selectors in a query, in order, without their ranges and offsets. Those without a name are left
-// out.
+// Selectors returns the selectors in a query that have a metric name, without their ranges and offsets.
 func Selectors(query string) []Selector {
 	var found []Selector
 	inspect(query, func(node parser.Node) {
@@ -60,7 +58,7 @@ func Selectors(query string) []Selector {
 	return found
 }
 
-// Narrowed is a query whose selectors have one more condition: that a label matches a pattern.
+// Narrowed returns the query with the matcher label=~pattern added to every selector.
 func Narrowed(query, label, pattern string) (string, error) {
 	matcher, err := labels.NewMatcher(labels.MatchRegexp, label, pattern)
 	if err != nil {
@@ -79,7 +77,7 @@ func Narrowed(query, label, pattern string) (string, error) {
 	return expr.String(), nil
 }
 
-// inspect calls for each node of a query.
+// inspect visits each node of a query. It does nothing if the query is invalid.
 func inspect(query string, call func(node parser.Node)) {
 	expr, err := grammar.ParseExpr(query)
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/prometheus/prometheus/util/strutil"
 )
 
-// placeholder is what is replaced in the text of a string literal.
+// placeholder matches a {{name}} inside a string literal.
 var placeholder = regexp.MustCompile(`\{\{([^{}]*)\}\}`)
 
-// Check parses a query, with or without placeholders, and refuses one that can
-// give neither a vector nor a scalar.
+// Check returns an error unless the query parses and yields an instant vector or a scalar. The query may
+// contain placeholders.
 func Check(query string) error {
 	expr, err := grammar.ParseExpr(query)
 	if err != nil {
@@ -45,8 +45,7 @@ var (
 	quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
 )
 
-// Placeholders are the names in {{ }} inside the string literals of a query,
-// sorted, each once.
+// Placeholders returns the sorted, unique names of the placeholders in a query's string literals.
 func Placeholders(query string) []string {
 	names := map[string]bool{}
 	for _, l := range literals(query) {
@@ -57,10 +56,8 @@ func Placeholders(query string) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// Expand replaces the placeholders in the string literals of a query by their
-// values. The literals are quoted anew, so that a value cannot end its literal;
-// the rest of the query stays as it is. A placeholder without a value is an
-// error that names those there are.
+// Expand replaces the placeholders in a query's string literals with their values. It requotes each
+// literal, so a value cannot escape it. The error for an unknown placeholder lists the available names.
 func Expand(query string, values map[string]string) (string, error) {
 	var out strings.Builder
 	done := 0
@@ -78,14 +75,14 @@ func Expand(query string, values map[string]string) (string, error) {
 	}
 	out.WriteString(query[done:])
 	expanded := out.String()
-	// A value may break what is around it, such as a regular expression.
+	// A value can still make the query invalid, for example inside a regular expression.
 	if err := Check(expanded); err != nil {
 		return "", err
 	}
 	return expanded, nil
 }
 
-// replace puts the values into the text of one literal.
+// replace expands the placeholders in one literal.
 func replace(text string, values map[string]string) (string, error) {
 	var missing string
 	replaced := placeholder.ReplaceAllStringFunc(text, func(match string) string {
@@ -102,8 +99,7 @@ func replace(text string, values map[string]string) (string, error) {
 	return replaced, nil
 }
 
-// literal is a string literal in a query: its place, and its text without
-// quotes and escapes.
+// literal holds the position and unquoted text of a string literal.
 type literal struct {
 	start, end int
 	text       string
@@ -123,8 +119,7 @@ func Comments(query string) []string {
 	}
 }
 
-// literals of a query, in order, up to the first thing that is not PromQL. What
-// comes after is found by Check.
+// literals returns the string literals of a query. It stops at the first lexical error, which Check reports.
 func literals(query string) []literal {
 	var found []literal
 	lexer := parser.Lex(query)

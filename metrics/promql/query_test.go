@@ -88,7 +88,7 @@ func TestExpand(t *testing.T) {
 	}
 }
 
-// tokens of a query: the kinds, and apart the texts of the string literals.
+// tokens returns the token types of a query and the texts of its string literals.
 func tokens(query string) (kinds []parser.ItemType, texts []string) {
 	lexer := parser.Lex(query)
 	for {
@@ -108,8 +108,7 @@ func tokens(query string) (kinds []parser.ItemType, texts []string) {
 	}
 }
 
-// FuzzExpand: whatever a value holds, the query keeps its structure. Only the
-// texts of literals change, and only by the replacement.
+// FuzzExpand checks that no value changes the structure of a query, and that only placeholders are replaced.
 func FuzzExpand(f *testing.F) {
 	for _, v := range []string{"shop", `"`, `"}`, "`", `\`, "'", "\n", "{{namespace}}", "\x00", "\xff", "#", "😀"} {
 		f.Add(`sum(up{a="{{args.x}}",b='{{args.x}}',c=~"y"}) # "`, v)

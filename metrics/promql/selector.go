@@ -13,14 +13,13 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// grammar is stable PromQL: what every server of the last years understands.
+// grammar parses PromQL without experimental features, so that any recent server accepts the queries.
 var grammar = parser.NewParser(parser.Options{})
 
-// Selector selects series: a metric name and conditions on labels.
+// Selector is a metric name with label matchers.
 type Selector struct {
 	name string
-	// matchers on labels other than the name. Never changed once made, as copies
-	// of a Selector share them.
+	// matchers excludes the metric name. It must not be modified, because copies of a Selector share it.
 	matchers []*labels.Matcher
 }
 
@@ -48,16 +47,16 @@ func ParseSelector(text string) (Selector, error) {
 	return s, nil
 }
 
-// Name of the metric.
+// Name returns the metric name.
 func (s Selector) Name() string { return s.name }
 
-// Named is the selector with the same conditions on another metric.
+// Named returns a selector with the same matchers and a different metric name.
 func (s Selector) Named(name string) Selector {
 	s.name = name
 	return s
 }
 
-// Also is the selector that selects another value of a label, too, where it selects a first one.
+// Also returns a selector in which each positive matcher on label that accepts first also accepts other.
 func (s Selector) Also(label, first, other string) Selector {
 	s.matchers = slices.Clone(s.matchers)
 	for i, m := range s.matchers {
@@ -73,10 +72,10 @@ func (s Selector) Also(label, first, other string) Selector {
 	return s
 }
 
-// Bare is the selector of all series of the metric.
+// Bare returns the selector without its label matchers.
 func (s Selector) Bare() Selector { return Selector{name: s.name} }
 
-// AnyName is the query for the series of all metrics that meet the conditions.
+// AnyName formats the selector without its metric name.
 func (s Selector) AnyName() string {
 	conditions := make([]string, len(s.matchers))
 	for i, m := range s.matchers {
@@ -85,7 +84,7 @@ func (s Selector) AnyName() string {
 	return "{" + strings.Join(conditions, ",") + "}"
 }
 
-// WithPattern returns the selector narrowed to series whose label matches a regular expression.
+// WithPattern returns the selector restricted to series whose label matches a regular expression.
 func (s Selector) WithPattern(label, pattern string) (Selector, error) {
 	m, err := labels.NewMatcher(labels.MatchRegexp, label, pattern)
 	if err != nil {
@@ -95,22 +94,22 @@ func (s Selector) WithPattern(label, pattern string) (Selector, error) {
 	return s, nil
 }
 
-// Having returns the selector narrowed to series that have a label.
+// Having returns the selector restricted to series that have the label.
 func (s Selector) Having(label string) Selector {
 	s.matchers = append(slices.Clip(s.matchers), labels.MustNewMatcher(labels.MatchNotEqual, label, ""))
 	return s
 }
 
-// OfWorkload is the selector narrowed to series whose label names a pod that a Deployment has or
-// has had.
+// OfWorkload returns the selector restricted to series whose label names a current or former pod of a
+// Deployment.
 func (s Selector) OfWorkload(label, workload string) Selector {
 	m := labels.MustNewMatcher(labels.MatchRegexp, label, PodsOf(workload))
 	s.matchers = append(s.matchers[:len(s.matchers):len(s.matchers)], m)
 	return s
 }
 
-// With is the selector narrowed to series whose label has one of the values.
-// Without any value it selects nothing. Without a label it is unchanged.
+// With returns the selector restricted to series whose label has one of the values. If there are no
+// values, the result matches nothing. If label is empty, s is returned unchanged.
 func (s Selector) With(label string, values ...string) Selector {
 	if label == "" {
 		return s
@@ -123,7 +122,7 @@ func (s Selector) With(label string, values ...string) Selector {
 	return s
 }
 
-// Matches tells whether the selector selects a series with these labels.
+// Matches reports whether the selector matches a series with the given labels.
 func (s Selector) Matches(series map[string]string) bool {
 	if series[model.MetricNameLabel] != s.name {
 		return false
@@ -136,16 +135,16 @@ func (s Selector) Matches(series map[string]string) bool {
 	return true
 }
 
-// Condition of a selector on a label.
+// Condition describes a positive label matcher.
 type Condition struct {
 	Label, Value string
-	// Equal says that the label has to have the value as it is written.
+	// Equal is true for the = operator, and false for =~.
 	Equal bool
-	// Pattern is the condition with the value as a regular expression.
+	// Pattern is the matcher formatted with the =~ operator.
 	Pattern string
 }
 
-// Conditions of the selector, but for those that a label may not have a value.
+// Conditions returns the selector's = and =~ matchers.
 func (s Selector) Conditions() []Condition {
 	var list []Condition
 	for _, m := range s.matchers {
@@ -157,7 +156,7 @@ func (s Selector) Conditions() []Condition {
 	return list
 }
 
-// Needs are the names of the labels without which no series is selected.
+// Needs returns the labels that a series must have in order to match.
 func (s Selector) Needs() []string {
 	var names []string
 	for _, m := range s.matchers {
@@ -168,8 +167,7 @@ func (s Selector) Needs() []string {
 	return names
 }
 
-// Within tells whether every series that s selects is selected by wide too, as
-// far as the text shows: same metric, and every condition of wide is in s.
+// Within reports whether s has the metric name and all matchers of wide, and so selects a subset of its series.
 func (s Selector) Within(wide Selector) bool {
 	if s.name != wide.name {
 		return false
@@ -186,12 +184,12 @@ func (s Selector) Within(wide Selector) bool {
 	return true
 }
 
-// Range is the query for the raw samples of the last d, in whole milliseconds.
+// Range formats the selector as a range vector selector, with d in whole milliseconds.
 func (s Selector) Range(d time.Duration) string {
 	return fmt.Sprintf("%s[%dms]", s, d.Milliseconds())
 }
 
-// String is the selector in PromQL.
+// String formats the selector as PromQL.
 func (s Selector) String() string {
 	name := s.name
 	parts := make([]string, 0, len(s.matchers)+1)
@@ -208,7 +206,7 @@ func (s Selector) String() string {
 	return name + "{" + strings.Join(parts, ",") + "}"
 }
 
-// print is a condition in PromQL.
+// print formats a matcher as PromQL.
 func print(m *labels.Matcher) string {
 	name := m.Name
 	if !plainName.MatchString(name) || strings.Contains(name, ":") {
@@ -217,15 +215,14 @@ func print(m *labels.Matcher) string {
 	return name + m.Type.String() + quote(m.Value)
 }
 
-// quote is the literal of a text. It is ASCII: the lexer of PromQL takes the
-// replacement character U+FFFD for a broken one unless it is escaped.
+// quote returns text as an ASCII string literal. The PromQL lexer rejects an unescaped U+FFFD.
 func quote(text string) string { return strconv.QuoteToASCII(text) }
 
-// plainName is a metric name that needs no quotes.
+// plainName matches metric names that need no quotes.
 var plainName = regexp.MustCompile(`^[a-zA-Z_:][a-zA-Z0-9_:]*$`)
 
-// PodsOf is a regular expression that matches the names of the pods of a Deployment: its own, that
-// of a version, and five characters.
+// PodsOf returns a regular expression for a Deployment's pod names, which consist of the Deployment's
+// name, a template hash and five characters.
 func PodsOf(deployment string) string { return AnyOf([]string{deployment}) + "-[a-z0-9]+-[a-z0-9]{5}" }
 
 // nothing is a regular expression that no name of a Kubernetes object matches:
@@ -233,9 +230,8 @@ func PodsOf(deployment string) string { return AnyOf([]string{deployment}) + "-[
 // label.
 const nothing = "-"
 
-// AnyOf is a regular expression that matches each of the values and nothing
-// else. A byte that is not UTF-8, which no name of an object has, stands for a
-// question mark: no expression may hold it.
+// AnyOf returns a regular expression that matches exactly the given values. Invalid UTF-8 is not allowed
+// in a regular expression or an object name, so it is replaced with a question mark.
 func AnyOf(values []string) string {
 	if len(values) == 0 {
 		return nothing

@@ -138,8 +138,8 @@ func TestWithin(t *testing.T) {
 	}
 }
 
-// FuzzParseSelector: what is accepted prints as PromQL that means the same, and
-// narrowing it by any pod selects no other pod.
+// FuzzParseSelector checks that a selector with an added pod matcher survives formatting and parsing,
+// and selects a subset of the original.
 func FuzzParseSelector(f *testing.F) {
 	for _, s := range []string{`r`, `r{a="1",b!~"x|y"}`, "r{a=`\\`}", `{"a.b",c='"'}`, `r{a="\x00\u2028"}`, `r{`, `r{a="1"} or r`} {
 		f.Add(s, "web-1")

@@ -12,10 +12,10 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 )
 
-// Metric is what is known of the labels of a metric's series: the values of each.
+// Metric maps each label of a metric to the set of its observed values.
 type Metric map[string]map[string]bool
 
-// Describe gives the labels of a metric, given those of its series.
+// Describe returns the Metric for the given label sets.
 func Describe(series []map[string]string) Metric {
 	m := Metric{}
 	for _, s := range series {
@@ -34,7 +34,7 @@ func (m Metric) See(series map[string]string) {
 	}
 }
 
-// Add adds what is known of another metric, or of other series. They share nothing afterwards.
+// Add copies the labels and values of other into m.
 func (m Metric) Add(other Metric) {
 	for name, values := range other {
 		if m[name] == nil {
@@ -44,20 +44,19 @@ func (m Metric) Add(other Metric) {
 	}
 }
 
-// Unmet says why no series of a metric can ever be selected, given those that there are, and
-// what to write instead. It is empty where such a series may yet come, as that of the first
-// failure of a service.
+// Unmet explains why the selector can never match a series of m, and suggests a fix. It returns "" if a
+// matching series may still appear, for example after a service's first failure.
 func (s Selector) Unmet(m Metric) string {
 	for _, c := range s.matchers {
 		if c.Matches("") {
-			continue // A series without the label is selected, too.
+			continue // The matcher also accepts series without the label.
 		}
 		values, ok := m[c.Name]
 		switch {
-		case !ok && ofFailure.MatchString(c.Name):
+		case !ok && failureLabel.MatchString(c.Name):
 		case !ok:
 			return s.withoutLabel(c, m)
-		case may(c, values):
+		case canMatch(c, values):
 		default:
 			return s.withoutValue(c, values)
 		}
@@ -65,12 +64,12 @@ func (s Selector) Unmet(m Metric) string {
 	return ""
 }
 
-// ofFailure are names of labels that only series of failures have, such as error_type: the server
-// takes a label without a value for none.
-var ofFailure = regexp.MustCompile(`(?i)err|exception|fail|fault|reason|cause|flag`)
+// failureLabel matches labels that often exist only on series of failures, such as error_type. Prometheus
+// drops labels with empty values.
+var failureLabel = regexp.MustCompile(`(?i)err|exception|fail|fault|reason|cause|flag`)
 
-// Idle says that conditions of a selector which wide does not have select nothing less, since
-// no series has their labels. It is empty where they do.
+// Idle explains that the matchers that s adds to wide have no effect, because no series has their
+// labels. It returns "" if they do have an effect.
 func (s Selector) Idle(wide Selector, m Metric) string {
 	own, missing := 0, ""
 	for _, c := range s.matchers {
@@ -89,13 +88,13 @@ func (s Selector) Idle(wide Selector, m Metric) string {
 	return missing
 }
 
-// withoutLabel says that no series has the label of a condition.
+// withoutLabel explains that no series has the matcher's label.
 func (s Selector) withoutLabel(c *labels.Matcher, m Metric) string {
 	text := fmt.Sprintf("no series of %s has the label %s", s.name, c.Name)
 	names := slices.Sorted(maps.Keys(m))
 	for _, name := range names {
-		// Another label whose values are of the kind that is looked for is the one that is meant.
-		if name != model.MetricNameLabel && len(vocabulary(m[name])) > 0 && may(renamed(c, name), m[name]) {
+		// Suggest another label that has the right kind of values.
+		if name != model.MetricNameLabel && len(vocabulary(m[name])) > 0 && canMatch(renamed(c, name), m[name]) {
 			return text + ": write " + print(renamed(c, name))
 		}
 	}
@@ -103,14 +102,14 @@ func (s Selector) withoutLabel(c *labels.Matcher, m Metric) string {
 	return text + ": there are " + strings.Join(names, ", ")
 }
 
-// withoutValue says that no series can have the value that a condition asks for.
+// withoutValue explains that no series can have a value that the matcher accepts.
 func (s Selector) withoutValue(c *labels.Matcher, values map[string]bool) string {
 	text := fmt.Sprintf("no series of %s can match %s", s.name, print(c))
-	if pattern, err := labels.NewMatcher(labels.MatchRegexp, c.Name, c.Value); err == nil && c.Type == labels.MatchEqual && IsPattern(c.Value) && may(pattern, values) {
+	if pattern, err := labels.NewMatcher(labels.MatchRegexp, c.Name, c.Value); err == nil && c.Type == labels.MatchEqual && IsPattern(c.Value) && canMatch(pattern, values) {
 		return text + ": write " + print(pattern)
 	}
 	if class := regexp.MustCompile(`^([1-5])[xX]{2}$`).FindStringSubmatch(c.Value); class != nil {
-		if pattern := labels.MustNewMatcher(labels.MatchRegexp, c.Name, class[1]+".."); may(pattern, values) {
+		if pattern := labels.MustNewMatcher(labels.MatchRegexp, c.Name, class[1]+".."); canMatch(pattern, values) {
 			return text + ": write " + print(pattern)
 		}
 	}
@@ -119,13 +118,13 @@ func (s Selector) withoutValue(c *labels.Matcher, values map[string]bool) string
 	return text + ": its values are such as " + strings.Join(some[:min(len(some), shown)], ", ")
 }
 
-// renamed is a condition on another label.
+// renamed returns a copy of a matcher with a different label name.
 func renamed(c *labels.Matcher, name string) *labels.Matcher {
-	return labels.MustNewMatcher(c.Type, name, c.Value) // Its value has been compiled before.
+	return labels.MustNewMatcher(c.Type, name, c.Value) // The value has already compiled once.
 }
 
-// may tells whether a condition can select a series, given the values that its label has had.
-func may(c *labels.Matcher, values map[string]bool) bool {
+// canMatch reports whether a matcher could ever match a label with the given observed values.
+func canMatch(c *labels.Matcher, values map[string]bool) bool {
 	for v := range values {
 		if c.Matches(v) {
 			return true
@@ -135,21 +134,21 @@ func may(c *labels.Matcher, values map[string]bool) bool {
 		if slices.ContainsFunc(words, c.Matches) {
 			return true
 		}
-		// Of HTTP's codes all are known. Beside words such as OK or 0 a service may have words of its
-		// own, but hardly codes of another kind.
-		if slices.ContainsFunc(slices.Collect(maps.Keys(values)), ofHTTP.MatchString) || slices.ContainsFunc(slices.Concat(vocabularies...), c.Matches) {
+		// The set of HTTP codes is fixed. A label with values such as OK or 0 may also have custom
+		// values, but is unlikely to have codes from another set.
+		if slices.ContainsFunc(slices.Collect(maps.Keys(values)), httpStatus.MatchString) || slices.ContainsFunc(slices.Concat(vocabularies...), c.Matches) {
 			return false
 		}
 	}
-	// Any other value may come, but for one that was never meant as it is written.
+	// Any other value is possible, except a regular expression used with the = operator.
 	return c.Type != labels.MatchEqual || !IsPattern(c.Value)
 }
 
-// ofHTTP are codes of HTTP, and their classes.
-var ofHTTP = regexp.MustCompile(`^[1-5](\d\d|[xX]{2})$`)
+// httpStatus matches HTTP status codes and classes, such as 503 and 5xx.
+var httpStatus = regexp.MustCompile(`^[1-5](\d\d|[xX]{2})$`)
 
-// vocabularies are all values that labels of some kinds may have: codes of HTTP and their
-// classes, those of gRPC in its three spellings, and truth.
+// vocabularies lists well-known sets of label values: HTTP status codes and classes, gRPC codes in three
+// spellings, and Booleans.
 var vocabularies = [][]string{
 	append(numbers(100, 599), "0", "000"),
 	{"1xx", "2xx", "3xx", "4xx", "5xx"},
@@ -170,8 +169,7 @@ func numbers(from, to int) []string {
 	return list
 }
 
-// vocabulary is what a label with some values may be, as far as these tell: nothing where it
-// may be anything.
+// vocabulary returns the union of the well-known sets that contain all the values, or nil if there is none.
 func vocabulary(values map[string]bool) []string {
 	var words []string
 	for _, all := range vocabularies {
@@ -186,8 +184,8 @@ func vocabulary(values map[string]bool) []string {
 	return words
 }
 
-// pattern is what regular expressions have, and hardly any other value of a label.
+// pattern matches syntax that is common in regular expressions and rare in literal label values.
 var pattern = regexp.MustCompile(`[^.]\.\.($|[^./])|\.[*+?{]|\||^\^|\$$|\\[dswDSW.]|\w\[\w`)
 
-// IsPattern tells whether a value looks like a regular expression.
+// IsPattern reports whether a value looks like a regular expression.
 func IsPattern(value string) bool { return pattern.MatchString(value) }

@@ -2,7 +2,7 @@ package promql
 
 import "testing"
 
-// TestUnmet tells a selector that is wrong from one of events that have not happened yet.
+// TestUnmet checks that a wrong selector is distinguished from a selector whose events have not occurred yet.
 func TestUnmet(t *testing.T) {
 	codes := []map[string]string{{"__name__": "r", "code": "200", "path": "/a", "pod": "web-1"}, {"__name__": "r", "code": "404", "path": "/b", "pod": "web-1"}}
 	calls := []map[string]string{{"__name__": "r", "grpc_code": "OK", "pod": "web-1"}}
@@ -17,15 +17,15 @@ func TestUnmet(t *testing.T) {
 		"HealthyOne":     {"nor with this code", `r{code="503"}`, codes, ""},
 		"HealthyWord":    {"any word may come", `r{result="failed"}`, jobs, ""},
 		"HealthyCall":    {"a call may yet fail", `r{grpc_code=~"Internal|Unavailable"}`, calls, ""},
-		"HealthyOwnWord": {"a service may have words of its own beside OK", `r{grpc_code="ERROR"}`, calls, ""},
-		"HealthyOwnCode": {"or codes beside 0", `r{code="1001"}`, []map[string]string{{"__name__": "r", "code": "0"}}, ""},
+		"HealthyOwnWord": {"a service may have words of its own in addition to OK", `r{grpc_code="ERROR"}`, calls, ""},
+		"HealthyOwnCode": {"or codes other than 0", `r{code="1001"}`, []map[string]string{{"__name__": "r", "code": "0"}}, ""},
 		"HealthyClass":   {"a class is a value, too", `r{status=~"5.."}`, classes, ""},
 		"HealthyPath":    {"a path with a dot is no pattern", `r{path="/v1.2/a"}`, codes, ""},
 		"ErrorLabel":     {"only errors have this label", `r{error_type!=""}`, codes, ""},
 		"ErrorCode":      {"whatever its values are", `r{error_type=~"5.."}`, codes, ""},
 		"Absent":         {"a label that has to be absent", `r{flag!="x"}`, codes, ""},
 		"Label":          {"the label has another name", `r{status=~"5.."}`, codes, `no series of r has the label status: write code=~"5.."`},
-		"LabelOnly":      {"nobody knows which", `r{outcome="failed"}`, jobs, `no series of r has the label outcome: there are result`},
+		"LabelOnly":      {"no label can be suggested", `r{outcome="failed"}`, jobs, `no series of r has the label outcome: there are result`},
 		"Equal":          {"a pattern behind an equals sign", `r{code="5.."}`, codes, `no series of r can match code="5..": write code=~"5.."`},
 		"EqualPath":      {"whatever the label", `r{path="/api/.*"}`, codes, `no series of r can match path="/api/.*": write path=~"/api/.*"`},
 		"EqualList":      {"or the pattern", `r{code="500|503"}`, codes, `no series of r can match code="500|503": write code=~"500|503"`},
@@ -47,7 +47,7 @@ func TestUnmet(t *testing.T) {
 	}
 }
 
-// TestIdle: conditions on labels that no series has select everything or nothing.
+// TestIdle checks that negative matchers on nonexistent labels are reported.
 func TestIdle(t *testing.T) {
 	m := Describe([]map[string]string{{"__name__": "r", "code": "200", "path": "/"}})
 	for text, want := range map[string]string{
@@ -72,7 +72,7 @@ func TestIdle(t *testing.T) {
 	}
 }
 
-// TestIsPattern: what is taken for a pattern is hardly ever meant as it is written.
+// TestIsPattern checks that ordinary label values are not mistaken for regular expressions.
 func TestIsPattern(t *testing.T) {
 	for value, want := range map[string]bool{
 		"5..": true, "2..|3..": true, "/api/.*": true, "50[234]": true, `\\d+`: true, "^a": true, "a$": true, "api|web": true, "web-.+": true,
@@ -84,7 +84,7 @@ func TestIsPattern(t *testing.T) {
 	}
 }
 
-// TestParts: what a query divides, and which series it asks for.
+// TestParts checks Divisions, Selectors, Counts and Alternative.
 func TestParts(t *testing.T) {
 	const query = `1 - (sum(rate(a{x="1"}[5m] offset 1h)) / sum(rate(a[5m])) / 60)`
 	if d := Divisions(query); len(d) != 1 || d[0] != (Division{`sum(rate(a{x="1"}[5m] offset 1h))`, `sum(rate(a[5m]))`}) {
