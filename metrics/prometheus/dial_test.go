@@ -20,7 +20,8 @@ func resolverAt(address net.Addr) *net.Resolver {
 	}}
 }
 
-// A NetworkPolicy drops or rejects packets. The error must name the step that failed.
+// TestDialErrors checks that the error names the failed step if packets are dropped or rejected, as by a
+// NetworkPolicy.
 func TestDialErrors(t *testing.T) {
 	listen := func() net.PacketConn {
 		conn, err := net.ListenPacket("udp", "127.0.0.1:0")

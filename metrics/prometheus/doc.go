@@ -1,16 +1,11 @@
-// Package prometheus reads metrics from a server with the query API of
-// Prometheus.
+// Package prometheus reads metrics from a server that implements the Prometheus query API.
 //
-// The server is not trusted to be well: it may be slow, lie, answer in part or
-// without end. So each query has a time-out, waits for its turn in a fair queue,
-// and reads no more than a limit; and whatever is not exactly the answer to the
-// question is an error with a reason in a word. No error shows a body, a header
-// or a secret. What a server says is wrong with a query is shown, shortened.
+// The server may be slow, or send wrong, partial or endless responses. Each query therefore has a timeout and a
+// size limit, and waits in a fair queue. Any unexpected response is an error with a reason. Errors never contain
+// a body, header or secret, but do include the server's truncated message about an invalid query.
 //
-// Counters are read as the raw samples that were stored: a range selector in an
-// instant query gives those. The pods and the namespace are added to selectors
-// as conditions, by code. Histograms are read in the same way, native ones where
-// there are any.
+// Counters and histograms are read as raw samples, using a range selector in an instant query. Matchers
+// for the pods and the namespace are added to the parsed selector. Native histograms are preferred.
 //
 // If the source isolates namespaces, every query is parsed before it is sent, and
 // refused unless each of its selectors is limited to the namespace.

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// withTransport is a source whose server is a round tripper.
+// withTransport returns a Source that sends its requests to rt.
 func withTransport(t *testing.T, rt http.RoundTripper) *Source {
 	t.Helper()
 	client, err := api.NewClient(api.Config{Address: "http://prometheus.test", RoundTripper: bounded{next: rt, maxBytes: DefaultMaxBytes}})
@@ -22,14 +22,13 @@ func withTransport(t *testing.T, rt http.RoundTripper) *Source {
 	}
 	return &Source{
 		spec:    v1alpha1.PrometheusSource{PodLabel: "pod", NamespaceLabel: "namespace"},
-		timeout: 5 * time.Second, gate: newGate(1), api: promv1.NewAPI(client), closer: rt,
+		timeout: 5 * time.Second, fairQueue: newFairQueue(1), api: promv1.NewAPI(client), closer: rt,
 	}
 }
 
-// tlsAskingForClients asks clients for a certificate and takes any.
+// tlsAskingForClients returns a TLS configuration that requests a client certificate and accepts any.
 func tlsAskingForClients() *tls.Config {
 	return &tls.Config{ClientAuth: tls.RequestClientCert, MinVersion: tls.VersionTLS12}
 }
 
-// shopOwners are pods of the namespace shop.
 func shopOwners(pods []string) metrics.Owners { return metrics.Owners{Namespace: "shop", Names: pods} }

@@ -17,20 +17,18 @@ import (
 )
 
 const (
-	// timePerHistogramQuery bounds one query instead of timePerQuery: a sample has dozens
-	// of buckets, and each is as long as a sample of a counter.
+	// timePerHistogramQuery replaces timePerQuery for histograms, whose samples are dozens of times larger.
 	timePerHistogramQuery = 10 * time.Minute
 
-	// A classic histogram is a counter for each bucket, named with this suffix. The label
-	// is its upper bound.
+	// bucketSuffix and bucketLabel identify the bucket series of a classic histogram.
 	bucketSuffix = "_bucket"
 	bucketLabel  = "le"
-	// countSuffix ends the name of a classic histogram's counter of all events.
+	// countSuffix identifies the count series of a classic histogram.
 	countSuffix = "_count"
 )
 
-// Histograms implements metrics.Source. Whose series have no native histogram is asked
-// for a classic one, so that owners of both kinds can be compared.
+// Histograms implements metrics.Source. It falls back to the classic histogram for owners without a
+// native histogram, so that both kinds can be compared.
 func (s *Source) Histograms(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
 	parsed, owners, err := s.parse(selector, owners)
 	if err != nil {
@@ -63,7 +61,7 @@ func (s *Source) Histograms(ctx context.Context, selector v1alpha1.Selector, own
 	return all, nil
 }
 
-// native reads the samples that are histograms themselves.
+// native reads native histograms.
 func (s *Source) native(ctx context.Context, namespace string, selector promql.Selector, over span, budget *int) ([]metrics.Histogram, error) {
 	var list []metrics.Histogram
 	index := map[model.Fingerprint]int{}
@@ -93,7 +91,7 @@ func (s *Source) native(ctx context.Context, namespace string, selector promql.S
 	return list, err
 }
 
-// distributions are the samples after from up to to.
+// distributions converts the samples in the interval (from, to].
 func distributions(pairs []model.SampleHistogramPair, selector promql.Selector, from, to time.Time, budget *int) ([]metrics.Distribution, error) {
 	var list []metrics.Distribution
 	for _, pair := range pairs {
@@ -113,11 +111,10 @@ func distributions(pairs []model.SampleHistogramPair, selector promql.Selector, 
 	return list, nil
 }
 
-// distribution is a native histogram in our words, and whether it is one of events.
+// distribution converts a native histogram sample and reports whether it holds valid event counts.
 //
-// Its buckets come by rising bounds, those around and below zero first, and empty ones are
-// left out. A bound belongs to the bucket below it, and below zero to the one above: that
-// is the same in every version, so it is passed over.
+// The buckets must be in ascending order. Empty buckets are dropped. Negative buckets include their
+// lower bound instead of their upper bound; this affects all versions equally, so it is ignored.
 func distribution(at time.Time, h *model.SampleHistogram) (metrics.Distribution, bool) {
 	d := metrics.Distribution{Time: at, Count: float64(h.Count)}
 	sum, bound := 0.0, math.Inf(-1)
@@ -125,7 +122,7 @@ func distribution(at time.Time, h *model.SampleHistogram) (metrics.Distribution,
 		if b == nil {
 			return d, false
 		}
-		lower := max(float64(b.Lower), bound) // The one around zero may reach into the next.
+		lower := max(float64(b.Lower), bound) // The zero bucket may overlap the next bucket.
 		if !(float64(b.Upper) > lower) || !countable(float64(b.Count)) {
 			return d, false
 		}
@@ -135,26 +132,25 @@ func distribution(at time.Time, h *model.SampleHistogram) (metrics.Distribution,
 			d.Buckets = append(d.Buckets, metrics.Bucket{Lower: lower, Upper: bound, Count: float64(b.Count)})
 		}
 	}
-	d.Count = max(d.Count, sum) // They may differ by what was rounded.
+	d.Count = max(d.Count, sum) // They may differ because of rounding.
 	return d, countable(d.Count)
 }
 
-// countable tells whether there can be so many events.
+// countable reports whether count is finite and not negative.
 func countable(count float64) bool { return count >= 0 && !math.IsInf(count, 1) }
 
-// unusable is a selector of something else than a histogram of events.
+// unusable returns the error for a selector that does not select a valid histogram.
 func unusable(selector promql.Selector, why string) error {
 	return badQuery(fmt.Errorf("%s %s", selector.Name(), why))
 }
 
-// cumulative is a bucket of a classic histogram at a scrape: how many events there have
-// been up to its bound.
+// cumulative is one sample of a classic histogram's bucket.
 type cumulative struct {
 	at           time.Time
 	upper, count float64
 }
 
-// classic reads a histogram out of the counters of its buckets.
+// classic reads classic histograms from their bucket series.
 func (s *Source) classic(ctx context.Context, namespace string, selector promql.Selector, over span, budget *int) ([]metrics.Histogram, error) {
 	buckets, err := s.raw(ctx, namespace, selector.Named(selector.Name()+bucketSuffix), over, budget)
 	if err != nil {
@@ -167,7 +163,7 @@ func (s *Source) classic(ctx context.Context, namespace string, selector promql.
 	return list, nil
 }
 
-// gather makes histograms of their buckets, which have all labels but one in common.
+// gather groups bucket series into histograms by all labels except le.
 func gather(buckets []metrics.Series, name string) []metrics.Histogram {
 	var list []metrics.Histogram
 	var counts [][]cumulative
@@ -175,7 +171,7 @@ func gather(buckets []metrics.Series, name string) []metrics.Histogram {
 	for _, bucket := range buckets {
 		upper, err := strconv.ParseFloat(bucket.Labels[bucketLabel], 64)
 		if err != nil || !(upper > math.Inf(-1)) {
-			continue // No event is in it.
+			continue // Not a valid bucket.
 		}
 		delete(bucket.Labels, bucketLabel)
 		bucket.Labels[model.MetricNameLabel] = name
@@ -196,9 +192,8 @@ func gather(buckets []metrics.Series, name string) []metrics.Histogram {
 	return slices.DeleteFunc(list, func(h metrics.Histogram) bool { return len(h.Samples) == 0 })
 }
 
-// scrapes puts the buckets of each scrape together. One without the bucket that counts
-// all events says nothing. Nor does one that lacks a bucket which was there before: its
-// events would seem to be in the next one, and to leave it again at the next scrape.
+// scrapes groups bucket samples by scrape. It skips scrapes without the +Inf bucket. It also skips scrapes that
+// lack a previously seen bucket, whose events would appear to move to the next bucket and back.
 func scrapes(counts []cumulative) []metrics.Distribution {
 	slices.SortFunc(counts, func(a, b cumulative) int {
 		return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.upper, b.upper))
@@ -210,7 +205,7 @@ func scrapes(counts []cumulative) []metrics.Distribution {
 		if length < 0 {
 			length = len(counts)
 		}
-		// Servers write one bound in several ways, such as 1 and 1.0.
+		// Servers format the same bound differently, such as 1 and 1.0.
 		scrape := slices.CompactFunc(counts[:length], func(a, b cumulative) bool { return a.upper == b.upper })
 		counts = counts[length:]
 		all := scrape[len(scrape)-1]
@@ -218,19 +213,19 @@ func scrapes(counts []cumulative) []metrics.Distribution {
 			continue
 		}
 		if all.count < before {
-			complete = 0 // The process is another one and may have other buckets.
+			complete = 0 // The process has restarted and may use different buckets.
 		}
 		if len(scrape) >= complete {
 			complete, before = len(scrape), all.count
-			list = append(list, apart(scrape))
+			list = append(list, decumulate(scrape))
 		}
 	}
 	return list
 }
 
-// apart takes from each bucket of a scrape what is in those below it. A client that
-// counts while it is scraped may have less in one than below it, by an event or so.
-func apart(scrape []cumulative) metrics.Distribution {
+// decumulate converts the cumulative buckets of a scrape to per-bucket counts. It tolerates slightly
+// non-monotonic counts, which occur if a client observes an event during the scrape.
+func decumulate(scrape []cumulative) metrics.Distribution {
 	all := scrape[len(scrape)-1]
 	d := metrics.Distribution{Time: all.at, Count: all.count}
 	below, lower := 0.0, math.Inf(-1)

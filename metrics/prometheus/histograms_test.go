@@ -18,31 +18,31 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// Histograms as a server writes them: of a client that merges buckets by a factor of 1.1,
-// with events below zero, at zero and at infinity, and one with buckets of its own.
+// Native histograms in the API's format: with a bucket factor of 1.1; with negative, zero and infinite
+// observations; and with custom buckets.
 const (
 	sparse    = `{"count":"6","sum":"0.5612","buckets":[[3,"-2.938735877055719e-39","2.938735877055719e-39","2"],[0,"0.018581361171917516","0.020263118041422026","1"],[0,"0.020263118041422026","0.022097086912079608","2"],[0,"0.45850202160233555","0.5","1"]]}`
 	bothSigns = `{"count":"6","sum":"NaN","buckets":[[1,"-0.7071067811865475","-0.6484197773255048","1"],[1,"-0.5","-0.45850202160233555","1"],[3,"-2.938735877055719e-39","2.938735877055719e-39","1"],[0,"0.020263118041422026","0.022097086912079608","1"],[0,"1.7976931348623157e+308","+Inf","1"]]}`
 	custom    = `{"count":"9","sum":"3","buckets":[[3,"-Inf","0.1","4"],[0,"0.1","0.25","3"],[0,"0.5","+Inf","2"]]}`
 )
 
-// nativeSeries is an answer with one native histogram of pod web-1, a sample a second.
+// nativeSeries returns a result with one native histogram for pod web-1, with one sample per second.
 func nativeSeries(samples ...string) string {
 	for i, s := range samples {
-		samples[i] = fmt.Sprintf(`[%s,%s]`, stamp(float64(i+1)), s)
+		samples[i] = fmt.Sprintf(`[%s,%s]`, timestamp(float64(i+1)), s)
 	}
 	return `[{"metric":{"__name__":"d","pod":"web-1"},"histograms":[` + strings.Join(samples, ",") + `]}]`
 }
 
-// classicSeries is an answer with the buckets of a classic histogram of pod web-1: pairs
-// of the upper bound and the values, one a second, of which "-" is none.
+// classicSeries returns a result with a classic histogram for pod web-1. Each pair is an upper bound and
+// its values, one per second. "-" is a missing sample.
 func classicSeries(pairs ...string) string {
 	var all []string
 	for i := 0; i < len(pairs); i += 2 {
 		var values []string
 		for j, v := range strings.Fields(pairs[i+1]) {
 			if v != "-" {
-				values = append(values, fmt.Sprintf(`[%s,%q]`, stamp(float64(j+1)), v))
+				values = append(values, fmt.Sprintf(`[%s,%q]`, timestamp(float64(j+1)), v))
 			}
 		}
 		all = append(all, fmt.Sprintf(`{"metric":{"__name__":"d_bucket","code":"200","le":%q,"pod":"web-1"},"values":[%s]}`, pairs[i], strings.Join(values, ",")))
@@ -50,8 +50,7 @@ func classicSeries(pairs ...string) string {
 	return `[` + strings.Join(all, ",") + `]`
 }
 
-// sample is a histogram some seconds after noon: its count, and pairs of the upper bound
-// and the count of each bucket.
+// sample returns a histogram sample at the given second after noon. Each pair is an upper bound and a count.
 func sample(second int, count float64, pairs ...float64) metrics.Distribution {
 	d := metrics.Distribution{Time: noon.Add(time.Duration(second) * time.Second), Count: count}
 	for i := 0; i < len(pairs); i += 2 {
@@ -79,7 +78,7 @@ func TestHistograms(t *testing.T) {
 		"NoCount":   {reason: "nor does one without a number", native: nativeSeries(`{"count":"NaN","sum":"1"}`), err: "d has buckets that are no counts"},
 		"Disorder":  {reason: "no server sends bounds that fall", native: nativeSeries(`{"count":"2","sum":"1","buckets":[[0,"2","4","1"],[0,"1","2","1"]]}`), err: "d has buckets that are no counts"},
 
-		"Classic":      {reason: "buckets that contain each other are taken apart", classic: classicSeries("0.1", "4 5", "0.25", "7 8", "0.5", "7 8", "+Inf", "9 12"), want: []metrics.Distribution{sample(1, 9, 0.1, 4, 0.25, 3, inf, 2), sample(2, 12, 0.1, 5, 0.25, 3, inf, 4)}},
+		"Classic":      {reason: "cumulative buckets become per-bucket counts", classic: classicSeries("0.1", "4 5", "0.25", "7 8", "0.5", "7 8", "+Inf", "9 12"), want: []metrics.Distribution{sample(1, 9, 0.1, 4, 0.25, 3, inf, 2), sample(2, 12, 0.1, 5, 0.25, 3, inf, 4)}},
 		"AnyOrder":     {reason: "bounds are numbers, not text", classic: classicSeries("+Inf", "9", "10.0", "8", "2.5", "3"), want: []metrics.Distribution{sample(1, 9, 2.5, 3, 10, 5, inf, 1)}},
 		"NoEvents":     {reason: "a client begins with zero", classic: classicSeries("0.1", "0", "+Inf", "0"), want: []metrics.Distribution{sample(1, 0)}},
 		"Unsteady":     {reason: "a client may count while it is scraped", classic: classicSeries("0.1", "4", "0.25", "3", "0.5", "10", "+Inf", "9"), want: []metrics.Distribution{sample(1, 9, 0.1, 4, 0.5, 5)}},
@@ -89,11 +88,11 @@ func TestHistograms(t *testing.T) {
 		"Restart":      {reason: "a process that is another one may have other buckets", classic: classicSeries("0.1", "4 -", "0.5", "4 -", "1", "- 2", "+Inf", "4 3"), want: []metrics.Distribution{sample(1, 4, 0.1, 4), sample(2, 3, 1, 2, inf, 1)}},
 		"TwoSpellings": {reason: "old and new servers write one bound in two ways", classic: classicSeries("1", "4", "1.0", "4", "+Inf", "5"), want: []metrics.Distribution{sample(1, 5, 1, 4, inf, 1)}},
 		"NeverInf":     {reason: "it is not there at all", classic: classicSeries("0.1", "4"), err: `d has no bucket with le="+Inf"`},
-		"NoBound":      {reason: "buckets that were summed up", classic: `[{"metric":{"__name__":"d_bucket","pod":"web-1"},"values":[[` + stamp(1) + `,"3"]]}]`, err: "select no le"},
-		"Counter":      {reason: "a counter is no histogram", native: `[{"metric":{"__name__":"d","pod":"web-1"},"values":[[` + stamp(1) + `,"3"]]}]`},
-		"Buckets":      {reason: "who names the buckets means the histogram", native: classicSeries("0.1", "4", "+Inf", "4"), err: "d selects buckets one by one: name the histogram, without the suffix _bucket"},
-		"OldBuckets":   {reason: "the sample at the start is of the time before", classic: `[{"metric":{"__name__":"d_bucket","le":"1","pod":"web-1"},"values":[[` + stamp(0) + `,"3"]]}]`},
-		"OldHistogram": {reason: "of native ones too", native: `[{"metric":{"pod":"web-1"},"histograms":[[` + stamp(0) + `,` + sparse + `]]}]`},
+		"NoBound":      {reason: "buckets that were summed up", classic: `[{"metric":{"__name__":"d_bucket","pod":"web-1"},"values":[[` + timestamp(1) + `,"3"]]}]`, err: "select no le"},
+		"Counter":      {reason: "a counter is no histogram", native: `[{"metric":{"__name__":"d","pod":"web-1"},"values":[[` + timestamp(1) + `,"3"]]}]`},
+		"Buckets":      {reason: "a selector of buckets is rejected with a fix", native: classicSeries("0.1", "4", "+Inf", "4"), err: "d selects buckets one by one: name the histogram, without the suffix _bucket"},
+		"OldBuckets":   {reason: "the sample at the start is of the time before", classic: `[{"metric":{"__name__":"d_bucket","le":"1","pod":"web-1"},"values":[[` + timestamp(0) + `,"3"]]}]`},
+		"OldHistogram": {reason: "of native ones too", native: `[{"metric":{"pod":"web-1"},"histograms":[[` + timestamp(0) + `,` + sparse + `]]}]`},
 		"None":         {reason: "no series of either kind"},
 	}
 	for name, tc := range cases {
@@ -131,8 +130,7 @@ func TestHistograms(t *testing.T) {
 	}
 }
 
-// TestLowerBounds: a bucket begins where the one below it ends, be there events in that or
-// not.
+// TestLowerBounds checks that a bucket begins where the previous bucket ends, even if that bucket is empty.
 func TestLowerBounds(t *testing.T) {
 	inf := math.Inf(1)
 	cases := map[string]struct {
@@ -158,10 +156,10 @@ func TestLowerBounds(t *testing.T) {
 	}
 }
 
-// TestHistogramsOfBothKinds: a version may have changed from classic to native histograms
-// with its client.
+// TestHistogramsOfBothKinds checks that native and classic histograms can be read together, as after a
+// client upgrade.
 func TestHistogramsOfBothKinds(t *testing.T) {
-	var got asked
+	var got queryRecorder
 	s := serve(t, got.handler(answers("matrix", "d_bucket{", strings.ReplaceAll(classicSeries("+Inf", "9"), "web-1", "web-2"), "d{", nativeSeries(sparse))))
 	histograms, err := s.Histograms(t.Context(), `d{code="200"}`, shopOwners([]string{"web-1", "web-2", "web-3"}), noon, noon.Add(time.Minute))
 	if err != nil {
@@ -175,16 +173,15 @@ func TestHistogramsOfBothKinds(t *testing.T) {
 		t.Errorf("-want, +got:\n%s", diff)
 	}
 	want := []url.Values{
-		{"query": {`d{code="200",namespace="shop",pod=~"web-1|web-2|web-3"}[60000ms]`}, "time": {stamp(60)}},
-		{"query": {`d_bucket{code="200",namespace="shop",pod=~"web-2|web-3"}[60000ms]`}, "time": {stamp(60)}},
+		{"query": {`d{code="200",namespace="shop",pod=~"web-1|web-2|web-3"}[60000ms]`}, "time": {timestamp(60)}},
+		{"query": {`d_bucket{code="200",namespace="shop",pod=~"web-2|web-3"}[60000ms]`}, "time": {timestamp(60)}},
 	}
 	if diff := cmp.Diff(want, got.forms); diff != "" {
 		t.Errorf("buckets are asked of those without a native histogram: -want, +got:\n%s", diff)
 	}
 }
 
-// TestHistogramsInParts: many pods and long times are asked in several queries, whose
-// samples are put together.
+// TestHistogramsInParts checks that reads of many pods and long ranges are split, and the results merged.
 func TestHistogramsInParts(t *testing.T) {
 	for name, answer := range map[string]string{
 		"native":  `{"metric":{"__name__":"d","pod":%q},"histograms":[[%.3f,` + custom + `],[%.3f,` + custom + `]]}`,
@@ -223,7 +220,7 @@ func TestHistogramsInParts(t *testing.T) {
 	}
 }
 
-// TestBudgetOfHistograms: what a sample costs is the number of its buckets.
+// TestBudgetOfHistograms checks that each bucket counts as one sample toward the budget.
 func TestBudgetOfHistograms(t *testing.T) {
 	s := withTransport(t, transport{body: []byte(success("matrix", nativeSeries(sparse, custom, `{"count":"0","sum":"0"}`)))})
 	selector, err := promql.ParseSelector("d")
@@ -243,15 +240,14 @@ func TestBudgetOfHistograms(t *testing.T) {
 	}
 }
 
-// FuzzHistograms: whatever a server sends, there is an error, or histograms whose buckets
-// hold events by rising bounds, and no more than there are.
+// FuzzHistograms checks that any response results in an error or in valid histograms.
 func FuzzHistograms(f *testing.F) {
 	f.Add([]byte(success("matrix", nativeSeries(sparse, bothSigns, custom))))
 	f.Add([]byte(success("matrix", nativeSeries(`{"count":"1","sum":"1","buckets":[null]}`))))
 	f.Add([]byte(success("matrix", nativeSeries(`null`))))
 	f.Add([]byte(success("matrix", strings.ReplaceAll(classicSeries("0.1", "4 3 NaN", "0.25", "7 -1 1", "+Inf", "5 9 3"), `"le"`, `"LE"`))))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		// The same answer to both questions: where buckets are named LE, it has some.
+		// Serve the same body for both queries. LE becomes a bucket label only for the classic query.
 		next := roundTripper(func(r *http.Request) (*http.Response, error) {
 			_ = r.ParseForm()
 			text := string(body)
@@ -275,7 +271,7 @@ func FuzzHistograms(f *testing.F) {
 	})
 }
 
-// checkDistribution checks what holds for every sample of a histogram.
+// checkDistribution checks the invariants of a histogram sample.
 func checkDistribution(t *testing.T, d metrics.Distribution) {
 	t.Helper()
 	if !d.Time.After(noon) || d.Time.After(noon.Add(time.Minute)) {
@@ -293,7 +289,6 @@ func checkDistribution(t *testing.T, d metrics.Distribution) {
 	}
 }
 
-// roundTripper answers requests.
 type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }

@@ -16,10 +16,9 @@ const ConfigKey = "config.yaml"
 // parseHTTPConfig reads the HTTP client configuration of Prometheus from the
 // bytes of a Secret. Empty means defaults.
 //
-// Nothing in it may point elsewhere: a path would read a file of the
-// controller's own pod, a reference is to a store that there is none of, and a
-// proxy would connect in the place of the guard that checks addresses. Errors
-// name fields and lines, never values.
+// The configuration must be self-contained. A file path would read from the controller's own pod, a
+// secret reference cannot be resolved, and a proxy would bypass the address check. Errors name fields
+// and lines, never values.
 func parseHTTPConfig(raw []byte) (config.HTTPClientConfig, error) {
 	if len(raw) == 0 {
 		return config.DefaultHTTPClientConfig, nil
@@ -35,12 +34,11 @@ func parseHTTPConfig(raw []byte) (config.HTTPClientConfig, error) {
 	return *parsed, nil
 }
 
-// elsewhere are the names of fields that point to something outside the Secret.
-var elsewhere = regexp.MustCompile(`^(.*_file|.*_ref|files|proxy_.*|no_proxy)$`)
+// externalField matches the names of fields that refer to something outside the Secret.
+var externalField = regexp.MustCompile(`^(.*_file|.*_ref|files|proxy_.*|no_proxy)$`)
 
-// forbidden is the path of the first field that is set and points elsewhere,
-// empty when there is none. It goes by the names in the YAML, so that fields
-// which a later version of the library adds are refused too.
+// forbidden returns the path of the first set field that refers to something outside the Secret, or "".
+// It matches YAML names, so that it also rejects fields added by later library versions.
 func forbidden(v reflect.Value, path string) string {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -56,12 +54,12 @@ func forbidden(v reflect.Value, path string) string {
 		}
 	case reflect.Struct:
 		return forbiddenIn(v, path)
-	default: // A plain value, which its field has judged.
+	default: // The caller has already checked the field's name.
 	}
 	return ""
 }
 
-// forbiddenIn is forbidden for the fields of a struct.
+// forbiddenIn is like forbidden, for the fields of a struct.
 func forbiddenIn(v reflect.Value, path string) string {
 	for i := range v.NumField() {
 		field := v.Type().Field(i)
@@ -73,7 +71,7 @@ func forbiddenIn(v reflect.Value, path string) string {
 		if options == "inline" {
 			at = path
 		}
-		if elsewhere.MatchString(name) {
+		if externalField.MatchString(name) {
 			return at
 		}
 		if found := forbidden(v.Field(i), at); found != "" {
@@ -93,12 +91,11 @@ func join(path, name string) string {
 var (
 	yamlLine  = regexp.MustCompile(`line \d+`)
 	yamlField = regexp.MustCompile(`field ([a-z0-9_]{1,40}) not found`)
-	// rule is what the validation says of fields, in words alone.
+	// rule matches validation errors that contain only plain words and field names.
 	rule = regexp.MustCompile(`^[A-Za-z0-9_,& -]+$`)
 )
 
-// redact takes the values out of an error of the decoder, which shows what it
-// could not read and so perhaps a secret.
+// redact removes values from a decoding error, because they may be secrets.
 func redact(err error) error {
 	text := err.Error()
 	line, field := yamlLine.FindString(text), yamlField.FindStringSubmatch(text)

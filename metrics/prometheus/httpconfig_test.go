@@ -57,13 +57,13 @@ func TestParseHTTPConfig(t *testing.T) {
 	}
 }
 
-// TestEveryPathIsRefused walks over the types of the library, so that a field
-// which a new version adds is looked at, whatever it is called.
+// TestEveryPathIsRefused checks that all file, reference and proxy fields are rejected. It uses
+// reflection to cover fields that new library versions add.
 func TestEveryPathIsRefused(t *testing.T) {
-	harmless := map[string]bool{".FollowRedirects": true} // No redirect is followed whatever it says.
+	harmless := map[string]bool{".FollowRedirects": true} // Weir never follows redirects.
 	all := probes(reflect.TypeFor[config.HTTPClientConfig](), "")
 	if len(all) < 20 {
-		t.Errorf("only %d fields found: the walk misses some", len(all))
+		t.Errorf("only %d fields found: the search misses some", len(all))
 	}
 	for _, p := range all {
 		if forbidden(p.value, "") == "" && !harmless[p.field] {
@@ -72,16 +72,16 @@ func TestEveryPathIsRefused(t *testing.T) {
 	}
 }
 
-// probe is a value in which one field is set that may point elsewhere.
+// probe is a value with exactly one suspicious field set.
 type probe struct {
 	field string
 	value reflect.Value
 }
 
-// suspicious names point elsewhere, perhaps.
+// suspicious matches the names of fields that may refer to something outside the Secret.
 var suspicious = regexp.MustCompile(`(?i)(file|ref|dir|path|proxy)`)
 
-// probes of a type, one for each suspicious field in it at any depth.
+// probes returns one probe for each suspicious field in typ, at any depth.
 func probes(typ reflect.Type, path string) []probe {
 	var all []probe
 	switch typ.Kind() {
@@ -120,7 +120,7 @@ func probes(typ reflect.Type, path string) []probe {
 	return all
 }
 
-// filled is a value of a type that is not zero.
+// filled returns a nonzero value of typ.
 func filled(typ reflect.Type) reflect.Value {
 	v := reflect.New(typ).Elem()
 	switch typ.Kind() {
@@ -147,7 +147,7 @@ func filled(typ reflect.Type) reflect.Value {
 	return v
 }
 
-// FuzzHTTPConfig: whatever the Secret holds, the error shows no long piece of it.
+// FuzzHTTPConfig checks that errors never quote a long part of the Secret.
 func FuzzHTTPConfig(f *testing.F) {
 	f.Add([]byte("basic_auth: {username: a, password: b}"))
 	f.Add([]byte("tls_config:\n  ca_file: /x"))

@@ -26,8 +26,8 @@ func (s *Source) confine(namespace, query string) (string, error) {
 	return query, notIsolated(err)
 }
 
-// checkIsolation returns an error if a query could read series that a namespace may not read.
-// Every query passes it last, whoever wrote it.
+// checkIsolation returns an error if a query could read series that the namespace may not read. It is
+// the last check before any query is sent, including Weir's own queries.
 func (s *Source) checkIsolation(namespace, query string) error {
 	if scope := promql.ScopeOf(&s.spec, "", namespace); scope != nil {
 		return notIsolated(scope.Check(query))

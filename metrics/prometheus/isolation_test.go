@@ -36,7 +36,7 @@ func TestIsolation(t *testing.T) {
 	}
 	values := func(template, namespace, query string) func() error {
 		return func() error {
-			_, err := s.ForTemplate(metrics.Template{Ref: template}).Values(t.Context(), namespace, query, metrics.Looks{Start: noon, Step: time.Second, Count: 1})
+			_, err := s.ForTemplate(metrics.Template{Ref: template}).Values(t.Context(), namespace, query, metrics.QueryRange{Start: noon, Step: time.Second, Count: 1})
 			return err
 		}
 	}
@@ -48,21 +48,21 @@ func TestIsolation(t *testing.T) {
 		}
 	}
 	for name, tc := range map[string]struct {
-		ask           func() error
+		query         func() error
 		sent, refusal string
 	}{
-		"Condition":       {ask: values("ClusterAnalysisTemplate/a", "shop", "sum(r)"), sent: `sum(r{namespace="shop"})`},
-		"OtherNamespace":  {ask: values("AnalysisTemplate/a", "shop", `r{namespace="db"}`), refusal: "outside namespace shop"},
-		"Exempt":          {ask: values("ClusterAnalysisTemplate/shared", "shop", `r{namespace="db"}`), sent: `r{namespace="db"}`},
-		"NamedLikeExempt": {ask: values("AnalysisTemplate/shared", "shop", `r{namespace="db"}`), refusal: "outside namespace shop"},
-		"NotAllowed":      {ask: values("ClusterAnalysisTemplate/shared", "pay", "r"), refusal: "not allowed"},
-		"Mesh":            {ask: signal("r", "dst_namespace"), sent: `r{dst_namespace="shop",service="web"}[1000ms]`},
-		"NGINX":           {ask: signal(`r{exported_namespace="shop"}`, ""), sent: `r{exported_namespace="shop",service="web"}[1000ms]`},
-		"Traefik":         {ask: signal("r", ""), refusal: "r is not selected by a label that holds the namespace"},
-		"UnlistedLabel":   {ask: signal("r", "backend_namespace"), refusal: "an administrator can add a label"},
+		"Condition":       {query: values("ClusterAnalysisTemplate/a", "shop", "sum(r)"), sent: `sum(r{namespace="shop"})`},
+		"OtherNamespace":  {query: values("AnalysisTemplate/a", "shop", `r{namespace="db"}`), refusal: "outside namespace shop"},
+		"Exempt":          {query: values("ClusterAnalysisTemplate/shared", "shop", `r{namespace="db"}`), sent: `r{namespace="db"}`},
+		"NamedLikeExempt": {query: values("AnalysisTemplate/shared", "shop", `r{namespace="db"}`), refusal: "outside namespace shop"},
+		"NotAllowed":      {query: values("ClusterAnalysisTemplate/shared", "pay", "r"), refusal: "not allowed"},
+		"Mesh":            {query: signal("r", "dst_namespace"), sent: `r{dst_namespace="shop",service="web"}[1000ms]`},
+		"NGINX":           {query: signal(`r{exported_namespace="shop"}`, ""), sent: `r{exported_namespace="shop",service="web"}[1000ms]`},
+		"Traefik":         {query: signal("r", ""), refusal: "r is not selected by a label that holds the namespace"},
+		"UnlistedLabel":   {query: signal("r", "backend_namespace"), refusal: "an administrator can add a label"},
 	} {
 		sent = ""
-		err := tc.ask()
+		err := tc.query()
 		if sent != tc.sent || (err != nil) != (tc.refusal != "") || err != nil && !strings.Contains(err.Error(), tc.refusal) {
 			t.Errorf("%s: sent %q and got %v, want %q and %q", name, sent, err, tc.sent, tc.refusal)
 		}

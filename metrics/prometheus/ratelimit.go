@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// The pauses after a 429. The longest also limits Retry-After, because no canary is judged meanwhile.
+// Bounds of the backoff after a 429. longestPause also caps Retry-After, because analysis stops meanwhile.
 const firstPause, longestPause = 5 * time.Second, 2 * time.Minute
 
 var errRateLimited = errors.New("its rate limit was reached (429), so Weir pauses its queries: raise the limit, or use fewer metrics")
 
-// namespaceKey is the key under which the context of a query has its namespace.
+// namespaceKey is the context key for a query's namespace.
 type namespaceKey struct{}
 
-// pause is a time without requests.
+// pause is the backoff state of one namespace.
 type pause struct {
 	length time.Duration
 	until  time.Time
 }
 
-// backoff sends no requests of a namespace for a while after a server has answered one with 429.
-// Other namespaces go on, so that one team's large query does not leave all canaries unjudged.
+// backoff pauses a namespace's requests after a 429 response. Other namespaces continue, so that one
+// team's large query does not stop the analysis of all canaries.
 type backoff struct {
 	next http.RoundTripper
 
@@ -43,7 +43,7 @@ func (b *backoff) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	b.note(namespace, response)
 	if response.StatusCode == http.StatusTooManyRequests {
-		_ = response.Body.Close() // Nothing of it is wanted.
+		_ = response.Body.Close()
 		return nil, errRateLimited
 	}
 	return response, nil
@@ -55,7 +55,7 @@ func (b *backoff) isPaused(namespace string) bool {
 	return time.Now().Before(b.pauses[namespace].until)
 }
 
-// note begins a pause after a refusal, and forgets earlier ones after any other answer.
+// note starts a pause after a 429 response, and resets the backoff after any other response.
 func (b *backoff) note(namespace string, response *http.Response) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
@@ -69,7 +69,7 @@ func (b *backoff) note(namespace string, response *http.Response) {
 	}
 }
 
-// retryAfter is how long a server asks to wait, in seconds or until a date.
+// retryAfter returns the delay in the Retry-After header, which is either seconds or a date.
 func retryAfter(response *http.Response) time.Duration {
 	header := response.Header.Get("Retry-After")
 	if date, err := http.ParseTime(header); err == nil {

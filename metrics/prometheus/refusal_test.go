@@ -11,8 +11,8 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// TestRefusalsOfOtherServers: the cause is shown, and a limit is recognized so that the caller asks
-// for a shorter range.
+// TestRefusalsOfOtherServers checks that errors show their cause, and that size limits are recognized so
+// that the caller can retry with a shorter range.
 func TestRefusalsOfOtherServers(t *testing.T) {
 	body := func(kind, text string) string {
 		return fmt.Sprintf(`{"status":"error","errorType":%q,"error":%q}`, kind, text)
@@ -38,7 +38,7 @@ func TestRefusalsOfOtherServers(t *testing.T) {
 		"PageOfAProxy":    {http.StatusBadRequest, "<html>s3cr3t", metrics.SourceUnavailable, "400"},
 		"LinkerdViz":      {http.StatusForbidden, "", metrics.SourceUnavailable, "Linkerd Viz needs an AuthorizationPolicy"},
 	} {
-		_, err := serve(t, says(tc.status, tc.body)).Counters(t.Context(), "r", shopOwners([]string{"web-1"}), noon, noon.Add(time.Hour))
+		_, err := serve(t, respond(tc.status, tc.body)).Counters(t.Context(), "r", shopOwners([]string{"web-1"}), noon, noon.Add(time.Hour))
 		got, ok := errors.AsType[*metrics.Error](err)
 		if !ok || got.Failure != tc.want || !strings.Contains(got.Message, tc.text) || strings.Contains(got.Message, "s3cr3t") {
 			t.Errorf("%s: got %#v, want %s with %q", name, err, tc.want, tc.text)

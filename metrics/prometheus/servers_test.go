@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// rangeOf is the range that a query asks for, in seconds since 1970.
+// rangeOf returns the parameters of a range query, in Unix seconds.
 func rangeOf(r *http.Request) (start, end, step int64) {
 	number := func(name string) int64 {
 		n, _ := strconv.ParseInt(r.FormValue(name), 10, 64)
@@ -27,7 +27,7 @@ func rangeOf(r *http.Request) (start, end, step int64) {
 	return number("start"), number("end"), number("step")
 }
 
-// answerRange writes one series. Its value is the time of the sample that it shows at each point.
+// answerRange writes one series whose value at each point is the sample time returned by shown.
 func answerRange(w io.Writer, start, end, step int64, shown func(at int64) int64) {
 	var points []string
 	for at := start; at <= end; at += step {
@@ -36,10 +36,10 @@ func answerRange(w io.Writer, start, end, step int64, shown func(at int64) int64
 	_, _ = io.WriteString(w, success("matrix", `[{"metric":{},"values":[`+strings.Join(points, ",")+`]}]`))
 }
 
-// checkValues expects three values, each sampled at its own time, from a time on.
+// checkValues expects three values, beginning at first, that each equal their own timestamp.
 func checkValues(t *testing.T, s *Source, start time.Time, step time.Duration, first time.Time) {
 	t.Helper()
-	got, err := s.Values(t.Context(), "shop", "q", metrics.Looks{Start: start, Step: step, Count: 3})
+	got, err := s.Values(t.Context(), "shop", "q", metrics.QueryRange{Start: start, Step: step, Count: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,8 @@ func checkValues(t *testing.T, s *Source, start time.Time, step time.Duration, f
 	}
 }
 
-// TestAlignedRange: the Thanos Query Frontend rounds start and end down to multiples of the step.
+// TestAlignedRange checks servers that round the range down to multiples of the step, as the Thanos
+// Query Frontend does.
 func TestAlignedRange(t *testing.T) {
 	s := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.FormValue("latency_offset") != "" {
@@ -62,11 +63,11 @@ func TestAlignedRange(t *testing.T) {
 		answerRange(w, start/step*step, end/step*step, step, func(at int64) int64 { return at })
 	})
 	checkValues(t, s, noon.Add(7*time.Second), 30*time.Second, noon)
-	checkValues(t, s, noon.Add(4*time.Minute), 5*time.Minute, noon) // Further back than a scrape may be old.
+	checkValues(t, s, noon.Add(4*time.Minute), 5*time.Minute, noon) // The shift exceeds staleAfter.
 }
 
-// TestLatencyOffset: at steps below a minute, VictoriaMetrics replaces all points within its latency
-// offset by the last one before it.
+// TestLatencyOffset checks that the latency offset of VictoriaMetrics is turned off. At steps below a
+// minute, the offset replaces recent points with an older value.
 func TestLatencyOffset(t *testing.T) {
 	now := noon.Add(42 * time.Second)
 	s := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -86,13 +87,13 @@ func TestLatencyOffset(t *testing.T) {
 	checkValues(t, s, noon, 20*time.Second, noon)
 }
 
-// TestQueryLimits: a query that is too large for the server can be repeated in smaller portions.
+// TestQueryLimits checks that server limits are reported as AnswerTooLarge, so that the query can be split.
 func TestQueryLimits(t *testing.T) {
 	for kind, text := range map[string]string{
 		"execution":  "query processing would load too many samples into memory in query execution",
 		"cost_limit": "the query exceeds the limit of series",
 	} {
-		s := serve(t, says(http.StatusUnprocessableEntity, fmt.Sprintf(`{"status":"error","errorType":%q,"error":%q}`, kind, text)))
+		s := serve(t, respond(http.StatusUnprocessableEntity, fmt.Sprintf(`{"status":"error","errorType":%q,"error":%q}`, kind, text)))
 		_, err := s.Counters(t.Context(), "r", shopOwners([]string{"web-1"}), noon, noon.Add(time.Hour))
 		if failure, ok := errors.AsType[*metrics.Error](err); !ok || failure.Failure != metrics.AnswerTooLarge || !strings.Contains(failure.Message, text) {
 			t.Errorf("%s: got %#v, want AnswerTooLarge with the server's message", kind, err)
@@ -100,14 +101,14 @@ func TestQueryLimits(t *testing.T) {
 	}
 }
 
-// TestSigV4: the configuration that Amazon's service needs is refused with the alternative.
+// TestSigV4 checks that a sigv4 configuration is rejected with advice to use a signing proxy.
 func TestSigV4(t *testing.T) {
 	if _, err := parseHTTPConfig([]byte("sigv4: {region: eu-west-1}")); err == nil || !strings.Contains(err.Error(), "signing proxy") {
 		t.Errorf("got %v, want advice to use a signing proxy", err)
 	}
 }
 
-// inMemory is a server without a network, so that it runs on the clock of a test.
+// inMemory serves requests without a network, so that it works with a fake clock.
 type inMemory http.HandlerFunc
 
 func (h inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -116,11 +117,11 @@ func (h inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// TestRateLimit queries once a second, and notes at which seconds the server is reached.
+// TestRateLimit checks the backoff by querying once per second and recording when the server is reached.
 func TestRateLimit(t *testing.T) {
 	for name, tc := range map[string]struct {
 		retryAfter string
-		accepts    int // The one request that succeeds, from 1.
+		accepts    int // The 1-based index of the only successful request.
 		want       []int
 	}{
 		"Doubles":  {want: []int{0, 5, 15, 35, 75, 155, 275}},
@@ -136,7 +137,7 @@ func TestRateLimit(t *testing.T) {
 				begin := time.Now()
 				s, err := New(v1alpha1.PrometheusSource{URL: "http://prometheus.test"}, nil, Options{Transport: inMemory(func(w http.ResponseWriter, r *http.Request) {
 					if got = append(got, int(time.Since(begin).Seconds())); len(got) == tc.accepts {
-						says(http.StatusOK, success("scalar", `[0,"1"]`))(w, r)
+						respond(http.StatusOK, success("scalar", `[0,"1"]`))(w, r)
 						return
 					}
 					w.Header().Set("Retry-After", tc.retryAfter)
@@ -159,7 +160,7 @@ func TestRateLimit(t *testing.T) {
 	}
 }
 
-// TestRateLimitOfOneNamespace: the others are still served.
+// TestRateLimitOfOneNamespace checks that a 429 in one namespace does not pause other namespaces.
 func TestRateLimitOfOneNamespace(t *testing.T) {
 	s := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.FormValue("query"), "greedy") {
@@ -169,7 +170,7 @@ func TestRateLimitOfOneNamespace(t *testing.T) {
 		answers("matrix")(w, r)
 	})
 	for _, namespace := range []string{"greedy", "shop"} {
-		_, err := s.Values(t.Context(), namespace, "q", metrics.Looks{Start: noon, Step: time.Second, Count: 1})
+		_, err := s.Values(t.Context(), namespace, "q", metrics.QueryRange{Start: noon, Step: time.Second, Count: 1})
 		if (err != nil) != (namespace == "greedy") {
 			t.Errorf("%s: got error %v", namespace, err)
 		}

@@ -20,43 +20,41 @@ import (
 )
 
 const (
-	// DefaultTimeout of a query, and of the wait for its turn.
+	// DefaultTimeout applies separately to a query and to its wait in the queue.
 	DefaultTimeout = 10 * time.Second
-	// DefaultConcurrency is how many queries run at a time.
+	// DefaultConcurrency is the default number of concurrent queries.
 	DefaultConcurrency = 8
-	// DefaultMaxBytes of an answer.
+	// DefaultMaxBytes is the default size limit of a response.
 	DefaultMaxBytes = 16 << 20
 
-	// namesPerQuery, of pods or Services, and timePerQuery bound one query; more are asked in several.
+	// namesPerQuery and timePerQuery limit the owners and range of one query. Larger reads are split.
 	namesPerQuery = 100
 	timePerQuery  = 2 * time.Hour
-	// maxSamples bounds the samples of one question, in all its queries.
+	// maxSamples limits the samples of one read, across all its queries.
 	maxSamples = 1_000_000
-	// staleAfter is how old the newest sample of a namespace may be at a look.
+	// staleAfter is the maximum age of a namespace's newest sample at a query point.
 	staleAfter = 2 * time.Minute
 
 	// testQuery reads no series, and belongs to no namespace.
 	testQuery = "1"
 )
 
-// Options of a Source.
+// Options configures a Source.
 type Options struct {
-	// Dial opens every connection of the source, those to the token server of
-	// OAuth2 among them. It must be set: it is where addresses are checked.
-	// It should time out before Timeout, so that errors name the step that failed.
+	// Dial opens all connections, including those to an OAuth2 token server, and must check the address.
+	// It is required unless Transport is set. It should time out before Timeout, so that errors name the
+	// step that failed.
 	Dial Dial
-	// Transport carries the requests instead, such as one that is authenticated to the
-	// proxy of an API server. Then there is nothing to dial, and no httpConfig.
+	// Transport, if set, is used instead of Dial and httpConfig, for example to go through the API
+	// server's proxy.
 	Transport http.RoundTripper
-	// Timeout of a query. Zero means DefaultTimeout.
+	// Timeout limits each query. Zero means DefaultTimeout.
 	Timeout time.Duration
-	// Concurrency is how many queries run at a time. Zero means
-	// DefaultConcurrency.
+	// Concurrency limits the number of concurrent queries. Zero means DefaultConcurrency.
 	Concurrency int
-	// MaxBytes of an answer. Zero means DefaultMaxBytes.
+	// MaxBytes limits the size of a response. Zero means DefaultMaxBytes.
 	MaxBytes int64
-	// Authorizer is asked before each query that is made for a namespace. If it is nil, all
-	// namespaces are allowed.
+	// Authorizer is called before each query for a namespace. If it is nil, all namespaces are allowed.
 	Authorizer Authorizer
 }
 
@@ -66,12 +64,11 @@ type Authorizer interface {
 	Authorize(ctx context.Context, namespace string) error
 }
 
-// Source is a server with the query API of Prometheus. It implements
-// metrics.Source and is safe for use by several goroutines.
+// Source is a client for the Prometheus query API. It implements metrics.Source and is safe for concurrent use.
 type Source struct {
 	spec       v1alpha1.PrometheusSource
 	timeout    time.Duration
-	gate       *gate
+	fairQueue  *fairQueue
 	api        promv1.API
 	closer     http.RoundTripper
 	authorizer Authorizer
@@ -81,8 +78,8 @@ type Source struct {
 
 var _ metrics.Source = &Source{}
 
-// New makes a Source. httpConfig is the content of the Secret's ConfigKey,
-// empty without a Secret. Nothing is asked yet. Errors name the field.
+// New returns a Source without contacting the server. httpConfig is the value of ConfigKey in the
+// Secret, if there is one. Errors name the invalid field.
 func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*Source, error) {
 	if options.Dial == nil && options.Transport == nil {
 		return nil, errors.New("cannot make a Prometheus source without a dialer that checks addresses")
@@ -113,14 +110,13 @@ func New(spec v1alpha1.PrometheusSource, httpConfig []byte, options Options) (*S
 	spec.PodLabel, spec.NamespaceLabel = spec.Labels()
 	s := &Source{
 		spec: spec, timeout: options.Timeout, authorizer: options.Authorizer,
-		gate: newGate(options.Concurrency), api: promv1.NewAPI(client), closer: transport,
+		fairQueue: newFairQueue(options.Concurrency), api: promv1.NewAPI(client), closer: transport,
 	}
 	s.unconfined = new(*s)
 	s.unconfined.spec.NamespaceIsolation = nil
 	return s, nil
 }
 
-// withDefaults fills in what is zero.
 func withDefaults(o Options) Options {
 	if o.Timeout == 0 {
 		o.Timeout = DefaultTimeout
@@ -153,7 +149,7 @@ func (s *Source) Close() {
 	closeIdle(s.closer)
 }
 
-// Check asks the server the least that it must know: to compute one.
+// Check verifies that the server can evaluate a trivial query.
 func (s *Source) Check(ctx context.Context) error {
 	value, err := s.instant(ctx, "", testQuery, time.Time{})
 	if err != nil {
@@ -166,28 +162,28 @@ func (s *Source) Check(ctx context.Context) error {
 }
 
 // Values implements metrics.Source.
-func (s *Source) Values(ctx context.Context, namespace, query string, looks metrics.Looks) ([]metrics.Value, error) {
-	looks.Start = looks.Start.Truncate(time.Millisecond)
+func (s *Source) Values(ctx context.Context, namespace, query string, points metrics.QueryRange) ([]metrics.Value, error) {
+	points.Start = points.Start.Truncate(time.Millisecond)
 	query, err := s.confine(namespace, query)
 	if err != nil {
 		return nil, err
 	}
-	// This comes first, so that the kind of server is known when the query is sent: see victoria.
-	newest, err := s.newest(ctx, namespace, looks)
+	// Query freshness first, so that the victoria transport has identified the server before the main query.
+	newest, err := s.newest(ctx, namespace, points)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := s.at(ctx, namespace, query, looks)
+	answer, err := s.queryRange(ctx, namespace, query, points)
 	if err != nil {
 		return nil, err
 	}
-	looks.Start = answeredStart(looks, answer)
-	values := make([]metrics.Value, looks.Count)
+	points.Start = answeredStart(points, answer)
+	values := make([]metrics.Value, points.Count)
 	for i := range values {
-		at := looks.Start.Add(time.Duration(i) * looks.Step)
-		values[i] = one(answer[at.UnixMilli()])
+		at := points.Start.Add(time.Duration(i) * points.Step)
+		values[i] = singleValue(answer[at.UnixMilli()])
 		values[i].Time = at
-		// Without any sample of the namespace nobody can say how old they are.
+		// Staleness cannot be determined if the namespace has no samples at all.
 		if len(newest) > 0 && values[i].Missing == "" && !fresh(newest[at.UnixMilli()], at) {
 			values[i] = metrics.Value{Time: at, Missing: metrics.StaleData}
 		}
@@ -195,27 +191,26 @@ func (s *Source) Values(ctx context.Context, namespace, query string, looks metr
 	return values, nil
 }
 
-// newest is, at each look, the time of the newest scrape in the namespace, or else of the
-// newest push. An expression carries the last sample along for minutes, which hides that none
-// has come since.
-func (s *Source) newest(ctx context.Context, namespace string, looks metrics.Looks) (map[int64][]float64, error) {
+// newest returns the time of the namespace's newest scrape, or else push, at each point. It is needed
+// because PromQL's lookback reuses the last sample for minutes, which hides that scraping has stopped.
+func (s *Source) newest(ctx context.Context, namespace string, points metrics.QueryRange) (map[int64][]float64, error) {
 	up, err := promql.ParseSelector("up")
 	if err != nil {
 		return nil, badQuery(err)
 	}
 	up = up.With(s.spec.NamespaceLabel, namespace)
 	query := fmt.Sprintf("max(timestamp(%s)) or max(timestamp(%s))", up, up.Named(metrics.TargetInfo))
-	return s.at(ctx, namespace, query, looks)
+	return s.queryRange(ctx, namespace, query, points)
 }
 
-// fresh tells whether the newest scrape at a look is new enough.
+// fresh reports whether the newest scrape is recent enough at the given time.
 func fresh(newest []float64, at time.Time) bool {
-	v := one(newest)
+	v := singleValue(newest)
 	return v.Missing == "" && float64(at.UnixMilli())/1000-v.Value <= staleAfter.Seconds()
 }
 
-// Counters implements metrics.Source. Owners without any series of the selector are asked for its
-// equivalent: the native histogram for a name that ends in _count, and target_info for up.
+// Counters implements metrics.Source. For owners without matching series, it falls back to the native
+// histogram if the name ends in _count, and to target_info if the name is "up".
 func (s *Source) Counters(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
 	parsed, owners, err := s.parse(selector, owners)
 	if err != nil {
@@ -276,7 +271,7 @@ func without(owners metrics.Owners, found map[string]bool) metrics.Owners {
 	return owners
 }
 
-// parts are selectors of the owners' series, each short enough for one query.
+// parts splits the owners over selectors that are each short enough for one query.
 func parts(selector promql.Selector, owners metrics.Owners) []promql.Selector {
 	if owners.Workload != "" {
 		return []promql.Selector{selector.OfWorkload(owners.Label, owners.Workload)}
@@ -288,9 +283,9 @@ func parts(selector promql.Selector, owners metrics.Owners) []promql.Selector {
 	return list
 }
 
-// Names implements metrics.Speller.
+// Names implements metrics.NameLister.
 func (s *Source) Names(ctx context.Context, owners metrics.Owners, at time.Time) ([]string, error) {
-	all, owners, err := s.parse("all", owners) // Its name is left out below.
+	all, owners, err := s.parse("all", owners) // AnyName drops this dummy name below.
 	if err != nil {
 		return nil, err
 	}
@@ -308,8 +303,7 @@ func (s *Source) Names(ctx context.Context, owners metrics.Owners, at time.Time)
 	return slices.Compact(names), nil
 }
 
-// parse reads a selector and narrows it to the namespace of the owners, whose labels
-// are filled in.
+// parse parses a selector and restricts it to the owners' namespace. It also defaults the owners' labels.
 func (s *Source) parse(selector v1alpha1.Selector, owners metrics.Owners) (promql.Selector, metrics.Owners, error) {
 	if owners.Label == "" {
 		owners.Label, owners.NamespaceLabel = s.spec.PodLabel, s.spec.NamespaceLabel
@@ -333,14 +327,13 @@ func (s *Source) RequestsByService(ctx context.Context, namespace string, servic
 	return series, true, err
 }
 
-// span is the time after start up to end, of which one query asks for no more than
-// portion.
+// span is the interval (start, end]. Each query covers at most portion of it.
 type span struct {
 	start, end time.Time
 	portion    time.Duration
 }
 
-// raw reads the samples of a selector, and takes them from the budget.
+// raw reads the samples of a selector and deducts them from the budget.
 func (s *Source) raw(ctx context.Context, namespace string, selector promql.Selector, over span, budget *int) ([]metrics.Series, error) {
 	series := newCollection()
 	err := s.read(ctx, namespace, selector, over, func(matrix model.Matrix, from, to time.Time) error {
@@ -349,10 +342,9 @@ func (s *Source) raw(ctx context.Context, namespace string, selector promql.Sele
 	return series.list, err
 }
 
-// read asks for the samples of a selector, in several queries when the time is long.
-// Each answer is added with the time that it is for.
+// read queries the raw samples of a selector in chunks, and calls add with each result and its range.
 func (s *Source) read(ctx context.Context, namespace string, selector promql.Selector, over span, add func(matrix model.Matrix, from, to time.Time) error) error {
-	// The API counts in milliseconds.
+	// The API has millisecond resolution.
 	start, end := over.start.Truncate(time.Millisecond), over.end.Truncate(time.Millisecond)
 	for from := start; from.Before(end); {
 		to := end
@@ -365,7 +357,7 @@ func (s *Source) read(ctx context.Context, namespace string, selector promql.Sel
 		}
 		matrix, ok := value.(model.Matrix)
 		if !ok {
-			return misunderstood(value)
+			return unexpectedType(value)
 		}
 		if err := add(matrix, from, to); err != nil {
 			return err
@@ -375,7 +367,7 @@ func (s *Source) read(ctx context.Context, namespace string, selector promql.Sel
 	return nil
 }
 
-// spend takes samples from a budget.
+// spend deducts samples from the budget and returns an error if the budget is exceeded.
 func spend(budget *int, samples int, selector promql.Selector) error {
 	if *budget -= samples; *budget < 0 {
 		return &metrics.Error{
@@ -386,15 +378,15 @@ func spend(budget *int, samples int, selector promql.Selector) error {
 	return nil
 }
 
-// instant asks for the value of a query at a time, now when it is zero.
+// instant runs an instant query. A zero time means now.
 func (s *Source) instant(ctx context.Context, namespace, query string, at time.Time) (model.Value, error) {
-	return s.ask(ctx, namespace, query, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
+	return s.do(ctx, namespace, query, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
 		value, warnings, _, err := s.api.Query(ctx, query, at)
-		return value, warnings, err //nolint:wrapcheck // ask translates it.
+		return value, warnings, err //nolint:wrapcheck // The error is translated by do.
 	})
 }
 
-// vector is instant for a query that returns an instant vector.
+// vector runs an instant query that must return an instant vector.
 func (s *Source) vector(ctx context.Context, namespace, query string, at time.Time) (model.Vector, error) {
 	value, err := s.instant(ctx, namespace, query, at)
 	if err != nil {
@@ -402,31 +394,30 @@ func (s *Source) vector(ctx context.Context, namespace, query string, at time.Ti
 	}
 	vector, ok := value.(model.Vector)
 	if !ok {
-		return nil, misunderstood(value)
+		return nil, unexpectedType(value)
 	}
 	return vector, nil
 }
 
-// at asks for the values of a query at looks: all values of each, by the time in
-// milliseconds.
-func (s *Source) at(ctx context.Context, namespace, query string, looks metrics.Looks) (map[int64][]float64, error) {
-	end := looks.Start.Add(time.Duration(looks.Count-1) * looks.Step)
-	value, err := s.ask(ctx, namespace, query, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
-		value, warnings, _, err := s.api.QueryRange(ctx, query, promv1.Range{Start: looks.Start, End: end, Step: looks.Step})
-		return value, warnings, err //nolint:wrapcheck // ask translates it.
+// queryRange runs a range query and returns the values by timestamp in milliseconds.
+func (s *Source) queryRange(ctx context.Context, namespace, query string, points metrics.QueryRange) (map[int64][]float64, error) {
+	end := points.Start.Add(time.Duration(points.Count-1) * points.Step)
+	value, err := s.do(ctx, namespace, query, func(ctx context.Context) (model.Value, promv1.Warnings, error) {
+		value, warnings, _, err := s.api.QueryRange(ctx, query, promv1.Range{Start: points.Start, End: end, Step: points.Step})
+		return value, warnings, err //nolint:wrapcheck // The error is translated by do.
 	})
 	if err != nil {
 		return nil, err
 	}
 	matrix, ok := value.(model.Matrix)
 	if !ok {
-		return nil, misunderstood(value)
+		return nil, unexpectedType(value)
 	}
 	return byTime(matrix), nil
 }
 
-// ask sends a query if the namespace may make it, when its turn has come, in bounded time.
-func (s *Source) ask(ctx context.Context, namespace, query string, send func(context.Context) (model.Value, promv1.Warnings, error)) (model.Value, error) {
+// do authorizes a query, waits for a free slot, and sends the query with a timeout.
+func (s *Source) do(ctx context.Context, namespace, query string, send func(context.Context) (model.Value, promv1.Warnings, error)) (model.Value, error) {
 	if s.authorizer != nil && query != testQuery {
 		if err := s.authorizer.Authorize(ctx, namespace); err != nil {
 			return nil, &metrics.Error{Failure: metrics.SourceUnavailable, Message: err.Error()}
@@ -437,10 +428,10 @@ func (s *Source) ask(ctx context.Context, namespace, query string, send func(con
 	}
 	wait, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	if err := s.gate.enter(wait, namespace); err != nil {
+	if err := s.fairQueue.enter(wait, namespace); err != nil {
 		return nil, s.translate(ctx, err)
 	}
-	defer s.gate.leave()
+	defer s.fairQueue.leave()
 	run, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	status := 0

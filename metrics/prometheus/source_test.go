@@ -25,10 +25,9 @@ import (
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// dial connects to the servers of the test.
 var dial = (&net.Dialer{}).DialContext
 
-// serve starts a server and makes a source of it.
+// serve starts a test server and returns a Source for it.
 func serve(t *testing.T, handler http.HandlerFunc, change ...func(*v1alpha1.PrometheusSource, *Options)) *Source {
 	t.Helper()
 	server := httptest.NewServer(handler)
@@ -45,20 +44,21 @@ func serve(t *testing.T, handler http.HandlerFunc, change ...func(*v1alpha1.Prom
 	return s
 }
 
-// says answers every query with a body.
-func says(code int, body string) http.HandlerFunc {
+// respond returns a handler that always sends the given status and body.
+func respond(code int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(code)
 		_, _ = io.WriteString(w, body)
 	}
 }
 
-// success is the body of an answer.
+// success returns the body of a successful response.
 func success(kind, result string) string {
 	return fmt.Sprintf(`{"status":"success","data":{"resultType":%q,"result":%s}}`, kind, result)
 }
 
-// answers gives each query its result by a part of its text, in order.
+// answers returns a handler that takes pairs of a substring and a result, and sends the first result
+// whose substring occurs in the query.
 func answers(kind string, pairs ...string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		query := r.FormValue("query")
@@ -72,21 +72,21 @@ func answers(kind string, pairs ...string) http.HandlerFunc {
 	}
 }
 
-// stamp is a time as the API writes it.
-func stamp(seconds float64) string {
+// timestamp formats the given seconds after noon as an API timestamp.
+func timestamp(seconds float64) string {
 	return strconv.FormatFloat(float64(noon.Unix())+seconds, 'f', -1, 64)
 }
 
 func TestValues(t *testing.T) {
-	looks := metrics.Looks{Start: noon, Step: 30 * time.Second, Count: 3}
+	queryRange := metrics.QueryRange{Start: noon, Step: 30 * time.Second, Count: 3}
 	value := func(i int, v float64, missing metrics.Failure) metrics.Value {
-		return metrics.Value{Time: noon.Add(time.Duration(i) * looks.Step), Value: v, Missing: missing}
+		return metrics.Value{Time: noon.Add(time.Duration(i) * queryRange.Step), Value: v, Missing: missing}
 	}
 	all := func(missing metrics.Failure) []metrics.Value {
 		return []metrics.Value{value(0, 0, missing), value(1, 0, missing), value(2, 0, missing)}
 	}
 	points := func(v string) string {
-		return fmt.Sprintf(`[{"metric":{},"values":[[%v,%q],[%v,%q],[%v,%q]]}]`, stamp(0), v, stamp(30), v, stamp(60), v)
+		return fmt.Sprintf(`[{"metric":{},"values":[[%v,%q],[%v,%q],[%v,%q]]}]`, timestamp(0), v, timestamp(30), v, timestamp(60), v)
 	}
 	cases := map[string]struct {
 		reason   string
@@ -95,22 +95,22 @@ func TestValues(t *testing.T) {
 		want     []metrics.Value
 		quantity string
 	}{
-		"All":        {reason: "one value at each look", value: points("0.5"), newest: `[]`, want: []metrics.Value{value(0, 0.5, ""), value(1, 0.5, ""), value(2, 0.5, "")}},
+		"All":        {reason: "one value at each point", value: points("0.5"), newest: `[]`, want: []metrics.Value{value(0, 0.5, ""), value(1, 0.5, ""), value(2, 0.5, "")}},
 		"None":       {reason: "an empty answer is no value", value: `[]`, newest: `[]`, want: all(metrics.NoSeries)},
-		"Gap":        {reason: "a look without a value is missing, the others are not", value: fmt.Sprintf(`[{"metric":{},"values":[[%v,"1"],[%v,"3"]]}]`, stamp(0), stamp(60)), newest: `[]`, want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.NoSeries), value(2, 3, "")}},
-		"Several":    {reason: "two series at one look are one too many", value: fmt.Sprintf(`[{"metric":{"a":"1"},"values":[[%v,"1"],[%v,"1"]]},{"metric":{"a":"2"},"values":[[%v,"2"],[%v,"2"]]}]`, stamp(0), stamp(30), stamp(30), stamp(60)), newest: `[]`, want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.SeveralSeries), value(2, 2, "")}},
+		"Gap":        {reason: "a point without a value is missing, the others are not", value: fmt.Sprintf(`[{"metric":{},"values":[[%v,"1"],[%v,"3"]]}]`, timestamp(0), timestamp(60)), newest: `[]`, want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.NoSeries), value(2, 3, "")}},
+		"Several":    {reason: "two series at one point are one too many", value: fmt.Sprintf(`[{"metric":{"a":"1"},"values":[[%v,"1"],[%v,"1"]]},{"metric":{"a":"2"},"values":[[%v,"2"],[%v,"2"]]}]`, timestamp(0), timestamp(30), timestamp(30), timestamp(60)), newest: `[]`, want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.SeveralSeries), value(2, 2, "")}},
 		"NaN":        {reason: "a division by zero is no number", value: points("NaN"), newest: `[]`, want: all(metrics.NotANumber)},
 		"Inf":        {reason: "nor is infinity", value: points("-Inf"), newest: `[]`, want: all(metrics.NotANumber)},
-		"Histogram":  {reason: "nor is a histogram", value: fmt.Sprintf(`[{"metric":{},"histograms":[[%v,{"count":"1","sum":"1","buckets":[]}]]}]`, stamp(0)), newest: `[]`, want: []metrics.Value{value(0, 0, metrics.NotANumber), value(1, 0, metrics.NoSeries), value(2, 0, metrics.NoSeries)}},
-		"OffGrid":    {reason: "values at other times than asked are none", value: fmt.Sprintf(`[{"metric":{},"values":[[%v,"1"]]}]`, stamp(7)), newest: `[]`, want: all(metrics.NoSeries)},
-		"Fresh":      {reason: "the namespace is scraped", value: points("1"), newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"],[%v,"%v"],[%v,"%v"]]}]`, stamp(0), stamp(-1), stamp(30), stamp(29), stamp(60), stamp(59)), want: []metrics.Value{value(0, 1, ""), value(1, 1, ""), value(2, 1, "")}},
-		"Stale":      {reason: "the last sample is carried along, though scrapes have ended", value: points("1"), newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"],[%v,"%v"]]}]`, stamp(0), stamp(-100), stamp(30), stamp(-100)), want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.StaleData), value(2, 0, metrics.StaleData)}},
-		"StaleEmpty": {reason: "a look without any value is missing for that reason", value: `[]`, newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"]]}]`, stamp(0), stamp(-1000)), want: all(metrics.NoSeries)},
+		"Histogram":  {reason: "nor is a histogram", value: fmt.Sprintf(`[{"metric":{},"histograms":[[%v,{"count":"1","sum":"1","buckets":[]}]]}]`, timestamp(0)), newest: `[]`, want: []metrics.Value{value(0, 0, metrics.NotANumber), value(1, 0, metrics.NoSeries), value(2, 0, metrics.NoSeries)}},
+		"OffGrid":    {reason: "values at other times than asked are none", value: fmt.Sprintf(`[{"metric":{},"values":[[%v,"1"]]}]`, timestamp(7)), newest: `[]`, want: all(metrics.NoSeries)},
+		"Fresh":      {reason: "the namespace is scraped", value: points("1"), newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"],[%v,"%v"],[%v,"%v"]]}]`, timestamp(0), timestamp(-1), timestamp(30), timestamp(29), timestamp(60), timestamp(59)), want: []metrics.Value{value(0, 1, ""), value(1, 1, ""), value(2, 1, "")}},
+		"Stale":      {reason: "the last sample is carried along, though scrapes have ended", value: points("1"), newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"],[%v,"%v"]]}]`, timestamp(0), timestamp(-100), timestamp(30), timestamp(-100)), want: []metrics.Value{value(0, 1, ""), value(1, 0, metrics.StaleData), value(2, 0, metrics.StaleData)}},
+		"StaleEmpty": {reason: "a point without any value is missing for that reason", value: `[]`, newest: fmt.Sprintf(`[{"metric":{},"values":[[%v,"%v"]]}]`, timestamp(0), timestamp(-1000)), want: all(metrics.NoSeries)},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			s := serve(t, answers("matrix", "timestamp(up{namespace=\"shop\"})", tc.newest, "my_query", tc.value))
-			got, err := s.Values(t.Context(), "shop", "my_query", looks)
+			got, err := s.Values(t.Context(), "shop", "my_query", queryRange)
 			if err != nil {
 				t.Fatalf("%s: %v", tc.reason, err)
 			}
@@ -121,13 +121,13 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// asked remembers the forms of the queries that a server got.
-type asked struct {
+// queryRecorder records the parameters of the queries that a server receives.
+type queryRecorder struct {
 	mutex sync.Mutex
 	forms []url.Values
 }
 
-func (a *asked) handler(next http.HandlerFunc) http.HandlerFunc {
+func (a *queryRecorder) handler(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		_ = r.ParseForm()
 		a.mutex.Lock()
@@ -139,9 +139,9 @@ func (a *asked) handler(next http.HandlerFunc) http.HandlerFunc {
 
 func TestCounters(t *testing.T) {
 	result := fmt.Sprintf(`[{"metric":{"__name__":"r","code":"200","pod":"web-1"},"values":[[%v,"4"],[%v,"5"],[%v,"9"]]},
-		{"metric":{"__name__":"r","code":"500","pod":"web-2"},"values":[[%v,"1"]]}]`, stamp(0), stamp(15), stamp(30), stamp(15.5))
-	var got asked
-	s := serve(t, got.handler(says(http.StatusOK, success("matrix", result))))
+		{"metric":{"__name__":"r","code":"500","pod":"web-2"},"values":[[%v,"1"]]}]`, timestamp(0), timestamp(15), timestamp(30), timestamp(15.5))
+	var got queryRecorder
+	s := serve(t, got.handler(respond(http.StatusOK, success("matrix", result))))
 	series, err := s.Counters(t.Context(), `r{code!="404"}`, shopOwners([]string{"web-1", `web-2"} or up{a="`}), noon, noon.Add(30*time.Second))
 	if err != nil {
 		t.Fatal(err)
@@ -158,18 +158,17 @@ func TestCounters(t *testing.T) {
 		t.Errorf("the raw samples after the start: -want, +got:\n%s", diff)
 	}
 	query := `r{code!="404",namespace="shop",pod=~"web-1|web-2\"\\} or up\\{a=\""}[30000ms]`
-	if diff := cmp.Diff([]url.Values{{"query": {query}, "time": {stamp(30)}}}, got.forms); diff != "" {
+	if diff := cmp.Diff([]url.Values{{"query": {query}, "time": {timestamp(30)}}}, got.forms); diff != "" {
 		t.Errorf("a hostile name stays one value: -want, +got:\n%s", diff)
 	}
 }
 
-// TestCountersInParts: many pods and long times are asked in several queries,
-// whose samples are put together.
+// TestCountersInParts checks that reads of many pods and long ranges are split, and the results merged.
 func TestCountersInParts(t *testing.T) {
-	var got asked
+	var got queryRecorder
 	s := serve(t, got.handler(func(w http.ResponseWriter, r *http.Request) {
-		// One series of the first pod of the chunk; the sample at the beginning of
-		// the range is there too, as older servers send it.
+		// Return a series for the chunk's first pod. Include the sample at the range's start, as older
+		// servers do.
 		var at float64
 		_, _ = fmt.Sscan(r.FormValue("time"), &at)
 		pod := "pod-0"
@@ -193,8 +192,7 @@ func TestCountersInParts(t *testing.T) {
 	for _, one := range series {
 		counts[one.Owner] = len(one.Samples)
 	}
-	// The last part is one hour long, so the sample two hours before its end is
-	// not of its range.
+	// The last chunk is one hour long, so the sample two hours before its end is dropped.
 	if diff := cmp.Diff(map[string]int{"pod-0": 3, "pod-100": 3}, counts); diff != "" {
 		t.Errorf("one series a pod, no sample twice: -want, +got:\n%s", diff)
 	}
@@ -204,9 +202,9 @@ func TestCountersInParts(t *testing.T) {
 }
 
 func TestRequestsByService(t *testing.T) {
-	var got asked
-	result := fmt.Sprintf(`[{"metric":{"svc":"web"},"values":[[%v,"4"]]},{"metric":{"svc":"web-canary"},"values":[[%v,"1"]]}]`, stamp(15), stamp(15))
-	handler := got.handler(says(http.StatusOK, success("matrix", result)))
+	var got queryRecorder
+	result := fmt.Sprintf(`[{"metric":{"svc":"web"},"values":[[%v,"4"]]},{"metric":{"svc":"web-canary"},"values":[[%v,"1"]]}]`, timestamp(15), timestamp(15))
+	handler := got.handler(respond(http.StatusOK, success("matrix", result)))
 	s := serve(t, handler)
 	if _, ok, err := s.RequestsByService(t.Context(), "shop", []string{"web"}, noon, noon.Add(time.Minute)); ok || err != nil || len(got.forms) != 0 {
 		t.Errorf("a source that does not say how requests are counted: got %t, %v", ok, err)
@@ -230,7 +228,7 @@ func TestRequestsByService(t *testing.T) {
 	}
 }
 
-// endless writes for as long as somebody reads.
+// endless writes until the client disconnects.
 func endless(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, `{"status":"success","data":{"resultType":"matrix","result":[{"metric":{},"values":[[1,"1"]`)
 	chunk := strings.Repeat(`,[1,"1"]`, 1000)
@@ -241,7 +239,7 @@ func endless(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// cut promises more than it sends.
+// cut sends fewer bytes than its Content-Length.
 func cut(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Length", "1000")
 	_, _ = io.WriteString(w, `{"status":"success","data":{"resultType":"matrix","result":[`)
@@ -249,7 +247,7 @@ func cut(w http.ResponseWriter, _ *http.Request) {
 
 // hang never answers.
 func hang(_ http.ResponseWriter, r *http.Request) {
-	_, _ = io.Copy(io.Discard, r.Body) // Only then does the server notice that the client goes.
+	_, _ = io.Copy(io.Discard, r.Body) // The server detects a disconnect only after the body is read.
 	<-r.Context().Done()
 }
 
@@ -268,29 +266,29 @@ func TestBadAnswers(t *testing.T) {
 		"Announced":      {reason: "a size beyond the limit is not read at all", handler: func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "99999999") }, failure: metrics.AnswerTooLarge, text: "too large"},
 		"Cut":            {reason: "half an answer is none", handler: cut, failure: metrics.SourceUnavailable, text: "the connection was closed"},
 		"Reset":          {reason: "a server that goes away", handler: func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, failure: metrics.SourceUnavailable, text: "the connection was closed"},
-		"NotJSON":        {reason: "some other server; its page is not shown", handler: says(http.StatusOK, "<html>"+secret), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"Empty":          {reason: "no body", handler: says(http.StatusOK, ""), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"NoContent":      {reason: "no content", handler: says(http.StatusNoContent, ""), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"Null":           {reason: "a body that says nothing", handler: says(http.StatusOK, "null"), failure: metrics.SourceUnavailable},
-		"WrongType":      {reason: "a text where samples are due", handler: says(http.StatusOK, success("string", `[1,"`+secret+`"]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"Vector":         {reason: "a vector where samples are due", handler: says(http.StatusOK, success("vector", `[]`)), failure: metrics.SourceUnavailable, text: "another type: vector"},
-		"Scalar":         {reason: "a scalar where samples are due", handler: says(http.StatusOK, success("scalar", `[1,"1"]`)), failure: metrics.SourceUnavailable, text: "another type: scalar"},
-		"BadSample":      {reason: "a sample that is none", handler: says(http.StatusOK, success("matrix", `[{"metric":{},"values":[[1,"`+secret+`"]]}]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"BadResult":      {reason: "an object where a list is due", handler: says(http.StatusOK, success("matrix", `{"a":1}`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"BadData":        {reason: "the server's own words about a query are shown", handler: says(http.StatusBadRequest, `{"status":"error","errorType":"bad_data","error":"1:3: parse error: unexpected end"}`), failure: metrics.BadQuery, text: "1:3: parse error"},
-		"Execution":      {reason: "a query that cannot be computed", handler: says(http.StatusUnprocessableEntity, `{"status":"error","errorType":"execution","error":"found duplicate series for the match group"}`), failure: metrics.BadQuery, text: "duplicate series"},
-		"LongWords":      {reason: "though not at any length, nor with control characters", handler: says(http.StatusBadRequest, `{"status":"error","errorType":"bad_data","error":"\u001b[31m`+long+`"}`), failure: metrics.BadQuery, text: " [31mxxx"},
-		"Timeout":        {reason: "a query that took the server too long", handler: says(http.StatusServiceUnavailable, `{"status":"error","errorType":"timeout","error":"`+secret+`"}`), failure: metrics.SourceUnavailable, text: "server error: 503"},
-		"Unauthorized":   {reason: "the code is shown with the remedy, the body is not", handler: says(http.StatusUnauthorized, secret), failure: metrics.SourceUnavailable, text: "401 (for 401 or 403, check httpConfigSecretRef"},
-		"Forbidden":      {reason: "also after the second try by GET", handler: says(http.StatusForbidden, secret), failure: metrics.SourceUnavailable, text: "403"},
-		"NotFound":       {reason: "a wrong path", handler: says(http.StatusNotFound, secret), failure: metrics.SourceUnavailable, text: "404, check url"},
-		"TooMany":        {reason: "a server that wants to be asked less", handler: says(http.StatusTooManyRequests, secret), failure: metrics.SourceUnavailable, text: "429"},
-		"ServerError":    {reason: "a server that is not well", handler: says(http.StatusInternalServerError, secret), failure: metrics.SourceUnavailable, text: "500"},
-		"BadGateway":     {reason: "a proxy without a server", handler: says(http.StatusBadGateway, "<html>"+secret), failure: metrics.SourceUnavailable, text: "502"},
-		"ErrorIn200":     {reason: "an error with the code of success", handler: says(http.StatusOK, `{"status":"error","errorType":"internal","error":"`+secret+`"}`), failure: metrics.SourceUnavailable},
-		"SuccessIn400":   {reason: "a success with the code of an error", handler: says(http.StatusBadRequest, success("matrix", `[]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
-		"PartOfCluster":  {reason: "so says a cluster whose storage is away in part", handler: says(http.StatusOK, `{"status":"success","isPartial":true,"data":{"resultType":"matrix","result":[]}}`), failure: metrics.SourceUnavailable, text: "not complete: a part of the server's cluster does not answer"},
-		"Partial":        {reason: "an answer that leaves something out", handler: says(http.StatusOK, `{"status":"success","warnings":["no store matched"],"data":{"resultType":"matrix","result":[]}}`), failure: metrics.SourceUnavailable, text: "not complete: no store matched"},
+		"NotJSON":        {reason: "some other server; its page is not shown", handler: respond(http.StatusOK, "<html>"+secret), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"Empty":          {reason: "no body", handler: respond(http.StatusOK, ""), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"NoContent":      {reason: "no content", handler: respond(http.StatusNoContent, ""), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"Null":           {reason: "a body that says nothing", handler: respond(http.StatusOK, "null"), failure: metrics.SourceUnavailable},
+		"WrongType":      {reason: "a text where samples are due", handler: respond(http.StatusOK, success("string", `[1,"`+secret+`"]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"Vector":         {reason: "a vector where samples are due", handler: respond(http.StatusOK, success("vector", `[]`)), failure: metrics.SourceUnavailable, text: "another type: vector"},
+		"Scalar":         {reason: "a scalar where samples are due", handler: respond(http.StatusOK, success("scalar", `[1,"1"]`)), failure: metrics.SourceUnavailable, text: "another type: scalar"},
+		"BadSample":      {reason: "a sample that is none", handler: respond(http.StatusOK, success("matrix", `[{"metric":{},"values":[[1,"`+secret+`"]]}]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"BadResult":      {reason: "an object where a list is due", handler: respond(http.StatusOK, success("matrix", `{"a":1}`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"BadData":        {reason: "the server's own words about a query are shown", handler: respond(http.StatusBadRequest, `{"status":"error","errorType":"bad_data","error":"1:3: parse error: unexpected end"}`), failure: metrics.BadQuery, text: "1:3: parse error"},
+		"Execution":      {reason: "a query that cannot be computed", handler: respond(http.StatusUnprocessableEntity, `{"status":"error","errorType":"execution","error":"found duplicate series for the match group"}`), failure: metrics.BadQuery, text: "duplicate series"},
+		"LongWords":      {reason: "though not at any length, nor with control characters", handler: respond(http.StatusBadRequest, `{"status":"error","errorType":"bad_data","error":"\u001b[31m`+long+`"}`), failure: metrics.BadQuery, text: " [31mxxx"},
+		"Timeout":        {reason: "a query that took the server too long", handler: respond(http.StatusServiceUnavailable, `{"status":"error","errorType":"timeout","error":"`+secret+`"}`), failure: metrics.SourceUnavailable, text: "server error: 503"},
+		"Unauthorized":   {reason: "the code is shown with the remedy, the body is not", handler: respond(http.StatusUnauthorized, secret), failure: metrics.SourceUnavailable, text: "401 (for 401 or 403, check httpConfigSecretRef"},
+		"Forbidden":      {reason: "also after the second try by GET", handler: respond(http.StatusForbidden, secret), failure: metrics.SourceUnavailable, text: "403"},
+		"NotFound":       {reason: "a wrong path", handler: respond(http.StatusNotFound, secret), failure: metrics.SourceUnavailable, text: "404, check url"},
+		"TooMany":        {reason: "a server that wants to be asked less", handler: respond(http.StatusTooManyRequests, secret), failure: metrics.SourceUnavailable, text: "429"},
+		"ServerError":    {reason: "a server that is not well", handler: respond(http.StatusInternalServerError, secret), failure: metrics.SourceUnavailable, text: "500"},
+		"BadGateway":     {reason: "a proxy without a server", handler: respond(http.StatusBadGateway, "<html>"+secret), failure: metrics.SourceUnavailable, text: "502"},
+		"ErrorIn200":     {reason: "an error with the code of success", handler: respond(http.StatusOK, `{"status":"error","errorType":"internal","error":"`+secret+`"}`), failure: metrics.SourceUnavailable},
+		"SuccessIn400":   {reason: "a success with the code of an error", handler: respond(http.StatusBadRequest, success("matrix", `[]`)), failure: metrics.SourceUnavailable, text: "cannot be understood"},
+		"PartOfCluster":  {reason: "so says a cluster whose storage is away in part", handler: respond(http.StatusOK, `{"status":"success","isPartial":true,"data":{"resultType":"matrix","result":[]}}`), failure: metrics.SourceUnavailable, text: "not complete: a part of the server's cluster does not answer"},
+		"Partial":        {reason: "an answer that leaves something out", handler: respond(http.StatusOK, `{"status":"success","warnings":["no store matched"],"data":{"resultType":"matrix","result":[]}}`), failure: metrics.SourceUnavailable, text: "not complete: no store matched"},
 		"Redirect":       {reason: "credentials are not carried elsewhere", handler: http.RedirectHandler("http://127.0.0.1:1/", http.StatusFound).ServeHTTP, failure: metrics.SourceUnavailable, text: "spec.prometheus.url must be the address"},
 		"PermanentRedir": {reason: "nor is a body", handler: http.RedirectHandler("/x", http.StatusPermanentRedirect).ServeHTTP, failure: metrics.SourceUnavailable, text: "the server redirects"},
 	}
@@ -302,7 +300,7 @@ func TestBadAnswers(t *testing.T) {
 					o.Timeout = tc.timeout
 				}
 			})
-			_, errValues := s.Values(t.Context(), "shop", "q", metrics.Looks{Start: noon, Step: time.Second, Count: 2})
+			_, errValues := s.Values(t.Context(), "shop", "q", metrics.QueryRange{Start: noon, Step: time.Second, Count: 2})
 			_, errCounters := s.Counters(t.Context(), "r", shopOwners([]string{"p"}), noon, noon.Add(time.Minute))
 			_, errHistograms := s.Histograms(t.Context(), "r", shopOwners([]string{"p"}), noon, noon.Add(time.Minute))
 			for what, err := range map[string]error{"Values": errValues, "Counters": errCounters, "Histograms": errHistograms} {
@@ -322,13 +320,13 @@ func TestBadAnswers(t *testing.T) {
 }
 
 func TestWarningsOfQuery(t *testing.T) {
-	s := serve(t, says(http.StatusOK, `{"status":"success","warnings":["PromQL warning: mixed"],"infos":["PromQL info: x"],"data":{"resultType":"matrix","result":[]}}`))
+	s := serve(t, respond(http.StatusOK, `{"status":"success","warnings":["PromQL warning: mixed"],"infos":["PromQL info: x"],"data":{"resultType":"matrix","result":[]}}`))
 	if _, err := s.Counters(t.Context(), "r", shopOwners([]string{"p"}), noon, noon.Add(time.Minute)); err != nil {
 		t.Errorf("remarks about the query do not make an answer incomplete: %v", err)
 	}
 }
 
-func TestNobodyThere(t *testing.T) {
+func TestConnectionRefused(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -345,9 +343,9 @@ func TestNobodyThere(t *testing.T) {
 	}
 }
 
-// TestRetry: a connection that was closed while idle is no outage.
+// TestIdleConnection checks that queries succeed after the server closes an idle connection.
 func TestIdleConnection(t *testing.T) {
-	server := httptest.NewServer(says(http.StatusOK, success("scalar", `[1,"1"]`)))
+	server := httptest.NewServer(respond(http.StatusOK, success("scalar", `[1,"1"]`)))
 	t.Cleanup(server.Close)
 	s, err := New(v1alpha1.PrometheusSource{URL: server.URL}, nil, Options{Dial: dial})
 	if err != nil {
@@ -373,7 +371,7 @@ func TestCheck(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			err := serve(t, says(http.StatusOK, tc.body)).Check(t.Context())
+			err := serve(t, respond(http.StatusOK, tc.body)).Check(t.Context())
 			if (err == nil) != tc.ok {
 				t.Errorf("%s: got %v", tc.reason, err)
 			}
@@ -384,10 +382,10 @@ func TestCheck(t *testing.T) {
 func TestBudget(t *testing.T) {
 	var b strings.Builder
 	for i := range 700_000 {
-		fmt.Fprintf(&b, `,[%v,"1"]`, stamp(0.001+float64(i)*0.001))
+		fmt.Fprintf(&b, `,[%v,"1"]`, timestamp(0.001+float64(i)*0.001))
 	}
 	body := success("matrix", `[{"metric":{},"values":[`+b.String()[1:]+`]}]`)
-	s := serve(t, says(http.StatusOK, body), func(_ *v1alpha1.PrometheusSource, o *Options) { o.MaxBytes = 1 << 30 })
+	s := serve(t, respond(http.StatusOK, body), func(_ *v1alpha1.PrometheusSource, o *Options) { o.MaxBytes = 1 << 30 })
 	var pods []string
 	for i := range 150 {
 		pods = append(pods, fmt.Sprint(i))
@@ -411,7 +409,7 @@ func TestNew(t *testing.T) {
 		err     string
 	}{
 		"Good":        {reason: "a plain address with a path", spec: good, options: Options{Dial: dial}},
-		"NoDial":      {reason: "nobody forgets the guard", spec: good, err: "dialer"},
+		"NoDial":      {reason: "a dialer that checks addresses is required", spec: good, err: "dialer"},
 		"NoScheme":    {reason: "a host is no URL", spec: withURL("prometheus:9090"), options: Options{Dial: dial}, err: "spec.prometheus.url: it must be"},
 		"OtherScheme": {reason: "files are no servers", spec: withURL("file:///etc/passwd"), options: Options{Dial: dial}, err: "spec.prometheus.url: it must be"},
 		"UserInfo":    {reason: "a password in a URL ends up in a log", spec: withURL("http://a:s3cr3t@p"), options: Options{Dial: dial}, err: "httpConfigSecretRef"},
@@ -436,25 +434,24 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// transport answers in memory.
+// transport responds to every request with a fixed body.
 type transport struct{ body []byte }
 
 func (f transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Request: r, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(string(f.body)))}, nil
 }
 
-// FuzzAnswer: whatever a server sends, there is an error, or values and samples
-// that keep what the Source promises.
+// FuzzAnswer checks that any response results in an error or in data that meets the Source contract.
 func FuzzAnswer(f *testing.F) {
-	f.Add([]byte(success("matrix", fmt.Sprintf(`[{"metric":{"pod":"a"},"values":[[%v,"1"],[%v,"NaN"]]}]`, stamp(0), stamp(1)))))
+	f.Add([]byte(success("matrix", fmt.Sprintf(`[{"metric":{"pod":"a"},"values":[[%v,"1"],[%v,"NaN"]]}]`, timestamp(0), timestamp(1)))))
 	f.Add([]byte(success("matrix", `[{"metric":{"pod":1},"values":[[1e300,"1"]]}]`)))
 	f.Add([]byte(success("vector", `[{"metric":{},"value":[1,"1"]}]`)))
 	f.Add([]byte(`{"status":"error","errorType":"bad_data","error":"x"}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		s := withTransport(t, transport{body: body})
-		looks := metrics.Looks{Start: noon, Step: time.Second, Count: 3}
-		values, err := s.Values(t.Context(), "shop", "q", looks)
-		if (err == nil) != (len(values) == looks.Count) {
+		queryRange := metrics.QueryRange{Start: noon, Step: time.Second, Count: 3}
+		values, err := s.Values(t.Context(), "shop", "q", queryRange)
+		if (err == nil) != (len(values) == queryRange.Count) {
 			t.Fatalf("%d values and error %v", len(values), err)
 		}
 		for _, v := range values {
@@ -476,8 +473,7 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-// TestPostBody: queries are sent in the body, where no length of a URL bounds
-// them and no access log shows them.
+// TestPostBody checks that queries are sent in the body, which avoids URL length limits and access logs.
 func TestPostBody(t *testing.T) {
 	var method, raw string
 	s := serve(t, func(w http.ResponseWriter, r *http.Request) {

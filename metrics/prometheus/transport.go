@@ -15,32 +15,31 @@ import (
 	"github.com/prometheus/common/config"
 )
 
-// Dial opens a connection. It is where addresses are checked.
+// Dial opens a connection. It must reject addresses that are not allowed.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Why the transport gives up.
+// Errors returned by the transport.
 var (
 	errTooLarge = errors.New("the answer is larger than the limit")
 	errPartial  = errors.New("a part of the server's cluster does not answer")
 	errRedirect = errors.New("the server redirects: spec.prometheus.url must be the address that it redirects to")
 )
 
-// newTransport is a transport with TLS and credentials as the configuration
-// says, whose every connection, those to a token server among them, is made by
-// dial.
+// newTransport returns a transport with the TLS settings and credentials in cfg. It uses dial for all
+// connections, including those to a token server.
 func newTransport(cfg config.HTTPClientConfig, dial Dial, timeout time.Duration, maxBytes int64) (http.RoundTripper, error) {
 	transport, err := config.NewRoundTripperFromConfig(cfg, "metrics",
-		// Longer than a query may take, so that queries end by their own time-out.
-		config.WithDialContextFunc(answering(dial, 2*timeout)),
+		// Exceed the query timeout, so that the query times out first.
+		config.WithDialContextFunc(withDeadline(dial, 2*timeout)),
 		config.WithUserAgent("weir"),
 	)
 	if err != nil {
-		// The cause may show key material; the kind of mistake it does not.
+		// Omit the underlying error, which may contain key material.
 		return nil, fmt.Errorf("%s: the certificates or the key of tls_config cannot be used", ConfigKey)
 	}
 	if cfg.OAuth2 != nil {
 		// The library fetches tokens without the deadline of the request.
-		transport = &prompt{next: transport}
+		transport = &cancelable{next: transport}
 	}
 	return bounded{next: transport, maxBytes: maxBytes}, nil
 }
@@ -49,16 +48,15 @@ func newTransport(cfg config.HTTPClientConfig, dial Dial, timeout time.Duration,
 // library does not return it.
 type statusKey struct{}
 
-// bounded refuses redirects and bodies beyond a limit.
+// bounded rejects redirects and oversized responses.
 type bounded struct {
 	next     http.RoundTripper
 	maxBytes int64
 }
 
-// CloseIdleConnections is what http.Client looks for.
+// CloseIdleConnections is called by http.Client.
 func (b bounded) CloseIdleConnections() { closeIdle(b.next) }
 
-// closeIdle closes the idle connections of a transport.
 func closeIdle(transport http.RoundTripper) {
 	(&http.Client{Transport: transport}).CloseIdleConnections()
 }
@@ -78,15 +76,14 @@ func (b bounded) RoundTrip(request *http.Request) (*http.Response, error) {
 	case response.ContentLength > b.maxBytes:
 		err = errTooLarge
 	default:
-		response.Body = &wholeBody{ReadCloser: &limitedBody{body: response.Body, left: b.maxBytes}}
+		response.Body = &partialDetector{ReadCloser: &limitedBody{body: response.Body, left: b.maxBytes}}
 		return response, nil
 	}
-	_ = response.Body.Close() // Nothing of it is wanted.
+	_ = response.Body.Close()
 	return nil, err
 }
 
-// limitedBody is a body that ends in errTooLarge, not in silence, when more
-// comes than is left.
+// limitedBody returns errTooLarge instead of silently truncating an oversized body.
 type limitedBody struct {
 	body io.ReadCloser
 	left int64
@@ -97,7 +94,7 @@ func (l *limitedBody) Read(p []byte) (int, error) {
 	if l.left < 0 {
 		return 0, errTooLarge
 	}
-	// One byte more than is left tells a body that ends there from one that goes on.
+	// Read one extra byte to detect whether the body exceeds the limit.
 	if int64(len(p)) > l.left+1 {
 		p = p[:l.left+1]
 	}
@@ -106,29 +103,28 @@ func (l *limitedBody) Read(p []byte) (int, error) {
 	if l.left < 0 {
 		return n, errTooLarge
 	}
-	return n, err //nolint:wrapcheck // Readers are compared with io.EOF.
+	return n, err //nolint:wrapcheck // Callers compare the error with io.EOF.
 }
 
 // Close implements io.Closer.
-func (l *limitedBody) Close() error { return l.body.Close() } //nolint:wrapcheck // It adds nothing of its own.
+func (l *limitedBody) Close() error { return l.body.Close() } //nolint:wrapcheck // There is no context to add.
 
-// isPartial is how the cluster version of VictoriaMetrics says that an answer leaves something
-// out. The client library passes over the field. Within a string of JSON the quotes would be
-// escaped.
+// isPartial matches the field with which a VictoriaMetrics cluster marks a partial response. The client
+// library ignores the field. The pattern cannot match inside a JSON string, where quotes are escaped.
 var isPartial = regexp.MustCompile(`"isPartial"\s{0,4}:\s{0,4}true`)
 
 // longestPartial is the length of the longest match.
 const longestPartial = len(`"isPartial":true`) + 8
 
-// wholeBody is a body that ends in errPartial when it says that it is not the whole answer.
-type wholeBody struct {
+// partialDetector returns errPartial if the body is marked as a partial response.
+type partialDetector struct {
 	io.ReadCloser
-	// end of what was read before, where a match may have begun.
+	// end holds the last bytes read, to find matches that span two reads.
 	end []byte
 }
 
 // Read implements io.Reader.
-func (w *wholeBody) Read(p []byte) (int, error) {
+func (w *partialDetector) Read(p []byte) (int, error) {
 	n, err := w.ReadCloser.Read(p)
 	seam := append(w.end, p[:min(n, longestPartial)]...)
 	if isPartial.Match(p[:n]) || isPartial.Match(seam) {
@@ -138,20 +134,19 @@ func (w *wholeBody) Read(p []byte) (int, error) {
 		seam = p[:n]
 	}
 	w.end = bytes.Clone(seam[max(0, len(seam)-longestPartial):])
-	return n, err //nolint:wrapcheck // Readers are compared with io.EOF.
+	return n, err //nolint:wrapcheck // Callers compare the error with io.EOF.
 }
 
-// prompt returns when the request's context ends, even if the transport below
-// is in something that does not know the context.
-type prompt struct {
+// cancelable returns as soon as the request's context is done, even if the wrapped transport ignores the context.
+type cancelable struct {
 	next http.RoundTripper
 	// inUse is locked for reading during each round trip.
 	inUse sync.RWMutex
 }
 
-// CloseIdleConnections is what http.Client looks for. The OAuth2 transport does not support it
-// during a round trip, so the connections are then left to expire.
-func (p *prompt) CloseIdleConnections() {
+// CloseIdleConnections is called by http.Client. The OAuth2 transport does not support it during a round
+// trip, so the connections are then left to expire.
+func (p *cancelable) CloseIdleConnections() {
 	if p.inUse.TryLock() {
 		defer p.inUse.Unlock()
 		closeIdle(p.next)
@@ -159,7 +154,7 @@ func (p *prompt) CloseIdleConnections() {
 }
 
 // RoundTrip implements http.RoundTripper.
-func (p *prompt) RoundTrip(request *http.Request) (*http.Response, error) {
+func (p *cancelable) RoundTrip(request *http.Request) (*http.Response, error) {
 	type result struct {
 		response *http.Response
 		err      error
@@ -175,36 +170,35 @@ func (p *prompt) RoundTrip(request *http.Request) (*http.Response, error) {
 	case r := <-done:
 		return r.response, r.err
 	case <-request.Context().Done():
-		// What is under way ends by the deadline of its connection.
+		// The connection's deadline ends the abandoned request.
 		go func() {
 			if r := <-done; r.response != nil {
-				_ = r.response.Body.Close() // Nobody waits for it.
+				_ = r.response.Body.Close()
 			}
 		}()
 		return nil, request.Context().Err() //nolint:wrapcheck // Callers compare it.
 	}
 }
 
-// answering makes connections whose peer must answer each write within a time.
-// It bounds what has no deadline of its own, such as the fetch of a token, and
-// also how long an idle connection is kept.
-func answering(dial Dial, within time.Duration) Dial {
+// withDeadline wraps dial so that each write resets the connection's deadline. This limits operations that
+// have no deadline, such as token requests, and the lifetime of idle connections.
+func withDeadline(dial Dial, within time.Duration) Dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return &answeringConn{Conn: conn, within: within}, nil
+		return &deadlineConn{Conn: conn, within: within}, nil
 	}
 }
 
-type answeringConn struct {
+type deadlineConn struct {
 	net.Conn
 	within time.Duration
 }
 
 // Write implements net.Conn.
-func (c *answeringConn) Write(p []byte) (int, error) {
+func (c *deadlineConn) Write(p []byte) (int, error) {
 	if err := c.SetDeadline(time.Now().Add(c.within)); err != nil {
 		return 0, err //nolint:wrapcheck // It is the connection's own error.
 	}

@@ -23,21 +23,21 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// one1 is an answer that Check likes.
-var one1 = says(http.StatusOK, success("scalar", `[1,"1"]`))
+// respondOne sends the response that Check expects.
+var respondOne = respond(http.StatusOK, success("scalar", `[1,"1"]`))
 
-// guarded lets in who passes a test and refuses others.
+// guarded returns a handler that responds with 401 unless pass accepts the request.
 func guarded(pass func(*http.Request) bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !pass(r) {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
-		one1(w, r)
+		respondOne(w, r)
 	}
 }
 
-// connect makes a source with a configuration and checks it.
+// connect creates a Source with the given configuration and calls Check.
 func connect(t *testing.T, url, cfg string, d Dial, timeout time.Duration) error {
 	t.Helper()
 	s, err := New(v1alpha1.PrometheusSource{URL: url}, []byte(cfg), Options{Dial: d, Timeout: timeout})
@@ -82,7 +82,7 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// clientCertificate is a certificate that signs itself, and its key.
+// clientCertificate returns a self-signed certificate and its key.
 func clientCertificate(t *testing.T) (certificate, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -128,14 +128,13 @@ func TestTLS(t *testing.T) {
 			}
 		})
 	}
-	plain := httptest.NewServer(one1)
+	plain := httptest.NewServer(respondOne)
 	t.Cleanup(plain.Close)
 	if err := connect(t, strings.Replace(plain.URL, "http", "https", 1), "", dial, 5*time.Second); err == nil || !strings.Contains(err.Error(), "HTTP response to HTTPS client") {
 		t.Errorf("https on a port of http: got %v", err)
 	}
 }
 
-// oauthConfig names a token server.
 func oauthConfig(url string) string {
 	return fmt.Sprintf("oauth2: {client_id: weir, client_secret: s3cr3t, token_url: %q}", url)
 }
@@ -164,8 +163,8 @@ func TestOAuth2(t *testing.T) {
 	}
 }
 
-func TestOAuth2Troubles(t *testing.T) {
-	server := httptest.NewServer(one1)
+func TestOAuth2Errors(t *testing.T) {
+	server := httptest.NewServer(respondOne)
 	t.Cleanup(server.Close)
 	stop := make(chan struct{})
 	// trickle sends a byte now and then, so that no single read takes long.
@@ -190,8 +189,8 @@ func TestOAuth2Troubles(t *testing.T) {
 	}{
 		"Hangs":    {reason: "a token server that hangs does not hang the query", handler: func(http.ResponseWriter, *http.Request) { <-stop }, err: "no answer within"},
 		"Trickles": {reason: "nor does one that dawdles", handler: trickle, err: "no answer within"},
-		"Refuses":  {reason: "its code is shown, its body is not", handler: says(http.StatusForbidden, `{"error":"s3cr3t"}`), err: "the token server answers 403"},
-		"Nonsense": {reason: "nor are its tokens", handler: says(http.StatusOK, `s3cr3t`), err: "cannot be understood"},
+		"Refuses":  {reason: "its code is shown, its body is not", handler: respond(http.StatusForbidden, `{"error":"s3cr3t"}`), err: "the token server answers 403"},
+		"Nonsense": {reason: "nor are its tokens", handler: respond(http.StatusOK, `s3cr3t`), err: "cannot be understood"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -210,7 +209,7 @@ func TestOAuth2Troubles(t *testing.T) {
 	close(stop)
 }
 
-// TestGuardRefuses: what the dialer refuses is said, and nothing is sent.
+// TestGuardRefuses checks that the dialer's rejection of an address is reported.
 func TestGuardRefuses(t *testing.T) {
 	refuse := func(_ context.Context, _, address string) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Err: fmt.Errorf("address %s is not allowed", address)}
@@ -222,11 +221,11 @@ func TestGuardRefuses(t *testing.T) {
 	}
 }
 
-// TestAnsweringConn: the peer has its time from each write, and not longer.
-func TestAnsweringConn(t *testing.T) {
+// TestDeadlineConn checks that a read times out if the peer stays silent after a write.
+func TestDeadlineConn(t *testing.T) {
 	near, far := net.Pipe()
 	t.Cleanup(func() { _ = far.Close() })
-	conn, err := answering(func(context.Context, string, string) (net.Conn, error) { return near, nil }, 50*time.Millisecond)(t.Context(), "tcp", "x")
+	conn, err := withDeadline(func(context.Context, string, string) (net.Conn, error) { return near, nil }, 50*time.Millisecond)(t.Context(), "tcp", "x")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,7 +247,7 @@ func TestAnsweringConn(t *testing.T) {
 	}
 }
 
-// closings counts how often it is told to close its idle connections.
+// closings counts calls to CloseIdleConnections.
 type closings struct {
 	http.RoundTripper
 	count int
@@ -256,18 +255,17 @@ type closings struct {
 
 func (c *closings) CloseIdleConnections() { c.count++ }
 
-// TestClose: what stands before the connections passes it on.
+// TestClose checks that the wrapping transports forward CloseIdleConnections.
 func TestClose(t *testing.T) {
 	last := &closings{}
-	s := Source{closer: bounded{next: &prompt{next: last}}}
+	s := Source{closer: bounded{next: &cancelable{next: last}}}
 	s.Close()
 	if last.count != 1 {
 		t.Errorf("the idle connections were closed %d times, want once", last.count)
 	}
 }
 
-// TestPartialAnswer: that an answer is not whole is found wherever the reads of its body end,
-// and in no label that talks about it.
+// TestPartialAnswer checks that isPartial is detected for any read size, but not inside a label value.
 func TestPartialAnswer(t *testing.T) {
 	for body, want := range map[string]error{
 		`{"status":"success","isPartial":true,"data":{}}`:                        errPartial,
@@ -276,7 +274,7 @@ func TestPartialAnswer(t *testing.T) {
 		`{"status":"success","data":{"a":"\"isPartial\":true","b":"isPartial"}}`: nil,
 	} {
 		for size := 1; size <= len(body); size++ {
-			read := io.Reader(&wholeBody{ReadCloser: io.NopCloser(strings.NewReader(body))})
+			read := io.Reader(&partialDetector{ReadCloser: io.NopCloser(strings.NewReader(body))})
 			_, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{read}, make([]byte, size))
 			if !errors.Is(err, want) || want == nil && err != nil {
 				t.Fatalf("%s, in reads of %d bytes: got %v, want %v", body, size, err, want)

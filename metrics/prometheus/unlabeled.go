@@ -18,9 +18,8 @@ import (
 // maxExamples is how many series are read to explain a missing label.
 const maxExamples = 50
 
-// Unlabeled explains that a metric has series without the label of the pod or of the namespace,
-// which no version can be judged by. why is empty if it has none. isSure is false if those series
-// may be another workload's.
+// Unlabeled explains that a metric has series without the pod or namespace label, which cannot be assigned to a
+// version. why is empty if there are none. isSure is false if they may belong to another workload.
 func (s *Source) Unlabeled(ctx context.Context, selector promql.Selector, owners metrics.Owners, at time.Time) (why string, isSure bool, err error) {
 	pod, namespace := s.spec.PodLabel, s.spec.NamespaceLabel
 	own := selector.With(namespace, owners.Namespace)

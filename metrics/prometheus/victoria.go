@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 )
 
-// victoria turns off the latency offset of VictoriaMetrics. With it, the last 30 seconds of a
-// range repeat an older value, so one bad value would count as several. The parameter is sent
-// only after a response has identified the server, because others may refuse what they do not know.
+// victoria turns off the latency offset of VictoriaMetrics. The offset makes the last 30 seconds of a
+// range repeat an older value, so one bad value would count several times. The parameter is sent only
+// after a response has identified the server, because other servers may reject it.
 type victoria struct {
 	next       http.RoundTripper
 	identified atomic.Bool

@@ -10,17 +10,16 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// TestWorkload: the pods that a Deployment has had are known by the form of their names, and a
-// source knows the names of their series.
+// TestWorkload checks that Names and Counters select a Deployment's pods by their name pattern.
 func TestWorkload(t *testing.T) {
-	var got asked
-	s := serve(t, got.handler(answers("vector", "group by", fmt.Sprintf(`[{"metric":{"__name__":"up"},"value":[%v,"1"]},{"metric":{"__name__":"r"},"value":[%v,"1"]}]`, stamp(0), stamp(0)))))
+	var got queryRecorder
+	s := serve(t, got.handler(answers("vector", "group by", fmt.Sprintf(`[{"metric":{"__name__":"up"},"value":[%v,"1"]},{"metric":{"__name__":"r"},"value":[%v,"1"]}]`, timestamp(0), timestamp(0)))))
 	owners := metrics.Owners{Namespace: "shop", Workload: "web"}
 	names, err := s.Names(t.Context(), owners, noon)
 	if diff := cmp.Diff([]string{"r", "up"}, names); err != nil || diff != "" {
 		t.Errorf("-want, +got:\n%s, %v", diff, err)
 	}
-	_, _ = s.Counters(t.Context(), "r", owners, noon, noon.Add(time.Minute)) // A vector is no answer to this.
+	_, _ = s.Counters(t.Context(), "r", owners, noon, noon.Add(time.Minute)) // Only the query matters here.
 	want := []string{`group by (__name__) ({namespace="shop",pod=~"web-[a-z0-9]+-[a-z0-9]{5}"})`, `r{namespace="shop",pod=~"web-[a-z0-9]+-[a-z0-9]{5}"}[60000ms]`}
 	for i, form := range got.forms {
 		if form.Get("query") != want[i] {

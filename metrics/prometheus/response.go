@@ -23,11 +23,12 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// maxText is how much of a server's own words is shown.
+// maxText limits the length of server-provided text in messages.
 const maxText = 160
 
-// one is the value at a look, of all that the query gave there.
-func one(values []float64) metrics.Value {
+// singleValue returns the only value at a query point. The result is Missing unless there is exactly one
+// finite value.
+func singleValue(values []float64) metrics.Value {
 	switch {
 	case len(values) == 0:
 		return metrics.Value{Missing: metrics.NoSeries}
@@ -39,8 +40,7 @@ func one(values []float64) metrics.Value {
 	return metrics.Value{Value: values[0]}
 }
 
-// byTime gathers the values of all series by their time in milliseconds. A
-// histogram is a value too, but not a number.
+// byTime groups the values of all series by timestamp in milliseconds. Histogram samples become NaN.
 func byTime(matrix model.Matrix) map[int64][]float64 {
 	values := map[int64][]float64{}
 	for _, stream := range matrix {
@@ -54,19 +54,19 @@ func byTime(matrix model.Matrix) map[int64][]float64 {
 	return values
 }
 
-// answeredStart is where the range of an answer begins. Servers that cache ranges, such as the
-// Thanos Query Frontend, round the start down to a multiple of the step.
-func answeredStart(looks metrics.Looks, answer map[int64][]float64) time.Time {
-	step := max(looks.Step.Milliseconds(), 1)
+// answeredStart returns the actual start of a range query's result. Caching servers, such as the Thanos
+// Query Frontend, round the start down to a multiple of the step.
+func answeredStart(points metrics.QueryRange, answer map[int64][]float64) time.Time {
+	step := max(points.Step.Milliseconds(), 1)
 	for at := range answer {
 		if at%step == 0 {
-			return looks.Start.Add(-time.Duration(looks.Start.UnixMilli()%step) * time.Millisecond)
+			return points.Start.Add(-time.Duration(points.Start.UnixMilli()%step) * time.Millisecond)
 		}
 	}
-	return looks.Start
+	return points.Start
 }
 
-// collection puts series together that come in several answers.
+// collection merges series from several responses.
 type collection struct {
 	list  []metrics.Series
 	index map[model.Fingerprint]int
@@ -76,9 +76,8 @@ func newCollection() *collection {
 	return &collection{index: map[model.Fingerprint]int{}}
 }
 
-// add takes the samples after from up to to, and gives their number. Older
-// servers also send the one at from, which the answer before had. The value of a native
-// histogram is its count.
+// add appends the samples in the interval (from, to] and returns their number. Older servers also send
+// the sample at from, which would be a duplicate. The value of a native histogram is its count.
 func (c *collection) add(matrix model.Matrix, from, to time.Time) int {
 	number := 0
 	for _, stream := range matrix {
@@ -116,8 +115,8 @@ func labels(metric model.Metric) map[string]string {
 	return plain
 }
 
-// partial is an error when a server warns that its answer leaves something out,
-// as those in front of several servers do. Remarks about the query are none.
+// partial returns an error if the warnings indicate a partial response, as sent by servers that fan out
+// queries. It ignores PromQL annotations.
 func partial(warnings promv1.Warnings) error {
 	for _, w := range warnings {
 		if !strings.HasPrefix(w, "PromQL ") {
@@ -127,13 +126,13 @@ func partial(warnings promv1.Warnings) error {
 	return nil
 }
 
-// incomplete is an answer that leaves something out: what is there may mislead.
+// incomplete returns the error for a partial response, whose data could be misleading.
 func incomplete(why string) error {
 	return &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the answer is not complete: " + why}
 }
 
-// misunderstood is an answer of another type than the question has.
-func misunderstood(value model.Value) error {
+// unexpectedType returns the error for a result of the wrong type.
+func unexpectedType(value model.Value) error {
 	kind := "nothing"
 	if value != nil {
 		kind = value.Type().String()
@@ -141,13 +140,12 @@ func misunderstood(value model.Value) error {
 	return &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source answers with another type: " + kind}
 }
 
-// badQuery is a query that cannot be made.
 func badQuery(err error) error {
 	return &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
 }
 
-// translate says why there is no answer. Only words that are known to show
-// nothing of a body, a header or a secret are passed on.
+// translate converts a client error to a *metrics.Error. It keeps only text that cannot contain a body,
+// header or secret.
 func (s *Source) translate(ctx context.Context, err error) error {
 	var (
 		lookup    *net.DNSError
@@ -175,7 +173,7 @@ func unavailable(message string, err error) error {
 	return &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source is not available: " + message, Err: err}
 }
 
-// cause is the part of an error that may be shown.
+// cause returns the part of err that is safe to show.
 func cause(err error) error {
 	var (
 		operation   *net.OpError
@@ -186,7 +184,7 @@ func cause(err error) error {
 	)
 	switch {
 	case errors.As(err, &operation):
-		// Without our own port, which differs each time: one cause, one text.
+		// Omit the local port, so that the same cause always gives the same message.
 		return &net.OpError{Op: operation.Op, Net: operation.Net, Addr: operation.Addr, Err: operation.Err}
 	case errors.As(err, &name):
 		return name
