@@ -6,12 +6,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Server counts what `weir server` does.
+// Server holds the metrics of `weir server`.
 type Server struct {
 	messages, answers *prometheus.CounterVec
 }
 
-// NewServer makes it and registers it.
+// NewServer creates and registers the server's metrics.
 func NewServer(registerer prometheus.Registerer) (*Server, error) {
 	s := &Server{
 		messages: counters("notifications_total", "Messages to Channels, by what became of them.", "channel", "result"),
@@ -23,10 +23,9 @@ func NewServer(registerer prometheus.Registerer) (*Server, error) {
 // Message counts a message to a Channel.
 func (s *Server) Message(channel, result string) { s.messages.WithLabelValues(channel, result).Inc() }
 
-// Answer counts what somebody answered to a gate.
+// Answer counts a response to an approval request.
 func (s *Server) Answer(result string) { s.answers.WithLabelValues(result).Inc() }
 
-// register registers all collectors.
 func register(registerer prometheus.Registerer, collectors ...prometheus.Collector) error {
 	for _, c := range collectors {
 		if err := registerer.Register(c); err != nil {

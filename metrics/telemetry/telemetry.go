@@ -1,9 +1,7 @@
-// Package telemetry is what Weir says about itself to Prometheus.
+// Package telemetry exports Weir's own Prometheus metrics.
 //
-// What happens is counted when it happens. What is (how many Rollouts are in
-// which state, how long the longest wait has lasted, which share of traffic a
-// release has) is computed when it is scraped, from the newest state of each
-// Rollout, so that an idle Rollout costs nothing between two scrapes.
+// Counters are updated as events happen. Gauges are computed at scrape time from the latest state of
+// each Rollout, so an idle Rollout costs nothing between scrapes.
 package telemetry
 
 import (
@@ -20,32 +18,31 @@ import (
 
 const namespace = "weir"
 
-// How a pass over a Rollout may end.
+// Outcomes of a reconcile.
 const (
-	// OutcomeIdle: nothing was to do.
+	// OutcomeIdle means that there was nothing to do.
 	OutcomeIdle = "idle"
-	// OutcomeActed: something was written.
+	// OutcomeActed means that the reconcile made a write.
 	OutcomeActed = "acted"
-	// OutcomeError: the pass failed; it is repeated with back-off.
+	// OutcomeError means that the reconcile failed and will be retried with backoff.
 	OutcomeError = "error"
 )
 
-// State is what is known of one Rollout after a pass.
+// State is the state of a Rollout after a reconcile.
 type State struct {
-	// Reason of its Ready condition, by which Rollouts are counted.
+	// Reason is the reason of the Ready condition.
 	Reason string
-	// Stage of its release.
+	// Stage is the stage of the release.
 	Stage v1alpha1.Stage
-	// Weight that the canary may have now, in parts per 10,000.
+	// Weight is the canary's allowed weight, in parts per 10,000.
 	Weight int32
-	// Waiting is what the release waits for, as a word; empty when it waits for
-	// nothing. Since is when that wait began, as far as this process knows.
+	// Waiting identifies what the release is waiting for, if anything. Since is the earliest time at
+	// which this process knows it was waiting.
 	Waiting string
 	Since   time.Time
 }
 
-// StateOf reads the state from the status of an owner. A release that is not under way waits for
-// nothing.
+// StateOf returns the State for a status. It ignores waiting unless a release is in progress.
 func StateOf(release *v1alpha1.ReleaseStatus, conditions []metav1.Condition, waiting string) State {
 	state := State{Stage: cmp.Or(release.Stage, v1alpha1.StageIdle)}
 	if ready := meta.FindStatusCondition(conditions, v1alpha1.ConditionReady); ready != nil {
@@ -57,16 +54,16 @@ func StateOf(release *v1alpha1.ReleaseStatus, conditions []metav1.Condition, wai
 	return state
 }
 
-// Telemetry counts. It is safe for use by several goroutines.
+// Telemetry holds the controller's metrics. It is safe for concurrent use.
 type Telemetry struct {
-	passes    *prometheus.HistogramVec
-	effects   *prometheus.CounterVec
-	releases  *prometheus.CounterVec
-	verdicts  *prometheus.CounterVec
-	looks     prometheus.Histogram
-	lookFails prometheus.Counter
+	reconciles       *prometheus.HistogramVec
+	effects          *prometheus.CounterVec
+	releases         *prometheus.CounterVec
+	verdicts         *prometheus.CounterVec
+	evaluations      prometheus.Histogram
+	evaluationErrors prometheus.Counter
 
-	// Descriptions of what is computed when it is scraped.
+	// Descriptors of the gauges that are computed at scrape time.
 	rollouts, states, stages, waits, weights *prometheus.Desc
 
 	now   func() time.Time
@@ -74,27 +71,26 @@ type Telemetry struct {
 	state map[v1alpha1.Key]State
 }
 
-// New makes a Telemetry and registers it. now is the clock for the ages of
-// waits.
+// New creates and registers a Telemetry. It uses now to measure waiting times.
 func New(registerer prometheus.Registerer, now func() time.Time) (*Telemetry, error) {
 	t := &Telemetry{
-		passes: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		reconciles: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "pass_duration_seconds",
-			Help:    "How long a pass over one Rollout took, by how it ended.",
+			Help:    "Duration of one reconcile of a Rollout, by outcome.",
 			Buckets: []float64{0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5},
 		}, []string{"outcome"}),
-		effects: counters("effects_total", "Effects, records and answers, by kind and whether they were performed. One that was in place already wrote nothing.", "effect", "result"),
+		effects: counters("effects_total", "Effects, status updates and answers, by kind and result. An effect that was already applied wrote nothing.", "effect", "result"),
 		releases: counters("releases_total",
 			"Releases that ended, by how.", "namespace", "result"),
-		verdicts: counters("analysis_verdicts_total", "Looks at the metrics of releases, by verdict.", "verdict"),
-		looks: prometheus.NewHistogram(prometheus.HistogramOpts{
+		verdicts: counters("analysis_verdicts_total", "Evaluations of release metrics, by verdict.", "verdict"),
+		evaluations: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "analysis_duration_seconds",
-			Help:    "How long a look at the metrics of one release took.",
+			Help:    "Duration of one evaluation of a release's metrics.",
 			Buckets: []float64{0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10},
 		}),
-		lookFails: prometheus.NewCounter(prometheus.CounterOpts{
+		evaluationErrors: prometheus.NewCounter(prometheus.CounterOpts{
 			Namespace: namespace, Name: "analysis_errors_total",
-			Help: "Looks at the metrics of releases that could not be made.",
+			Help: "Evaluations of release metrics that ended in an error.",
 		}),
 		rollouts: prometheus.NewDesc("weir_rollouts",
 			"Rollouts by the reason of their Ready condition.", []string{"reason"}, nil),
@@ -110,20 +106,19 @@ func New(registerer prometheus.Registerer, now func() time.Time) (*Telemetry, er
 		now:   now,
 		state: map[v1alpha1.Key]State{},
 	}
-	return t, register(registerer, t.passes, t.effects, t.releases, t.verdicts, t.looks, t.lookFails, t)
+	return t, register(registerer, t.reconciles, t.effects, t.releases, t.verdicts, t.evaluations, t.evaluationErrors, t)
 }
 
-// counters makes a vector of counters.
 func counters(name, help string, labels ...string) *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, labels)
 }
 
-// Pass counts a pass that ended with one of the outcomes.
+// Pass records the outcome and duration of a reconcile.
 func (t *Telemetry) Pass(outcome string, took time.Duration) {
-	t.passes.WithLabelValues(outcome).Observe(took.Seconds())
+	t.reconciles.WithLabelValues(outcome).Observe(took.Seconds())
 }
 
-// Effect counts an effect of the given kind; err tells whether it was performed.
+// Effect counts an effect of the given kind. err is nil if the effect succeeded.
 func (t *Telemetry) Effect(effect string, err error) {
 	result := "ok"
 	if err != nil {
@@ -137,24 +132,22 @@ func (t *Telemetry) ReleaseEnded(namespace string, result v1alpha1.ReleaseResult
 	t.releases.WithLabelValues(namespace, string(result)).Inc()
 }
 
-// Look counts a look at the metrics of a release. With an error it gave no
-// verdict.
+// Look records the duration of an evaluation, and its verdict or error.
 func (t *Telemetry) Look(verdict v1alpha1.VerdictValue, took time.Duration, err error) {
-	t.looks.Observe(took.Seconds())
+	t.evaluations.Observe(took.Seconds())
 	if err != nil {
-		t.lookFails.Inc()
+		t.evaluationErrors.Inc()
 		return
 	}
 	t.verdicts.WithLabelValues(string(verdict)).Inc()
 }
 
-// Set remembers the state of a Rollout. A wait for the same thing as before
-// keeps its beginning.
+// Set stores the state of a Rollout. If Waiting is unchanged, the earlier Since is kept.
 func (t *Telemetry) Set(owner v1alpha1.Key, state State) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
 	old, known := t.state[owner]
-	if !known { // Prometheus sees no increase in a counter that begins with 1.
+	if !known { // Initialize the counters, because increase() misses the first value of a new series.
 		for _, result := range []v1alpha1.ReleaseResult{v1alpha1.ResultPromoted, v1alpha1.ResultRolledBack, v1alpha1.ResultSuperseded, v1alpha1.ResultAborted} {
 			t.releases.WithLabelValues(owner.Namespace, string(result))
 		}
@@ -170,14 +163,14 @@ func (t *Telemetry) Set(owner v1alpha1.Key, state State) {
 	t.state[owner] = state
 }
 
-// Forget a Rollout that is gone.
+// Forget removes the state of a deleted Rollout.
 func (t *Telemetry) Forget(owner v1alpha1.Key) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
 	delete(t.state, owner)
 }
 
-// ForgetAll is for a process that leads no longer: what it knew is for the next leader to say.
+// ForgetAll removes all states. Call it on losing leadership, because the next leader exports them.
 func (t *Telemetry) ForgetAll() {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
@@ -207,11 +200,11 @@ func (t *Telemetry) Collect(metrics chan<- prometheus.Metric) {
 		if s.Waiting != "" {
 			waits[s.Waiting] = max(waits[s.Waiting], now.Sub(s.Since).Seconds())
 		}
-		// A series for each idle Rollout would be most of what a scrape carries.
+		// Skip stable Rollouts, whose series would dominate the scrape.
 		if s.Reason != "" && s.Reason != v1alpha1.ReasonStable {
 			gauge(t.states, 1, owner.Kind, owner.Namespace, owner.Name, s.Reason, s.Waiting)
 		}
-		// Other kinds split no traffic.
+		// Other kinds do not split traffic.
 		if owner.Kind == v1alpha1.KindRollout && s.Stage.UnderWay() {
 			gauge(t.weights, float64(s.Weight)/float64(v1alpha1.FullWeight), owner.Namespace, owner.Name)
 		}

@@ -30,7 +30,7 @@ func TestTelemetry(t *testing.T) {
 	weir.Set(gone, State{Reason: v1alpha1.ReasonStable, Stage: v1alpha1.StageIdle})
 	weir.Forget(gone)
 	now = now.Add(time.Minute)
-	weir.Set(web, waiting) // The same wait goes on.
+	weir.Set(web, waiting) // This must not reset the waiting time.
 	weir.Effect("SetWeight", nil)
 	weir.Effect("SetWeight", errors.New("conflict"))
 	weir.ReleaseEnded("shop", v1alpha1.ResultPromoted)
@@ -39,13 +39,13 @@ func TestTelemetry(t *testing.T) {
 	weir.Pass(OutcomeActed, time.Millisecond)
 
 	want := `
-# HELP weir_analysis_errors_total Looks at the metrics of releases that could not be made.
+# HELP weir_analysis_errors_total Evaluations of release metrics that ended in an error.
 # TYPE weir_analysis_errors_total counter
 weir_analysis_errors_total 1
-# HELP weir_analysis_verdicts_total Looks at the metrics of releases, by verdict.
+# HELP weir_analysis_verdicts_total Evaluations of release metrics, by verdict.
 # TYPE weir_analysis_verdicts_total counter
 weir_analysis_verdicts_total{verdict="Pass"} 1
-# HELP weir_effects_total Effects, records and answers, by kind and whether they were performed. One that was in place already wrote nothing.
+# HELP weir_effects_total Effects, status updates and answers, by kind and result. An effect that was already applied wrote nothing.
 # TYPE weir_effects_total counter
 weir_effects_total{effect="SetWeight",result="error"} 1
 weir_effects_total{effect="SetWeight",result="ok"} 1
@@ -83,12 +83,12 @@ weir_rollouts{reason="WaitingForApproval"} 1
 	if err != nil || len(problems) > 0 {
 		t.Errorf("metrics follow the naming rules of Prometheus: got %v, %v", problems, err)
 	}
-	if n := testutil.CollectAndCount(weir.passes); n != 1 {
-		t.Errorf("a pass is counted under its outcome: got %d series, want 1", n)
+	if n := testutil.CollectAndCount(weir.reconciles); n != 1 {
+		t.Errorf("a reconcile is counted under its outcome: got %d series, want 1", n)
 	}
 }
 
-// TestKinds: owners of two kinds may have one name, and a series may come only once.
+// TestKinds checks that objects of different kinds with the same name do not produce duplicate series.
 func TestKinds(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	weir, err := New(registry, time.Now)
@@ -133,8 +133,7 @@ weir_oldest_wait_seconds{waiting_for="Hold"} 1
 	}
 }
 
-// TestForgetAll: a process that has lost its lease goes on in another life, and until it leads
-// again it knows nothing of Rollouts.
+// TestForgetAll checks that a former leader exports no Rollout series.
 func TestForgetAll(t *testing.T) {
 	weir, err := New(prometheus.NewRegistry(), time.Now)
 	if err != nil {
