@@ -6,19 +6,19 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestAlone: a metric by itself is judged as it is among others.
+// TestAlone checks that a metric gets the same verdict alone as in the full request.
 func TestAlone(t *testing.T) {
-	w := &world{scrape: 5, pods: []pod{steady("canary-1", 0, 20, 0.03), steady("stable-1", -3600, 20, 0.01), steady("stable-2", -3600, 20, 0.01)}}
+	f := &fixture{scrape: 5, pods: []pod{steady("canary-1", 0, 20, 0.03), steady("stable-1", -3600, 20, 0.01), steady("stable-2", -3600, 20, 0.01)}}
 	other := errorRate("1%")
 	other.Name = "other"
-	together := w.request(30, template(errorRate("1%"), other))
+	together := f.request(30, template(errorRate("1%"), other))
 	for _, seconds := range []float64{30, 60, 120, 240} {
 		together.Now = after(seconds)
-		want, err := w.evaluator().Evaluate(t.Context(), together)
+		want, err := f.evaluator().Evaluate(t.Context(), together)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := w.evaluator().Evaluate(t.Context(), Alone(together, 0, 1))
+		got, err := f.evaluator().Evaluate(t.Context(), Alone(together, 0, 1))
 		if err != nil {
 			t.Fatal(err)
 		}

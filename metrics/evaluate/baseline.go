@@ -11,36 +11,35 @@ import (
 )
 
 const (
-	// pastPods is of how many stable pods the past is looked at, and stablePods how many are compared with the
-	// canary during the release: more would not tell more.
+	// pastPods and stablePods limit how many stable pods are queried for the time before and during the
+	// release, respectively. More pods would add little information.
 	pastPods, stablePods = 10, 20
 )
 
-// baseline is what is known of the stable pods from before a release.
+// baseline describes the stable pods before a release.
 type baseline struct {
 	judge.Control
-	// rate of events a second, of all of them together.
+	// rate is the number of events per second across all stable pods.
 	rate float64
-	// step between two windows in which the versions are compared: in each of them every
-	// pod has been scraped.
+	// step is the length of a comparison window. Every pod is scraped at least once per window.
 	step time.Duration
-	// rows are the windows of the pods together.
+	// rows holds the counts per window, summed over the pods.
 	rows [][]judge.Counts
 }
 
-// baseline gives what the stable pods did before the release, which is read once.
-func (l *look) baseline(ctx context.Context, source metrics.Source, c comparison, canary tally.Counted) (baseline, error) {
-	party := l.party(c.measure, tally.Stable)
-	p, err := l.pastOf(ctx, source, c.measure, party)
+// baseline returns the baseline for a comparison. Its samples are read only once.
+func (e *evaluation) baseline(ctx context.Context, source metrics.Source, c comparison, canary tally.Counted) (baseline, error) {
+	sel := e.versionSelector(c.measure, tally.Stable)
+	p, err := e.pastOf(ctx, source, c.measure, sel)
 	if err != nil {
 		return baseline{}, err
 	}
-	b := baseline{rate: p.Rate * float64(len(party.Names)) / float64(len(p.Pods)), step: tally.StepFor(p.Interval), rows: p.Sum}
+	b := baseline{rate: p.Rate * float64(len(sel.Names)) / float64(len(p.Pods)), step: tally.StepFor(p.Interval), rows: p.Sum}
 	if p.Interval == 0 {
 		b.step = tally.StepFor(canary.Interval)
 	}
-	if own, ok := c.ofPods(c.Bounds); ok {
-		pods, err := l.pastOf(ctx, source, own, l.party(own, tally.Stable))
+	if own, ok := c.perPodMeasure(c.Bounds); ok {
+		pods, err := e.pastOf(ctx, source, own, e.versionSelector(own, tally.Stable))
 		if err != nil {
 			return baseline{}, err
 		}
@@ -48,13 +47,13 @@ func (l *look) baseline(ctx context.Context, source metrics.Source, c comparison
 			p = pods
 		}
 	}
-	b.Control = p.Control(judge.Calibration{Tolerated: c.tolerated, Alpha: l.alpha, Kind: c.Kind(), Spread: judge.Spread(c.Kind()), Window: b.step})
+	b.Control = p.Control(judge.Calibration{Tolerated: c.tolerated, Alpha: e.alpha, Kind: c.Kind(), Spread: judge.Spread(c.Kind()), Window: b.step})
 	return b, nil
 }
 
-// ofPods is what the proxies of the pods themselves count, where others count for all pods of a
-// version: these cannot tell one pod from another. With bounds it is how long requests took.
-func (m measure) ofPods(bounds []float64) (own measure, ok bool) {
+// perPodMeasure returns the equivalent of a signal as counted by the pods' own proxies, because the callers'
+// proxies cannot distinguish pods. It measures latency if bounds is set, else errors.
+func (m measure) perPodMeasure(bounds []float64) (own measure, ok bool) {
 	if m.By == nil {
 		return m, false
 	}
@@ -69,21 +68,21 @@ func (m measure) ofPods(bounds []float64) (own measure, ok bool) {
 	return own, err == nil && other == nil && len(total) > 0
 }
 
-// pastOf a party, which is read once.
-func (l *look) pastOf(ctx context.Context, source metrics.Source, m measure, party tally.Party) (*tally.Past, error) {
-	r := l.remembered(source, m, party)
+// pastOf returns the cached pre-release counts of the selected pods, and reads them if necessary.
+func (e *evaluation) pastOf(ctx context.Context, source metrics.Source, m measure, sel tally.VersionSelector) (*tally.Past, error) {
+	r := e.cacheEntry(source, m, sel)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if pods := tally.Some(party.Names, pastPods); r.past == nil || !slices.Equal(r.past.Pods, pods) {
+	if pods := tally.Some(sel.Names, pastPods); r.past == nil || !slices.Equal(r.past.Pods, pods) {
 		if r.reading == nil || !slices.Equal(r.reading.Pods, pods) {
-			r.reading = tally.NewPastReading(pods, l.pastEnd(), l.request.WarmUp)
+			r.reading = tally.NewPastReading(pods, e.pastEnd(), e.request.WarmUp)
 		}
-		if err := r.reading.ReadOn(ctx, m.Query(source, party), l.pastEnd()); err != nil {
+		if err := r.reading.ReadOn(ctx, m.Query(source, sel), e.pastEnd()); err != nil {
 			return nil, err
 		}
-		p := r.reading.Past(m.Questions(), l.pastEnd())
+		p := r.reading.Past(m.Thresholds(), e.pastEnd())
 		if r.past != nil && len(p.Rows) < len(r.past.Rows) {
-			p = r.past // The pods that have taken the place of others were not there then.
+			p = r.past // Replacement pods have no samples from before the release.
 			p.Pods = pods
 		}
 		r.past, r.reading = p, nil

@@ -21,11 +21,11 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// asked finds the metric, the pods and the length of a range selector.
-var asked = regexp.MustCompile(`^(\w+)\{.*pod=~?"([^"]*)"\}\[(\d+)ms\]$`)
+// rangeSelector captures the metric name, pods and duration of a range selector.
+var rangeSelector = regexp.MustCompile(`^(\w+)\{.*pod=~?"([^"]*)"\}\[(\d+)ms\]$`)
 
-// scraped is the answer of a server that has scraped pods each 15 seconds: five series of
-// requests each, one of them of errors, and a classic histogram of eleven buckets.
+// scraped returns a response for pods that are scraped every 15 seconds. Each pod has five request
+// series, including one for errors, and a classic histogram with eleven buckets.
 func scraped(metric string, pods []string, from, to float64) string {
 	var labels []string
 	switch metric {
@@ -52,13 +52,13 @@ func scraped(metric string, pods []string, from, to float64) string {
 	return `{"status":"success","data":{"resultType":"matrix","result":[` + strings.Join(series, ",") + `]}}`
 }
 
-// serveScrapes is a server whose answers are made once.
+// serveScrapes returns a source backed by a test server that caches its responses.
 func serveScrapes(b *testing.B) metrics.Source {
 	answers := map[string]string{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query, at := r.FormValue("query"), r.FormValue("time")
 		if _, ok := answers[query+at]; !ok {
-			found := asked.FindStringSubmatch(query)
+			found := rangeSelector.FindStringSubmatch(query)
 			to, _ := strconv.ParseFloat(at, 64)
 			length, _ := strconv.ParseFloat(found[3], 64)
 			answers[query+at] = scraped(found[1], strings.Split(found[2], "|"), to-length/1000, to)
@@ -73,7 +73,7 @@ func serveScrapes(b *testing.B) metrics.Source {
 	return source
 }
 
-// cpu is the processor time of this process so far.
+// cpu returns the CPU time that this process has used.
 func cpu(b *testing.B) time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
@@ -82,11 +82,9 @@ func cpu(b *testing.B) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// BenchmarkLook is a look at one metric with the whole way from the server's answer on:
-// the first one, which reads the release from its beginning, and a next one. The answers
-// are made beforehand, so cpu-us/op is the look's own and that of copying bytes at the
-// other end.
-func BenchmarkLook(b *testing.B) {
+// BenchmarkEvaluate measures the first and a subsequent evaluation of one metric, including response
+// decoding. Responses are precomputed, so the server adds only the cost of copying bytes to cpu-us/op.
+func BenchmarkEvaluate(b *testing.B) {
 	for _, size := range []struct {
 		pods  int
 		hours time.Duration
@@ -106,32 +104,32 @@ func BenchmarkLook(b *testing.B) {
 			} {
 				b.Run(fmt.Sprintf("%s-%dpods-%dh-%s", name, size.pods, size.hours, when), func(b *testing.B) {
 					e := New(sources)
-					look := func() {
+					evaluate := func() {
 						e = evaluator(e)
 						if v, err := e.Evaluate(b.Context(), r); err != nil || v.Value == noData || v.Value == inconclusive {
 							b.Fatal(v.Message, err)
 						}
 					}
-					look()
-					measureLook(b, look)
+					evaluate()
+					measureCPU(b, evaluate)
 				})
 			}
 		}
 	}
 }
 
-// measureLook measures the processor time of a look.
-func measureLook(b *testing.B, look func()) {
+// measureCPU reports the CPU time per evaluation.
+func measureCPU(b *testing.B, evaluate func()) {
 	begin := cpu(b)
 	b.ReportAllocs()
 	for b.Loop() {
-		look()
+		evaluate()
 	}
 	b.ReportMetric(float64((cpu(b)-begin).Microseconds())/float64(b.N), "cpu-us/op")
 }
 
-// BenchmarkJudging is a look at one metric without the reading of answers: the next one
-// after a scrape, at ten pods of the canary and ten of the stable version.
+// BenchmarkJudging measures a cached evaluation of one metric with ten pods per version, without
+// response decoding.
 func BenchmarkJudging(b *testing.B) {
 	for _, hours := range []float64{0.5, 24, 72} {
 		r := &recorded{}
@@ -139,7 +137,7 @@ func BenchmarkJudging(b *testing.B) {
 			r.recordUntil(fmt.Sprintf("canary-%d", i), 0, 0.001, fast, nil, hours*3600)
 			r.recordUntil(fmt.Sprintf("stable-%d", i), -4000, 0.001, fast, nil, hours*3600)
 		}
-		request := (&world{}).request(0)
+		request := (&fixture{}).request(0)
 		for i := range 10 {
 			request.CanaryPods = append(request.CanaryPods, fmt.Sprintf("canary-%d", i))
 			request.StablePods = append(request.StablePods, fmt.Sprintf("stable-%d", i))
@@ -147,26 +145,26 @@ func BenchmarkJudging(b *testing.B) {
 		for _, metric := range []v1alpha1.Metric{errorRate("1%"), errorRate(""), slowness(), crashes()} {
 			name := fmt.Sprintf("%s%s-%vh", metric.Type, strings.Repeat("-limit", strings.Count(fmt.Sprint(metric.Ratio), "1%")), hours)
 			b.Run(name, func(b *testing.B) {
-				// The samples of the last minutes are read again at each look, and no others.
+				// Each evaluation reads only the last few minutes of samples again.
 				recent := &recorded{}
 				e := New(func(context.Context, string) (metrics.Source, error) { return recent, nil })
 				request.Templates = []metrics.Template{template(metric)}
 				request.Now = after(hours * 3600)
 				recent.series, recent.histograms = r.series, r.histograms
-				look := func() {
+				evaluate := func() {
 					if v, err := e.Evaluate(b.Context(), request); err != nil || v.Value != pass {
 						b.Fatal(v.Value, v.Message, err)
 					}
 				}
-				look()
+				evaluate()
 				recent.keep(request.Now.Add(-tally.Settled - time.Minute))
-				measureLook(b, look)
+				measureCPU(b, evaluate)
 			})
 		}
 	}
 }
 
-// keep the samples after a time.
+// keep drops all samples up to from.
 func (r *recorded) keep(from time.Time) {
 	r.series, r.histograms = slices.Clone(r.series), slices.Clone(r.histograms)
 	for i := range r.series {

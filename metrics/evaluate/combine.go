@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// rank orders verdicts: the worst has the highest.
+// rank orders verdicts from best to worst.
 var rank = map[v1alpha1.VerdictValue]int{
 	v1alpha1.VerdictPass:         1,
 	v1alpha1.VerdictNoFailure:    2,
@@ -19,7 +19,7 @@ var rank = map[v1alpha1.VerdictValue]int{
 	v1alpha1.VerdictFail:         5,
 }
 
-// worse gives the worse of two verdicts; an empty one is no verdict.
+// worse returns the worse of two verdicts, ignoring an empty verdict.
 func worse(a, b v1alpha1.VerdictValue) v1alpha1.VerdictValue {
 	if rank[a] >= rank[b] {
 		return a
@@ -27,68 +27,65 @@ func worse(a, b v1alpha1.VerdictValue) v1alpha1.VerdictValue {
 	return b
 }
 
-// Reasons of verdicts other than NoData, whose reasons are those of
-// metrics.Failure.
+// Reasons for verdicts. The reasons for NoData are the values of metrics.Failure.
 const (
-	// ReasonLimitExceeded: a Ratio is above its limit, with the evidence needed.
+	// ReasonLimitExceeded means that a Ratio is significantly above its limit.
 	ReasonLimitExceeded = "LimitExceeded"
-	// ReasonWorseThanStable: the canary is worse than the stable version by more than is
-	// tolerated, with the evidence needed.
+	// ReasonWorseThanStable means that the canary is significantly worse than the stable version, beyond
+	// the tolerance.
 	ReasonWorseThanStable = "WorseThanStable"
-	// ReasonWorseThanBefore: the stable version has no traffic, and the canary is worse than
-	// that version was by more than is tolerated, with the evidence needed.
+	// ReasonWorseThanBefore is like ReasonWorseThanStable, but the stable version has no traffic, so the
+	// canary was compared with its history.
 	ReasonWorseThanBefore = v1alpha1.ReasonWorseThanBefore
-	// ReasonStableFailsToo: the canary breaks a limit, and so does the stable version.
+	// ReasonStableFailsToo means that both versions exceed a limit.
 	ReasonStableFailsToo = "StableFailsToo"
-	// ReasonNoControl: there is no stable version to compare with.
+	// ReasonNoControl means that there is no stable version to compare with.
 	ReasonNoControl = "NoControl"
-	// ReasonConditionFailed: a Condition was bad too often.
+	// ReasonConditionFailed means that a Condition had too many bad values.
 	ReasonConditionFailed = "ConditionFailed"
-	// ReasonMetricsPassed: every required metric passed.
+	// ReasonMetricsPassed means that every required metric passed.
 	ReasonMetricsPassed = "MetricsPassed"
-	// ReasonNotProven: no evidence of a failure, and not enough for a pass.
+	// ReasonNotProven means that there is too little evidence for either a failure or a pass.
 	ReasonNotProven = "NotProven"
-	// ReasonNoRequests: the canary has had no request.
+	// ReasonNoRequests means that the canary has received no requests.
 	ReasonNoRequests = "NoRequests"
-	// ReasonNoWork: the canary has had nothing to do in this step, though no route keeps requests
-	// from it, and most pods of the stable version had.
+	// ReasonNoWork means that an unrouted canary was idle in this step while most stable pods were busy.
 	ReasonNoWork = evidence.ReasonNoWork
-	// ReasonFewRequests: the canary has had too few requests to say anything.
+	// ReasonFewRequests means that the canary has received too few requests for a verdict.
 	ReasonFewRequests = "FewRequests"
-	// ReasonFewLooks: a query was asked too few times to say anything.
-	ReasonFewLooks = "FewLooks"
-	// ReasonNotSeenYet: the source has not seen the canary's pods yet.
+	// ReasonFewEvaluations means that a query has been evaluated too few times for a verdict.
+	ReasonFewEvaluations = "FewLooks"
+	// ReasonNotSeenYet means that the source has not scraped the canary's pods yet.
 	ReasonNotSeenYet = "NotSeenYet"
-	// ReasonStepNotVerified: the exposure of the step is not verified yet.
+	// ReasonStepNotVerified means that the step's exposure has not been verified yet.
 	ReasonStepNotVerified = "StepNotVerified"
-	// ReasonNoMetrics: there is no metric to look at.
+	// ReasonNoMetrics means that the analysis has no metrics.
 	ReasonNoMetrics = "NoMetrics"
 )
 
-// combination gathers the outcomes of a look.
+// combination merges the outcomes of all metrics into one verdict.
 type combination struct {
 	request metrics.Request
-	// names counts metrics by name: those of two templates may share one.
+	// names counts metrics by name, because two templates may use the same name.
 	names   map[string]int
 	value   v1alpha1.VerdictValue
 	step    v1alpha1.VerdictValue
 	metrics []v1alpha1.MetricStatus
-	// telling are the messages of the metrics with the worst step verdict.
-	telling []string
-	reason  string
+	// messages holds the messages of the metrics with the worst step verdict.
+	messages []string
+	reason   string
 
 	newest, missingSince, next, passAt, soonest time.Time
-	// unsure says that a required metric does not say when it will pass, and unknown that one
-	// does not say when it could.
-	unsure, unknown bool
-	// work is that of the first metric that says so.
+	// passAtUnknown and soonestUnknown are true if a required metric lacks the respective estimate.
+	passAtUnknown, soonestUnknown bool
+	// work comes from the first metric that reports it.
 	work evidence.Work
-	// proven says that a required metric fails, and not for one pod alone.
+	// proven is true if a required metric fails and no second pod is needed to confirm the failure.
 	proven bool
-	// lone says that a required metric needs a second pod.
-	lone     bool
-	declines []evidence.Decline
-	// hasControl says that a required metric has yet to pass, and has something to be compared with.
+	// needsSecondPod is true if a required metric needs a second canary pod to reach a final verdict.
+	needsSecondPod bool
+	declines       []evidence.Decline
+	// hasControl is true if a required metric has not passed yet and has data to compare with.
 	hasControl bool
 }
 
@@ -102,7 +99,7 @@ func newCombination(request metrics.Request) *combination {
 	return c
 }
 
-// name of a metric by which it is told from all others.
+// name returns the metric's name, prefixed with its template if the name is not unique.
 func (c *combination) name(template metrics.Template, metric v1alpha1.Metric) string {
 	if c.names[metric.Name] > 1 {
 		return template.Ref + "/" + metric.Name
@@ -110,7 +107,6 @@ func (c *combination) name(template metrics.Template, metric v1alpha1.Metric) st
 	return metric.Name
 }
 
-// add takes the outcome of one metric.
 func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o outcome) {
 	name := c.name(template, metric)
 	if c.request.StepStart.IsZero() && rank[o.step] < rank[v1alpha1.VerdictNoData] {
@@ -134,7 +130,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	}
 }
 
-// require takes the outcome of a metric that counts.
+// require merges the outcome of a required metric.
 func (c *combination) require(name string, o outcome) {
 	if o.value == v1alpha1.VerdictNoData {
 		since := o.missingSince
@@ -146,47 +142,46 @@ func (c *combination) require(name string, o outcome) {
 	if o.excess > 0 {
 		c.declines = append(c.declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail})
 	}
-	c.lone = c.lone || o.lone
-	c.proven = c.proven || o.value == v1alpha1.VerdictFail && !o.lone
+	c.needsSecondPod = c.needsSecondPod || o.needsSecondPod
+	c.proven = c.proven || o.value == v1alpha1.VerdictFail && !o.needsSecondPod
 	if o.step != v1alpha1.VerdictPass {
 		c.hasControl = c.hasControl || o.reason != ReasonNoControl
-		c.unsure = c.unsure || o.passAt.IsZero()
+		c.passAtUnknown = c.passAtUnknown || o.passAt.IsZero()
 		c.passAt = tally.Later(c.passAt, o.passAt)
-		c.unknown = c.unknown || o.soonest.IsZero()
+		c.soonestUnknown = c.soonestUnknown || o.soonest.IsZero()
 		c.soonest = tally.Earlier(c.soonest, o.soonest)
 	}
 	if c.step == "" || rank[o.step] > rank[c.step] {
-		c.telling, c.reason = nil, o.reason
+		c.messages, c.reason = nil, o.reason
 	}
 	c.value, c.step = worse(c.value, o.value), worse(c.step, o.step)
 	if o.step == c.step {
-		c.telling = append(c.telling, name+": "+o.message)
+		c.messages = append(c.messages, name+": "+o.message)
 	}
 }
 
-// verdict is that of all metrics.
 func (c *combination) verdict() metrics.Verdict {
 	v := metrics.Verdict{
 		Release: c.request.Release, Revision: c.request.CanaryRevision,
 		Value: c.value, Step: c.step, Reason: c.reason, Metrics: c.metrics,
 		WindowStart: c.request.Start, WindowEnd: c.newest,
 		MissingSince: c.missingSince, NextLook: c.next, Work: c.work,
-		Lone: c.lone && !c.proven, Declines: c.declines, NoControl: c.step == v1alpha1.VerdictInconclusive && !c.hasControl,
+		Lone: c.needsSecondPod && !c.proven, Declines: c.declines, NoControl: c.step == v1alpha1.VerdictInconclusive && !c.hasControl,
 	}
-	if !c.unsure && !c.request.StepStart.IsZero() {
+	if !c.passAtUnknown && !c.request.StepStart.IsZero() {
 		v.PassAt = c.passAt
 	}
-	if !c.unknown && !c.request.StepStart.IsZero() {
+	if !c.soonestUnknown && !c.request.StepStart.IsZero() {
 		v.SoonestPass = c.soonest
 	}
-	texts := c.telling
-	if len(texts) > shown {
-		texts = texts[:shown]
+	texts := c.messages
+	if len(texts) > maxListedMetrics {
+		texts = texts[:maxListedMetrics]
 	}
 	v.Message = bounded(strings.Join(texts, "; "), maxMessage)
 	switch {
 	case len(c.metrics) == 0:
-		// A list that is empty by mistake must not pass.
+		// An accidentally empty metric list must not pass.
 		v.Value, v.Step = v1alpha1.VerdictNoData, v1alpha1.VerdictNoData
 		v.Reason, v.Message = ReasonNoMetrics, "the analysis has no metric"
 		v.MissingSince = c.request.Now

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// named is a metric under another name and in a role.
+// named returns m with the given name and role.
 func named(m v1alpha1.Metric, name string, role v1alpha1.MetricRole) v1alpha1.Metric {
 	m.Name, m.Role = name, role
 	return m
@@ -28,34 +28,34 @@ func TestWorstVerdict(t *testing.T) {
 	slow := latency()
 	slow.Condition.OutOf = 100
 	cases := map[string]struct {
-		reason    string
-		templates []metrics.Template
-		want      v1alpha1.VerdictValue
-		word      string
-		message   string
-		names     []string
+		reason     string
+		templates  []metrics.Template
+		want       v1alpha1.VerdictValue
+		wantReason string
+		message    string
+		names      []string
 	}{
-		"NoTemplate":   {reason: "a list that is empty by mistake does not pass", want: noData, word: ReasonNoMetrics, message: "no metric"},
-		"AllPass":      {reason: "all pass", templates: []metrics.Template{template(named(lax, "a", required), named(latency(), "b", ""))}, want: pass, word: ReasonMetricsPassed, message: "a: 100 bad of 2000 (5.0%), limit 50%; b: 0.2, bad is > 0.5", names: []string{"a Pass", "b Pass"}},
-		"OneFails":     {reason: "one failure is enough, and is what the message is about", templates: []metrics.Template{template(named(lax, "a", required), named(strict, "b", required))}, want: fail, word: ReasonLimitExceeded, message: "b: 100 bad of 2000 (5.0%), limit 1%", names: []string{"a Pass", "b Fail"}},
-		"FailOverData": {reason: "missing data of one do not hide the failure of another", templates: []metrics.Template{template(named(unknown, "a", required), named(strict, "b", required))}, want: fail, word: ReasonLimitExceeded, message: "b: ", names: []string{"a NoData", "b Fail"}},
-		"DataOverFew":  {reason: "missing data are worse than few", templates: []metrics.Template{template(named(early, "a", required), named(unknown, "b", required))}, want: noData, word: string(metrics.BadQuery), message: "b: query: ", names: []string{"a Inconclusive", "b NoData"}},
-		"FewOverNone":  {reason: "few data are worse than no failure", templates: []metrics.Template{template(named(slow, "a", required), named(early, "b", required))}, want: inconclusive, word: ReasonFewLooks, names: []string{"a NoFailure", "b Inconclusive"}},
-		"NoneOverPass": {reason: "no failure is less than a pass", templates: []metrics.Template{template(named(lax, "a", required), named(slow, "b", required))}, want: noFailure, word: ReasonNotProven, message: "b: ", names: []string{"a Pass", "b NoFailure"}},
-		"Advisory":     {reason: "advisory metrics are shown and do not count", templates: []metrics.Template{template(named(lax, "a", required), named(strict, "b", advisory), named(unknown, "c", advisory))}, want: pass, word: ReasonMetricsPassed, message: "a: 100 bad of 2000 (5.0%), limit 50%", names: []string{"a Pass", "b Fail", "c NoData"}},
-		"AllAdvisory":  {reason: "nothing is required", templates: []metrics.Template{template(named(strict, "a", advisory))}, want: pass, word: ReasonMetricsPassed, message: "all are advisory", names: []string{"a Fail"}},
-		"TwoTemplates": {reason: "metrics of the same name are told apart", templates: []metrics.Template{template(named(lax, "a", required)), {Ref: "ClusterAnalysisTemplate/x", Spec: template(named(strict, "a", required)).Spec}}, want: fail, word: ReasonLimitExceeded, message: "ClusterAnalysisTemplate/x/a: ", names: []string{"AnalysisTemplate/golden/a Pass", "ClusterAnalysisTemplate/x/a Fail"}},
-		"Untyped":      {reason: "a metric of a type that is not known", templates: []metrics.Template{template(v1alpha1.Metric{Name: "a", Type: "Latency"})}, want: noData, word: string(metrics.BadQuery), names: []string{"a NoData"}},
+		"NoTemplate":   {reason: "a list that is empty by mistake does not pass", want: noData, wantReason: ReasonNoMetrics, message: "no metric"},
+		"AllPass":      {reason: "all pass", templates: []metrics.Template{template(named(lax, "a", required), named(latency(), "b", ""))}, want: pass, wantReason: ReasonMetricsPassed, message: "a: 100 bad of 2000 (5.0%), limit 50%; b: 0.2, bad is > 0.5", names: []string{"a Pass", "b Pass"}},
+		"OneFails":     {reason: "one failure is enough, and is what the message is about", templates: []metrics.Template{template(named(lax, "a", required), named(strict, "b", required))}, want: fail, wantReason: ReasonLimitExceeded, message: "b: 100 bad of 2000 (5.0%), limit 1%", names: []string{"a Pass", "b Fail"}},
+		"FailOverData": {reason: "missing data of one do not hide the failure of another", templates: []metrics.Template{template(named(unknown, "a", required), named(strict, "b", required))}, want: fail, wantReason: ReasonLimitExceeded, message: "b: ", names: []string{"a NoData", "b Fail"}},
+		"DataOverFew":  {reason: "missing data are worse than few", templates: []metrics.Template{template(named(early, "a", required), named(unknown, "b", required))}, want: noData, wantReason: string(metrics.BadQuery), message: "b: query: ", names: []string{"a Inconclusive", "b NoData"}},
+		"FewOverNone":  {reason: "few data are worse than no failure", templates: []metrics.Template{template(named(slow, "a", required), named(early, "b", required))}, want: inconclusive, wantReason: ReasonFewEvaluations, names: []string{"a NoFailure", "b Inconclusive"}},
+		"NoneOverPass": {reason: "no failure is less than a pass", templates: []metrics.Template{template(named(lax, "a", required), named(slow, "b", required))}, want: noFailure, wantReason: ReasonNotProven, message: "b: ", names: []string{"a Pass", "b NoFailure"}},
+		"Advisory":     {reason: "advisory metrics are shown and do not count", templates: []metrics.Template{template(named(lax, "a", required), named(strict, "b", advisory), named(unknown, "c", advisory))}, want: pass, wantReason: ReasonMetricsPassed, message: "a: 100 bad of 2000 (5.0%), limit 50%", names: []string{"a Pass", "b Fail", "c NoData"}},
+		"AllAdvisory":  {reason: "nothing is required", templates: []metrics.Template{template(named(strict, "a", advisory))}, want: pass, wantReason: ReasonMetricsPassed, message: "all are advisory", names: []string{"a Fail"}},
+		"TwoTemplates": {reason: "metrics of the same name are distinguished", templates: []metrics.Template{template(named(lax, "a", required)), {Ref: "ClusterAnalysisTemplate/x", Spec: template(named(strict, "a", required)).Spec}}, want: fail, wantReason: ReasonLimitExceeded, message: "ClusterAnalysisTemplate/x/a: ", names: []string{"AnalysisTemplate/golden/a Pass", "ClusterAnalysisTemplate/x/a Fail"}},
+		"Untyped":      {reason: "a metric of a type that is not known", templates: []metrics.Template{template(v1alpha1.Metric{Name: "a", Type: "Latency"})}, want: noData, wantReason: string(metrics.BadQuery), names: []string{"a NoData"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 10, value: always(0.2), pods: []pod{steady("canary-1", 0, 10, 0.05)}}
-			got, err := w.evaluator().Evaluate(t.Context(), w.request(200, tc.templates...))
+			f := fixture{scrape: 10, value: always(0.2), pods: []pod{steady("canary-1", 0, 10, 0.05)}}
+			got, err := f.evaluator().Evaluate(t.Context(), f.request(200, tc.templates...))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.Value != tc.want || got.Step != tc.want || got.Reason != tc.word || !strings.HasPrefix(got.Message, tc.message) && tc.message != "no metric" && tc.message != "all are advisory" || !strings.Contains(got.Message, tc.message) {
-				t.Errorf("%s: got %s, step %s, %s %q, want %s, %s %q", tc.reason, got.Value, got.Step, got.Reason, got.Message, tc.want, tc.word, tc.message)
+			if got.Value != tc.want || got.Step != tc.want || got.Reason != tc.wantReason || !strings.HasPrefix(got.Message, tc.message) && tc.message != "no metric" && tc.message != "all are advisory" || !strings.Contains(got.Message, tc.message) {
+				t.Errorf("%s: got %s, step %s, %s %q, want %s, %s %q", tc.reason, got.Value, got.Step, got.Reason, got.Message, tc.want, tc.wantReason, tc.message)
 			}
 			var names []string
 			for _, m := range got.Metrics {
@@ -68,48 +68,48 @@ func TestWorstVerdict(t *testing.T) {
 	}
 }
 
-// TestSourceTrouble: whatever goes wrong with the source is missing data, asked
-// for once a look, and over when the source is back.
-func TestSourceTrouble(t *testing.T) {
+// TestSourceErrors checks that source errors result in NoData, cause a limited number of queries, and
+// clear when the source recovers.
+func TestSourceErrors(t *testing.T) {
 	down := &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source is not available: connection refused"}
 	refused := &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: parse error"}
 	cases := map[string]struct {
-		reason  string
-		err     error
-		after   int
-		word    metrics.Failure
-		queries int
+		reason     string
+		err        error
+		after      int
+		wantReason metrics.Failure
+		queries    int
 	}{
-		"Down":    {reason: "a source that is down is not asked again and again in the same look", err: down, word: metrics.SourceUnavailable, queries: 2},
-		"Between": {reason: "half of a look is none", err: down, after: 1, word: metrics.SourceUnavailable, queries: 3},
-		"Refuses": {reason: "a query that is refused says nothing of the others", err: refused, word: metrics.BadQuery, queries: 3},
-		"Unknown": {reason: "an error of another kind", err: errors.New("oops"), word: metrics.SourceUnavailable, queries: 3},
+		"Down":    {reason: "a source that is down is not asked again and again in the same evaluation", err: down, wantReason: metrics.SourceUnavailable, queries: 2},
+		"Between": {reason: "a partial evaluation gives no verdict", err: down, after: 1, wantReason: metrics.SourceUnavailable, queries: 3},
+		"Refuses": {reason: "a query that is refused says nothing of the others", err: refused, wantReason: metrics.BadQuery, queries: 3},
+		"Unknown": {reason: "an error of another kind", err: errors.New("oops"), wantReason: metrics.SourceUnavailable, queries: 3},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 10, value: always(0.2), pods: []pod{steady("canary-1", 0, 10, 0.05), idle("canary-2")}, err: tc.err, after: tc.after}
-			r := w.request(200, template(named(errorRate("1%"), "a", ""), named(latency(), "b", ""), named(errorRate("2%"), "c", "")))
-			got, err := w.evaluator().Evaluate(t.Context(), r)
+			f := fixture{scrape: 10, value: always(0.2), pods: []pod{steady("canary-1", 0, 10, 0.05), idle("canary-2")}, err: tc.err, after: tc.after}
+			r := f.request(200, template(named(errorRate("1%"), "a", ""), named(latency(), "b", ""), named(errorRate("2%"), "c", "")))
+			got, err := f.evaluator().Evaluate(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.Value != noData || got.Step != noData || got.Reason != string(tc.word) || len(w.queries) != tc.queries {
-				t.Errorf("%s: got %s, %s after %d queries, want NoData, %s after %d", tc.reason, got.Value, got.Reason, len(w.queries), tc.word, tc.queries)
+			if got.Value != noData || got.Step != noData || got.Reason != string(tc.wantReason) || len(f.queries) != tc.queries {
+				t.Errorf("%s: got %s, %s after %d queries, want NoData, %s after %d", tc.reason, got.Value, got.Reason, len(f.queries), tc.wantReason, tc.queries)
 			}
-			if !got.MissingSince.Equal(r.Now) || !got.NextLook.Equal(r.Now.Add(retry)) {
-				t.Errorf("%s: missing since %s, next look %s", tc.reason, got.MissingSince, got.NextLook)
+			if !got.MissingSince.Equal(r.Now) || !got.NextLook.Equal(r.Now.Add(retryInterval)) {
+				t.Errorf("%s: missing since %s, next evaluation %s", tc.reason, got.MissingSince, got.NextLook)
 			}
-			w.err = nil
-			if got, err = w.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != fail {
+			f.err = nil
+			if got, err = f.evaluator().Evaluate(t.Context(), r); err != nil || got.Value != fail {
 				t.Errorf("%s: and back: got %s, %v, want Fail", tc.reason, got.Value, err)
 			}
 		})
 	}
 }
 
-// hanging never answers one question.
+// hanging is a source that times out for one selector.
 type hanging struct {
-	*world
+	*fixture
 	on v1alpha1.Selector
 }
 
@@ -117,20 +117,20 @@ func (h hanging) Counters(ctx context.Context, selector v1alpha1.Selector, owner
 	if selector == h.on {
 		return nil, &metrics.Error{Failure: metrics.SourceUnavailable, Message: "no answer within 10s"}
 	}
-	return h.world.Counters(ctx, selector, owners, start, end)
+	return h.fixture.Counters(ctx, selector, owners, start, end)
 }
 
-// TestOneSlowQuery: a question that the source does not answer in time hides nothing that the
-// others say, least of all one of a metric that is only shown.
+// TestOneSlowQuery checks that a timeout in one metric, especially an advisory metric, does not hide the
+// results of the others.
 func TestOneSlowQuery(t *testing.T) {
 	slow := errorRate("1%")
 	slow.Ratio.Total, slow.Ratio.Bad = "all_total", "all_total"
 	for role, want := range map[v1alpha1.MetricRole]v1alpha1.VerdictValue{v1alpha1.RoleAdvisory: pass, v1alpha1.RoleRequired: noData} {
 		for share, want := range map[float64]v1alpha1.VerdictValue{0: want, 0.1: fail} {
-			w := world{scrape: 15, pods: []pod{steady("canary-1", 0, 10, share)}}
-			e := New(func(context.Context, string) (metrics.Source, error) { return hanging{&w, "all_total"}, nil })
+			f := fixture{scrape: 15, pods: []pod{steady("canary-1", 0, 10, share)}}
+			e := New(func(context.Context, string) (metrics.Source, error) { return hanging{&f, "all_total"}, nil })
 			list := []v1alpha1.Metric{named(slow, "a", role), named(slow, "b", v1alpha1.RoleAdvisory), named(slow, "c", v1alpha1.RoleAdvisory), named(errorRate("1%"), "d", "")}
-			if got, err := e.Evaluate(t.Context(), w.request(300, template(list...))); err != nil || got.Value != want {
+			if got, err := e.Evaluate(t.Context(), f.request(300, template(list...))); err != nil || got.Value != want {
 				t.Errorf("%s, %v bad: got %s %q, %v, want %s", role, share, got.Value, got.Message, err, want)
 			}
 		}
@@ -145,7 +145,7 @@ func TestSourceLookup(t *testing.T) {
 	})
 	tmpl := template(named(errorRate("1%"), "a", ""), named(latency(), "b", ""))
 	tmpl.Spec.MetricSourceName = "main"
-	got, err := e.Evaluate(t.Context(), (&world{}).request(100, tmpl))
+	got, err := e.Evaluate(t.Context(), (&fixture{}).request(100, tmpl))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,35 +157,33 @@ func TestSourceLookup(t *testing.T) {
 	}
 }
 
-// TestCancelled: a look that is called off says nothing; one that takes too long
-// is missing data.
+// TestCancelled checks that cancellation returns an error, while a timeout results in NoData.
 func TestCancelled(t *testing.T) {
-	w := world{scrape: 10, err: context.Canceled, pods: []pod{steady("canary-1", 0, 10, 0.05)}}
-	r := w.request(100, template(errorRate("1%")))
+	f := fixture{scrape: 10, err: context.Canceled, pods: []pod{steady("canary-1", 0, 10, 0.05)}}
+	r := f.request(100, template(errorRate("1%")))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got, err := w.evaluator().Evaluate(ctx, r); !errors.Is(err, context.Canceled) {
+	if got, err := f.evaluator().Evaluate(ctx, r); !errors.Is(err, context.Canceled) {
 		t.Errorf("called off: got %s, %v", got.Value, err)
 	}
 	ctx, cancel = context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
 	defer cancel()
-	w.err = context.DeadlineExceeded
-	if got, err := w.evaluator().Evaluate(ctx, r); err != nil || got.Value != noData {
+	f.err = context.DeadlineExceeded
+	if got, err := f.evaluator().Evaluate(ctx, r); err != nil || got.Value != noData {
 		t.Errorf("out of time: got %s, %v, want NoData", got.Value, err)
 	}
 }
 
-// TestAlphaIsShared: the more Ratio metrics may fail a release, the more evidence
-// each of them needs.
+// TestAlphaIsShared checks that each Ratio needs more evidence to fail if there are more metrics.
 func TestAlphaIsShared(t *testing.T) {
 	firstFail := func(others int) float64 {
 		metrics := []v1alpha1.Metric{errorRate("1%")}
 		for i := range others {
 			metrics = append(metrics, named(errorRate("90%"), strings.Repeat("x", i+1), ""))
 		}
-		w := world{scrape: 1, pods: []pod{steady("canary-1", 0, 10, 0.05)}}
+		f := fixture{scrape: 1, pods: []pod{steady("canary-1", 0, 10, 0.05)}}
 		for at := 1.0; at < 300; at++ {
-			got, err := w.evaluator().Evaluate(t.Context(), w.request(at, template(metrics...)))
+			got, err := f.evaluator().Evaluate(t.Context(), f.request(at, template(metrics...)))
 			if err != nil {
 				t.Fatal(err)
 			}

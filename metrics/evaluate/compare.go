@@ -13,116 +13,115 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// comparison of the two versions.
+// comparison specifies how the two versions are compared in one metric.
 type comparison struct {
 	measure
 	tolerated judge.Margin
-	// coldToo says that pods count while they are cold, too, if they are much worse.
+	// coldToo is true if pods that are still warming up can fail the canary by being much worse.
 	coldToo bool
 }
 
-// inquiry into a comparison, with what it rests on.
-type inquiry struct {
-	*judge.Inquiry
+// experiment is a running comparison together with its input.
+type experiment struct {
+	*judge.Experiment
 	baseline baseline
-	// rows of the canary's warm pods, of the stable version, and of all pods of the canary.
+	// Counts per window for the warm canary pods, the warm stable pods and all canary pods.
 	warm, stable, all [][]judge.Counts
-	// coldStable also has the stable pods that are cold.
+	// coldStable is like stable, but includes cold pods.
 	coldStable [][]judge.Counts
-	// pods of the canary that were warm in each row.
+	// pods is the number of warm canary pods in each window.
 	pods []int
-	// each reads the pods one by one, nil if they are not told apart. witness is set where a mesh counts.
-	each    *tally.PodReader
-	witness *judge.Witness
-	// first row of the step.
+	// each reads per-pod counts, and may be nil. attribution is set if the counts come from a mesh.
+	each        *tally.PodReader
+	attribution *judge.PodAttribution
+	// first is the index of the current step's first window.
 	first int
-	// alone are the rows in which the canary is compared with the past, nil if there is none.
+	// alone marks the windows in which the canary is compared with historical data. It may be nil.
 	alone []bool
-	// lacksPast says that the canary is alone, and there is too little to compare it with.
+	// lacksPast is true if the canary has all traffic and there is too little historical data.
 	lacksPast bool
 }
 
-// compare judges the canary by what the stable version does at the same moments.
-func (l *look) compare(ctx context.Context, source metrics.Source, c comparison) (outcome, error) {
-	return l.sound(ctx, source, c.measure, func(canary tally.Counted) (outcome, error) {
-		stable, ok, err := l.control(ctx, source, c.measure, canary)
+// compare judges the canary against the stable version over the same period.
+func (e *evaluation) compare(ctx context.Context, source metrics.Source, c comparison) (outcome, error) {
+	return e.withCanaryCounts(ctx, source, c.measure, func(canary tally.Counted) (outcome, error) {
+		stable, ok, err := e.stableCounts(ctx, source, c.measure, canary)
 		switch {
 		case err != nil:
 			return outcome{}, err
-		case l.isReplaced() && len(l.party(c.measure, tally.Stable).Names) > 0:
-			return l.against(ctx, source, c, canary, stable)
+		case e.isReplaced() && len(e.versionSelector(c.measure, tally.Stable).Names) > 0:
+			return e.compareCounts(ctx, source, c, canary, stable)
 		case !ok:
-			return l.noControl("there is no stable version to compare with"), nil
+			return e.noControl("there is no stable version to compare with"), nil
 		}
 		if len(stable.Owners) == 0 {
-			return l.uncounted(ctx, source, c.measure, canary.Totals > 0)
+			return e.missingCounters(ctx, source, c.measure, canary.Totals > 0)
 		}
-		o, err := l.against(ctx, source, c, canary, stable)
+		o, err := e.compareCounts(ctx, source, c, canary, stable)
 		if err != nil || o.value == v1alpha1.VerdictFail {
 			return o, err
 		}
-		return l.unlessMistaken(ctx, source, c.measure, l.unlessCountedOtherwise(c.measure, o, canary, stable), canary, stable)
+		return e.unlessMistyped(ctx, source, c.measure, e.unlessMismatched(c.measure, o, canary, stable), canary, stable)
 	})
 }
 
-// unlessCountedOtherwise is the outcome, unless the canary counts something else than the
-// stable version does: that is neither a pass nor a lack of requests.
-func (l *look) unlessCountedOtherwise(m measure, o outcome, canary, stable tally.Counted) outcome {
+// unlessMismatched returns o, unless the canary seems to use different labels or metric names than
+// the stable version. Such a mismatch must not be reported as a pass or as low traffic.
+func (e *evaluation) unlessMismatched(m measure, o outcome, canary, stable tally.Counted) outcome {
 	if label := m.Renamed(canary, stable); label != "" {
-		return l.noData(metrics.NoSeries, fmt.Sprintf("the counters of the canary have no label %s, but bad selects by it and the stable version has it", label), time.Time{})
+		return e.noData(metrics.NoSeries, fmt.Sprintf("the counters of the canary have no label %s, but bad selects by it and the stable version has it", label), time.Time{})
 	}
-	if !l.routed() && !m.PerTime {
-		return l.unlessIdle(m, o, canary, stable)
+	if !e.routed() && !m.PerTime {
+		return e.unlessIdle(m, o, canary, stable)
 	}
-	weight := float64(l.request.Weight) / float64(v1alpha1.FullWeight)
-	if o.step == v1alpha1.VerdictPass || l.young() || weight <= 0 || weight >= 1 || m.PerTime {
+	weight := float64(e.request.Weight) / float64(v1alpha1.FullWeight)
+	if o.step == v1alpha1.VerdictPass || e.isStepNew() || weight <= 0 || weight >= 1 || m.PerTime {
 		return o
 	}
-	_, events := canary.Of(0).Since(l.begin())
-	_, others := stable.Of(0).Since(l.begin())
+	_, events := canary.Of(0).Since(e.stepStart())
+	_, others := stable.Of(0).Since(e.stepStart())
 	if due := others * weight / (1 - weight); due >= judge.MinTotal && events < due/10 {
-		o = l.inconclusive(ReasonNoRequests, fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it uses the same metric name",
+		o = e.inconclusive(ReasonNoRequests, fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it uses the same metric name",
 			count(events), count(due)))
 		o.newest = canary.Newest
 	}
 	return o
 }
 
-// control are the counts of the stable version, if there is one.
-func (l *look) control(ctx context.Context, source metrics.Source, m measure, canary tally.Counted) (stable tally.Counted, ok bool, err error) {
-	party := l.party(m, tally.Stable).Some(stablePods)
-	if len(party.Names) == 0 || l.isReplaced() {
+// stableCounts returns the stable version's counts. ok is false if there is no stable version.
+func (e *evaluation) stableCounts(ctx context.Context, source metrics.Source, m measure, canary tally.Counted) (stable tally.Counted, ok bool, err error) {
+	sel := e.versionSelector(m, tally.Stable).Some(stablePods)
+	if len(sel.Names) == 0 || e.isReplaced() {
 		return tally.Counted{}, false, nil
 	}
-	stable, err = l.count(ctx, source, m, party, canary.Newest)
+	stable, err = e.count(ctx, source, m, sel, canary.Newest)
 	return stable, err == nil, err
 }
 
-// uncounted is the outcome while the stable version has none of the counters. Of pods that are
-// scraped that is missing data, as of those that are not: nobody knows what the versions do. Only
-// a service that had nothing to count before the release has little traffic. canary says that the
-// new version has them.
-func (l *look) uncounted(ctx context.Context, source metrics.Source, m measure, canary bool) (outcome, error) {
-	party := l.party(m, tally.Stable).Some(stablePods)
-	if party.Shared() {
-		return l.noControl("the stable version has no such series, so there is nothing to compare with"), nil
+// missingCounters returns the outcome for a stable version that has none of the counters. This is missing
+// data, whether or not the pods are scraped, unless the service was already idle before the release.
+// canary is true if the canary has the counters.
+func (e *evaluation) missingCounters(ctx context.Context, source metrics.Source, m measure, canary bool) (outcome, error) {
+	sel := e.versionSelector(m, tally.Stable).Some(stablePods)
+	if sel.Shared() {
+		return e.noControl("the stable version has no such series, so there is nothing to compare with"), nil
 	}
-	up, err := l.count(ctx, source, measure{tally.Measure{PerTime: true}}, party, time.Time{})
+	up, err := e.count(ctx, source, measure{tally.Measure{PerTime: true}}, sel, time.Time{})
 	if err != nil {
 		return outcome{}, err
 	}
 	if len(up.Owners) == 0 {
-		return l.noData(metrics.NoSeries, "the source has no samples of the stable version's pods to compare with: are they scraped?", time.Time{}), nil
+		return e.noData(metrics.NoSeries, "the source has no samples of the stable version's pods to compare with: are they scraped?", time.Time{}), nil
 	}
-	quiet, known, err := l.quiet(ctx, source, m)
+	isIdle, known, err := e.isIdle(ctx, source, m)
 	if err != nil {
 		return outcome{}, err
 	}
-	if quiet {
-		return l.noControl("the stable version has had nothing to count yet, so there is nothing to compare with"), nil
+	if isIdle {
+		return e.noControl("the stable version has had nothing to count yet, so there is nothing to compare with"), nil
 	}
 	for _, s := range m.Total {
-		why, _, err := l.sightOf(source, tally.Stable).unseen(ctx, s, m.IsHistogram())
+		why, _, err := e.lookupFor(source, tally.Stable).explainNoSeries(ctx, s, m.IsHistogram())
 		switch {
 		case err != nil:
 			return outcome{}, err
@@ -130,130 +129,128 @@ func (l *look) uncounted(ctx context.Context, source metrics.Source, m measure, 
 			why = fmt.Sprintf("only the new version has %s, so there is nothing to compare it with: select what both have, or promote it by hand", s)
 			fallthrough
 		case why != "":
-			o := l.noData(metrics.NoSeries, why, time.Time{})
-			if known { // Else the next look goes on with the past, which may show that the service is quiet.
-				o.next = l.request.Now.Add(maxPace)
+			o := e.noData(metrics.NoSeries, why, time.Time{})
+			if known { // Otherwise retry soon: older samples may still show that the service is idle.
+				o.next = e.request.Now.Add(maxPollInterval)
 			}
 			return o, nil
 		}
 	}
-	return l.inconclusive(ReasonNotSeenYet, "the counters of the stable version have only just appeared"), nil
+	return e.inconclusive(ReasonNotSeenYet, "the counters of the stable version have only just appeared"), nil
 }
 
-// noControl is the outcome where the canary cannot be compared. No time will change that.
-func (l *look) noControl(why string) outcome {
-	o := l.inconclusive(ReasonNoControl, why)
-	o.passAt, o.next = l.after(math.Inf(1)), l.request.Now.Add(maxPace)
+// noControl returns the outcome for a canary that cannot be compared, no matter how long it runs.
+func (e *evaluation) noControl(why string) outcome {
+	o := e.inconclusive(ReasonNoControl, why)
+	o.passAt, o.next = e.atStepAgeTimes(math.Inf(1)), e.request.Now.Add(maxPollInterval)
 	o.soonest = o.passAt
 	return o
 }
 
-// grounds are what a comparison rests on: what both versions did in the questions that both can
-// answer, and what the stable one did before.
-type grounds struct {
+// comparisonData holds the baseline and both versions' counts, at the thresholds that both versions support.
+type comparisonData struct {
 	comparison
 	baseline       baseline
 	canary, stable tally.Counted
-	// each pod of the canary, for one inquiry.
+	// each reads the canary's per-pod counts. Only one experiment can consume it.
 	each *tally.PodReader
 }
 
-// grounds of a comparison. Those of histograms without a bucket in common have no bounds.
-func (l *look) grounds(ctx context.Context, source metrics.Source, c comparison, canary, stable tally.Counted) (grounds, error) {
+// comparisonData collects the input of a comparison. Bounds is empty if the histograms share no bucket bound.
+func (e *evaluation) comparisonData(ctx context.Context, source metrics.Source, c comparison, canary, stable tally.Counted) (comparisonData, error) {
 	b := baseline{Control: judge.Control{Tolerated: c.tolerated}, step: judge.WindowStep}
-	if _, total := canary.Of(0).Since(l.request.Start); total > 0 {
-		// What was before the release is read once, now that all of it has come.
+	if _, total := canary.Of(0).Since(e.request.Start); total > 0 {
+		// All pre-release samples have arrived by now, so the baseline can be read and cached.
 		var err error
-		if b, err = l.baseline(ctx, source, c, canary); err != nil {
-			return grounds{}, err
+		if b, err = e.baseline(ctx, source, c, canary); err != nil {
+			return comparisonData{}, err
 		}
 	}
-	pods, err := l.eachPod(ctx, source, c.measure, canary)
+	pods, err := e.eachPod(ctx, source, c.measure, canary)
 	if err != nil {
-		return grounds{}, err
+		return comparisonData{}, err
 	}
-	if canary.Lives, err = l.lives(ctx, source, c.measure, canary, pods); err != nil {
-		return grounds{}, err
+	if canary.Lives, err = e.lives(ctx, source, c.measure, canary, pods); err != nil {
+		return comparisonData{}, err
 	}
-	whole := wholeQuestions(c.Questions(), canary, stable)
-	if len(wholeQuestions(c.Questions(), canary, stable, pods)) < len(whole) {
-		pods = tally.Counted{} // Their proxies have different buckets than the callers'.
+	shared := commonThresholds(c.Thresholds(), canary, stable)
+	if len(commonThresholds(c.Thresholds(), canary, stable, pods)) < len(shared) {
+		pods = tally.Counted{} // The pods' proxies have different buckets than the callers'.
 	}
 	if all := c.Bounds; len(all) > 0 {
-		b.Control = b.WithMore(l.more(source, c.measure))
-		c.Bounds, canary, stable = pick(c.Bounds, whole), only(canary, whole), only(stable, whole)
-		b.Usual = pick(b.Usual, whole)
-		if len(whole) < len(all) {
+		b.Control = b.WithMore(e.slowdownShares(source, c.measure))
+		c.Bounds, canary, stable = pick(c.Bounds, shared), pickThresholds(canary, shared), pickThresholds(stable, shared)
+		b.Usual = pick(b.Usual, shared)
+		if len(shared) < len(all) {
 			b.rows = slices.Clone(b.rows)
 			for k, row := range b.rows {
-				b.rows[k] = pick(row, whole)
+				b.rows[k] = pick(row, shared)
 			}
 		}
 	}
-	return grounds{comparison: c, baseline: b, canary: canary, stable: stable, each: pods.ByPod(whole)}, nil
+	return comparisonData{comparison: c, baseline: b, canary: canary, stable: stable, each: pods.ByPod(shared)}, nil
 }
 
-// against judges the canary by the stable version.
-func (l *look) against(ctx context.Context, source metrics.Source, c comparison, canary, stable tally.Counted) (outcome, error) {
-	g, err := l.grounds(ctx, source, c, canary, stable)
+// compareCounts runs the comparison on the given counts and returns its outcome.
+func (e *evaluation) compareCounts(ctx context.Context, source metrics.Source, c comparison, canary, stable tally.Counted) (outcome, error) {
+	g, err := e.comparisonData(ctx, source, c, canary, stable)
 	switch {
 	case err != nil:
 		return outcome{}, err
 	case len(g.Bounds) == 0 && len(c.Bounds) > 0:
-		return l.noControl("the histograms of the two versions have different buckets, so they cannot be compared"), nil
+		return e.noControl("the histograms of the two versions have different buckets, so they cannot be compared"), nil
 	}
-	return l.found(g.comparison, l.inquire(g), g.canary, g.stable)
+	return e.comparisonOutcome(g.comparison, e.runExperiment(g), g.canary, g.stable)
 }
 
-// eachPod gives counts that tell the canary's pods apart, or none if the canary is judged as a
-// whole. Where a mesh counts, they are those of the pods' own proxies.
-func (l *look) eachPod(ctx context.Context, source metrics.Source, m measure, canary tally.Counted) (tally.Counted, error) {
-	own, hasProxies := m.ofPods(m.Bounds)
+// eachPod returns per-pod counts for the canary, or none if the canary is judged as a whole. In a mesh,
+// the counts come from the pods' own proxies.
+func (e *evaluation) eachPod(ctx context.Context, source metrics.Source, m measure, canary tally.Counted) (tally.Counted, error) {
+	own, hasProxies := m.perPodMeasure(m.Bounds)
 	switch {
 	case m.PerTime: // A pod that crashes is the version's fault.
 	case m.By == nil:
 		return canary, nil
 	case hasProxies:
 		own.Least = m.Least
-		return l.count(ctx, source, own, l.canary(own), time.Time{})
+		return e.count(ctx, source, own, e.canary(own), time.Time{})
 	}
 	return tally.Counted{}, nil
 }
 
-// lives of all pods of the canary. Durations are read of some only, and proxies that have no usable
-// ones still count requests.
-func (l *look) lives(ctx context.Context, source metrics.Source, m measure, canary, pods tally.Counted) (map[string]tally.Life, error) {
-	if _, hasProxies := m.ofPods(nil); !hasProxies {
+// lives returns the lifetimes of all canary pods. It falls back to the request counters, because
+// histograms are read for only some pods, and some proxies have no usable histogram.
+func (e *evaluation) lives(ctx context.Context, source metrics.Source, m measure, canary, pods tally.Counted) (map[string]tally.Life, error) {
+	if _, hasProxies := m.perPodMeasure(nil); !hasProxies {
 		return canary.Lives, nil
 	}
 	var err error
-	if len(pods.Lives) < len(l.request.CanaryPods) && len(m.Bounds) > 0 {
+	if len(pods.Lives) < len(e.request.CanaryPods) && len(m.Bounds) > 0 {
 		m.Bounds = nil
-		pods, err = l.eachPod(ctx, source, m, canary)
+		pods, err = e.eachPod(ctx, source, m, canary)
 	}
 	return pods.Lives, err
 }
 
-// wholeQuestions are those that all histograms of both versions can answer. A version may
-// have buckets of its own, and clients merge those of a native histogram when these become
-// too many.
-func wholeQuestions(number int, versions ...tally.Counted) []int {
-	var whole []int
+// commonThresholds returns the indexes of the thresholds that fall inside no bucket of any version.
+// Versions may use different buckets, and clients merge native buckets when there are too many.
+func commonThresholds(number int, versions ...tally.Counted) []int {
+	var shared []int
 	for i := range number {
 		if !slices.ContainsFunc(versions, func(c tally.Counted) bool { return i < len(c.Torn) && c.Torn[i] }) {
-			whole = append(whole, i)
+			shared = append(shared, i)
 		}
 	}
-	return whole
+	return shared
 }
 
-// only some of the questions.
-func only(c tally.Counted, questions []int) tally.Counted {
-	c.Windows, c.Warm, c.Culprits = pick(c.Windows, questions), pick(c.Warm, questions), pick(c.Culprits, questions)
+// pickThresholds restricts c to the given thresholds.
+func pickThresholds(c tally.Counted, thresholds []int) tally.Counted {
+	c.Windows, c.Warm, c.Culprits = pick(c.Windows, thresholds), pick(c.Warm, thresholds), pick(c.Culprits, thresholds)
 	return c
 }
 
-// pick elements, of a list that may be empty.
+// pick returns the elements at the given indices, or nil if list is empty.
 func pick[T any](list []T, indices []int) []T {
 	if len(list) == 0 {
 		return nil
@@ -265,51 +262,51 @@ func pick[T any](list []T, indices []int) []T {
 	return picked
 }
 
-// inquire judges all windows since the release began.
-func (l *look) inquire(g grounds) inquiry {
+// runExperiment runs the comparison over all windows since the release began.
+func (e *evaluation) runExperiment(g comparisonData) experiment {
 	c, b, canary, stable := g.comparison, g.baseline, g.canary, g.stable
-	number := int64(l.request.Now.Sub(l.request.Start)/b.step) + 1
-	rows := func(w []judge.Windows) [][]judge.Counts { return tally.Spread(w, c.Questions(), b.step, number) }
-	i := inquiry{baseline: b, warm: rows(canary.Warm), stable: rows(stable.Warm), all: rows(canary.Windows), coldStable: rows(stable.Windows)}
+	number := int64(e.request.Now.Sub(e.request.Start)/b.step) + 1
+	rows := func(w []judge.Windows) [][]judge.Counts { return tally.Spread(w, c.Thresholds(), b.step, number) }
+	i := experiment{baseline: b, warm: rows(canary.Warm), stable: rows(stable.Warm), all: rows(canary.Windows), coldStable: rows(stable.Windows)}
 	if i.each = g.each; c.By != nil {
-		i.witness = &judge.Witness{}
+		i.attribution = &judge.PodAttribution{}
 	}
 	i.pods = make([]int, len(i.warm))
-	warmUp := min(l.request.WarmUp, tally.LongestWarmUp)
+	warmUp := min(e.request.WarmUp, tally.LongestWarmUp)
 	for k := range i.pods {
-		from := l.request.Start.Add(time.Duration(k) * b.step)
+		from := e.request.Start.Add(time.Duration(k) * b.step)
 		i.pods[k], _ = canary.Serving(from.Add(-b.step), from, warmUp)
-		// Callers count the requests of a pod up to a window before it is scraped itself.
+		// Callers can report a pod's requests up to one window before the pod's first scrape.
 		if c.By != nil && warmUp > 0 && canary.HasBirth(from.Add(-warmUp), from.Add(2*b.step)) {
-			clear(i.warm[k]) // Nobody knows which of these requests the cold ones had.
+			clear(i.warm[k]) // The requests of cold and warm pods cannot be separated.
 		}
 	}
-	i.first = int(max(0, l.request.StepStart.Sub(l.request.Start)+b.step-1) / b.step)
+	i.first = int(max(0, e.request.StepStart.Sub(e.request.Start)+b.step-1) / b.step)
 	since := len(i.all)
-	if l.isAlone() {
+	if e.isAlone() {
 		since = i.first
 	}
-	i.findAlone(since, int(max(0, stable.Newest.Sub(l.request.Start))/b.step), warmUp)
-	i.Inquiry = l.judgement(c, b.Control).Begin()
-	i.walk(l.passing(b))
+	i.findAlone(since, int(max(0, stable.Newest.Sub(e.request.Start))/b.step), warmUp)
+	i.Experiment = e.testConfig(c, b.Control).Begin()
+	i.addWindows(e.passMargin(b))
 	return i
 }
 
-// judgement is the question of a comparison.
-func (l *look) judgement(c comparison, control judge.Control) judge.Comparison {
-	return judge.Comparison{Control: control, Alpha: l.alpha, Beta: beta, Kind: c.Kind(), Questions: c.Questions(), ColdToo: c.coldToo}
+// testConfig returns the parameters of the statistical test for c.
+func (e *evaluation) testConfig(c comparison, control judge.Control) judge.Comparison {
+	return judge.Comparison{Control: control, Alpha: e.alpha, Beta: beta, Kind: c.Kind(), Questions: c.Thresholds(), ColdToo: c.coldToo}
 }
 
-// walk through the windows, of which those from first on are the step's.
-func (i *inquiry) walk(passing judge.Margin) {
+// addWindows feeds all windows to the test, and begins the current step at window i.first.
+func (i *experiment) addWindows(passing judge.Margin) {
 	firstAlone := slices.Index(i.alone, true)
 	for k := range i.warm {
-		// Pods that were released a moment ago have only been cold. That tolerates more, if anything.
+		// Recently released stable pods may have only cold samples. Using them can only increase the tolerance.
 		if k == firstAlone && !i.Recall(slices.Concat(i.baseline.rows, i.stable[:k]), i.baseline.step) && !i.Recall(i.coldStable[:k], i.baseline.step) {
 			i.alone, i.lacksPast = nil, i.isAlone(len(i.all)-1)
 		}
 		switch {
-		case k == 0, k == i.first && i.isAlone(k): // With all traffic, a version has to prove itself anew.
+		case k == 0, k == i.first && i.isAlone(k): // With all traffic, evidence from earlier steps does not count.
 			i.Step(passing)
 		case k == i.first:
 			i.Continue()
@@ -318,8 +315,8 @@ func (i *inquiry) walk(passing judge.Margin) {
 		if i.each != nil {
 			p.Each = i.each.Next(i.baseline.step, time.Duration(k+1)*i.baseline.step)
 		}
-		if i.witness != nil {
-			i.witness.Reconcile(p.Canary, p.Each)
+		if i.attribution != nil {
+			i.attribution.Reconcile(p.Canary, p.Each)
 		}
 		if i.isAlone(k) {
 			i.AddAlone(p)
@@ -332,5 +329,5 @@ func (i *inquiry) walk(passing judge.Margin) {
 	}
 }
 
-// isAlone reports whether the canary is compared with the past in a row.
-func (i *inquiry) isAlone(row int) bool { return row < len(i.alone) && i.alone[row] }
+// isAlone reports whether the canary is compared with historical data in the given window.
+func (i *experiment) isAlone(row int) bool { return row < len(i.alone) && i.alone[row] }

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// fleet are pods of the stable version that serve alike.
+// fleet returns identical stable pods.
 func fleet(number int, from, rate, share float64) []pod {
 	var pods []pod
 	for i := range number {
@@ -22,8 +22,8 @@ func fleet(number int, from, rate, share float64) []pod {
 	return pods
 }
 
-// replaced is a pod that was there until an hour before the release, and served at a rate up to a
-// time. Nobody names it any more.
+// replaced returns an unlisted pod that served at rate until the given time, and was deleted an hour
+// before the release.
 func replaced(rate, until float64) pod {
 	p := steady("old-1", -20000, rate, 0)
 	served := p.served
@@ -32,10 +32,10 @@ func replaced(rate, until float64) pod {
 	return p
 }
 
-// beside adds pods to a fleet.
-func beside(fleet []pod, more ...pod) []pod { return append(fleet[:len(fleet):len(fleet)], more...) }
+// withPods appends pods to a fleet without modifying it.
+func withPods(fleet []pod, more ...pod) []pod { return append(fleet[:len(fleet):len(fleet)], more...) }
 
-// restarting pods count anew after so many seconds of life.
+// restarting returns a pod whose counters reset every life seconds.
 func restarting(p pod, life float64) pod {
 	served, failed := p.served, p.failed
 	since := func(t float64) float64 { return t - life*math.Floor(max(0, t)/life) }
@@ -44,14 +44,14 @@ func restarting(p pod, life float64) pod {
 	return p
 }
 
-// failingOnly between two times.
+// failingOnly returns a pod that has errors only between from and to.
 func failingOnly(p pod, from, to float64) pod {
 	failed := p.failed
 	p.failed = func(t float64) float64 { return failed(min(max(t, from), to)) - failed(from) }
 	return p
 }
 
-// TestCompare: a Ratio without a limit compares the canary with the stable version.
+// TestCompare checks that a Ratio without a limit compares the canary with the stable version.
 func TestCompare(t *testing.T) {
 	stable := fleet(9, -4000, 10, 0.001)
 	good, bad := steady("canary-1", 0, 10, 0.001), steady("canary-1", 0, 10, 0.05)
@@ -72,89 +72,88 @@ func TestCompare(t *testing.T) {
 		resting[i].failed = func(t float64) float64 { return p.failed(min(t, -100)) }
 	}
 	cases := map[string]struct {
-		reason  string
-		world   world
-		at      float64
-		warmUp  time.Duration
-		value   v1alpha1.VerdictValue
-		word    string
-		message string
-		canary  string
-		stable  string
+		reason     string
+		fixture    fixture
+		at         float64
+		warmUp     time.Duration
+		value      v1alpha1.VerdictValue
+		wantReason string
+		message    string
+		canary     string
+		stable     string
 	}{
-		"Good":         {reason: "as good as the stable version", world: world{pods: beside(stable, good)}, at: 600, value: pass, word: ReasonMetricsPassed, message: "error-rate: 0.085% bad (5 of 5913), stable 0.087% (46 of 52800)", canary: "5/5913", stable: "46/52800"},
-		"Bad":          {reason: "fifty times as bad", world: world{pods: beside(stable, bad)}, at: 60, value: fail, word: ReasonWorseThanStable, message: "error-rate: 4.9% bad (25 of 512), stable 0% (0 of 4200). That is at least ", canary: "25/512", stable: "0/4200"},
-		"AllBad":       {reason: "every request fails", world: world{pods: beside(stable, steady("canary-1", 0, 10, 1))}, at: 40, value: fail, word: ReasonWorseThanStable, message: "100% bad (362 of 362), stable 0% (0 of 2700). That is at least 100 times as many"},
-		"StableBadToo": {reason: "something else is wrong, with both", world: world{pods: beside(fleet(9, -4000, 10, 0.05), bad)}, at: 600, value: pass, word: ReasonMetricsPassed, message: "5.0% bad"},
-		"OutageOfBoth": {reason: "a database that both need is away for a minute", world: world{pods: func() []pod {
-			pods := beside(fleet(9, -4000, 10, 0.5), steady("canary-1", 0, 10, 0.5))
+		"Good":         {reason: "as good as the stable version", fixture: fixture{pods: withPods(stable, good)}, at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "error-rate: 0.085% bad (5 of 5913), stable 0.087% (46 of 52800)", canary: "5/5913", stable: "46/52800"},
+		"Bad":          {reason: "fifty times as bad", fixture: fixture{pods: withPods(stable, bad)}, at: 60, value: fail, wantReason: ReasonWorseThanStable, message: "error-rate: 4.9% bad (25 of 512), stable 0% (0 of 4200). That is at least ", canary: "25/512", stable: "0/4200"},
+		"AllBad":       {reason: "every request fails", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 10, 1))}, at: 40, value: fail, wantReason: ReasonWorseThanStable, message: "100% bad (362 of 362), stable 0% (0 of 2700). That is at least 100 times as many"},
+		"StableBadToo": {reason: "something else is wrong, with both", fixture: fixture{pods: withPods(fleet(9, -4000, 10, 0.05), bad)}, at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "5.0% bad"},
+		"OutageOfBoth": {reason: "a database that both need is away for a minute", fixture: fixture{pods: func() []pod {
+			pods := withPods(fleet(9, -4000, 10, 0.5), steady("canary-1", 0, 10, 0.5))
 			for i := range pods {
 				pods[i] = failingOnly(pods[i], 300, 360)
 			}
 			return pods
-		}()}, at: 900, value: pass, word: ReasonMetricsPassed},
-		"Better":        {reason: "a version that mends what was broken", world: world{pods: beside(fleet(9, -4000, 10, 0.05), good)}, at: 300, value: pass, word: ReasonMetricsPassed},
-		"NotYet":        {reason: "good, but few", world: world{pods: beside(stable, good)}, at: 60, value: noFailure, word: ReasonNotProven, message: "error-rate: 0% bad (0 of 512), stable 0% (0 of 4200): no sign of a fault, but a pass needs more data"},
-		"PerhapsWorse":  {reason: "worse, but so few that it may be chance", world: world{pods: beside(stable, steady("canary-1", 0, 1, 0.04))}, at: 60, value: noFailure, word: ReasonNotProven, message: "error-rate: 3.9% bad (2 of 51), stable 0% (0 of 4200): worse, which may be chance"},
-		"TooFew":        {reason: "a handful of requests", world: world{pods: beside(stable, steady("canary-1", 0, 0.1, 0))}, at: 60, value: inconclusive, word: ReasonFewRequests, message: "0 bad of 5, too few for a verdict: 20 or more are needed"},
-		"NoRequest":     {reason: "a canary without requests", world: world{pods: beside(stable, idle("canary-1"))}, at: 59, value: inconclusive, word: ReasonNoRequests, message: "no request yet", canary: "0/0"},
-		"NoWork":        {reason: "which ought to have some by now", world: world{pods: beside(stable, idle("canary-1"))}, at: 60, value: inconclusive, word: ReasonNoWork, message: "the canary has counted nothing in this step, while most stable pods have", canary: "0/0"},
-		"NoStable":      {reason: "nothing to compare with", world: world{pods: []pod{bad}}, at: 600, value: inconclusive, word: ReasonNoControl, message: "error-rate: there is no stable version to compare with"},
-		"StableBlind":   {reason: "a stable version that is scraped and has no such counter says nothing", world: world{pods: beside(fleet(9, -4000, 0, 0), bad)}, at: 600, value: noData, word: string(metrics.NoSeries), message: "error-rate: only the new version has requests_total"},
-		"Blind":         {reason: "what neither version counts is no little traffic", world: world{pods: beside(fleet(9, -4000, 0, 0), idle("canary-1"))}, at: 600, value: noData, word: string(metrics.NoSeries), message: "error-rate: the pods are scraped, but have no series requests_total: is the name right?"},
-		"Renamed":       {reason: "nor is what was counted until the pods were replaced", world: world{pods: beside(fleet(9, -4000, 0, 0), idle("canary-1"), replaced(10, 0))}, at: 600, value: noData, word: string(metrics.NoSeries), message: "is the name right?"},
-		"Night":         {reason: "a service that had nothing to count before has little traffic", world: world{pods: beside(fleet(9, -4000, 0, 0), idle("canary-1"), replaced(10, -14400))}, at: 600, value: inconclusive, word: ReasonNoControl, message: "the stable version has had nothing to count yet"},
-		"StableUnseen":  {reason: "one that is not scraped is missing", world: world{pods: beside(unscraped, good)}, at: 600, value: noData, word: string(metrics.NoSeries), message: "are they scraped?"},
-		"StableStopped": {reason: "one that no longer gets requests has its past", world: world{pods: beside(resting, bad)}, at: 600, value: fail, word: ReasonWorseThanBefore, stable: "306/313354 before"},
-		"OneStable":     {reason: "a single stable pod is a control", world: world{pods: beside(fleet(1, -4000, 10, 0.001), good)}, at: 900, value: pass, word: ReasonMetricsPassed},
-		"OneStableBad":  {reason: "by which a fault is found, with twice the evidence", world: world{pods: beside(fleet(1, -4000, 10, 0.001), bad)}, at: 180, value: fail, word: ReasonWorseThanStable},
-		"YoungStable":   {reason: "stable pods that are as young as the canary are one", world: world{pods: beside(fleet(1, -2, 10, 0.001), idle("a"), idle("b"), idle("c"), idle("d"), idle("e"), idle("f"), idle("g"), idle("h"), idle("i"), idle("j"), bad)}, at: 180, value: fail, word: ReasonWorseThanStable},
-		"FirstErrors":   {reason: "a counter that appears with its first error has counted from zero, in either version", world: world{pods: beside(fleet(9, -4000, 10, 0.05), failingOnly(bad, 100, 1e9))}, at: 600, value: pass, word: ReasonMetricsPassed, canary: "245/5913"},
-		"FirstOfStable": {reason: "so has that of the stable version", world: world{pods: beside([]pod{failingOnly(steady("stable-1", -4000, 10, 0.01), 100, 1e9)}, good)}, at: 600, value: pass, word: ReasonMetricsPassed, stable: "50/6000"},
-		"Restarts":      {reason: "counters that begin anew lose nothing that was scraped", world: world{pods: beside(stable, restarting(good, 100))}, at: 900, value: pass, word: ReasonMetricsPassed},
-		"RestartsBad":   {reason: "nor do errors get lost", world: world{pods: beside(stable, restarting(bad, 40))}, at: 300, value: fail, word: ReasonWorseThanStable},
-		"StableChurns":  {reason: "stable pods come and go all the time", world: world{pods: beside(churn, good)}, at: 600, value: pass, word: ReasonMetricsPassed},
-		"ChurnBad":      {reason: "and are a control all the same", world: world{pods: beside(churn, bad)}, at: 200, value: fail, word: ReasonWorseThanStable},
-		"CanaryChurns":  {reason: "so do pods of the canary", world: world{pods: beside(stable, good, late, short)}, at: 600, value: pass, word: ReasonMetricsPassed},
-		"ColdErrors":    {reason: "a few errors of a cold pod are none", world: world{pods: beside(stable, failingOnly(bad, 0, 60))}, warmUp: time.Minute, at: 600, value: pass, word: ReasonMetricsPassed},
-		"ColdAndBroken": {reason: "a pod that fails at everything is not cold", world: world{pods: beside(stable, steady("canary-1", 0, 10, 0.9))}, warmUp: 4 * time.Minute, at: 60, value: fail, word: ReasonWorseThanStable},
-		"Cold":          {reason: "what a cold pod does is no evidence for it", world: world{pods: beside(stable, good)}, warmUp: 2 * time.Minute, at: 100, value: inconclusive, word: ReasonFewRequests, message: "error-rate: 962 so far, but a pod's first 2m does not count"},
-		"Warm":          {reason: "afterwards it is", world: world{pods: beside(stable, good)}, warmUp: 2 * time.Minute, at: 900, value: pass, word: ReasonMetricsPassed},
-		"Guilty":        {reason: "one broken pod of three is named", world: world{pods: beside(stable, good, steady("canary-2", 0, 10, 0.001), steady("canary-3", 0, 10, 0.3))}, at: 120, value: fail, word: ReasonWorseThanStable, message: ". Nearly all are from canary-3"},
-		"SlowScrapes":   {reason: "scrapes a minute apart", world: world{scrape: 60, pods: beside(stable, good)}, at: 900, value: pass, word: ReasonMetricsPassed},
-		"SlowAndBad":    {reason: "by which a fault is found, too", world: world{scrape: 60, pods: beside(stable, bad)}, at: 250, value: fail, word: ReasonWorseThanStable},
-		"Stale":         {reason: "the source has stopped scraping", world: world{pods: beside(stable, good), outages: [][2]float64{{300, 1e9}}}, at: 600, value: noData, word: string(metrics.StaleData)},
-		"StaleFail":     {reason: "evidence that was there stands", world: world{pods: beside(stable, bad), outages: [][2]float64{{300, 1e9}}}, at: 600, value: fail, word: ReasonWorseThanStable},
-		"NeverScraped":  {reason: "nobody scrapes the canary", world: world{pods: beside(stable, pod{name: "canary-1", unscraped: true})}, at: 600, value: noData, word: string(metrics.NoSeries), message: "are they scraped?"},
+		}()}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
+		"Better":            {reason: "a version that fixes a fault", fixture: fixture{pods: withPods(fleet(9, -4000, 10, 0.05), good)}, at: 300, value: pass, wantReason: ReasonMetricsPassed},
+		"NotYet":            {reason: "good, but few", fixture: fixture{pods: withPods(stable, good)}, at: 60, value: noFailure, wantReason: ReasonNotProven, message: "error-rate: 0% bad (0 of 512), stable 0% (0 of 4200): no sign of a fault, but a pass needs more data"},
+		"PerhapsWorse":      {reason: "worse, but so few that it may be chance", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 1, 0.04))}, at: 60, value: noFailure, wantReason: ReasonNotProven, message: "error-rate: 3.9% bad (2 of 51), stable 0% (0 of 4200): worse, which may be chance"},
+		"TooFew":            {reason: "a handful of requests", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 0.1, 0))}, at: 60, value: inconclusive, wantReason: ReasonFewRequests, message: "0 bad of 5, too few for a verdict: 20 or more are needed"},
+		"NoRequest":         {reason: "a canary without requests", fixture: fixture{pods: withPods(stable, idle("canary-1"))}, at: 59, value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet", canary: "0/0"},
+		"NoWork":            {reason: "which ought to have some by now", fixture: fixture{pods: withPods(stable, idle("canary-1"))}, at: 60, value: inconclusive, wantReason: ReasonNoWork, message: "the canary has counted nothing in this step, while most stable pods have", canary: "0/0"},
+		"NoStable":          {reason: "nothing to compare with", fixture: fixture{pods: []pod{bad}}, at: 600, value: inconclusive, wantReason: ReasonNoControl, message: "error-rate: there is no stable version to compare with"},
+		"StableHasNoSeries": {reason: "a stable version that is scraped and has no such counter says nothing", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), bad)}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "error-rate: only the new version has requests_total"},
+		"NoSeries":          {reason: "what neither version counts is no little traffic", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"))}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "error-rate: the pods are scraped, but have no series requests_total: is the name right?"},
+		"Renamed":           {reason: "nor is what was counted until the pods were replaced", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"), replaced(10, 0))}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "is the name right?"},
+		"Night":             {reason: "a service that had nothing to count before has little traffic", fixture: fixture{pods: withPods(fleet(9, -4000, 0, 0), idle("canary-1"), replaced(10, -14400))}, at: 600, value: inconclusive, wantReason: ReasonNoControl, message: "the stable version has had nothing to count yet"},
+		"StableUnseen":      {reason: "one that is not scraped is missing", fixture: fixture{pods: withPods(unscraped, good)}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "are they scraped?"},
+		"StableStopped":     {reason: "one that no longer gets requests has its past", fixture: fixture{pods: withPods(resting, bad)}, at: 600, value: fail, wantReason: ReasonWorseThanBefore, stable: "306/313354 before"},
+		"OneStable":         {reason: "a single stable pod is a control", fixture: fixture{pods: withPods(fleet(1, -4000, 10, 0.001), good)}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
+		"OneStableBad":      {reason: "by which a fault is found, with twice the evidence", fixture: fixture{pods: withPods(fleet(1, -4000, 10, 0.001), bad)}, at: 180, value: fail, wantReason: ReasonWorseThanStable},
+		"NewStable":         {reason: "stable pods that started with the canary are a valid control", fixture: fixture{pods: withPods(fleet(1, -2, 10, 0.001), idle("a"), idle("b"), idle("c"), idle("d"), idle("e"), idle("f"), idle("g"), idle("h"), idle("i"), idle("j"), bad)}, at: 180, value: fail, wantReason: ReasonWorseThanStable},
+		"FirstErrors":       {reason: "a counter that appears with its first error has counted from zero, in either version", fixture: fixture{pods: withPods(fleet(9, -4000, 10, 0.05), failingOnly(bad, 100, 1e9))}, at: 600, value: pass, wantReason: ReasonMetricsPassed, canary: "245/5913"},
+		"FirstOfStable":     {reason: "so has that of the stable version", fixture: fixture{pods: withPods([]pod{failingOnly(steady("stable-1", -4000, 10, 0.01), 100, 1e9)}, good)}, at: 600, value: pass, wantReason: ReasonMetricsPassed, stable: "50/6000"},
+		"Restarts":          {reason: "counters that begin anew lose nothing that was scraped", fixture: fixture{pods: withPods(stable, restarting(good, 100))}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
+		"RestartsBad":       {reason: "nor do errors get lost", fixture: fixture{pods: withPods(stable, restarting(bad, 40))}, at: 300, value: fail, wantReason: ReasonWorseThanStable},
+		"StableChurns":      {reason: "stable pods come and go all the time", fixture: fixture{pods: withPods(churn, good)}, at: 600, value: pass, wantReason: ReasonMetricsPassed},
+		"ChurnBad":          {reason: "and are a control all the same", fixture: fixture{pods: withPods(churn, bad)}, at: 200, value: fail, wantReason: ReasonWorseThanStable},
+		"CanaryChurns":      {reason: "so do pods of the canary", fixture: fixture{pods: withPods(stable, good, late, short)}, at: 600, value: pass, wantReason: ReasonMetricsPassed},
+		"ColdErrors":        {reason: "a few errors of a cold pod are none", fixture: fixture{pods: withPods(stable, failingOnly(bad, 0, 60))}, warmUp: time.Minute, at: 600, value: pass, wantReason: ReasonMetricsPassed},
+		"ColdAndBroken":     {reason: "a pod that fails at everything is not cold", fixture: fixture{pods: withPods(stable, steady("canary-1", 0, 10, 0.9))}, warmUp: 4 * time.Minute, at: 60, value: fail, wantReason: ReasonWorseThanStable},
+		"Cold":              {reason: "what a cold pod does is no evidence for it", fixture: fixture{pods: withPods(stable, good)}, warmUp: 2 * time.Minute, at: 100, value: inconclusive, wantReason: ReasonFewRequests, message: "error-rate: 962 so far, but a pod's first 2m does not count"},
+		"Warm":              {reason: "afterwards it is", fixture: fixture{pods: withPods(stable, good)}, warmUp: 2 * time.Minute, at: 900, value: pass, wantReason: ReasonMetricsPassed},
+		"OneBrokenPod":      {reason: "one broken pod of three is named", fixture: fixture{pods: withPods(stable, good, steady("canary-2", 0, 10, 0.001), steady("canary-3", 0, 10, 0.3))}, at: 120, value: fail, wantReason: ReasonWorseThanStable, message: ". Nearly all are from canary-3"},
+		"SlowScrapes":       {reason: "scrapes a minute apart", fixture: fixture{scrape: 60, pods: withPods(stable, good)}, at: 900, value: pass, wantReason: ReasonMetricsPassed},
+		"SlowAndBad":        {reason: "by which a fault is found, too", fixture: fixture{scrape: 60, pods: withPods(stable, bad)}, at: 250, value: fail, wantReason: ReasonWorseThanStable},
+		"Stale":             {reason: "the source has stopped scraping", fixture: fixture{pods: withPods(stable, good), outages: [][2]float64{{300, 1e9}}}, at: 600, value: noData, wantReason: string(metrics.StaleData)},
+		"StaleFail":         {reason: "evidence that was there stands", fixture: fixture{pods: withPods(stable, bad), outages: [][2]float64{{300, 1e9}}}, at: 600, value: fail, wantReason: ReasonWorseThanStable},
+		"NeverScraped":      {reason: "the canary is not scraped", fixture: fixture{pods: withPods(stable, pod{name: "canary-1", unscraped: true})}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "are they scraped?"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if tc.world.scrape == 0 {
-				tc.world.scrape = 15
+			if tc.fixture.scrape == 0 {
+				tc.fixture.scrape = 15
 			}
-			r := tc.world.request(tc.at, template(errorRate("")))
+			r := tc.fixture.request(tc.at, template(errorRate("")))
 			r.WarmUp = tc.warmUp
-			got, err := tc.world.evaluator().Evaluate(t.Context(), r)
+			got, err := tc.fixture.evaluator().Evaluate(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkVerdict(t, tc.reason, got, tc.value, tc.word, tc.message)
+			checkVerdict(t, tc.reason, got, tc.value, tc.wantReason, tc.message)
 			checkSeen(t, tc.reason, got, tc.canary, tc.stable)
-			if !got.NextLook.After(r.Now) || got.NextLook.After(r.Now.Add(maxPace)) {
-				t.Errorf("%s: next look at %s", tc.reason, got.NextLook)
+			if !got.NextLook.After(r.Now) || got.NextLook.After(r.Now.Add(maxPollInterval)) {
+				t.Errorf("%s: next evaluation at %s", tc.reason, got.NextLook)
 			}
 		})
 	}
 }
 
-// TestLimitOfBoth: a canary that breaks its limit as the stable version does is not known
-// to be at fault.
+// TestLimitOfBoth checks that a canary does not fail if the stable version exceeds the limit by as much.
 func TestLimitOfBoth(t *testing.T) {
-	shared := beside(fleet(9, -4000, 10, 1), steady("canary-1", 0, 10, 1))
+	shared := withPods(fleet(9, -4000, 10, 1), steady("canary-1", 0, 10, 1))
 	for i := range shared {
 		shared[i] = failingOnly(shared[i], 100, 160)
 	}
-	slight := beside(fleet(9, -4000, 10, 0.025), steady("canary-1", 0, 10, 0.025))
+	slight := withPods(fleet(9, -4000, 10, 0.025), steady("canary-1", 0, 10, 0.025))
 	for i := range slight {
 		slight[i] = failingOnly(slight[i], 100, 220)
 	}
@@ -162,34 +161,33 @@ func TestLimitOfBoth(t *testing.T) {
 	first := again.failed
 	again.failed = func(t float64) float64 { return first(t) + 10*max(0, t-400) }
 	cases := map[string]struct {
-		reason  string
-		stable  []pod
-		canary  pod
-		value   v1alpha1.VerdictValue
-		word    string
-		message string
+		reason     string
+		stable     []pod
+		canary     pod
+		value      v1alpha1.VerdictValue
+		wantReason string
+		message    string
 	}{
-		"Over":   {reason: "an outage of both that is over says nothing about the canary", stable: shared[:9], canary: shared[9], value: pass, word: ReasonMetricsPassed, message: ", not counting the time when the stable version also broke it"},
-		"Slight": {reason: "nor does one in which few requests failed", stable: slight[:9], canary: slight[9], value: pass, word: ReasonMetricsPassed},
-		"Again":  {reason: "nor does it excuse what the canary fails alone later", stable: shared[:9], canary: again, value: fail, word: ReasonLimitExceeded},
-		"Canary": {reason: "the canary alone breaks it", stable: fleet(9, -4000, 10, 0.001), canary: steady("canary-1", 0, 10, 0.05), value: fail, word: ReasonLimitExceeded, message: "error-rate: 295 bad of 5913 (5.0%), limit 1%, at least "},
-		"Both":   {reason: "both break it alike", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.05), value: inconclusive, word: ReasonStableFailsToo, message: "error-rate: 295 bad of 5913 (5.0%), limit 1%, and the stable version breaks the limit, too (2639/52800): the canary is not known to be worse"},
-		"Worse":  {reason: "both break it, and the canary by far", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.5), value: fail, word: ReasonLimitExceeded, message: "50%"},
-		"Within": {reason: "the stable version alone breaks it", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.001), value: pass, word: ReasonMetricsPassed},
+		"Over":   {reason: "an outage of both that is over says nothing about the canary", stable: shared[:9], canary: shared[9], value: pass, wantReason: ReasonMetricsPassed, message: ", not counting the time when the stable version also broke it"},
+		"Slight": {reason: "nor does one in which few requests failed", stable: slight[:9], canary: slight[9], value: pass, wantReason: ReasonMetricsPassed},
+		"Again":  {reason: "nor does it excuse what the canary fails alone later", stable: shared[:9], canary: again, value: fail, wantReason: ReasonLimitExceeded},
+		"Canary": {reason: "the canary alone breaks it", stable: fleet(9, -4000, 10, 0.001), canary: steady("canary-1", 0, 10, 0.05), value: fail, wantReason: ReasonLimitExceeded, message: "error-rate: 295 bad of 5913 (5.0%), limit 1%, at least "},
+		"Both":   {reason: "both break it alike", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.05), value: inconclusive, wantReason: ReasonStableFailsToo, message: "error-rate: 295 bad of 5913 (5.0%), limit 1%, and the stable version breaks the limit, too (2639/52800): the canary is not known to be worse"},
+		"Worse":  {reason: "both break it, and the canary by far", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.5), value: fail, wantReason: ReasonLimitExceeded, message: "50%"},
+		"Within": {reason: "the stable version alone breaks it", stable: fleet(9, -4000, 10, 0.05), canary: steady("canary-1", 0, 10, 0.001), value: pass, wantReason: ReasonMetricsPassed},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, pods: beside(tc.stable, tc.canary)}
-			got, err := w.evaluator().Evaluate(t.Context(), w.request(600, template(errorRate("1%"))))
+			f := fixture{scrape: 15, pods: withPods(tc.stable, tc.canary)}
+			got, err := f.evaluator().Evaluate(t.Context(), f.request(600, template(errorRate("1%"))))
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkVerdict(t, tc.reason, got, tc.value, tc.word, tc.message)
+			checkVerdict(t, tc.reason, got, tc.value, tc.wantReason, tc.message)
 		})
 	}
-	// A database that both need is away, and the canary is scraped first: nothing tells yet
-	// that it is not alone.
-	outage := world{scrape: 60, pods: beside(fleet(3, -4000, 10, 1), steady("canary-1", 0, 10, 1))}
+	// A shared database is down and the canary is scraped first, so only the canary seems affected at first.
+	outage := fixture{scrape: 60, pods: withPods(fleet(3, -4000, 10, 1), steady("canary-1", 0, 10, 1))}
 	for i := range outage.pods {
 		outage.pods[i] = failingOnly(outage.pods[i], 350, 1e9)
 	}
@@ -199,21 +197,21 @@ func TestLimitOfBoth(t *testing.T) {
 			t.Fatalf("an outage of both versions from 350 s on: got %s %q at %v s, %v", got.Value, got.Message, at, err)
 		}
 	}
-	// What is not known of the stable version does not save the canary.
-	w := world{scrape: 15, pods: beside(fleet(9, -4000, 10, 0.05), steady("canary-1", 0, 10, 0.05)), after: 1,
+	// Missing data for the stable version does not prevent a failure.
+	f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.05), steady("canary-1", 0, 10, 0.05)), after: 1,
 		err: &metrics.Error{Failure: metrics.SourceUnavailable, Message: "down"}}
-	got, err := w.evaluator().Evaluate(t.Context(), w.request(600, template(errorRate("1%"))))
+	got, err := f.evaluator().Evaluate(t.Context(), f.request(600, template(errorRate("1%"))))
 	if err != nil || got.Value != fail {
 		t.Errorf("the source is down after the canary was read: got %s %q, %v, want Fail", got.Value, got.Message, err)
 	}
 }
 
-// firstWith is the first time, in steps of 15 seconds, at which a look has a verdict.
-func firstWith(t *testing.T, w world, want v1alpha1.VerdictValue, change func(*metrics.Request), list ...v1alpha1.Metric) float64 {
+// firstWith evaluates every 15 seconds and returns the first time with the wanted verdict, or +Inf.
+func firstWith(t *testing.T, f fixture, want v1alpha1.VerdictValue, change func(*metrics.Request), list ...v1alpha1.Metric) float64 {
 	t.Helper()
-	e := w.evaluator()
+	e := f.evaluator()
 	for at := 15.0; at <= 7200; at += 15 {
-		r := w.request(at, template(list...))
+		r := f.request(at, template(list...))
 		change(&r)
 		got, err := e.Evaluate(t.Context(), r)
 		if err != nil {
@@ -226,7 +224,7 @@ func firstWith(t *testing.T, w world, want v1alpha1.VerdictValue, change func(*m
 	return math.Inf(1)
 }
 
-// TestStrictness: what a Rollout asks for moves the verdicts the right way.
+// TestStrictness checks that each analysis setting speeds up or delays verdicts as intended.
 func TestStrictness(t *testing.T) {
 	tolerance := func(relative, absolute string) v1alpha1.Metric {
 		m := errorRate("")
@@ -258,58 +256,58 @@ func TestStrictness(t *testing.T) {
 		"Relative":    {reason: "what a metric tolerates comes before the sensitivity", canary: steady("canary-1", 0, 10, 0.05), want: fail, sooner: ask{sensitivity(v1alpha1.SensitivityLow), tolerance("10%", "")}, later: ask{sensitivity(v1alpha1.SensitivityHigh), tolerance("300%", "")}},
 		"Absolute":    {reason: "a share of all events may be tolerated", canary: steady("canary-1", 0, 10, 0.05), want: fail, sooner: ask{nothing, tolerance("", "0%")}, later: ask{nothing, tolerance("", "3%")}},
 		"Rate":        {reason: "fewer false rollbacks take more evidence", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{rate(0.2), errorRate("")}, later: ask{rate(0.0001), errorRate("")}},
-		"DefaultRate": {reason: "one percent where nothing is said", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{nothing, errorRate("")}, later: ask{rate(0.0001), errorRate("")}},
+		"DefaultRate": {reason: "the default is 1%", canary: steady("canary-1", 0, 10, 0.024), want: fail, sooner: ask{nothing, errorRate("")}, later: ask{rate(0.0001), errorRate("")}},
 		"NextWeight":  {reason: "a step that leads to less asks less", canary: steady("canary-1", 0, 10, 0.01), want: pass, sooner: ask{next(100), errorRate("")}, later: ask{next(10000), errorRate("")}},
 		"LastWeight":  {reason: "no next weight means all of the traffic", canary: steady("canary-1", 0, 10, 0.01), want: pass, sooner: ask{next(100), errorRate("")}, later: ask{nothing, errorRate("")}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, pods: beside(fleet(9, -4000, 10, 0.01), tc.canary)}
-			sooner, later := firstWith(t, w, tc.want, tc.sooner.change, tc.sooner.metric), firstWith(t, w, tc.want, tc.later.change, tc.later.metric)
+			f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.01), tc.canary)}
+			sooner, later := firstWith(t, f, tc.want, tc.sooner.change, tc.sooner.metric), firstWith(t, f, tc.want, tc.later.change, tc.later.metric)
 			if sooner >= later || math.IsInf(sooner, 1) {
 				t.Errorf("%s: %s after %v s and %v s", tc.reason, tc.want, sooner, later)
 			}
 		})
 	}
 	for name, m := range map[string]v1alpha1.Metric{"tolerance.relative": tolerance("a lot", ""), "tolerance.absolute": tolerance("", "200%")} {
-		w := world{scrape: 15, pods: beside(fleet(9, -4000, 10, 0.01), steady("canary-1", 0, 10, 0))}
-		got, err := w.evaluator().Evaluate(t.Context(), w.request(600, template(m)))
+		f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.01), steady("canary-1", 0, 10, 0))}
+		got, err := f.evaluator().Evaluate(t.Context(), f.request(600, template(m)))
 		if err != nil || got.Value != noData || !strings.Contains(got.Message, name) {
 			t.Errorf("%s that is none: got %s %q, %v", name, got.Value, got.Message, err)
 		}
 	}
 }
 
-// TestToleranceOfTwoMetrics: metrics that count the same may tolerate more or less. What
-// is remembered for one of them is not taken for the other.
+// TestToleranceOfTwoMetrics checks that metrics with the same selectors but different tolerances do not
+// share a cached calibration.
 func TestToleranceOfTwoMetrics(t *testing.T) {
 	uneven := fleet(9, -4000, 10, 0.01)
-	uneven[3] = steady("stable-03", -4000, 10, 0.03) // By habit three times as bad.
-	w := world{scrape: 15, pods: beside(uneven, steady("canary-1", 0, 10, 0.04))}
+	uneven[3] = steady("stable-03", -4000, 10, 0.03) // This pod always has three times the errors.
+	f := fixture{scrape: 15, pods: withPods(uneven, steady("canary-1", 0, 10, 0.04))}
 	tolerating := func(relative string) v1alpha1.Metric {
 		m := named(errorRate(""), "at-"+strings.TrimSuffix(relative, "%"), "")
 		m.Ratio.Tolerance = &v1alpha1.Tolerance{Relative: relative}
 		return m
 	}
 	strict, lax := tolerating("0%"), tolerating("500%")
-	e := w.evaluator()
-	if _, err := e.Evaluate(t.Context(), w.request(300, template(lax, strict))); err != nil {
+	e := f.evaluator()
+	if _, err := e.Evaluate(t.Context(), f.request(300, template(lax, strict))); err != nil {
 		t.Fatal(err)
 	}
-	got, err := e.Evaluate(t.Context(), w.request(300, template(strict, lax)))
+	got, err := e.Evaluate(t.Context(), f.request(300, template(strict, lax)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, err := w.evaluator().Evaluate(t.Context(), w.request(300, template(strict, lax)))
+	want, err := f.evaluator().Evaluate(t.Context(), f.request(300, template(strict, lax)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, got); diff != "" || got.Value == fail {
-		t.Errorf("a canary that is hardly worse than a stable pod: -want, +got by who looked in another order:\n%s", diff)
+		t.Errorf("a canary that is hardly worse than a stable pod: -want, +got after evaluating in another order:\n%s", diff)
 	}
 }
 
-// TestPassAt: when a step can expect its pass.
+// TestPassAt checks the estimated time of a pass.
 func TestPassAt(t *testing.T) {
 	never, unknown := [2]float64{1e8, 1e9}, [2]float64{-1e12, -1e9}
 	cases := map[string]struct {
@@ -317,7 +315,7 @@ func TestPassAt(t *testing.T) {
 		canary pod
 		limit  string
 		at     float64
-		// between are the seconds from the beginning.
+		// between bounds the estimate, in seconds after begin.
 		between [2]float64
 	}{
 		"Early":      {reason: "too early to say", canary: steady("canary-1", 0, 10, 0.001), at: 45, between: unknown},
@@ -326,8 +324,8 @@ func TestPassAt(t *testing.T) {
 		"Trickle":    {reason: "a request a minute takes days", canary: steady("canary-1", 0, 1.0/60, 0), at: 400, between: [2]float64{20000, 1e7}},
 		"BadLuck":    {reason: "two of six requests failed, which says nothing", canary: steady("canary-1", 0, 1.0/60, 0.34), at: 400, between: [2]float64{1000, 1e7}},
 		"LimitLuck":  {reason: "nor does it with a limit", canary: steady("canary-1", 0, 1.0/60, 0.34), limit: "1%", at: 400, between: [2]float64{1000, 1e7}},
-		"NoRequests": {reason: "nobody uses it", canary: idle("canary-1"), at: 120, between: never},
-		"NoneYet":    {reason: "nobody has used it yet", canary: idle("canary-1"), at: 45, between: unknown},
+		"NoRequests": {reason: "it is not used", canary: idle("canary-1"), at: 120, between: never},
+		"NoneYet":    {reason: "no requests yet", canary: idle("canary-1"), at: 45, between: unknown},
 		"TooBad":     {reason: "not at this rate of errors", canary: steady("canary-1", 0, 1, 0.03), at: 200, between: unknown},
 		"Limit":      {reason: "113 requests that are good, of which there were 52 in the first 120 seconds", canary: steady("canary-1", 0, 0.5, 0), limit: "1%", at: 120, between: [2]float64{225, 280}},
 		"LimitIdle":  {reason: "no request, no pass", canary: idle("canary-1"), limit: "1%", at: 120, between: never},
@@ -335,14 +333,14 @@ func TestPassAt(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, pods: beside(fleet(9, -4000, 10, 0.001), tc.canary)}
-			r := w.request(tc.at, template(errorRate(tc.limit)))
+			f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.001), tc.canary)}
+			r := f.request(tc.at, template(errorRate(tc.limit)))
 			r.CanaryServices = []string{"web-canary"}
-			got, err := w.evaluator().Evaluate(t.Context(), r)
+			got, err := f.evaluator().Evaluate(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
 			}
-			// Times far away are beyond what a Duration holds.
+			// Use Unix seconds, because distant times overflow a Duration.
 			if at := float64(got.PassAt.Unix() - begin.Unix()); at < tc.between[0] || at > tc.between[1] {
 				t.Errorf("%s: %s at %v s, a pass at %v s, want between %v", tc.reason, got.Value, tc.at, at, tc.between)
 			}
@@ -350,13 +348,13 @@ func TestPassAt(t *testing.T) {
 	}
 }
 
-// TestSoonestPass: whether the traffic suffices does not depend on the canary's errors, nor
-// on metrics that can say nothing.
+// TestSoonestPass checks that neither the canary's errors nor metrics without a control make the traffic
+// seem insufficient.
 func TestSoonestPass(t *testing.T) {
 	stable := fleet(9, -4000, 10, 0.005)
 	soonest := func(at float64, canary pod, metrics ...v1alpha1.Metric) float64 {
-		w := world{scrape: 15, pods: beside(stable, canary)}
-		got, err := w.evaluator().Evaluate(t.Context(), w.request(at, template(metrics...)))
+		f := fixture{scrape: 15, pods: withPods(stable, canary)}
+		got, err := f.evaluator().Evaluate(t.Context(), f.request(at, template(metrics...)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -379,7 +377,7 @@ func TestSoonestPass(t *testing.T) {
 			t.Errorf("limit %q: with some errors it could pass after %v s, and with one more after %v s", limit, few, many)
 		}
 		if got := soonest(100, good, errors, memory); got != want {
-			t.Errorf("limit %q: beside a metric that cannot be compared a pass could come after %v s, want %v", limit, got, want)
+			t.Errorf("limit %q: with a metric that cannot be compared a pass could come after %v s, want %v", limit, got, want)
 		}
 		if got := soonest(600, steady("canary-1", 0, 0.01, 0), errors); got < 3600 {
 			t.Errorf("limit %q: with a request in 100 s a pass could come after %v s", limit, got)
@@ -387,46 +385,44 @@ func TestSoonestPass(t *testing.T) {
 	}
 }
 
-// TestColdStablePods: stable pods that were slow or failed while they were cold, before the
-// release, excuse no canary that does so for good.
+// TestColdStablePods checks that warm-up errors of stable pods do not mask a canary that keeps failing.
 func TestColdStablePods(t *testing.T) {
 	stable := fleet(8, -8000, 10, 0.001)
 	for i := range 2 {
 		stable = append(stable, failingOnly(steady(fmt.Sprintf("stable-new-%d", i), -400, 10, 0.5), -400, -350))
 	}
-	w := world{scrape: 15, pods: beside(stable, steady("canary-1", 0, 10, 0.1))}
-	if at := firstWith(t, w, fail, func(r *metrics.Request) { r.WarmUp = time.Minute }, errorRate("")); at > 200 {
+	f := fixture{scrape: 15, pods: withPods(stable, steady("canary-1", 0, 10, 0.1))}
+	if at := firstWith(t, f, fail, func(r *metrics.Request) { r.WarmUp = time.Minute }, errorRate("")); at > 200 {
 		t.Errorf("a canary that fails a tenth of its requests is found after %v s", at)
 	}
 }
 
-// TestLargeAnswers: where an answer is too large, less is asked for at once.
+// TestLargeAnswers checks that the query range is reduced if a response is too large.
 func TestLargeAnswers(t *testing.T) {
-	w := world{scrape: 15, pods: beside(fleet(9, -4000, 10, 0.001), steady("canary-1", 0, 10, 0.001)), longest: 20 * time.Minute}
-	got, err := w.evaluator().Evaluate(t.Context(), w.request(9000, template(errorRate(""))))
+	f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.001), steady("canary-1", 0, 10, 0.001)), longest: 20 * time.Minute}
+	got, err := f.evaluator().Evaluate(t.Context(), f.request(9000, template(errorRate(""))))
 	if err != nil || got.Value != pass {
 		t.Errorf("got %s %q, %v, want Pass", got.Value, got.Message, err)
 	}
 }
 
-// TestPassOfYoungService: what a pass has to prove rests on how many requests a service gets,
-// and not on for how long it has had them.
-func TestPassOfYoungService(t *testing.T) {
+// TestPassOfNewService checks that the time to pass does not depend on the age of the stable pods.
+func TestPassOfNewService(t *testing.T) {
 	passed := func(age float64) float64 {
-		w := world{scrape: 15, pods: beside(fleet(9, -age, 10, 0.001), steady("canary-1", 0, 10, 0.001))}
-		return firstWith(t, w, pass, func(*metrics.Request) {}, errorRate(""))
+		f := fixture{scrape: 15, pods: withPods(fleet(9, -age, 10, 0.001), steady("canary-1", 0, 10, 0.001))}
+		return firstWith(t, f, pass, func(*metrics.Request) {}, errorRate(""))
 	}
-	if young, old := passed(400), passed(4000); math.Abs(young-old) > 0.2*old {
-		t.Errorf("beside stable pods that are some minutes old a good version passes after %v s, else after %v s", young, old)
+	if recent, old := passed(400), passed(4000); math.Abs(recent-old) > 0.2*old {
+		t.Errorf("with stable pods that are some minutes old a good version passes after %v s, else after %v s", recent, old)
 	}
 }
 
-// TestPassAtIsRight: the estimate is about when the pass comes.
+// TestPassAtIsRight checks that a step passes at about the estimated time.
 func TestPassAtIsRight(t *testing.T) {
 	for _, rate := range []float64{0.3, 1, 3, 10} {
-		w := world{scrape: 15, pods: beside(fleet(9, -4000, rate, 0.002), steady("canary-1", 0, rate, 0.002))}
-		passed := firstWith(t, w, pass, func(*metrics.Request) {}, errorRate(""))
-		got, err := w.evaluator().Evaluate(t.Context(), w.request(passed*0.6, template(errorRate(""))))
+		f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, rate, 0.002), steady("canary-1", 0, rate, 0.002))}
+		passed := firstWith(t, f, pass, func(*metrics.Request) {}, errorRate(""))
+		got, err := f.evaluator().Evaluate(t.Context(), f.request(passed*0.6, template(errorRate(""))))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -436,18 +432,18 @@ func TestPassAtIsRight(t *testing.T) {
 	}
 }
 
-// TestScrapeIntervals: whatever the time between two scrapes, a fault is found after a few
-// of them, and a good version passes. The windows are longer than that time, or shorter.
+// TestScrapeIntervals checks that, at any scrape interval, a fault is detected within a few scrapes and
+// a good version passes.
 func TestScrapeIntervals(t *testing.T) {
 	nothing := func(*metrics.Request) {}
 	for _, scrape := range []float64{1, 5, 7, 10, 15, 22, 30, 45, 60, 90} {
 		for _, stable := range []int{1, 9} {
 			pods := fleet(stable, -8000, 20, 0.001)
-			bad := world{scrape: scrape, pods: beside(pods, steady("canary-1", 0, 20, 0.1))}
+			bad := fixture{scrape: scrape, pods: withPods(pods, steady("canary-1", 0, 20, 0.1))}
 			if at := firstWith(t, bad, fail, nothing, errorRate("")); at > 30+6*scrape {
 				t.Errorf("scrapes each %v s, %d stable pods: a fault is found after %v s", scrape, stable, at)
 			}
-			good := world{scrape: scrape, pods: beside(pods, steady("canary-1", 0, 20, 0.001))}
+			good := fixture{scrape: scrape, pods: withPods(pods, steady("canary-1", 0, 20, 0.001))}
 			if at := firstWith(t, good, pass, nothing, errorRate("")); at > 600+6*scrape {
 				t.Errorf("scrapes each %v s, %d stable pods: a good version passes after %v s", scrape, stable, at)
 			}
@@ -455,20 +451,20 @@ func TestScrapeIntervals(t *testing.T) {
 	}
 }
 
-// TestNothingIsLost: what is counted of a release of hours is what its pods have served,
-// whenever it was looked at, and however it was read.
+// TestNothingIsLost checks that the counts of a long release equal the served requests, even with
+// irregular evaluations.
 func TestNothingIsLost(t *testing.T) {
-	w := world{scrape: 15, pods: beside(timed(fast, steady("stable-1", -4000, 3, 0.001)), timed(fast, steady("canary-1", 0, 3, 0.001))...)}
+	f := fixture{scrape: 15, pods: withPods(timed(fast, steady("stable-1", -4000, 3, 0.001)), timed(fast, steady("canary-1", 0, 3, 0.001))...)}
 	for _, metric := range []v1alpha1.Metric{errorRate(""), slowness()} {
-		e := w.evaluator()
+		e := f.evaluator()
 		for _, at := range []float64{7, 100, 7100, 7206, 7230, 20000, 20003} {
-			got, err := e.Evaluate(t.Context(), w.request(at, template(metric)))
+			got, err := e.Evaluate(t.Context(), f.request(at, template(metric)))
 			if err != nil {
 				t.Fatal(err)
 			}
-			// The canary has counted from zero, the stable version since its first scrape.
+			// The canary is counted from zero, and the stable version from its first scrape.
 			last := func(offset float64) float64 { return math.Floor((at-offset)/15)*15 + offset }
-			canary, stable := w.pods[1].served(last(0.7)), max(0, w.pods[0].served(last(0))-w.pods[0].served(0))
+			canary, stable := f.pods[1].served(last(0.7)), max(0, f.pods[0].served(last(0))-f.pods[0].served(0))
 			if m := got.Metrics[0]; !strings.HasSuffix(m.Canary, "/"+count(canary)) || !strings.HasSuffix(m.Stable, "/"+count(stable)) {
 				t.Errorf("%s at %v s: %s and %s were counted, %v and %v served", metric.Name, at, m.Canary, m.Stable, canary, stable)
 			}

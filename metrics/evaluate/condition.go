@@ -18,23 +18,21 @@ const (
 	minInterval      = time.Second
 	defaultFailAfter = 3
 	defaultOutOf     = 5
-	// settle is how long after its time a look is made: the scrape of that moment
-	// has to be stored first.
-	settle = 2 * time.Second
+	// ingestionDelay is how long to wait before querying a point in time, so that its scrape has been stored.
+	ingestionDelay = 2 * time.Second
 )
 
-// conditionTest is a ConditionMetric, parsed.
+// conditionTest is a parsed ConditionMetric.
 type conditionTest struct {
 	query            string
 	limit            limit
 	interval         time.Duration
 	failAfter, outOf int
-	// isOfCanary says that the query selects the canary's pods.
+	// isOfCanary is true if the query selects the canary's pods.
 	isOfCanary bool
 }
 
-// parseCondition parses a metric with values for its placeholders. The error
-// names the field.
+// parseCondition parses a metric and expands its placeholders. Errors name the invalid field.
 func parseCondition(m v1alpha1.ConditionMetric, values map[string]string) (conditionTest, error) {
 	query, err := promql.Expand(m.Query, values)
 	if err != nil {
@@ -57,47 +55,46 @@ func parseCondition(m v1alpha1.ConditionMetric, values map[string]string) (condi
 	return c, nil
 }
 
-// lookCount is a number of looks.
-type lookCount struct {
-	// made, with a value, and bad ones among them.
+// pointCount counts the points of a range query: all points, points with a value, and bad points.
+type pointCount struct {
 	made, valued, bad int
 }
 
-// condition judges the values of a query at the last looks of the grid.
-func (l *look) condition(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.ConditionMetric) (outcome, error) {
-	test, err := l.conditionTest(template, metric)
+// condition evaluates a Condition metric at the latest points of its fixed time grid.
+func (e *evaluation) condition(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.ConditionMetric) (outcome, error) {
+	test, err := e.conditionTest(template, metric)
 	if err != nil {
 		return outcome{}, err
 	}
-	if l.isReplaced() && slices.Contains(promql.Placeholders(metric.Query), "stablePods") {
-		return l.noControl("the query compares with the stable pods, and there are none"), nil
+	if e.isReplaced() && slices.Contains(promql.Placeholders(metric.Query), "stablePods") {
+		return e.noControl("the query compares with the stable pods, and there are none"), nil
 	}
-	last := l.lastLook(test)
-	next := l.request.Start.Add(time.Duration(max(last, 0)+1)*test.interval + settle)
+	last := e.lastPoint(test)
+	next := e.request.Start.Add(time.Duration(max(last, 0)+1)*test.interval + ingestionDelay)
 	if last < 1 {
-		o := l.inconclusive(ReasonFewLooks, "the first look is at "+next.UTC().Format(time.TimeOnly)+" UTC")
+		o := e.inconclusive(ReasonFewEvaluations, "the first measurement is at "+next.UTC().Format(time.TimeOnly)+" UTC")
 		o.next = next
 		return o, nil
 	}
-	looks, err := l.looks(ctx, source, test, max(1, last-test.outOf+1), last, 1)
+	points, err := e.queryPoints(ctx, source, test, max(1, last-test.outOf+1), last, 1)
 	if err != nil {
 		return outcome{}, err
 	}
-	o := l.weigh(test, looks)
+	o := e.judgePoints(test, points)
 	switch {
 	case o.value != v1alpha1.VerdictNoData:
 		o.next = next
 	case o.reason == string(metrics.NoSeries):
-		if why := l.valueless(ctx, source, test, looks[len(looks)-1].Time); why != "" {
+		if why := e.explainNoValue(ctx, source, test, points[len(points)-1].Time); why != "" {
 			o.message = why
 		}
 	}
 	return o, nil
 }
 
-// conditionTest parses a metric of a template.
-func (l *look) conditionTest(template metrics.Template, metric v1alpha1.ConditionMetric) (conditionTest, error) {
-	values, err := l.values(template)
+// conditionTest parses a Condition metric using the template's arguments.
+func (e *evaluation) conditionTest(template metrics.Template, metric v1alpha1.ConditionMetric) (conditionTest, error) {
+	values, err := e.values(template)
 	if err != nil {
 		return conditionTest{}, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
 	}
@@ -108,65 +105,65 @@ func (l *look) conditionTest(template metrics.Template, metric v1alpha1.Conditio
 	return test, nil
 }
 
-// lastLook is the number of the newest one. The first is 1, one interval after the start.
-func (l *look) lastLook(test conditionTest) int {
-	return int(l.request.Now.Add(-settle).Sub(l.request.Start) / test.interval)
+// lastPoint returns the number of the latest grid point. Point 1 is one interval after the start.
+func (e *evaluation) lastPoint(test conditionTest) int {
+	return int(e.request.Now.Add(-ingestionDelay).Sub(e.request.Start) / test.interval)
 }
 
-// looks from one to another one, each so many after the one before.
-func (l *look) looks(ctx context.Context, source metrics.Source, test conditionTest, first, last, each int) ([]metrics.Value, error) {
+// queryPoints returns the query's values from grid point first to last, with a stride of each.
+func (e *evaluation) queryPoints(ctx context.Context, source metrics.Source, test conditionTest, first, last, each int) ([]metrics.Value, error) {
 	count := (last-first)/each + 1
-	looks, err := source.Values(ctx, l.request.Namespace, test.query, metrics.Looks{
-		Start: l.request.Start.Add(time.Duration(first) * test.interval), Step: time.Duration(each) * test.interval, Count: count,
+	points, err := source.Values(ctx, e.request.Namespace, test.query, metrics.QueryRange{
+		Start: e.request.Start.Add(time.Duration(first) * test.interval), Step: time.Duration(each) * test.interval, Count: count,
 	})
 	if err != nil {
-		return nil, err //nolint:wrapcheck // The source says what was asked and what came.
+		return nil, err //nolint:wrapcheck // Source errors already describe the query.
 	}
-	if len(looks) != count {
-		return nil, &metrics.Error{Failure: metrics.SourceUnavailable, Message: fmt.Sprintf("the source has %d values for %d looks", len(looks), count)}
+	if len(points) != count {
+		return nil, &metrics.Error{Failure: metrics.SourceUnavailable, Message: fmt.Sprintf("the source has %d values for %d measurements", len(points), count)}
 	}
-	return looks, nil
+	return points, nil
 }
 
-// weigh judges the values of the looks.
-func (l *look) weigh(test conditionTest, looks []metrics.Value) outcome {
-	whole, step := test.countLooks(looks, time.Time{}), test.countLooks(looks, l.request.StepStart)
+// judgePoints returns the outcome for the given query results.
+func (e *evaluation) judgePoints(test conditionTest, points []metrics.Value) outcome {
+	whole, step := test.countPoints(points, time.Time{}), test.countPoints(points, e.request.StepStart)
 	o := outcome{
 		value: test.verdict(whole, whole.bad), step: test.verdict(step, whole.bad), reason: ReasonNotProven,
-		newest: looks[len(looks)-1].Time,
+		newest: points[len(points)-1].Time,
 	}
-	latest := looks[len(looks)-1]
+	latest := points[len(points)-1]
 	if latest.Missing != "" {
 		if o.value != v1alpha1.VerdictFail {
-			return l.unvalued(looks)
+			return e.missingValue(points)
 		}
 		o.canary = "no value"
 	} else {
 		o.canary = number(latest.Value)
 	}
-	o.message = fmt.Sprintf("%s, bad is %s, bad in %d of the last %d looks", o.canary, test.limit, whole.bad, whole.valued)
+	o.message = fmt.Sprintf("%s, bad is %s, bad in %d of the last %d measurements", o.canary, test.limit, whole.bad, whole.valued)
 	switch o.step {
 	case v1alpha1.VerdictFail:
-		// A query of the whole service may stay bad after a rollback, and would then blame the stable version.
-		if o.reason = ReasonConditionFailed; l.isReplaced() || l.isAlone() && test.isOfCanary {
-			o.excess = 1 // A value is bad or it is not.
+		// A service-wide query may stay bad after a rollback, and would then blame the stable version.
+		if o.reason = ReasonConditionFailed; e.isReplaced() || e.isAlone() && test.isOfCanary {
+			o.excess = 1 // A Condition has no degrees of failure.
 		}
 		o.message += fmt.Sprintf(" (fails with %d of %d)", test.failAfter, test.outOf)
 	case v1alpha1.VerdictPass:
 		o.reason = ReasonMetricsPassed
 	case v1alpha1.VerdictInconclusive:
-		o.reason = ReasonFewLooks
+		o.reason = ReasonFewEvaluations
 		fallthrough
 	default:
-		o.message += fmt.Sprintf(", %d of %d looks of this step", step.valued, test.outOf)
+		o.message += fmt.Sprintf(", %d of %d measurements of this step", step.valued, test.outOf)
 	}
 	return o
 }
 
-// countLooks counts the looks after a time.
-func (c conditionTest) countLooks(looks []metrics.Value, since time.Time) lookCount {
-	var t lookCount
-	for _, v := range looks {
+// countPoints counts the points after since.
+func (c conditionTest) countPoints(points []metrics.Value, since time.Time) pointCount {
+	var t pointCount
+	for _, v := range points {
 		if !v.Time.After(since) {
 			continue
 		}
@@ -182,9 +179,8 @@ func (c conditionTest) countLooks(looks []metrics.Value, since time.Time) lookCo
 	return t
 }
 
-// verdict of the looks that count, given how many bad ones there are since the
-// release began.
-func (c conditionTest) verdict(t lookCount, bad int) v1alpha1.VerdictValue {
+// verdict returns the verdict for the points in t. bad also includes bad points from earlier steps.
+func (c conditionTest) verdict(t pointCount, bad int) v1alpha1.VerdictValue {
 	switch {
 	case bad >= c.failAfter:
 		return v1alpha1.VerdictFail
@@ -197,59 +193,59 @@ func (c conditionTest) verdict(t lookCount, bad int) v1alpha1.VerdictValue {
 	}
 }
 
-// unvalued is the outcome when the newest look has no value.
-func (l *look) unvalued(looks []metrics.Value) outcome {
-	first := len(looks)
-	for first > 0 && looks[first-1].Missing != "" {
+// missingValue returns the outcome for a query whose latest point has no value.
+func (e *evaluation) missingValue(points []metrics.Value) outcome {
+	first := len(points)
+	for first > 0 && points[first-1].Missing != "" {
 		first--
 	}
-	why := looks[len(looks)-1].Missing
-	if first == 0 && why == metrics.NoSeries && l.early(l.request.Start) {
-		return l.inconclusive(ReasonNotSeenYet, "the query has no value yet")
+	why := points[len(points)-1].Missing
+	if first == 0 && why == metrics.NoSeries && e.inGracePeriod(e.request.Start) {
+		return e.inconclusive(ReasonNotSeenYet, "the query has no value yet")
 	}
-	return l.noData(why, missingText(why), looks[first].Time)
+	return e.noData(why, missingText(why), points[first].Time)
 }
 
-// valueless says why a query has no value, where that can be told. It is only a message: what the
-// source does not answer is left out.
-func (l *look) valueless(ctx context.Context, source metrics.Source, test conditionTest, at time.Time) string {
-	r := l.remembered(source, measure{}, tally.Party{Names: []string{test.query}, Chosen: true}) // As no version counts.
+// explainNoValue explains why a query has no value, or returns "". It only improves a message, so it ignores
+// errors from the source.
+func (e *evaluation) explainNoValue(ctx context.Context, source metrics.Source, test conditionTest, at time.Time) string {
+	r := e.cacheEntry(source, measure{}, tally.VersionSelector{Names: []string{test.query}, Chosen: true}) // No version has this key.
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if l.request.Now.Sub(r.doubted) < doubtPace {
+	if e.request.Now.Sub(r.checkedAt) < diagnosisInterval {
 		return r.why
 	}
-	r.doubted = l.request.Now
-	// has tells whether a part of the query has a value, or has none for certain.
+	r.checkedAt = e.request.Now
+	// has reports whether a subexpression has a value or has none. Both results are false on error.
 	has := func(query string) (value, none bool) {
-		values, err := source.Values(ctx, l.request.Namespace, query, metrics.Looks{Start: at, Step: test.interval, Count: 1})
+		values, err := source.Values(ctx, e.request.Namespace, query, metrics.QueryRange{Start: at, Step: test.interval, Count: 1})
 		if err != nil || len(values) != 1 {
 			return false, false
 		}
 		none = values[0].Missing == metrics.NoSeries
 		return !none, none
 	}
-	mistaken := func(s promql.Selector) string {
-		why, _, err := l.sightOf(source, tally.Stable, tally.Canary).mistaken(ctx, s, nil)
+	findTypo := func(s promql.Selector) string {
+		why, _, err := e.lookupFor(source, tally.Stable, tally.Canary).findTypo(ctx, s, nil)
 		if err != nil {
 			return ""
 		}
 		return why
 	}
-	r.why = whyValueless(test.query, has, mistaken)
+	r.why = likelyNoValueCause(test.query, has, findTypo)
 	return r.why
 }
 
-// whyValueless is the likely cause: a selector that can find nothing, or failures that nobody has
-// counted yet, or a selector that finds nothing.
-func whyValueless(query string, has func(string) (value, none bool), mistaken func(promql.Selector) string) string {
+// likelyNoValueCause returns the likely cause of an empty result. In order of preference, that is a selector
+// that can never match, an error counter without series yet, or any selector without series.
+func likelyNoValueCause(query string, has func(string) (value, none bool), findTypo func(promql.Selector) string) string {
 	const text = "the query has no value"
 	unseen := ""
 	for _, s := range promql.Selectors(query) {
 		if _, none := has("count(" + s.String() + ")"); !none {
 			continue
 		}
-		if why := mistaken(s); why != "" {
+		if why := findTypo(s); why != "" {
 			return text + ": " + why
 		}
 		unseen = cmp.Or(unseen, fmt.Sprintf("%s, since no series matches %s: are the name and the labels right?", text, s))
@@ -263,14 +259,14 @@ func whyValueless(query string, has func(string) (value, none bool), mistaken fu
 	return unseen
 }
 
-// values for the placeholders of a template.
-func (l *look) values(template metrics.Template) (map[string]string, error) {
+// values returns the values of a template's placeholders.
+func (e *evaluation) values(template metrics.Template) (map[string]string, error) {
 	values, err := arguments(template.Spec.Parameters, template.Args)
 	if err != nil {
 		return nil, err
 	}
-	values["namespace"], values["workload"] = l.request.Namespace, l.request.Workload
-	values["canaryPods"] = promql.AnyOf(l.request.CanaryPods)
-	values["stablePods"] = promql.AnyOf(l.request.StablePods)
+	values["namespace"], values["workload"] = e.request.Namespace, e.request.Workload
+	values["canaryPods"] = promql.AnyOf(e.request.CanaryPods)
+	values["stablePods"] = promql.AnyOf(e.request.StablePods)
 	return values, nil
 }

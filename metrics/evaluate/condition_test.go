@@ -12,17 +12,17 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// always gives the same value at each look.
+// always returns a constant query result.
 func always(v float64) func(float64) metrics.Value {
 	return func(float64) metrics.Value { return metrics.Value{Value: v} }
 }
 
-// lacks has no value, for a reason.
+// lacks returns a query result that is always missing.
 func lacks(why metrics.Failure) func(float64) metrics.Value {
 	return func(float64) metrics.Value { return metrics.Value{Missing: why} }
 }
 
-// between gives one value in a span of seconds, else another.
+// between uses inside for the seconds in [from, to), and outside otherwise.
 func between(from, to float64, inside, outside func(float64) metrics.Value) func(float64) metrics.Value {
 	return func(t float64) metrics.Value {
 		if t >= from && t < to {
@@ -40,46 +40,46 @@ func TestCondition(t *testing.T) {
 		stepStart   time.Time
 		at          float64
 		whole, step v1alpha1.VerdictValue
-		word        string
+		wantReason  string
 		message     string
 		canary      string
 		since       time.Time
 	}{
-		"NoLook":        {reason: "the first look is one interval after the beginning", value: bad, stepStart: begin, at: 31, whole: inconclusive, step: inconclusive, word: ReasonFewLooks, message: "the first look is at 12:00:32 UTC"},
-		"FirstGood":     {reason: "one look could not have failed", value: good, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, word: ReasonFewLooks, message: "0.2, bad is > 0.5, bad in 0 of the last 1 looks, 1 of 5 looks of this step", canary: "0.2"},
-		"FirstBad":      {reason: "one bad look fails nothing", value: bad, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, word: ReasonFewLooks},
-		"ThreeGood":     {reason: "three looks could have failed", value: good, stepStart: begin, at: 92, whole: noFailure, step: noFailure, word: ReasonNotProven},
-		"ThreeBad":      {reason: "three bad ones do", value: bad, stepStart: begin, at: 92, whole: fail, step: fail, word: ReasonConditionFailed, message: "0.9, bad is > 0.5, bad in 3 of the last 3 looks (fails with 3 of 5)", canary: "0.9"},
-		"FiveGood":      {reason: "five good ones pass", value: good, stepStart: begin, at: 152, whole: pass, step: pass, word: ReasonMetricsPassed},
-		"TwoBadOfFive":  {reason: "two bad ones do not prevent that", value: between(60, 120, bad, good), stepStart: begin, at: 152, whole: pass, step: pass, word: ReasonMetricsPassed, message: "bad in 2 of the last 5 looks"},
-		"ThreeApart":    {reason: "bad looks need not follow each other", value: func(s float64) metrics.Value { return metrics.Value{Value: float64(int(s/30)%2) * 0.9} }, stepStart: begin, at: 152, whole: fail, step: fail, word: ReasonConditionFailed},
-		"AtLimit":       {reason: "the limit itself is not above it", value: always(0.5), stepStart: begin, at: 152, whole: pass, step: pass, word: ReasonMetricsPassed},
-		"Healed":        {reason: "what was bad long ago is over", value: between(0, 130, bad, good), stepStart: begin, at: 272, whole: pass, step: pass, word: ReasonMetricsPassed},
-		"NewStep":       {reason: "a step needs looks of its own", value: good, stepStart: after(200), at: 272, whole: pass, step: noFailure, word: ReasonNotProven, message: "3 of 5 looks of this step"},
-		"NewStepBad":    {reason: "bad looks before the step count for a failure", value: between(0, 200, good, between(0, 260, bad, bad)), stepStart: after(230), at: 272, whole: fail, step: fail, word: ReasonConditionFailed},
-		"LastOfStep":    {reason: "five looks since the step began", value: good, stepStart: after(120), at: 272, whole: pass, step: pass, word: ReasonMetricsPassed},
-		"NotVerified":   {reason: "an exposure that is not verified", value: good, at: 272, whole: pass, step: inconclusive, word: ReasonStepNotVerified},
-		"NoSeriesYet":   {reason: "a rate of a new pod takes a while", value: lacks(metrics.NoSeries), stepStart: begin, at: 92, whole: inconclusive, step: inconclusive, word: ReasonNotSeenYet, message: "no value yet"},
-		"NoSeries":      {reason: "after that it is missing", value: lacks(metrics.NoSeries), stepStart: begin, at: 152, whole: noData, step: noData, word: string(metrics.NoSeries), message: "the query has no value", since: after(30)},
-		"WentAway":      {reason: "since its first look without a value", value: between(0, 130, good, lacks(metrics.NoSeries)), stepStart: begin, at: 212, whole: noData, step: noData, word: string(metrics.NoSeries), since: after(150)},
-		"Several":       {reason: "several series are said, with the remedy, from the first look", value: lacks(metrics.SeveralSeries), stepStart: begin, at: 32, whole: noData, step: noData, word: string(metrics.SeveralSeries), message: "put an aggregation such as sum() around it", since: after(30)},
-		"NaN":           {reason: "a value that is no number", value: lacks(metrics.NotANumber), stepStart: begin, at: 32, whole: noData, step: noData, word: string(metrics.NotANumber), message: "divide by zero", since: after(30)},
-		"Stale":         {reason: "values that rest on old scrapes", value: lacks(metrics.StaleData), stepStart: begin, at: 212, whole: noData, step: noData, word: string(metrics.StaleData), message: "the newest scrape is too old", since: after(90)},
-		"GapThenGood":   {reason: "a gap is no good look", value: between(110, 130, lacks(metrics.NoSeries), good), stepStart: begin, at: 152, whole: noFailure, step: noFailure, word: ReasonNotProven, message: "4 of 5 looks"},
-		"BadThenGap":    {reason: "bad looks before a gap keep their weight", value: between(0, 95, bad, lacks(metrics.NoSeries)), stepStart: begin, at: 122, whole: fail, step: fail, word: ReasonConditionFailed, canary: "no value"},
-		"TwoBadThenGap": {reason: "and a gap adds nothing to them", value: between(0, 65, bad, lacks(metrics.NoSeries)), stepStart: begin, at: 152, whole: noData, step: noData, word: string(metrics.NoSeries), since: after(90)},
+		"NoMeasurement":       {reason: "the first measurement is one interval after the beginning", value: bad, stepStart: begin, at: 31, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations, message: "the first measurement is at 12:00:32 UTC"},
+		"FirstGood":           {reason: "one measurement could not have failed", value: good, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations, message: "0.2, bad is > 0.5, bad in 0 of the last 1 measurements, 1 of 5 measurements of this step", canary: "0.2"},
+		"FirstBad":            {reason: "one bad measurement fails nothing", value: bad, stepStart: begin, at: 32, whole: inconclusive, step: inconclusive, wantReason: ReasonFewEvaluations},
+		"ThreeGood":           {reason: "three measurements could have failed", value: good, stepStart: begin, at: 92, whole: noFailure, step: noFailure, wantReason: ReasonNotProven},
+		"ThreeBad":            {reason: "three bad ones do", value: bad, stepStart: begin, at: 92, whole: fail, step: fail, wantReason: ReasonConditionFailed, message: "0.9, bad is > 0.5, bad in 3 of the last 3 measurements (fails with 3 of 5)", canary: "0.9"},
+		"FiveGood":            {reason: "five good ones pass", value: good, stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"TwoBadOfFive":        {reason: "two bad ones do not prevent that", value: between(60, 120, bad, good), stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed, message: "bad in 2 of the last 5 measurements"},
+		"ThreeNonConsecutive": {reason: "bad measurements need not follow each other", value: func(s float64) metrics.Value { return metrics.Value{Value: float64(int(s/30)%2) * 0.9} }, stepStart: begin, at: 152, whole: fail, step: fail, wantReason: ReasonConditionFailed},
+		"AtLimit":             {reason: "the limit itself is not above it", value: always(0.5), stepStart: begin, at: 152, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"Healed":              {reason: "what was bad long ago is over", value: between(0, 130, bad, good), stepStart: begin, at: 272, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"NewStep":             {reason: "a step needs measurements of its own", value: good, stepStart: after(200), at: 272, whole: pass, step: noFailure, wantReason: ReasonNotProven, message: "3 of 5 measurements of this step"},
+		"NewStepBad":          {reason: "bad measurements before the step count for a failure", value: between(0, 200, good, between(0, 260, bad, bad)), stepStart: after(230), at: 272, whole: fail, step: fail, wantReason: ReasonConditionFailed},
+		"LastOfStep":          {reason: "five measurements since the step began", value: good, stepStart: after(120), at: 272, whole: pass, step: pass, wantReason: ReasonMetricsPassed},
+		"NotVerified":         {reason: "an exposure that is not verified", value: good, at: 272, whole: pass, step: inconclusive, wantReason: ReasonStepNotVerified},
+		"NoSeriesYet":         {reason: "a rate of a new pod takes a while", value: lacks(metrics.NoSeries), stepStart: begin, at: 92, whole: inconclusive, step: inconclusive, wantReason: ReasonNotSeenYet, message: "no value yet"},
+		"NoSeries":            {reason: "after that it is missing", value: lacks(metrics.NoSeries), stepStart: begin, at: 152, whole: noData, step: noData, wantReason: string(metrics.NoSeries), message: "the query has no value", since: after(30)},
+		"WentAway":            {reason: "since its first measurement without a value", value: between(0, 130, good, lacks(metrics.NoSeries)), stepStart: begin, at: 212, whole: noData, step: noData, wantReason: string(metrics.NoSeries), since: after(150)},
+		"Several":             {reason: "several series are reported, with the remedy, from the first measurement", value: lacks(metrics.SeveralSeries), stepStart: begin, at: 32, whole: noData, step: noData, wantReason: string(metrics.SeveralSeries), message: "put an aggregation such as sum() around it", since: after(30)},
+		"NaN":                 {reason: "a value that is no number", value: lacks(metrics.NotANumber), stepStart: begin, at: 32, whole: noData, step: noData, wantReason: string(metrics.NotANumber), message: "divide by zero", since: after(30)},
+		"Stale":               {reason: "values that rest on old scrapes", value: lacks(metrics.StaleData), stepStart: begin, at: 212, whole: noData, step: noData, wantReason: string(metrics.StaleData), message: "the newest scrape is too old", since: after(90)},
+		"GapThenGood":         {reason: "a gap is no good measurement", value: between(110, 130, lacks(metrics.NoSeries), good), stepStart: begin, at: 152, whole: noFailure, step: noFailure, wantReason: ReasonNotProven, message: "4 of 5 measurements"},
+		"BadThenGap":          {reason: "bad measurements before a gap keep their weight", value: between(0, 95, bad, lacks(metrics.NoSeries)), stepStart: begin, at: 122, whole: fail, step: fail, wantReason: ReasonConditionFailed, canary: "no value"},
+		"TwoBadThenGap":       {reason: "and a gap adds nothing to them", value: between(0, 65, bad, lacks(metrics.NoSeries)), stepStart: begin, at: 152, whole: noData, step: noData, wantReason: string(metrics.NoSeries), since: after(90)},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, value: tc.value, pods: []pod{steady("canary-1", 0, 1, 0)}}
-			r := w.request(tc.at, template(latency()))
+			f := fixture{scrape: 15, value: tc.value, pods: []pod{steady("canary-1", 0, 1, 0)}}
+			r := f.request(tc.at, template(latency()))
 			r.StepStart = tc.stepStart
-			got, err := w.evaluator().Evaluate(t.Context(), r)
+			got, err := f.evaluator().Evaluate(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.Value != tc.whole || got.Step != tc.step || got.Reason != tc.word || !strings.Contains(got.Message, tc.message) {
-				t.Errorf("%s: got %s, step %s, %s %q, want %s, step %s, %s %q", tc.reason, got.Value, got.Step, got.Reason, got.Message, tc.whole, tc.step, tc.word, tc.message)
+			if got.Value != tc.whole || got.Step != tc.step || got.Reason != tc.wantReason || !strings.Contains(got.Message, tc.message) {
+				t.Errorf("%s: got %s, step %s, %s %q, want %s, step %s, %s %q", tc.reason, got.Value, got.Step, got.Reason, got.Message, tc.whole, tc.step, tc.wantReason, tc.message)
 			}
 			if tc.canary != "" && got.Metrics[0].Canary != tc.canary {
 				t.Errorf("%s: got %q, want %q", tc.reason, got.Metrics[0].Canary, tc.canary)
@@ -87,33 +87,33 @@ func TestCondition(t *testing.T) {
 			if !got.MissingSince.Equal(tc.since) {
 				t.Errorf("%s: data missing since %s, want %s", tc.reason, got.MissingSince, tc.since)
 			}
-			if len(w.queries) > 1 && tc.word != string(metrics.NoSeries) || len(w.queries) > 0 && w.queries[0] != `p99{pod=~"canary-1"}` {
-				t.Errorf("%s: asked %q", tc.reason, w.queries)
+			if len(f.queries) > 1 && tc.wantReason != string(metrics.NoSeries) || len(f.queries) > 0 && f.queries[0] != `p99{pod=~"canary-1"}` {
+				t.Errorf("%s: asked %q", tc.reason, f.queries)
 			}
 		})
 	}
 }
 
-// TestConditionGrid: the same looks are made whenever they are asked for, and
-// the next look is when the grid has one.
+// TestConditionGrid checks that the query points do not depend on the evaluation time, and that the next
+// evaluation follows the next point.
 func TestConditionGrid(t *testing.T) {
 	for at := 152.0; at < 182; at++ {
-		// A value that changes each second shows at which time it was read.
-		w := world{scrape: 15, value: func(s float64) metrics.Value { return metrics.Value{Value: s / 1000} }}
-		got, err := w.evaluator().Evaluate(t.Context(), w.request(at, template(latency())))
+		// The value encodes the time of the point.
+		f := fixture{scrape: 15, value: func(s float64) metrics.Value { return metrics.Value{Value: s / 1000} }}
+		got, err := f.evaluator().Evaluate(t.Context(), f.request(at, template(latency())))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got.Metrics[0].Canary != "0.15" {
-			t.Errorf("at %v: the last look is the one at 150 s: got %s", at, got.Metrics[0].Canary)
+			t.Errorf("at %v: the last measurement is the one at 150 s: got %s", at, got.Metrics[0].Canary)
 		}
 		if diff := cmp.Diff([]time.Time{after(182), after(150)}, []time.Time{got.NextLook, got.WindowEnd}); diff != "" {
-			t.Errorf("at %v: next look and end of the data: -want, +got:\n%s", at, diff)
+			t.Errorf("at %v: next evaluation and end of the data: -want, +got:\n%s", at, diff)
 		}
 	}
 }
 
-// TestConditionSettings: every operator, and looks as the metric wants them.
+// TestConditionSettings checks every operator, with a custom interval, failAfter and outOf.
 func TestConditionSettings(t *testing.T) {
 	cases := map[string]struct {
 		reason   string
@@ -136,8 +136,8 @@ func TestConditionSettings(t *testing.T) {
 			m := latency()
 			m.Condition.FailWhen = v1alpha1.Limit{Operator: tc.operator, Value: tc.limit}
 			m.Condition.Interval, m.Condition.FailAfter, m.Condition.OutOf = "10s", 1, 2
-			w := world{scrape: 15, value: always(tc.value)}
-			got, err := w.evaluator().Evaluate(t.Context(), w.request(22, template(m)))
+			f := fixture{scrape: 15, value: always(tc.value)}
+			got, err := f.evaluator().Evaluate(t.Context(), f.request(22, template(m)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -167,9 +167,9 @@ func TestArguments(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, value: always(0), pods: []pod{steady("canary-1", 0, 1, 0), steady("stable-1", 0, 1, 0), steady("stable-2", 0, 1, 0)}}
+			f := fixture{scrape: 15, value: always(0), pods: []pod{steady("canary-1", 0, 1, 0), steady("stable-1", 0, 1, 0), steady("stable-2", 0, 1, 0)}}
 			tmpl.Args = tc.args
-			got, err := w.evaluator().Evaluate(t.Context(), w.request(152, tmpl))
+			got, err := f.evaluator().Evaluate(t.Context(), f.request(152, tmpl))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -179,23 +179,23 @@ func TestArguments(t *testing.T) {
 				}
 				return
 			}
-			if diff := cmp.Diff([]string{tc.query}, w.queries); diff != "" {
+			if diff := cmp.Diff([]string{tc.query}, f.queries); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
 		})
 	}
 }
 
-// valued is a source whose queries have a value unless they ask for failures.
+// valued is a source that returns a value unless the query contains the failures string.
 type valued struct {
-	*world
+	*fixture
 	failures string
 }
 
-func (v valued) Values(_ context.Context, _, query string, looks metrics.Looks) ([]metrics.Value, error) {
-	values := make([]metrics.Value, looks.Count)
+func (v valued) Values(_ context.Context, _, query string, points metrics.QueryRange) ([]metrics.Value, error) {
+	values := make([]metrics.Value, points.Count)
 	for i := range values {
-		values[i] = metrics.Value{Time: looks.Start.Add(time.Duration(i) * looks.Step), Value: 1}
+		values[i] = metrics.Value{Time: points.Start.Add(time.Duration(i) * points.Step), Value: 1}
 		if strings.Contains(query, v.failures) {
 			values[i].Missing = metrics.NoSeries
 		}
@@ -203,8 +203,8 @@ func (v valued) Values(_ context.Context, _, query string, looks metrics.Looks) 
 	return values, nil
 }
 
-// TestValueless: a query without a value says why, and what to write.
-func TestValueless(t *testing.T) {
+// TestNoValueMessage checks that the message for an empty query result gives the cause and a fix.
+func TestNoValueMessage(t *testing.T) {
 	const total = `sum(rate(requests_total{pod=~"{{canaryPods}}"}[1m]))`
 	for name, tc := range map[string]struct{ reason, query, failures, message string }{
 		"NoFailure": {"a counter of failures comes with the first one", `100 * sum(rate(requests_total{pod=~"{{canaryPods}}",code=~"50[234]"}[1m])) / ` + total, "50[234]", "the dividend has no series yet, which is normal for a service that has never failed; write (DIVIDEND or vector(0)) / DIVISOR, or use type Ratio"},
@@ -213,12 +213,12 @@ func TestValueless(t *testing.T) {
 		"Name":      {"nor does a name that does not exist", `max(lag{queue="a"})`, "lag", `no series matches lag{queue="a"}: are the name and the labels right?`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := &world{scrape: 15, pods: beside(fleet(9, -4000, 10, 0), steady("canary-1", 0, 10, 0))}
+			f := &fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0), steady("canary-1", 0, 10, 0))}
 			m := latency()
 			m.Condition.Query = tc.query
-			e := New(func(context.Context, string) (metrics.Source, error) { return valued{w, tc.failures}, nil })
+			e := New(func(context.Context, string) (metrics.Source, error) { return valued{f, tc.failures}, nil })
 			for range 2 {
-				got, err := e.Evaluate(t.Context(), w.request(600, template(m)))
+				got, err := e.Evaluate(t.Context(), f.request(600, template(m)))
 				if err != nil || got.Value != noData || !strings.Contains(got.Message, tc.message) {
 					t.Errorf("%s: got %s %q, %v, want %q", tc.reason, got.Value, got.Message, err, tc.message)
 				}

@@ -15,33 +15,33 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// MostWindows of a curve.
+// MostWindows is the maximum number of windows in a Curve.
 const MostWindows = 120
 
-// Curve is what both versions did in a metric over time.
+// Curve holds the values of one metric over time, for both versions.
 type Curve struct {
-	// Name of the metric, as a verdict has it.
+	// Name is the metric's name as it appears in the verdict.
 	Name string
-	// What was counted, in words.
+	// What describes the plotted quantity.
 	What string
-	// Kind of the counts. Levels have no number of events: each is a Bad of a Total of 1.
+	// Kind is the kind of the counts. For Levels, Bad holds the value and Total is 1.
 	Kind judge.Kind
-	// Unit of levels, as far as the name of their series says.
+	// Unit is the unit of a gauge, if its metric name has a unit suffix.
 	Unit Unit
-	// Start of the first window, and Step from each to the next.
+	// Start is the start of the first window, and Step is the window length.
 	Start time.Time
 	Step  time.Duration
-	// Windows up to the time of the look, empty ones among them.
+	// Windows covers the time up to the request, including empty windows.
 	Windows []Window
 	Limit   Limit
-	// Missing says why there is nothing to see.
+	// Missing explains why the curve has no data.
 	Missing string
 }
 
-// Unit of levels.
+// Unit is the unit suffix of a metric name.
 type Unit string
 
-// The units that names of series end with.
+// Supported units.
 const (
 	Seconds Unit = "_seconds"
 	Bytes   Unit = "_bytes"
@@ -50,19 +50,19 @@ const (
 // Window has the counts of both versions.
 type Window struct{ Canary, Stable judge.Counts }
 
-// Limit of the canary's share, rate or level.
+// Limit bounds the canary's error ratio, event rate or gauge level.
 type Limit struct {
-	// Fixed is the metric's own, nil where the versions are compared.
+	// Fixed is the metric's absolute limit. It is nil if the versions are compared.
 	Fixed *float64
-	// Tolerated is what the canary may do in proportion to the stable version. Beside a fixed limit
-	// it counts while the stable version breaks that, too.
+	// Tolerated is the limit relative to the stable version. If Fixed is set, Tolerated applies only
+	// while the stable version also exceeds Fixed.
 	Tolerated judge.Margin
-	// IsLowest says that less is worse.
+	// IsLowest is true if the limit is a lower bound.
 	IsLowest bool
 }
 
-// At what the stable version did at the same time. ok is false where there is nothing to compare
-// with.
+// At returns the limit for a window with the given stable counts. ok is false if there is neither a
+// fixed limit nor stable data.
 func (l Limit) At(stable judge.Counts) (limit float64, ok bool) {
 	if stable.Total <= 0 {
 		if l.Fixed == nil {
@@ -81,17 +81,16 @@ func (l Limit) At(stable judge.Counts) (limit float64, ok bool) {
 	return limit, true
 }
 
-// Curves show on what a verdict about the same request rests: they count the same samples, and share
-// what has been read of them. Trouble with the data is part of a curve; an error means that the
-// context was cancelled.
+// Curves returns the data behind the verdict for request. It uses the same samples and cache as
+// Evaluate. Data problems are reported in Curve.Missing; an error means that ctx was canceled.
 func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curve, error) {
-	l, names := e.look(request), newCombination(request)
+	eval, names := e.newEvaluation(request), newCombination(request)
 	var curves []Curve
 	for _, template := range request.Templates {
 		for _, metric := range template.Spec.Metrics {
-			c := Curve{Start: l.request.Start}
-			err := l.ask(ctx, template, func(source metrics.Source) error {
-				return l.draw(ctx, source, template, metric, &c)
+			c := Curve{Start: eval.request.Start}
+			err := eval.withSource(ctx, template, func(source metrics.Source) error {
+				return eval.draw(ctx, source, template, metric, &c)
 			})
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return nil, fmt.Errorf("cannot read the metrics of %s/%s: %w", request.Namespace, request.Workload, ctx.Err())
@@ -106,11 +105,11 @@ func (e *Evaluator) Curves(ctx context.Context, request metrics.Request) ([]Curv
 	return curves, nil
 }
 
-// draw the curve of a metric by its type.
-func (l *look) draw(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric, into *Curve) error {
+// draw fills in the curve for a metric of any type.
+func (e *evaluation) draw(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric, into *Curve) error {
 	switch {
 	case metric.Ratio != nil:
-		test, c, err := l.errors(*metric.Ratio)
+		test, c, err := e.ratioComparison(*metric.Ratio)
 		if err != nil {
 			return err
 		}
@@ -118,9 +117,9 @@ func (l *look) draw(ctx context.Context, source metrics.Source, template metrics
 		if test.text != "" {
 			into.Limit.Fixed = &test.max
 		}
-		return l.drawCounts(ctx, source, c, into)
+		return e.drawCounts(ctx, source, c, into)
 	case metric.Latency != nil:
-		c, err := l.slowness(ctx, source, *metric.Latency)
+		c, err := e.latencyComparison(ctx, source, *metric.Latency)
 		if err != nil {
 			return err
 		}
@@ -128,42 +127,42 @@ func (l *look) draw(ctx context.Context, source metrics.Source, template metrics
 			into.Missing = "the stable version has no durations yet, so Weir cannot choose a threshold"
 			return nil
 		}
-		return l.drawCounts(ctx, source, c, into)
+		return e.drawCounts(ctx, source, c, into)
 	case metric.Count != nil:
-		c, err := l.frequency(*metric.Count)
+		c, err := e.countComparison(*metric.Count)
 		if err != nil {
 			return err
 		}
 		into.What = "events of a pod"
-		return l.drawCounts(ctx, source, c, into)
+		return e.drawCounts(ctx, source, c, into)
 	case metric.Gauge != nil:
-		return l.drawLevels(ctx, source, *metric.Gauge, into)
+		return e.drawLevels(ctx, source, *metric.Gauge, into)
 	case metric.Condition != nil:
-		return l.drawValues(ctx, source, template, *metric.Condition, into)
+		return e.drawValues(ctx, source, template, *metric.Condition, into)
 	}
 	return nil
 }
 
-// drawCounts of both versions. Of several questions, such as how many events took longer than each
-// of some durations, it is the one in which the canary looks worst, as in a verdict.
-func (l *look) drawCounts(ctx context.Context, source metrics.Source, c comparison, into *Curve) error {
+// drawCounts fills in the counts of both versions. If there are several latency thresholds, it uses the
+// threshold at which the canary does worst, as the verdict does.
+func (e *evaluation) drawCounts(ctx context.Context, source metrics.Source, c comparison, into *Curve) error {
 	into.Kind, into.Limit.Tolerated = c.Kind(), c.tolerated
-	party := l.canary(c.measure)
-	if len(party.Names) == 0 {
-		into.Missing = "the canary has no " + party.Kind() + " yet"
+	sel := e.canary(c.measure)
+	if len(sel.Names) == 0 {
+		into.Missing = "the canary has no " + sel.Kind() + " yet"
 		return nil
 	}
-	canary, err := l.count(ctx, source, c.measure, party, time.Time{})
+	canary, err := e.count(ctx, source, c.measure, sel, time.Time{})
 	if err != nil {
 		return err
 	}
-	stable, ok, err := l.control(ctx, source, c.measure, canary)
+	stable, ok, err := e.stableCounts(ctx, source, c.measure, canary)
 	if err != nil {
 		return err
 	}
-	question := 0
+	threshold := 0
 	if ok && into.Limit.Fixed == nil {
-		g, err := l.grounds(ctx, source, c, canary, stable)
+		g, err := e.comparisonData(ctx, source, c, canary, stable)
 		if err != nil {
 			return err
 		}
@@ -172,15 +171,15 @@ func (l *look) drawCounts(ctx context.Context, source metrics.Source, c comparis
 			return nil
 		}
 		c, canary, stable = g.comparison, g.canary, g.stable
-		question = l.inquire(g).Worst()
-		into.Limit.Tolerated = g.baseline.Margin(question)
+		threshold = e.runExperiment(g).Worst()
+		into.Limit.Tolerated = g.baseline.Margin(threshold)
 	}
 	if len(c.Bounds) > 0 {
-		into.What = "slower than " + c.duration(c.Feelable(c.Bounds[question]))
+		into.What = "slower than " + c.duration(c.CanaryThreshold(c.Bounds[threshold]))
 	}
-	l.divide(into, tally.StepFor(max(canary.Interval, stable.Interval)))
+	e.allocateWindows(into, tally.StepFor(max(canary.Interval, stable.Interval)))
 	rows := func(of tally.Counted) [][]judge.Counts {
-		return tally.Spread([]judge.Windows{of.Of(question)}, 1, into.Step, int64(len(into.Windows)))
+		return tally.Spread([]judge.Windows{of.Of(threshold)}, 1, into.Step, int64(len(into.Windows)))
 	}
 	for i, row := range rows(canary) {
 		into.Windows[i].Canary = row[0]
@@ -191,16 +190,16 @@ func (l *look) drawCounts(ctx context.Context, source metrics.Source, c comparis
 	return nil
 }
 
-// divide the time of a curve into windows that are a multiple of a step.
-func (l *look) divide(into *Curve, step time.Duration) {
-	passed := max(0, l.request.Now.Sub(l.request.Start))
+// allocateWindows allocates the curve's windows. Their length is a multiple of step.
+func (e *evaluation) allocateWindows(into *Curve, step time.Duration) {
+	passed := max(0, e.request.Now.Sub(e.request.Start))
 	into.Step = step * (passed/(step*(MostWindows-1)) + 1)
 	into.Windows = make([]Window, passed/into.Step+1)
 }
 
-// drawLevels of the pods of both versions, on average.
-func (l *look) drawLevels(ctx context.Context, source metrics.Source, metric v1alpha1.GaugeMetric, into *Curve) error {
-	g, err := l.gaugeOf(metric)
+// drawLevels fills in the mean gauge level of each version.
+func (e *evaluation) drawLevels(ctx context.Context, source metrics.Source, metric v1alpha1.GaugeMetric, into *Curve) error {
+	g, err := e.gaugeOf(metric)
 	if err != nil {
 		return err
 	}
@@ -214,13 +213,13 @@ func (l *look) drawLevels(ctx context.Context, source metrics.Source, metric v1a
 	if g.worse == v1alpha1.WorseLower {
 		into.Limit = Limit{Tolerated: judge.Margin{Relative: 1 / g.tolerated}, IsLowest: true}
 	}
-	l.divide(into, soundStep)
+	e.allocateWindows(into, minStepAge)
 	for _, version := range []tally.Version{tally.Canary, tally.Stable} {
-		party := l.party(measure{}, version).Some(stablePods)
+		sel := e.versionSelector(measure{}, version).Some(stablePods)
 		series, err := source.Counters(ctx, v1alpha1.Selector(g.selector.String()),
-			metrics.Owners{Namespace: l.request.Namespace, Names: party.Names}, l.request.Start, l.request.Now)
+			metrics.Owners{Namespace: e.request.Namespace, Names: sel.Names}, e.request.Start, e.request.Now)
 		if err != nil {
-			return err //nolint:wrapcheck // The source says what was asked and what came.
+			return err //nolint:wrapcheck // Source errors already describe the query.
 		}
 		for i := range into.Windows {
 			from := into.Start.Add(time.Duration(i) * into.Step)
@@ -228,7 +227,7 @@ func (l *look) drawLevels(ctx context.Context, source metrics.Source, metric v1a
 			if len(levels) == 0 {
 				continue
 			}
-			level := judge.Counts{Bad: middle(aboveZero(levels)), Total: 1}
+			level := judge.Counts{Bad: geometricMean(aboveZero(levels)), Total: 1}
 			if version == tally.Canary {
 				into.Windows[i].Canary = level
 			} else {
@@ -239,7 +238,7 @@ func (l *look) drawLevels(ctx context.Context, source metrics.Source, metric v1a
 	return nil
 }
 
-// during is what series have after a time and up to another one.
+// during returns the series with only their samples in the interval (from, to].
 func during(series []metrics.Series, from, to time.Time) []metrics.Series {
 	cut := slices.Clone(series)
 	for i, s := range cut {
@@ -251,31 +250,31 @@ func during(series []metrics.Series, from, to time.Time) []metrics.Series {
 	return cut
 }
 
-// drawValues of a query, at times at which a verdict looks at it.
-func (l *look) drawValues(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.ConditionMetric, into *Curve) error {
-	test, err := l.conditionTest(template, metric)
+// drawValues fills in the values of a Condition query, on the same time grid that the verdict uses.
+func (e *evaluation) drawValues(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.ConditionMetric, into *Curve) error {
+	test, err := e.conditionTest(template, metric)
 	if err != nil {
 		return err
 	}
 	into.Kind, into.What = judge.Levels, "value of the query"
 	into.Limit = Limit{Fixed: &test.limit.value, IsLowest: test.limit.bad(test.limit.value - 1)}
-	last := l.lastLook(test)
+	last := e.lastPoint(test)
 	if last < 1 {
 		into.Missing = "there is no measurement yet"
 		return nil
 	}
 	each := (last-1)/MostWindows + 1
-	looks, err := l.looks(ctx, source, test, 1+(last-1)%each, last, each)
+	points, err := e.queryPoints(ctx, source, test, 1+(last-1)%each, last, each)
 	if err != nil {
 		return err
 	}
-	// The value of a window is that at its end.
+	// Each window shows the value at its end.
 	into.Step = time.Duration(each) * test.interval
-	into.Start = looks[0].Time.Add(-into.Step)
-	for _, look := range looks {
+	into.Start = points[0].Time.Add(-into.Step)
+	for _, point := range points {
 		window := Window{}
-		if look.Missing == "" {
-			window.Canary = judge.Counts{Bad: look.Value, Total: 1}
+		if point.Missing == "" {
+			window.Canary = judge.Counts{Bad: point.Value, Total: 1}
 		}
 		into.Windows = append(into.Windows, window)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// all events of a curve.
+// all returns the total counts of a curve.
 func (c Curve) all() (canary, stable judge.Counts) {
 	for _, w := range c.Windows {
 		canary, stable = canary.Plus(w.Canary), stable.Plus(w.Stable)
@@ -22,7 +22,6 @@ func (c Curve) all() (canary, stable judge.Counts) {
 	return canary, stable
 }
 
-// curvesOf the metrics in a world.
 func curvesOf(t *testing.T, e *Evaluator, r metrics.Request) []Curve {
 	t.Helper()
 	curves, err := e.Curves(t.Context(), r)
@@ -32,7 +31,7 @@ func curvesOf(t *testing.T, e *Evaluator, r metrics.Request) []Curve {
 	return curves
 }
 
-// TestCurves: a curve has the events that the verdict counts, and the limit that it applies.
+// TestCurves checks that a curve has the same counts and limit as the verdict.
 func TestCurves(t *testing.T) {
 	stable := timed(fast, fleet(9, -4000, 10, 0.001)...)
 	bad := timed(slow, steady("canary-1", 0, 10, 0.05))
@@ -42,18 +41,18 @@ func TestCurves(t *testing.T) {
 		at     float64
 		what   string
 		step   time.Duration
-		// limit at what the stable version did.
+		// limit is the expected limit for the stable version's counts.
 		limit float64
 	}{
 		"Fixed":    {"a limit is that of the metric", errorRate("1%"), 60, "bad events", 15 * time.Second, 0.01},
-		"Compared": {"or what is tolerated beside the stable version", errorRate(""), 300, "bad events", 15 * time.Second, 0.0011},
+		"Compared": {"or what is tolerated relative to the stable version", errorRate(""), 300, "bad events", 15 * time.Second, 0.0011},
 		"Slow":     {"of several durations it is the one of the verdict", slowness(), 300, "slower than 250ms", 15 * time.Second, 0.105},
 		"Long":     {"a long release has longer windows", errorRate("1%"), 7200, "bad events", 75 * time.Second, 0.01},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, pods: beside(stable, bad...)}
-			e, r := w.evaluator(), w.request(tc.at, template(tc.metric))
+			f := fixture{scrape: 15, pods: withPods(stable, bad...)}
+			e, r := f.evaluator(), f.request(tc.at, template(tc.metric))
 			v, err := e.Evaluate(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
@@ -76,12 +75,12 @@ func TestCurves(t *testing.T) {
 	}
 }
 
-// TestCurvesOfValues: what is not counted has levels.
+// TestCurvesOfValues checks the curves of Gauge and Condition metrics.
 func TestCurvesOfValues(t *testing.T) {
 	lower := inUse()
 	lower.Gauge.Worse = v1alpha1.WorseLower
-	w := world{
-		scrape: 15, pods: beside(using("stable", 6, -4000, 100e6), using("canary", 2, 0, 150e6)...),
+	f := fixture{
+		scrape: 15, pods: withPods(using("stable", 6, -4000, 100e6), using("canary", 2, 0, 150e6)...),
 		value: func(seconds float64) metrics.Value {
 			if seconds < 100 {
 				return metrics.Value{Missing: metrics.NoSeries}
@@ -90,7 +89,7 @@ func TestCurvesOfValues(t *testing.T) {
 		},
 	}
 	for _, at := range []float64{600, 7200} {
-		curves := curvesOf(t, w.evaluator(), w.request(at, template(inUse(), lower, latency())))
+		curves := curvesOf(t, f.evaluator(), f.request(at, template(inUse(), lower, latency())))
 		for i, want := range []struct {
 			canary, stable, limit float64
 			isLowest              bool
@@ -100,7 +99,7 @@ func TestCurvesOfValues(t *testing.T) {
 			if i == 2 {
 				last = c.Windows[len(c.Windows)-1]
 				if c.Windows[0].Canary.Total != 0 && at < 1000 {
-					t.Errorf("%s: a look without a value has %+v", c.Name, c.Windows[0])
+					t.Errorf("%s: a point without a value has %+v", c.Name, c.Windows[0])
 				}
 			}
 			limit, _ := c.Limit.At(last.Stable)
@@ -116,25 +115,25 @@ func TestCurvesOfValues(t *testing.T) {
 	}
 }
 
-// TestCurvesMissing: where there is nothing to see, a curve says why.
+// TestCurvesMissing checks that a curve without data gives the reason.
 func TestCurvesMissing(t *testing.T) {
 	stable := fleet(9, -4000, 10, 0)
 	away := &metrics.Error{Failure: metrics.SourceUnavailable, Message: "the source does not answer"}
 	for name, tc := range map[string]struct {
-		world  world
-		metric v1alpha1.Metric
-		at     float64
-		want   string
+		fixture fixture
+		metric  v1alpha1.Metric
+		at      float64
+		want    string
 	}{
-		"NoPod":       {world{pods: stable}, errorRate("1%"), 60, "the canary has no pod yet"},
-		"NoHistogram": {world{pods: stable}, slowness(), 60, "has no durations yet"},
-		"Away":        {world{pods: stable, err: away}, latency(), 60, "the source does not answer"},
-		"Early":       {world{pods: stable}, latency(), 5, "there is no measurement yet"},
-		"Invalid":     {world{pods: stable}, errorRate("a lot"), 60, "is not a percentage"},
+		"NoPod":       {fixture{pods: stable}, errorRate("1%"), 60, "the canary has no pod yet"},
+		"NoHistogram": {fixture{pods: stable}, slowness(), 60, "has no durations yet"},
+		"Away":        {fixture{pods: stable, err: away}, latency(), 60, "the source does not answer"},
+		"Early":       {fixture{pods: stable}, latency(), 5, "there is no measurement yet"},
+		"Invalid":     {fixture{pods: stable}, errorRate("a lot"), 60, "is not a percentage"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tc.world.scrape = 15
-			c := curvesOf(t, tc.world.evaluator(), tc.world.request(tc.at, template(tc.metric)))[0]
+			tc.fixture.scrape = 15
+			c := curvesOf(t, tc.fixture.evaluator(), tc.fixture.request(tc.at, template(tc.metric)))[0]
 			if !strings.Contains(c.Missing, tc.want) || len(c.Windows) > 0 {
 				t.Errorf("got %q with %d windows, want %q", c.Missing, len(c.Windows), tc.want)
 			}
@@ -142,13 +141,13 @@ func TestCurvesMissing(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	w := world{scrape: 15, pods: stable}
-	if _, err := w.evaluator().Curves(ctx, w.request(60, template(errorRate("1%")))); !errors.Is(err, context.Canceled) {
-		t.Errorf("who does not wait gets %v", err)
+	f := fixture{scrape: 15, pods: stable}
+	if _, err := f.evaluator().Curves(ctx, f.request(60, template(errorRate("1%")))); !errors.Is(err, context.Canceled) {
+		t.Errorf("with a canceled context: got %v", err)
 	}
 }
 
-// TestLimit: a limit of its own gives way while the stable version breaks it, too.
+// TestLimit checks that a fixed limit is relaxed while the stable version also exceeds it.
 func TestLimit(t *testing.T) {
 	fixed := 0.01
 	compared := Limit{Tolerated: judge.Margin{Relative: 2, Absolute: 0.001}}

@@ -1,30 +1,25 @@
 // Package evaluate turns the metrics of analysis templates into a verdict.
 //
-// A verdict rests on no state. It looks at raw samples since the canary was first
-// exposed, and at the values of queries at points of a fixed grid from then on,
-// all of which can be read again: a controller that was restarted, or another
-// one, comes to the same verdict at the same time. What is remembered between
-// looks are sums of samples that no longer change, to save reading them again.
+// A verdict depends on no stored state. It is computed from the raw samples since the canary was first
+// exposed, and from query results on a fixed time grid, so a restarted controller reaches the same
+// verdict at the same time. Sums of older samples are cached only to avoid reading them again.
 //
 // # What a verdict means
 //
-//   - Fail: there is evidence that the version is bad: that it is worse than the
-//     stable version at the same moments by more than is tolerated, or that a Ratio
-//     breaks its limit. It takes so much that of a hundred good releases at most one
-//     fails, or as many as the request says, for all metrics and looks together. And a
-//     Condition that is bad in failAfter of the last outOf looks. Where the stable version
-//     has no traffic, the canary is compared with what that version did earlier.
-//   - NoData: the source does not answer, its samples are old, or the answer is
-//     no number. Nothing passes and nothing fails.
-//   - Inconclusive: sound data, but so few that no failure could have shown: a
-//     canary without requests, a stable version without any to compare with, a
-//     Condition with fewer looks than failAfter.
-//   - NoFailure: sound data, no evidence of a failure, not enough for a Pass.
-//   - Pass: evidence that the version is good.
+//   - Fail: the version is significantly worse than the stable version, beyond the
+//     tolerance, or a Ratio is significantly above its limit. By default, at most 1% of
+//     good releases fail this way, across all metrics and evaluations. If the stable
+//     version has no traffic, the canary is compared with its history. A Condition fails
+//     if failAfter of its last outOf values are bad.
+//   - NoData: the source is unavailable, its samples are stale, or a result is not a number.
+//   - Inconclusive: the data is valid, but too sparse to reveal a failure. Either version
+//     may lack requests, or a Condition may have fewer than failAfter values.
+//   - NoFailure: the data is valid, with too little evidence for either Fail or Pass.
+//   - Pass: there is evidence that the version is good.
 //
-// Of several required metrics the worst counts, in this order. Advisory metrics
-// are shown and do not count.
+// The list goes from worst to best. The worst verdict of the required metrics wins. Advisory metrics are
+// only displayed.
 //
-// A step's verdict rests on what came since its exposure was verified. In a comparison,
-// earlier steps add to the evidence for a pass.
+// A step's verdict uses the samples since its exposure was verified. In a comparison, earlier steps add
+// to the evidence for a pass.
 package evaluate

@@ -14,89 +14,83 @@ import (
 )
 
 const (
-	// usualAlpha is the probability that a good release fails, over all its metrics and
-	// looks, where the request does not say.
-	usualAlpha = 0.01
+	// defaultAlpha is the default probability that a good release fails, across all metrics and evaluations.
+	defaultAlpha = 0.01
 	// beta is the probability that a step passes though a Ratio is much worse
 	// than its limit.
 	beta = 0.05
-	// retry is when to look again after data were missing, soon as long as it is
-	// not known how often there are new ones.
-	retry = 5 * time.Second
-	soon  = 2 * time.Second
-	// shown is how many metrics a message names.
-	shown = 3
+	// retryInterval is the delay before the next evaluation if data is missing. initialInterval is the delay
+	// while the scrape interval is unknown.
+	retryInterval   = 5 * time.Second
+	initialInterval = 2 * time.Second
+	// maxListedMetrics is the maximum number of metrics named in a message.
+	maxListedMetrics = 3
 	// maxMessage and maxMetricMessage are the limits of the API.
 	maxMessage, maxMetricMessage = 1024, 256
 )
 
-// Sources gives the source of a MetricSource by its name; an empty name means
-// the default one. It may be called from several goroutines.
+// Sources returns the client for the named MetricSource, or for the default source if name is empty. It
+// must be safe for concurrent use.
 type Sources func(ctx context.Context, name string) (metrics.Source, error)
 
-// Evaluator evaluates releases. It is safe for use by several goroutines.
+// Evaluator evaluates releases. It is safe for concurrent use.
 type Evaluator struct {
 	sources Sources
-	memory  memory
+	cache   cache
 }
 
-// New makes an Evaluator. Sources are told apart by comparing them, so they must
-// be comparable, as pointers are.
+// New returns an Evaluator. Sources are used as map keys, so they must be comparable.
 func New(sources Sources) *Evaluator {
-	return &Evaluator{sources: sources, memory: memory{histories: map[memoryKey]*remembered{}}}
+	return &Evaluator{sources: sources, cache: cache{entries: map[cacheKey]*cacheEntry{}}}
 }
 
-// outcome is what one metric says.
+// outcome is the result of evaluating one metric.
 type outcome struct {
-	// value since the release began, step since the step began.
+	// value is the verdict for the whole release, and step the verdict for the current step.
 	value, step v1alpha1.VerdictValue
 	reason      string
 	message     string
-	// canary and stable are what was seen of each version.
+	// canary and stable are the observed values, formatted for display.
 	canary, stable string
-	// newest is the time of the newest data; missingSince since when there are
-	// none, zero when the data do not say.
+	// newest is the time of the newest sample, and missingSince the start of a data gap. Zero means unknown.
 	newest, missingSince time.Time
-	// next is when another look can say more, passAt when a pass of the step can be
-	// expected, zero when that cannot be said. soonest is when one could have been had at
-	// this traffic without a fault of the canary, zero when that is not known.
+	// next is when to evaluate again. passAt is when the step is expected to pass, and soonest is when a
+	// fault-free canary would pass at the current traffic. Both are zero if unknown.
 	next, passAt, soonest time.Time
-	// work is what the pods of both versions have counted in the step.
+	// work holds the event counts of both versions in this step.
 	work evidence.Work
-	// lone says that the metric fails, or does not pass, because of a single pod that is a
-	// little worse.
-	lone bool
-	// excess is by how much a canary that is alone does worse at the moment than it should, if it does.
+	// needsSecondPod is true if the metric fails or stalls because the only canary pod is slightly worse.
+	needsSecondPod bool
+	// excess is the size of the current regression of a canary that has all traffic, or zero.
 	excess      float64
 	mayBeChance bool
 }
 
-// look is one evaluation.
-type look struct {
+// evaluation holds the state of one call to Evaluate or Curves.
+type evaluation struct {
 	request metrics.Request
 	sources Sources
-	memory  *memory
-	// alpha is the part of the false rollbacks that each metric may have.
+	cache   *cache
+	// alpha is each metric's share of the false rollback rate.
 	alpha float64
-	// unanswered are the errors of each source that has left metrics without an answer in this
-	// look. After mostUnanswered it is not asked again: each of many metrics would wait for the
-	// time-out. One may be the fault of the question.
-	unanswered map[string][]error
+	// sourceErrors holds the SourceUnavailable errors by source name. After maxSourceErrors errors, the source is
+	// skipped, so that not every metric waits for a timeout. A single error may be due to the query.
+	sourceErrors map[string][]error
 }
 
-const mostUnanswered = 2
+const maxSourceErrors = 2
 
-// Evaluate makes one look at a release. Trouble with the data is part of the
-// verdict; an error means that the context was cancelled.
+// Evaluate returns the current verdict for a release. Data problems are reported in the verdict; an
+// error means that ctx was canceled.
 func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metrics.Verdict, error) {
-	l := e.look(request)
-	// A metric that is only shown must not use up the time of those that count.
+	eval := e.newEvaluation(request)
+	// Evaluate advisory metrics last, so that they cannot use up the time for required metrics.
 	outcomes := map[[2]int]outcome{}
 	for _, advisory := range []bool{false, true} {
 		for i, template := range request.Templates {
 			for j, metric := range template.Spec.Metrics {
 				if advisory == (metric.Role == v1alpha1.RoleAdvisory) {
-					outcomes[[2]int{i, j}] = l.metric(ctx, template, metric)
+					outcomes[[2]int{i, j}] = eval.metric(ctx, template, metric)
 				}
 			}
 		}
@@ -104,7 +98,7 @@ func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metr
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return metrics.Verdict{}, fmt.Errorf("cannot evaluate %s/%s: %w", request.Namespace, request.Workload, ctx.Err())
 	}
-	c := newCombination(l.request)
+	c := newCombination(eval.request)
 	for i, template := range request.Templates {
 		for j, metric := range template.Spec.Metrics {
 			c.add(template, metric, outcomes[[2]int{i, j}])
@@ -113,15 +107,15 @@ func (e *Evaluator) Evaluate(ctx context.Context, request metrics.Request) (metr
 	return c.verdict(), nil
 }
 
-func (e *Evaluator) look(request metrics.Request) *look {
-	return &look{
-		request: normal(request), sources: e.sources, memory: &e.memory, unanswered: map[string][]error{},
-		alpha: cmp.Or(request.FalseRollbackRate, usualAlpha) / float64(max(1, tests(request.Templates))),
+func (e *Evaluator) newEvaluation(request metrics.Request) *evaluation {
+	return &evaluation{
+		request: truncateTimes(request), sources: e.sources, cache: &e.cache, sourceErrors: map[string][]error{},
+		alpha: cmp.Or(request.FalseRollbackRate, defaultAlpha) / float64(max(1, countTests(request.Templates))),
 	}
 }
 
-// normal counts in the milliseconds of the query API.
-func normal(r metrics.Request) metrics.Request {
+// truncateTimes truncates the request's times to milliseconds, the resolution of the query API.
+func truncateTimes(r metrics.Request) metrics.Request {
 	r.Start = r.Start.Truncate(time.Millisecond)
 	r.Now = r.Now.Truncate(time.Millisecond)
 	if !r.StepStart.IsZero() {
@@ -130,9 +124,9 @@ func normal(r metrics.Request) metrics.Request {
 	return r
 }
 
-// tests is the number of metrics that may fail the release by chance. A Condition is a
-// rule, of which nobody knows how often it is wrong.
-func tests(templates []metrics.Template) int {
+// countTests returns the number of required metrics that use a statistical test. Conditions are excluded,
+// because their false positive rate is unknown.
+func countTests(templates []metrics.Template) int {
 	number := 0
 	for _, t := range templates {
 		for _, m := range t.Spec.Metrics {
@@ -144,41 +138,40 @@ func tests(templates []metrics.Template) int {
 	return number
 }
 
-// metric evaluates one metric.
-func (l *look) metric(ctx context.Context, template metrics.Template, metric v1alpha1.Metric) outcome {
+func (e *evaluation) metric(ctx context.Context, template metrics.Template, metric v1alpha1.Metric) outcome {
 	var o outcome
-	err := l.ask(ctx, template, func(source metrics.Source) (err error) {
-		if err = l.findReplaced(ctx, source); err == nil {
-			o, err = l.measured(ctx, source, template, metric)
+	err := e.withSource(ctx, template, func(source metrics.Source) (err error) {
+		if err = e.findReplaced(ctx, source); err == nil {
+			o, err = e.evaluateByType(ctx, source, template, metric)
 		}
 		return err
 	})
 	if err != nil {
-		return l.missing(err)
+		return e.errorOutcome(err)
 	}
 	return o
 }
 
-// ask a source about a metric, unless it has left others without an answer.
-func (l *look) ask(ctx context.Context, template metrics.Template, about func(metrics.Source) error) error {
+// withSource calls f with the template's source, unless that source has failed too often in this evaluation.
+func (e *evaluation) withSource(ctx context.Context, template metrics.Template, f func(metrics.Source) error) error {
 	name := template.Spec.MetricSourceName
-	if errs := l.unanswered[name]; len(errs) >= mostUnanswered {
+	if errs := e.sourceErrors[name]; len(errs) >= maxSourceErrors {
 		return errs[0]
 	}
-	source, err := l.sources(ctx, name)
+	source, err := e.sources(ctx, name)
 	if err != nil {
 		return &metrics.Error{Failure: metrics.SourceUnavailable, Message: err.Error()}
 	}
-	err = about(forTemplate(source, template))
+	err = f(forTemplate(source, template))
 	var failure *metrics.Error
 	if errors.As(err, &failure) && failure.Failure == metrics.SourceUnavailable {
-		l.unanswered[name] = append(l.unanswered[name], err)
+		e.sourceErrors[name] = append(e.sourceErrors[name], err)
 	}
 	return err
 }
 
-// forTemplate returns the source that runs the queries of a template. A source that isolates
-// namespaces has another one for the templates that are exempt.
+// forTemplate returns the source that runs a template's queries. Templates that are exempt from
+// namespace isolation get an unrestricted source.
 func forTemplate(source metrics.Source, template metrics.Template) metrics.Source {
 	if s, ok := source.(interface {
 		ForTemplate(template metrics.Template) metrics.Source
@@ -188,48 +181,47 @@ func forTemplate(source metrics.Source, template metrics.Template) metrics.Sourc
 	return source
 }
 
-// measured evaluates a metric by its type.
-func (l *look) measured(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric) (outcome, error) {
+func (e *evaluation) evaluateByType(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric) (outcome, error) {
 	switch {
 	case metric.Type == v1alpha1.MetricRatio && metric.Ratio != nil:
-		return l.ratio(ctx, source, *metric.Ratio)
+		return e.ratio(ctx, source, *metric.Ratio)
 	case metric.Type == v1alpha1.MetricLatency && metric.Latency != nil:
-		return l.latency(ctx, source, *metric.Latency)
+		return e.latency(ctx, source, *metric.Latency)
 	case metric.Type == v1alpha1.MetricCount && metric.Count != nil:
-		return l.events(ctx, source, *metric.Count)
+		return e.eventRate(ctx, source, *metric.Count)
 	case metric.Type == v1alpha1.MetricGauge && metric.Gauge != nil:
-		return l.gauge(ctx, source, *metric.Gauge)
+		return e.gauge(ctx, source, *metric.Gauge)
 	case metric.Type == v1alpha1.MetricCondition && metric.Condition != nil:
-		return l.condition(ctx, source, template, *metric.Condition)
+		return e.condition(ctx, source, template, *metric.Condition)
 	}
 	return outcome{}, &metrics.Error{Failure: metrics.BadQuery, Message: fmt.Sprintf("type %s does not say what to measure", metric.Type)}
 }
 
-// missing is the outcome of a metric without data.
-func (l *look) missing(err error) outcome {
+// errorOutcome converts an error to a NoData outcome.
+func (e *evaluation) errorOutcome(err error) outcome {
 	reason := metrics.SourceUnavailable
 	var failure *metrics.Error
 	if errors.As(err, &failure) {
 		reason = failure.Failure
 	}
-	return l.noData(reason, err.Error(), time.Time{})
+	return e.noData(reason, err.Error(), time.Time{})
 }
 
-// noData is the outcome of a metric without usable data.
-func (l *look) noData(reason metrics.Failure, message string, since time.Time) outcome {
+func (e *evaluation) noData(reason metrics.Failure, message string, since time.Time) outcome {
 	return outcome{
 		value: v1alpha1.VerdictNoData, step: v1alpha1.VerdictNoData,
-		reason: string(reason), message: message, missingSince: since, next: l.request.Now.Add(retry),
+		reason: string(reason), message: message, missingSince: since, next: e.request.Now.Add(retryInterval),
 	}
 }
 
-// inconclusive is the outcome of a metric about which nothing can be said yet.
-func (l *look) inconclusive(reason, message string) outcome {
+func (e *evaluation) inconclusive(reason, message string) outcome {
 	return outcome{
 		value: v1alpha1.VerdictInconclusive, step: v1alpha1.VerdictInconclusive,
-		reason: reason, message: message, next: l.request.Now.Add(soon),
+		reason: reason, message: message, next: e.request.Now.Add(initialInterval),
 	}
 }
 
-// early tells whether an exposure is so young that first samples may still come.
-func (l *look) early(since time.Time) bool { return l.request.Now.Sub(since) < tally.Grace }
+// inGracePeriod reports whether the first samples of an exposure that began at since may still be on their way.
+func (e *evaluation) inGracePeriod(since time.Time) bool {
+	return e.request.Now.Sub(since) < tally.Grace
+}

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// recorded is a source of samples in any order, with whatever is wrong with them.
+// recorded is a source that returns stored samples, which may be unordered or invalid.
 type recorded struct {
 	metrics.Source
 	series     []metrics.Series
@@ -45,9 +45,9 @@ func (r *recorded) Histograms(_ context.Context, _ v1alpha1.Selector, owners met
 	return found, nil
 }
 
-// What may be wrong with a scrape.
+// Faults that can affect a scrape.
 const (
-	sound = iota
+	noFault = iota
 	missed
 	notANumber
 	infinite
@@ -58,13 +58,13 @@ const (
 	faults
 )
 
-// record a pod that serves ten requests a second, of which a share fails, scraped each 15
-// seconds. Each byte says what is wrong with one scrape.
+// record adds a pod that serves ten requests per second and is scraped every 15 seconds. Each byte of
+// wrong selects the fault for one scrape.
 func (r *recorded) record(name string, from, share float64, times []metrics.Bucket, wrong []byte) {
 	r.recordUntil(name, from, share, times, wrong, 1200)
 }
 
-// recordUntil a time.
+// recordUntil is like record, with a custom end time.
 func (r *recorded) recordUntil(name string, from, share float64, times []metrics.Bucket, wrong []byte, until float64) {
 	p := steady(name, from, 10, share)
 	p.times = times
@@ -75,7 +75,7 @@ func (r *recorded) recordUntil(name string, from, share float64, times []metrics
 	}
 	h := metrics.Histogram{Owner: name, Labels: map[string]string{"__name__": "request_seconds", "pod": name}}
 	for i, t := 0, from+15; t < until; i, t = i+1, t+15 {
-		fault := byte(sound)
+		fault := byte(noFault)
 		if i < len(wrong) {
 			fault = wrong[i] % faults
 		}
@@ -83,24 +83,24 @@ func (r *recorded) recordUntil(name string, from, share float64, times []metrics
 			continue
 		}
 		if fault == restarted {
-			// Of another age each time: nobody can tell equal counts from one that stands.
+			// Vary the age, because a reset to the same value looks like an idle counter.
 			q := steady(name, t-5-float64(i%300), 10, share)
 			p.served, p.failed = q.served, q.failed
 		}
 		for j, c := range p.counters() {
-			list[j].Samples = disturb(append(list[j].Samples, metrics.Sample{Time: after(t), Value: spoilt(fault, c.count(t))}), fault)
+			list[j].Samples = disturb(append(list[j].Samples, metrics.Sample{Time: after(t), Value: corrupt(fault, c.count(t))}), fault)
 		}
 		d := p.distribution(t)
 		for j := range d.Buckets {
-			d.Buckets[j].Count = spoilt(fault, d.Buckets[j].Count)
+			d.Buckets[j].Count = corrupt(fault, d.Buckets[j].Count)
 		}
 		h.Samples = disturb(append(h.Samples, d), fault)
 	}
 	r.series, r.histograms = append(r.series, list...), append(r.histograms, h)
 }
 
-// spoilt is a value that is none.
-func spoilt(fault byte, value float64) float64 {
+// corrupt returns an invalid value if the fault calls for one.
+func corrupt(fault byte, value float64) float64 {
 	switch fault {
 	case notANumber:
 		return math.NaN()
@@ -112,7 +112,7 @@ func spoilt(fault byte, value float64) float64 {
 	return value
 }
 
-// disturb the order of samples, or repeat the last one.
+// disturb swaps or repeats the last samples if the fault calls for it.
 func disturb[T any](samples []T, fault byte) []T {
 	last := len(samples) - 1
 	switch {
@@ -124,15 +124,14 @@ func disturb[T any](samples []T, fault byte) []T {
 	return samples
 }
 
-// FuzzSamples: a canary that fails half of its requests, and takes long for all of them,
-// never passes, whatever is wrong with the samples of either version.
+// FuzzSamples checks that a slow canary with 50% errors never passes, however the samples are corrupted.
 func FuzzSamples(f *testing.F) {
 	f.Add([]byte{}, []byte{})
-	f.Add([]byte{sound, missed, notANumber, infinite, negative, repeated, swapped, restarted}, []byte{})
+	f.Add([]byte{noFault, missed, notANumber, infinite, negative, repeated, swapped, restarted}, []byte{})
 	f.Add([]byte{restarted, restarted, restarted}, []byte{swapped, swapped, notANumber, repeated})
 	f.Add(slices.Repeat([]byte{infinite}, 80), []byte{})
 	f.Add(slices.Repeat([]byte{missed}, 80), slices.Repeat([]byte{infinite}, 400))
-	f.Add(slices.Repeat([]byte{sound, restarted}, 40), slices.Repeat([]byte{negative, sound, missed}, 120))
+	f.Add(slices.Repeat([]byte{noFault, restarted}, 40), slices.Repeat([]byte{negative, noFault, missed}, 120))
 	late := []metrics.Bucket{{Upper: 2.5}, {Upper: 10, Count: 1}}
 	f.Fuzz(func(t *testing.T, canary, stable []byte) {
 		r := &recorded{}
@@ -144,7 +143,7 @@ func FuzzSamples(f *testing.F) {
 		e := New(func(context.Context, string) (metrics.Source, error) { return r, nil })
 		for _, metric := range []v1alpha1.Metric{errorRate("1%"), errorRate(""), slowness(), crashes()} {
 			for _, at := range []float64{20, 130, 400, 1200} {
-				request := (&world{}).request(at, template(metric))
+				request := (&fixture{}).request(at, template(metric))
 				request.CanaryPods, request.StablePods = []string{"canary-1", "canary-2"}, []string{"stable-1", "stable-2", "stable-3"}
 				got, err := e.Evaluate(t.Context(), request)
 				if err != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// inUse is a Gauge of the world.
+// inUse returns a Gauge metric for memory usage.
 func inUse() v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "memory", Type: v1alpha1.MetricGauge, Gauge: &v1alpha1.GaugeMetric{Value: "memory_bytes", Worse: v1alpha1.WorseHigher}}
 }
 
-// using are pods of which each has a level of its own, within a tenth of the given one.
+// using returns pods whose gauges are constant and within 10% of level.
 func using(name string, number int, born, level float64) []pod {
 	var pods []pod
 	for i := range number {
@@ -29,7 +29,7 @@ func using(name string, number int, born, level float64) []pod {
 	return pods
 }
 
-// TestGauge: levels are compared pod by pod, at times that are known beforehand.
+// TestGauge checks that gauges are compared per pod, at fixed times.
 func TestGauge(t *testing.T) {
 	stable := using("stable", 8, -4000, 100e6)
 	containers, unlike := using("stable", 5, -4000, 100e6), using("canary", 2, 0, 140e6)
@@ -53,81 +53,81 @@ func TestGauge(t *testing.T) {
 	}
 	uneven := slices.Concat(using("stable", 3, -4000, 60e6), using("other", 3, -4000, 200e6))
 	cases := map[string]struct {
-		reason    string
-		pods      []pod
-		worse     v1alpha1.Direction
-		tolerance string
-		at        float64
-		stepStart float64
-		value     v1alpha1.VerdictValue
-		step      v1alpha1.VerdictValue // As value where empty.
-		word      string
-		message   string
-		next      time.Duration
+		reason     string
+		pods       []pod
+		worse      v1alpha1.Direction
+		tolerance  string
+		at         float64
+		stepStart  float64
+		value      v1alpha1.VerdictValue
+		step       v1alpha1.VerdictValue // Defaults to value.
+		wantReason string
+		message    string
+		next       time.Duration
 	}{
-		"Alike":      {reason: "as much as the stable version", pods: beside(stable, using("canary", 3, 0, 100e6)...), at: 310, value: pass, word: ReasonMetricsPassed, message: "memory: 106M on average, stable 100M: 1.2 times as high is tolerated", next: maxPace},
-		"Higher":     {reason: "twice as much", pods: beside(stable, using("canary", 3, 0, 200e6)...), at: 310, value: fail, word: ReasonWorseThanStable, message: "memory: 212M on average, stable 100M: 1.2 times as high is tolerated"},
-		"Lower":      {reason: "half as much", pods: beside(stable, using("canary", 3, 0, 50e6)...), at: 310, value: pass, word: ReasonMetricsPassed},
-		"LowerWorse": {reason: "half as much, where that is worse", worse: v1alpha1.WorseLower, pods: beside(stable, using("canary", 3, 0, 50e6)...), at: 310, value: fail, word: ReasonWorseThanStable, message: "memory: 52.9M on average, stable 100M: 1.2 times as low is tolerated"},
-		"MoreIsFine": {reason: "twice as much, where less is worse", worse: v1alpha1.WorseLower, pods: beside(stable, using("canary", 3, 0, 200e6)...), at: 310, value: pass, word: ReasonMetricsPassed},
-		"Uneven":     {reason: "twice as much, where pods differ by as much", pods: beside(uneven, using("canary", 2, 0, 200e6)...), at: 310, value: noFailure, word: ReasonNotProven, message: "the pods differ too much to tell"},
-		"Tolerated":  {reason: "twice as much may be as it should", tolerance: "150%", pods: beside(stable, using("canary", 3, 0, 200e6)...), at: 310, value: pass, word: ReasonMetricsPassed, message: "2.5 times as high is tolerated"},
-		"Early":      {reason: "nothing before the first comparison", pods: beside(stable, using("canary", 3, 0, 200e6)...), at: 100, value: inconclusive, word: ReasonFewLooks, message: "memory: the pods of this step are compared at 12:05:02 UTC", next: 202 * time.Second},
-		"OneCanary":  {reason: "a single pod is no sample", pods: beside(stable, using("canary", 1, 0, 200e6)...), at: 310, value: inconclusive, word: ReasonNoControl, message: "memory: too few pods with a level above zero to compare: 1, and 8 of the stable version; the minimum is 2 and 5"},
-		"FewStable":  {reason: "nor are four that they are to be compared with", pods: beside(stable[:4], using("canary", 3, 0, 200e6)...), at: 310, value: inconclusive, word: ReasonNoControl, message: "3, and 4 of the stable version"},
-		"LateCanary": {reason: "pods that came after the comparison are no gap in the data", pods: beside(stable, using("canary", 3, 305, 100e6)...), at: 320, value: inconclusive, word: ReasonNoControl, message: "0, and 8 of the stable version"},
-		"Containers": {reason: "the containers of a pod are no observations of their own", pods: beside(containers, unlike...), at: 310, value: pass, word: ReasonMetricsPassed},
-		"Nothing":    {reason: "a gauge that does not exist", pods: []pod{idle("canary-1"), idle("canary-2"), idle("s1"), idle("s2"), idle("s3"), idle("s4"), idle("s5")}, at: 310, value: noData, word: string(metrics.NoSeries), message: "memory: the pods are scraped, but have no series memory_bytes: is the name right?"},
-		"Zeros":      {reason: "nothing on both sides", pods: beside(using("stable", 8, -4000, 0), using("canary", 3, 0, 0)...), at: 310, value: pass, word: ReasonMetricsPassed, message: "memory: up to 0, stable up to 0"},
-		"ToZero":     {reason: "nothing where there was something, and more is worse", pods: beside(stable, using("canary", 3, 0, 0)...), at: 310, value: pass, word: ReasonMetricsPassed},
-		"FromZero":   {reason: "something where there was nothing", pods: beside(using("stable", 8, -4000, 0), using("canary", 3, 0, 50)...), at: 310, value: inconclusive, word: ReasonNoControl, message: "memory: up to 54.5, stable up to 0: a relative tolerance cannot apply to zero, so use a Condition"},
-		"AllGone":    {reason: "nothing where there was something, and less is worse", worse: v1alpha1.WorseLower, pods: beside(stable, using("canary", 3, 0, 0)...), at: 310, value: inconclusive, word: ReasonNoControl},
-		"Infinite":   {reason: "values that are no levels are passed over", pods: beside(stable, broken...), at: 310, value: pass, word: ReasonMetricsPassed, message: "106M on average"},
-		"Leak":       {reason: "what grows is found at a later comparison", pods: beside(stable, grows...), at: 1210, value: fail, word: ReasonWorseThanStable},
-		"NewStep":    {reason: "a step is not passed by levels from before it", pods: beside(stable, using("canary", 3, 0, 100e6)...), at: 400, stepStart: 350, value: inconclusive, word: ReasonFewLooks, message: "compared at 12:10:52 UTC"},
-		"LateStep":   {reason: "a step long after the last comparison can pass", pods: beside(stable, using("canary", 3, 0, 100e6)...), at: 20400, stepStart: 20000, value: pass, word: ReasonMetricsPassed},
-		"LateRise": {reason: "but by a comparison of its own nothing fails", pods: beside(stable, func() []pod {
+		"Alike":      {reason: "as much as the stable version", pods: withPods(stable, using("canary", 3, 0, 100e6)...), at: 310, value: pass, wantReason: ReasonMetricsPassed, message: "memory: 106M on average, stable 100M: 1.2 times as high is tolerated", next: maxPollInterval},
+		"Higher":     {reason: "twice as much", pods: withPods(stable, using("canary", 3, 0, 200e6)...), at: 310, value: fail, wantReason: ReasonWorseThanStable, message: "memory: 212M on average, stable 100M: 1.2 times as high is tolerated"},
+		"Lower":      {reason: "half as much", pods: withPods(stable, using("canary", 3, 0, 50e6)...), at: 310, value: pass, wantReason: ReasonMetricsPassed},
+		"LowerWorse": {reason: "half as much, where that is worse", worse: v1alpha1.WorseLower, pods: withPods(stable, using("canary", 3, 0, 50e6)...), at: 310, value: fail, wantReason: ReasonWorseThanStable, message: "memory: 52.9M on average, stable 100M: 1.2 times as low is tolerated"},
+		"MoreIsFine": {reason: "twice as much, where less is worse", worse: v1alpha1.WorseLower, pods: withPods(stable, using("canary", 3, 0, 200e6)...), at: 310, value: pass, wantReason: ReasonMetricsPassed},
+		"Uneven":     {reason: "twice as much, where pods differ by as much", pods: withPods(uneven, using("canary", 2, 0, 200e6)...), at: 310, value: noFailure, wantReason: ReasonNotProven, message: "the pods differ too much to tell"},
+		"Tolerated":  {reason: "twice as much may be as it should", tolerance: "150%", pods: withPods(stable, using("canary", 3, 0, 200e6)...), at: 310, value: pass, wantReason: ReasonMetricsPassed, message: "2.5 times as high is tolerated"},
+		"Early":      {reason: "nothing before the first comparison", pods: withPods(stable, using("canary", 3, 0, 200e6)...), at: 100, value: inconclusive, wantReason: ReasonFewEvaluations, message: "memory: the pods of this step are compared at 12:05:02 UTC", next: 202 * time.Second},
+		"OneCanary":  {reason: "a single pod is no sample", pods: withPods(stable, using("canary", 1, 0, 200e6)...), at: 310, value: inconclusive, wantReason: ReasonNoControl, message: "memory: too few pods with a level above zero to compare: 1, and 8 of the stable version; the minimum is 2 and 5"},
+		"FewStable":  {reason: "nor are four that they are to be compared with", pods: withPods(stable[:4], using("canary", 3, 0, 200e6)...), at: 310, value: inconclusive, wantReason: ReasonNoControl, message: "3, and 4 of the stable version"},
+		"LateCanary": {reason: "pods that came after the comparison are no gap in the data", pods: withPods(stable, using("canary", 3, 305, 100e6)...), at: 320, value: inconclusive, wantReason: ReasonNoControl, message: "0, and 8 of the stable version"},
+		"Containers": {reason: "the containers of a pod are no observations of their own", pods: withPods(containers, unlike...), at: 310, value: pass, wantReason: ReasonMetricsPassed},
+		"Nothing":    {reason: "a gauge that does not exist", pods: []pod{idle("canary-1"), idle("canary-2"), idle("s1"), idle("s2"), idle("s3"), idle("s4"), idle("s5")}, at: 310, value: noData, wantReason: string(metrics.NoSeries), message: "memory: the pods are scraped, but have no series memory_bytes: is the name right?"},
+		"Zeros":      {reason: "nothing on both sides", pods: withPods(using("stable", 8, -4000, 0), using("canary", 3, 0, 0)...), at: 310, value: pass, wantReason: ReasonMetricsPassed, message: "memory: up to 0, stable up to 0"},
+		"ToZero":     {reason: "nothing where there was something, and more is worse", pods: withPods(stable, using("canary", 3, 0, 0)...), at: 310, value: pass, wantReason: ReasonMetricsPassed},
+		"FromZero":   {reason: "something where there was nothing", pods: withPods(using("stable", 8, -4000, 0), using("canary", 3, 0, 50)...), at: 310, value: inconclusive, wantReason: ReasonNoControl, message: "memory: up to 54.5, stable up to 0: a relative tolerance cannot apply to zero, so use a Condition"},
+		"AllGone":    {reason: "nothing where there was something, and less is worse", worse: v1alpha1.WorseLower, pods: withPods(stable, using("canary", 3, 0, 0)...), at: 310, value: inconclusive, wantReason: ReasonNoControl},
+		"Infinite":   {reason: "values that are no levels are passed over", pods: withPods(stable, broken...), at: 310, value: pass, wantReason: ReasonMetricsPassed, message: "106M on average"},
+		"Leak":       {reason: "what grows is found at a later comparison", pods: withPods(stable, grows...), at: 1210, value: fail, wantReason: ReasonWorseThanStable},
+		"NewStep":    {reason: "a step is not passed by levels from before it", pods: withPods(stable, using("canary", 3, 0, 100e6)...), at: 400, stepStart: 350, value: inconclusive, wantReason: ReasonFewEvaluations, message: "compared at 12:10:52 UTC"},
+		"LateStep":   {reason: "a step long after the last comparison can pass", pods: withPods(stable, using("canary", 3, 0, 100e6)...), at: 20400, stepStart: 20000, value: pass, wantReason: ReasonMetricsPassed},
+		"LateRise": {reason: "but by a comparison of its own nothing fails", pods: withPods(stable, func() []pod {
 			pods := using("canary", 3, 0, 100e6)
 			for i := range pods {
 				pods[i].level = func(t float64) float64 { return 100e6 + 100e6*min(max(0, t-19000), 1) }
 			}
 			return pods
-		}()...), at: 20400, stepStart: 20000, value: noFailure, word: ReasonNotProven, message: "200M on average"},
+		}()...), at: 20400, stepStart: 20000, value: noFailure, wantReason: ReasonNotProven, message: "200M on average"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w, m := world{scrape: 15, pods: tc.pods}, inUse()
+			f, m := fixture{scrape: 15, pods: tc.pods}, inUse()
 			if tc.worse != "" {
 				m.Gauge.Worse = tc.worse
 			}
 			if tc.tolerance != "" {
 				m.Gauge.Tolerance = &v1alpha1.Tolerance{Relative: tc.tolerance}
 			}
-			r := w.request(tc.at, template(m))
+			r := f.request(tc.at, template(m))
 			r.StepStart = after(tc.stepStart)
-			got, err := w.evaluator().Evaluate(t.Context(), r)
+			got, err := f.evaluator().Evaluate(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkVerdict(t, tc.reason, got, tc.value, tc.word, tc.message)
+			checkVerdict(t, tc.reason, got, tc.value, tc.wantReason, tc.message)
 			if tc.next > 0 && !got.NextLook.Equal(r.Now.Add(tc.next)) {
-				t.Errorf("%s: next look after %s, want %s", tc.reason, got.NextLook.Sub(r.Now), tc.next)
+				t.Errorf("%s: next evaluation after %s, want %s", tc.reason, got.NextLook.Sub(r.Now), tc.next)
 			}
 		})
 	}
 }
 
-// TestGaugeIsReadOnce: levels of long ago are not asked for again.
+// TestGaugeIsReadOnce checks that old gauge levels are cached.
 func TestGaugeIsReadOnce(t *testing.T) {
-	w := world{scrape: 15, pods: beside(using("stable", 8, -4000, 100), using("canary", 3, 0, 100)...)}
-	e := New(func(context.Context, string) (metrics.Source, error) { return &w, nil })
+	f := fixture{scrape: 15, pods: withPods(using("stable", 8, -4000, 100), using("canary", 3, 0, 100)...)}
+	e := New(func(context.Context, string) (metrics.Source, error) { return &f, nil })
 	for _, at := range []float64{6000, 6015} {
-		w.queries = nil
-		if _, err := e.Evaluate(t.Context(), w.request(at, template(inUse()))); err != nil {
+		f.queries = nil
+		if _, err := e.Evaluate(t.Context(), f.request(at, template(inUse()))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if len(w.queries) > 0 {
-		t.Errorf("the second look asked %q", w.queries)
+	if len(f.queries) > 0 {
+		t.Errorf("the second evaluation asked %q", f.queries)
 	}
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// wild is a world of pods that come, restart and go, some of them unnoticed at
-// first, with outages and with samples that come late.
-func wild(random *rand.Rand, length float64) world {
-	w := world{scrape: float64(5 + random.IntN(55))}
+// randomFixture returns a random fixture with pod churn, restarts, pods that are listed late, outages and
+// late samples.
+func randomFixture(random *rand.Rand, length float64) fixture {
+	f := fixture{scrape: float64(5 + random.IntN(55))}
 	canaries, stables := 1+random.IntN(5), random.IntN(8)
 	if random.IntN(10) == 0 {
 		stables = stablePods + random.IntN(10) // More than are compared.
@@ -37,7 +37,7 @@ func wild(random *rand.Rand, length float64) world {
 			if p.times = slow; i < canaries {
 				p.times = crawling
 			}
-		case 2: // Other buckets.
+		case 2: // Different buckets.
 			p.times = slow[1:]
 		}
 		level := random.Float64()
@@ -50,50 +50,50 @@ func wild(random *rand.Rand, length float64) world {
 			p.served = func(t float64) float64 { return served(t - life*float64(int(max(0, t)/life))) }
 			p.failed = func(t float64) float64 { return failed(t - life*float64(int(max(0, t)/life))) }
 		}
-		w.pods = append(w.pods, p)
+		f.pods = append(f.pods, p)
 	}
-	for i := range w.pods {
-		// A pod is named when it is born, or soon after.
-		w.pods[i].listed = w.pods[i].born + random.Float64()*min(length, 5000)
+	for i := range f.pods {
+		// A pod appears in requests some time after it starts.
+		f.pods[i].listed = f.pods[i].born + random.Float64()*min(length, 5000)
 	}
 	if random.IntN(3) == 0 {
 		from := random.Float64() * length
-		w.late = [2]float64{from, from + random.Float64()*length/2}
+		f.late = [2]float64{from, from + random.Float64()*length/2}
 	}
 	for range random.IntN(3) {
 		from := random.Float64() * length
-		w.outages = append(w.outages, [2]float64{from, from + random.Float64()*length/4})
+		f.outages = append(f.outages, [2]float64{from, from + random.Float64()*length/4})
 	}
-	return w
+	return f
 }
 
-// TestHistorySavesReadingOnly: one evaluator that looks at a release again and
-// again comes, at each look, to the verdict of one that begins then.
-func TestHistorySavesReadingOnly(t *testing.T) {
+// TestCacheDoesNotChangeVerdict checks that an Evaluator with a warm cache always reaches the same verdict
+// as a new Evaluator.
+func TestCacheDoesNotChangeVerdict(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(70) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		length := []float64{600, 3000, 8000}[random.IntN(3)]
-		w := wild(random, length)
+		f := randomFixture(random, length)
 		metric := []v1alpha1.Metric{errorRate("1%"), errorRate(""), errorRate("5%"), slowness(), crashes(), inUse()}[random.IntN(6)]
 		if metric.Ratio != nil && random.IntN(2) == 0 {
-			metric.Ratio.Bad = "failures_total" // Two questions.
+			metric.Ratio.Bad = "failures_total" // This needs two queries.
 		}
 		warmUp := time.Duration(random.IntN(3)) * time.Minute
-		e := w.evaluator()
+		e := f.evaluator()
 		for at := 0.0; at < length*1.5; at += random.Float64() * length / 6 {
-			r := w.request(at, template(metric))
+			r := f.request(at, template(metric))
 			r.StepStart, r.WarmUp = after(at*random.Float64()), warmUp
 			r.AllTraffic = seed%4 == 0 && at > length
 			switch random.IntN(12) {
-			case 0: // A look that finds no source, at any of its queries.
-				w.err = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "down"}
-				w.after = len(w.queries) + random.IntN(12)
+			case 0: // The source fails at a random query.
+				f.err = &metrics.Error{Failure: metrics.SourceUnavailable, Message: "down"}
+				f.after = len(f.queries) + random.IntN(12)
 				if _, err := e.Evaluate(t.Context(), r); err != nil {
 					t.Fatal(err)
 				}
-				w.err = nil
-			case 1: // A release of the same workload between two looks.
+				f.err = nil
+			case 1: // Another release of the workload is evaluated in between.
 				other := r
 				other.Release = 8
 				if _, err := e.Evaluate(t.Context(), other); err != nil {
@@ -104,35 +104,35 @@ func TestHistorySavesReadingOnly(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			want, err := w.evaluator().Evaluate(t.Context(), r)
+			want, err := f.evaluator().Evaluate(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
 			}
 			seen[string(metric.Type)+" "+string(want.Value)]++
 			if diff := cmp.Diff(want, got); diff != "" {
-				t.Fatalf("seed %d, %s at %v s: the one that begins then, and the one that has looked before:\n%s", seed, metric.Name, at, diff)
+				t.Fatalf("seed %d, %s at %v s: -uncached, +cached:\n%s", seed, metric.Name, at, diff)
 			}
 		}
 	}
 	for _, v := range []string{"Ratio Pass", "Ratio NoFailure", "Ratio Fail", "Ratio NoData", "Latency Pass", "Latency Fail", "Count Pass", "Count Fail"} {
 		if seen[v] < 3 {
-			t.Errorf("only %d looks end in %s: the test shows little", seen[v], v)
+			t.Errorf("only %d evaluations end in %s: the test covers too few cases", seen[v], v)
 		}
 	}
 }
 
-// reading is a world that counts what is read from it.
+// reading is a fixture that records the ranges and samples that are read.
 type reading struct {
-	*world
+	*fixture
 	samples int
 	longest time.Duration
-	// from and to are the span of the queries, which leave no gap.
+	// from and to delimit all queries. gap is true if the ranges are not contiguous.
 	from, to time.Time
 	gap      bool
 }
 
 func (r *reading) Counters(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
-	series, err := r.world.Counters(ctx, selector, owners, start, end)
+	series, err := r.fixture.Counters(ctx, selector, owners, start, end)
 	for _, s := range series {
 		r.samples += len(s.Samples)
 	}
@@ -145,39 +145,39 @@ func (r *reading) Counters(ctx context.Context, selector v1alpha1.Selector, owne
 	return series, err
 }
 
-// TestLongRelease: a release of two days is read once, in portions; then each
-// look reads what is new.
+// TestLongRelease checks that a two-day release is read once, in chunks, and that later evaluations read
+// only recent samples.
 func TestLongRelease(t *testing.T) {
-	w := world{scrape: 15, pods: []pod{steady("canary-1", 0, 10, 0.001)}}
-	r := &reading{world: &w}
+	f := fixture{scrape: 15, pods: []pod{steady("canary-1", 0, 10, 0.001)}}
+	r := &reading{fixture: &f}
 	e := New(func(context.Context, string) (metrics.Source, error) { return r, nil })
 	const days = 2 * 24 * 3600.0
-	look := func(at float64) {
+	evaluate := func(at float64) {
 		t.Helper()
-		*r = reading{world: r.world}
-		got, err := e.Evaluate(t.Context(), w.request(at, template(errorRate("1%"))))
+		*r = reading{fixture: r.fixture}
+		got, err := e.Evaluate(t.Context(), f.request(at, template(errorRate("1%"))))
 		if err != nil || got.Value != pass {
 			t.Fatalf("got %s %q, %v", got.Value, got.Message, err)
 		}
 	}
-	look(days)
+	evaluate(days)
 	if r.samples < days/15 || r.longest > tally.Portion || r.gap || !r.from.Equal(begin.Add(-tally.Lookback)) || !r.to.Equal(after(days)) {
-		t.Errorf("the first look reads everything, in portions: got %d samples from %s to %s, %s at a time, a gap: %t", r.samples, r.from, r.to, r.longest, r.gap)
+		t.Errorf("the first evaluation reads everything, in portions: got %d samples from %s to %s, %s at a time, a gap: %t", r.samples, r.from, r.to, r.longest, r.gap)
 	}
-	look(days + 15)
+	evaluate(days + 15)
 	if most := int(2*tally.Settled.Seconds()/15) + 4; r.samples > most {
-		t.Errorf("the next look reads what has not settled: got %d samples, want at most %d", r.samples, most)
+		t.Errorf("the next evaluation reads what has not settled: got %d samples, want at most %d", r.samples, most)
 	}
-	if n := len(e.memory.histories); n != 1 {
+	if n := len(e.cache.entries); n != 1 {
 		t.Errorf("one history is remembered, got %d", n)
 	}
-	// Another release, long after: the one before is forgotten.
-	other := w.request(days+3600, template(errorRate("1%")))
+	// A much later release evicts the old cache entry.
+	other := f.request(days+3600, template(errorRate("1%")))
 	other.Release = 8
 	if _, err := e.Evaluate(t.Context(), other); err != nil {
 		t.Fatal(err)
 	}
-	if n := len(e.memory.histories); n != 1 {
+	if n := len(e.cache.entries); n != 1 {
 		t.Errorf("an old history is forgotten, got %d", n)
 	}
 }

@@ -12,60 +12,59 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// latency compares how many events of both versions are slow.
-func (l *look) latency(ctx context.Context, source metrics.Source, metric v1alpha1.LatencyMetric) (outcome, error) {
-	c, err := l.slowness(ctx, source, metric)
+// latency compares the share of slow events between the versions.
+func (e *evaluation) latency(ctx context.Context, source metrics.Source, metric v1alpha1.LatencyMetric) (outcome, error) {
+	c, err := e.latencyComparison(ctx, source, metric)
 	switch {
 	case err != nil:
 		return outcome{}, err
 	case len(c.Bounds) == 0:
-		return l.unmeasured(ctx, source, c.measure)
+		return e.missingHistogram(ctx, source, c.measure)
 	}
-	return l.compare(ctx, source, c)
+	return e.compare(ctx, source, c)
 }
 
-// slowness is how both versions are compared in slow events. Without bounds nobody knows yet which
-// are slow.
-func (l *look) slowness(ctx context.Context, source metrics.Source, metric v1alpha1.LatencyMetric) (comparison, error) {
-	m, err := l.durations(metric)
+// latencyComparison returns the comparison for a Latency metric. Bounds is empty until thresholds can be chosen.
+func (e *evaluation) latencyComparison(ctx context.Context, source metrics.Source, metric v1alpha1.LatencyMetric) (comparison, error) {
+	m, err := e.latencyMeasure(metric)
 	if err != nil {
 		return comparison{}, err
 	}
-	tolerated, err := l.tolerated(judge.Durations, metric.Tolerance)
+	tolerated, err := e.tolerated(judge.Durations, metric.Tolerance)
 	if err != nil {
 		return comparison{}, err
 	}
-	least, err := longer(metric.Tolerance)
+	least, err := toleratedSlowdown(metric.Tolerance)
 	if err != nil {
 		return comparison{}, err
 	}
-	m.Least = m.ofTime(least)
-	m.Bounds, err = l.bounds(ctx, source, m)
+	m.Least = m.inHistogramUnit(least)
+	m.Bounds, err = e.bounds(ctx, source, m)
 	return comparison{measure: m, tolerated: tolerated}, err
 }
 
-// more is, for each bound, the share of events that the least difference moves beyond it.
-func (l *look) more(source metrics.Source, m measure) []float64 {
+// slowdownShares returns, for each threshold, the share of events that a slowdown of m.Least would push past it.
+func (e *evaluation) slowdownShares(source metrics.Source, m measure) []float64 {
 	bounds := m.Bounds
-	m.Bounds = nil // They are remembered by the histogram alone.
-	r := l.remembered(source, m, l.party(m, tally.Stable))
+	m.Bounds = nil // The cache key of the buckets does not include the bounds.
+	r := e.cacheEntry(source, m, e.versionSelector(m, tally.Stable))
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	more := make([]float64, len(bounds))
 	for i, bound := range bounds {
-		if m.Feelable(bound) == bound {
+		if m.CanaryThreshold(bound) == bound {
 			more[i] = judge.Later(r.buckets, bound, m.Least)
 		}
 	}
 	return more
 }
 
-// durations are the histograms of a metric.
-func (l *look) durations(metric v1alpha1.LatencyMetric) (measure, error) {
+// latencyMeasure returns the measure for a Latency metric, without thresholds.
+func (e *evaluation) latencyMeasure(metric v1alpha1.LatencyMetric) (measure, error) {
 	m := measure{}
 	selectors := []v1alpha1.Selector{metric.Histogram}
 	if metric.Signal != "" {
-		by, err := l.counters(metric.Signal)
+		by, err := e.counters(metric.Signal)
 		if err != nil {
 			return m, err
 		}
@@ -75,43 +74,43 @@ func (l *look) durations(metric v1alpha1.LatencyMetric) (measure, error) {
 	if m.Total, err = parseSelectors(selectors); err != nil {
 		return m, &metrics.Error{Failure: metrics.BadQuery, Message: fmt.Sprintf("histogram: %v", err)}
 	}
-	m.Total = l.ofBoth(m.Total, m.By)
+	m.Total = e.matchBothServices(m.Total, m.By)
 	return m, nil
 }
 
-// boundsWithin is for how long histograms are looked at to choose bounds. They count since
-// their pods began.
+// boundsWithin is the query range for choosing thresholds. It can be short, because histograms count
+// from the start of the pod.
 const boundsWithin = 2 * time.Minute
 
-// boundsFrom is from when on that is, as seen from the start of the release: before it, or
-// else later, if nothing was scraped then.
+// boundsFrom lists the offsets from the start of the release at which that range may begin. A later
+// offset is used only if the earlier ranges have no samples.
 var boundsFrom = []time.Duration{-boundsWithin, 0, 5 * time.Minute, 15 * time.Minute, time.Hour}
 
-// bounds of durations by which events are called slow: they are chosen once, by the
-// stable version as it was before the release.
-func (l *look) bounds(ctx context.Context, source metrics.Source, m measure) ([]float64, error) {
-	party := l.party(m, tally.Stable)
-	r := l.remembered(source, m, party)
-	party = party.Some(pastPods)
+// bounds returns the latency thresholds. They are chosen once, from the stable version's histograms
+// before the release.
+func (e *evaluation) bounds(ctx context.Context, source metrics.Source, m measure) ([]float64, error) {
+	sel := e.versionSelector(m, tally.Stable)
+	r := e.cacheEntry(source, m, sel)
+	sel = sel.Some(pastPods)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if len(r.bounds) > 0 {
-		return r.bounds, nil // Of pods that come later, too.
+		return r.bounds, nil // The thresholds also apply to pods that start later.
 	}
-	start := l.pastEnd()
+	start := e.pastEnd()
 	for _, after := range boundsFrom {
 		from := start.Add(after)
 		to := from.Add(boundsWithin)
-		if to.After(l.request.Now) || l.isReplaced() && to.After(start) {
-			break // What was there at a time is known when that has passed.
+		if to.After(e.request.Now) || e.isReplaced() && to.After(start) {
+			break // The range is not complete.
 		}
-		buckets, err := l.buckets(ctx, source, m, party, from, to)
+		buckets, err := e.buckets(ctx, source, m, sel, from, to)
 		if err != nil {
 			return nil, err
 		}
 		bounds := judge.Bounds(buckets)
-		if from.Before(start) || l.request.Now.Sub(to) > tally.Settled {
-			r.bounds, r.buckets = bounds, buckets // No more samples come that would change them.
+		if from.Before(start) || e.request.Now.Sub(to) > tally.Settled {
+			r.bounds, r.buckets = bounds, buckets // No more samples will arrive for this range.
 		}
 		if len(bounds) > 0 {
 			return bounds, nil
@@ -120,11 +119,10 @@ func (l *look) bounds(ctx context.Context, source metrics.Source, m measure) ([]
 	return nil, nil
 }
 
-// buckets are the newest histograms of a version's owners, summed up by the upper bounds
-// that all of them have.
-func (l *look) buckets(ctx context.Context, source metrics.Source, m measure, party tally.Party, from, to time.Time) (map[float64]float64, error) {
-	owners := party.Owners
-	owners.Names = party.Names
+// buckets sums the newest histogram samples of a version, keyed by their common upper bounds.
+func (e *evaluation) buckets(ctx context.Context, source metrics.Source, m measure, sel tally.VersionSelector, from, to time.Time) (map[float64]float64, error) {
+	owners := sel.Owners
+	owners.Names = sel.Names
 	counts := map[metrics.Bucket]float64{}
 	if len(owners.Names) == 0 {
 		return nil, nil
@@ -132,7 +130,7 @@ func (l *look) buckets(ctx context.Context, source metrics.Source, m measure, pa
 	for _, s := range m.Total {
 		histograms, err := source.Histograms(ctx, v1alpha1.Selector(s.String()), owners, from, to)
 		if err != nil {
-			return nil, err //nolint:wrapcheck // The source says what was asked and what came.
+			return nil, err //nolint:wrapcheck // Source errors already describe the query.
 		}
 		for _, h := range histograms {
 			if n := len(h.Samples); n > 0 {
@@ -145,7 +143,7 @@ func (l *look) buckets(ctx context.Context, source metrics.Source, m measure, pa
 	return common(counts), nil
 }
 
-// common gives the events of buckets by the upper bounds that lie within none of them.
+// common merges bucket counts by the upper bounds that fall inside no bucket.
 func common(counts map[metrics.Bucket]float64) map[float64]float64 {
 	var uppers []float64
 	for own := range counts {
@@ -160,27 +158,27 @@ func common(counts map[metrics.Bucket]float64) map[float64]float64 {
 	slices.Sort(uppers)
 	sums := map[float64]float64{}
 	for b, count := range counts {
-		// There is one, as the highest of all lies within none.
+		// The index is valid, because the highest bound is always in uppers.
 		i, _ := slices.BinarySearch(uppers, b.Upper)
 		sums[uppers[i]] += count
 	}
 	return sums
 }
 
-// unmeasured is the outcome while no durations of the stable version are known.
-func (l *look) unmeasured(ctx context.Context, source metrics.Source, m measure) (outcome, error) {
-	party := l.party(m, tally.Stable)
+// missingHistogram returns the outcome if the stable version has no latency data.
+func (e *evaluation) missingHistogram(ctx context.Context, source metrics.Source, m measure) (outcome, error) {
+	sel := e.versionSelector(m, tally.Stable)
 	switch {
-	case len(party.Names) == 0 || l.isReplaced():
-		return l.noControl("there is no stable version to compare with"), nil
-	case l.early(l.request.Start.Add(boundsWithin)):
-		return l.inconclusive(ReasonNotSeenYet, "the source has no histogram of the stable version yet"), nil
+	case len(sel.Names) == 0 || e.isReplaced():
+		return e.noControl("there is no stable version to compare with"), nil
+	case e.inGracePeriod(e.request.Start.Add(boundsWithin)):
+		return e.inconclusive(ReasonNotSeenYet, "the source has no histogram of the stable version yet"), nil
 	}
-	from := l.request.Now.Add(-boundsWithin)
+	from := e.request.Now.Add(-boundsWithin)
 	of := func(v tally.Version) (bool, error) {
-		p := l.party(m, v).Some(pastPods)
+		p := e.versionSelector(m, v).Some(pastPods)
 		p.Owners.Names = p.Names
-		series, err := m.Totals(ctx, source, p.Owners, from, l.request.Now)
+		series, err := m.Totals(ctx, source, p.Owners, from, e.request.Now)
 		return len(series) > 0, err
 	}
 	stable, err := of(tally.Stable)
@@ -188,35 +186,35 @@ func (l *look) unmeasured(ctx context.Context, source metrics.Source, m measure)
 		return outcome{}, err
 	}
 	if stable {
-		return l.noControl("the stable version has had nothing to measure yet, so there is nothing to compare with"), nil
+		return e.noControl("the stable version has had nothing to measure yet, so there is nothing to compare with"), nil
 	}
 	canary, err := of(tally.Canary)
 	switch {
 	case err != nil:
 		return outcome{}, err
-	case !party.Shared():
-		return l.uncounted(ctx, source, m, canary)
+	case !sel.Shared():
+		return e.missingCounters(ctx, source, m, canary)
 	case canary:
-		return l.noControl("the stable version has no such histogram, so there is nothing to compare with"), nil
+		return e.noControl("the stable version has no such histogram, so there is nothing to compare with"), nil
 	}
-	return l.noData(metrics.NoSeries, uncountedText("histogram", m, party), time.Time{}), nil
+	return e.noData(metrics.NoSeries, missingSignalText("histogram", m, sel), time.Time{}), nil
 }
 
-// events compares how often something happens while pods run.
-func (l *look) events(ctx context.Context, source metrics.Source, metric v1alpha1.CountMetric) (outcome, error) {
-	c, err := l.frequency(metric)
+// eventRate evaluates a Count metric, which compares events per second of pod run time.
+func (e *evaluation) eventRate(ctx context.Context, source metrics.Source, metric v1alpha1.CountMetric) (outcome, error) {
+	c, err := e.countComparison(metric)
 	if err != nil {
 		return outcome{}, err
 	}
-	return l.compare(ctx, source, c)
+	return e.compare(ctx, source, c)
 }
 
-// frequency is how both versions are compared in events by the time that pods run.
-func (l *look) frequency(metric v1alpha1.CountMetric) (comparison, error) {
+// countComparison returns the comparison for a Count metric.
+func (e *evaluation) countComparison(metric v1alpha1.CountMetric) (comparison, error) {
 	bad, err := parseSelectors([]v1alpha1.Selector{metric.Events})
 	if err != nil {
 		return comparison{}, &metrics.Error{Failure: metrics.BadQuery, Message: fmt.Sprintf("events: %v", err)}
 	}
-	tolerated, err := l.tolerated(judge.Events, metric.Tolerance)
-	return comparison{measure: measure{tally.Measure{Bad: l.ofBoth(bad, nil), PerTime: true}}, tolerated: tolerated}, err
+	tolerated, err := e.tolerated(judge.Events, metric.Tolerance)
+	return comparison{measure: measure{tally.Measure{Bad: e.matchBothServices(bad, nil), PerTime: true}}, tolerated: tolerated}, err
 }

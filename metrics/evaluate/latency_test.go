@@ -13,21 +13,20 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// How long requests take: of the slow ones twice as many take more than a quarter of a
-// second.
+// Latency distributions. slow has twice as many requests above 250ms as fast.
 var (
 	fast = []metrics.Bucket{{Upper: 0.1, Count: 0.6}, {Upper: 0.25, Count: 0.3}, {Upper: 0.5, Count: 0.07}, {Upper: 1, Count: 0.02}, {Upper: 2.5, Count: 0.01}}
 	slow = []metrics.Bucket{{Upper: 0.1, Count: 0.5}, {Upper: 0.25, Count: 0.3}, {Upper: 0.5, Count: 0.16}, {Upper: 1, Count: 0.03}, {Upper: 2.5, Count: 0.01}}
-	// Of the crawling ones six times as many do.
+	// crawling has six times as many requests above 250ms as fast.
 	crawling = []metrics.Bucket{{Upper: 0.1, Count: 0.1}, {Upper: 0.25, Count: 0.3}, {Upper: 0.5, Count: 0.3}, {Upper: 1, Count: 0.2}, {Upper: 2.5, Count: 0.1}}
 )
 
-// slowness is a Latency of the world's histograms.
+// slowness returns a Latency metric for the fixture's histograms.
 func slowness() v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "slowness", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: "request_seconds"}}
 }
 
-// crashes is a Count whose series begins with the first event.
+// crashes returns a Count metric whose series appears with the first event.
 func crashes() v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "crashes", Type: v1alpha1.MetricCount, Count: &v1alpha1.CountMetric{Events: `requests_total{code="500"}`}}
 }
@@ -41,10 +40,10 @@ func timed(times []metrics.Bucket, pods ...pod) []pod {
 	return pods
 }
 
-// TestLatency: slow requests are counted by the histograms of both versions.
+// TestLatency checks the comparison of both versions' histograms.
 func TestLatency(t *testing.T) {
 	stable, canary := timed(fast, fleet(9, -4000, 10, 0)...), steady("canary-1", 0, 10, 0)
-	// Buckets as a native histogram has them, of which only those with events are there.
+	// Sparse exponential buckets, as in a native histogram.
 	var sparse, slower []metrics.Bucket
 	for i := range 30 {
 		b := metrics.Bucket{Upper: math.Exp2(float64(i-22) / 4), Count: 1.0 / 30}
@@ -52,61 +51,61 @@ func TestLatency(t *testing.T) {
 		b.Upper *= 2
 		slower = append(slower, b)
 	}
-	// The same durations in buckets of its own, one of which the others have, too.
+	// The same latencies as fast, in buckets that share only one threshold with it.
 	otherwise := []metrics.Bucket{{Upper: 0.2, Count: 0.8}, {Upper: 0.4, Count: 0.15}, {Upper: 1, Count: 0.04}, {Upper: 2.5, Count: 0.01}}
 	unlike := []metrics.Bucket{{Upper: 0.2, Count: 0.8}, {Upper: 0.4, Count: 0.15}, {Upper: 1.6, Count: 0.045}, {Upper: 5, Count: 0.005}}
 	merging := timed(sparse, canary, steady("canary-2", 0, 10, 0))
 	merging[0].merged, merging[1].merged = 150, 200
 	cases := map[string]struct {
-		reason  string
-		pods    []pod
-		at      float64
-		warmUp  time.Duration
-		value   v1alpha1.VerdictValue
-		word    string
-		message string
-		canary  string
-		stable  string
+		reason     string
+		pods       []pod
+		at         float64
+		warmUp     time.Duration
+		value      v1alpha1.VerdictValue
+		wantReason string
+		message    string
+		canary     string
+		stable     string
 	}{
-		"Good":         {reason: "as fast as the stable version", pods: beside(stable, timed(fast, canary)...), at: 600, value: pass, word: ReasonMetricsPassed, message: "slowness: 1.0% slower than 1s (60 of 5913), stable 0.99% (525 of 52800)", canary: "60/5913", stable: "525/52800"},
-		"Slow":         {reason: "twice as many take more than a quarter of a second", pods: beside(stable, timed(slow, canary)...), at: 300, value: fail, word: ReasonWorseThanStable, message: "slowness: 20% slower than 250ms (583 of 2912), stable 10% (2580 of 25800). That is at least 1."},
-		"Faster":       {reason: "a version that is faster", pods: beside(timed(slow, stable...), timed(fast, canary)...), at: 600, value: pass, word: ReasonMetricsPassed},
-		"Native":       {reason: "buckets that are fine", pods: beside(timed(sparse, stable...), timed(sparse, canary)...), at: 300, value: pass, word: ReasonMetricsPassed},
-		"NativeSlow":   {reason: "all take twice as long", pods: beside(timed(sparse, stable...), timed(slower, canary)...), at: 60, value: fail, word: ReasonWorseThanStable},
-		"AllSlow":      {reason: "all take longer than anything before", pods: beside(stable, timed([]metrics.Bucket{{Upper: 2.5}, {Upper: math.Inf(1), Count: 1}}, canary)...), at: 60, value: fail, word: ReasonWorseThanStable, message: "100% slower than"},
-		"AllFast":      {reason: "a stable version whose requests all are in the first bucket", pods: beside(timed([]metrics.Bucket{{Upper: 0.25, Count: 1}, {Upper: 1}, {Upper: math.Inf(1)}}, stable...), timed(slow, canary)...), at: 300, value: fail, word: ReasonWorseThanStable, message: "slower than 250ms"},
-		"NewBuckets":   {reason: "a version with other buckets is compared by those that both have", pods: beside(stable, timed(otherwise, canary)...), at: 600, value: pass, word: ReasonMetricsPassed, message: "1.0% slower than 1s "},
-		"MixedBuckets": {reason: "so it is where stable pods differ in them, since some have merged theirs", pods: beside(beside(timed(otherwise, stable[:4]...), stable[4:]...), timed(otherwise, canary)...), at: 600, value: pass, word: ReasonMetricsPassed, message: "1.0% slower than 1s "},
-		"NoneInCommon": {reason: "where there are none, nobody can tell", pods: beside(stable, timed(unlike, canary)...), at: 300, value: inconclusive, word: ReasonNoControl, message: "slowness: the histograms of the two versions have different buckets, so they cannot be compared"},
-		"Merging":      {reason: "a client merges buckets when these become too many, which makes no request slower", pods: beside(timed(sparse, stable...), merging...), at: 600, value: pass, word: ReasonMetricsPassed},
-		"YoungStable":  {reason: "stable pods that are as young as the release show in its first minutes what is slow", pods: beside(timed(fast, fleet(9, 5, 10, 0)...), timed(slow, canary)...), at: 300, value: fail, word: ReasonWorseThanStable},
-		"NotYet":       {reason: "until then nobody knows", pods: beside(timed(fast, fleet(9, 5, 10, 0)...), timed(slow, canary)...), at: 100, value: inconclusive, word: ReasonNotSeenYet, message: "no histogram of the stable version yet"},
-		"NewHistogram": {reason: "a histogram that the canary is the first to have", pods: beside(timed(nil, stable...), timed(slow, canary)...), at: 300, value: noData, word: string(metrics.NoSeries), message: "slowness: only the new version has request_seconds, so there is nothing to compare it with"},
-		"GoneFromIt":   {reason: "a histogram that the canary no longer has", pods: beside(stable, timed(nil, canary)...), at: 300, value: inconclusive, word: ReasonNoWork, message: "or a renamed metric"},
-		"None":         {reason: "a histogram that nobody has", pods: beside(timed(nil, stable...), canary), at: 300, value: noData, word: string(metrics.NoSeries), message: "slowness: the pods are scraped, but have no series request_seconds: is the name right?"},
-		"NoStable":     {reason: "nothing to compare with", pods: timed(fast, canary), at: 300, value: inconclusive, word: ReasonNoControl},
-		"Cold":         {reason: "a pod is slow at first", pods: beside(stable, timed(slow, canary)...), at: 100, warmUp: 2 * time.Minute, value: inconclusive, word: ReasonFewRequests, message: "slowness: 962 so far, but a pod's first 2m does not count"},
-		"ColdAndSlow":  {reason: "and this one stays so", pods: beside(stable, timed(slow, canary)...), at: 300, warmUp: 2 * time.Minute, value: fail, word: ReasonWorseThanStable},
+		"Good":         {reason: "as fast as the stable version", pods: withPods(stable, timed(fast, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "slowness: 1.0% slower than 1s (60 of 5913), stable 0.99% (525 of 52800)", canary: "60/5913", stable: "525/52800"},
+		"Slow":         {reason: "twice as many take more than a quarter of a second", pods: withPods(stable, timed(slow, canary)...), at: 300, value: fail, wantReason: ReasonWorseThanStable, message: "slowness: 20% slower than 250ms (583 of 2912), stable 10% (2580 of 25800). That is at least 1."},
+		"Faster":       {reason: "a version that is faster", pods: withPods(timed(slow, stable...), timed(fast, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed},
+		"Native":       {reason: "buckets that are fine", pods: withPods(timed(sparse, stable...), timed(sparse, canary)...), at: 300, value: pass, wantReason: ReasonMetricsPassed},
+		"NativeSlow":   {reason: "all take twice as long", pods: withPods(timed(sparse, stable...), timed(slower, canary)...), at: 60, value: fail, wantReason: ReasonWorseThanStable},
+		"AllSlow":      {reason: "all take longer than anything before", pods: withPods(stable, timed([]metrics.Bucket{{Upper: 2.5}, {Upper: math.Inf(1), Count: 1}}, canary)...), at: 60, value: fail, wantReason: ReasonWorseThanStable, message: "100% slower than"},
+		"AllFast":      {reason: "a stable version whose requests all are in the first bucket", pods: withPods(timed([]metrics.Bucket{{Upper: 0.25, Count: 1}, {Upper: 1}, {Upper: math.Inf(1)}}, stable...), timed(slow, canary)...), at: 300, value: fail, wantReason: ReasonWorseThanStable, message: "slower than 250ms"},
+		"NewBuckets":   {reason: "a version with other buckets is compared by those that both have", pods: withPods(stable, timed(otherwise, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "1.0% slower than 1s "},
+		"MixedBuckets": {reason: "so it is where stable pods differ in them, since some have merged theirs", pods: withPods(withPods(timed(otherwise, stable[:4]...), stable[4:]...), timed(otherwise, canary)...), at: 600, value: pass, wantReason: ReasonMetricsPassed, message: "1.0% slower than 1s "},
+		"NoneInCommon": {reason: "without common bounds, there is no comparison", pods: withPods(stable, timed(unlike, canary)...), at: 300, value: inconclusive, wantReason: ReasonNoControl, message: "slowness: the histograms of the two versions have different buckets, so they cannot be compared"},
+		"Merging":      {reason: "a client merges buckets when these become too many, which makes no request slower", pods: withPods(timed(sparse, stable...), merging...), at: 600, value: pass, wantReason: ReasonMetricsPassed},
+		"NewStable":    {reason: "new stable pods provide thresholds in the first minutes of the release", pods: withPods(timed(fast, fleet(9, 5, 10, 0)...), timed(slow, canary)...), at: 300, value: fail, wantReason: ReasonWorseThanStable},
+		"NotYet":       {reason: "until then, there are no thresholds", pods: withPods(timed(fast, fleet(9, 5, 10, 0)...), timed(slow, canary)...), at: 100, value: inconclusive, wantReason: ReasonNotSeenYet, message: "no histogram of the stable version yet"},
+		"NewHistogram": {reason: "a histogram that the canary is the first to have", pods: withPods(timed(nil, stable...), timed(slow, canary)...), at: 300, value: noData, wantReason: string(metrics.NoSeries), message: "slowness: only the new version has request_seconds, so there is nothing to compare it with"},
+		"GoneFromIt":   {reason: "a histogram that the canary no longer has", pods: withPods(stable, timed(nil, canary)...), at: 300, value: inconclusive, wantReason: ReasonNoWork, message: "or a renamed metric"},
+		"None":         {reason: "a histogram that no pod has", pods: withPods(timed(nil, stable...), canary), at: 300, value: noData, wantReason: string(metrics.NoSeries), message: "slowness: the pods are scraped, but have no series request_seconds: is the name right?"},
+		"NoStable":     {reason: "nothing to compare with", pods: timed(fast, canary), at: 300, value: inconclusive, wantReason: ReasonNoControl},
+		"Cold":         {reason: "a pod is slow at first", pods: withPods(stable, timed(slow, canary)...), at: 100, warmUp: 2 * time.Minute, value: inconclusive, wantReason: ReasonFewRequests, message: "slowness: 962 so far, but a pod's first 2m does not count"},
+		"ColdAndSlow":  {reason: "and this one stays so", pods: withPods(stable, timed(slow, canary)...), at: 300, warmUp: 2 * time.Minute, value: fail, wantReason: ReasonWorseThanStable},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, pods: tc.pods}
-			r := w.request(tc.at, template(slowness()))
+			f := fixture{scrape: 15, pods: tc.pods}
+			r := f.request(tc.at, template(slowness()))
 			r.WarmUp = tc.warmUp
-			got, err := w.evaluator().Evaluate(t.Context(), r)
+			got, err := f.evaluator().Evaluate(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkVerdict(t, tc.reason, got, tc.value, tc.word, tc.message)
+			checkVerdict(t, tc.reason, got, tc.value, tc.wantReason, tc.message)
 			checkSeen(t, tc.reason, got, tc.canary, tc.stable)
 		})
 	}
 }
 
-// TestLeastDifference: what nobody can feel holds no release, and what everybody feels is found,
-// also of calls that take microseconds.
+// TestLeastDifference checks that an unnoticeable slowdown passes and a noticeable slowdown fails, even
+// for calls that take microseconds.
 func TestLeastDifference(t *testing.T) {
-	// taking a median time and some microseconds more, in buckets that grow by the factor.
+	// taking returns exponential buckets for a median latency of 60µs plus more seconds.
 	taking := func(factor, more float64) (times []metrics.Bucket) {
 		before := 0.0
 		for upper := 1e-6; upper < 10; upper *= factor {
@@ -130,10 +129,10 @@ func TestLeastDifference(t *testing.T) {
 		"Strict":       {reason: "and nothing is if the user wants that", factor: math.Exp2(1.0 / 8), more: 20e-6, tolerance: &v1alpha1.Tolerance{Absolute: "0us"}, want: fail},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, pods: beside(timed(taking(tc.factor, 0), fleet(9, -4000, 10, 0)...), timed(taking(tc.factor, tc.more), steady("canary-1", 0, 10, 0))...)}
+			f := fixture{scrape: 15, pods: withPods(timed(taking(tc.factor, 0), fleet(9, -4000, 10, 0)...), timed(taking(tc.factor, tc.more), steady("canary-1", 0, 10, 0))...)}
 			metric := slowness()
 			metric.Latency.Tolerance = tc.tolerance
-			got, err := w.evaluator().Evaluate(t.Context(), w.request(1800, template(metric)))
+			got, err := f.evaluator().Evaluate(t.Context(), f.request(1800, template(metric)))
 			if err != nil || got.Value != tc.want {
 				t.Errorf("%s: got %s %q, %v, want %s", tc.reason, got.Value, got.Message, err, tc.want)
 			}
@@ -141,30 +140,28 @@ func TestLeastDifference(t *testing.T) {
 	}
 }
 
-// TestLatencyAfterGap: where nothing was scraped around the start of a release, its first
-// minutes after that show what is slow.
+// TestLatencyAfterGap checks that thresholds are chosen from later samples if there are none around the start.
 func TestLatencyAfterGap(t *testing.T) {
 	for canary, want := range map[string]v1alpha1.VerdictValue{"fast": pass, "slow": fail} {
 		times := map[string][]metrics.Bucket{"fast": fast, "slow": slow}[canary]
-		w := world{scrape: 15, outages: [][2]float64{{-1000, 300}}, pods: beside(timed(fast, fleet(9, -4000, 10, 0)...), timed(times, steady("canary-1", 0, 10, 0))...)}
-		got, err := w.evaluator().Evaluate(t.Context(), w.request(1500, template(slowness())))
+		f := fixture{scrape: 15, outages: [][2]float64{{-1000, 300}}, pods: withPods(timed(fast, fleet(9, -4000, 10, 0)...), timed(times, steady("canary-1", 0, 10, 0))...)}
+		got, err := f.evaluator().Evaluate(t.Context(), f.request(1500, template(slowness())))
 		if err != nil || got.Value != want {
 			t.Errorf("a %s canary: got %s %q, %v, want %s", canary, got.Value, got.Message, err, want)
 		}
 	}
 }
 
-// TestReplacedStablePods: what the stable pods did before the release is known after others
-// have taken their place, too.
+// TestReplacedStablePods checks that the baseline survives the replacement of the stable pods.
 func TestReplacedStablePods(t *testing.T) {
 	successors := fleet(12, 1190, 10, 0)
 	for i := range successors {
 		successors[i].name = fmt.Sprintf("new-%02d", i)
 	}
-	w := world{scrape: 15, pods: timed(fast, beside(fleet(12, -4000, 10, 0), beside(successors, steady("canary-1", 0, 10, 0))...)...)}
-	e := w.evaluator()
+	f := fixture{scrape: 15, pods: timed(fast, withPods(fleet(12, -4000, 10, 0), withPods(successors, steady("canary-1", 0, 10, 0))...)...)}
+	e := f.evaluator()
 	for _, at := range []float64{700, 1290} {
-		r := w.request(at, template(slowness()))
+		r := f.request(at, template(slowness()))
 		if at > 1190 {
 			r.StablePods = slices.DeleteFunc(r.StablePods, func(name string) bool { return !strings.HasPrefix(name, "new") })
 		}
@@ -174,49 +171,49 @@ func TestReplacedStablePods(t *testing.T) {
 	}
 }
 
-// TestCount: events by the time that pods run. Their counter begins with the first one.
+// TestCount checks the comparison of event rates, with counters that appear with their first event.
 func TestCount(t *testing.T) {
-	stable := fleet(9, -4000, 0.1, 0.01) // An event each 1000 seconds.
+	stable := fleet(9, -4000, 0.1, 0.01) // One event every 1000 seconds.
 	unseen := steady("canary-1", 0, 0.1, 1)
 	unseen.unscraped = true
 	down := steady("canary-2", 0, 0.1, 1)
 	down.down = true
 	cases := map[string]struct {
-		reason  string
-		pods    []pod
-		events  v1alpha1.Selector
-		at      float64
-		value   v1alpha1.VerdictValue
-		word    string
-		message string
+		reason     string
+		pods       []pod
+		events     v1alpha1.Selector
+		at         float64
+		value      v1alpha1.VerdictValue
+		wantReason string
+		message    string
 	}{
-		"None":     {reason: "no event in either version for a while", pods: beside(fleet(9, -4000, 0.1, 0), steady("canary-1", 0, 0.1, 0)), at: 610, value: pass, word: ReasonMetricsPassed, message: "crashes: 0 in 10m of pods, stable 0 in 90m of pods; no series matches events"},
-		"Few":      {reason: "as many as the stable version", pods: beside(stable, steady("canary-1", 0, 0.1, 0.01)), at: 3600, value: pass, word: ReasonMetricsPassed, message: "crashes: 3 in 60m of pods, stable 27 in 9h of pods"},
-		"Many":     {reason: "an event each ten seconds", pods: beside(stable, steady("canary-1", 0, 0.1, 1)), at: 120, value: fail, word: ReasonWorseThanStable, message: "crashes: 11 in 2m of pods, stable 0 in 16m of pods. That is at least "},
-		"Young":    {reason: "a time is between two scrapes", pods: beside(stable, steady("canary-1", 0, 0.1, 0)), at: 10, value: inconclusive, word: ReasonNotSeenYet, message: "the pods have not been seen for long enough in this step"},
-		"NotYet":   {reason: "a while without any event may be chance", pods: beside(stable, steady("canary-1", 0, 0.1, 0)), at: 120, value: noFailure, word: ReasonNotProven, message: "no sign of a fault, but a pass needs more data"},
-		"Unseen":   {reason: "a pod that nobody scrapes has run for no time", pods: beside(stable, unseen), at: 610, value: noData, word: string(metrics.NoSeries)},
-		"Down":     {reason: "nor has one whose scrapes fail", pods: beside(stable, down), at: 610, value: noData, word: string(metrics.NoSeries)},
-		"NoStable": {reason: "nothing to compare with", pods: []pod{steady("canary-1", 0, 0.1, 1)}, at: 610, value: inconclusive, word: ReasonNoControl},
-		"Selector": {reason: "events that cannot be read", events: "rate(x[1m])", pods: beside(stable, steady("canary-1", 0, 0.1, 1)), at: 610, value: noData, word: string(metrics.BadQuery), message: "events: "},
+		"None":     {reason: "no event in either version for a while", pods: withPods(fleet(9, -4000, 0.1, 0), steady("canary-1", 0, 0.1, 0)), at: 610, value: pass, wantReason: ReasonMetricsPassed, message: "crashes: 0 in 10m of pods, stable 0 in 90m of pods; no series matches events"},
+		"Few":      {reason: "as many as the stable version", pods: withPods(stable, steady("canary-1", 0, 0.1, 0.01)), at: 3600, value: pass, wantReason: ReasonMetricsPassed, message: "crashes: 3 in 60m of pods, stable 27 in 9h of pods"},
+		"Many":     {reason: "an event each ten seconds", pods: withPods(stable, steady("canary-1", 0, 0.1, 1)), at: 120, value: fail, wantReason: ReasonWorseThanStable, message: "crashes: 11 in 2m of pods, stable 0 in 16m of pods. That is at least "},
+		"TooEarly": {reason: "a time is between two scrapes", pods: withPods(stable, steady("canary-1", 0, 0.1, 0)), at: 10, value: inconclusive, wantReason: ReasonNotSeenYet, message: "the pods have not been seen for long enough in this step"},
+		"NotYet":   {reason: "a while without any event may be chance", pods: withPods(stable, steady("canary-1", 0, 0.1, 0)), at: 120, value: noFailure, wantReason: ReasonNotProven, message: "no sign of a fault, but a pass needs more data"},
+		"Unseen":   {reason: "an unscraped pod has no run time", pods: withPods(stable, unseen), at: 610, value: noData, wantReason: string(metrics.NoSeries)},
+		"Down":     {reason: "nor has one whose scrapes fail", pods: withPods(stable, down), at: 610, value: noData, wantReason: string(metrics.NoSeries)},
+		"NoStable": {reason: "nothing to compare with", pods: []pod{steady("canary-1", 0, 0.1, 1)}, at: 610, value: inconclusive, wantReason: ReasonNoControl},
+		"Selector": {reason: "events that cannot be read", events: "rate(x[1m])", pods: withPods(stable, steady("canary-1", 0, 0.1, 1)), at: 610, value: noData, wantReason: string(metrics.BadQuery), message: "events: "},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w, m := world{scrape: 15, pods: tc.pods}, crashes()
+			f, m := fixture{scrape: 15, pods: tc.pods}, crashes()
 			if tc.events != "" {
 				m.Count.Events = tc.events
 			}
-			got, err := w.evaluator().Evaluate(t.Context(), w.request(tc.at, template(m)))
+			got, err := f.evaluator().Evaluate(t.Context(), f.request(tc.at, template(m)))
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkVerdict(t, tc.reason, got, tc.value, tc.word, tc.message)
+			checkVerdict(t, tc.reason, got, tc.value, tc.wantReason, tc.message)
 		})
 	}
 }
 
-// TestEventsOfExporter: events that somebody else counts than the pods are missing when
-// that one is away. A pod that is gone has none either.
+// TestEventsOfExporter checks that data is missing if a separate exporter is down, but not if it merely
+// has no series for a pod.
 func TestEventsOfExporter(t *testing.T) {
 	r := &recorded{}
 	for _, name := range []string{"stable-1", "canary-1", "canary-2"} {
@@ -231,7 +228,7 @@ func TestEventsOfExporter(t *testing.T) {
 	}
 	m := crashes()
 	m.Count.Events = "restarts_total"
-	request := (&world{}).request(1100, template(m))
+	request := (&fixture{}).request(1100, template(m))
 	request.StablePods, request.CanaryPods = []string{"stable-1"}, []string{"canary-1", "canary-2"}
 	cases := map[string]struct {
 		reason string

@@ -7,42 +7,42 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// TestCountedOtherwise: a canary that counts something else than the stable version does has
-// not passed, nor has it too few requests.
-func TestCountedOtherwise(t *testing.T) {
+// TestRenamedMetric checks that a canary with a renamed label or metric neither passes nor counts as
+// having low traffic.
+func TestRenamedMetric(t *testing.T) {
 	renamed := steady("canary-1", 0, 10, 0.5)
 	renamed.code = "status"
 	good := steady("canary-1", 0, 10, 0)
 	byError := errorRate("")
 	byError.Ratio.Bad = `requests_total{error!=""}`
 	for name, tc := range map[string]struct {
-		reason  string
-		canary  pod
-		metric  v1alpha1.Metric
-		weight  int32
-		value   v1alpha1.VerdictValue
-		word    string
-		message string
-		// unknown says that it is not known when the step could pass.
+		reason     string
+		canary     pod
+		metric     v1alpha1.Metric
+		weight     int32
+		value      v1alpha1.VerdictValue
+		wantReason string
+		message    string
+		// unknown is true if no SoonestPass is expected.
 		unknown bool
 	}{
-		"Label":      {reason: "no request of a canary that renamed the label is a bad one", canary: renamed, metric: errorRate(""), value: noData, word: string(metrics.NoSeries), message: "the counters of the canary have no label code, but bad selects", unknown: true},
-		"LabelLimit": {reason: "with a limit as well", canary: renamed, metric: errorRate("1%"), value: noData, word: string(metrics.NoSeries), message: "have no label code", unknown: true},
-		"ErrorLabel": {reason: "a label that only errors have is not missing", canary: good, metric: byError, value: pass, word: ReasonMetricsPassed},
-		"Name":       {reason: "a canary that renamed the counter gets its share of the requests", canary: idle("canary-1"), metric: errorRate(""), weight: 1000, value: inconclusive, word: ReasonNoRequests, message: "0 events where its share of the traffic should give 5883: check that callers reach the canary", unknown: true},
-		"NameLimit":  {reason: "with a limit as well", canary: idle("canary-1"), metric: errorRate("1%"), weight: 1000, value: inconclusive, word: ReasonNoRequests, message: "the same metric name", unknown: true},
-		"NoWeight":   {reason: "where nobody knows its share it has no requests", canary: idle("canary-1"), metric: errorRate(""), value: inconclusive, word: ReasonNoRequests, message: "no request yet"},
-		"Small":      {reason: "nor is one missed that gets next to no traffic", canary: idle("canary-1"), metric: errorRate(""), weight: 1, value: inconclusive, word: ReasonNoRequests, message: "no request yet"},
+		"Label":      {reason: "no request of a canary that renamed the label is a bad one", canary: renamed, metric: errorRate(""), value: noData, wantReason: string(metrics.NoSeries), message: "the counters of the canary have no label code, but bad selects", unknown: true},
+		"LabelLimit": {reason: "with a limit as well", canary: renamed, metric: errorRate("1%"), value: noData, wantReason: string(metrics.NoSeries), message: "have no label code", unknown: true},
+		"ErrorLabel": {reason: "a label that only errors have is not missing", canary: good, metric: byError, value: pass, wantReason: ReasonMetricsPassed},
+		"Name":       {reason: "a canary that renamed the counter gets its share of the requests", canary: idle("canary-1"), metric: errorRate(""), weight: 1000, value: inconclusive, wantReason: ReasonNoRequests, message: "0 events where its share of the traffic should give 5883: check that callers reach the canary", unknown: true},
+		"NameLimit":  {reason: "with a limit as well", canary: idle("canary-1"), metric: errorRate("1%"), weight: 1000, value: inconclusive, wantReason: ReasonNoRequests, message: "the same metric name", unknown: true},
+		"NoWeight":   {reason: "without a known weight, it just has no requests", canary: idle("canary-1"), metric: errorRate(""), value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet"},
+		"Small":      {reason: "nor is one missed that gets next to no traffic", canary: idle("canary-1"), metric: errorRate(""), weight: 1, value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := world{scrape: 15, pods: beside(fleet(9, -4000, 10, 0.001), tc.canary)}
-			request := w.request(601, template(tc.metric))
+			f := fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0.001), tc.canary)}
+			request := f.request(601, template(tc.metric))
 			request.Weight, request.CanaryServices = tc.weight, []string{"web-canary"}
-			got, err := w.evaluator().Evaluate(t.Context(), request)
+			got, err := f.evaluator().Evaluate(t.Context(), request)
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkVerdict(t, tc.reason, got, tc.value, tc.word, tc.message)
+			checkVerdict(t, tc.reason, got, tc.value, tc.wantReason, tc.message)
 			if unknown := got.SoonestPass.IsZero(); unknown != tc.unknown && tc.value != pass {
 				t.Errorf("%s: a pass could be had at %s", tc.reason, got.SoonestPass)
 			}

@@ -13,13 +13,12 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// sidecars are a world whose pods are in a mesh: the proxies of callers count for each version,
-// and those of the pods for each pod.
+// sidecars is a fixture with a mesh. The callers' proxies count per version, and the pods' proxies per pod.
 type sidecars struct {
-	world
-	// none: the pods have no proxies.
+	fixture
+	// none is true if the pods have no proxies.
 	none bool
-	// unaware: the proxies of the pods count no failure, as when callers give up waiting.
+	// unaware is true if the pods' proxies see no failures, as with client timeouts.
 	unaware bool
 }
 
@@ -53,7 +52,7 @@ func (s *sidecars) Counters(_ context.Context, selector v1alpha1.Selector, owner
 				sums[owner] = one
 			}
 			if !byPod {
-				i = len(s.pods) - 1 // One proxy calls all pods. It is as old as the last one.
+				i = len(s.pods) - 1 // One proxy calls all pods. It is scraped at the same times as the last pod.
 			}
 			var samples []metrics.Sample
 			for _, t := range s.scrapes(i, start, end) {
@@ -84,16 +83,15 @@ func (s *sidecars) Counters(_ context.Context, selector v1alpha1.Selector, owner
 	return found, nil
 }
 
-// TestMesh counts for all pods of a version together. What its pods' own proxies count tells by
-// how much pods differ, and which of them are cold.
+// TestMesh checks that the pods' own proxies are used to estimate variation and to find cold and outlier pods.
 func TestMesh(t *testing.T) {
 	counters := &metrics.RequestCounters{
 		Total: []v1alpha1.Selector{`answers_total{side="caller"}`}, Failed: []v1alpha1.Selector{`answers_total{side="caller",code="500"}`},
 		PodTotal: []v1alpha1.Selector{`answers_total{side="pod"}`}, PodFailed: []v1alpha1.Selector{`answers_total{side="pod",code="500"}`},
 		ServiceLabel: "service", NamespaceLabel: "namespace",
 	}
-	// coldly serves as steady does, and fails a third of what comes in the first 45 seconds.
-	coldly := func(name string, from, rate, share float64) pod {
+	// coldStart is like steady, with 5% more errors in the first 45 seconds.
+	coldStart := func(name string, from, rate, share float64) pod {
 		p := steady(name, from, rate, share)
 		warm := p.failed
 		p.failed = func(t float64) float64 { return warm(t) + float64(int(p.served(min(t, from+45))/20)) }
@@ -102,25 +100,25 @@ func TestMesh(t *testing.T) {
 	alike, oneWorse := slices.Repeat([]float64{0.001}, 5), []pod{steady("canary-1", 0, 20, 0.02), steady("canary-2", 0, 20, 0.001)}
 	for name, tc := range map[string]struct {
 		reason string
-		// shares of the stable pods' requests that fail.
+		// shares holds the error ratios of the stable pods.
 		shares        []float64
 		canary        []pod
 		none, unaware bool
 		want          v1alpha1.VerdictValue
 	}{
-		"Uneven":       {reason: "a pod that differs as others do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.03)}, want: pass},
-		"Broken":       {reason: "one that differs by far more", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.3)}, want: fail},
-		"Even":         {reason: "where all are alike, twice as much is a difference", shares: []float64{0.016, 0.016, 0.016, 0.016, 0.016}, canary: []pod{steady("canary-1", 0, 20, 0.035)}, want: fail},
-		"Ambient":      {reason: "where pods have no proxies they may differ as pods usually do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.027)}, none: true, want: pass},
-		"Loner":        {reason: "its own proxy says which pod has the errors", shares: alike, canary: oneWorse, want: pass},
-		"LonerUnseen":  {reason: "errors that only callers see are the version's", shares: alike, canary: oneWorse, unaware: true, want: fail},
-		"LonerAmbient": {reason: "so are those of pods without proxies", shares: alike, canary: oneWorse, none: true, want: fail},
+		"Uneven":         {reason: "a pod that differs as others do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.03)}, want: pass},
+		"Broken":         {reason: "one that differs by far more", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.3)}, want: fail},
+		"Even":           {reason: "where all are alike, twice as much is a difference", shares: []float64{0.016, 0.016, 0.016, 0.016, 0.016}, canary: []pod{steady("canary-1", 0, 20, 0.035)}, want: fail},
+		"Ambient":        {reason: "where pods have no proxies they may differ as pods usually do", shares: []float64{0.006, 0.01, 0.015, 0.02, 0.03}, canary: []pod{steady("canary-1", 0, 20, 0.027)}, none: true, want: pass},
+		"Outlier":        {reason: "its own proxy says which pod has the errors", shares: alike, canary: oneWorse, want: pass},
+		"OutlierUnseen":  {reason: "errors that only callers see are the version's", shares: alike, canary: oneWorse, unaware: true, want: fail},
+		"OutlierAmbient": {reason: "so are those of pods without proxies", shares: alike, canary: oneWorse, none: true, want: fail},
 		"Cold": {reason: "each pod that comes is cold at first", shares: []float64{0.001, 0.001, 0.001, 0.001, 0.001}, canary: []pod{
-			coldly("canary-1", 0, 20, 0.001), coldly("canary-2", 300, 20, 0.001), coldly("canary-3", 600, 20, 0.001), coldly("canary-4", 900, 20, 0.001),
+			coldStart("canary-1", 0, 20, 0.001), coldStart("canary-2", 300, 20, 0.001), coldStart("canary-3", 600, 20, 0.001), coldStart("canary-4", 900, 20, 0.001),
 		}, want: pass},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &sidecars{world: world{scrape: 15, pods: tc.canary}, none: tc.none, unaware: tc.unaware}
+			s := &sidecars{fixture: fixture{scrape: 15, pods: tc.canary}, none: tc.none, unaware: tc.unaware}
 			for i, share := range tc.shares {
 				s.pods = append(s.pods, steady(fmt.Sprintf("stable-%d", i), -4000, 30, share))
 			}

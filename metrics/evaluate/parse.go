@@ -11,10 +11,10 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// parsePercent reads a percentage such as "0.5%" as a share.
+// parsePercent parses a percentage such as "0.5%" and returns it as a fraction.
 func parsePercent(text string) (float64, error) { return parseShare(text, 100) }
 
-// parseShare reads a percentage up to a largest one.
+// parseShare is like parsePercent, but accepts percentages up to most.
 func parseShare(text string, most float64) (float64, error) {
 	digits, ok := strings.CutSuffix(text, "%")
 	value, err := strconv.ParseFloat(digits, 64)
@@ -24,14 +24,13 @@ func parseShare(text string, most float64) (float64, error) {
 	return value / 100, nil
 }
 
-// limit of a condition: the values that are bad.
+// limit defines which values of a Condition are bad.
 type limit struct {
 	operator v1alpha1.Operator
 	value    float64
 	text     string
 }
 
-// parseLimit reads a limit.
 func parseLimit(l v1alpha1.Limit) (limit, error) {
 	value, err := strconv.ParseFloat(l.Value, 64)
 	if err != nil || math.IsNaN(value) || math.IsInf(value, 0) {
@@ -43,13 +42,12 @@ func parseLimit(l v1alpha1.Limit) (limit, error) {
 	return limit{operator: l.Operator, value: value, text: l.Value}, nil
 }
 
-// signs of the operators.
 var signs = map[v1alpha1.Operator]string{
 	v1alpha1.LessThan: "<", v1alpha1.LessThanOrEqual: "<=",
 	v1alpha1.GreaterThan: ">", v1alpha1.GreaterThanOrEqual: ">=",
 }
 
-// bad tells whether a value is bad.
+// bad reports whether value violates the limit.
 func (l limit) bad(value float64) bool {
 	switch l.operator {
 	case v1alpha1.LessThan:
@@ -63,11 +61,10 @@ func (l limit) bad(value float64) bool {
 	}
 }
 
-// String is the limit as people write it: "> 0.5".
+// String formats the limit, for example as "> 0.5".
 func (l limit) String() string { return signs[l.operator] + " " + l.text }
 
-// arguments are the values of parameters by the name of their placeholder: what
-// was given, or the default.
+// arguments returns the given or default value of each parameter, keyed by placeholder name.
 func arguments(parameters []v1alpha1.Parameter, given map[string]string) (map[string]string, error) {
 	values := map[string]string{}
 	for _, p := range parameters {

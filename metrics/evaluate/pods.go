@@ -12,22 +12,22 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// Lately is within what time a pod that runs has been scraped.
+// Lately is the period within which every running pod is expected to have been scraped.
 const Lately = 2 * time.Minute
 
-// Pods are those of a workload, as series name them.
+// Pods describes how series identify the pods of a workload.
 type Pods struct {
 	Namespace string
-	// Names is a regular expression for theirs.
+	// Names is a regular expression that matches the pod names.
 	Names string
-	// Label and NamespaceLabel of the series.
+	// Label and NamespaceLabel are the series labels that hold the pod's name and namespace.
 	Label, NamespaceLabel string
 }
 
-// Lives are when pods were scraped first and last, by their names.
+// Lives maps pod names to the times of their first and last scrape.
 type Lives map[string][2]time.Time
 
-// Add what is known of a pod.
+// Add extends a pod's lifetime to include first and last.
 func (l Lives) Add(pod string, first, last time.Time) {
 	if life, ok := l[pod]; ok {
 		first, last = tally.Earlier(first, life[0]), tally.Later(last, life[1])
@@ -35,25 +35,24 @@ func (l Lives) Add(pod string, first, last time.Time) {
 	l[pod] = [2]time.Time{first, last}
 }
 
-// By are those of some pods that had begun at a time.
+// By returns the given pods that had started by the given time.
 func (l Lives) By(pods []string, at time.Time) []string {
 	return slices.DeleteFunc(slices.Clone(pods), func(pod string) bool { return l[pod][0].After(at) })
 }
 
-// Finder finds pods by the series that they leave, those that are gone among them.
+// Finder finds current and deleted pods by their series.
 type Finder struct {
-	source metrics.Source
-	pods   Pods
-	// selectors of series that may tell, the best first.
+	source    metrics.Source
+	pods      Pods
 	selectors []v1alpha1.Selector
 }
 
-// NewFinder makes a Finder of pods that are judged by templates.
+// NewFinder returns a Finder that searches "up" and the series used by the templates.
 func NewFinder(source metrics.Source, pods Pods, templates []metrics.Template) *Finder {
 	return &Finder{source: source, pods: pods, selectors: podSelectors(templates)}
 }
 
-// podSelectors select series that may tell which pods there were, the best first.
+// podSelectors returns selectors whose series can reveal pod names, most reliable first.
 func podSelectors(templates []metrics.Template) []v1alpha1.Selector {
 	selectors := []v1alpha1.Selector{"up"}
 	for _, t := range templates {
@@ -71,16 +70,16 @@ func podSelectors(templates []metrics.Template) []v1alpha1.Selector {
 	return selectors
 }
 
-// Near finds the pods that ran at a time.
+// Near returns the pods that were running at the given time.
 func (f *Finder) Near(ctx context.Context, at time.Time) (Lives, error) {
 	return f.Between(ctx, at.Add(-Lately), at)
 }
 
-// Between finds the pods that were scraped after a time and up to another one. Series that
-// have told once are asked from then on.
+// Between returns the pods that were scraped in the interval (start, end]. Once a selector has found
+// pods, later calls use only that selector.
 func (f *Finder) Between(ctx context.Context, start, end time.Time) (Lives, error) {
 	for i, selector := range f.selectors {
-		found, err := f.ask(ctx, selector, start, end)
+		found, err := f.query(ctx, selector, start, end)
 		if err != nil {
 			return nil, err
 		}
@@ -92,8 +91,8 @@ func (f *Finder) Between(ctx context.Context, start, end time.Time) (Lives, erro
 	return Lives{}, nil
 }
 
-// ask for all series of a selector in the namespace whose pod may be one of the workload.
-func (f *Finder) ask(ctx context.Context, selector v1alpha1.Selector, start, end time.Time) (Lives, error) {
+// query returns the workload's pods that have series matching selector.
+func (f *Finder) query(ctx context.Context, selector v1alpha1.Selector, start, end time.Time) (Lives, error) {
 	parsed, err := promql.ParseSelector(string(selector))
 	if err == nil {
 		parsed, err = parsed.WithPattern(f.pods.Label, f.pods.Names)
@@ -101,7 +100,7 @@ func (f *Finder) ask(ctx context.Context, selector v1alpha1.Selector, start, end
 	if err != nil {
 		return nil, fmt.Errorf("cannot look for pods: %w", err)
 	}
-	// Whose names are not known yet are asked for by their namespace.
+	// The pod names are not known yet, so use the namespace as the owner.
 	series, err := f.source.Counters(ctx, v1alpha1.Selector(parsed.String()), metrics.Owners{
 		Namespace: f.pods.Namespace, Names: []string{f.pods.Namespace},
 		Label: f.pods.NamespaceLabel, NamespaceLabel: f.pods.NamespaceLabel,

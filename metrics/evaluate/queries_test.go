@@ -10,14 +10,14 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// metered is a world that counts what it is asked for and what it answers.
+// metered is a fixture that counts queries and returned samples.
 type metered struct {
-	*world
+	*fixture
 	queries, samples int
 }
 
 func (m *metered) Counters(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
-	series, err := m.world.Counters(ctx, selector, owners, start, end)
+	series, err := m.fixture.Counters(ctx, selector, owners, start, end)
 	m.queries++
 	for _, s := range series {
 		m.samples += len(s.Samples)
@@ -26,7 +26,7 @@ func (m *metered) Counters(ctx context.Context, selector v1alpha1.Selector, owne
 }
 
 func (m *metered) Histograms(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
-	histograms, err := m.world.Histograms(ctx, selector, owners, start, end)
+	histograms, err := m.fixture.Histograms(ctx, selector, owners, start, end)
 	m.queries++
 	for _, h := range histograms {
 		m.samples += len(h.Samples)
@@ -34,26 +34,26 @@ func (m *metered) Histograms(ctx context.Context, selector v1alpha1.Selector, ow
 	return histograms, err
 }
 
-// TestQueriesOfManyPods: what a look at many pods asks for is bounded, and the next look
-// asks for what is new.
+// TestQueriesOfManyPods checks that queries and samples are bounded for a large workload, and that the
+// second evaluation reads less.
 func TestQueriesOfManyPods(t *testing.T) {
-	w := world{scrape: 15, pods: timed(fast, fleet(300, -4000, 10, 0.001)...)}
+	f := fixture{scrape: 15, pods: timed(fast, fleet(300, -4000, 10, 0.001)...)}
 	for i := range 100 {
-		w.pods = append(w.pods, timed(fast, steady(fmt.Sprintf("canary-%d", i), 0, 10, 0.001))...)
+		f.pods = append(f.pods, timed(fast, steady(fmt.Sprintf("canary-%d", i), 0, 10, 0.001))...)
 	}
-	w.pods[350] = idle("canary-50") // So that it is asked which pods are scraped.
-	for i := range w.pods {
-		w.pods[i].level = func(float64) float64 { return 100 }
+	f.pods[350] = idle("canary-50") // An idle pod forces a query for "up".
+	for i := range f.pods {
+		f.pods[i].level = func(float64) float64 { return 100 }
 	}
 	for _, metric := range []v1alpha1.Metric{errorRate("1%"), errorRate(""), slowness(), crashes(), inUse()} {
-		m := &metered{world: &w}
+		m := &metered{fixture: &f}
 		e := New(func(context.Context, string) (metrics.Source, error) { return m, nil })
 		for _, most := range []struct {
 			at               float64
 			queries, samples int
 		}{{900, 12, 30000}, {908, 4, 8000}} {
 			m.queries, m.samples = 0, 0
-			if _, err := e.Evaluate(t.Context(), w.request(most.at, template(metric))); err != nil {
+			if _, err := e.Evaluate(t.Context(), f.request(most.at, template(metric))); err != nil {
 				t.Fatal(err)
 			}
 			if m.queries > most.queries || m.samples > most.samples {

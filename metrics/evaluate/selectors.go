@@ -10,25 +10,24 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// measure is what is counted of a version, in the words of messages.
+// measure extends tally.Measure with methods that format messages.
 type measure struct{ tally.Measure }
 
-// ratioTest is a RatioMetric, parsed.
+// ratioTest is a parsed RatioMetric.
 type ratioTest struct {
 	measure
-	// max is the largest share of bad events, and text is how it was written; empty where
-	// the versions are compared.
+	// max is the highest allowed ratio, and text its original form. text is empty if the versions are compared.
 	max  float64
 	text string
 }
 
-// ratioTest parses a metric. What a signal counts is the request's to say.
-func (l *look) ratioTest(m v1alpha1.RatioMetric) (ratioTest, error) {
+// ratioTest parses a Ratio metric. The selectors for a signal come from the request.
+func (e *evaluation) ratioTest(m v1alpha1.RatioMetric) (ratioTest, error) {
 	bad, total := []v1alpha1.Selector{m.Bad}, []v1alpha1.Selector{m.Total}
 	var by *metrics.RequestCounters
 	if m.Signal != "" {
 		var err error
-		if by, err = l.counters(m.Signal); err != nil {
+		if by, err = e.counters(m.Signal); err != nil {
 			return ratioTest{}, err
 		}
 		bad, total = by.Failed, by.Total
@@ -38,37 +37,36 @@ func (l *look) ratioTest(m v1alpha1.RatioMetric) (ratioTest, error) {
 		return ratioTest{}, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
 	}
 	test.By = by
-	test.Bad, test.Total = l.ofBoth(test.Bad, by), l.ofBoth(test.Total, by)
+	test.Bad, test.Total = e.matchBothServices(test.Bad, by), e.matchBothServices(test.Total, by)
 	return test, nil
 }
 
-// ofBoth are selectors of pods that name the Service by which they are scraped, for both versions:
-// the Prometheus Operator gives its name to the labels job and service, and the canary has a Service
-// of its own.
-func (l *look) ofBoth(selectors []promql.Selector, by *metrics.RequestCounters) []promql.Selector {
+// matchBothServices extends matchers on a stable Service's name to match the canary Service too. The Prometheus
+// Operator sets the job and service labels to the name of the Service through which it scrapes a pod.
+func (e *evaluation) matchBothServices(selectors []promql.Selector, by *metrics.RequestCounters) []promql.Selector {
 	if by != nil {
 		return selectors
 	}
 	both := slices.Clone(selectors)
 	for i := range both {
-		for j, stable := range l.request.StableServices[:min(len(l.request.StableServices), len(l.request.CanaryServices))] {
+		for j, stable := range e.request.StableServices[:min(len(e.request.StableServices), len(e.request.CanaryServices))] {
 			for _, label := range []string{"job", "service"} {
-				both[i] = both[i].Also(label, stable, l.request.CanaryServices[j])
+				both[i] = both[i].Also(label, stable, e.request.CanaryServices[j])
 			}
 		}
 	}
 	return both
 }
 
-// counters of what carries the traffic, for a signal.
-func (l *look) counters(signal v1alpha1.Signal) (*metrics.RequestCounters, error) {
-	if l.request.Requests == nil {
+// counters returns the mesh or gateway counters that implement a signal.
+func (e *evaluation) counters(signal v1alpha1.Signal) (*metrics.RequestCounters, error) {
+	if e.request.Requests == nil {
 		return nil, &metrics.Error{
 			Failure: metrics.NoSeries,
 			Message: fmt.Sprintf("signal %s: no mesh that counts requests has accepted the routes yet", signal),
 		}
 	}
-	return l.request.Requests, nil
+	return e.request.Requests, nil
 }
 
 // parseRatio parses selectors and a limit. The error names the field.
@@ -94,16 +92,16 @@ func parseSelectors(texts []v1alpha1.Selector) ([]promql.Selector, error) {
 	for i, text := range texts {
 		var err error
 		if parsed[i], err = promql.ParseSelector(string(text)); err != nil {
-			return nil, err //nolint:wrapcheck // It says what and where; the caller adds the field.
+			return nil, err //nolint:wrapcheck // The error gives the position, and the caller adds the field.
 		}
 	}
 	return parsed, nil
 }
 
-// party that a version is in a measure.
-func (l *look) party(m measure, of tally.Version) tally.Party {
-	r := l.request
-	p := tally.Party{Owners: metrics.Owners{Namespace: r.Namespace}, Names: r.StablePods, Version: of}
+// versionSelector returns the pods or Services that identify a version in m.
+func (e *evaluation) versionSelector(m measure, of tally.Version) tally.VersionSelector {
+	r := e.request
+	p := tally.VersionSelector{Owners: metrics.Owners{Namespace: r.Namespace}, Names: r.StablePods, Version: of}
 	if m.By != nil {
 		p.Owners.Label, p.Owners.NamespaceLabel = m.By.ServiceLabel, m.By.NamespaceLabel
 		p.Names, p.Others = r.StableServices, r.CanaryServices
@@ -112,7 +110,7 @@ func (l *look) party(m measure, of tally.Version) tally.Party {
 		}
 	}
 	switch {
-	case m.By != nil && l.isReplaced():
+	case m.By != nil && e.isReplaced():
 		p.Others = nil
 	case of == tally.Canary && m.By != nil:
 		p.Names, p.Others = p.Others, p.Names

@@ -17,7 +17,7 @@ type Share struct {
 	Canary, Total float64
 }
 
-// Weight is the share in parts per 10,000; 0 without requests.
+// Weight returns the share in parts per 10,000, or 0 if there were no requests.
 func (s Share) Weight() int32 {
 	if s.Total <= 0 {
 		return 0
@@ -25,9 +25,8 @@ func (s Share) Weight() int32 {
 	return int32(s.Canary/s.Total*float64(v1alpha1.FullWeight) + 0.5)
 }
 
-// Consistent tells whether the share is plausible when each request went to the
-// canary with the probability of the weight, in parts per 10,000. One right
-// share in ten thousand is not.
+// Consistent reports whether the share is plausible for random routing at the given weight, in parts per
+// 10,000. The false positive rate is 1 in 10,000.
 func (s Share) Consistent(weight int32) bool {
 	return judge.Consistent(s.Canary, s.Total, float64(weight)/float64(v1alpha1.FullWeight))
 }
@@ -36,18 +35,18 @@ func (s Share) Consistent(weight int32) bool {
 // between two times. ok is false when the source does not count requests by
 // Service.
 //
-// Each gateway counts from its first scrape after start, so that no request from
-// before, under another weight, is among them.
+// Counting begins at each gateway's first scrape after start, to exclude requests that were routed with
+// an earlier weight.
 func MeasureShare(ctx context.Context, source metrics.Source, namespace string, stable, canary []string, start, end time.Time) (share Share, ok bool, err error) {
 	series, ok, err := source.RequestsByService(ctx, namespace, slices.Concat(stable, canary), start, end)
 	if err != nil || !ok {
-		return Share{}, ok, err //nolint:wrapcheck // The source says what was asked and what came.
+		return Share{}, ok, err //nolint:wrapcheck // Source errors already describe the query.
 	}
 	return countShare(series, canary, start), true, nil
 }
 
-// MeasureRelease measures the share of a release since start. It uses the counters of the data
-// plane if these have their own names for the versions, which a source cannot know.
+// MeasureRelease measures the canary's share of the traffic since start. It uses the data plane's
+// counters if they identify the versions by names that the source does not know.
 func MeasureRelease(ctx context.Context, source metrics.Source, release metrics.Request, start time.Time) (share Share, ok bool, err error) {
 	by := release.Requests
 	if by == nil || len(by.Canary) == 0 {
@@ -58,7 +57,7 @@ func MeasureRelease(ctx context.Context, source metrics.Source, release metrics.
 	for _, total := range by.Total {
 		series, err := source.Counters(ctx, total, owners, start, release.Now)
 		if err != nil {
-			return Share{}, true, err //nolint:wrapcheck // The source says what was asked and what came.
+			return Share{}, true, err //nolint:wrapcheck // Source errors already describe the query.
 		}
 		all = append(all, series...)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// gateway is a source of requests by Service.
+// gateway is a fake source that implements RequestsByService.
 type gateway struct {
 	metrics.Source
 	series   []metrics.Series
@@ -26,7 +26,7 @@ func (g *gateway) RequestsByService(_ context.Context, _ string, services []stri
 	return g.series, g.ok, g.err
 }
 
-// gatewaySeries is a series of a Service at a gateway: pairs of seconds and values.
+// gatewaySeries returns a gateway's series for a Service, given pairs of seconds and values.
 func gatewaySeries(service, instance string, pairs ...float64) metrics.Series {
 	s := metrics.Series{Owner: service, Labels: map[string]string{"instance": instance}}
 	for i := 0; i < len(pairs); i += 2 {

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// proxies are a source of what the proxies of callers have counted.
+// proxies is a fake source with the series of the callers' proxies.
 type proxies struct {
 	metrics.Source
 	series     []metrics.Series
@@ -61,7 +61,7 @@ func (p *proxies) Counters(_ context.Context, selector v1alpha1.Selector, owners
 	return found, nil
 }
 
-// meshCounters are those of a mesh that counts HTTP and gRPC by names of their own.
+// meshCounters describes a mesh with separate metrics for HTTP and gRPC.
 var meshCounters = &metrics.RequestCounters{
 	Total:        []v1alpha1.Selector{`http_answers_total{side="caller"}`, "grpc_answers_total"},
 	Failed:       []v1alpha1.Selector{`http_answers_total{side="caller",code=~"5.."}`, `http_answers_total{side="caller",flags!=""}`, `grpc_answers_total{status="INTERNAL"}`},
@@ -69,8 +69,8 @@ var meshCounters = &metrics.RequestCounters{
 	ServiceLabel: "backend", NamespaceLabel: "backend_namespace",
 }
 
-// sent is a series of what a caller's proxy sent to a Service, with further labels as
-// name=value: pairs of seconds and values, one each 15 seconds from the first on.
+// sent returns a caller's request counter for a Service, with one value every 15 seconds starting at
+// from. labels holds additional name=value pairs.
 func sent(caller, service, labels string, from float64, values ...float64) metrics.Series {
 	s := metrics.Series{Labels: map[string]string{"__name__": "http_answers_total", "side": "caller", "backend_namespace": "shop", "backend": service, "instance": caller}}
 	for _, l := range strings.Fields(labels) {
@@ -87,51 +87,51 @@ func signal() v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors, MaxRatio: "1%"}}
 }
 
-// TestSignal: what the proxies of callers have counted, by Service.
+// TestSignal checks a fixed limit on the per-Service counters of the callers' proxies.
 func TestSignal(t *testing.T) {
 	stable := sent("a", "web", "code=200", -15, 5000, 5500, 6000, 6500, 7000)
-	earlier := sent("a", "web", "code=200", -20, 5000, 5500, 6000, 6500) // Scraped beside the start.
+	earlier := sent("a", "web", "code=200", -20, 5000, 5500, 6000, 6500) // No scrape coincides with the start.
 	good := sent("a", "web-canary", "code=200", 15, 100, 300, 500)
 	cases := map[string]struct {
-		reason   string
-		series   []metrics.Series
-		unknown  bool
-		services []string
-		at       float64
-		value    v1alpha1.VerdictValue
-		word     string
-		message  string
-		canary   string
-		stable   string
+		reason     string
+		series     []metrics.Series
+		unknown    bool
+		services   []string
+		at         float64
+		value      v1alpha1.VerdictValue
+		wantReason string
+		message    string
+		canary     string
+		stable     string
 	}{
-		"Good":      {reason: "all answers are good", series: []metrics.Series{stable, good}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
-		"Bad":       {reason: "answers with 5xx", series: []metrics.Series{stable, good, sent("a", "web-canary", "code=503", 15, 10, 30, 50)}, at: 46, value: fail, word: ReasonLimitExceeded, message: "50 bad of 550", canary: "50/550", stable: "0/1500"},
-		"Flag":      {reason: "a request that did not get through fails whatever its code, and once", series: []metrics.Series{stable, good, sent("a", "web-canary", "code=503 flags=UF", 15, 10, 30, 50)}, at: 46, value: fail, word: ReasonLimitExceeded, message: "50 bad of 550"},
-		"GRPC":      {reason: "calls are counted by another name", series: []metrics.Series{stable, good, sent("a", "web-canary", "__name__=grpc_answers_total status=INTERNAL", 15, 10, 30, 50)}, at: 46, value: fail, word: ReasonLimitExceeded, message: "50 bad of 550"},
-		"Stable":    {reason: "errors of the stable version are not the canary's", series: []metrics.Series{good, sent("a", "web", "code=500", -15, 0, 500, 1000, 1500)}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
-		"Others":    {reason: "nor are those of a Service of that name in another namespace", series: []metrics.Series{stable, good, sent("a", "web-canary", "code=500 backend_namespace=bank", 15, 100, 200, 300)}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
-		"Before":    {reason: "what a proxy counted in the release before is not of this one", series: []metrics.Series{stable, sent("a", "web-canary", "code=500", -15, 900, 900, 900, 900), sent("a", "web-canary", "code=200", -15, 100, 100, 300, 600)}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
-		"Across":    {reason: "nor is what it counted between the last scrape before this release and the first one in it", series: []metrics.Series{earlier, sent("a", "web-canary", "code=500", -20, 900, 900, 960, 960), sent("a", "web-canary", "code=200", -20, 100, 100, 110, 610)}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
-		"AcrossNew": {reason: "nor when the series is first seen in that scrape", series: []metrics.Series{earlier, sent("a", "web-canary", "code=500", 10, 60, 60), sent("a", "web-canary", "code=200", 10, 10, 510)}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
-		"Restart":   {reason: "a caller that begins anew has counted since", series: []metrics.Series{earlier, sent("a", "web-canary", "code=500", -20, 900, 900, 960, 90, 110), sent("a", "web-canary", "code=200", -20, 100, 100, 110, 110, 110)}, at: 46, value: fail, word: ReasonLimitExceeded, message: "110 bad of 110"},
-		"NewOne":    {reason: "nor is that of a proxy that is scraped from now on only, which may be old", series: []metrics.Series{stable, good, sent("b", "web-canary", "code=500", 30, 900, 900), sent("b", "web", "code=200", 30, 900, 900)}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
-		"NewJob":    {reason: "nor that of one that a second job begins to scrape: its series are new, its counters are not", series: []metrics.Series{stable, good, sent("a", "web", "job=second code=200", 30, 6500, 7000), sent("a", "web-canary", "job=second code=500", 30, 900, 900)}, at: 46, value: pass, word: ReasonMetricsPassed, canary: "0/500"},
-		"Callers":   {reason: "the callers are one", series: []metrics.Series{stable, good, sent("b", "web", "code=200", 0, 10, 20, 30, 40), sent("b", "web-canary", "code=500", 30, 25, 50)}, at: 46, value: fail, word: ReasonLimitExceeded, message: "50 bad of 450", canary: "50/450"},
-		"Idle":      {reason: "the proxies are scraped, and sent nothing to the canary", series: []metrics.Series{stable}, at: 46, value: inconclusive, word: ReasonNoRequests, message: "no request yet", canary: "0/0"},
-		"NotYet":    {reason: "no proxy has been scraped yet", at: 46, value: inconclusive, word: ReasonNotSeenYet, message: "no proxy has counted a request yet"},
+		"Good":      {reason: "all answers are good", series: []metrics.Series{stable, good}, at: 46, value: pass, wantReason: ReasonMetricsPassed, canary: "0/500"},
+		"Bad":       {reason: "answers with 5xx", series: []metrics.Series{stable, good, sent("a", "web-canary", "code=503", 15, 10, 30, 50)}, at: 46, value: fail, wantReason: ReasonLimitExceeded, message: "50 bad of 550", canary: "50/550", stable: "0/1500"},
+		"Flag":      {reason: "a request that did not get through fails whatever its code, and once", series: []metrics.Series{stable, good, sent("a", "web-canary", "code=503 flags=UF", 15, 10, 30, 50)}, at: 46, value: fail, wantReason: ReasonLimitExceeded, message: "50 bad of 550"},
+		"GRPC":      {reason: "calls are counted by another name", series: []metrics.Series{stable, good, sent("a", "web-canary", "__name__=grpc_answers_total status=INTERNAL", 15, 10, 30, 50)}, at: 46, value: fail, wantReason: ReasonLimitExceeded, message: "50 bad of 550"},
+		"Stable":    {reason: "errors of the stable version are not the canary's", series: []metrics.Series{good, sent("a", "web", "code=500", -15, 0, 500, 1000, 1500)}, at: 46, value: pass, wantReason: ReasonMetricsPassed, canary: "0/500"},
+		"Others":    {reason: "nor are those of a Service of that name in another namespace", series: []metrics.Series{stable, good, sent("a", "web-canary", "code=500 backend_namespace=bank", 15, 100, 200, 300)}, at: 46, value: pass, wantReason: ReasonMetricsPassed, canary: "0/500"},
+		"Before":    {reason: "what a proxy counted in the release before is not of this one", series: []metrics.Series{stable, sent("a", "web-canary", "code=500", -15, 900, 900, 900, 900), sent("a", "web-canary", "code=200", -15, 100, 100, 300, 600)}, at: 46, value: pass, wantReason: ReasonMetricsPassed, canary: "0/500"},
+		"Across":    {reason: "nor is what it counted between the last scrape before this release and the first one in it", series: []metrics.Series{earlier, sent("a", "web-canary", "code=500", -20, 900, 900, 960, 960), sent("a", "web-canary", "code=200", -20, 100, 100, 110, 610)}, at: 46, value: pass, wantReason: ReasonMetricsPassed, canary: "0/500"},
+		"AcrossNew": {reason: "nor when the series is first seen in that scrape", series: []metrics.Series{earlier, sent("a", "web-canary", "code=500", 10, 60, 60), sent("a", "web-canary", "code=200", 10, 10, 510)}, at: 46, value: pass, wantReason: ReasonMetricsPassed, canary: "0/500"},
+		"Restart":   {reason: "a caller that begins anew has counted since", series: []metrics.Series{earlier, sent("a", "web-canary", "code=500", -20, 900, 900, 960, 90, 110), sent("a", "web-canary", "code=200", -20, 100, 100, 110, 110, 110)}, at: 46, value: fail, wantReason: ReasonLimitExceeded, message: "110 bad of 110"},
+		"NewOne":    {reason: "nor is that of a proxy that is scraped from now on only, which may be old", series: []metrics.Series{stable, good, sent("b", "web-canary", "code=500", 30, 900, 900), sent("b", "web", "code=200", 30, 900, 900)}, at: 46, value: pass, wantReason: ReasonMetricsPassed, canary: "0/500"},
+		"NewJob":    {reason: "nor that of one that a second job begins to scrape: its series are new, its counters are not", series: []metrics.Series{stable, good, sent("a", "web", "job=second code=200", 30, 6500, 7000), sent("a", "web-canary", "job=second code=500", 30, 900, 900)}, at: 46, value: pass, wantReason: ReasonMetricsPassed, canary: "0/500"},
+		"Callers":   {reason: "the callers are one", series: []metrics.Series{stable, good, sent("b", "web", "code=200", 0, 10, 20, 30, 40), sent("b", "web-canary", "code=500", 30, 25, 50)}, at: 46, value: fail, wantReason: ReasonLimitExceeded, message: "50 bad of 450", canary: "50/450"},
+		"Idle":      {reason: "the proxies are scraped, and sent nothing to the canary", series: []metrics.Series{stable}, at: 46, value: inconclusive, wantReason: ReasonNoRequests, message: "no request yet", canary: "0/0"},
+		"NotYet":    {reason: "no proxy has been scraped yet", at: 46, value: inconclusive, wantReason: ReasonNotSeenYet, message: "no proxy has counted a request yet"},
 		"Nothing": {
-			reason: "no proxy is scraped: the message says what was asked for", at: 200, value: noData, word: string(metrics.NoSeries),
+			reason: "no proxy is scraped: the message says what was asked for", at: 200, value: noData, wantReason: string(metrics.NoSeries),
 			message: `no series http_answers_total{side="caller",backend_namespace="shop",backend=~"web|web-canary"} or grpc_answers_total{backend_namespace="shop",backend=~"web|web-canary"}: check that callers and gateways are in the mesh`,
 		},
-		"Stale":     {reason: "the proxies are no longer scraped", series: []metrics.Series{stable, good}, at: 200, value: noData, word: string(metrics.StaleData), message: "2m35s old"},
-		"StaleFail": {reason: "evidence stands", series: []metrics.Series{stable, sent("a", "web-canary", "code=500", 15, 50, 90)}, at: 200, value: fail, word: ReasonLimitExceeded},
-		"Unknown":   {reason: "who carries the traffic is not known yet", unknown: true, at: 46, value: noData, word: string(metrics.NoSeries), message: "signal RequestErrors: no mesh that counts requests has accepted the routes yet"},
-		"NoService": {reason: "no Service tells the canary's requests", services: []string{}, at: 46, value: inconclusive, word: ReasonNotSeenYet, message: "the canary has no Service yet"},
+		"Stale":     {reason: "the proxies are no longer scraped", series: []metrics.Series{stable, good}, at: 200, value: noData, wantReason: string(metrics.StaleData), message: "2m35s old"},
+		"StaleFail": {reason: "evidence stands", series: []metrics.Series{stable, sent("a", "web-canary", "code=500", 15, 50, 90)}, at: 200, value: fail, wantReason: ReasonLimitExceeded},
+		"Unknown":   {reason: "the data plane is not known yet", unknown: true, at: 46, value: noData, wantReason: string(metrics.NoSeries), message: "signal RequestErrors: no mesh that counts requests has accepted the routes yet"},
+		"NoService": {reason: "no Service identifies the canary's requests", services: []string{}, at: 46, value: inconclusive, wantReason: ReasonNotSeenYet, message: "the canary has no Service yet"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			p := &proxies{series: tc.series}
-			request := (&world{}).request(tc.at, template(signal()))
+			request := (&fixture{}).request(tc.at, template(signal()))
 			request.StableServices, request.CanaryServices, request.Requests = []string{"web"}, []string{"web-canary"}, meshCounters
 			if tc.unknown {
 				request.Requests = nil
@@ -143,8 +143,8 @@ func TestSignal(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.Value != tc.value || got.Reason != tc.word || !strings.Contains(got.Message, tc.message) {
-				t.Errorf("%s: got %s, %s %q, want %s, %s %q", tc.reason, got.Value, got.Reason, got.Message, tc.value, tc.word, tc.message)
+			if got.Value != tc.value || got.Reason != tc.wantReason || !strings.Contains(got.Message, tc.message) {
+				t.Errorf("%s: got %s, %s %q, want %s, %s %q", tc.reason, got.Value, got.Reason, got.Message, tc.value, tc.wantReason, tc.message)
 			}
 			checkSeen(t, tc.reason, got, tc.canary, tc.stable)
 			for _, s := range p.asked {
@@ -156,8 +156,7 @@ func TestSignal(t *testing.T) {
 	}
 }
 
-// TestSignalIsReadOnce: one that has looked before comes to the verdict of one that
-// begins then, and each look reads what is new.
+// TestSignalIsReadOnce checks that cached and uncached evaluations of a signal agree.
 func TestSignalIsReadOnce(t *testing.T) {
 	var stable, good, bad []float64
 	for i := range 200 {
@@ -170,7 +169,7 @@ func TestSignalIsReadOnce(t *testing.T) {
 	evaluator := func() *Evaluator { return New(func(context.Context, string) (metrics.Source, error) { return p, nil }) }
 	e := evaluator()
 	for at := 20.0; at < 2900; at += 137 {
-		request := (&world{}).request(at, template(signal()))
+		request := (&fixture{}).request(at, template(signal()))
 		request.StableServices, request.CanaryServices, request.Requests = []string{"web"}, []string{"web-canary"}, meshCounters
 		got, err := e.Evaluate(t.Context(), request)
 		if err != nil {
@@ -181,13 +180,12 @@ func TestSignalIsReadOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Fatalf("at %v s: the one that begins then, and the one that has looked before:\n%s", at, diff)
+			t.Fatalf("at %v s: -uncached, +cached:\n%s", at, diff)
 		}
 	}
 }
 
-// flow is what a caller's proxy has sent to a Service: so many requests a second from a
-// time on, of which a share failed, and how long they took.
+// flow returns a proxy's counters and histogram for steady traffic to a Service.
 func flow(service string, from, rate, share float64, times []metrics.Bucket) (series []metrics.Series, histogram metrics.Histogram) {
 	p := steady(service, from, rate, share)
 	good, bad := sent("a", service, "code=200", 0), sent("a", service, "code=500", 0)
@@ -206,28 +204,27 @@ func flow(service string, from, rate, share float64, times []metrics.Bucket) (se
 	return []metrics.Series{good, bad}, histogram
 }
 
-// TestSignalsCompared: without a limit the Services of both versions are compared, by what
-// the same proxies counted.
+// TestSignalsCompared checks that a signal without a limit compares the Services of both versions.
 func TestSignalsCompared(t *testing.T) {
 	errors, durations := signal(), slowness()
 	errors.Ratio.MaxRatio, durations.Latency = "", &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}
 	cases := map[string]struct {
-		reason  string
-		metric  v1alpha1.Metric
-		share   float64 // Of the canary's requests that fail.
-		times   []metrics.Bucket
-		none    bool // No histogram at all.
-		at      float64
-		value   v1alpha1.VerdictValue
-		word    string
-		message string
+		reason     string
+		metric     v1alpha1.Metric
+		share      float64 // The canary's error ratio.
+		times      []metrics.Bucket
+		none       bool // No histogram at all.
+		at         float64
+		value      v1alpha1.VerdictValue
+		wantReason string
+		message    string
 	}{
-		"Good":     {reason: "as many errors as the stable version has", metric: errors, share: 0.001, at: 900, value: pass, word: ReasonMetricsPassed, message: "errors: 0.1% bad (9 of 9000), stable 0.1% (81 of 81000)"},
-		"Bad":      {reason: "fifty times as many", metric: errors, share: 0.05, at: 100, value: fail, word: ReasonWorseThanStable, message: "errors: 5.0% bad (45 of 900), stable "},
-		"Fast":     {reason: "as fast as the stable version", metric: durations, times: fast, at: 900, value: pass, word: ReasonMetricsPassed, message: "slower than"},
-		"Slow":     {reason: "twice as many slow requests", metric: durations, times: slow, at: 300, value: fail, word: ReasonWorseThanStable, message: "20% slower than 250µs"},
-		"Unproven": {reason: "too early for either", metric: errors, share: 0.001, at: 40, value: noFailure, word: ReasonNotProven},
-		"None":     {reason: "the proxies keep no durations: the message says what was asked for", metric: durations, none: true, at: 300, value: noData, word: string(metrics.NoSeries), message: `http_answer_milliseconds{side="caller",backend_namespace="shop",backend=~"web-canary|web"}`},
+		"Good":     {reason: "as many errors as the stable version has", metric: errors, share: 0.001, at: 900, value: pass, wantReason: ReasonMetricsPassed, message: "errors: 0.1% bad (9 of 9000), stable 0.1% (81 of 81000)"},
+		"Bad":      {reason: "fifty times as many", metric: errors, share: 0.05, at: 100, value: fail, wantReason: ReasonWorseThanStable, message: "errors: 5.0% bad (45 of 900), stable "},
+		"Fast":     {reason: "as fast as the stable version", metric: durations, times: fast, at: 900, value: pass, wantReason: ReasonMetricsPassed, message: "slower than"},
+		"Slow":     {reason: "twice as many slow requests", metric: durations, times: slow, at: 300, value: fail, wantReason: ReasonWorseThanStable, message: "20% slower than 250µs"},
+		"Unproven": {reason: "too early for either", metric: errors, share: 0.001, at: 40, value: noFailure, wantReason: ReasonNotProven},
+		"None":     {reason: "the proxies keep no durations: the message says what was asked for", metric: durations, none: true, at: 300, value: noData, wantReason: string(metrics.NoSeries), message: `http_answer_milliseconds{side="caller",backend_namespace="shop",backend=~"web-canary|web"}`},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -237,27 +234,27 @@ func TestSignalsCompared(t *testing.T) {
 			if !tc.none {
 				p.histograms = []metrics.Histogram{stableTimes, canaryTimes}
 			}
-			request := (&world{}).request(tc.at, template(tc.metric))
+			request := (&fixture{}).request(tc.at, template(tc.metric))
 			request.StableServices, request.CanaryServices, request.Requests = []string{"web"}, []string{"web-canary"}, meshCounters
 			got, err := New(func(context.Context, string) (metrics.Source, error) { return p, nil }).Evaluate(t.Context(), request)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.Value != tc.value || got.Reason != tc.word || !strings.Contains(got.Message, tc.message) {
-				t.Errorf("%s: got %s, %s %q, want %s, %s %q", tc.reason, got.Value, got.Reason, got.Message, tc.value, tc.word, tc.message)
+			if got.Value != tc.value || got.Reason != tc.wantReason || !strings.Contains(got.Message, tc.message) {
+				t.Errorf("%s: got %s, %s %q, want %s, %s %q", tc.reason, got.Value, got.Reason, got.Message, tc.value, tc.wantReason, tc.message)
 			}
 		})
 	}
 }
 
-// TestSignalAdvice: without series, the provider's advice is shown even if the selectors are long.
+// TestSignalAdvice checks that the provider's advice on missing series is shown even if the selectors are long.
 func TestSignalAdvice(t *testing.T) {
 	counters := *meshCounters
 	counters.Advice, counters.Total = "set --a-flag", slices.Repeat(counters.Total, 20)
 	for _, metric := range []v1alpha1.Metric{
 		signal(), {Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}},
 	} {
-		request := (&world{}).request(600, template(metric))
+		request := (&fixture{}).request(600, template(metric))
 		request.StableServices, request.CanaryServices, request.Requests = []string{"web"}, []string{"web-canary"}, &counters
 		got, err := New(func(context.Context, string) (metrics.Source, error) { return &proxies{}, nil }).Evaluate(t.Context(), request)
 		if err != nil || got.Value != noData || !strings.Contains(got.Message, counters.Advice) || strings.Contains(got.Message, "mesh") {

@@ -11,8 +11,8 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// Suspect finds what a valid template says and hardly means, as far as that can be seen without a
-// server: such metrics find nothing, or look at both versions. Each error names its field below path.
+// Suspect finds likely mistakes in a valid template without querying a server, such as selectors that
+// match nothing or match both versions. Each error names its field below path.
 func Suspect(spec v1alpha1.AnalysisTemplateSpec, path *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	for i, m := range spec.Metrics {
@@ -36,33 +36,32 @@ func Suspect(spec v1alpha1.AnalysisTemplateSpec, path *field.Path) field.ErrorLi
 	return errs
 }
 
-// suspect is an error about a value that is valid.
+// suspect returns a warning about a valid value.
 func suspect(at *field.Path, format string, args ...any) *field.Error {
 	return field.Invalid(at, field.OmitValueType{}, fmt.Sprintf(format, args...))
 }
 
-// suspectSelector looks at a selector to which the pods of each version are added.
+// suspectSelector checks a selector to which Weir adds the pod matcher.
 func suspectSelector(text v1alpha1.Selector, at *field.Path) field.ErrorList {
 	s, err := promql.ParseSelector(string(text))
 	if err != nil {
-		return nil // Validate says so.
+		return nil // Validate reports this error.
 	}
 	errs := suspectPatterns(s, at)
 	for _, c := range s.Conditions() {
-		if ofService(c) {
+		if matchesServiceName(c) {
 			errs = append(errs, suspect(at, "%s may be the name of the Service, and the new version has a different Service: remove it, because Weir selects the pods of each version", c.Label))
 		}
 	}
 	return errs
 }
 
-// ofService tells whether a condition is on a label that the Prometheus Operator gives the name of
-// the Service.
-func ofService(c promql.Condition) bool {
+// matchesServiceName reports whether c matches a label that the Prometheus Operator sets to the Service name.
+func matchesServiceName(c promql.Condition) bool {
 	return c.Equal && (c.Label == "job" || c.Label == "service") && !strings.Contains(c.Value, "{{")
 }
 
-// suspectPatterns finds regular expressions that are taken as they are written.
+// suspectPatterns finds regular expressions that are used with = instead of =~.
 func suspectPatterns(s promql.Selector, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	for _, c := range s.Conditions() {
@@ -74,17 +73,17 @@ func suspectPatterns(s promql.Selector, at *field.Path) field.ErrorList {
 	return errs
 }
 
-// suspectNames finds bad events whose counter has nearly the name of that of all events.
+// suspectNames warns if the metric names in bad and total seem to differ by a typo.
 func suspectNames(m v1alpha1.RatioMetric, at *field.Path) field.ErrorList {
 	bad, badErr := promql.ParseSelector(string(m.Bad))
 	total, totalErr := promql.ParseSelector(string(m.Total))
-	if badErr != nil || totalErr != nil || !slipped(bad.Name(), total.Name()) {
+	if badErr != nil || totalErr != nil || !isTypo(bad.Name(), total.Name()) {
 		return nil
 	}
 	return field.ErrorList{suspect(at, "%s has nearly the name of %s, which total selects: write one of them in both", bad.Name(), total.Name())}
 }
 
-// suspectHistogram finds the names and labels of the series that a classic histogram consists of.
+// suspectHistogram warns if a selector picks individual series of a classic histogram.
 func suspectHistogram(text v1alpha1.Selector, at *field.Path) field.ErrorList {
 	s, err := promql.ParseSelector(string(text))
 	if err != nil {
@@ -101,7 +100,7 @@ func suspectHistogram(text v1alpha1.Selector, at *field.Path) field.ErrorList {
 	return nil
 }
 
-// suspectQuery looks at a query of one's own.
+// suspectQuery checks the query of a Condition.
 func suspectQuery(query string, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	for _, comment := range promql.Comments(query) {
@@ -112,24 +111,24 @@ func suspectQuery(query string, at *field.Path) field.ErrorList {
 	for _, s := range promql.Selectors(query) {
 		errs = append(errs, suspectPatterns(s, at)...)
 		for _, c := range s.Conditions() {
-			if ofService(c) {
+			if matchesServiceName(c) {
 				errs = append(errs, suspect(at, `%s may be the name of the Service, which ends in -canary for the new version: write %s=~"%s(-canary)?"`, c.Label, c.Label, c.Value))
 			}
 		}
 	}
 	if !slices.Contains(promql.Placeholders(query), "canaryPods") && promql.Counts(query) {
-		errs = append(errs, suspect(at, `the query counts both versions, so it hides a bad canary and blames the canary for shared outages: add pod=~"{{canaryPods}}" to its selectors%s, or use type Ratio, which compares the versions`, narrowed(query)))
+		errs = append(errs, suspect(at, `the query counts both versions, so it hides a bad canary and blames the canary for shared outages: add pod=~"{{canaryPods}}" to its selectors%s, or use type Ratio, which compares the versions`, canaryQueryText(query)))
 	}
 	for _, d := range promql.Divisions(query) {
-		if narrower(d) && !promql.Alternative(d.Dividend) {
-			errs = append(errs, suspect(at, "until the first such event is counted the query has no value, and the release is held: write (%s or vector(0)) / ..., or use type Ratio, which needs no such event", d.Dividend))
+		if dividesSubset(d) && !promql.Alternative(d.Dividend) {
+			errs = append(errs, suspect(at, "until the first such event is counted the query has no value, and the release is halted: write (%s or vector(0)) / ..., or use type Ratio, which needs no such event", d.Dividend))
 		}
 	}
 	return errs
 }
 
-// narrowed is a query that selects the canary's pods, in words.
-func narrowed(query string) string {
+// canaryQueryText returns the query restricted to the canary's pods, formatted for a message.
+func canaryQueryText(query string) string {
 	text, err := promql.Narrowed(query, "pod", "{{canaryPods}}")
 	if err != nil {
 		return ""
@@ -137,8 +136,8 @@ func narrowed(query string) string {
 	return " (" + text + ")"
 }
 
-// narrower tells whether a part is divided by a whole: some events of a counter by all of them.
-func narrower(d promql.Division) bool {
+// dividesSubset reports whether the dividend selects a strict subset of the divisor's series.
+func dividesSubset(d promql.Division) bool {
 	for _, some := range promql.Selectors(d.Dividend) {
 		for _, all := range promql.Selectors(d.Divisor) {
 			if some.Within(all) && !all.Within(some) {

@@ -9,9 +9,9 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// tolerated is how bad the canary may be: what the metric says, or else what is usual.
-func (l *look) tolerated(kind judge.Kind, given *v1alpha1.Tolerance) (judge.Margin, error) {
-	m := judge.Tolerated(kind, l.request.Sensitivity)
+// tolerated returns the metric's tolerance, with defaults for unset fields.
+func (e *evaluation) tolerated(kind judge.Kind, given *v1alpha1.Tolerance) (judge.Margin, error) {
+	m := judge.Tolerated(kind, e.request.Sensitivity)
 	if given == nil {
 		return m, nil
 	}
@@ -32,13 +32,13 @@ func (l *look) tolerated(kind judge.Kind, given *v1alpha1.Tolerance) (judge.Marg
 	return m, nil
 }
 
-// leastDifference is what nobody feels: some microseconds of calls that take microseconds.
-const leastDifference = 10 * time.Microsecond
+// defaultSlowdown is the default slowdown that is too small to notice, even in very fast calls.
+const defaultSlowdown = 10 * time.Microsecond
 
-// longer is by how much longer than with the stable version events may take, however many do.
-func longer(given *v1alpha1.Tolerance) (time.Duration, error) {
+// toleratedSlowdown returns the slowdown that is tolerated even if it affects every event.
+func toleratedSlowdown(given *v1alpha1.Tolerance) (time.Duration, error) {
 	if given == nil || given.Absolute == "" {
-		return leastDifference, nil
+		return defaultSlowdown, nil
 	}
 	d, err := time.ParseDuration(given.Absolute)
 	if err != nil || d < 0 {

@@ -20,7 +20,7 @@ type labelChecker interface {
 
 // unlabeled explains that the series of a metric cannot be assigned to pods, or returns "". It only
 // improves a message, so it ignores errors.
-func (s sight) unlabeled(ctx context.Context, selector promql.Selector) (why string, isSure bool) {
+func (s seriesLookup) unlabeled(ctx context.Context, selector promql.Selector) (why string, isSure bool) {
 	checker, ok := s.source.(labelChecker)
 	if !ok {
 		return "", false
@@ -33,15 +33,15 @@ func (s sight) unlabeled(ctx context.Context, selector promql.Selector) (why str
 	return why, isSure
 }
 
-// notPromoted explains pods for which isOnlyTargetInfo is true.
+// notPromoted is the message to show if isOnlyTargetInfo is true.
 const notPromoted = "the pods push metrics, but only target_info has their labels: promote the resource attributes k8s.pod.name and k8s.namespace.name"
 
 func isOnlyTargetInfo(names []string) bool { return slices.Equal(names, []string{metrics.TargetInfo}) }
 
-// mistakenCounter is mistaken for a counter of the pods themselves. If they push it without their
-// labels, it would look as if they had never counted an event.
-func (s sight) mistakenCounter(ctx context.Context, bad promql.Selector, total []promql.Selector) (why string, known bool, err error) {
-	if why, known, err = s.mistaken(ctx, bad, total); why != "" || known || err != nil {
+// findCounterTypo is like findTypo, but also detects a counter that is pushed without pod labels. Such a
+// counter would look as if no event had ever occurred.
+func (s seriesLookup) findCounterTypo(ctx context.Context, bad promql.Selector, total []promql.Selector) (why string, known bool, err error) {
+	if why, known, err = s.findTypo(ctx, bad, total); why != "" || known || err != nil {
 		return why, known, err
 	}
 	names, err := s.names(ctx)
@@ -57,27 +57,27 @@ func (s sight) mistakenCounter(ctx context.Context, bad promql.Selector, total [
 	return "", false, nil
 }
 
-// whyUnseen explains why the source has no samples of the canary's pods, or returns "". It asks the
-// source at most once per doubtPace.
-func (l *look) whyUnseen(ctx context.Context, source metrics.Source, m measure) string {
+// whyUnseen explains why the source has no samples of the canary's pods, or returns "". It queries the
+// source at most once per diagnosisInterval.
+func (e *evaluation) whyUnseen(ctx context.Context, source metrics.Source, m measure) string {
 	selectors := slices.Concat(m.Total, m.Bad)
 	if len(selectors) == 0 {
 		return ""
 	}
-	r := l.remembered(source, m, tally.Party{Chosen: true}) // No version has this key.
+	r := e.cacheEntry(source, m, tally.VersionSelector{Chosen: true}) // No version has this key.
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if l.request.Now.Sub(r.doubted) >= doubtPace {
-		r.doubted, r.why = l.request.Now, ""
-		if why, isSure := l.sightOf(source).unlabeled(ctx, selectors[0]); isSure {
+	if e.request.Now.Sub(r.checkedAt) >= diagnosisInterval {
+		r.checkedAt, r.why = e.request.Now, ""
+		if why, isSure := e.lookupFor(source).unlabeled(ctx, selectors[0]); isSure {
 			r.why = why
 		}
 	}
 	return r.why
 }
 
-// otherForm explains that the pods have a metric as another type than the selector needs, or
-// returns "". names are those of all their series.
+// otherForm explains that the pods export the metric with a different type than the selector needs, or
+// returns "". names lists all their metrics.
 func otherForm(selector promql.Selector, names []string, histogram bool) string {
 	name := selector.Name()
 	hasCount := slices.Contains(names, name+"_count")

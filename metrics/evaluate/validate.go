@@ -14,12 +14,11 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// builtin are the placeholders that every template has.
+// builtin lists the placeholders that are available in every template.
 var builtin = []string{"namespace", "workload", "canaryPods", "stablePods"}
 
-// Validate finds what is wrong with a template and can be known without a
-// server: queries and selectors that do not parse, placeholders that do not
-// exist, numbers that are none. Each error names its field below path.
+// Validate checks a template without querying a server. It reports invalid queries, selectors and
+// numbers, and unknown placeholders. Each error names its field below path.
 func Validate(spec v1alpha1.AnalysisTemplateSpec, path *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	parameters := map[string]bool{}
@@ -44,8 +43,7 @@ func Validate(spec v1alpha1.AnalysisTemplateSpec, path *field.Path) field.ErrorL
 	return errs
 }
 
-// ValidateArgs finds what is wrong with the arguments that a Rollout gives to a
-// template: missing, unknown, or such that a query no longer parses.
+// ValidateArgs reports template arguments that are missing, unknown, or make a query invalid.
 func ValidateArgs(spec v1alpha1.AnalysisTemplateSpec, args map[string]string, path *field.Path) field.ErrorList {
 	values, err := arguments(spec.Parameters, args)
 	if err != nil {
@@ -66,7 +64,7 @@ func ValidateArgs(spec v1alpha1.AnalysisTemplateSpec, args map[string]string, pa
 // ValidateScope returns an error for the first Condition of a template that cannot be confined to
 // a scope. It skips queries that ValidateArgs refuses.
 func ValidateScope(template metrics.Template, scope promql.Scope) error {
-	s := sight{owners: metrics.Owners{Namespace: scope.Namespace, Workload: "WORKLOAD"}}
+	s := seriesLookup{owners: metrics.Owners{Namespace: scope.Namespace, Workload: "WORKLOAD"}}
 	for _, m := range template.Spec.Metrics {
 		if m.Condition == nil {
 			continue
@@ -80,8 +78,7 @@ func ValidateScope(template metrics.Template, scope promql.Scope) error {
 	return nil
 }
 
-// withBuiltin adds values for the placeholders of every template, as they look
-// in a real one.
+// withBuiltin adds realistic sample values for the built-in placeholders.
 func withBuiltin(values map[string]string) map[string]string {
 	for _, name := range builtin {
 		values[name] = "web-1"
@@ -89,7 +86,6 @@ func withBuiltin(values map[string]string) map[string]string {
 	return values
 }
 
-// validateMetric checks one metric.
 func validateMetric(m v1alpha1.Metric, parameters []v1alpha1.Parameter, at *field.Path) field.ErrorList {
 	given := map[v1alpha1.MetricType]bool{
 		v1alpha1.MetricRatio: m.Ratio != nil, v1alpha1.MetricLatency: m.Latency != nil, v1alpha1.MetricCount: m.Count != nil,
@@ -141,7 +137,7 @@ func validateLatency(m v1alpha1.LatencyMetric, at *field.Path) field.ErrorList {
 	return append(errs, validateSignal(m.Signal, v1alpha1.SignalRequestDuration, m.Histogram, "a histogram", at.Child("signal"))...)
 }
 
-// validateSignal checks that a signal is the one that goes with its metric, and alone.
+// validateSignal checks that a signal fits the metric type and is not combined with selectors.
 func validateSignal(signal, want v1alpha1.Signal, selectors v1alpha1.Selector, names string, at *field.Path) field.ErrorList {
 	switch {
 	case signal != want:
@@ -163,9 +159,9 @@ func validateSelector(text v1alpha1.Selector, at *field.Path) field.ErrorList {
 }
 
 func validateTolerance(kind judge.Kind, t *v1alpha1.Tolerance, at *field.Path) field.ErrorList {
-	_, err := (&look{}).tolerated(kind, t)
+	_, err := (&evaluation{}).tolerated(kind, t)
 	if err == nil && kind == judge.Durations {
-		_, err = longer(t)
+		_, err = toleratedSlowdown(t)
 	}
 	if err != nil {
 		return field.ErrorList{field.Invalid(at, *t, err.Error())}
@@ -199,14 +195,13 @@ func validateCondition(m v1alpha1.ConditionMetric, parameters []v1alpha1.Paramet
 	return errs
 }
 
-// validateQuery checks a query with its placeholders.
 func validateQuery(query string, parameters []v1alpha1.Parameter, at *field.Path) field.ErrorList {
 	if err := promql.Check(query); err != nil {
 		return field.ErrorList{field.Invalid(at, query, err.Error())}
 	}
 	values := withBuiltin(map[string]string{})
 	for _, p := range parameters {
-		// Any value will do, but for one that stands in a pattern.
+		// Any value will do, but a default could break a regular expression, so check it.
 		values["args."+p.Name] = "value"
 		if p.Default != nil {
 			values["args."+p.Name] = *p.Default

@@ -26,12 +26,12 @@ func TestValidate(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		spec   v1alpha1.AnalysisTemplateSpec
-		// want are pairs of a field and a part of its error.
+		// want holds pairs of a field path and a substring of its error.
 		want []string
 	}{
 		"Good":         {reason: "a good template", spec: with(func(*v1alpha1.AnalysisTemplateSpec) {})},
 		"Placeholders": {reason: "all placeholders that there are", spec: query(`x{a="{{namespace}}",b="{{workload}}",c=~"{{canaryPods}}",d=~"{{stablePods}}",e=~"/{{ args.route }}/.*"}`)},
-		"NoMetrics":    {reason: "nothing to look at", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics = nil }), want: []string{"spec.metrics", "at least one"}},
+		"NoMetrics":    {reason: "a template needs a metric", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics = nil }), want: []string{"spec.metrics", "at least one"}},
 		"SameName":     {reason: "names are unique", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Metrics[1].Name = "error-rate" }), want: []string{"spec.metrics[1].name", "Duplicate"}},
 		"SameParam":    {reason: "those of parameters too", spec: with(func(s *v1alpha1.AnalysisTemplateSpec) { s.Parameters = append(s.Parameters, s.Parameters[0]) }), want: []string{"spec.parameters[1].name", "Duplicate"}},
 		"Query":        {reason: "the place in the query is named", spec: query(`rate(x[5m)`), want: []string{"spec.metrics[1].condition.query", `1:10: parse error: unexpected ")"`}},
@@ -109,7 +109,7 @@ func TestValidateArgs(t *testing.T) {
 	}
 }
 
-// FuzzParsePercent: a share is from 0 to 1 or an error.
+// FuzzParsePercent checks that a parsed percentage is always between 0 and 1.
 func FuzzParsePercent(f *testing.F) {
 	for _, s := range []string{"0%", "100%", "0.5%", "1e2%", "NaN%", "-0%", "0x1p-2%", "%", "5"} {
 		f.Add(s)
@@ -121,7 +121,7 @@ func FuzzParsePercent(f *testing.F) {
 	})
 }
 
-// FuzzParseLimit: a limit is a finite number or an error.
+// FuzzParseLimit checks that a parsed limit is always finite.
 func FuzzParseLimit(f *testing.F) {
 	for _, s := range []string{"0", "-1.5", "1e400", "NaN", "Inf", "0x10", "1_000", ""} {
 		f.Add(s)

@@ -9,9 +9,8 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// TestLoner: a pod of several that alone is a little worse may be on a bad node. The version is
-// judged by the others.
-func TestLoner(t *testing.T) {
+// TestOutlierPod checks that a version is judged by its other pods if one of several pods is slightly worse.
+func TestOutlierPod(t *testing.T) {
 	for name, tc := range map[string]struct {
 		reason string
 		shares []float64
@@ -21,7 +20,7 @@ func TestLoner(t *testing.T) {
 		"One":       {reason: "one of three has ten times the errors", shares: []float64{0.001, 0.02, 0.001}, metric: errorRate(""), want: pass},
 		"Two":       {reason: "two of three are the version's", shares: []float64{0.02, 0.02, 0.001}, metric: errorRate(""), want: fail},
 		"All":       {reason: "so are all", shares: []float64{0.02, 0.02, 0.02}, metric: errorRate(""), want: fail},
-		"Only":      {reason: "of one pod nobody can tell", shares: []float64{0.02}, metric: errorRate(""), want: fail},
+		"Only":      {reason: "a single pod cannot be identified as an outlier", shares: []float64{0.02}, metric: errorRate(""), want: fail},
 		"Grossly":   {reason: "a pod that fails a tenth may be a fault that shows in some pods", shares: []float64{0.001, 0.1, 0.001}, metric: errorRate(""), want: fail},
 		"OfCrashes": {reason: "so is one that has failures by time", shares: []float64{0.001, 0.05, 0.001}, metric: crashes(), want: fail},
 	} {
@@ -30,17 +29,17 @@ func TestLoner(t *testing.T) {
 			for i, share := range tc.shares {
 				pods = append(pods, steady("canary-"+string(rune('1'+i)), 0, 30, share))
 			}
-			w := world{scrape: 15, pods: pods}
-			e := w.evaluator()
+			f := fixture{scrape: 15, pods: pods}
+			e := f.evaluator()
 			var got metrics.Verdict
 			for at := 60.0; at <= 1500 && got.Value != fail; at += 60 {
 				var err error
-				if got, err = e.Evaluate(t.Context(), w.request(at, template(tc.metric))); err != nil {
+				if got, err = e.Evaluate(t.Context(), f.request(at, template(tc.metric))); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if lone := name == "Only"; got.Lone != lone {
-				t.Errorf("%s: a second pod would tell: %t, want %t", tc.reason, got.Lone, lone)
+			if needsSecondPod := name == "Only"; got.Lone != needsSecondPod {
+				t.Errorf("%s: a second pod is needed: %t, want %t", tc.reason, got.Lone, needsSecondPod)
 			}
 			if got.Value != tc.want || tc.want == pass && !strings.Contains(got.Message+got.Metrics[0].Message, "Pod canary-2 is worse than the others and is left out") {
 				t.Errorf("%s: got %s %q, want %s", tc.reason, got.Value, got.Metrics[0].Message, tc.want)
@@ -49,11 +48,10 @@ func TestLoner(t *testing.T) {
 	}
 }
 
-// TestSecondPod measures what it costs a bad version that a second pod is asked for before the
-// first is believed: the time until that one confirms it. A good version whose first pod is on a
-// bad node is not condemned.
+// TestSecondPod checks that a second pod confirms a bad version, and clears a good version whose first
+// pod is on a bad node. It logs the time until the confirmation.
 func TestSecondPod(t *testing.T) {
-	const starts, rate = 30.0, 20.0 // Seconds until the second pod serves, and requests a second of both.
+	const starts, rate = 30.0, 20.0 // The second pod's startup time in seconds, and the combined requests per second.
 	for name, tc := range map[string]struct {
 		first, second float64
 		bad           bool
@@ -62,7 +60,7 @@ func TestSecondPod(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			pods := fleet(9, -4000, rate, 0.001)
-			one := world{scrape: 15, pods: append(pods, steady("canary-1", 0, rate, tc.first))}
+			one := fixture{scrape: 15, pods: append(pods, steady("canary-1", 0, rate, tc.first))}
 			alone, verdict := failure(t, &one, 3600)
 			if !verdict.Lone {
 				t.Fatalf("after %v s the verdict on one pod is %+v, which a second one could not change", alone, verdict)
@@ -72,7 +70,7 @@ func TestSecondPod(t *testing.T) {
 			served := halved.served
 			halved.served = func(at float64) float64 { return served(min(at, join)) + math.Floor(max(0, at-join)*rate/2) }
 			halved.failed = func(at float64) float64 { return math.Floor(halved.served(at) * tc.first) }
-			two := world{scrape: 15, pods: append(pods, halved, steady("canary-2", join, rate/2, tc.second))}
+			two := fixture{scrape: 15, pods: append(pods, halved, steady("canary-2", join, rate/2, tc.second))}
 			both := 0.0
 			for e, at := two.evaluator(), join; at < join+1800 && both == 0; at += 15 {
 				got, err := e.Evaluate(t.Context(), two.request(at, template(errorRate(""))))
@@ -93,28 +91,28 @@ func TestSecondPod(t *testing.T) {
 	}
 }
 
-// TestStalled: a second pod is wanted when the only one is too bad to pass and too good to fail.
+// TestStalled checks that a second pod is requested if the only pod is too bad to pass and too good to fail.
 func TestStalled(t *testing.T) {
 	for name, tc := range map[string]struct {
 		share, at float64
 		pods      int
 		want      bool
 	}{
-		"Stalled": {0.02, 900, 1, true}, "Young": {0.02, 200, 1, false}, "Good": {0.01, 900, 1, false}, "TwoPods": {0.02, 900, 2, false},
+		"Stalled": {0.02, 900, 1, true}, "TooEarly": {0.02, 200, 1, false}, "Good": {0.01, 900, 1, false}, "TwoPods": {0.02, 900, 2, false},
 	} {
-		w := world{scrape: 15, pods: fleet(2, -4000, 50, 0.01)}
+		f := fixture{scrape: 15, pods: fleet(2, -4000, 50, 0.01)}
 		for i := range tc.pods {
-			w.pods = append(w.pods, steady("canary-"+string(rune('1'+i)), 0, 10, 1.1*tc.share))
+			f.pods = append(f.pods, steady("canary-"+string(rune('1'+i)), 0, 10, 1.1*tc.share))
 		}
-		got, err := w.evaluator().Evaluate(t.Context(), w.request(tc.at, template(errorRate(""))))
+		got, err := f.evaluator().Evaluate(t.Context(), f.request(tc.at, template(errorRate(""))))
 		if err != nil || got.Value == fail || got.Lone != tc.want {
-			t.Errorf("%s: got %s %q, lone %t, error %v", name, got.Value, got.Message, got.Lone, err)
+			t.Errorf("%s: got %s %q, single pod %t, error %v", name, got.Value, got.Message, got.Lone, err)
 		}
 	}
 }
 
-// TestSlowLoner: a slow node moves a fifth of a pod's requests past the median.
-func TestSlowLoner(t *testing.T) {
+// TestSlowOutlierPod checks outlier handling for a slow node that moves 20% of a pod's requests past the median.
+func TestSlowOutlierPod(t *testing.T) {
 	buckets := func(fast, medium, slow float64) []metrics.Bucket {
 		return []metrics.Bucket{{Upper: 0.05, Count: fast}, {Upper: 0.25, Count: medium}, {Upper: 1, Count: slow}}
 	}
@@ -126,40 +124,40 @@ func TestSlowLoner(t *testing.T) {
 	}{
 		"Only": {[][]metrics.Bucket{slow}, fail}, "One": {[][]metrics.Bucket{slow, usual}, pass}, "Both": {[][]metrics.Bucket{slow, slow}, fail},
 	} {
-		w := world{scrape: 15, pods: fleet(9, -4000, 30, 0)}
-		for i := range w.pods {
-			w.pods[i].times = usual
+		f := fixture{scrape: 15, pods: fleet(9, -4000, 30, 0)}
+		for i := range f.pods {
+			f.pods[i].times = usual
 		}
 		for i, times := range tc.canary {
 			p := steady("canary-"+string(rune('1'+i)), 0, 30, 0)
 			p.times = times
-			w.pods = append(w.pods, p)
+			f.pods = append(f.pods, p)
 		}
-		got, err := w.evaluator().Evaluate(t.Context(), w.request(900, template(metric)))
+		got, err := f.evaluator().Evaluate(t.Context(), f.request(900, template(metric)))
 		if err != nil || got.Value != tc.want || got.Lone != (name == "Only") {
-			t.Errorf("%s: got %s %q, lone %t, error %v", name, got.Value, got.Message, got.Lone, err)
+			t.Errorf("%s: got %s %q, single pod %t, error %v", name, got.Value, got.Message, got.Lone, err)
 		}
 	}
 }
 
-// TestLonePodBreaks: a pod that has been fine for an hour, and then fails a fifth of its requests, is
-// no case for a second one.
-func TestLonePodBreaks(t *testing.T) {
+// TestOnlyPodBreaks checks that no second pod is needed if the only pod starts failing 20% of its
+// requests after a healthy hour.
+func TestOnlyPodBreaks(t *testing.T) {
 	late := steady("canary-1", 0, 20, 0.001)
 	late.failed = func(at float64) float64 { return math.Floor(late.served(at)*0.001 + 0.2*20*max(0, at-3600)) }
-	w := world{scrape: 15, pods: append(fleet(9, -4000, 20, 0.001), late)}
-	if at, verdict := failure(t, &w, 4200, 3600); at == 0 || verdict.Lone {
-		t.Errorf("after %v s the verdict is %s, and a second pod would tell: %t", at, verdict.Value, verdict.Lone)
+	f := fixture{scrape: 15, pods: append(fleet(9, -4000, 20, 0.001), late)}
+	if at, verdict := failure(t, &f, 4200, 3600); at == 0 || verdict.Lone {
+		t.Errorf("after %v s the verdict is %s, and a second pod is needed: %t", at, verdict.Value, verdict.Lone)
 	}
 }
 
-// failure is when a world's canary fails for the first time, looked at each 15 seconds; 0 if it
-// does not. It begins at a time.
-func failure(t *testing.T, w *world, until float64, from ...float64) (float64, metrics.Verdict) {
+// failure evaluates every 15 seconds and returns the time of the first failure, or 0. from overrides the
+// start time.
+func failure(t *testing.T, f *fixture, until float64, from ...float64) (float64, metrics.Verdict) {
 	t.Helper()
-	e := w.evaluator()
+	e := f.evaluator()
 	for at := append(from, 60)[0]; at <= until; at += 15 {
-		got, err := e.Evaluate(t.Context(), w.request(at, template(errorRate(""))))
+		got, err := e.Evaluate(t.Context(), f.request(at, template(errorRate(""))))
 		if err != nil {
 			t.Fatal(err)
 		}

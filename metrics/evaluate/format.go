@@ -12,13 +12,13 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// count prints a number of events.
+// count formats a number of events.
 func count(n float64) string { return strconv.FormatFloat(math.Round(n), 'f', 0, 64) }
 
-// number prints a value with as many digits as people read.
+// number formats a value with four significant digits.
 func number(v float64) string { return strconv.FormatFloat(v, 'g', 4, 64) }
 
-// quantity prints a level in three digits, such as bytes: 134M.
+// quantity formats a value with three significant digits and an SI suffix, as in "134M".
 func quantity(v float64) string {
 	unit, name := 1.0, ""
 	switch {
@@ -32,10 +32,10 @@ func quantity(v float64) string {
 	return strconv.FormatFloat(v/unit, 'g', 3, 64) + name
 }
 
-// fraction prints "41/820".
+// fraction formats counts as in "41/820".
 func fraction(bad, total float64) string { return count(bad) + "/" + count(total) }
 
-// percent prints a share with about two digits: 12%, 5.0%, 0.13%.
+// percent formats a share with about two digits: 12%, 5.0%, 0.13%.
 func percent(share float64) string {
 	switch p := share * 100; {
 	case p >= 10:
@@ -47,22 +47,21 @@ func percent(share float64) string {
 	}
 }
 
-// seenText is what was seen: "41 bad of 820 (5%), limit 1%".
+// seenText formats a finding as in "41 bad of 820 (5%), limit 1%".
 func seenText(limit string, f judge.Finding) string {
 	return fmt.Sprintf("%s bad of %s (%s), limit %s", count(f.Bad), count(f.Total), percent(f.Bad/f.Total), limit)
 }
 
-// failedText explains a failure.
 func failedText(limit string, most float64, f judge.Finding, alpha float64) string {
 	text := seenText(limit, f)
-	// The bound is more cautious than the test, so it may lie below the limit.
+	// The confidence bound is more conservative than the test, so it may be below the limit.
 	if low := judge.LowerBound(f.Bad, f.Total, alpha); low > most && percent(low) != percent(most) {
 		text += fmt.Sprintf(", at least %s after allowing for chance", percent(low))
 	}
 	return text
 }
 
-// unprovenText explains what neither fails nor passes.
+// unprovenText explains a NoFailure verdict for a fixed limit.
 func unprovenText(limit string, most float64, f judge.Finding) string {
 	text := seenText(limit, f)
 	switch {
@@ -74,7 +73,7 @@ func unprovenText(limit string, most float64, f judge.Finding) string {
 	return text
 }
 
-// badField is the field of the metric that selects the bad events.
+// badField returns the name of the API field that selects bad events.
 func (m measure) badField() string {
 	if m.PerTime {
 		return "events"
@@ -82,7 +81,7 @@ func (m measure) badField() string {
 	return "bad"
 }
 
-// sideText is what was seen of one version: "5.0% bad (41 of 820)".
+// sideText formats one version's counts, as in "5.0% bad (41 of 820)".
 func (m measure) sideText(n judge.Counts, what string) string {
 	if m.PerTime {
 		return m.fraction(n)
@@ -94,7 +93,7 @@ func (m measure) sideText(n judge.Counts, what string) string {
 	return text
 }
 
-// fraction of bad events, or how many there were in the time that pods ran.
+// fraction formats the bad events relative to all events or to pod run time.
 func (m measure) fraction(n judge.Counts) string {
 	if m.PerTime {
 		return count(n.Bad) + " in " + runTime(n.Total)
@@ -102,7 +101,7 @@ func (m measure) fraction(n judge.Counts) string {
 	return fraction(n.Bad, n.Total)
 }
 
-// runTime prints seconds that pods ran, added up.
+// runTime formats the total run time of pods.
 func runTime(seconds float64) string {
 	unit, name := 1.0, "s"
 	switch {
@@ -114,11 +113,11 @@ func runTime(seconds float64) string {
 	return count(seconds/unit) + name + " of pods"
 }
 
-// before marks what the stable version did earlier.
+// before marks historical values in messages.
 const before = " before"
 
-// seenText is what was seen of both versions.
-func (c comparison) seenText(question int, seen sides) string {
+// seenText formats the counts of both versions.
+func (c comparison) seenText(threshold int, seen sides) string {
 	stable := ", stable "
 	if seen.isPast {
 		stable = ", stable" + before + " "
@@ -126,24 +125,24 @@ func (c comparison) seenText(question int, seen sides) string {
 	if len(c.Bounds) == 0 {
 		return c.sideText(seen.canary, " bad") + stable + c.sideText(seen.stable, "")
 	}
-	bound, than := c.Bounds[question], ""
-	feelable := c.Feelable(bound)
+	bound, than := c.Bounds[threshold], ""
+	feelable := c.CanaryThreshold(bound)
 	if feelable > bound {
 		than = " slower than " + c.duration(bound)
 	}
 	return c.sideText(seen.canary, " slower than "+c.duration(feelable)) + stable + c.sideText(seen.stable, than)
 }
 
-// ofTime is a time in the unit of the histogram: seconds, unless its name says another.
-func (m measure) ofTime(d time.Duration) float64 {
+// inHistogramUnit converts d to the histogram's unit, which is seconds unless the name indicates milliseconds.
+func (m measure) inHistogramUnit(d time.Duration) float64 {
 	if name := m.Total[0].Name(); strings.HasSuffix(name, "_milliseconds") || strings.HasSuffix(name, "_ms") {
 		return d.Seconds() * 1000
 	}
 	return d.Seconds()
 }
 
-// duration prints a bound with the unit that the name of the histogram says, if it does, or with
-// a smaller one where that gives a number that people read: 250ms, not 0.25s.
+// duration formats a threshold in a readable unit, such as 250ms instead of 0.25s. It omits the unit if
+// the histogram's name has none.
 func (m measure) duration(bound float64) string {
 	units, name := []string{"s", "ms", "µs", "ns"}, m.Total[0].Name()
 	switch {
@@ -163,25 +162,25 @@ func (m measure) duration(bound float64) string {
 	return strconv.FormatFloat(bound, 'g', digits, 64) + units[0]
 }
 
-// mostTimes are as many times as bad as is told apart.
-const mostTimes = 100
+// maxRatio is the largest canary-to-stable ratio that is reported.
+const maxRatio = 100
 
-// worseText explains a failure. The canary is so many times as bad at least. The first
-// sentence is what stands where there is little room.
-func (c comparison) worseText(question int, seen sides, least float64, culprit string) string {
+// worseText explains a failed comparison. least is a lower bound on the canary-to-stable ratio. The
+// first sentence is shown alone if space is limited.
+func (c comparison) worseText(threshold int, seen sides, least float64, culprit string) string {
 	text := fmt.Sprintf("%s. That is at least %s times as many after allowing for chance; %s times is tolerated",
-		c.seenText(question, seen), atLeast(least), number(c.tolerated.Relative))
+		c.seenText(threshold, seen), atLeast(least), number(c.tolerated.Relative))
 	if culprit != "" {
 		text += ". Nearly all are from " + culprit
 	}
 	return text
 }
 
-// atLeast prints a factor, rounded down.
+// atLeast formats a factor, rounded down.
 func atLeast(factor float64) string {
 	switch {
-	case factor > 0.99*mostTimes:
-		factor = mostTimes
+	case factor > 0.99*maxRatio:
+		factor = maxRatio
 	case factor >= 10:
 		factor = math.Floor(factor)
 	default:
@@ -190,7 +189,7 @@ func atLeast(factor float64) string {
 	return number(factor)
 }
 
-// unsureText explains what neither fails nor passes.
+// unsureText explains a NoFailure verdict for a comparison.
 func (c comparison) unsureText(seen sides, suspected bool) string {
 	difference := ""
 	if seen.canary.Bad > 0 && seen.stable.Bad > 0 {
@@ -206,8 +205,8 @@ func (c comparison) unsureText(seen sides, suspected bool) string {
 	return ": no sign of a fault, but a pass needs more data"
 }
 
-// lonersText names the pods that a verdict leaves out, the worst first.
-func lonersText(pods []string) string {
+// outliersText names the outlier pods that the verdict excludes. pods is sorted worst first.
+func outliersText(pods []string) string {
 	switch len(pods) {
 	case 0:
 		return ""
@@ -217,7 +216,7 @@ func lonersText(pods []string) string {
 	return fmt.Sprintf(". Pod %s and %d more are worse than the others and are left out: check their nodes", pods[0], len(pods)-1)
 }
 
-// burstsText says how many bad events are left out as bursts.
+// burstsText states how many bad events were excluded as bursts.
 func burstsText(bad float64) string {
 	if bad == 0 {
 		return ""
@@ -225,17 +224,17 @@ func burstsText(bad float64) string {
 	return fmt.Sprintf(". Another %s are left out: they came in short bursts, which stable pods have too", count(bad))
 }
 
-// tooFew says why there are too few events to compare.
-func (l *look) tooFew(c comparison, seen judge.Counts, newest time.Time) (reason, message string) {
+// tooFew explains why there are too few events to compare.
+func (e *evaluation) tooFew(c comparison, seen judge.Counts, newest time.Time) (reason, message string) {
 	switch {
 	case c.PerTime && seen.Total < judge.MinTotal:
 		return ReasonNotSeenYet, "the pods have not been seen for long enough in this step"
 	case seen.Total == 0 && len(c.Bounds) > 0:
 		return ReasonNoRequests, "the canary has no histogram yet, probably because it has had no requests"
 	case seen.Total < judge.MinTotal:
-		return l.few(seen.Bad, seen.Total, newest)
+		return e.explainFewEvents(seen.Bad, seen.Total, newest)
 	}
-	return ReasonFewRequests, fmt.Sprintf("%s so far, but a pod's first %s does not count", count(seen.Total), brief(l.request.WarmUp))
+	return ReasonFewRequests, fmt.Sprintf("%s so far, but a pod's first %s does not count", count(seen.Total), brief(e.request.WarmUp))
 }
 
 // brief prints a time without parts that are zero: 2m, not 2m0s.
@@ -250,7 +249,7 @@ func brief(d time.Duration) string {
 	return text
 }
 
-// missingText explains why a look has no value.
+// missingText explains why a query has no value.
 func missingText(why metrics.Failure) string {
 	switch why {
 	case metrics.NoSeries:

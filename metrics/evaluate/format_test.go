@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// TestWorseText: what people read when a release is rolled back.
+// TestWorseText checks the message for a failed comparison.
 func TestWorseText(t *testing.T) {
 	histogram, err := promql.ParseSelector("istio_request_duration_milliseconds")
 	if err != nil {
@@ -49,7 +49,7 @@ func TestWorseText(t *testing.T) {
 	}
 }
 
-// TestDuration: units are those that people use.
+// TestDuration checks that thresholds are formatted in readable units.
 func TestDuration(t *testing.T) {
 	for name, bounds := range map[string]map[float64]string{
 		"call_seconds":           {1.98e-05: "20µs", 0.00013: "130µs", 0.0034: "3.4ms", 0.05: "50ms", 0.25: "250ms", 2.5: "2.5s", 0: "0s"},

@@ -17,35 +17,34 @@ import (
 
 var begin = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// after gives a time some seconds after the beginning.
+// after returns the time at the given seconds after begin.
 func after(seconds float64) time.Time {
 	return begin.Add(time.Duration(seconds * float64(time.Second)))
 }
 
-// pod is a pod that serves requests.
+// pod is a simulated pod. All its times are in seconds after begin.
 type pod struct {
 	name string
-	// born and gone, in seconds from the beginning; gone 0 is never.
+	// born and gone delimit the pod's lifetime. If gone is 0, the pod is never deleted.
 	born, gone float64
-	// served is how many requests it had served a number of seconds after the
-	// beginning, and failed how many of them had failed.
+	// served and failed return the cumulative request counts at a time.
 	served, failed func(seconds float64) float64
-	// listed is when a request names it first, when that is after its birth.
+	// listed is when the pod first appears in a metrics.Request, if that is after born.
 	listed float64
-	// unscraped pods are not known to the source; down ones answer no scrape.
+	// unscraped is true if the source does not know the pod, and down if its scrapes fail.
 	unscraped, down bool
-	// code is the label with the code of an answer, "code" when empty.
+	// code is the name of the status code label. It defaults to "code".
 	code string
-	// times are the buckets of the pod's histogram, with the share of its requests in each.
+	// times holds the histogram buckets. Each Count is a share of the requests.
 	times []metrics.Bucket
-	// merged is when each two buckets become one, 0 for never.
+	// merged is when adjacent buckets are merged in pairs, or 0 for never.
 	merged float64
-	// level of the pod's gauge. containers are how many series of it there are, one when 0.
+	// level returns the gauge value. containers is the number of gauge series, at least 1.
 	level      func(seconds float64) float64
 	containers int
 }
 
-// steady serves at a rate from a time on, of which a share fails.
+// steady returns a pod with a constant request rate and error ratio, starting at from.
 func steady(name string, from, rate, share float64) pod {
 	served := func(t float64) float64 { return math.Floor(max(0, t-from) * rate) }
 	return pod{
@@ -54,37 +53,36 @@ func steady(name string, from, rate, share float64) pod {
 	}
 }
 
-// world is a source that has scraped pods. It implements metrics.Source from
-// their histories, so every look at it can be repeated.
-type world struct {
+// fixture is a deterministic metrics.Source that computes samples from simulated pods.
+type fixture struct {
 	pods []pod
-	// scrape is the interval of scrapes.
+	// scrape is the scrape interval in seconds.
 	scrape float64
-	// outages are times without scrapes, in pairs of seconds.
+	// outages lists the periods without scrapes, in seconds.
 	outages [][2]float64
-	// late: samples from the first time on are there only from the second on.
+	// late delays ingestion: samples after late[0] are not visible until late[1].
 	late [2]float64
 	// now is the time of the last request.
 	now float64
-	// value of the query of Conditions, by time.
+	// value returns the result of a Condition query at a time.
 	value func(seconds float64) metrics.Value
-	// err answers everything, err with a number of queries before it.
+	// err, if set, is returned once the number of queries exceeds after.
 	err   error
 	after int
-	// noUp: the source has counters of pods, but does not scrape them itself.
+	// noUp is true if the source has the pods' counters but no "up" series.
 	noUp bool
-	// longest time of which an answer is not too large; 0 is any.
+	// longest is the longest range that does not fail with AnswerTooLarge, or 0 for no limit.
 	longest time.Duration
-	// queries that were asked, and the latest time that it has samples of.
+	// queries records the received queries.
 	queries []string
 }
 
-// scraped tells whether there is a sample of a time, now.
-func (w *world) scraped(p pod, t float64) bool {
-	if t >= w.late[0] && w.now < w.late[1] {
+// scraped reports whether the pod's sample at time t is currently visible.
+func (f *fixture) scraped(p pod, t float64) bool {
+	if t >= f.late[0] && f.now < f.late[1] {
 		return false
 	}
-	for _, o := range w.outages {
+	for _, o := range f.outages {
 		if t >= o[0] && t < o[1] {
 			return false
 		}
@@ -92,23 +90,22 @@ func (w *world) scraped(p pod, t float64) bool {
 	return t >= p.born && (p.gone == 0 || t < p.gone)
 }
 
-// trouble is the error of the next query.
-func (w *world) trouble(query string) error {
-	w.queries = append(w.queries, query)
-	if w.err != nil && len(w.queries) > w.after {
-		return w.err
+// recordQuery records a query and returns the injected error, if any.
+func (f *fixture) recordQuery(query string) error {
+	f.queries = append(f.queries, query)
+	if f.err != nil && len(f.queries) > f.after {
+		return f.err
 	}
 	return nil
 }
 
-// scrapes are the times of the samples of a pod after start up to end. Each pod is
-// scraped at an offset of its own.
-func (w *world) scrapes(pod int, start, end time.Time) []float64 {
+// scrapes returns a pod's scrape times in the interval (start, end]. Each pod has a different offset.
+func (f *fixture) scrapes(pod int, start, end time.Time) []float64 {
 	first := -600 + float64(pod)*0.7
-	first += math.Floor((start.Sub(begin).Seconds()-first)/w.scrape) * w.scrape
+	first += math.Floor((start.Sub(begin).Seconds()-first)/f.scrape) * f.scrape
 	var times []float64
-	for t := first; !after(t).After(end); t += w.scrape {
-		if after(t).After(start) && w.scraped(w.pods[pod], t) {
+	for t := first; !after(t).After(end); t += f.scrape {
+		if after(t).After(start) && f.scraped(f.pods[pod], t) {
 			times = append(times, t)
 		}
 	}
@@ -122,7 +119,6 @@ type countedBy struct {
 	zero   bool // Has samples while the count is zero.
 }
 
-// counters are the series of a pod.
 func (p pod) counters() []countedBy {
 	up := func(float64) float64 { return 1 }
 	if p.down {
@@ -143,11 +139,11 @@ func (p pod) counters() []countedBy {
 	return list
 }
 
-func (w *world) Counters(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
-	if err := w.trouble(string(selector)); err != nil {
+func (f *fixture) Counters(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
+	if err := f.recordQuery(string(selector)); err != nil {
 		return nil, err
 	}
-	if w.longest > 0 && end.Sub(start) > w.longest {
+	if f.longest > 0 && end.Sub(start) > f.longest {
 		return nil, &metrics.Error{Failure: metrics.AnswerTooLarge, Message: "too large"}
 	}
 	s, err := promql.ParseSelector(string(selector))
@@ -155,18 +151,18 @@ func (w *world) Counters(_ context.Context, selector v1alpha1.Selector, owners m
 		return nil, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
 	}
 	var all []metrics.Series
-	for i, p := range w.pods {
+	for i, p := range f.pods {
 		if !slices.Contains(owners.Names, p.name) && owners.Workload == "" || p.unscraped {
 			continue
 		}
 		for _, c := range p.counters() {
 			c.labels["pod"] = p.name
 			name := c.labels["__name__"]
-			if !s.Matches(c.labels) || name == "up" && w.noUp || name != "up" && p.down {
+			if !s.Matches(c.labels) || name == "up" && f.noUp || name != "up" && p.down {
 				continue
 			}
 			series := metrics.Series{Owner: p.name, Labels: c.labels}
-			for _, t := range w.scrapes(i, start, end) {
+			for _, t := range f.scrapes(i, start, end) {
 				if c.zero || c.count(t) > 0 {
 					series.Samples = append(series.Samples, metrics.Sample{Time: after(t), Value: c.count(t)})
 				}
@@ -179,30 +175,30 @@ func (w *world) Counters(_ context.Context, selector v1alpha1.Selector, owners m
 	return all, nil
 }
 
-func (w *world) Values(_ context.Context, _, query string, looks metrics.Looks) ([]metrics.Value, error) {
-	if err := w.trouble(query); err != nil {
+func (f *fixture) Values(_ context.Context, _, query string, points metrics.QueryRange) ([]metrics.Value, error) {
+	if err := f.recordQuery(query); err != nil {
 		return nil, err
 	}
-	values := make([]metrics.Value, looks.Count)
+	values := make([]metrics.Value, points.Count)
 	for i := range values {
-		at := looks.Start.Add(time.Duration(i) * looks.Step)
-		values[i] = w.value(at.Sub(begin).Seconds())
+		at := points.Start.Add(time.Duration(i) * points.Step)
+		values[i] = f.value(at.Sub(begin).Seconds())
 		values[i].Time = at
 	}
 	return values, nil
 }
 
-func (w *world) Histograms(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
-	if err := w.trouble(string(selector)); err != nil {
+func (f *fixture) Histograms(_ context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Histogram, error) {
+	if err := f.recordQuery(string(selector)); err != nil {
 		return nil, err
 	}
 	var all []metrics.Histogram
-	for i, p := range w.pods {
+	for i, p := range f.pods {
 		if !slices.Contains(owners.Names, p.name) || p.unscraped || p.down || len(p.times) == 0 || selector != "request_seconds" {
 			continue
 		}
 		h := metrics.Histogram{Owner: p.name, Labels: map[string]string{"__name__": "request_seconds", "pod": p.name}}
-		for _, t := range w.scrapes(i, start, end) {
+		for _, t := range f.scrapes(i, start, end) {
 			if d := p.distribution(t); d.Count > 0 {
 				h.Samples = append(h.Samples, d)
 			}
@@ -214,7 +210,7 @@ func (w *world) Histograms(_ context.Context, selector v1alpha1.Selector, owners
 	return all, nil
 }
 
-// distribution of how long the requests of a pod took. Buckets without any are left out.
+// distribution returns the pod's histogram sample at time t, without empty buckets.
 func (p pod) distribution(t float64) metrics.Distribution {
 	d := metrics.Distribution{Time: after(t), Count: p.served(t)}
 	below, share, lower := 0.0, 0.0, math.Inf(-1)
@@ -232,39 +228,36 @@ func (p pod) distribution(t float64) metrics.Distribution {
 	return d
 }
 
-func (w *world) RequestsByService(context.Context, string, []string, time.Time, time.Time) ([]metrics.Series, bool, error) {
+func (f *fixture) RequestsByService(context.Context, string, []string, time.Time, time.Time) ([]metrics.Series, bool, error) {
 	return nil, false, nil
 }
 
-// errorRate is a Ratio of the world's counters.
+// errorRate returns a Ratio metric for the fixture's counters.
 func errorRate(limit string) v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "error-rate", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{
 		Bad: `requests_total{code=~"5.."}`, Total: `requests_total`, MaxRatio: limit,
 	}}
 }
 
-// latency is a Condition on the world's value: bad above 0.5, in 3 of 5 looks,
-// one each 30 seconds.
+// latency returns a Condition that fails if 3 of 5 values, 30 seconds apart, are above 0.5.
 func latency() v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "latency", Type: v1alpha1.MetricCondition, Condition: &v1alpha1.ConditionMetric{
 		Query: `p99{pod=~"{{canaryPods}}"}`, FailWhen: v1alpha1.Limit{Operator: v1alpha1.GreaterThan, Value: "0.5"},
 	}}
 }
 
-// template holds metrics.
 func template(list ...v1alpha1.Metric) metrics.Template {
 	return metrics.Template{Ref: "AnalysisTemplate/golden", Spec: v1alpha1.AnalysisTemplateSpec{Metrics: list}}
 }
 
-// request is a look at the pods of the world that are called canary-*, at a
-// number of seconds after the beginning, when the canary was first exposed.
-func (w *world) request(seconds float64, templates ...metrics.Template) metrics.Request {
-	w.now = seconds
+// request returns a request at the given seconds after begin. Pods whose names start with "c" are the canary.
+func (f *fixture) request(seconds float64, templates ...metrics.Template) metrics.Request {
+	f.now = seconds
 	r := metrics.Request{
 		Namespace: "shop", Workload: "web", Release: 7, StableRevision: "a1", CanaryRevision: "w2",
 		Start: begin, StepStart: begin, Now: after(seconds), Templates: templates,
 	}
-	for _, p := range w.pods {
+	for _, p := range f.pods {
 		switch {
 		case p.born > seconds || p.listed > seconds:
 		case p.name[0] == 'c':
@@ -276,20 +269,19 @@ func (w *world) request(seconds float64, templates ...metrics.Template) metrics.
 	return r
 }
 
-// evaluator of the world.
-func (w *world) evaluator() *Evaluator {
-	return New(func(context.Context, string) (metrics.Source, error) { return w, nil })
+func (f *fixture) evaluator() *Evaluator {
+	return New(func(context.Context, string) (metrics.Source, error) { return f, nil })
 }
 
-// checkVerdict of a release in its first step, for which the verdict on both is the same.
-func checkVerdict(t *testing.T, reason string, got metrics.Verdict, value v1alpha1.VerdictValue, word, message string) {
+// checkVerdict checks a verdict in the first step, where the release and step verdicts are equal.
+func checkVerdict(t *testing.T, reason string, got metrics.Verdict, value v1alpha1.VerdictValue, wantReason, message string) {
 	t.Helper()
-	if got.Value != value || got.Step != value || got.Reason != word || !strings.Contains(got.Message, message) {
-		t.Errorf("%s: got %s, step %s, %s %q, want %s, %s %q", reason, got.Value, got.Step, got.Reason, got.Message, value, word, message)
+	if got.Value != value || got.Step != value || got.Reason != wantReason || !strings.Contains(got.Message, message) {
+		t.Errorf("%s: got %s, step %s, %s %q, want %s, %s %q", reason, got.Value, got.Step, got.Reason, got.Message, value, wantReason, message)
 	}
 }
 
-// checkSeen of the versions in the only metric, unless nothing is said of one.
+// checkSeen checks the displayed counts of the first metric. Empty expectations are skipped.
 func checkSeen(t *testing.T, reason string, got metrics.Verdict, canary, stable string) {
 	t.Helper()
 	if m := got.Metrics[0]; canary != "" && m.Canary != canary || stable != "" && m.Stable != stable {

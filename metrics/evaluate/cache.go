@@ -1,0 +1,98 @@
+package evaluate
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// cacheTTL is how long an unused cache entry is kept.
+const cacheTTL = 10 * time.Minute
+
+// cache keeps counts between evaluations.
+type cache struct {
+	mutex   sync.Mutex
+	entries map[cacheKey]*cacheEntry
+}
+
+// cacheKey identifies the counts of one measure, version, release and source.
+type cacheKey struct {
+	namespace, workload, revision string
+	release                       int64
+	start                         time.Time
+	warmUp                        time.Duration
+	source                        metrics.Source
+	// query identifies the measure and the selected pods or Services.
+	query string
+	of    tally.Version
+}
+
+// cacheEntry holds the cached results for one key. Only one evaluation at a time may use it.
+type cacheEntry struct {
+	mutex   sync.Mutex
+	history *tally.History
+	// past holds the stable pods' pre-release counts. It is nil until they have been read.
+	past *tally.Past
+	// reading tracks an unfinished read of past.
+	reading *tally.PastReading
+	// pods names the pods of a replaced stable version. It is nil until they are found.
+	pods []string
+	// bounds holds the latency thresholds, once chosen, and buckets the histogram they came from.
+	bounds  []float64
+	buckets map[float64]float64
+	// levels holds the pods' gauge levels by comparison time.
+	levels map[time.Time][]float64
+	// isIdle is true if the workload was nearly idle before the release, and nil if that is not known yet.
+	isIdle *bool
+	// searched is how far back the search for isIdle has gone. It is zero before the first search.
+	searched time.Time
+	// verified is true once the selector of bad events is known to be correct. checkedAt is the last check.
+	verified  bool
+	checkedAt time.Time
+	// why is the cause of missing data found by the last check, if any.
+	why string
+	// used is guarded by the cache's mutex.
+	used time.Time
+}
+
+// get returns the entry for k, creating it if necessary. It also evicts unused entries.
+func (m *cache) get(k cacheKey, now time.Time) *cacheEntry {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	for other, old := range m.entries {
+		if now.Sub(old.used) > cacheTTL {
+			delete(m.entries, other)
+		}
+	}
+	r, ok := m.entries[k]
+	if !ok {
+		r = &cacheEntry{}
+		m.entries[k] = r
+	}
+	r.used = now
+	return r
+}
+
+// count updates the cached history, or starts a new one, and returns its counts. sourceNewest is the
+// time of the newest sample that the source is known to have for other owners.
+func (r *cacheEntry) count(ctx context.Context, p tally.VersionSelector, ask tally.CounterQuery, request metrics.Request, sourceNewest time.Time) (tally.Counted, error) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.history == nil || request.Now.Before(r.history.Until) {
+		r.history = p.History(request.Start, request.WarmUp)
+	}
+	r.history.Heard = tally.Later(r.history.Heard, sourceNewest)
+	return r.history.Count(ctx, ask, p.Names, request.Now)
+}
+
+// noteSourceNewest records the time of the source's newest sample, for owners that have no counters.
+func (r *cacheEntry) noteSourceNewest(newest time.Time) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.history != nil {
+		r.history.Heard = tally.Later(r.history.Heard, newest)
+	}
+}

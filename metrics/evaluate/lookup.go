@@ -1,0 +1,247 @@
+package evaluate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/util/strutil"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// seriesLookup looks up the series of a set of pods in a time range, to diagnose missing data.
+type seriesLookup struct {
+	source   metrics.Source
+	owners   metrics.Owners
+	from, to time.Time
+	// workload is the Deployment of the pods, if owners lists them by name.
+	workload string
+	// isUnscraped is true if the source has no sign that the pods run.
+	isUnscraped bool
+}
+
+// lookupRange is how far back an evaluation looks up series.
+const lookupRange = 5 * time.Minute
+
+// labels returns the label sets of the series that match selector.
+func (s seriesLookup) labels(ctx context.Context, selector promql.Selector) ([]map[string]string, error) {
+	series, err := s.source.Counters(ctx, v1alpha1.Selector(selector.String()), s.owners, s.from, s.to)
+	found := make([]map[string]string, len(series))
+	for i := range series {
+		found[i] = series[i].Labels
+	}
+	return found, err //nolint:wrapcheck // Source errors already describe the query.
+}
+
+// explainNoSeries explains why a selector matches no series of the pods, and suggests a fix. It returns "" if the
+// selector matches. sure is false if matching series may still appear.
+func (s seriesLookup) explainNoSeries(ctx context.Context, selector promql.Selector, histogram bool) (why string, sure bool, err error) {
+	find := s.labels
+	if histogram {
+		find = s.histograms
+	}
+	if found, err := find(ctx, selector); err != nil || len(found) > 0 {
+		return "", false, err
+	}
+	named, err := find(ctx, selector.Bare())
+	if err != nil {
+		return "", false, err
+	}
+	if len(named) > 0 {
+		if why := selector.Unmet(promql.Describe(named)); why != "" {
+			return why, true, nil
+		}
+		return fmt.Sprintf("no series matches %s, though there are some of %s: are the labels right?", selector, selector.Name()), false, nil
+	}
+	names, err := s.names(ctx)
+	if err != nil {
+		return "", false, err
+	}
+	if why := otherForm(selector, names, histogram); why != "" {
+		return why, true, nil
+	}
+	unlabeled, sure := s.unlabeled(ctx, selector)
+	text := fmt.Sprintf("the pods are scraped, but have no series %s: ", selector)
+	like := mostSimilar(selector.Name(), names, histogram)
+	isLikelyTypo := like != "" && (isTypo(selector.Name(), like) || escaped(selector.Name()) == escaped(like))
+	switch {
+	case sure:
+		return unlabeled, true, nil
+	case isLikelyTypo || like != "" && !s.isUnscraped:
+		return text + "is it " + selector.Bare().Named(like).String() + "?", isLikelyTypo, nil
+	case isOnlyTargetInfo(names):
+		return notPromoted, false, nil
+	case unlabeled != "" || s.isUnscraped:
+		return unlabeled, false, nil
+	}
+	return text + "is the name right?", false, nil
+}
+
+// histograms returns the label sets of the histograms that match selector.
+func (s seriesLookup) histograms(ctx context.Context, selector promql.Selector) ([]map[string]string, error) {
+	histograms, err := s.source.Histograms(ctx, v1alpha1.Selector(selector.String()), s.owners, s.from, s.to)
+	found := make([]map[string]string, len(histograms))
+	for i := range histograms {
+		found[i] = histograms[i].Labels
+	}
+	return found, err //nolint:wrapcheck // Source errors already describe the query.
+}
+
+// names returns the pods' metric names, or nil if the source cannot list them.
+func (s seriesLookup) names(ctx context.Context) ([]string, error) {
+	lister, ok := s.source.(metrics.NameLister)
+	if !ok {
+		return nil, nil
+	}
+	return lister.Names(ctx, s.owners, s.to) //nolint:wrapcheck // Source errors already describe the query.
+}
+
+// diagnosisInterval is the minimum interval between diagnostic queries for a metric.
+const diagnosisInterval = time.Minute
+
+// unlessMistyped returns o, or NoData if a selector of bad events is mistyped. A selector that merely
+// has no series is normal for a service that has never failed.
+func (e *evaluation) unlessMistyped(ctx context.Context, source metrics.Source, m measure, o outcome, versions ...tally.Counted) (outcome, error) {
+	if m.By != nil || o.value == v1alpha1.VerdictNoData {
+		return o, nil
+	}
+	total := promql.Metric{}
+	for _, v := range versions {
+		total.Add(v.Metric)
+	}
+	for _, bad := range m.Bad {
+		why := ""
+		if m.Within(bad) {
+			why = checkLabels(bad, m.Total, total)
+		} else {
+			why = e.checkSeparateBad(ctx, source, m, bad)
+		}
+		if why != "" {
+			return e.noData(metrics.NoSeries, m.badField()+": "+why, time.Time{}), nil
+		}
+	}
+	return o, nil
+}
+
+// checkLabels explains why a selector of bad events does not fit the labels of its metric, or returns "".
+func checkLabels(bad promql.Selector, total []promql.Selector, metric promql.Metric) string {
+	if len(metric) == 0 {
+		return "" // There are no series to check against.
+	}
+	if why := bad.Unmet(metric); why != "" {
+		return why
+	}
+	for _, t := range total {
+		if t.Name() == bad.Name() {
+			return bad.Idle(t, metric)
+		}
+	}
+	return ""
+}
+
+// checkSeparateBad checks the selector of bad events that have their own metric. The checks stop once the metric
+// has series and the selector fits them.
+func (e *evaluation) checkSeparateBad(ctx context.Context, source metrics.Source, m measure, bad promql.Selector) string {
+	r := e.cacheEntry(source, m, e.versionSelector(m, tally.Canary))
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.verified || e.request.Now.Sub(r.checkedAt) < diagnosisInterval {
+		return ""
+	}
+	why, known, err := e.lookupFor(source, tally.Stable, tally.Canary).findCounterTypo(ctx, bad, m.Total)
+	if err != nil {
+		// A failed typo check must not halt a release, because not every source supports these queries.
+		r.checkedAt = e.request.Now
+		return ""
+	}
+	if why == "" {
+		r.verified, r.checkedAt = known, e.request.Now
+	}
+	return why
+}
+
+// findTypo describes a typo in a selector of bad events, or returns "". known is true if the metric has
+// series to check the selector against.
+func (s seriesLookup) findTypo(ctx context.Context, bad promql.Selector, total []promql.Selector) (why string, known bool, err error) {
+	named, err := s.labels(ctx, bad.Bare())
+	if err != nil {
+		return "", false, err
+	}
+	if len(named) == 0 {
+		why, err = s.suggestName(ctx, bad.Name(), total)
+		return why, false, err
+	}
+	return checkLabels(bad, total, promql.Describe(named)), true, nil
+}
+
+// suggestName suggests an existing metric whose name nearly equals name, or returns "". The lack of series
+// alone is no error, because a failure counter may not exist before the first failure.
+func (s seriesLookup) suggestName(ctx context.Context, name string, total []promql.Selector) (string, error) {
+	names, err := s.names(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, t := range total {
+		names = append(names, t.Name())
+	}
+	for _, other := range names {
+		if isTypo(name, other) || name != other && escaped(name) == escaped(other) {
+			return fmt.Sprintf("the source has no series %s: is it %s?", name, other), nil
+		}
+	}
+	return "", nil
+}
+
+// isTypo reports whether two names differ by one missing letter or one transposition. Substitutions do
+// not count, because names such as "get" and "set" may both be valid.
+func isTypo(a, b string) bool {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	at := 0
+	for at < len(a) && a[at] == b[at] {
+		at++
+	}
+	switch {
+	case len(a)+1 == len(b):
+		return a[at:] == b[at+1:] && (b[at] < '0' || b[at] > '9')
+	case len(a) == len(b) && at+1 < len(a):
+		return a[at] == b[at+1] && a[at+1] == b[at] && a[at+2:] == b[at+2:]
+	}
+	return false
+}
+
+// minSimilarity is the lowest score at which a name is suggested.
+const minSimilarity = 0.9
+
+// mostSimilar returns the name most similar to name, or "". For a histogram, it ignores the classic suffixes.
+func mostSimilar(name string, names []string, histogram bool) string {
+	matcher := strutil.NewJaroWinklerMatcher(escaped(name))
+	best, found := minSimilarity, ""
+	for _, other := range names {
+		if histogram {
+			for _, suffix := range []string{"_bucket", "_count", "_sum"} {
+				other = strings.TrimSuffix(other, suffix)
+			}
+		}
+		if score := matcher.Score(escaped(other)); score > best && other != name {
+			best, found = score, other
+		}
+	}
+	return found
+}
+
+// lookupFor returns a seriesLookup for a subset of the pods of each given version.
+func (e *evaluation) lookupFor(source metrics.Source, versions ...tally.Version) seriesLookup {
+	s := seriesLookup{source: source, owners: metrics.Owners{Namespace: e.request.Namespace}, from: e.request.Now.Add(-lookupRange), to: e.request.Now, workload: e.request.Workload}
+	for _, v := range versions {
+		s.owners.Names = slices.Concat(s.owners.Names, e.versionSelector(measure{}, v).Some(pastPods).Names)
+	}
+	return s
+}

@@ -1,0 +1,148 @@
+package evaluate
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+)
+
+// nameLister is a fixture that implements metrics.NameLister.
+type nameLister struct{ *fixture }
+
+func (s nameLister) Names(context.Context, metrics.Owners, time.Time) ([]string, error) {
+	return []string{"failures_total", "request_seconds_bucket", "requests_total", "up"}, nil
+}
+
+// TestMistyped checks that a typo in a selector results in NoData with a suggested fix, while a service
+// without errors passes.
+func TestMistyped(t *testing.T) {
+	cases := map[string]struct {
+		reason, bad, total, limit string
+		value                     v1alpha1.VerdictValue
+		message                   string
+	}{
+		"Healthy":         {reason: "nothing has failed", bad: `requests_total{code=~"5.."}`, total: "requests_total", value: pass},
+		"HealthyLimit":    {reason: "nor with a limit", bad: `requests_total{code=~"5.."}`, total: "requests_total", limit: "1%", value: pass},
+		"HealthyLabel":    {reason: "nor by a label that only failures have", bad: `requests_total{error!=""}`, total: "requests_total", value: pass},
+		"HealthySeparate": {reason: "nor by a counter of its own, which comes with the first failure", bad: "panics_total", total: "requests_total", value: pass},
+		"Total":           {reason: "a letter is missing", bad: `request_total{code=~"5.."}`, total: "request_total", value: noData, message: "error-rate: the pods are scraped, but have no series request_total: is it requests_total?"},
+		"TotalLimit":      {reason: "with a limit, too", bad: `request_total{code=~"5.."}`, total: "request_total", limit: "1%", value: noData, message: "is it requests_total?"},
+		"TotalLabel":      {reason: "all requests are selected by a label that there is not", bad: `requests_total{app="web",code=~"5.."}`, total: `requests_total{app="web"}`, value: noData, message: "no series of requests_total has the label app"},
+		"Bad":             {reason: "it is missing in one of two selectors", bad: `request_total{code=~"5.."}`, total: "requests_total", value: noData, message: "bad: the source has no series request_total: is it requests_total?"},
+		"BadSeparate":     {reason: "or in the name of another counter", bad: "failure_total", total: "requests_total", value: noData, message: "bad: the source has no series failure_total: is it failures_total?"},
+		"Label":           {reason: "the label has another name", bad: `requests_total{status=~"5.."}`, total: "requests_total", value: noData, message: `bad: no series of requests_total has the label status: write code=~"5.."`},
+		"LabelLimit":      {reason: "with a limit, too", bad: `requests_total{status=~"5.."}`, total: "requests_total", limit: "1%", value: noData, message: `write code=~"5.."`},
+		"LabelNot":        {reason: "so that every request is a bad one, of both versions", bad: `requests_total{status!~"2.."}`, total: "requests_total", value: noData, message: `write code!~"2.."`},
+		"LabelSeparate":   {reason: "the label of another counter", bad: `failures_total{status="500"}`, total: "requests_total", value: noData, message: "no series of failures_total has the label status"},
+		"Equal":           {reason: "a pattern behind an equals sign", bad: `requests_total{code="5.."}`, total: "requests_total", value: noData, message: `bad: no series of requests_total can match code="5..": write code=~"5.."`},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			f := &fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0), steady("canary-1", 0, 10, 0))}
+			m := errorRate(tc.limit)
+			m.Ratio.Bad, m.Ratio.Total = v1alpha1.Selector(tc.bad), v1alpha1.Selector(tc.total)
+			e := New(func(context.Context, string) (metrics.Source, error) { return nameLister{f}, nil })
+			got, err := e.Evaluate(t.Context(), f.request(600, template(m)))
+			if err != nil || got.Value != tc.value || got.Step != tc.value || !strings.Contains(got.Message, tc.message) {
+				t.Errorf("%s: got %s, step %s, %q, %v, want %s %q", tc.reason, got.Value, got.Step, got.Message, err, tc.value, tc.message)
+			}
+		})
+	}
+}
+
+// TestWork checks that an idle, unrouted canary is inconclusive, and that a busy canary's share is reported.
+func TestWork(t *testing.T) {
+	some := func(busy, idlers int) (pods []pod) {
+		pods = fleet(busy, -4000, 10, 0)
+		for i := range idlers {
+			pods = append(pods, idle("stable-idle-"+string(rune('a'+i))))
+		}
+		return pods
+	}
+	gone := fleet(6, -4000, 10, 0)
+	for i := range gone[:4] {
+		gone[i].gone = 100
+	}
+	cases := map[string]struct {
+		reason string
+		stable []pod
+		want   bool
+	}{
+		"All":      {"a queue has no partition left for it", some(4, 0), true},
+		"Half":     {"nor for half of the others", some(2, 2), true},
+		"Few":      {"most others are idle, too", some(1, 2), false},
+		"None":     {"all pods are idle", some(0, 4), false},
+		"One":      {"the only other pod keeps all callers", some(1, 0), true},
+		"Leader":   {"one of two leads", some(1, 1), false},
+		"ScaledIn": {"pods that are gone have no work", gone, true},
+	}
+	for name, tc := range cases {
+		for _, limit := range []string{"", "1%"} {
+			f := &fixture{scrape: 15, pods: withPods(tc.stable, idle("canary-1"))}
+			for i := range f.pods {
+				if f.pods[i].name[0] == 's' {
+					f.pods[i].born = -4000
+				}
+			}
+			got, err := f.evaluator().Evaluate(t.Context(), f.request(600, template(errorRate(limit))))
+			if err != nil || (got.Reason == ReasonNoWork) != tc.want || got.Value != inconclusive && name != "None" {
+				t.Errorf("%s, limit %q: %s: got %s, %s %q, %v", name, limit, tc.reason, got.Value, got.Reason, got.Message, err)
+			}
+			if tc.want && (!got.SoonestPass.IsZero() || !got.PassAt.IsZero()) {
+				t.Errorf("%s: a pass is expected at %s", name, got.PassAt)
+			}
+		}
+	}
+
+	f := &fixture{scrape: 15, pods: withPods(fleet(9, -4000, 10, 0), steady("canary-1", 0, 10, 0))}
+	for _, services := range [][]string{nil, {"web-canary"}} {
+		r := f.request(600, template(errorRate("")))
+		r.CanaryServices = services
+		got, err := f.evaluator().Evaluate(t.Context(), r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		share := got.Work.Canary / got.Work.Total
+		if routed := len(services) > 0; routed && got.Work.Total > 0 || !routed && !(share > 0.09 && share < 0.11) {
+			t.Errorf("the canary has a tenth of the work, where no route says how much: got %+v, routed %t", got.Work, routed)
+		}
+	}
+}
+
+// TestMatchBothServices checks that matchers on the stable Service are extended to the canary Service.
+func TestMatchBothServices(t *testing.T) {
+	for text, want := range map[string]string{
+		`r{job="web",code="1"}`: `r{job=~"web|web-canary",code="1"}`, `r{service=~"web|api"}`: `r{service=~"web|api|web-canary"}`,
+		`r{job=~"web.*"}`: `r{job=~"web.*"}`, `r{job="api"}`: `r{job="api"}`, `r{job!="web"}`: `r{job!="web"}`, `r{app="web"}`: `r{app="web"}`,
+	} {
+		parsed, err := parseSelectors([]v1alpha1.Selector{v1alpha1.Selector(text)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		eval := &evaluation{request: metrics.Request{StableServices: []string{"web"}, CanaryServices: []string{"web-canary"}}}
+		if got := eval.matchBothServices(parsed, nil)[0].String(); got != want || parsed[0].String() != text {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+// TestIsTypo checks that typos are distinguished from intentionally similar names.
+func TestIsTypo(t *testing.T) {
+	for names, want := range map[[2]string]bool{
+		{"http_request_total", "http_requests_total"}: true, {"http_requests_total", "http_reqeusts_total"}: true, {"errors_total", "errors_totl"}: true,
+		{"a_get_total", "a_set_total"}: false, {"http_4xx_total", "http_5xx_total"}: false, {"queue_1_total", "queue_12_total"}: false,
+		{"a_total", "a_total"}: false, {"a_total", "b_errors"}: false, {"", ""}: false,
+	} {
+		for range 2 {
+			if got := isTypo(names[0], names[1]); got != want {
+				t.Errorf("%q: got %t, want %t", names, got, want)
+			}
+			slices.Reverse(names[:])
+		}
+	}
+}

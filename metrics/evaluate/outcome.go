@@ -1,0 +1,179 @@
+package evaluate
+
+import (
+	"math"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// comparisonOutcome converts the result of an experiment to an outcome.
+func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stable tally.Counted) (outcome, error) {
+	worst := i.Worst()
+	c.tolerated = i.baseline.Margin(worst)
+	if bad, total := canary.Of(worst).Since(e.request.Start); bad > total && !c.PerTime {
+		return outcome{}, contradiction(bad, total)
+	}
+	warm, control := i.Seen()
+	seen, step := sides{canary: warm[worst], stable: control[worst]}, sidesOf(canary, stable, worst, e.request.StepStart)
+	o := outcome{step: i.Verdict(), newest: canary.Newest, next: e.request.Now.Add(pollInterval(canary.Interval))}
+	if i.isAlone(len(i.all) - 1) {
+		seen.stable, seen.isPast = i.Before(worst), true
+		step.stable, step.isPast = seen.stable, true
+	}
+	decline := i.Decline()
+	if decline != nil {
+		o.excess, o.mayBeChance = decline.Excess(), !decline.IsProven
+	}
+	switch fatal := i.FatalDecline(); {
+	case fatal != nil:
+		seen = sides{canary: fatal.Canary, stable: fatal.Before, isPast: true}
+		o.reason, o.message = ReasonWorseThanBefore, c.declineText(fatal)
+	case o.step == v1alpha1.VerdictFail:
+		o.excess = 0 // The canary failed against a concurrent control, not against history.
+		seen = sidesOf(canary, stable, worst, e.request.Start)
+		o.reason = ReasonWorseThanStable
+		o.message = c.worseText(worst, seen, e.ratioLowerBound(c, i, worst), canary.Culprits[worst])
+	case decline != nil:
+		seen = sides{canary: decline.Canary, stable: decline.Before, isPast: true}
+		o.reason, o.message = ReasonNotProven, c.declineText(decline)
+	case i.Burst() > 0:
+		o.excess, o.mayBeChance = i.Burst(), true
+		o.reason, o.message = ReasonNotProven, "a pod has "+percent(i.Burst())+" bad just now, which may be a burst as stable pods have them"
+	case o.step == v1alpha1.VerdictPass:
+		o.reason, o.message = ReasonMetricsPassed, c.seenText(worst, seen)
+	case o.step == v1alpha1.VerdictInconclusive:
+		seen = step
+		o.reason, o.message = e.tooFew(c, step.canary, o.newest)
+	case i.lacksPast && (!e.isStepNew() || c.Kind().IsSevere(step.canary, e.alpha)):
+		seen, o.step, o.reason = step, v1alpha1.VerdictInconclusive, ReasonNoControl
+		o.message = "the stable version has no past to compare with, because it had too few events"
+		if c.Kind().IsSevere(step.canary, e.alpha) { // This may be normal for the service, but a user has to confirm it.
+			o.excess, o.mayBeChance = step.canary.Bad/step.canary.Total, true
+			o.message = c.sideText(step.canary, " bad") + ", and " + o.message
+		}
+	case step.stable.Total == 0 && !e.isStepNew():
+		o.step, o.reason = v1alpha1.VerdictInconclusive, ReasonNoControl
+		o.message = "the stable version has counted nothing in this step, so there is nothing to compare with"
+	default:
+		o.reason, o.message = ReasonNotProven, c.seenText(worst, seen)+c.unsureText(seen, i.Suspected())
+	}
+	if o.step != v1alpha1.VerdictFail {
+		o.message += outliersText(pick(i.each.Names, i.Outliers())) + burstsText(i.InBursts())
+	}
+	o.needsSecondPod = i.IsSinglePodFailure() || e.request.Now.Sub(e.stepStart()) >= judge.StallTime && i.IsStalled()
+	o.passAt, o.soonest = e.estimatePass(i, step)
+	o.value, o.canary, o.stable = o.step, c.fraction(seen.canary), c.fraction(seen.stable)
+	if seen.isPast {
+		o.stable += before
+	}
+	if seen.canary.Total > 0 {
+		o.message += c.noBadSeriesNote(canary, stable)
+	}
+	return o, nil
+}
+
+// sides holds the event counts of both versions.
+type sides struct {
+	canary, stable judge.Counts
+	// isPast is true if the stable counts are from before the canary had all traffic.
+	isPast bool
+}
+
+// sidesOf returns both versions' counts at a threshold since the given time.
+func sidesOf(canary, stable tally.Counted, threshold int, since time.Time) sides {
+	of := func(version tally.Counted) judge.Counts {
+		bad, total := version.Of(threshold).Since(since)
+		return judge.Counts{Bad: bad, Total: total}
+	}
+	return sides{canary: of(canary), stable: of(stable)}
+}
+
+// estimatePass returns the expected and the earliest time of a pass. Both are zero after a Pass or Fail, and
+// if the canary looks worse, because more requests alone would not make it pass.
+func (e *evaluation) estimatePass(i experiment, step sides) (passAt, soonest time.Time) {
+	if v := i.Verdict(); v == v1alpha1.VerdictFail || v == v1alpha1.VerdictPass || i.Suspected() {
+		return time.Time{}, time.Time{}
+	}
+	passAt = e.passAt(i, i.PassAfter(), step)
+	return passAt, tally.Earlier(passAt, e.passAt(i, i.AlikeAfter(), step))
+}
+
+// passAt returns the expected time of a pass that needs the given number of windows.
+func (e *evaluation) passAt(i experiment, windows float64, step sides) time.Time {
+	isNew := (i.Counted()-1)*float64(i.baseline.step) < float64(minStepAge)
+	switch {
+	case step.stable.Total == 0 || step.canary.Total == 0 && !isNew:
+		return e.atStepAgeTimes(math.Inf(1))
+	case isNew:
+		return time.Time{}
+	case math.IsInf(windows, 1) && step.canary.Total < judge.MinTotal:
+		return e.minTotalTime(step.canary.Total)
+	case math.IsInf(windows, 1):
+		return time.Time{}
+	}
+	return e.request.Start.Add(time.Duration((float64(i.first) + windows) * float64(i.baseline.step)))
+}
+
+// minTotalTime estimates when a step with total events so far will have judge.MinTotal events. Before then, a
+// few bad events do not rule out a pass.
+func (e *evaluation) minTotalTime(total float64) time.Time {
+	return e.atStepAgeTimes(judge.MinTotal / total)
+}
+
+// isStepNew reports whether the step is too new to estimate its traffic.
+func (e *evaluation) isStepNew() bool { return e.request.Now.Sub(e.stepStart()) < minStepAge }
+
+// atStepAgeTimes returns when the step will reach the given multiple of its current age, or zero if it is too new.
+func (e *evaluation) atStepAgeTimes(times float64) time.Time {
+	if e.isStepNew() {
+		return time.Time{}
+	}
+	begin := e.stepStart()
+	if far := float64(e.request.Now.Sub(begin)) * times; far < float64(metrics.Never(begin).Sub(begin)) {
+		return begin.Add(time.Duration(far))
+	}
+	return metrics.Never(e.request.Now)
+}
+
+// minStepAge is how long a step must run before its traffic can be estimated.
+const minStepAge = time.Minute
+
+// passMargin returns the non-inferiority margin for this step. A lower next weight gives a wider margin.
+func (e *evaluation) passMargin(b baseline) judge.Margin {
+	next := 1.0
+	if e.request.NextWeight > 0 {
+		next = float64(e.request.NextWeight) / float64(v1alpha1.FullWeight)
+	}
+	return judge.Passing(b.rate, next)
+}
+
+// ratioLowerBound returns a lower confidence bound on the canary-to-stable ratio at a threshold.
+func (e *evaluation) ratioLowerBound(c comparison, i experiment, threshold int) float64 {
+	c.Bounds = nil
+	only := func(rows [][]judge.Counts) (one [][]judge.Counts) {
+		for _, row := range rows {
+			one = append(one, row[threshold:threshold+1])
+		}
+		return one
+	}
+	control := i.baseline.Control
+	control.Usual = pick(control.Usual, []int{threshold})
+	again := experiment{all: only(i.all), warm: only(i.warm), stable: only(i.stable), pods: i.pods}
+	low, high := math.Log(control.Margin(0).Relative), math.Log(maxRatio)
+	for range 10 {
+		middle := (low + high) / 2
+		control.Tolerated.Relative = math.Exp(middle)
+		again.Experiment = e.testConfig(c, control).Begin()
+		again.addWindows(control.Tolerated)
+		if again.Verdict() == v1alpha1.VerdictFail {
+			low = middle
+		} else {
+			high = middle
+		}
+	}
+	return math.Exp(low)
+}

@@ -1,0 +1,131 @@
+package evaluate
+
+import (
+	"context"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// EmptyMetric describes a metric that matches no series of a workload's pods.
+type EmptyMetric struct {
+	// Metric is the metric's name. Why describes the problem and suggests a fix.
+	Metric, Why string
+	// Sure is true if the metric can never match. Otherwise the workload may just have had no events yet.
+	Sure bool
+}
+
+// Preflight checks a template against a workload's current pods. It returns the first metric that would
+// have no data in a release, or nil. known is false if the source has neither scraped the pods nor any
+// series that explains why.
+func Preflight(ctx context.Context, source metrics.Source, template metrics.Template, namespace, workload string, now time.Time) (empty *EmptyMetric, known bool, err error) {
+	s := seriesLookup{source: forTemplate(source, template), owners: metrics.Owners{Namespace: namespace, Workload: workload}, from: now.Add(-boundsWithin), to: now}
+	up, err := promql.ParseSelector("up")
+	if err != nil {
+		return nil, false, err //nolint:wrapcheck // The selector is a constant.
+	}
+	scraped, err := s.labels(ctx, up)
+	if err != nil {
+		return nil, false, err
+	}
+	s.isUnscraped = len(scraped) == 0
+	for _, m := range template.Spec.Metrics {
+		why, sure, err := s.checkMetric(ctx, template, m)
+		if err != nil && !tally.TooLarge(err) { // An oversized response shows that the series exist.
+			return nil, false, err
+		}
+		if why != "" {
+			return &EmptyMetric{Metric: m.Name, Why: why, Sure: sure}, true, nil
+		}
+	}
+	return nil, !s.isUnscraped, nil
+}
+
+// checkMetric explains why a metric has no data, or returns "". It leaves parse errors to Validate.
+func (s seriesLookup) checkMetric(ctx context.Context, template metrics.Template, m v1alpha1.Metric) (why string, sure bool, err error) {
+	switch {
+	case m.Ratio != nil && m.Ratio.Signal == "":
+		return s.checkRatio(ctx, *m.Ratio)
+	case m.Latency != nil && m.Latency.Signal == "":
+		return s.checkSelectorText(ctx, m.Latency.Histogram, true)
+	case m.Gauge != nil:
+		return s.checkGauge(ctx, *m.Gauge)
+	case m.Count != nil:
+		return s.checkCount(ctx, *m.Count)
+	case m.Condition != nil:
+		return s.findQueryTypo(ctx, s.expanded(template, m.Condition.Query))
+	}
+	return "", false, nil
+}
+
+func (s seriesLookup) checkRatio(ctx context.Context, m v1alpha1.RatioMetric) (why string, sure bool, err error) {
+	test, err := parseRatio([]v1alpha1.Selector{m.Bad}, []v1alpha1.Selector{m.Total}, "")
+	if err != nil {
+		return "", false, nil //nolint:nilerr // Validate reports this error.
+	}
+	if why, sure, err := s.explainNoSeries(ctx, test.Total[0], false); why != "" || err != nil {
+		return why, sure, err
+	}
+	why, _, err = s.findTypo(ctx, test.Bad[0], test.Total)
+	return why, true, err
+}
+
+func (s seriesLookup) checkGauge(ctx context.Context, m v1alpha1.GaugeMetric) (why string, sure bool, err error) {
+	selector, err := promql.ParseSelector(string(m.Value))
+	if err != nil {
+		return "", false, nil //nolint:nilerr // Validate reports this error.
+	}
+	series, err := s.source.Counters(ctx, m.Value, s.owners, s.from, s.to)
+	if err != nil || len(series) > 0 {
+		return notGauge(selector, series), true, err
+	}
+	return s.explainNoSeries(ctx, selector, false)
+}
+
+// checkCount only checks for typos, because the counter may have no series before its first event.
+func (s seriesLookup) checkCount(ctx context.Context, m v1alpha1.CountMetric) (why string, sure bool, err error) {
+	selector, err := promql.ParseSelector(string(m.Events))
+	if err != nil {
+		return "", false, nil //nolint:nilerr // Validate reports this error.
+	}
+	why, _, err = s.findCounterTypo(ctx, selector, nil)
+	return why, true, err
+}
+
+// expanded expands the placeholders of a query for the workload's pods. It returns "" on error.
+func (s seriesLookup) expanded(template metrics.Template, query string) string {
+	values, err := arguments(template.Spec.Parameters, template.Args)
+	if err != nil {
+		return ""
+	}
+	values["namespace"], values["workload"] = s.owners.Namespace, s.owners.Workload
+	values["canaryPods"] = promql.PodsOf(s.owners.Workload)
+	values["stablePods"] = values["canaryPods"]
+	if query, err = promql.Expand(query, values); err != nil {
+		return ""
+	}
+	return query
+}
+
+// checkSelectorText is like explainNoSeries, but takes an unparsed selector.
+func (s seriesLookup) checkSelectorText(ctx context.Context, text v1alpha1.Selector, histogram bool) (why string, sure bool, err error) {
+	selector, err := promql.ParseSelector(string(text))
+	if err != nil {
+		return "", false, nil //nolint:nilerr // Validate reports this error.
+	}
+	return s.explainNoSeries(ctx, selector, histogram)
+}
+
+// findQueryTypo describes the first mistyped selector in a query, or returns "". A selector without
+// series is acceptable, because the query may read metrics that the pods do not export.
+func (s seriesLookup) findQueryTypo(ctx context.Context, query string) (why string, sure bool, err error) {
+	for _, selector := range promql.Selectors(query) {
+		if why, _, err := s.findTypo(ctx, selector, nil); why != "" || err != nil {
+			return why, true, err
+		}
+	}
+	return "", false, nil
+}
