@@ -17,13 +17,13 @@ import (
 
 // NamespaceProblem explains why a namespace may not use a MetricSource, or returns "". It reads the
 // Namespace only if the source has a namespaceSelector.
-func NamespaceProblem(ctx context.Context, reader client.Reader, source *v1alpha1.MetricSource, namespace string) (wrong string, err error) {
+func NamespaceProblem(ctx context.Context, reader client.Reader, source *v1alpha1.MetricSource, namespace string) (problem string, err error) {
 	if source.Spec.NamespaceSelector == nil {
 		return "", nil
 	}
-	selector, wrong := namespaceSelector(source)
-	if wrong != "" {
-		return wrong, nil
+	selector, problem := namespaceSelector(source)
+	if problem != "" {
+		return problem, nil
 	}
 	ns := &corev1.Namespace{}
 	if err := reader.Get(ctx, client.ObjectKey{Name: namespace}, ns); err != nil {
@@ -35,7 +35,7 @@ func NamespaceProblem(ctx context.Context, reader client.Reader, source *v1alpha
 	return "", nil
 }
 
-func namespaceSelector(source *v1alpha1.MetricSource) (selector labels.Selector, wrong string) {
+func namespaceSelector(source *v1alpha1.MetricSource) (selector labels.Selector, problem string) {
 	selector, err := metav1.LabelSelectorAsSelector(source.Spec.NamespaceSelector)
 	if err != nil {
 		return nil, fmt.Sprintf("spec.namespaceSelector of MetricSource %q is not valid, so no namespace may use it: %v", source.Name, err)
@@ -43,24 +43,24 @@ func namespaceSelector(source *v1alpha1.MetricSource) (selector labels.Selector,
 	return selector, ""
 }
 
-// accessProblem explains why a namespace may not run a template on a source, or returns "". It
-// tells users before a release what the source's client enforces for each query.
+// accessProblem explains why a namespace may not run a template on a source, or returns "". The source's
+// client enforces the same rules for each query; this check reports violations before a release.
 func (c *Catalog) accessProblem(ctx context.Context, source *v1alpha1.MetricSource, obj client.Object, template metrics.Template, namespace string) (string, error) {
-	if wrong, err := NamespaceProblem(ctx, c.reader, source, namespace); wrong != "" || err != nil {
-		return wrong, err
+	if problem, err := NamespaceProblem(ctx, c.reader, source, namespace); problem != "" || err != nil {
+		return problem, err
 	}
 	scope := promql.ScopeOf(source.Spec.Prometheus, template.Ref, namespace)
 	if scope == nil {
 		return "", nil
 	}
-	wrong := c.once(obj, &template.Spec, fmt.Sprintf("%q %q", *scope, template.Args), func() string {
+	problem := c.once(obj, &template.Spec, fmt.Sprintf("%q %q", *scope, template.Args), func() string {
 		if err := evaluate.ValidateScope(template, *scope); err != nil {
 			return err.Error()
 		}
 		return ""
 	})
-	if wrong != "" {
-		wrong = fmt.Sprintf("MetricSource %q has namespaceIsolation: %s", source.Name, wrong)
+	if problem != "" {
+		problem = fmt.Sprintf("MetricSource %q has namespaceIsolation: %s", source.Name, problem)
 	}
-	return wrong, nil
+	return problem, nil
 }

@@ -22,7 +22,7 @@ func isolating(exempt ...string) v1alpha1.MetricSourceSpec {
 	}}
 }
 
-// TestAccess: the rules of the source that is used apply, also if a datacenter has chosen it.
+// TestAccess checks that the access rules of the effective source apply if it overrides the template's source.
 func TestAccess(t *testing.T) {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, v1alpha1.AddToScheme} {
@@ -35,18 +35,18 @@ func TestAccess(t *testing.T) {
 	}
 	spec := v1alpha1.AnalysisTemplateSpec{Metrics: condition(`r{namespace="{{args.of}}"}`), Parameters: []v1alpha1.Parameter{{Name: "of"}}}
 	for name, tc := range map[string]struct {
-		source          v1alpha1.MetricSourceSpec
-		kind, of, wrong string
+		source            v1alpha1.MetricSourceSpec
+		kind, of, problem string
 	}{
 		"Default":         {of: "db"},
 		"Selected":        {source: selecting("a"), of: "db"},
-		"NotSelected":     {source: selecting("b"), of: "shop", wrong: `MetricSource "east" does not allow namespace "shop"`},
-		"InvalidSelector": {source: selecting("a b"), of: "shop", wrong: "no namespace may use it"},
+		"NotSelected":     {source: selecting("b"), of: "shop", problem: `MetricSource "east" does not allow namespace "shop"`},
+		"InvalidSelector": {source: selecting("a b"), of: "shop", problem: "no namespace may use it"},
 		"OwnNamespace":    {source: isolating(), of: "shop"},
-		"OtherNamespace":  {source: isolating(), of: "db", wrong: `metric errors: r{namespace="db"} selects series outside namespace shop`},
-		"ClusterTemplate": {source: isolating("b"), kind: kindClusterTemplate, of: "db", wrong: "outside namespace shop"},
+		"OtherNamespace":  {source: isolating(), of: "db", problem: `metric errors: r{namespace="db"} selects series outside namespace shop`},
+		"ClusterTemplate": {source: isolating("b"), kind: kindClusterTemplate, of: "db", problem: "outside namespace shop"},
 		"Exempt":          {source: isolating("a"), kind: kindClusterTemplate, of: "db"},
-		"NamedLikeExempt": {source: isolating("a"), of: "db", wrong: "outside namespace shop"},
+		"NamedLikeExempt": {source: isolating("a"), of: "db", problem: "outside namespace shop"},
 	} {
 		east := source("east", false)
 		east.Spec = tc.source
@@ -55,14 +55,15 @@ func TestAccess(t *testing.T) {
 			&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", Labels: map[string]string{"team": "a"}}},
 		).Build())
 		ref := v1alpha1.TemplateReference{Kind: tc.kind, Name: "a", Args: []v1alpha1.Argument{{Name: "of", Value: tc.of}}}
-		_, wrong, err := c.Template(t.Context(), "shop", ref, "east")
-		if err != nil || (wrong == "") != (tc.wrong == "") || !strings.Contains(wrong, tc.wrong) {
-			t.Errorf("%s: got %q, %v, want %q", name, wrong, err, tc.wrong)
+		_, problem, err := c.Template(t.Context(), "shop", ref, "east")
+		if err != nil || (problem == "") != (tc.problem == "") || !strings.Contains(problem, tc.problem) {
+			t.Errorf("%s: got %q, %v, want %q", name, problem, err, tc.problem)
 		}
 	}
 }
 
-// TestClusterStatusQuotesNoSeries: all teams can read the status of a ClusterAnalysisTemplate.
+// TestClusterStatusQuotesNoSeries checks that label values do not leak into the status of a
+// ClusterAnalysisTemplate, which all teams can read.
 func TestClusterStatusQuotesNoSeries(t *testing.T) {
 	prom := source("prom", true)
 	prom.Spec = isolating()

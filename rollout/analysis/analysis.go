@@ -1,11 +1,9 @@
-// Package analysis looks at the metrics of releases, beside the reconciler.
+// Package analysis evaluates the metrics of releases in the background.
 //
-// A look takes as long as the metrics server takes, so the reconciler never
-// makes one: it says what it follows, and reads the newest verdict from memory.
-// The runner looks again whenever the last verdict says that another look can
-// say more, and calls the reconciler only when the answer has changed. A
-// verdict rests on samples that can be read again, so nothing is kept: a
-// restarted controller makes the same look and comes to the same verdict.
+// Queries can be slow, so the reconciler never runs them. It registers a release with a Runner and reads
+// the latest verdict from memory. The Runner evaluates again when the verdict expects new data, and
+// triggers a reconcile only if the result changes. Nothing is persisted: a restarted controller reads
+// the same samples and reaches the same verdict.
 package analysis
 
 import (
@@ -21,20 +19,18 @@ import (
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
 
-// Bounds of the pace of looks: an evaluator that asks for less gets the
-// minimum, one that asks for more or names no time gets the maximum.
+// The interval that an evaluator requests is clamped to minInterval and maxInterval. The default is maxInterval.
 const (
-	minPace = time.Second
-	maxPace = time.Minute
-	// retryPace is for looks that could not be made, sharePace for those that
-	// only measure the share of the traffic.
-	retryPace = 5 * time.Second
-	sharePace = 5 * time.Second
-	// shareTime is the longest time of which requests are counted to measure the share: all of
-	// them are read at each look.
+	minInterval = time.Second
+	maxInterval = time.Minute
+	// retryInterval applies after an error, and shareInterval if only the traffic share is measured.
+	retryInterval = 5 * time.Second
+	shareInterval = 5 * time.Second
+	// shareTime limits the period over which the traffic share is measured, because it is read in full
+	// each time.
 	shareTime = time.Hour
-	// lookTimeout bounds one look with all its queries.
-	lookTimeout = 30 * time.Second
+	// evaluationTimeout limits one evaluation, including all its queries.
+	evaluationTimeout = 30 * time.Second
 )
 
 // Evaluator turns metrics into a verdict. It keeps no state between calls.
@@ -42,29 +38,27 @@ type Evaluator interface {
 	Evaluate(ctx context.Context, request metrics.Request) (metrics.Verdict, error)
 }
 
-// Pods names the pods of a release's versions, those that are gone among them.
-// ok is false while they are not known yet.
+// Pods lists the pods of each version of a release, including deleted pods. ok is false until they are known.
 type Pods interface {
 	Names(owner v1alpha1.Key) (stable, canary []string, ok bool)
 }
 
-// Measurer counts the requests that the Services of each version served between
-// start and the time of the look, as the named MetricSource says. ok is false where it counts none.
+// Measurer counts the requests that each version's Services served between start and subject.Now, using
+// the named MetricSource. ok is false if the source does not count requests.
 type Measurer func(ctx context.Context, source string, subject metrics.Request, start time.Time) (share evaluate.Share, ok bool, err error)
 
-// Observer counts looks.
+// Observer records the result and duration of each evaluation.
 type Observer interface {
 	Look(verdict v1alpha1.VerdictValue, took time.Duration, err error)
 }
 
-// Answer is the newest that is known of a release.
+// Answer is the latest analysis result for a release.
 type Answer struct {
 	// Verdict is nil without templates.
 	Verdict *metrics.Verdict
-	// Share of the requests of this step, or of its last hour, nil where it is not measured.
+	// Share is the canary's traffic share in this step, over at most an hour. It is nil if not measured.
 	Share *Share
-	// StepStart is the beginning of the step that Verdict.Step and Share are
-	// about. They say nothing of a step that began at another time.
+	// StepStart identifies the step that Verdict.Step and Share apply to. They are not valid for any other step.
 	StepStart time.Time
 }
 
@@ -74,8 +68,7 @@ type Share struct {
 	Start, End time.Time
 }
 
-// Runner looks at the metrics of the releases that it follows. Its methods may
-// be called from several goroutines.
+// Runner periodically evaluates the releases passed to Follow. It is safe for concurrent use.
 type Runner struct {
 	evaluator Evaluator
 	measure   Measurer
@@ -88,7 +81,7 @@ type Runner struct {
 	followed map[v1alpha1.Key]*followed
 }
 
-// followed is one release, guarded by the runner's mutex.
+// followed is the state of one release. It is guarded by the Runner's mutex.
 type followed struct {
 	subject metrics.Request
 	answer  *Answer
@@ -97,8 +90,7 @@ type followed struct {
 	cancel context.CancelFunc
 }
 
-// New makes a Runner. changed is called when the answer about a release has
-// changed; it must not block.
+// New returns a Runner. It calls changed, which must not block, when a release's Answer changes.
 func New(evaluator Evaluator, measure Measurer, pods Pods, observer Observer, changed func(owner v1alpha1.Key)) *Runner {
 	return &Runner{
 		evaluator: evaluator, measure: measure, pods: pods, observer: observer, changed: changed,
@@ -106,8 +98,7 @@ func New(evaluator Evaluator, measure Measurer, pods Pods, observer Observer, ch
 	}
 }
 
-// Start looks until the context ends. Releases that are followed before are
-// looked at from then on.
+// Start runs evaluations until ctx is done, including those of releases that were followed before Start.
 func (r *Runner) Start(ctx context.Context) error {
 	r.mutex.Lock()
 	r.ctx = ctx
@@ -119,14 +110,12 @@ func (r *Runner) Start(ctx context.Context) error {
 	return nil
 }
 
-// Follow looks at a release from now on: subject is the request to the evaluator, but
-// for the pods and the time. Without templates there is no verdict, without Services
-// no share. Following the same again costs nothing; a subject that differs is looked at
-// anew, at once.
+// Follow starts or updates the evaluation of a release. The Runner fills in the pods and time of
+// subject. A verdict requires templates, and a measured share requires Services. A changed subject is
+// evaluated immediately, and an unchanged subject has no effect.
 //
-// Counters of requests that are known once stay for the release where a later subject
-// has none: who carries the routes may be in doubt while someone edits their parents,
-// yet what was counted stands, and a failure among it must act.
+// If subject.Requests is nil, the release keeps its previous counters. The data plane may be unknown
+// while a user edits a route's parents, but failures that it has already counted must still take effect.
 func (r *Runner) Follow(owner v1alpha1.Key, subject metrics.Request) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -139,7 +128,7 @@ func (r *Runner) Follow(owner v1alpha1.Key, subject metrics.Request) {
 		}
 		return
 	}
-	same := !other(f.subject, subject)
+	same := !isDifferentRelease(f.subject, subject)
 	if same && subject.Requests == nil {
 		subject.Requests = f.subject.Requests
 	}
@@ -156,12 +145,12 @@ func (r *Runner) Follow(owner v1alpha1.Key, subject metrics.Request) {
 	}
 }
 
-// other tells whether two subjects are of different releases.
-func other(a, b metrics.Request) bool {
+// isDifferentRelease reports whether two requests belong to different releases.
+func isDifferentRelease(a, b metrics.Request) bool {
 	return a.Release != b.Release || a.CanaryRevision != b.CanaryRevision
 }
 
-// Forget ends the looks at the release of an owner.
+// Forget stops evaluating the owner's release.
 func (r *Runner) Forget(owner v1alpha1.Key) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -173,8 +162,7 @@ func (r *Runner) Forget(owner v1alpha1.Key) {
 	}
 }
 
-// Answer is the newest about the release of an owner; ok is false while there is
-// none.
+// Answer returns the latest result for the owner's release. ok is false if there is none yet.
 func (r *Runner) Answer(owner v1alpha1.Key) (answer Answer, ok bool) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -200,46 +188,45 @@ func (r *Runner) run(owner v1alpha1.Key, f *followed) {
 			case <-f.again:
 			case <-timer.C:
 			}
-			timer.Reset(r.look(ctx, owner, f))
+			timer.Reset(r.poll(ctx, owner, f))
 		}
 	}()
 }
 
-// look makes one look, keeps its answer, and says after what time to look again.
-func (r *Runner) look(ctx context.Context, owner v1alpha1.Key, f *followed) time.Duration {
+// poll evaluates a release once, stores the result, and returns the delay until the next evaluation.
+func (r *Runner) poll(ctx context.Context, owner v1alpha1.Key, f *followed) time.Duration {
 	r.mutex.Lock()
 	subject := f.subject
 	r.mutex.Unlock()
 	stable, canary, ok := r.pods.Names(owner)
 	if !ok {
-		return minPace
+		return minInterval
 	}
 	subject.StablePods, subject.CanaryPods = stable, canary
 	subject.Now = time.Now()
 
 	answer := &Answer{StepStart: subject.StepStart}
-	pace := sharePace
+	interval := shareInterval
 	if len(subject.Templates) > 0 {
-		answer.Verdict, pace = r.evaluate(ctx, subject)
+		answer.Verdict, interval = r.evaluate(ctx, subject)
 	}
 	answer.Share = r.share(ctx, subject)
 	if v := answer.Verdict; v != nil && v.Work.Total > 0 && len(subject.CanaryServices) == 0 {
-		// Without a route the work that the pods have counted is the share.
+		// Without a route, derive the share from the events that the pods counted.
 		answer.Share = &Share{Share: evaluate.Share(v.Work), Start: subject.StepStart, End: subject.Now}
 	}
 	if ctx.Err() != nil {
-		return maxPace // The loop ends; a look that was cut off says nothing.
+		return maxInterval // The loop is stopping, so discard the incomplete result.
 	}
-	if r.keep(f, subject, answer) {
+	if r.store(f, subject, answer) {
 		r.changed(owner)
 	}
-	return pace
+	return interval
 }
 
-// evaluate asks the evaluator. A look that cannot be made is missing data: it
-// holds the release and fails nothing.
+// evaluate calls the evaluator. An error becomes a NoData verdict, which halts the release without failing it.
 func (r *Runner) evaluate(ctx context.Context, request metrics.Request) (*metrics.Verdict, time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
 	verdict, err := safely(func() (metrics.Verdict, error) { return r.evaluator.Evaluate(ctx, request) })
 	r.observer.Look(verdict.Value, time.Since(request.Now), err)
@@ -249,29 +236,29 @@ func (r *Runner) evaluate(ctx context.Context, request metrics.Request) (*metric
 			Value: v1alpha1.VerdictNoData, Step: v1alpha1.VerdictNoData,
 			Reason: "EvaluationFailed", Message: err.Error(),
 			MissingSince: request.Now,
-		}, retryPace
+		}, retryInterval
 	}
-	pace := maxPace
+	interval := maxInterval
 	if !verdict.NextLook.IsZero() {
-		pace = min(max(verdict.NextLook.Sub(request.Now), minPace), maxPace)
+		interval = min(max(verdict.NextLook.Sub(request.Now), minInterval), maxInterval)
 	}
-	return &verdict, pace
+	return &verdict, interval
 }
 
-// safely turns a panic into an error: the answers of a metrics server are input
-// from outside, and one release's must not end the looks at all others.
-func safely[T any](ask func() (T, error)) (answer T, err error) {
+// safely converts a panic to an error. Server responses are untrusted input, and a bad response for one
+// release must not stop the analysis of the others.
+func safely[T any](f func() (T, error)) (answer T, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			var none T
 			answer, err = none, fmt.Errorf("cannot evaluate the analysis: panic: %v", p)
 		}
 	}()
-	return ask()
+	return f()
 }
 
-// share measures the canary's share of the newest requests of this step, by its Services.
-// Where it cannot, it is not known, and nothing waits for it.
+// share measures the canary's recent traffic share in this step, by Service. It returns nil if the share
+// cannot be measured, which does not delay the release.
 func (r *Runner) share(ctx context.Context, subject metrics.Request) *Share {
 	if len(subject.CanaryServices) == 0 || subject.StepStart.IsZero() {
 		return nil
@@ -284,7 +271,7 @@ func (r *Runner) share(ctx context.Context, subject metrics.Request) *Share {
 	if recent := subject.Now.Add(-shareTime); recent.After(start) {
 		start = recent
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
 	share, err := safely(func() (*Share, error) {
 		share, ok, err := r.measure(ctx, source, subject, start)
@@ -299,27 +286,26 @@ func (r *Runner) share(ctx context.Context, subject metrics.Request) *Share {
 	return share
 }
 
-// keep stores an answer and tells whether it differs from the last one in what a
-// decision may rest on. Counts that grow are a change once a minute, so that people see current ones.
-func (r *Runner) keep(f *followed, subject metrics.Request, answer *Answer) bool {
+// store stores an answer and reports whether it changed in a way that can affect a decision. Newer data
+// counts as a change once a minute, so that users see current numbers.
+func (r *Runner) store(f *followed, subject metrics.Request, answer *Answer) bool {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if other(f.subject, subject) {
-		return false // The release changed while it was looked at.
+	if isDifferentRelease(f.subject, subject) {
+		return false // The release changed during the evaluation.
 	}
 	old := f.answer
-	if old != nil && missing(old.Verdict) && missing(answer.Verdict) && old.Verdict.MissingSince.Before(answer.Verdict.MissingSince) {
-		answer.Verdict.MissingSince = old.Verdict.MissingSince // One gap, seen by two looks.
+	if old != nil && isNoData(old.Verdict) && isNoData(answer.Verdict) && old.Verdict.MissingSince.Before(answer.Verdict.MissingSince) {
+		answer.Verdict.MissingSince = old.Verdict.MissingSince // The same data gap continues.
 	}
 	f.answer = answer
-	return old == nil || gist(old) != gist(answer)
+	return old == nil || changeKey(old) != changeKey(answer)
 }
 
-// missing tells whether a verdict is that there are no data.
-func missing(v *metrics.Verdict) bool { return v != nil && v.Value == v1alpha1.VerdictNoData }
+func isNoData(v *metrics.Verdict) bool { return v != nil && v.Value == v1alpha1.VerdictNoData }
 
-// gist is what a decision may rest on.
-func gist(a *Answer) [5]string {
+// changeKey returns a comparable summary of the fields that can affect a decision.
+func changeKey(a *Answer) [5]string {
 	g := [5]string{3: a.StepStart.String()}
 	if v := a.Verdict; v != nil {
 		g[0], g[1], g[2] = string(v.Value), string(v.Step), v.Reason

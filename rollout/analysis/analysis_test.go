@@ -21,7 +21,7 @@ var web = v1alpha1.RolloutKey(types.NamespacedName{Namespace: "shop", Name: "web
 
 var templates = []metrics.Template{{Ref: "AnalysisTemplate/a"}}
 
-// subject is a request about a template.
+// subject adds the test templates to a request.
 func subject(request metrics.Request) metrics.Request {
 	request.Templates = templates
 	return request
@@ -31,31 +31,31 @@ func measureNothing(context.Context, string, metrics.Request, time.Time) (evalua
 	return evaluate.Share{}, false, nil
 }
 
-// script answers each look with the next function, the last one for ever.
+// script is a fake Evaluator that calls the functions in next in order, and then repeats the last.
 type script struct {
-	mutex sync.Mutex
-	looks []metrics.Request
-	next  []func(metrics.Request) (metrics.Verdict, error)
+	mutex       sync.Mutex
+	evaluations []metrics.Request
+	next        []func(metrics.Request) (metrics.Verdict, error)
 }
 
 func (s *script) Evaluate(_ context.Context, request metrics.Request) (metrics.Verdict, error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	answer := s.next[min(len(s.looks), len(s.next)-1)]
-	s.looks = append(s.looks, request)
+	answer := s.next[min(len(s.evaluations), len(s.next)-1)]
+	s.evaluations = append(s.evaluations, request)
 	return answer(request)
 }
 
 func (s *script) count() int {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	return len(s.looks)
+	return len(s.evaluations)
 }
 
-// says answers with a verdict after which another look is worth making in pace.
-func says(value v1alpha1.VerdictValue, pace time.Duration) func(metrics.Request) (metrics.Verdict, error) {
+// returning returns a script function with the given verdict and evaluation interval.
+func returning(value v1alpha1.VerdictValue, interval time.Duration) func(metrics.Request) (metrics.Verdict, error) {
 	return func(r metrics.Request) (metrics.Verdict, error) {
-		return metrics.Verdict{Release: r.Release, Revision: r.CanaryRevision, Value: value, Step: value, NextLook: r.Now.Add(pace)}, nil
+		return metrics.Verdict{Release: r.Release, Revision: r.CanaryRevision, Value: value, Step: value, NextLook: r.Now.Add(interval)}, nil
 	}
 }
 
@@ -78,7 +78,7 @@ func (c *counter) Look(_ v1alpha1.VerdictValue, _ time.Duration, err error) {
 	}
 }
 
-// start runs a Runner in the bubble of the test until the test ends.
+// start runs a Runner in the test's synctest bubble until the test ends.
 func start(t *testing.T, evaluator Evaluator, pods Pods) (*Runner, *counter, func() int) {
 	t.Helper()
 	var mutex sync.Mutex
@@ -105,27 +105,27 @@ func start(t *testing.T, evaluator Evaluator, pods Pods) (*Runner, *counter, fun
 	}
 }
 
-func TestPace(t *testing.T) {
+func TestInterval(t *testing.T) {
 	cases := map[string]struct {
-		reason string
-		pace   time.Duration
-		within time.Duration
-		looks  int
+		reason      string
+		interval    time.Duration
+		within      time.Duration
+		evaluations int
 	}{
-		"AsAsked":  {reason: "the evaluator knows when another look can say more", pace: 10 * time.Second, within: 35 * time.Second, looks: 4},
-		"TooOften": {reason: "no evaluator makes a busy loop", pace: time.Millisecond, within: 3500 * time.Millisecond, looks: 4},
-		"TooLate":  {reason: "none makes the runner go to sleep", pace: time.Hour, within: 150 * time.Second, looks: 3},
+		"AsAsked":  {reason: "the evaluator chooses the interval", interval: 10 * time.Second, within: 35 * time.Second, evaluations: 4},
+		"TooOften": {reason: "no evaluator makes a busy loop", interval: time.Millisecond, within: 3500 * time.Millisecond, evaluations: 4},
+		"TooLate":  {reason: "none makes the runner go to sleep", interval: time.Hour, within: 150 * time.Second, evaluations: 3},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &script{next: []func(metrics.Request) (metrics.Verdict, error){says(v1alpha1.VerdictNoFailure, tc.pace)}}
+				s := &script{next: []func(metrics.Request) (metrics.Verdict, error){returning(v1alpha1.VerdictNoFailure, tc.interval)}}
 				r, _, calls := start(t, s, names{})
 				r.Follow(web, subject(metrics.Request{Release: 1, CanaryRevision: "w1"}))
 				time.Sleep(tc.within)
 				synctest.Wait()
-				if got := s.count(); got != tc.looks {
-					t.Errorf("%s: %d looks within %s, want %d", tc.reason, got, tc.within, tc.looks)
+				if got := s.count(); got != tc.evaluations {
+					t.Errorf("%s: %d evaluations within %s, want %d", tc.reason, got, tc.within, tc.evaluations)
 				}
 				if got := calls(); got != 1 {
 					t.Errorf("an answer that stays the same calls once: got %d calls", got)
@@ -138,9 +138,9 @@ func TestPace(t *testing.T) {
 func TestChangeCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){
-			says(v1alpha1.VerdictInconclusive, time.Second),
-			says(v1alpha1.VerdictInconclusive, time.Second),
-			says(v1alpha1.VerdictFail, time.Minute),
+			returning(v1alpha1.VerdictInconclusive, time.Second),
+			returning(v1alpha1.VerdictInconclusive, time.Second),
+			returning(v1alpha1.VerdictFail, time.Minute),
 		}}
 		r, _, calls := start(t, s, names{})
 		r.Follow(web, subject(metrics.Request{Release: 3, CanaryRevision: "w1"}))
@@ -153,23 +153,23 @@ func TestChangeCalls(t *testing.T) {
 		if !ok || got.Verdict.Value != v1alpha1.VerdictFail || got.Verdict.Release != 3 {
 			t.Errorf("the newest verdict is kept: got %+v, %t", got, ok)
 		}
-		want := metrics.Request{Templates: templates, Release: 3, CanaryRevision: "w1", StablePods: []string{"web-a-1"}, CanaryPods: []string{"web-w1-1"}, Now: s.looks[0].Now}
-		if diff := cmp.Diff(want, s.looks[0]); diff != "" {
-			t.Errorf("a look has the pods and the time: -want, +got:\n%s", diff)
+		want := metrics.Request{Templates: templates, Release: 3, CanaryRevision: "w1", StablePods: []string{"web-a-1"}, CanaryPods: []string{"web-w1-1"}, Now: s.evaluations[0].Now}
+		if diff := cmp.Diff(want, s.evaluations[0]); diff != "" {
+			t.Errorf("an evaluation has the pods and the time: -want, +got:\n%s", diff)
 		}
 	})
 }
 
-// TestConfirmedFailureCalls: the rollback must not wait once a second pod confirms a failure.
+// TestConfirmedFailureCalls checks that a reconcile is triggered when a second pod confirms a failure.
 func TestConfirmedFailureCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fails := says(v1alpha1.VerdictFail, time.Second)
-		lone := func(r metrics.Request) (metrics.Verdict, error) {
+		fails := returning(v1alpha1.VerdictFail, time.Second)
+		singlePod := func(r metrics.Request) (metrics.Verdict, error) {
 			v, err := fails(r)
 			v.Lone = true
 			return v, err
 		}
-		r, _, calls := start(t, &script{next: []func(metrics.Request) (metrics.Verdict, error){lone, fails}}, names{})
+		r, _, calls := start(t, &script{next: []func(metrics.Request) (metrics.Verdict, error){singlePod, fails}}, names{})
 		r.Follow(web, subject(metrics.Request{Release: 3, CanaryRevision: "w1"}))
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
@@ -179,22 +179,22 @@ func TestConfirmedFailureCalls(t *testing.T) {
 	})
 }
 
-func TestNewStepIsLookedAtAtOnce(t *testing.T) {
+func TestNewStepIsEvaluatedImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){says(v1alpha1.VerdictPass, time.Minute)}}
+		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){returning(v1alpha1.VerdictPass, time.Minute)}}
 		r, _, _ := start(t, s, names{})
 		r.Follow(web, subject(metrics.Request{Release: 1, CanaryRevision: "w1"}))
 		synctest.Wait()
 		r.Follow(web, subject(metrics.Request{Release: 1, CanaryRevision: "w1"}))
 		synctest.Wait()
 		if got := s.count(); got != 1 {
-			t.Errorf("following the same again costs no look: got %d looks", got)
+			t.Errorf("following the same again costs no evaluation: got %d evaluations", got)
 		}
 		began := time.Now()
 		r.Follow(web, subject(metrics.Request{Release: 1, CanaryRevision: "w1", StepStart: began}))
 		synctest.Wait()
 		if got := s.count(); got != 2 {
-			t.Errorf("a new step needs a new look: got %d looks, want 2", got)
+			t.Errorf("a new step needs a new evaluation: got %d evaluations, want 2", got)
 		}
 		if got, _ := r.Answer(web); !got.StepStart.Equal(began) {
 			t.Errorf("a verdict names the step that it is about: got %s, want %s", got.StepStart, began)
@@ -205,7 +205,7 @@ func TestNewStepIsLookedAtAtOnce(t *testing.T) {
 		}
 		synctest.Wait()
 		if got := s.count(); got != 3 {
-			t.Errorf("what a Pass has to prove is another, so it is looked at: got %d looks, want 3", got)
+			t.Errorf("a changed next weight needs a new evaluation: got %d evaluations, want 3", got)
 		}
 		r.Follow(web, subject(metrics.Request{Release: 2, CanaryRevision: "w1"}))
 		if _, ok := r.Answer(web); ok {
@@ -213,16 +213,16 @@ func TestNewStepIsLookedAtAtOnce(t *testing.T) {
 		}
 		synctest.Wait()
 		r.Forget(web)
-		looks := s.count()
+		evaluations := s.count()
 		time.Sleep(time.Hour)
 		synctest.Wait()
-		if got := s.count(); got != looks {
-			t.Errorf("what is forgotten is not looked at: got %d looks more", got-looks)
+		if got := s.count(); got != evaluations {
+			t.Errorf("a forgotten release is not evaluated: got %d evaluations more", got-evaluations)
 		}
 	})
 }
 
-// TestCountersStay: what carries the routes is not forgotten within a release.
+// TestCountersStay checks that a release keeps its request counters if a later subject has none.
 func TestCountersStay(t *testing.T) {
 	before := &metrics.RequestCounters{ServiceLabel: "before"}
 	after := &metrics.RequestCounters{ServiceLabel: "after"}
@@ -240,14 +240,14 @@ func TestCountersStay(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &script{next: []func(metrics.Request) (metrics.Verdict, error){says(v1alpha1.VerdictNoFailure, time.Second)}}
+				s := &script{next: []func(metrics.Request) (metrics.Verdict, error){returning(v1alpha1.VerdictNoFailure, time.Second)}}
 				r, _, _ := start(t, s, names{})
 				r.Follow(web, subject(metrics.Request{Release: 1, CanaryRevision: "w1", Requests: before}))
 				synctest.Wait()
 				r.Follow(web, subject(tc.next))
 				time.Sleep(5 * time.Second)
 				synctest.Wait()
-				if diff := cmp.Diff(tc.want, s.looks[len(s.looks)-1].Requests); diff != "" {
+				if diff := cmp.Diff(tc.want, s.evaluations[len(s.evaluations)-1].Requests); diff != "" {
 					t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 				}
 			})
@@ -255,7 +255,7 @@ func TestCountersStay(t *testing.T) {
 	}
 }
 
-func TestLookThatFails(t *testing.T) {
+func TestEvaluationError(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		answer func(metrics.Request) (metrics.Verdict, error)
@@ -269,7 +269,7 @@ func TestLookThatFails(t *testing.T) {
 			want: "cannot query: no answer",
 		},
 		"Panic": {
-			reason: "an answer that breaks the evaluator breaks one look",
+			reason: "an answer that breaks the evaluator breaks one evaluation",
 			answer: func(metrics.Request) (metrics.Verdict, error) { panic("index out of range") },
 			want:   "cannot evaluate the analysis: panic: index out of range",
 		},
@@ -299,22 +299,22 @@ func TestLookThatFails(t *testing.T) {
 	}
 }
 
-func TestNoLookWithoutPods(t *testing.T) {
+func TestNoEvaluationWithoutPods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){says(v1alpha1.VerdictPass, time.Second)}}
+		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){returning(v1alpha1.VerdictPass, time.Second)}}
 		r, _, _ := start(t, s, names{unknown: true})
 		r.Follow(web, subject(metrics.Request{Release: 1}))
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		if got := s.count(); got != 0 {
-			t.Errorf("a look before the pods are known would see no requests at all: got %d looks", got)
+			t.Errorf("an evaluation before the pods are known would see no requests at all: got %d evaluations", got)
 		}
 	})
 }
 
 func TestFollowBeforeStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){says(v1alpha1.VerdictPass, time.Minute)}}
+		s := &script{next: []func(metrics.Request) (metrics.Verdict, error){returning(v1alpha1.VerdictPass, time.Minute)}}
 		r := New(s, measureNothing, names{}, &counter{}, func(v1alpha1.Key) {})
 		r.Follow(web, subject(metrics.Request{Release: 1}))
 		ctx, cancel := context.WithCancel(t.Context())
@@ -322,7 +322,7 @@ func TestFollowBeforeStart(t *testing.T) {
 		go func() { done <- r.Start(ctx) }()
 		synctest.Wait()
 		if got := s.count(); got != 1 {
-			t.Errorf("what was followed before the start is looked at: got %d looks, want 1", got)
+			t.Errorf("a release followed before Start is evaluated: got %d evaluations, want 1", got)
 		}
 		cancel()
 		if err := <-done; err != nil {
@@ -331,7 +331,7 @@ func TestFollowBeforeStart(t *testing.T) {
 	})
 }
 
-// TestWork: without a route the share is the canary's part of the work that was counted.
+// TestWork checks that the share of an unrouted canary is derived from the events that the pods counted.
 func TestWork(t *testing.T) {
 	for _, services := range [][]string{nil, {"web-canary"}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -362,7 +362,7 @@ func TestShare(t *testing.T) {
 		"Measured":    {reason: "the share of a step is measured since the step began", step: true, ok: true, want: &evaluate.Share{Canary: 5, Total: 100}},
 		"NotVerified": {reason: "before the step began there is nothing to measure", ok: true},
 		"NotCounted":  {reason: "a source that counts no requests by Service measures nothing", step: true},
-		"Error":       {reason: "an error measures nothing, and holds nothing", step: true, ok: true, err: errors.New("no answer")},
+		"Error":       {reason: "an error measures nothing, and delays nothing", step: true, ok: true, err: errors.New("no answer")},
 		"Panic":       {reason: "neither does a panic, and other releases go on", step: true, ok: true, panics: true},
 	}
 	for name, tc := range cases {
@@ -375,7 +375,7 @@ func TestShare(t *testing.T) {
 						t.Errorf("asked for %s from %s to %s, Services %v and %v", namespace, start, end, stable, canary)
 					}
 					if tc.panics {
-						panic("an answer that nobody has thought of")
+						panic("unexpected response")
 					}
 					return evaluate.Share{Canary: 5, Total: 100}, tc.ok, tc.err
 				}

@@ -24,10 +24,8 @@ const (
 	kindClusterTemplate = "ClusterAnalysisTemplate"
 )
 
-// Catalog finds the analysis templates of Rollouts, and what is wrong with
-// them. It reads from a cache and remembers which templates can be parsed, so
-// that a pass over an idle Rollout costs next to nothing. Its methods may be
-// called from several goroutines.
+// Catalog resolves and validates the analysis templates of Rollouts. It caches validation results, so
+// reconciling an idle Rollout is cheap. It is safe for concurrent use.
 type Catalog struct {
 	reader client.Reader
 
@@ -35,24 +33,23 @@ type Catalog struct {
 	checked map[types.UID]*checked
 }
 
-// checked is what is known of one generation of a template.
+// checked holds the validation results for one generation of a template.
 type checked struct {
 	generation int64
-	// wrong with the template itself, and with each set of arguments and scope for it.
-	wrong string
-	args  map[string]string
+	// problem is the result for the template itself. args holds the results by arguments and scope.
+	problem string
+	args    map[string]string
 }
 
-// maxArgs bounds the sets of arguments that are remembered for a template.
+// maxArgs limits the number of cached argument sets per template.
 const maxArgs = 256
 
-// NewCatalog makes a Catalog that reads from a cache.
+// NewCatalog returns a Catalog. reader should be backed by a cache.
 func NewCatalog(reader client.Reader) *Catalog {
 	return &Catalog{reader: reader, checked: map[types.UID]*checked{}}
 }
 
-// Resolve gives the templates that a Rollout refers to, in its order. What is
-// wrong with one is a Problem, and then it is left out.
+// Resolve returns a Rollout's templates in order. Unusable templates are omitted and reported as problems.
 func (c *Catalog) Resolve(ctx context.Context, rollout *v1alpha1.Rollout) ([]metrics.Template, []decide.Problem, error) {
 	if rollout.Spec.Analysis == nil {
 		return nil, nil, nil
@@ -60,13 +57,13 @@ func (c *Catalog) Resolve(ctx context.Context, rollout *v1alpha1.Rollout) ([]met
 	var templates []metrics.Template
 	var problems []decide.Problem
 	for i, ref := range rollout.Spec.Analysis.TemplateRefs {
-		template, wrong, err := c.Template(ctx, rollout.Namespace, ref, "")
+		template, problem, err := c.Template(ctx, rollout.Namespace, ref, "")
 		switch {
 		case err != nil:
 			return nil, nil, err
-		case wrong != "":
+		case problem != "":
 			problems = append(problems, decide.Problem{
-				Reason: v1alpha1.ReasonInvalidSpec, Field: fmt.Sprintf("spec.analysis.templateRefs[%d]", i), Message: wrong,
+				Reason: v1alpha1.ReasonInvalidSpec, Field: fmt.Sprintf("spec.analysis.templateRefs[%d]", i), Message: problem,
 			})
 		default:
 			templates = append(templates, template)
@@ -75,9 +72,9 @@ func (c *Catalog) Resolve(ctx context.Context, rollout *v1alpha1.Rollout) ([]met
 	return templates, problems, nil
 }
 
-// Template reads one template and says what is wrong with it, if anything is. sourceName, if
-// set, replaces the MetricSource that the template names.
-func (c *Catalog) Template(ctx context.Context, namespace string, ref v1alpha1.TemplateReference, sourceName string) (template metrics.Template, wrong string, err error) {
+// Template reads a template. problem explains why it cannot be used, or is empty. sourceName, if set,
+// overrides the template's MetricSource.
+func (c *Catalog) Template(ctx context.Context, namespace string, ref v1alpha1.TemplateReference, sourceName string) (template metrics.Template, problem string, err error) {
 	obj, spec, err := c.read(ctx, namespace, ref)
 	name := fmt.Sprintf("%s %q", kind(ref), ref.Name)
 	switch {
@@ -90,24 +87,24 @@ func (c *Catalog) Template(ctx context.Context, namespace string, ref v1alpha1.T
 	for _, arg := range ref.Args {
 		template.Args[arg.Name] = arg.Value
 	}
-	if wrong := c.parsed(obj, spec); wrong != "" {
-		return template, fmt.Sprintf("%s cannot be used: %s", name, wrong), nil
+	if problem := c.validate(obj, spec); problem != "" {
+		return template, fmt.Sprintf("%s cannot be used: %s", name, problem), nil
 	}
-	if wrong := c.fits(obj, spec, template.Args); wrong != "" {
-		return template, fmt.Sprintf("%s cannot be used with these args: %s", name, wrong), nil
+	if problem := c.validateArgs(obj, spec, template.Args); problem != "" {
+		return template, fmt.Sprintf("%s cannot be used with these args: %s", name, problem), nil
 	}
 	template.Spec.MetricSourceName = cmp.Or(sourceName, spec.MetricSourceName)
-	source, wrong, err := FindSource(ctx, c.reader, template.Spec.MetricSourceName)
+	source, problem, err := FindSource(ctx, c.reader, template.Spec.MetricSourceName)
 	if source != nil {
-		wrong, err = c.accessProblem(ctx, source, obj, template, namespace)
+		problem, err = c.accessProblem(ctx, source, obj, template, namespace)
 	}
-	if wrong != "" {
-		wrong = name + ": " + wrong
+	if problem != "" {
+		problem = name + ": " + problem
 	}
-	return template, wrong, err
+	return template, problem, err
 }
 
-// read gives a template of either kind.
+// read gets an AnalysisTemplate or ClusterAnalysisTemplate.
 func (c *Catalog) read(ctx context.Context, namespace string, ref v1alpha1.TemplateReference) (client.Object, *v1alpha1.AnalysisTemplateSpec, error) {
 	key := client.ObjectKey{Namespace: namespace, Name: ref.Name}
 	obj, spec := client.Object(nil), (*v1alpha1.AnalysisTemplateSpec)(nil)
@@ -124,33 +121,32 @@ func (c *Catalog) read(ctx context.Context, namespace string, ref v1alpha1.Templ
 	return obj, spec, nil
 }
 
-// known is what is known of a template as it is now. The caller holds the mutex.
+// known returns the validation results for a template's current generation. The caller must hold the mutex.
 func (c *Catalog) known(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec) *checked {
 	if known, ok := c.checked[obj.GetUID()]; ok && known.generation == obj.GetGeneration() {
 		return known
 	}
 	known := &checked{
 		generation: obj.GetGeneration(),
-		wrong:      sentences(evaluate.Validate(*spec, field.NewPath("spec"))),
+		problem:    joinErrors(evaluate.Validate(*spec, field.NewPath("spec"))),
 		args:       map[string]string{},
 	}
 	c.checked[obj.GetUID()] = known
 	return known
 }
 
-// parsed says what is wrong with a template by itself. Each generation of it is
-// parsed once.
-func (c *Catalog) parsed(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec) string {
+// validate returns a template's validation errors, or "". Each generation is validated once.
+func (c *Catalog) validate(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec) string {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	return c.known(obj, spec).wrong
+	return c.known(obj, spec).problem
 }
 
-// fits says what is wrong with the arguments for a template.
-func (c *Catalog) fits(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec, args map[string]string) string {
-	// Maps are printed in the order of their keys.
+// validateArgs returns the validation errors for a template's arguments, or "".
+func (c *Catalog) validateArgs(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec, args map[string]string) string {
+	// The cache key is deterministic, because fmt sorts map keys.
 	return c.once(obj, spec, fmt.Sprintf("%q", args), func() string {
-		return sentences(evaluate.ValidateArgs(*spec, args, field.NewPath("args")))
+		return joinErrors(evaluate.ValidateArgs(*spec, args, field.NewPath("args")))
 	})
 }
 
@@ -159,34 +155,34 @@ func (c *Catalog) once(obj client.Object, spec *v1alpha1.AnalysisTemplateSpec, i
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	known := c.known(obj, spec)
-	wrong, ok := known.args[input]
+	problem, ok := known.args[input]
 	if !ok {
-		wrong = check()
+		problem = check()
 		if len(known.args) < maxArgs {
-			known.args[input] = wrong
+			known.args[input] = problem
 		}
 	}
-	return wrong
+	return problem
 }
 
-// sentences are the errors, each in one.
-func sentences(errs field.ErrorList) string {
+// joinErrors joins errs into one message.
+func joinErrors(errs field.ErrorList) string {
 	if len(errs) == 0 {
 		return ""
 	}
 	return errs.ToAggregate().Error()
 }
 
-// SourceProblem says what is wrong with the name of a MetricSource, empty for the
-// default one. It is empty when there is such a source.
+// SourceProblem explains why the named MetricSource cannot be found, or returns "". An empty name means
+// the default source.
 func (c *Catalog) SourceProblem(ctx context.Context, name string) (string, error) {
-	_, wrong, err := FindSource(ctx, c.reader, name)
-	return wrong, err
+	_, problem, err := FindSource(ctx, c.reader, name)
+	return problem, err
 }
 
-// FindSource gives the MetricSource of a name, or for the empty name the default
-// one. Where there is none, or several defaults, it says so and what to do.
-func FindSource(ctx context.Context, reader client.Reader, name string) (source *v1alpha1.MetricSource, wrong string, err error) {
+// FindSource returns the named MetricSource, or the default source if name is empty. If there is no such
+// source, or several defaults, problem explains how to fix that.
+func FindSource(ctx context.Context, reader client.Reader, name string) (source *v1alpha1.MetricSource, problem string, err error) {
 	if name != "" {
 		source = &v1alpha1.MetricSource{}
 		err := reader.Get(ctx, client.ObjectKey{Name: name}, source)
@@ -217,7 +213,7 @@ func FindSource(ctx context.Context, reader client.Reader, name string) (source 
 	}
 }
 
-// kind of a reference; admission fills it in, but an object may be older.
+// kind returns the kind of a reference. Admission sets the default, but older objects may lack it.
 func kind(ref v1alpha1.TemplateReference) string {
 	if ref.Kind == "" {
 		return kindTemplate

@@ -13,7 +13,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// reader serves objects.
 func reader(t *testing.T, objects ...client.Object) client.Reader {
 	t.Helper()
 	scheme := runtime.NewScheme()
@@ -35,7 +34,7 @@ func template(name string, spec v1alpha1.AnalysisTemplateSpec) *v1alpha1.Analysi
 	return &v1alpha1.AnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, UID: "t-1"}, Spec: spec}
 }
 
-// condition is a metric with a query.
+// condition returns one Condition metric with the given query.
 func condition(query string) []v1alpha1.Metric {
 	return []v1alpha1.Metric{{
 		Name: "errors", Type: v1alpha1.MetricCondition,
@@ -52,7 +51,7 @@ func TestResolve(t *testing.T) {
 		objects []client.Object
 		refs    []v1alpha1.TemplateReference
 		want    []string
-		wrong   string
+		problem string
 	}{
 		"Found": {
 			reason:  "a template with a source and its arguments is used",
@@ -69,45 +68,45 @@ func TestResolve(t *testing.T) {
 			want: []string{"ClusterAnalysisTemplate/a"},
 		},
 		"Missing": {
-			reason: "a template that does not exist is named",
-			refs:   []v1alpha1.TemplateReference{{Name: "a"}},
-			wrong:  `AnalysisTemplate "a" does not exist: create it, or correct the name`,
+			reason:  "a template that does not exist is named",
+			refs:    []v1alpha1.TemplateReference{{Name: "a"}},
+			problem: `AnalysisTemplate "a" does not exist: create it, or correct the name`,
 		},
 		"Unparsable": {
 			reason:  "a query that cannot be parsed is shown",
 			objects: []client.Object{source("prom", true), template("a", bad)},
 			refs:    []v1alpha1.TemplateReference{{Name: "a"}},
-			wrong:   `AnalysisTemplate "a" cannot be used: spec.metrics[0].condition.query: Invalid value: "bad(": `,
+			problem: `AnalysisTemplate "a" cannot be used: spec.metrics[0].condition.query: Invalid value: "bad(": `,
 		},
 		"NoArgument": {
 			reason:  "a parameter without a default needs a value",
 			objects: []client.Object{source("prom", true), template("a", needs)},
 			refs:    []v1alpha1.TemplateReference{{Name: "a"}},
-			wrong:   `AnalysisTemplate "a" cannot be used with these args: args: Invalid value: `,
+			problem: `AnalysisTemplate "a" cannot be used with these args: args: Invalid value: `,
 		},
 		"StrangeArgument": {
 			reason:  "a value without a parameter is a typing error",
 			objects: []client.Object{source("prom", true), template("a", plain)},
 			refs:    []v1alpha1.TemplateReference{{Name: "a", Args: []v1alpha1.Argument{{Name: "y"}}}},
-			wrong:   `AnalysisTemplate "a" cannot be used with these args: args: Invalid value: `,
+			problem: `AnalysisTemplate "a" cannot be used with these args: args: Invalid value: `,
 		},
 		"NoSource": {
 			reason:  "a source that does not exist is named",
 			objects: []client.Object{template("a", v1alpha1.AnalysisTemplateSpec{Metrics: condition("up"), MetricSourceName: "prom"})},
 			refs:    []v1alpha1.TemplateReference{{Name: "a"}},
-			wrong:   `AnalysisTemplate "a": MetricSource "prom" does not exist: create it, or correct metricSourceName`,
+			problem: `AnalysisTemplate "a": MetricSource "prom" does not exist: create it, or correct metricSourceName`,
 		},
 		"NoDefault": {
 			reason:  "without a name there must be a default",
 			objects: []client.Object{source("prom", false), template("a", plain)},
 			refs:    []v1alpha1.TemplateReference{{Name: "a"}},
-			wrong:   `AnalysisTemplate "a": there is no default MetricSource: name one in metricSourceName, or put annotation metricsource.weir.dev/is-default: "true" on one`,
+			problem: `AnalysisTemplate "a": there is no default MetricSource: name one in metricSourceName, or put annotation metricsource.weir.dev/is-default: "true" on one`,
 		},
 		"TwoDefaults": {
 			reason:  "of two defaults none is",
 			objects: []client.Object{source("a", true), source("b", true), template("a", plain)},
 			refs:    []v1alpha1.TemplateReference{{Name: "a"}},
-			wrong:   `AnalysisTemplate "a": there are 2 default MetricSources: leave annotation metricsource.weir.dev/is-default on one of them`,
+			problem: `AnalysisTemplate "a": there are 2 default MetricSources: leave annotation metricsource.weir.dev/is-default on one of them`,
 		},
 	}
 	for name, tc := range cases {
@@ -126,15 +125,15 @@ func TestResolve(t *testing.T) {
 			if diff := cmp.Diff(tc.want, got); diff != "" {
 				t.Errorf("%s: templates: -want, +got:\n%s", tc.reason, diff)
 			}
-			if tc.wrong == "" {
+			if tc.problem == "" {
 				if len(problems) > 0 {
 					t.Errorf("%s: got problems %v", tc.reason, problems)
 				}
 				return
 			}
 			if len(problems) != 1 || problems[0].Reason != v1alpha1.ReasonInvalidSpec ||
-				problems[0].Field != "spec.analysis.templateRefs[0]" || !strings.HasPrefix(problems[0].Message, tc.wrong) {
-				t.Errorf("%s: got %v, want %q", tc.reason, problems, tc.wrong)
+				problems[0].Field != "spec.analysis.templateRefs[0]" || !strings.HasPrefix(problems[0].Message, tc.problem) {
+				t.Errorf("%s: got %v, want %q", tc.reason, problems, tc.problem)
 			}
 		})
 	}
@@ -144,13 +143,13 @@ func TestResolveParsesOnce(t *testing.T) {
 	obj := template("a", v1alpha1.AnalysisTemplateSpec{Metrics: condition("bad(")})
 	c := NewCatalog(reader(t, source("prom", true)))
 	obj.Generation = 1
-	wrong := c.parsed(obj, &obj.Spec)
-	obj.Spec.Metrics = condition("up") // Another spec under the same generation cannot be.
-	if again := c.parsed(obj, &obj.Spec); again != wrong || wrong == "" {
-		t.Errorf("a template that has not changed is parsed once: got %q, then %q", wrong, again)
+	problem := c.validate(obj, &obj.Spec)
+	obj.Spec.Metrics = condition("up") // Keep the generation, to detect whether the cache is used.
+	if again := c.validate(obj, &obj.Spec); again != problem || problem == "" {
+		t.Errorf("a template that has not changed is parsed once: got %q, then %q", problem, again)
 	}
 	obj.Generation = 2
-	if got := c.parsed(obj, &obj.Spec); got != "" {
+	if got := c.validate(obj, &obj.Spec); got != "" {
 		t.Errorf("one that has changed is parsed again: got %q", got)
 	}
 }

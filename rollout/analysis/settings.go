@@ -11,10 +11,10 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// defaultWarmUp is how long a new pod counts only if it is much worse.
+// defaultWarmUp is the default period in which a new pod can fail a release only by being much worse.
 const defaultWarmUp = time.Minute
 
-// Subject is what the metrics are asked about the newest release, as far as its Rollout tells.
+// Subject returns the analysis request for the latest release, with the fields that the Rollout determines.
 func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Request {
 	status := &rollout.Status
 	subject := metrics.Request{
@@ -34,21 +34,21 @@ func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Re
 	return subject
 }
 
-// Configure puts into a request what a Rollout says of its analysis.
+// Configure copies a Rollout's analysis settings into r.
 func Configure(r *metrics.Request, a *v1alpha1.Analysis) {
-	// What the schema does not admit counts as absent, which is 1 percent.
+	// An invalid rate is treated as unset, which means 1%.
 	rate, _ := v1alpha1.ParseWeight(a.FalseRollbackRate)
 	r.FalseRollbackRate = float64(rate) / float64(v1alpha1.FullWeight)
 	r.Sensitivity, r.WarmUp = a.Sensitivity, a.WarmUp.Or(defaultWarmUp)
 }
 
-// StableSince returns since when the stable version is judged after a release, or nil if it is not.
+// StableSince returns when the post-release analysis of the stable version began, or nil if there is none.
 func StableSince(rollout *v1alpha1.Rollout) *metav1.MicroTime {
 	return cmp.Or(rollout.Status.Release.Watch.StartTime, rollout.Status.Release.Recheck.StartTime)
 }
 
-// StableSubject is what the metrics are asked about the stable version after a release, if anything:
-// whether it does worse than the service did before the release. It is judged as the canary.
+// StableSubject returns the request that compares the stable version after a release with the service before the
+// release. The stable version takes the canary's role. ok is false if no such analysis applies.
 func StableSubject(rollout *v1alpha1.Rollout, templates []metrics.Template) (subject metrics.Request, ok bool) {
 	release, since := &rollout.Status.Release, StableSince(rollout)
 	if since == nil || release.StartTime == nil || rollout.Status.Stable.Revision == "" || len(templates) == 0 {
@@ -58,7 +58,7 @@ func StableSubject(rollout *v1alpha1.Rollout, templates []metrics.Template) (sub
 	subject.CanaryRevision, subject.StableServices = subject.StableRevision, rollout.Status.Traffic.Services
 	subject.Start, subject.StepStart, subject.StableUntil = since.Time, since.Time, release.StartTime.Time
 	if release.Recheck.StartTime != nil {
-		subject.WarmUp = 0 // An outage may be over before that is.
+		subject.WarmUp = 0 // An outage could end before the warm-up does.
 	}
 	return subject, true
 }

@@ -30,30 +30,29 @@ const (
 	reasonUnreachable = "Unreachable"
 )
 
-// Paces of probes of a MetricSource. An outage ends sooner than it begins to
-// matter.
+// Intervals between probes of a MetricSource. A failing source is probed more often, to notice its recovery.
 const (
-	probePace      = time.Minute
-	probeRetryPace = 15 * time.Second
-	maxMessage     = 512
+	probeInterval      = time.Minute
+	probeRetryInterval = 15 * time.Second
+	maxMessage         = 512
 )
 
-// Prober asks a MetricSource for something that it can always answer.
+// Prober checks that a MetricSource responds to a trivial query.
 type Prober interface {
 	Probe(ctx context.Context, source *v1alpha1.MetricSource) error
 }
 
-// TemplateStatus keeps the status of AnalysisTemplates, or with Cluster of
-// ClusterAnalysisTemplates: whether they can be used.
+// TemplateStatus maintains the Ready condition of AnalysisTemplates, or of ClusterAnalysisTemplates if
+// Cluster is true.
 type TemplateStatus struct {
 	Catalog *Catalog
 	Writer  client.Client
 	Cluster bool
-	// Sources are asked whether the metrics find something. Nil: nobody is.
+	// Sources is used for preflight checks. If it is nil, they are skipped.
 	Sources evaluate.Sources
 }
 
-// Reconcile writes the status of one template if it is not what it should be.
+// Reconcile updates the status of one template if it has changed.
 func (s *TemplateStatus) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	ref := v1alpha1.TemplateReference{Kind: s.kind(), Name: request.Name}
 	obj, spec, err := s.Catalog.read(ctx, request.Namespace, ref)
@@ -88,37 +87,36 @@ func (s *TemplateStatus) kind() string {
 	return kindTemplate
 }
 
-// ready says whether a template can be used, and after what time to look again.
+// ready returns a template's Ready condition and the delay until the next check.
 func (s *TemplateStatus) ready(ctx context.Context, obj client.Object, spec *v1alpha1.AnalysisTemplateSpec) (ready metav1.Condition, again time.Duration, err error) {
 	ready = metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: obj.GetGeneration()}
 	template := metrics.Template{Ref: s.kind() + "/" + obj.GetName(), Spec: *spec}
-	source, wrong, err := FindSource(ctx, s.Catalog.reader, spec.MetricSourceName)
+	source, problem, err := FindSource(ctx, s.Catalog.reader, spec.MetricSourceName)
 	forbidden := ""
 	if source != nil && !s.Cluster {
 		forbidden, err = s.Catalog.accessProblem(ctx, source, obj, template, obj.GetNamespace())
 	}
-	switch unparsed := s.Catalog.parsed(obj, spec); {
+	switch unparsed := s.Catalog.validate(obj, spec); {
 	case err != nil:
 		return ready, 0, err
 	case unparsed != "":
 		ready.Reason, ready.Message = reasonInvalid, unparsed
-	case wrong != "":
-		ready.Reason, ready.Message = reasonNoSource, wrong
+	case problem != "":
+		ready.Reason, ready.Message = reasonNoSource, problem
 	case forbidden != "":
-		ready.Reason, ready.Message, again = reasonForbidden, forbidden, foreseePace // Namespaces are not watched.
+		ready.Reason, ready.Message, again = reasonForbidden, forbidden, preflightRetryInterval // Namespaces are not watched.
 	default:
 		ready.Status, ready.Reason, ready.Message = metav1.ConditionTrue, reasonUsable, "all queries are valid and the MetricSource exists"
-		if odd := evaluate.Suspect(*spec, field.NewPath("spec")); len(odd) > 0 {
-			ready.Message = odd[0].Field + ": " + odd[0].Detail
+		if warnings := evaluate.Suspect(*spec, field.NewPath("spec")); len(warnings) > 0 {
+			ready.Message = warnings[0].Field + ": " + warnings[0].Detail
 		}
 		if s.Sources != nil {
-			again, err = s.foresee(ctx, obj, template, source, &ready)
+			again, err = s.preflight(ctx, obj, template, source, &ready)
 		}
 	}
 	return ready, again, err
 }
 
-// templateStatus is the status of a template of either kind.
 func templateStatus(obj client.Object) *v1alpha1.AnalysisTemplateStatus {
 	if t, ok := obj.(*v1alpha1.ClusterAnalysisTemplate); ok {
 		return &t.Status
@@ -129,22 +127,22 @@ func templateStatus(obj client.Object) *v1alpha1.AnalysisTemplateStatus {
 	return &v1alpha1.AnalysisTemplateStatus{}
 }
 
-// set puts a condition into the status of a template.
+// set stores the Ready condition in a template's status.
 func set(status *v1alpha1.AnalysisTemplateStatus, ready metav1.Condition) {
 	status.ObservedGeneration = ready.ObservedGeneration
 	ready.Message = words.Clip(ready.Message, maxMessage)
 	meta.SetStatusCondition(&status.Conditions, ready)
 }
 
-// SourceStatus keeps the status of MetricSources: whether they answer.
+// SourceStatus maintains the Ready condition of MetricSources.
 type SourceStatus struct {
 	Reader client.Reader
 	Writer client.Client
 	Prober Prober
 }
 
-// Reconcile asks one source and writes its status if it has changed. It comes
-// back by itself, so that an outage shows without a release to suffer from it.
+// Reconcile probes one source and updates its status if it has changed. It always requeues, so that an
+// outage is visible before it affects a release.
 func (s *SourceStatus) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	source := &v1alpha1.MetricSource{}
 	switch err := s.Reader.Get(ctx, request.NamespacedName, source); {
@@ -157,12 +155,12 @@ func (s *SourceStatus) Reconcile(ctx context.Context, request reconcile.Request)
 		Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, Reason: reasonAnswering,
 		Message: "answers queries", ObservedGeneration: source.Generation,
 	}
-	pace := probePace
-	if _, wrong := namespaceSelector(source); wrong != "" {
-		ready.Status, ready.Reason, ready.Message = metav1.ConditionFalse, reasonSelector, words.Clip(wrong, maxMessage)
+	interval := probeInterval
+	if _, problem := namespaceSelector(source); problem != "" {
+		ready.Status, ready.Reason, ready.Message = metav1.ConditionFalse, reasonSelector, words.Clip(problem, maxMessage)
 	} else if err := s.Prober.Probe(ctx, source); err != nil {
 		ready.Status, ready.Reason, ready.Message = metav1.ConditionFalse, reasonUnreachable, words.Clip(err.Error(), maxMessage)
-		pace = probeRetryPace
+		interval = probeRetryInterval
 	}
 	changed := source.DeepCopy()
 	changed.Status.ObservedGeneration = source.Generation
@@ -172,11 +170,10 @@ func (s *SourceStatus) Reconcile(ctx context.Context, request reconcile.Request)
 			return reconcile.Result{}, err
 		}
 	}
-	return reconcile.Result{RequeueAfter: pace}, nil
+	return reconcile.Result{RequeueAfter: interval}, nil
 }
 
-// writeStatus by compare-and-swap. Who comes second finds the object changed and
-// is called again for it.
+// writeStatus updates the status with optimistic locking. A conflict causes another reconcile.
 func writeStatus(ctx context.Context, writer client.Client, obj client.Object) error {
 	if err := writer.Status().Update(ctx, obj); err != nil {
 		return fmt.Errorf("cannot write the status of %q: %w", obj.GetName(), err)

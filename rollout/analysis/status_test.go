@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// counted is a client whose status writes are counted.
+// counted returns a fake client that counts status updates.
 func counted(t *testing.T, writes *int, objects ...client.Object) client.Client {
 	t.Helper()
 	scheme := runtime.NewScheme()
@@ -34,7 +34,7 @@ func counted(t *testing.T, writes *int, objects ...client.Object) client.Client 
 		}).Build()
 }
 
-// summary is what people read of a condition.
+// summary formats the status, reason and message of each condition.
 func summary(conditions []metav1.Condition) []string {
 	var out []string
 	for _, c := range conditions {
@@ -107,23 +107,23 @@ func TestTemplateStatus(t *testing.T) {
 	}
 }
 
-// answer makes a function a Prober.
-type answerer func() error
+// proberFunc adapts a function to the Prober interface.
+type proberFunc func() error
 
-func (a answerer) Probe(context.Context, *v1alpha1.MetricSource) error { return a() }
+func (a proberFunc) Probe(context.Context, *v1alpha1.MetricSource) error { return a() }
 
 func TestSourceStatus(t *testing.T) {
 	var down error
 	writes := 0
 	c := counted(t, &writes, source("prom", true))
-	s := &SourceStatus{Reader: c, Writer: c, Prober: answerer(func() error { return down })}
+	s := &SourceStatus{Reader: c, Writer: c, Prober: proberFunc(func() error { return down })}
 	request := reconcile.Request{NamespacedName: types.NamespacedName{Name: "prom"}}
-	look := func(reason, want string, wantWrites int, pace time.Duration) {
+	check := func(reason, want string, wantWrites int, interval time.Duration) {
 		t.Helper()
 		for range 2 {
 			result, err := s.Reconcile(t.Context(), request)
-			if err != nil || result.RequeueAfter != pace {
-				t.Fatalf("%s: got %v, %v, want to come back after %s", reason, result, err, pace)
+			if err != nil || result.RequeueAfter != interval {
+				t.Fatalf("%s: got %v, %v, want to come back after %s", reason, result, err, interval)
 			}
 		}
 		got := &v1alpha1.MetricSource{}
@@ -137,16 +137,16 @@ func TestSourceStatus(t *testing.T) {
 			t.Errorf("%s: got %d writes, want %d", reason, writes, wantWrites)
 		}
 	}
-	look("a source that answers is ready, and that is written once", "True Answering answers queries", 1, probePace)
+	check("a source that answers is ready, and that is written once", "True Answering answers queries", 1, probeInterval)
 	down = errors.New("cannot query http://prometheus:9090: connection refused")
-	look("an outage shows, and is looked after more often", "False Unreachable cannot query http://prometheus:9090: connection refused", 2, probeRetryPace)
+	check("an outage is reported and probed more often", "False Unreachable cannot query http://prometheus:9090: connection refused", 2, probeRetryInterval)
 	down = nil
-	look("its end shows too", "True Answering answers queries", 3, probePace)
+	check("its end shows too", "True Answering answers queries", 3, probeInterval)
 
 	if err := c.Delete(t.Context(), source("prom", true)); err != nil {
 		t.Fatal(err)
 	}
 	if result, err := s.Reconcile(t.Context(), request); err != nil || !result.IsZero() {
-		t.Errorf("a source that is gone is let go: got %v, %v", result, err)
+		t.Errorf("a source that was deleted is not requeued: got %v, %v", result, err)
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// scraped is a source that has one sample of each series of the Deployment shop/web.
+// scraped is a fake source with one sample for each series of the Deployment shop/web.
 type scraped struct {
 	metrics.Source
 	series []map[string]string
@@ -45,8 +45,8 @@ func (s scraped) Names(context.Context, metrics.Owners, time.Time) ([]string, er
 	return names, nil
 }
 
-// TestForesee: the template says what it will not find before there is a release.
-func TestForesee(t *testing.T) {
+// TestPreflight checks that a template's status reports metrics without data before any release.
+func TestPreflight(t *testing.T) {
 	ratio := func(bad, total v1alpha1.Selector) v1alpha1.AnalysisTemplateSpec {
 		return v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{Bad: bad, Total: total}}}}
 	}
@@ -69,15 +69,15 @@ func TestForesee(t *testing.T) {
 		want   string
 		again  time.Duration
 	}{
-		"Sound":     {reason: "no request has failed yet", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: usable, again: soundPace},
-		"Name":      {reason: "a letter is missing", spec: ratio(`request_total{code=~"5.."}`, "request_total"), series: []map[string]string{up, requests}, want: "False NothingToFind metric errors finds no data for shop/web: the pods are scraped, but have no series request_total: is it requests_total?", again: foreseePace},
-		"Label":     {reason: "the label has another name", spec: ratio(`requests_total{status=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total has the label status: write code=~"5.."`, again: foreseePace},
-		"Query":     {reason: "a pattern behind an equals sign in a query", spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`max(requests_total{code="5.."})`)}, series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total can match code="5..": write code=~"5.."`, again: foreseePace},
-		"NoRequest": {reason: "a new service has no series, perhaps", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up}, want: "True NothingFoundYet metric errors finds no data for shop/web: the pods are scraped, but have no series requests_total: is the name right?", again: foreseePace},
-		"Unscraped": {reason: "of pods that are not scraped nothing is known", spec: ratio("x", "y"), want: usable, again: foreseePace},
-		"Releasing": {reason: "a release looks for itself", spec: ratio("x", "y"), series: []map[string]string{up}, stage: v1alpha1.StageProgressing, want: usable, again: foreseePace},
-		"Unused":    {reason: "nobody uses it", spec: ratio("x", "y"), series: []map[string]string{up}, unused: true, want: usable, again: foreseePace},
-		"Down":      {reason: "a source that is away says nothing about the template", spec: ratio("x", "y"), down: errors.New("down"), want: usable, again: foreseePace},
+		"Valid":     {reason: "no request has failed yet", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: usable, again: preflightInterval},
+		"Name":      {reason: "a letter is missing", spec: ratio(`request_total{code=~"5.."}`, "request_total"), series: []map[string]string{up, requests}, want: "False NothingToFind metric errors finds no data for shop/web: the pods are scraped, but have no series request_total: is it requests_total?", again: preflightRetryInterval},
+		"Label":     {reason: "the label has another name", spec: ratio(`requests_total{status=~"5.."}`, "requests_total"), series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total has the label status: write code=~"5.."`, again: preflightRetryInterval},
+		"Query":     {reason: "a pattern behind an equals sign in a query", spec: v1alpha1.AnalysisTemplateSpec{Metrics: condition(`max(requests_total{code="5.."})`)}, series: []map[string]string{up, requests}, want: `False NothingToFind metric errors finds no data for shop/web: no series of requests_total can match code="5..": write code=~"5.."`, again: preflightRetryInterval},
+		"NoRequest": {reason: "a new service has no series, perhaps", spec: ratio(`requests_total{code=~"5.."}`, "requests_total"), series: []map[string]string{up}, want: "True NothingFoundYet metric errors finds no data for shop/web: the pods are scraped, but have no series requests_total: is the name right?", again: preflightRetryInterval},
+		"Unscraped": {reason: "of pods that are not scraped nothing is known", spec: ratio("x", "y"), want: usable, again: preflightRetryInterval},
+		"Releasing": {reason: "a release in progress is skipped", spec: ratio("x", "y"), series: []map[string]string{up}, stage: v1alpha1.StageProgressing, want: usable, again: preflightRetryInterval},
+		"Unused":    {reason: "it is not used", spec: ratio("x", "y"), series: []map[string]string{up}, unused: true, want: usable, again: preflightRetryInterval},
+		"Down":      {reason: "a source that is away says nothing about the template", spec: ratio("x", "y"), down: errors.New("down"), want: usable, again: preflightRetryInterval},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

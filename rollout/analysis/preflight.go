@@ -1,0 +1,101 @@
+package analysis
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/evaluate"
+)
+
+const (
+	// reasonNothingToFind means that a metric can never match a series, and reasonNothingFoundYet that it
+	// has not matched yet.
+	reasonNothingToFind   = "NothingToFind"
+	reasonNothingFoundYet = "NothingFoundYet"
+
+	// preflightRetryInterval is the interval between preflight checks while a template is unused or has no data.
+	// preflightInterval is the interval after a successful check.
+	preflightRetryInterval, preflightInterval = time.Minute, 30 * time.Minute
+	// preflightTimeout limits the duration of one check, and maxPreflightWorkloads the number of workloads
+	// it covers.
+	preflightTimeout      = 10 * time.Second
+	maxPreflightWorkloads = 3
+)
+
+// preflight checks that a template's metrics have data for the Rollouts that use it, so that typos surface
+// before the first release. It skips Rollouts with a release in progress, which are evaluated anyway. An
+// unavailable source leaves ready unchanged.
+func (s *TemplateStatus) preflight(ctx context.Context, obj client.Object, template metrics.Template, from *v1alpha1.MetricSource, ready *metav1.Condition) (again time.Duration, err error) {
+	users, err := s.users(ctx, obj)
+	if err != nil || len(users) == 0 {
+		return preflightRetryInterval, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
+	defer cancel()
+	source, err := s.Sources(ctx, template.Spec.MetricSourceName)
+	if err != nil {
+		return preflightRetryInterval, nil //nolint:nilerr // The MetricSource's status reports the error.
+	}
+	again = preflightInterval
+	for _, u := range users {
+		template.Args = u.args
+		empty, known, err := evaluate.Preflight(ctx, source, template, u.namespace, u.workload, time.Now())
+		switch {
+		case err != nil, !known: // The source may reject only this namespace.
+			again = preflightRetryInterval
+			continue
+		case empty == nil:
+			continue
+		case empty.Sure:
+			ready.Status, ready.Reason = metav1.ConditionFalse, reasonNothingToFind
+		default:
+			ready.Reason = reasonNothingFoundYet
+		}
+		if p := from.Spec.Prometheus; s.Cluster && p != nil && p.NamespaceIsolation != nil {
+			// Other teams can read this status, and the reason quotes the names and labels of series.
+			empty.Why = "the MetricSource isolates namespaces, so only that Rollout shows the cause, during a release"
+		}
+		ready.Message = fmt.Sprintf("metric %s finds no data for %s/%s: %s", empty.Metric, u.namespace, u.workload, empty.Why)
+		return preflightRetryInterval, nil
+	}
+	return again, nil
+}
+
+// user is a workload that uses a template.
+type user struct {
+	namespace, workload string
+	args                map[string]string
+}
+
+// users returns up to maxPreflightWorkloads workloads that use a template and have no release in progress.
+func (s *TemplateStatus) users(ctx context.Context, obj client.Object) ([]user, error) {
+	list := &v1alpha1.RolloutList{}
+	if err := s.Catalog.reader.List(ctx, list, client.InNamespace(obj.GetNamespace())); err != nil {
+		return nil, fmt.Errorf("cannot list the Rollouts that use %q: %w", obj.GetName(), err)
+	}
+	var users []user
+	for i := range list.Items {
+		r := &list.Items[i]
+		if r.Spec.Analysis == nil || r.Status.Release.Stage.UnderWay() || len(users) == maxPreflightWorkloads {
+			continue
+		}
+		refs := r.Spec.Analysis.TemplateRefs
+		at := slices.IndexFunc(refs, func(ref v1alpha1.TemplateReference) bool { return kind(ref) == s.kind() && ref.Name == obj.GetName() })
+		if at < 0 {
+			continue
+		}
+		u := user{namespace: r.Namespace, workload: r.Spec.WorkloadRef.Name, args: map[string]string{}}
+		for _, arg := range refs[at].Args {
+			u.args[arg.Name] = arg.Value
+		}
+		users = append(users, u)
+	}
+	return users, nil
+}
