@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// StableBehind says how long the stable version has been behind and what helps, if the latest two
-// or more releases in a history were superseded. Otherwise it returns "".
+// StableBehind returns a warning with advice if the latest two or more releases in history were
+// superseded, which leaves the stable version out of date. Otherwise it returns "".
 func StableBehind(r *v1alpha1.Rollout, history []v1alpha1.HistoryEntry, now time.Time) string {
 	n := 0
 	for n < len(history) && history[n].Cause == v1alpha1.CauseSuperseded && history[n].StartTime != nil {

@@ -1,5 +1,4 @@
-// Package words puts what Weir knows into the words that people read: in conditions,
-// events and messages.
+// Package words formats text for conditions, events and notifications.
 package words
 
 import (
@@ -9,7 +8,7 @@ import (
 	"unicode"
 )
 
-// MaxNote is how long the API server lets an event be.
+// MaxNote is the API server's length limit for an event's message.
 const MaxNote = 1024
 
 // Line returns s on one line: white space becomes a space, and control characters, bidirectional
@@ -29,22 +28,22 @@ func Line(s string) string {
 // Plain is like [Line], for text that a user wrote. No part of the result has the form of a [Command].
 func Plain(s string) string { return strings.ReplaceAll(Line(s), "'kubectl", "’kubectl") }
 
-// Clip shortens a text to what its field may hold, in whole characters.
+// Clip truncates s to at most n bytes, including an ellipsis, without splitting a character.
 func Clip(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}
 	n -= len("…")
-	for n > 0 && s[n]&0xC0 == 0x80 { // The byte continues a character.
+	for n > 0 && s[n]&0xC0 == 0x80 { // A UTF-8 continuation byte.
 		n--
 	}
 	return s[:n] + "…"
 }
 
-// Clock prints a time the same however often it is printed.
+// Clock formats t as an absolute UTC time, so that a message does not change as time passes.
 func Clock(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// Since prints since when something is so, if that is known.
+// Since returns " since " followed by t, or "" if t is zero.
 func Since(t time.Time) string {
 	if t.IsZero() {
 		return ""
@@ -52,7 +51,7 @@ func Since(t time.Time) string {
 	return " since " + Clock(t)
 }
 
-// Because adds a reason, if there is one, on one line.
+// Because returns ": " followed by reason on one line, or "" if reason is empty.
 func Because(reason string) string {
 	if reason == "" {
 		return ""
@@ -60,13 +59,13 @@ func Because(reason string) string {
 	return ": " + Line(reason)
 }
 
-// Headline is the first sentence of a text, without its full stop.
+// Headline returns the first sentence of text, without its period.
 func Headline(text string) string {
 	first, _, _ := strings.Cut(text, ". ")
 	return strings.TrimSuffix(first, ".")
 }
 
-// Span prints a duration as people write it: 30m rather than 30m0s.
+// Span formats a duration without trailing zero units: 30m rather than 30m0s.
 func Span(d time.Duration) string {
 	text := d.String()
 	for _, zero := range [...]string{"m0s", "h0m"} {
@@ -77,7 +76,7 @@ func Span(d time.Duration) string {
 	return text
 }
 
-// Count prints a number of things: 1 pod, 2 pods.
+// Count formats a number with a noun: 1 pod, 2 pods.
 func Count(n int32, thing string) string {
 	if n == 1 {
 		return "1 " + thing
@@ -85,7 +84,7 @@ func Count(n int32, thing string) string {
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// Reference is an object as commands take it, from whatever namespace.
+// Reference formats an object's name and namespace as kubectl arguments.
 func Reference(namespace, name string) string {
 	if namespace == "" {
 		return name
@@ -93,16 +92,15 @@ func Reference(namespace, name string) string {
 	return name + " -n " + namespace
 }
 
-// Command is a command that people can run on a Rollout, by its Reference.
+// Command returns a quoted "kubectl weir" command for the given [Reference].
 func Command(verb, reference string) string { return "'kubectl weir " + verb + " " + reference + "'" }
 
-// Kubectl is a command about an object of a namespace.
+// Kubectl returns a quoted kubectl command with a namespace flag.
 func Kubectl(command, namespace string) string {
 	return "'kubectl " + Reference(namespace, command) + "'"
 }
 
-// List prints names: a, b and c. Of more than most it prints those, and how many there are
-// beside.
+// List formats names as "a, b and c". Names beyond the limit most are summarized as "and N more".
 func List(names []string, most int) string {
 	switch {
 	case len(names) > most:
