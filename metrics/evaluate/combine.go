@@ -8,6 +8,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/tally"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // rank orders verdicts from best to worst.
@@ -118,7 +119,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	}
 	c.metrics = append(c.metrics, v1alpha1.MetricStatus{
 		Name: name, Verdict: display, Canary: o.canary, Stable: o.stable,
-		Message: bounded(o.message, maxMetricMessage),
+		Message: words.Sanitize(o.message, maxMetricMessage),
 	})
 	c.next = tally.Earlier(c.next, o.next)
 	c.newest = tally.Later(c.newest, o.newest)
@@ -178,7 +179,7 @@ func (c *combination) verdict() metrics.Verdict {
 	if len(texts) > maxListedMetrics {
 		texts = texts[:maxListedMetrics]
 	}
-	v.Message = bounded(strings.Join(texts, "; "), maxMessage)
+	v.Message = words.Sanitize(strings.Join(texts, "; "), maxMessage)
 	switch {
 	case len(c.metrics) == 0:
 		// An accidentally empty metric list must not pass.

@@ -198,24 +198,6 @@ func TestAlphaIsShared(t *testing.T) {
 	}
 }
 
-func TestBounded(t *testing.T) {
-	cases := map[string]struct{ reason, text, want string }{
-		"Short":     {reason: "what fits stays", text: "abc", want: "abc"},
-		"Exact":     {reason: "to the last byte", text: "abcdefghij", want: "abcdefghij"},
-		"Long":      {reason: "what does not is cut", text: "abcdefghijk", want: "abcdefg..."},
-		"Character": {reason: "between characters", text: "abcdef\u20acghij", want: "abcdef..."},
-		"Control":   {reason: "nothing that moves a cursor", text: "a\x1b[1m\nb", want: "a [1m b"},
-		"Broken":    {reason: "nothing that is no text", text: "a\xff\xfeb", want: "a b"},
-	}
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			if got := bounded(tc.text, 10); got != tc.want {
-				t.Errorf("%s: got %q, want %q", tc.reason, got, tc.want)
-			}
-		})
-	}
-}
-
 func TestPercent(t *testing.T) {
 	for share, want := range map[float64]string{0: "0%", 1: "100%", 0.123: "12%", 0.05: "5.0%", 0.0013: "0.13%", 0.00012: "0.012%", 1.0 / 3: "33%"} {
 		if got := percent(share); got != want {

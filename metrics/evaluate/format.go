@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/judge"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // count formats a number of events.
@@ -234,19 +234,7 @@ func (e *evaluation) tooFew(c comparison, seen judge.Counts, newest time.Time) (
 	case seen.Total < judge.MinTotal:
 		return e.explainFewEvents(seen.Bad, seen.Total, newest)
 	}
-	return ReasonFewRequests, fmt.Sprintf("%s so far, but a pod's first %s does not count", count(seen.Total), brief(e.request.WarmUp))
-}
-
-// brief prints a time without parts that are zero: 2m, not 2m0s.
-func brief(d time.Duration) string {
-	text := d.Round(time.Second).String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
+	return ReasonFewRequests, fmt.Sprintf("%s so far, but a pod's first %s does not count", count(seen.Total), words.Span(e.request.WarmUp.Round(time.Second)))
 }
 
 // missingText explains why a query has no value.
@@ -263,24 +251,4 @@ func missingText(why metrics.Failure) string {
 	default:
 		return "the query has no usable value"
 	}
-}
-
-// bounded makes a text fit for a status: printable, and not longer than the API
-// admits.
-func bounded(text string, most int) string {
-	text = strings.Map(func(r rune) rune {
-		if !unicode.IsPrint(r) {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(text, " "))
-	if len(text) <= most {
-		return text
-	}
-	const dots = "..."
-	cut := most - len(dots)
-	for cut > 0 && text[cut]&0xC0 == 0x80 {
-		cut-- // Not within a character.
-	}
-	return text[:cut] + dots
 }

@@ -8,6 +8,7 @@ import (
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // sizeLimit matches the errors of queries that may succeed with a shorter range.
@@ -27,11 +28,11 @@ func refusal(answer *promv1.Error, status int) error {
 	case isRefused && answer.Detail == "":
 		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source refuses the query: " + rootCause(answer.Msg)}
 	case status == http.StatusForbidden:
-		return unavailable(shorten(answer.Msg)+" (check httpConfigSecretRef, and that the mesh admits Weir: the Prometheus of Linkerd Viz needs an AuthorizationPolicy)", nil)
+		return unavailable(words.Sanitize(answer.Msg, maxQuote)+" (check httpConfigSecretRef, and that the mesh admits Weir: the Prometheus of Linkerd Viz needs an AuthorizationPolicy)", nil)
 	case answer.Type == promv1.ErrClient:
-		return unavailable(shorten(answer.Msg)+" (for 401 or 403, check httpConfigSecretRef; for 404, check url)", nil)
+		return unavailable(words.Sanitize(answer.Msg, maxQuote)+" (for 401 or 403, check httpConfigSecretRef; for 404, check url)", nil)
 	case answer.Type == promv1.ErrServer:
-		return unavailable(shorten(answer.Msg), nil)
+		return unavailable(words.Sanitize(answer.Msg, maxQuote), nil)
 	default:
 		return unavailable("the answer cannot be understood", nil)
 	}
@@ -47,5 +48,5 @@ func rootCause(message string) string {
 		}
 		message = rest
 	}
-	return shorten(message)
+	return words.Sanitize(message, maxQuote)
 }

@@ -14,17 +14,20 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 	"golang.org/x/oauth2"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
-// maxText limits the length of server-provided text in messages.
-const maxText = 160
+// maxText limits the length of server-provided text in messages. maxQuote adds room for an ellipsis.
+const (
+	maxText  = 160
+	maxQuote = maxText + len("…")
+)
 
 // singleValue returns the only value at a query point. The result is Missing unless there is exactly one
 // finite value.
@@ -120,7 +123,7 @@ func labels(metric model.Metric) map[string]string {
 func partial(warnings promv1.Warnings) error {
 	for _, w := range warnings {
 		if !strings.HasPrefix(w, "PromQL ") {
-			return incomplete(shorten(w))
+			return incomplete(words.Sanitize(w, maxQuote))
 		}
 	}
 	return nil
@@ -204,18 +207,4 @@ func cause(err error) error {
 		return errors.New("the connection was closed")
 	}
 	return errors.New("the answer cannot be understood")
-}
-
-// shorten makes words of a server fit for a status.
-func shorten(text string) string {
-	text = strings.Map(func(r rune) rune {
-		if !unicode.IsPrint(r) || r == unicode.ReplacementChar {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(text, " "))
-	if runes := []rune(text); len(runes) > maxText {
-		return string(runes[:maxText]) + "..."
-	}
-	return text
 }

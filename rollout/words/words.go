@@ -40,6 +40,16 @@ func Clip(s string, n int) string {
 	return s[:n] + "…"
 }
 
+// Sanitize is like [Clip], but first replaces unprintable characters and invalid UTF-8 with spaces.
+func Sanitize(s string, n int) string {
+	return Clip(strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) || r == unicode.ReplacementChar {
+			return ' '
+		}
+		return r
+	}, strings.ToValidUTF8(s, " ")), n)
+}
+
 // Clock formats t as an absolute UTC time, so that a message does not change as time passes.
 func Clock(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 

@@ -26,3 +26,21 @@ func TestWords(t *testing.T) {
 		}
 	}
 }
+
+func TestSanitize(t *testing.T) {
+	cases := map[string]struct{ reason, text, want string }{
+		"Short":     {reason: "what fits stays", text: "abc", want: "abc"},
+		"Exact":     {reason: "to the last byte", text: "abcdefghij", want: "abcdefghij"},
+		"Long":      {reason: "what does not is cut", text: "abcdefghijk", want: "abcdefg…"},
+		"Character": {reason: "between characters", text: "abcdef\u20acghij", want: "abcdef…"},
+		"Control":   {reason: "nothing that moves a cursor", text: "a\x1b[1m\nb", want: "a [1m b"},
+		"Broken":    {reason: "nothing that is no text", text: "a\xff\xfeb", want: "a b"},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			if got := Sanitize(tc.text, 10); got != tc.want {
+				t.Errorf("%s: got %q, want %q", tc.reason, got, tc.want)
+			}
+		})
+	}
+}
