@@ -130,7 +130,8 @@ func (e *thresholdHistory) learnBursts(rows [][]Counts, threshold int, tolerated
 		strongest = cusum{}
 	}
 	for _, row := range rows {
-		switch r.add(row[threshold], tolerated, e.groups); {
+		r.add(row[threshold], tolerated, e.groups)
+		switch {
 		case r.evidence == 0:
 			end()
 		case r.evidence > strongest.evidence:

@@ -110,7 +110,8 @@ func Comments(query string) []string {
 	var found []string
 	for lexer := parser.Lex(query); ; {
 		var item parser.Item
-		switch lexer.NextItem(&item); item.Typ {
+		lexer.NextItem(&item)
+		switch item.Typ {
 		case parser.EOF, parser.ERROR:
 			return found
 		case parser.COMMENT:
