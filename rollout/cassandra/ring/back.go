@@ -6,9 +6,9 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// WhyNotBack is why a node that has restarted does not count as back: nil when the newest two
-// polls found it up, connected with the other nodes that are up, and with no writes to catch
-// up on. With a host ID it has to be that node.
+// WhyNotBack returns the reason why a restarted node has not rejoined. It returns nil if the last two
+// polls found the node up, connected to the other live nodes, and without pending hints. If hostID is
+// set, the node must have that ID.
 func (r *Ring) WhyNotBack(datacenter, pod, hostID string) *Obstacle {
 	for i := range r.facts {
 		f := &r.facts[i]
@@ -30,10 +30,10 @@ func (r *Ring) WhyNotBack(datacenter, pod, hostID string) *Obstacle {
 		}
 		return &Obstacle{Kind: NotConnected, Short: f.Name() + " to stay connected", Message: f.Name() + " is back. Weir confirms this with one more poll."}
 	}
-	return unheard(datacenter, pod)
+	return notPolled(datacenter, pod)
 }
 
-// whyNotBack is why a node is not back in the newest poll.
+// whyNotBack is like WhyNotBack, but considers only the latest poll.
 func (r *Ring) whyNotBack(at int) *Obstacle {
 	f := &r.facts[at]
 	other, kind := r.awaited(at)
@@ -41,7 +41,7 @@ func (r *Ring) whyNotBack(at int) *Obstacle {
 	case kind == "":
 		return nil
 	case kind == NodeUnknown:
-		return r.sayUnknown(f)
+		return r.unknownObstacle(f)
 	case kind == NodeDown:
 		return &Obstacle{Kind: kind, Short: f.Name() + " to be back", Message: f.Name() + " is not up yet" + words.Because(f.Silence) + "."}
 	case kind == HintsPending:
@@ -50,13 +50,14 @@ func (r *Ring) whyNotBack(at int) *Obstacle {
 			Message: fmt.Sprintf("%s still has hints for %s from its downtime.", r.facts[other].Name(), f.Name()),
 		}
 	case r.link(other, at) != Broken && (r.link(at, other) != Connected || !r.isClear(at, other)):
-		return r.sayCut(at, other)
+		return r.cutObstacle(at, other)
 	default:
-		return r.sayCut(other, at)
+		return r.cutObstacle(other, at)
 	}
 }
 
-// awaited is what a node lacks to be back, empty for nothing, and the other node that says so.
+// awaited returns the kind of obstacle that keeps a node from rejoining, or "", and the index of the
+// node involved.
 func (r *Ring) awaited(at int) (other int, kind Kind) {
 	f := &r.facts[at]
 	if f.State == Unknown && f.Ready {
@@ -72,7 +73,7 @@ func (r *Ring) awaited(at int) (other int, kind Kind) {
 		if !r.reaches(at, i) {
 			return i, NotConnected
 		}
-		// Hints reach the disk up to 10 s late, so some seconds after its return count, too.
+		// Hints reach the disk up to 10 seconds late, so also count hints from just after the node returned.
 		for _, h := range r.facts[i].Answer.Hints {
 			if h.HostID == f.HostID && !f.ChangedAt.IsZero() && h.Oldest.Before(f.ChangedAt.Add(r.timing.Return)) {
 				return i, HintsPending

@@ -7,11 +7,10 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// IsUnproven reports whether the obstacle is a pair of nodes that is not known to be connected, or
-// to be cut off.
+// IsUnproven reports whether o is about two nodes whose connection is neither proven nor known to be broken.
 func (o *Obstacle) IsUnproven() bool { return o != nil && o.Kind == NotConnected && !o.IsFault }
 
-// whyCut finds a pair of nodes that is broken, or else one that may be.
+// whyCut returns an obstacle for a broken connection, or else for an unproven one.
 func (r *Ring) whyCut(except *exceptions) *Obstacle {
 	from, to := -1, -1
 	for i := range r.facts {
@@ -19,7 +18,7 @@ func (r *Ring) whyCut(except *exceptions) *Obstacle {
 			switch {
 			case i == j, r.isClear(i, j), except.has(i), except.has(j):
 			case r.link(i, j) == Broken:
-				return r.sayCut(i, j)
+				return r.cutObstacle(i, j)
 			case from < 0:
 				from, to = i, j
 			}
@@ -28,7 +27,7 @@ func (r *Ring) whyCut(except *exceptions) *Obstacle {
 	if from < 0 || except.unproven {
 		return nil
 	}
-	return r.sayCut(from, to)
+	return r.cutObstacle(from, to)
 }
 
 // whyUnproven returns an obstacle if the restart of a node depends on two replicas that are not known
@@ -47,7 +46,7 @@ func (r *Ring) findUnproven(f *Fact, lacksProof func(i, j int) bool) *Obstacle {
 		return nil
 	}
 	from, to := pairs[0][0], pairs[0][1]
-	o := r.sayCut(from, to)
+	o := r.cutObstacle(from, to)
 	o.Message += " They may have to form a quorum, so Weir tests them by reading system_traces.sessions at consistency ALL. " +
 		"If the nodes refuse that, it waits for gossip, which takes minutes."
 	if !r.isRecent(r.pairs[from*len(r.facts)+to].probedAt) { // Do not repeat a refused probe at every poll.
@@ -83,7 +82,7 @@ func (r *Ring) quorumPairs(f *Fact, match func(i, j int) bool) (pairs [][2]int) 
 				continue
 			}
 			if len(others) < len(replicas)-1 {
-				others = replicas // While one of the rack restarts, another is needed.
+				others = replicas // The rack has several replicas, and the quorum needs one of them.
 			}
 			for _, i := range others {
 				for _, j := range others {
@@ -95,20 +94,20 @@ func (r *Ring) quorumPairs(f *Fact, match func(i, j int) bool) (pairs [][2]int) 
 	return slices.DeleteFunc(pairs, func(p [2]int) bool { return !needed[p[0]*len(r.facts)+p[1]] })
 }
 
-// sayCut says that messages from one node do not reach another, as far as is known.
-func (r *Ring) sayCut(i, j int) *Obstacle {
+// cutObstacle returns the obstacle for a broken or unproven connection from node i to node j.
+func (r *Ring) cutObstacle(i, j int) *Obstacle {
 	from, to, p := &r.facts[i], &r.facts[j], &r.pairs[i*len(r.facts)+j]
-	o := &Obstacle{Kind: NotConnected, Short: from.Name() + " and " + to.Name() + " to connect", Since: p.heardAt}
+	o := &Obstacle{Kind: NotConnected, Short: from.Name() + " and " + to.Name() + " to connect", Since: p.receivedAt}
 	if r.link(i, j) != Broken {
-		o.Message = fmt.Sprintf("It is not known yet whether messages from %s reach %s: none were counted%s.", from.Name(), to.Name(), words.Since(p.heardAt))
+		o.Message = fmt.Sprintf("It is not known yet whether messages from %s reach %s: none were counted%s.", from.Name(), to.Name(), words.Since(p.receivedAt))
 		return o
 	}
 	sent := "although it tried to connect"
-	if p.unheard > 0 {
-		sent = "although it sent " + words.Count(int32(min(p.unheard, 1e9)), "message")
+	if p.lost > 0 {
+		sent = "although it sent " + words.Count(int32(min(p.lost, 1e9)), "message")
 	}
 	o.Message = fmt.Sprintf("%s has received nothing from %s since %s, %s. Gossip may report both as UN, since it learns that from other nodes.",
-		to.Name(), from.Name(), words.Clock(p.heardAt), sent)
+		to.Name(), from.Name(), words.Clock(p.receivedAt), sent)
 	o.Remedy, o.IsFault = "Check the network between them, on port 7000 or 7001.", true
 	return o
 }

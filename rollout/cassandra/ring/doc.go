@@ -1,22 +1,21 @@
-// Package ring turns what Cassandra nodes say into facts: which of them are up, which pairs
-// are connected, and whether one of them may restart now.
+// Package ring derives the state of a Cassandra ring from polls of its nodes: which nodes are up, which
+// pairs are connected, and whether a node may restart.
 //
 //	r := ring.New(ring.Normal)
-//	r.Hear(poll)                                   // every few seconds
+//	r.Update(poll)                                 // every few seconds
 //	if why := r.Obstacle(node, terms); why != nil  // why it may not restart, in words
 //
 // It is pure: it has no client and no clock, and the same polls give the same facts.
 //
 // # What counts as evidence
 //
-// A node is up if its pod is ready and it has answered by itself. What other nodes think of it
-// does not count, and neither does silence: a node of which nothing is known is Unknown, which
-// is never as good as Up.
+// A node is up if its pod is ready and it has answered a query. Reports from other nodes do not count. A
+// node without evidence is Unknown, which is never treated as Up.
 //
-// Gossip reports a node as up to nodes that cannot reach it, since the news comes by way of
-// others. So two nodes are connected if the receiver has counted messages that came from the
-// sender. They are not if the sender has sent some, or tried to, and the receiver still counts
-// none. Where nothing was sent, what was known before holds for a while.
+// Gossip is relayed, so it reports a node as up even to peers that cannot reach it. Two nodes therefore
+// count as connected if the receiver has counted messages from the sender. They are cut off if the
+// sender has sent messages, or tried to, and the receiver counts none. If nothing was sent, the previous
+// state stays valid for a while.
 //
 // In a large ring, gossip takes minutes to pass between every two nodes. There, a restart needs
 // proof only for the replicas that may have to form a quorum, and probes make those exchange
@@ -24,12 +23,14 @@
 //
 // # Files
 //
-//	poll.go      what the nodes said
-//	ring.go      the facts, and how a poll changes them
-//	pairs.go     which nodes are connected, and cut.go which of them have to be
-//	probe.go     which quiet nodes must exchange a message before a restart
-//	obstacle.go  why a node may not restart, and quorum.go which keyspaces would suffer
-//	tokens.go    which nodes have the same data, and whether a whole rack may restart
-//	back.go      whether a node that restarted is back
-//	upgrade.go   major versions, tables and repairs
+//	poll.go      the input types
+//	ring.go      node state
+//	pairs.go     connection state
+//	cut.go       the connections that a restart needs
+//	probe.go     probes for idle connections
+//	obstacle.go  reasons not to restart a node
+//	quorum.go    keyspaces that would lose their quorum
+//	tokens.go    replica placement and rack restarts
+//	back.go      whether a restarted node has rejoined
+//	upgrade.go   major versions, schemas and repairs
 package ring

@@ -10,10 +10,10 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Kind of an obstacle.
+// Kind classifies an Obstacle.
 type Kind string
 
-// The kinds, in the order in which they are looked for.
+// The kinds of obstacles, in the order in which they are checked.
 const (
 	BareTable      Kind = "TableWithoutColumns"
 	NodeDown       Kind = "NodeDown"
@@ -32,27 +32,28 @@ const (
 	WrongHost      Kind = "OtherHostID"
 )
 
-// Obstacle is why a node may not restart now, or is not yet back.
+// Obstacle is a reason why a node may not restart, or has not rejoined.
 type Obstacle struct {
 	Kind Kind
 	// Short completes the words "waits for".
 	Short string
-	// Message is one or two whole sentences: what is so, and why that matters.
+	// Message describes the problem and its impact in one or two sentences.
 	Message string
-	// Remedy is what a person can do; empty where waiting is enough.
+	// Remedy tells the user what to do. It is empty if waiting is enough.
 	Remedy string
-	// Lasting says that waiting does not mend it.
+	// Lasting is true if waiting does not clear the obstacle.
 	Lasting bool
-	// IsFault says that a node runs, but is cut off, silent or misconfigured. Its template may be the cause.
+	// IsFault is true if a node is running but cut off, unresponsive or misconfigured. Its template may
+	// be the cause.
 	IsFault bool
-	// Since when it has been so, zero if that is not known.
+	// Since is when the obstacle arose, or zero if unknown.
 	Since time.Time
 
 	// restarting is the node whose restart waits, if probes can clear the obstacle.
 	restarting *Fact
 }
 
-// Text is the message with its remedy.
+// Text returns the message followed by the remedy.
 func (o *Obstacle) Text() string {
 	if o.Remedy == "" {
 		return o.Message
@@ -60,32 +61,33 @@ func (o *Obstacle) Text() string {
 	return o.Message + " " + o.Remedy
 }
 
-// Terms are what an operator has settled.
+// Terms are the options for [Ring.Obstacle].
 type Terms struct {
 	// AllowUnavailable are keyspaces that may lose their quorum; "*" stands for all.
 	AllowUnavailable []string
-	// Asked says that a person has named this node, which may be down or cut off itself.
+	// Asked is true if a user requested the restart. The node itself may then be down or cut off.
 	Asked bool
-	// Rollback says that the node gets its old template. Nothing that is wrong with itself counts then.
+	// Rollback is true if the node gets its old template. Its own faults are then ignored.
 	Rollback bool
-	// With are the pods of its rack that restart at the same time, and may be down already.
+	// With lists the other pods of the rack that restart at the same time. They may be down already.
 	With []string
-	// TrustUnproven takes two nodes for connected unless messages between them are lost.
+	// TrustUnproven treats two nodes as connected unless messages between them are lost.
 	TrustUnproven bool
 }
 
-// exceptions say what does not count against the health of the ring. A nil pointer has none.
+// exceptions lists the faults that a health check ignores. A nil pointer ignores none.
 type exceptions struct {
-	// node may be down or cut off, unless it is negative. So may those for which with is true.
+	// node is the index of a node that may be down or cut off, or -1. with marks further such nodes.
 	node int
 	with []bool
-	// rollback and unproven are as Rollback and TrustUnproven of Terms.
+	// rollback and unproven mirror Terms.Rollback and Terms.TrustUnproven.
 	rollback, unproven bool
 }
 
 func (e *exceptions) has(i int) bool { return e != nil && (i == e.node || e.with != nil && e.with[i]) }
 
-// ifRollback returns the exceptions for what a restart does not cure, but an old template may.
+// ifRollback returns e for a rollback, and nil otherwise. It is for faults that the old template may fix
+// but a plain restart cannot.
 func (e *exceptions) ifRollback() *exceptions {
 	if !e.rollback {
 		return nil
@@ -93,11 +95,11 @@ func (e *exceptions) ifRollback() *exceptions {
 	return e
 }
 
-// Obstacle is why a node may not restart now, nil if it may. A node that is not known may not.
+// Obstacle returns the reason why a node may not restart now, or nil. An unknown node may not restart.
 func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
-	at := r.place(datacenter, pod)
+	at := r.indexOf(datacenter, pod)
 	if at < 0 {
-		return unheard(datacenter, pod)
+		return notPolled(datacenter, pod)
 	}
 	f, except := &r.facts[at], &exceptions{node: -1, rollback: terms.Rollback, unproven: terms.TrustUnproven}
 	if o := f.whyBare(); o != nil {
@@ -112,11 +114,12 @@ func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
 			except.with[i] = r.facts[i].Datacenter == datacenter && slices.Contains(terms.With, r.facts[i].Pod)
 		}
 	}
-	o := r.illness(except)
+	o := r.whyUnhealthy(except)
 	if o == nil {
-		o = r.whyQuorumSuffers(at, terms.AllowUnavailable)
+		o = r.whyQuorumLost(at, terms.AllowUnavailable)
 	}
-	// A silent node may never have told this process its tokens. Its rack was allowed to restart before.
+	// Skip this check for the rollback of an unresponsive node, whose tokens may be unknown. Its rack
+	// passed the check earlier.
 	if o == nil && len(terms.With) > 0 && (f.IsUp() || !terms.Rollback) {
 		o = r.WhyNotRack(f)
 	}
@@ -129,7 +132,7 @@ func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
 	return o
 }
 
-// Obstacle is why the node would not come back from a restart, nil if nothing says so.
+// Obstacle returns a known reason why the node would not come back from a restart, or nil.
 func (f *Fact) Obstacle() *Obstacle {
 	if o := f.whyBare(); o != nil || !f.Cordoned {
 		return o
@@ -141,15 +144,14 @@ func (f *Fact) Obstacle() *Obstacle {
 	}
 }
 
-// unheard says that nothing is known of a node.
-func unheard(datacenter, pod string) *Obstacle {
+// notPolled returns the obstacle for a node that was not in the latest poll.
+func notPolled(datacenter, pod string) *Obstacle {
 	return &Obstacle{Kind: NodeUnknown, Short: pod + " to answer", Message: fmt.Sprintf("Weir has not heard from %s (%s) yet.", pod, datacenter)}
 }
 
-// Late is a node that is up as far as is known, and has not answered since the poll before; nil if
-// there is none. The pod of a machine that has died is ready for most of a minute, so no restart
-// begins then. One that is only slow has answered by the next poll. The node with that pod does not
-// count.
+// Late returns an obstacle if any other node counts as up but has not answered since the previous poll.
+// No restart may begin then, because a pod stays ready for most of a minute after its machine dies. A
+// node that is merely slow answers by the next poll.
 func (r *Ring) Late(datacenter, pod string) *Obstacle {
 	f := r.first(nil, func(f *Fact) bool {
 		return f.State == Up && f.late && (f.Pod != pod || f.Datacenter != datacenter)
@@ -163,23 +165,23 @@ func (r *Ring) Late(datacenter, pod string) *Obstacle {
 	}
 }
 
-// Illness is why the ring is not healthy, nil if it is. The node at except, if that is not
-// negative, may itself be down or cut off.
-func (r *Ring) Illness(except int) *Obstacle { return r.illness(&exceptions{node: except}) }
+// WhyUnhealthy returns the reason why the ring is unhealthy, or nil. The node at index except may be
+// down or cut off; pass -1 for none.
+func (r *Ring) WhyUnhealthy(except int) *Obstacle { return r.whyUnhealthy(&exceptions{node: except}) }
 
-func (r *Ring) illness(except *exceptions) *Obstacle {
-	for _, look := range [...]func(*Ring, *exceptions) *Obstacle{
+func (r *Ring) whyUnhealthy(except *exceptions) *Obstacle {
+	for _, check := range [...]func(*Ring, *exceptions) *Obstacle{
 		(*Ring).whyDown, (*Ring).whyUnknown, (*Ring).whyMisnamed, (*Ring).whyTooOld, (*Ring).whyGossip,
 		(*Ring).whyCut, (*Ring).whySchema, (*Ring).whyStreams, (*Ring).whyHints,
 	} {
-		if o := look(r, except); o != nil {
+		if o := check(r, except); o != nil {
 			return o
 		}
 	}
 	return nil
 }
 
-// names of the nodes for which something is so, but for the exceptions.
+// names returns the names of the matching nodes that are not excepted.
 func (r *Ring) names(except *exceptions, is func(*Fact) bool) []string {
 	var names []string
 	for i := range r.facts {
@@ -190,7 +192,7 @@ func (r *Ring) names(except *exceptions, is func(*Fact) bool) []string {
 	return names
 }
 
-// first is the first node for which something is so, nil if there is none.
+// first returns the first matching node that is not excepted, or nil.
 func (r *Ring) first(except *exceptions, is func(*Fact) bool) *Fact {
 	for i := range r.facts {
 		if f := &r.facts[i]; !except.has(i) && is(f) {
@@ -221,11 +223,11 @@ func (r *Ring) whyUnknown(except *exceptions) *Obstacle {
 	if f == nil {
 		return nil
 	}
-	return r.sayUnknown(f)
+	return r.unknownObstacle(f)
 }
 
-// sayUnknown says why nobody knows whether a node is up.
-func (r *Ring) sayUnknown(f *Fact) *Obstacle {
+// unknownObstacle returns the obstacle for a node in state Unknown.
+func (r *Ring) unknownObstacle(f *Fact) *Obstacle {
 	o := &Obstacle{Kind: NodeUnknown, Short: f.Name() + " to answer", Since: f.Since}
 	if f.Ready {
 		o.Message = fmt.Sprintf("The pod of %s is ready, but Cassandra in it has not answered%s%s.", f.Name(), words.Since(f.AnsweredAt), words.Because(f.Silence))
@@ -242,8 +244,8 @@ func (r *Ring) sayUnknown(f *Fact) *Obstacle {
 	return o
 }
 
-// whyMisnamed looks at every node that is up: without the right name nobody knows which keyspaces
-// have data there.
+// whyMisnamed finds a node whose datacenter name differs from the spec. The name is needed to look up
+// replication factors, so only a rollback is exempt.
 func (r *Ring) whyMisnamed(except *exceptions) *Obstacle {
 	f := r.first(except.ifRollback(), func(f *Fact) bool { return f.State == Up && f.Answer.Datacenter != f.Datacenter })
 	if f == nil {
@@ -263,10 +265,10 @@ func (r *Ring) IsAccountedFor() bool {
 
 // whyGossip finds nodes that join, leave or move, and those outside of the StatefulSets.
 func (r *Ring) whyGossip(except *exceptions) *Obstacle {
-	assumed := "" // The host ID that is taken for that of the excepted node.
+	assumed := "" // The host ID assumed for the excepted node.
 	for i := range r.facts {
 		f := &r.facts[i]
-		if except.has(i) && len(r.facts) > 1 || f.State != Up { // A lone node is the only witness.
+		if except.has(i) && len(r.facts) > 1 || f.State != Up { // A single node is the only source of gossip.
 			continue
 		}
 		for j := range f.Answer.Gossip {
@@ -277,9 +279,10 @@ func (r *Ring) whyGossip(except *exceptions) *Obstacle {
 			k := r.byHost(row.HostID, j)
 			switch {
 			case k < 0 && except.rollback && row.HostID == r.facts[except.node].RecordedHostID:
-				// The new template has hidden its volume.
+				// The new template hid the node's volume, so this row has its former host ID.
 			case k < 0 && (assumed == "" || assumed == row.HostID) && r.isUnidentified(except.node, f.Answer):
-				// If that is wrong, the node is not a member of the ring, and its restart costs no replica.
+				// Assume that this row is the excepted node. If not, that node is outside the ring and
+				// its restart loses no replica.
 				assumed = row.HostID
 			case k < 0:
 				return &Obstacle{
@@ -299,8 +302,8 @@ func (r *Ring) whyGossip(except *exceptions) *Obstacle {
 	return nil
 }
 
-// isUnidentified reports whether a node is silent and has no known host ID in the gossip of another:
-// it has never answered, or not since it lost its volume.
+// isUnidentified reports whether a node is not up and cannot be matched to a row in other's gossip. This
+// happens if it has never answered, or has not since it lost its volume.
 func (r *Ring) isUnidentified(at int, other *Answer) bool {
 	if at < 0 || r.facts[at].State == Up {
 		return false
@@ -327,8 +330,7 @@ func (r *Ring) whySchema(except *exceptions) *Obstacle {
 	return nil
 }
 
-// whyStreams finds nodes that give data to others, or get them. Many rings always repair, so
-// that does not count.
+// whyStreams finds a node that is streaming data. It ignores repairs, which many rings run continuously.
 func (r *Ring) whyStreams(except *exceptions) *Obstacle {
 	for i := range r.facts {
 		f := &r.facts[i]
@@ -366,8 +368,8 @@ func (r *Ring) OrphanedHints() []string {
 	return hosts
 }
 
-// whyHints finds nodes that have not got all writes. A ring under load always has young hints;
-// those for a node that has left the ring stay for ever.
+// whyHints finds a node that has missed writes. It ignores recent hints, which are normal under load,
+// and hints for removed nodes, which stay forever.
 func (r *Ring) whyHints(except *exceptions) *Obstacle {
 	for i := range r.facts {
 		f := &r.facts[i]

@@ -8,8 +8,8 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// A message that passes between the answers of its sender and its receiver is in one count a poll
-// earlier than in the other. It is not lost, however long the pair is quiet afterwards.
+// TestMessageBetweenAnswers checks that a message does not count as lost if its sender and receiver
+// report it in different polls.
 func TestMessageBetweenAnswers(t *testing.T) {
 	for name, sides := range map[string][2]func(*ring.Answer){
 		"the receiver answers last": {func(a *ring.Answer) { a.Inbound[0].Received++ }, func(a *ring.Answer) { a.Outbound[0].Sent++ }},
@@ -28,15 +28,15 @@ func TestMessageBetweenAnswers(t *testing.T) {
 				c.nodes[node].AnsweredAt, c.nodes[node+2].AnsweredAt = c.now.Add(10*time.Second), c.now.Add(10*time.Second)
 			}
 			c.now = c.now.Add(10 * time.Second)
-			c.ring.Hear(ring.Poll{At: c.now, Nodes: slices.Clone(c.nodes)})
-			if o := c.ring.Illness(-1); o != nil {
+			c.ring.Update(ring.Poll{At: c.now, Nodes: slices.Clone(c.nodes)})
+			if o := c.ring.WhyUnhealthy(-1); o != nil {
 				t.Errorf("%s, poll %d: %s", name, poll, o.Text())
 			}
 		}
 	}
 }
 
-// Between nodes that exchange requests, a cut stops restarts at the first poll.
+// TestBusyPairIsCut checks that a cut between busy nodes stops restarts at the first poll.
 func TestBusyPairIsCut(t *testing.T) {
 	for _, sent := range []ring.Outbound{{Sent: 200}, {Sent: 103, Pending: 1}, {Sent: 103, Attempts: 1}} {
 		c := newCluster()
@@ -50,7 +50,7 @@ func TestBusyPairIsCut(t *testing.T) {
 	}
 }
 
-// Nothing that is wrong with a node blocks its rollback. The same fault of another node does.
+// TestRollback checks that a node's faults block the rollback of other nodes, but not its own.
 func TestRollback(t *testing.T) {
 	for name, fault := range map[string]func(*cluster){
 		"cut off":            func(c *cluster) { c.cut[[2]int{0, 3}], c.cut[[2]int{2, 0}] = true, true },

@@ -6,56 +6,54 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Poll is what was found when all nodes were asked once.
+// Poll is the result of querying every node once.
 type Poll struct {
 	At time.Time
-	// Nodes are the pods that the StatefulSets of all datacenters ought to have, those that do
-	// not exist among them, in an order that does not change by itself.
+	// Nodes lists the expected pods of all datacenters, including missing pods, in a stable order.
 	Nodes []Node
 }
 
-// Node is one pod, and what the Cassandra process in it said.
+// Node is a pod and the answer of its Cassandra process.
 type Node struct {
 	Datacenter, Pod string
-	// UID of the pod, empty while there is none.
+	// UID is the pod's UID, or empty if the pod does not exist.
 	UID types.UID
-	// Terminating says that the pod is being deleted.
+	// Terminating is true if the pod is being deleted.
 	Terminating bool
-	// Ready is the condition of the pod, and ChangedAt since when it has been so; zero if that
-	// is not known.
+	// Ready is the pod's readiness. ChangedAt is when it last changed, or zero if unknown.
 	Ready     bool
 	ChangedAt time.Time
-	// RecordedHostID identifies a node in gossip that has not answered this process yet.
+	// RecordedHostID is the host ID from the status. It identifies the node in gossip until the node answers.
 	RecordedHostID string
-	// Cordoned says that no pod can come back to the pod's machine.
+	// Cordoned is true if the pod's machine accepts no new pods.
 	Cordoned bool
-	// Answer is the newest that this pod gave, nil without any, and AnsweredAt when that was.
-	// Nobody changes an Answer that was given to a Ring.
+	// Answer is the pod's latest answer, or nil, and AnsweredAt is its time. An Answer must not be
+	// modified after it is passed to a Ring.
 	Answer     *Answer
 	AnsweredAt time.Time
-	// Silence says in a few words why it did not answer last time, such as "connection refused".
+	// Silence is a short reason why the last query failed, such as "connection refused".
 	Silence string
 }
 
 // Values of Silence that have their own remedy.
 const (
-	// ConnectionClosed: the node accepts a connection, and ends it without an answer.
+	// ConnectionClosed means that the node accepted a connection and closed it without answering.
 	ConnectionClosed = "it has closed the connection"
-	// AuthUnavailable passes by itself.
+	// AuthUnavailable is a temporary failure to read system_auth.
 	AuthUnavailable = "it cannot read system_auth right now"
 )
 
-// Answer is what one node says of itself and of the others, from its system tables.
+// Answer is one node's view of the ring, read from its system tables.
 type Answer struct {
 	HostID string
-	// Generation is the second in which the process started, by its own gossip row.
+	// Generation is the gossip generation: the Unix time at which the process started.
 	Generation                        int64
 	Datacenter, Rack, Version, Schema string
-	// Tokens are decimal numbers. There are none with a partitioner that has other tokens.
+	// Tokens are decimal numbers. The list is empty if the partitioner's tokens are not numeric.
 	Tokens []string
-	// Authenticator is the class, with or without its package; empty if nobody has to log in.
+	// Authenticator is the class name, with or without its package. Empty means no authentication.
 	Authenticator string
-	// MaxHintWindow is for how long a node may be down and still get all writes from hints.
+	// MaxHintWindow is how long a node may be down and still get all missed writes from hints.
 	MaxHintWindow time.Duration
 
 	Gossip    []Gossip
@@ -64,7 +62,7 @@ type Answer struct {
 	Hints     []Hints
 	Streams   []Stream
 	Keyspaces []Keyspace
-	// Tables is nil if the node was not asked for them.
+	// Tables is nil if the schema was not read.
 	Tables  *Tables
 	Repairs Repairs
 }
@@ -79,10 +77,10 @@ type Tables struct {
 	Bare []string
 }
 
-// Repairs tells whether a node takes part in a repair.
+// Repairs indicates whether a node takes part in a repair.
 type Repairs int8
 
-// Nodes are asked about repairs only during an upgrade.
+// The repair states. Repairs are queried only during an upgrade.
 const (
 	RepairsUnknown Repairs = iota
 	RepairsNone
@@ -95,7 +93,7 @@ type Gossip struct {
 	Generation      int64
 	// Status is the first word of status_with_port, such as NORMAL.
 	Status string
-	// Formats of its data files, from sstable_versions.
+	// Formats lists the node's SSTable formats, from sstable_versions.
 	Formats []string
 }
 
@@ -110,8 +108,7 @@ type Inbound struct {
 type Outbound struct {
 	// Address of the receiver.
 	Address string
-	// Sent and Pending messages, and Attempts and Connects: attempts to connect, and those that
-	// succeeded.
+	// Sent and Pending count messages. Attempts counts connection attempts, and Connects the successful ones.
 	Sent, Pending, Attempts, Connects int64
 }
 
@@ -123,13 +120,13 @@ type Hints struct {
 
 // Stream is a row of system_views.streaming.
 type Stream struct {
-	// Operation such as Rebuild, and Status such as success.
+	// Operation is a value such as "Rebuild", and Status a value such as "success".
 	Operation, Status string
 }
 
 // Keyspace is a row of system_schema.keyspaces.
 type Keyspace struct {
 	Name string
-	// Replication as it is stored: class, and a factor by datacenter or replication_factor.
+	// Replication holds the class, and either replication_factor or a factor per datacenter.
 	Replication map[string]string
 }

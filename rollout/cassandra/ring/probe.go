@@ -24,7 +24,7 @@ func (r *Ring) WhyQuiet(f *Fact) *Obstacle {
 	}
 	return r.findUnproven(f, func(i, j int) bool {
 		p := &r.pairs[i*len(r.facts)+j]
-		return !r.isRecent(p.heardAt) && !r.isRecent(p.probedAt) && r.canProbe(f, i, j)
+		return !r.isRecent(p.receivedAt) && !r.isRecent(p.probedAt) && r.canProbe(f, i, j)
 	})
 }
 
@@ -43,7 +43,7 @@ func (r *Ring) Probes(o *Obstacle) (probes []Probe) {
 	if o.restarting == nil {
 		return nil
 	}
-	// One read covers both directions. The parity picks one, so that all nodes coordinate about as many.
+	// One read covers both directions. Choose the coordinator by parity to spread the load.
 	coordinates := func(i, j int) bool { return (i < j) == ((i+j)%2 == 0) && r.canProbe(o.restarting, i, j) }
 	for _, pair := range r.quorumPairs(o.restarting, coordinates) {
 		from, to := pair[0], pair[1]

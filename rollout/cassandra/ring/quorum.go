@@ -13,18 +13,17 @@ import (
 // Loss is a keyspace that loses its quorum in a datacenter while one node there is down.
 type Loss struct {
 	Keyspace string
-	// Factor is the replication factor; 0 if it is not a number that Weir knows, and then Class
-	// has the strategy.
+	// Factor is the replication factor, or 0 if unknown. Class is the replication strategy.
 	Factor int
 	Class  string
-	// Nodes is how many nodes there are to hold the replicas.
+	// Nodes is the number of nodes that can hold replicas.
 	Nodes int
 }
 
 // The replication strategies that Weir knows.
 const networkTopologyStrategy, simpleStrategy = "NetworkTopologyStrategy", "SimpleStrategy"
 
-// replication is how some keyspaces are replicated in a datacenter.
+// replication groups the keyspaces that have the same strategy and factor in a datacenter.
 type replication struct {
 	class string
 	// factor is negative if it is unknown.
@@ -32,16 +31,16 @@ type replication struct {
 	keyspaces []string
 }
 
-// replications returns those of the keyspaces that have data in a datacenter, and must keep their quorum.
+// replications groups the keyspaces that have data in a datacenter and must keep their quorum.
 func (r *Ring) replications(datacenter string) (all []replication) {
-	said := r.first(nil, (*Fact).IsUp)
-	if said == nil {
+	source := r.first(nil, (*Fact).IsUp)
+	if source == nil {
 		return nil
 	}
-	for i := range said.Answer.Keyspaces {
-		k := &said.Answer.Keyspaces[i]
+	for i := range source.Answer.Keyspaces {
+		k := &source.Answer.Keyspaces[i]
 		class, factor := k.replicationIn(datacenter)
-		if factor == 0 || k.mayLose(said.Answer) {
+		if factor == 0 || k.mayLose(source.Answer) {
 			continue
 		}
 		at := slices.IndexFunc(all, func(other replication) bool { return other.class == class && other.factor == factor })
@@ -69,8 +68,8 @@ func (k *Keyspace) replicationIn(datacenter string) (class string, factor int) {
 	return class, factor
 }
 
-// Losses are the keyspaces that lose LOCAL_QUORUM in a datacenter while one node there
-// restarts, but for those that may. While all others are up, one line of arithmetic tells.
+// Losses returns the keyspaces, other than the allowed ones, that lose LOCAL_QUORUM in a datacenter
+// while one node restarts. It assumes that all other nodes are up.
 func (r *Ring) Losses(datacenter string, allowed []string) []Loss {
 	if slices.Contains(allowed, "*") {
 		return nil
@@ -95,10 +94,10 @@ func (r *Ring) Losses(datacenter string, allowed []string) []Loss {
 	return losses
 }
 
-// unqualified is the name of a class without its package.
+// unqualified returns a class name without its package.
 func unqualified(class string) string { return class[strings.LastIndexByte(class, '.')+1:] }
 
-// mayLose reports whether nobody misses a keyspace that has lost its quorum.
+// mayLose reports whether k can lose its quorum without affecting clients.
 func (k *Keyspace) mayLose(a *Answer) bool {
 	switch k.Name {
 	case "system_distributed", "system_traces":
@@ -110,11 +109,11 @@ func (k *Keyspace) mayLose(a *Answer) bool {
 	return unqualified(k.Replication["class"]) == "LocalStrategy"
 }
 
-// whyQuorumSuffers finds keyspaces that would lose their quorum without a node.
-func (r *Ring) whyQuorumSuffers(at int, allowed []string) *Obstacle {
+// whyQuorumLost finds keyspaces that would lose their quorum without a node.
+func (r *Ring) whyQuorumLost(at int, allowed []string) *Obstacle {
 	f := &r.facts[at]
 	if f.State == Unknown && r.first(nil, func(f *Fact) bool { return f.State == Up }) == nil && !slices.Contains(allowed, "*") {
-		return r.sayUnknown(f) // It may serve, and nobody says which keyspaces there are.
+		return r.unknownObstacle(f) // The node may be serving, and no node is up to list the keyspaces.
 	}
 	losses := r.Losses(f.Datacenter, allowed)
 	if len(losses) == 0 {

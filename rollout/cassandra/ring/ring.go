@@ -7,60 +7,59 @@ import (
 	"time"
 )
 
-// Timing says how long facts last.
+// Timing configures how long poll results stay valid.
 type Timing struct {
-	// Answer is how old an answer may be before nobody knows whether its node is up.
+	// Answer is how long an answer proves that its node is up.
 	Answer time.Duration
-	// Gap is the least time between two polls that are compared.
+	// Gap is the minimum time between two polls that are compared.
 	Gap time.Duration
-	// Quiet is the least time for which a pair counts as before while it has nothing to say.
-	// Large rings have more.
+	// Quiet is how long an idle pair keeps its state. Large rings extend it.
 	Quiet time.Duration
-	// Proof is for how long a sender has to get rid of its messages to count as connected with a
-	// receiver that does not count them.
+	// Proof is how long a sender must send without a backlog to prove a connection whose receiver counts
+	// nothing.
 	Proof time.Duration
-	// Hints is how old those may be that a healthy ring has under load.
+	// Hints is the maximum age of hints in a healthy ring under load.
 	Hints time.Duration
-	// Return is how long after a node's return the others may go on writing hints for it.
+	// Return is how long peers may keep writing hints for a node after it returns.
 	Return time.Duration
 }
 
-// Normal is the timing outside of tests.
+// Normal is the timing used in production.
 var Normal = Timing{Answer: 30 * time.Second, Gap: 5 * time.Second, Quiet: time.Minute, Proof: time.Minute, Hints: 2 * time.Minute, Return: 30 * time.Second}
 
-// State says whether a node is up.
+// State indicates whether a node is up.
 type State int8
 
-// The states of a node. Unknown is never as good as Up.
+// The states of a node. Unknown is never treated as Up.
 const (
 	Unknown State = iota
 	Up
 	Down
 )
 
-// Fact is what is known of one node.
+// Fact is the state of one node, accumulated over polls.
 type Fact struct {
 	Node
 	State State
-	// Since when it has been in this state, as far as that is known.
+	// Since is the earliest known time at which the node had this State.
 	Since time.Time
 	// GoneSince is the first poll at which its pod was terminating or missing; zero if it is neither.
 	GoneSince time.Time
-	// HostID, Address and Generation that it had last, also of a node that is down.
+	// HostID, Address and Generation keep their last known values while the node is down.
 	HostID, Address string
 	Generation      int64
-	// Rack and tokens that it has reported last.
+	// Rack and tokens are the last reported values.
 	Rack   string
 	tokens []string
-	// Formats of the data files that it has.
+	// Formats lists the node's SSTable formats.
 	Formats []string
-	// Major is the major part of the version that it last reported, 0 if it never has.
+	// Major is the last reported major version, or 0.
 	Major   int32
 	version string
 
-	// late says that it has answered nothing since the poll before: it is slow, or has just died.
+	// late is true if the node has not answered since the previous poll. It is slow or has just died.
 	late bool
-	// back says that it was back in the newest poll, and wasBack in the one before, too.
+	// back and wasBack are true if the node had rejoined in the latest and the previous poll, respectively.
 	back, wasBack bool
 }
 
@@ -70,7 +69,7 @@ func (f *Fact) IsUp() bool { return f != nil && f.State == Up }
 // IsServingUnready reports whether the node answers although its pod is not ready.
 func (f *Fact) IsServingUnready() bool { return f.State == Unknown && !f.Ready }
 
-// Name is how people tell the node from those of other datacenters.
+// Name returns the pod name and datacenter, for messages.
 func (f *Fact) Name() string { return f.Pod + " (" + f.Datacenter + ")" }
 
 // sharesRack reports whether two nodes are in the same rack of the same datacenter.
@@ -78,50 +77,49 @@ func (f *Fact) sharesRack(other *Fact) bool {
 	return f.Rack == other.Rack && f.Datacenter == other.Datacenter
 }
 
-// smallRing is the most nodes of which all pairs exchange gossip within a minute.
+// smallRing is the largest ring in which all pairs exchange gossip within a minute.
 const smallRing = 12
 
 // isLarge reports whether it would take too long to wait for a message between every two nodes.
 func (r *Ring) isLarge() bool { return len(r.facts) > smallRing }
 
-// Ring is what is known of all nodes.
+// Ring holds the state of all nodes and their connections.
 type Ring struct {
 	timing Timing
 	at     time.Time
 	facts  []Fact
-	// pairs has what is known of the messages from node i to node j, at i*len(facts)+j.
+	// pairs[i*len(facts)+j] tracks the messages from node i to node j.
 	pairs    []pair
 	counters []counters
 	// hosts and addresses index the nodes of a large ring.
 	hosts, addresses map[string]int
 	// comparedAt is when the newest poll was compared with the one before.
 	comparedAt time.Time
-	// quiet is for how long a pair counts as before while nothing is sent.
+	// quiet is Timing.Quiet, adjusted for the size of the ring.
 	quiet time.Duration
-	// outdated is that long before the newest poll.
+	// outdated is the time of the latest poll minus quiet. Older evidence has expired.
 	outdated time.Time
 }
 
-// New is a ring of which nothing is known.
+// New returns an empty Ring.
 func New(timing Timing) *Ring { return &Ring{timing: timing} }
 
-// At is when the newest poll was.
+// At returns the time of the latest poll.
 func (r *Ring) At() time.Time { return r.at }
 
-// Facts are what is known of the nodes, in the order of the newest poll. They are not to be
-// changed.
+// Facts returns the nodes in the order of the latest poll. The caller must not modify them.
 func (r *Ring) Facts() []Fact { return r.facts }
 
-// Find is what is known of the node with a pod, nil for nothing.
+// Find returns the node with the given pod name, or nil.
 func (r *Ring) Find(datacenter, pod string) *Fact {
-	if i := r.place(datacenter, pod); i >= 0 {
+	if i := r.indexOf(datacenter, pod); i >= 0 {
 		return &r.facts[i]
 	}
 	return nil
 }
 
-// place is the index of the node with a pod, or -1.
-func (r *Ring) place(datacenter, pod string) int {
+// indexOf returns the index of the node with the given pod name, or -1.
+func (r *Ring) indexOf(datacenter, pod string) int {
 	for i := range r.facts {
 		if f := &r.facts[i]; f.Pod == pod && f.Datacenter == datacenter {
 			return i
@@ -130,18 +128,18 @@ func (r *Ring) place(datacenter, pod string) int {
 	return -1
 }
 
-// Hear takes note of a poll.
-func (r *Ring) Hear(poll Poll) {
+// Update applies the results of a poll.
+func (r *Ring) Update(poll Poll) {
 	r.at = poll.At
 	r.arrange(poll.Nodes)
 	r.outdated = r.at.Add(-r.quiet)
 	for i := range r.facts {
-		r.facts[i].hear(&poll.Nodes[i], poll.At, r.timing.Answer)
+		r.facts[i].update(&poll.Nodes[i], poll.At, r.timing.Answer)
 	}
 	r.hosts = r.index(hostOf)
 	r.locate()
 	r.addresses = r.index(addressOf)
-	r.connect()
+	r.updateLinks()
 	if poll.At.Sub(r.comparedAt) >= r.timing.Gap {
 		r.comparedAt = poll.At
 		for i := range r.facts {
@@ -152,7 +150,7 @@ func (r *Ring) Hear(poll Poll) {
 	}
 }
 
-// arrange gives every node of a poll the place that it has there, with what was known of it.
+// arrange reorders r.facts and r.pairs to match nodes, and keeps the state of known nodes.
 func (r *Ring) arrange(nodes []Node) {
 	if slices.EqualFunc(r.facts, nodes, func(f Fact, n Node) bool { return f.Pod == n.Pod && f.Datacenter == n.Datacenter }) {
 		return
@@ -160,18 +158,18 @@ func (r *Ring) arrange(nodes []Node) {
 	old, before := *r, len(r.facts)
 	r.facts, r.pairs = make([]Fact, len(nodes)), make([]pair, len(nodes)*len(nodes))
 	r.counters = make([]counters, len(r.pairs))
-	// In that time nearly all pairs of a ring exchange gossip.
+	// Nearly all pairs exchange gossip within n*ln(10n) seconds.
 	n := float64(len(nodes))
 	r.quiet = max(r.timing.Quiet, time.Duration(n*math.Log(10*n)*float64(time.Second)))
-	places := make([]int, len(nodes))
+	indexes := make([]int, len(nodes))
 	for i := range nodes {
-		places[i] = slices.IndexFunc(old.facts, func(f Fact) bool { return f.Pod == nodes[i].Pod && f.Datacenter == nodes[i].Datacenter })
-		if places[i] >= 0 {
-			r.facts[i] = old.facts[places[i]]
+		indexes[i] = slices.IndexFunc(old.facts, func(f Fact) bool { return f.Pod == nodes[i].Pod && f.Datacenter == nodes[i].Datacenter })
+		if indexes[i] >= 0 {
+			r.facts[i] = old.facts[indexes[i]]
 		}
 	}
-	for i, from := range places {
-		for j, to := range places {
+	for i, from := range indexes {
+		for j, to := range indexes {
 			if from >= 0 && to >= 0 {
 				r.pairs[i*len(nodes)+j] = old.pairs[from*before+to]
 			}
@@ -179,29 +177,30 @@ func (r *Ring) arrange(nodes []Node) {
 	}
 }
 
-// hear takes note of what one node said.
-func (f *Fact) hear(n *Node, now time.Time, patience time.Duration) {
+// update applies the poll result of one node.
+func (f *Fact) update(n *Node, now time.Time, maxAge time.Duration) {
 	state, known := Unknown, f.Pod != ""
-	// A question that has failed since outdates an answer: the pod of a process that has just ended is
-	// ready for some seconds more.
-	answered := n.Answer != nil && n.Silence == "" && now.Sub(n.AnsweredAt) <= patience
+	// A failed query invalidates the previous answer, because a pod stays ready for a few seconds after
+	// its process exits.
+	answered := n.Answer != nil && n.Silence == "" && now.Sub(n.AnsweredAt) <= maxAge
 	f.late = known && !n.AnsweredAt.After(f.AnsweredAt) && n.AnsweredAt.Before(now)
 	switch {
 	case n.Ready && answered:
 		state = Up
-	// Who has answered just now is not down, whatever the clock of its machine says.
+	// A node that has just answered is not down, even if its machine's clock is ahead.
 	case !n.Ready && (!answered || f.late && n.AnsweredAt.Before(n.ChangedAt)):
 		state = Down
 	}
 	if !known || state != f.State {
 		f.State, f.Since = state, now
-		// A pod says since when it has not been ready; the one before it may have been so longer.
+		// Use the time at which the pod became unready. With a previous pod, the node may have been down
+		// even longer.
 		if state == Down && !n.ChangedAt.IsZero() && n.ChangedAt.Before(now) {
 			f.Since = n.ChangedAt
 		}
 	}
 	if state != Up || n.UID != f.UID {
-		f.back, f.wasBack = false, false // At once: Hear judges this only after a gap.
+		f.back, f.wasBack = false, false // Reset now, because Update recomputes these only after Timing.Gap.
 	}
 	if n.UID != "" && !n.Terminating {
 		f.GoneSince = time.Time{}
@@ -220,8 +219,8 @@ func (f *Fact) hear(n *Node, now time.Time, patience time.Duration) {
 	}
 }
 
-// locate finds the newest address of each node. Gossip goes on listing former ones, also for
-// some seconds after a restart.
+// locate finds the current address of each node. Gossip also lists former addresses, for example just
+// after a restart.
 func (r *Ring) locate() {
 	for i := range r.facts {
 		a := r.facts[i].Answer
@@ -240,7 +239,7 @@ func (r *Ring) locate() {
 
 func hostOf(f *Fact) string { return f.HostID }
 
-// addressOf leaves out nodes that are not up: another pod may have their address by now.
+// addressOf returns "" for a node that is not up, because another pod may have reused its address.
 func addressOf(f *Fact) string {
 	if !f.IsUp() {
 		return ""
@@ -248,19 +247,19 @@ func addressOf(f *Fact) string {
 	return f.Address
 }
 
-// index maps a key to the place of its node. A small ring needs none.
+// index maps keys to node indexes. It returns nil for a small ring, where a scan is fast enough.
 func (r *Ring) index(key func(*Fact) string) map[string]int {
 	if !r.isLarge() {
 		return nil
 	}
-	places := make(map[string]int, len(r.facts))
+	indexes := make(map[string]int, len(r.facts))
 	for i := range r.facts {
-		places[key(&r.facts[i])] = i
+		indexes[key(&r.facts[i])] = i
 	}
-	return places
+	return indexes
 }
 
-// lookUp returns the place of the node with a key, which may be hint, or -1.
+// lookUp returns the index of the node whose key is want, or -1. It tries hint first.
 func (r *Ring) lookUp(index map[string]int, key func(*Fact) string, want string, hint int) int {
 	if want == "" {
 		return -1
@@ -285,17 +284,17 @@ func (r *Ring) byAddress(address string, hint int) int {
 	return r.lookUp(r.addresses, addressOf, address, hint)
 }
 
-// nodesOf returns the places of the nodes of a datacenter, or of all nodes if its name is empty.
-func (r *Ring) nodesOf(datacenter string) (places []int) {
+// nodesOf returns the indexes of a datacenter's nodes, or of all nodes if datacenter is "".
+func (r *Ring) nodesOf(datacenter string) (indexes []int) {
 	for i := range r.facts {
 		if datacenter == "" || r.facts[i].Datacenter == datacenter {
-			places = append(places, i)
+			indexes = append(indexes, i)
 		}
 	}
-	return places
+	return indexes
 }
 
-// Formats of the data files in the ring, sorted.
+// Formats returns the sorted SSTable formats in the ring.
 func (r *Ring) Formats() []string {
 	var all []string
 	for i := range r.facts {

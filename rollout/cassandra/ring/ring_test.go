@@ -17,11 +17,11 @@ type cluster struct {
 	ring  *ring.Ring
 	now   time.Time
 	nodes []ring.Node
-	// cut drops messages from one node to another. The sender notices after 40 s: stuck counts
-	// the polls.
+	// cut drops messages from one node to another. stuck counts the polls since, because the sender
+	// notices only after 40 seconds.
 	cut   map[[2]int]bool
 	stuck map[[2]int]int
-	// uncounted messages arrive, and their receiver does not count them.
+	// uncounted marks pairs whose receiver gets messages without counting them.
 	uncounted map[[2]int]bool
 }
 
@@ -48,8 +48,8 @@ func newCluster() *cluster {
 
 func address(node int) string { return fmt.Sprintf("10.0.0.%d", node+1) }
 
-// poll lets ten seconds pass, in which every node sends a message to every other one, and asks
-// all that are ready.
+// poll polls the ready nodes at ten-second intervals. In each interval, every node sends a message to
+// every peer.
 func (c *cluster) poll(times int) {
 	for range times {
 		c.now = c.now.Add(10 * time.Second)
@@ -61,7 +61,7 @@ func (c *cluster) poll(times int) {
 			}
 			c.nodes[i].AnsweredAt = nodes[i].AnsweredAt
 		}
-		c.ring.Hear(ring.Poll{At: c.now, Nodes: nodes})
+		c.ring.Update(ring.Poll{At: c.now, Nodes: nodes})
 	}
 }
 
@@ -102,13 +102,12 @@ func (c *cluster) change(node int, change func(*ring.Answer)) {
 	c.nodes[node].Answer = &answer
 }
 
-// TestUncounted: a receiver that has forgotten the counters of an open connection is told from one
-// that is cut off, by the sender.
+// TestUncounted checks that the sender's counters distinguish a cut from a receiver that has stopped counting.
 func TestUncounted(t *testing.T) {
 	pair := [2]int{0, 1}
 	is := func(c *cluster, want bool) {
 		t.Helper()
-		if o := c.ring.Illness(-1); (o == nil) != want {
+		if o := c.ring.WhyUnhealthy(-1); (o == nil) != want {
 			t.Errorf("after %s: %v", c.now.Sub(begin), o)
 		}
 	}
@@ -122,7 +121,7 @@ func TestUncounted(t *testing.T) {
 	c.poll(100)
 	is(c, true)
 	c.cut[pair] = true
-	c.poll(7) // 40 s until the sender notices, and some until nothing else can be meant.
+	c.poll(7) // The sender notices after 40 seconds, and further polls confirm it.
 	is(c, false)
 	c.poll(100)
 	is(c, false)
@@ -133,14 +132,14 @@ func TestUncounted(t *testing.T) {
 	c = newCluster()
 	c.poll(20)
 	c.cut[pair] = true
-	c.poll(1) // So few messages may have passed between the two answers of the poll before.
+	c.poll(1) // One poll is inconclusive, because the two nodes answer at different times.
 	for range 100 {
 		c.poll(2)
-		is(c, false) // What a receiver used to count does not wait for the sender.
+		is(c, false) // A receiver that was counting reveals the cut before the sender does.
 	}
 }
 
-// TestSilentAtOnce: a node that refuses to answer is not up any more, though its pod is ready still.
+// TestSilentAtOnce checks that one failed query makes a node Unknown, even if its pod is ready.
 func TestSilentAtOnce(t *testing.T) {
 	c := newCluster()
 	c.poll(3)
@@ -154,7 +153,8 @@ func TestSilentAtOnce(t *testing.T) {
 	}
 }
 
-// TestLate: a machine that has died is silent, while its pod is ready and its last answer young.
+// TestLate checks that a node that misses one poll is reported, even if its pod is ready and its last
+// answer is recent.
 func TestLate(t *testing.T) {
 	c := newCluster()
 	c.poll(3)
@@ -168,7 +168,7 @@ func TestLate(t *testing.T) {
 			nodes[i].AnsweredAt = c.now
 		}
 	}
-	c.ring.Hear(ring.Poll{At: c.now, Nodes: nodes})
+	c.ring.Update(ring.Poll{At: c.now, Nodes: nodes})
 	if o := c.ring.Late("eu", "r1-0"); o == nil || !strings.Contains(o.Message, "r2-0 (eu) has not answered since") {
 		t.Errorf("the next poll: %+v", o)
 	}
@@ -181,21 +181,22 @@ func TestLate(t *testing.T) {
 	}
 }
 
-// TestClocks: a node that answers is not down because the clock of its machine is fast.
+// TestClocks checks that clock skew does not make an answering node count as down.
 func TestClocks(t *testing.T) {
 	c := newCluster()
 	c.poll(3)
 	nodes := slices.Clone(c.nodes)
 	c.now = c.now.Add(10 * time.Second)
 	nodes[1].Ready, nodes[1].ChangedAt, nodes[1].AnsweredAt = false, c.now.Add(time.Minute), c.now.Add(-time.Second)
-	c.ring.Hear(ring.Poll{At: c.now, Nodes: nodes})
+	c.ring.Update(ring.Poll{At: c.now, Nodes: nodes})
 	if f := c.ring.Find("eu", "r2-0"); f.State != ring.Unknown {
 		t.Errorf("a node that answers, and whose pod is not ready, has state %d", f.State)
 	}
 }
 
-// TestAskedIsKnown: a person may name a node that is ill, but Weir has to know what depends on it.
-func TestAskedIsKnown(t *testing.T) {
+// TestRequestNeedsNameAndVersion checks that a wrong datacenter name or an old version blocks even a
+// requested restart.
+func TestRequestNeedsNameAndVersion(t *testing.T) {
 	for want, change := range map[ring.Kind]func(*ring.Answer){
 		ring.WrongName:  func(a *ring.Answer) { a.Datacenter = "us-1" },
 		ring.OldVersion: func(a *ring.Answer) { *a = ring.Answer{HostID: a.HostID, Datacenter: a.Datacenter, Version: "4.0.18"} },
@@ -209,8 +210,8 @@ func TestAskedIsKnown(t *testing.T) {
 	}
 }
 
-// TestAskedUnidentified checks that a node which went down before the first poll can be restarted,
-// although nothing says which host ID is its own, and that it accounts for one host ID only.
+// TestAskedUnidentified checks that a down node with an unknown host ID can be restarted on request,
+// unless gossip has a second unknown ID.
 func TestAskedUnidentified(t *testing.T) {
 	for _, tc := range []struct {
 		hostID   string
@@ -230,7 +231,7 @@ func TestAskedUnidentified(t *testing.T) {
 				nodes[i].AnsweredAt = c.now
 			}
 			nodes[0] = ring.Node{Datacenter: "eu", Pod: "r1-0", UID: "p", RecordedHostID: tc.hostID}
-			c.ring.Hear(ring.Poll{At: c.now, Nodes: nodes})
+			c.ring.Update(ring.Poll{At: c.now, Nodes: nodes})
 		}
 		if o := c.ring.Obstacle("eu", "r1-0", ring.Terms{Asked: true}); (o != nil) != tc.stranger || o != nil && o.Kind != ring.ForeignNode {
 			t.Errorf("%+v: got obstacle %+v", tc, o)
@@ -238,7 +239,7 @@ func TestAskedUnidentified(t *testing.T) {
 	}
 }
 
-// TestObstacles: a healthy ring lets a node restart, and each trouble is named as it is.
+// TestObstacles checks that a healthy ring allows a restart, and that each fault yields the right obstacle.
 func TestObstacles(t *testing.T) {
 	cases := map[string]struct {
 		reason  string
@@ -297,7 +298,7 @@ func TestObstacles(t *testing.T) {
 				c.change(0, func(a *ring.Answer) { a.Hints = []ring.Hints{{HostID: "host-2", Oldest: begin.Add(-time.Hour)}} })
 			}, ring.Terms{}, ring.HintsPending, "r1-0 (eu) still has writes for r2-0 (eu)",
 		},
-		"YoungHints": {
+		"RecentHints": {
 			"a ring under load always has some, and those for a former node stay for ever", func(c *cluster) {
 				c.change(0, func(a *ring.Answer) {
 					a.Hints = []ring.Hints{{HostID: "host-2", Oldest: begin}, {HostID: "gone", Oldest: begin.Add(-time.Hour)}}
@@ -325,7 +326,7 @@ func TestObstacles(t *testing.T) {
 			ring.Terms{Asked: true}, "", "",
 		},
 		"AskedWhileOtherIsDown": {
-			"but not beside another one", func(c *cluster) { c.nodes[1].Ready, c.nodes[1].ChangedAt = false, c.now.Add(15*time.Second) },
+			"a requested restart waits while another node is down", func(c *cluster) { c.nodes[1].Ready, c.nodes[1].ChangedAt = false, c.now.Add(15*time.Second) },
 			ring.Terms{Asked: true}, ring.NodeDown, "r2-0 (eu) is down",
 		},
 	}
@@ -348,7 +349,7 @@ func TestObstacles(t *testing.T) {
 	}
 }
 
-// TestQuorum: one line of arithmetic says which keyspaces suffer.
+// TestQuorum checks which replication settings block a restart.
 func TestQuorum(t *testing.T) {
 	cases := map[string]struct {
 		reason      string
@@ -363,7 +364,7 @@ func TestQuorum(t *testing.T) {
 		"One":        {"none of one is none", "shop", "NetworkTopologyStrategy eu=1", "", nil, "keyspace shop has no quorum in eu"},
 		"Five":       {"there are three nodes for five replicas", "shop", "NetworkTopologyStrategy eu=5", "", nil, "its replication factor there is 5, with only 3 nodes. Add nodes"},
 		"Elsewhere":  {"it has no data here", "shop", "NetworkTopologyStrategy us=1", "", nil, ""},
-		"Allowed":    {"the operator has settled that", "shop", "NetworkTopologyStrategy eu=1", "", []string{"shop"}, ""},
+		"Allowed":    {"the spec allows the loss", "shop", "NetworkTopologyStrategy eu=1", "", []string{"shop"}, ""},
 		"All":        {"a ring of one node", "shop", "NetworkTopologyStrategy eu=1", "", []string{"*"}, ""},
 		"Simple":     {"the whole ring holds the replicas", "shop", "SimpleStrategy replication_factor=3", "", nil, ""},
 		"Local":      {"every node has its own", "system", "LocalStrategy", "", nil, ""},
@@ -371,7 +372,7 @@ func TestQuorum(t *testing.T) {
 		"Transient":  {"3/1 is no plain number", "shop", "NetworkTopologyStrategy eu=3/1", "", nil, "replication strategy NetworkTopologyStrategy"},
 		"Auth":       {"without a quorum nobody can log in", "system_auth", "SimpleStrategy replication_factor=1", "org.apache.cassandra.auth.PasswordAuthenticator", nil, "keyspace system_auth has no quorum"},
 		"AuthUnused": {"nobody logs in", "system_auth", "SimpleStrategy replication_factor=1", "AllowAllAuthenticator", nil, ""},
-		"Traces":     {"nobody misses them", "system_traces", "SimpleStrategy replication_factor=2", "", nil, ""},
+		"Traces":     {"clients do not need traces", "system_traces", "SimpleStrategy replication_factor=2", "", nil, ""},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -399,8 +400,8 @@ func TestQuorum(t *testing.T) {
 	}
 }
 
-// TestBack follows a node through its restart: it is back when it is up, connected both ways,
-// and has got its missed writes, in two polls in a row.
+// TestBack checks that a restarted node is back once two consecutive polls find it up, connected both
+// ways and without pending hints.
 func TestBack(t *testing.T) {
 	c := newCluster()
 	c.poll(3)
@@ -418,14 +419,14 @@ func TestBack(t *testing.T) {
 
 	replaced := slices.Clone(c.nodes)
 	replaced[0].UID, replaced[0].Ready, replaced[0].Answer = "next", false, nil
-	c.ring.Hear(ring.Poll{At: c.now.Add(time.Second), Nodes: replaced})
+	c.ring.Update(ring.Poll{At: c.now.Add(time.Second), Nodes: replaced})
 	expect("a second after the last poll", "is not up yet")
 
 	c.nodes[0].Ready, c.nodes[0].ChangedAt, c.nodes[0].Answer = false, c.now.Add(time.Second), &ring.Answer{}
 	c.poll(1)
 	expect("down", "is not up yet")
 
-	// It returns with another address. The others still list the old one, too.
+	// The node returns with a new address. Its peers still list the old one too.
 	back := newCluster().nodes[0]
 	back.ChangedAt = c.now.Add(time.Second)
 	c.nodes[0] = back
@@ -443,7 +444,7 @@ func TestBack(t *testing.T) {
 	expect("without messages from its new address", "It is not known yet whether messages from r1-0 (eu) reach")
 
 	received := int64(0)
-	hear := func() {
+	poll := func() {
 		received++
 		for i := range c.nodes {
 			c.change(i, func(a *ring.Answer) {
@@ -453,23 +454,22 @@ func TestBack(t *testing.T) {
 		c.poll(1)
 	}
 	c.change(1, func(a *ring.Answer) { a.Hints = []ring.Hints{{HostID: "host-1", Oldest: c.now.Add(-10 * time.Second)}} })
-	hear()
-	hear()
+	poll()
+	poll()
 	expect("with missed writes", "r2-0 (eu) still has hints for r1-0 (eu)")
 
 	c.change(1, func(a *ring.Answer) { a.Hints = nil })
-	hear()
+	poll()
 	expect("after one good poll", "one more poll")
-	hear()
+	poll()
 	expect("after two", "")
 
 	c.change(0, func(a *ring.Answer) { a.HostID = "host-9" })
-	hear()
+	poll()
 	expect("with an empty volume", "host ID host-9 instead of host-1")
 }
 
-// TestEvidenceAges: what has arrived in the last hour says nothing about now, and an idle pair
-// counts as before for a while only.
+// TestEvidenceAges checks that after an hour without polls, it takes two polls to prove the connections again.
 func TestEvidenceAges(t *testing.T) {
 	c := newCluster()
 	c.poll(3)

@@ -75,14 +75,14 @@ func compareTokens(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
 }
 
-// WhyNotRack is why the rack of a node may not restart at once, or nil if every token range of every
-// keyspace keeps its quorum without that rack.
+// WhyNotRack returns the reason why the rack of f may not restart at once, or nil if every token range
+// keeps its quorum without that rack.
 func (r *Ring) WhyNotRack(f *Fact) *Obstacle {
 	forbid := func(k replication, message, remedy string) *Obstacle {
 		return &Obstacle{Kind: QuorumLost, Lasting: true, Short: "replicas of keyspace " + k.keyspaces[0], Message: message, Remedy: remedy}
 	}
 	if r.first(nil, (*Fact).IsUp) == nil {
-		return r.sayUnknown(f) // Nobody says which keyspaces there are.
+		return r.unknownObstacle(f) // No node is up to list the keyspaces.
 	}
 	for _, k := range r.replications(f.Datacenter) {
 		names, ranges := words.List(k.keyspaces, 5), r.ranges(k, f.Datacenter)

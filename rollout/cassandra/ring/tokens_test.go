@@ -32,7 +32,7 @@ func TestWhyNotRack(t *testing.T) {
 			}})
 		}
 		r, got := ring.New(ring.Normal), ""
-		r.Hear(poll)
+		r.Update(poll)
 		if o := r.WhyNotRack(r.Find("eu", "0")); o != nil {
 			got = o.Text()
 		}

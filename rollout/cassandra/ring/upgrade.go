@@ -19,13 +19,13 @@ func version(v string) (major, minor int) {
 	return major, minor
 }
 
-// IsTooOld reports whether a version lacks tables that Weir asks for.
+// IsTooOld reports whether Cassandra version v lacks tables that Weir reads.
 func IsTooOld(v string) bool {
 	major, minor := version(v)
 	return major < 4 || major == 4 && minor < 1
 }
 
-// whyTooOld makes no exception for a node that a person has named.
+// whyTooOld finds a node with an unsupported version. A requested restart is not exempt.
 func (r *Ring) whyTooOld(except *exceptions) *Obstacle {
 	f := r.first(except.ifRollback(), func(f *Fact) bool { return f.State == Up && f.Major <= 4 && IsTooOld(f.version) })
 	if f == nil {
@@ -54,7 +54,7 @@ func (r *Ring) Majors() (lowest, highest int32) {
 	return lowest, highest
 }
 
-// tables is nil unless the node is running and has reported them.
+// tables returns the node's schema, or nil if the node is down or has not reported it.
 func (f *Fact) tables() *Tables {
 	if f.State == Down || f.Answer == nil {
 		return nil
@@ -62,7 +62,7 @@ func (f *Fact) tables() *Tables {
 	return f.Answer.Tables
 }
 
-// whyBare reports a node that runs, but could not load its schema after a restart.
+// whyBare returns an obstacle if the node has a table without columns, which would keep it from starting again.
 func (f *Fact) whyBare() *Obstacle {
 	t := f.tables()
 	if t == nil || len(t.Bare) == 0 {
@@ -143,7 +143,7 @@ func (r *Ring) WhyRepairing() *Obstacle {
 func (r *Ring) WithOldFormats() []string {
 	all := r.Formats()
 	isOld := func(format string) bool {
-		family, _, _ := strings.Cut(format, "-") // As in big-nb. Each family counts by itself.
+		family, _, _ := strings.Cut(format, "-") // For example "big-nb". Compare only within a family.
 		return slices.ContainsFunc(all, func(other string) bool { return other > format && strings.HasPrefix(other, family) })
 	}
 	return r.names(nil, func(f *Fact) bool { return slices.ContainsFunc(f.Formats, isOld) })

@@ -13,32 +13,31 @@ func TestSchemaWithinMajor(t *testing.T) {
 		c.change(2, func(a *ring.Answer) { a.Version, a.Schema = "4.1.10", "old" })
 		c.change(3, func(a *ring.Answer) { a.Version, a.Schema = "4.1.9", second })
 		c.poll(3)
-		if o := c.ring.Illness(-1); (o == nil) != agree || o != nil && o.Kind != ring.SchemaDiffers {
+		if o := c.ring.WhyUnhealthy(-1); (o == nil) != agree || o != nil && o.Kind != ring.SchemaDiffers {
 			t.Errorf("with schemas old and %s on 4.1: %+v", second, o)
 		}
 	}
 }
 
-// TestRepairStream: it holds an upgrade, and no other release.
+// TestRepairStream checks that a running repair blocks only upgrades.
 func TestRepairStream(t *testing.T) {
 	c := newCluster()
 	for i := range c.nodes {
 		c.change(i, func(a *ring.Answer) { a.Repairs = ring.RepairsNone })
 	}
-	for status, holds := range map[string]bool{"start": true, "success": false} {
+	for status, blocks := range map[string]bool{"start": true, "success": false} {
 		c.change(1, func(a *ring.Answer) { a.Streams = []ring.Stream{{Operation: "Repair", Status: status}} })
 		c.poll(3)
-		if o := c.ring.WhyRepairing(); (o != nil) != holds || c.ring.Illness(-1) != nil {
-			t.Errorf("status %s: %+v, %+v", status, o, c.ring.Illness(-1))
+		if o := c.ring.WhyRepairing(); (o != nil) != blocks || c.ring.WhyUnhealthy(-1) != nil {
+			t.Errorf("status %s: %+v, %+v", status, o, c.ring.WhyUnhealthy(-1))
 		}
 	}
 }
 
-// TestFormatsOfSilentNode: a controller that has just started learns from gossip what the
-// restarting node has written.
+// TestFormatsOfSilentNode checks that gossip supplies the SSTable formats of a node that has never answered.
 func TestFormatsOfSilentNode(t *testing.T) {
 	r := ring.New(ring.Normal)
-	r.Hear(ring.Poll{At: begin, Nodes: []ring.Node{
+	r.Update(ring.Poll{At: begin, Nodes: []ring.Node{
 		{Datacenter: "eu", Pod: "a", Ready: true, AnsweredAt: begin, Answer: &ring.Answer{HostID: "a", Gossip: []ring.Gossip{
 			{HostID: "a", Formats: []string{"big-nb"}}, {HostID: "b", Formats: []string{"big-oa", "bti-da"}},
 		}}},
