@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// TestStaleCheck: a check that failed during a release does not make that release end as Blocked.
+// TestStaleCheck checks that a check that failed during a release does not mark the finished release as Blocked.
 func TestStaleCheck(t *testing.T) {
 	const ended = 100
 	for checked, want := range map[int64]string{ended - 1: v1alpha1.ReasonStable, ended + 1: v1alpha1.ReasonBlocked} {

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// TestReadyWhenPromoted: a ring is ready only while all nodes are known to run the newest template.
+// TestReadyWhenPromoted checks that a ring is ready only if all nodes are known to run the newest template.
 func TestReadyWhenPromoted(t *testing.T) {
 	// The statuses of Ready, Reconciling, Stalled and Released.
 	const waiting, done, failed = "Unknown True False Unknown", "True False False True", "False False True False"

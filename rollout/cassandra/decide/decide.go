@@ -10,28 +10,26 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Decide says what to record and to do, given what was observed. It is pure: equal inputs
-// give equal decisions, and the input is not changed.
+// Decide returns the status to write and the effects to perform. It is deterministic and does not modify in.
 func Decide(in Input) Decision {
 	d := newDecider(&in)
 	d.run()
 	return d.decision()
 }
 
-// decider is one decision in the making.
+// decider holds the state of one call to Decide.
 type decider struct {
 	in *Input
-	// old is the status as it was read; st is the one to be recorded. They are the same object
-	// until the first change.
+	// old is the status that was read, and st is the status to write. They are the same pointer until
+	// the first call to edit.
 	old, st *v1alpha1.CassandraRolloutStatus
-	// nodes are the pods that the sets ought to have, in the order of the sets, and in each by
-	// ordinal from the highest: the order in which nodes restart.
+	// nodes lists the expected pods in restart order: by StatefulSet, then by descending ordinal.
 	nodes    []node
 	waits    Waits
 	deleting bool
-	// approvals are those of the release and the datacenter that it is in, and heard those that
-	// it had when it was read.
-	approvals, heard gate.Approvals
+	// approvals apply to the current release and datacenter. initialApprovals applied before this
+	// decision changed the status.
+	approvals, initialApprovals gate.Approvals
 
 	effects []Effect
 	events  []Event
@@ -39,28 +37,28 @@ type decider struct {
 	waiting Waiting
 	wakeAt  time.Time
 	gates   []gate.Gate
-	// problems are those of the input, and those found here.
+	// problems holds in.Problems and any problems found since.
 	problems []Problem
-	// missing are the sets on record that are gone, or stopped with an unreleased template.
+	// missing lists the recorded StatefulSets that are gone, or scaled to zero with an unreleased template.
 	missing []setName
-	// scaledToZero is true if any of them is stopped.
+	// scaledToZero is true if a missing StatefulSet is scaled to zero.
 	scaledToZero bool
 }
 
 func newDecider(in *Input) *decider {
 	st := &in.Rollout.Status
-	d := &decider{in: in, old: st, st: st, deleting: in.Rollout.DeletionTimestamp != nil, problems: in.Problems, waits: in.Waits.orUsual()}
+	d := &decider{in: in, old: st, st: st, deleting: in.Rollout.DeletionTimestamp != nil, problems: in.Problems, waits: in.Waits.withDefaults()}
 	d.nodes = nodesOf(in)
-	d.listen()
-	d.heard = d.approvals
+	d.loadApprovals()
+	d.initialApprovals = d.approvals
 	return d
 }
 
-// run is one pass: first what holds nodes, then what may restart one.
+// run makes the decision. It holds the StatefulSets before it plans any restart.
 func (d *decider) run() {
-	d.adoptStamps()
+	d.adoptTokens()
 	if d.deleting {
-		d.planLeaving()
+		d.planDeletion()
 		if d.awaitWrites() || d.lost() != nil {
 			d.display()
 		}
@@ -72,20 +70,20 @@ func (d *decider) run() {
 	d.watchMissing()
 	d.watchRegions()
 	d.guard()
-	d.watchIll()
+	d.trackDownNodes()
 	if d.lost() != nil || len(d.missing) > 0 {
 		d.planPartial()
 	} else {
 		d.plan()
 	}
-	d.sayRestart()
+	d.describeRestart()
 	d.adviseOnOperator()
 	d.awaitWrites()
 	d.display()
 }
 
-// awaitWrites says so, and is true, if the effects keep failing. It comes after the planner, so that
-// they are tried again.
+// awaitWrites reports whether the effects keep failing, and if so adds a problem. It runs after
+// planning, so that the effects are still retried.
 func (d *decider) awaitWrites() bool {
 	if d.in.Failure == "" || len(d.effects) == 0 {
 		return false
@@ -95,19 +93,19 @@ func (d *decider) awaitWrites() bool {
 	return true
 }
 
-// plan needs the sets of all datacenters.
+// plan runs stages until the stage stops changing. It needs the StatefulSets of all datacenters.
 func (d *decider) plan() {
 	for {
 		before := d.stage()
 		d.planStage()
 		if d.stage() == before {
-			break // Else the next stage goes on in the same pass.
+			break
 		}
 	}
 	d.endUpgrade()
 }
 
-// stage that the release is in.
+// stage returns the stage of the release, which defaults to Idle.
 func (d *decider) stage() v1alpha1.Stage {
 	if s := d.st.Release.Stage; s != "" {
 		return s
@@ -115,7 +113,6 @@ func (d *decider) stage() v1alpha1.Stage {
 	return v1alpha1.StageIdle
 }
 
-// planStage goes on with the release, or with what is left of it.
 func (d *decider) planStage() {
 	switch d.stage() {
 	case v1alpha1.StageProgressing:
@@ -129,10 +126,11 @@ func (d *decider) planStage() {
 	}
 }
 
-// decision turns the pass into its result. What rests on caches may only hold pods.
+// decision returns the result. If the input is cached, anything other than holding a StatefulSet
+// requires a live read first.
 func (d *decider) decision() Decision {
 	recorded := d.st != d.old
-	answers := d.heard.Answers(&d.st.Release.ReleaseStatus)
+	answers := d.initialApprovals.Answers(&d.st.Release.ReleaseStatus)
 	if !d.in.Fresh {
 		holds := !slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind != EffectHold })
 		if recorded || !holds || len(answers) > 0 {
@@ -149,7 +147,8 @@ func (d *decider) decision() Decision {
 	return out
 }
 
-// edit gives the status to be changed: a copy, with the next number.
+// edit returns a status that may be modified. The first call copies the status and increments its
+// sequence number.
 func (d *decider) edit() *v1alpha1.CassandraRolloutStatus {
 	if d.st == d.old {
 		st := *d.old
@@ -168,9 +167,9 @@ func (d *decider) edit() *v1alpha1.CassandraRolloutStatus {
 	return d.st
 }
 
-// newestStamp is that of a CassandraRollout which was there before this one. Its writes have long
-// ended, or they fail at the label that is gone.
-func (d *decider) newestStamp() int64 {
+// highestToken returns the highest fencing token on any StatefulSet or pod. It may come from a deleted
+// CassandraRollout, whose writes have either finished or fail because its label is gone.
+func (d *decider) highestToken() int64 {
 	var newest int64
 	for i := range d.in.Sets {
 		newest = max(newest, d.in.Sets[i].Stamp)
@@ -181,27 +180,27 @@ func (d *decider) newestStamp() int64 {
 	return newest
 }
 
-// permit marks a change of what may go down. Whatever rests on an older record fails at an
-// object that was stamped since.
+// permit is like edit, for a change to which nodes may go down. Writes based on an older status fail
+// once their object has the new fencing token.
 func (d *decider) permit() *v1alpha1.CassandraRolloutStatus {
 	st := d.edit()
 	st.Record.ExposureSeq = st.Record.Seq
 	return st
 }
 
-// permitFor is permit for a change to a restarting node, whose record it returns.
+// permitFor calls permit and returns the modifiable copy of r.
 func (d *decider) permitFor(r *v1alpha1.RestartingNode) *v1alpha1.RestartingNode {
 	return d.permit().RestartOf(r.Datacenter, r.Pod)
 }
 
-// do adds an effect, unless it is there already.
+// do adds an effect unless it is a duplicate.
 func (d *decider) do(e Effect) {
 	if !slices.Contains(d.effects, e) {
 		d.effects = append(d.effects, e)
 	}
 }
 
-// await says why no further node restarts.
+// await sets the reason why no further node restarts.
 func (d *decider) await(reason WaitReason, short, message string) {
 	d.waiting = Waiting{Reason: reason, Short: short, Message: message}
 }
@@ -211,7 +210,7 @@ func (d *decider) awaitController(s *Set) {
 	d.await(WaitWorkload, "the controller of StatefulSet "+s.Name, "The StatefulSet controller has not processed the latest change to "+s.Name+" ("+s.Datacenter+") yet.")
 }
 
-// awaitRing says what of the ring keeps the next node from restarting.
+// awaitRing waits for an obstacle in the ring, and requests any probes that may clear it.
 func (d *decider) awaitRing(o *ring.Obstacle, message string) {
 	d.waiting = Waiting{Reason: WaitRing, Short: o.Short, Message: message, Since: o.Since}
 	if d.probes == nil {
@@ -222,19 +221,19 @@ func (d *decider) awaitRing(o *ring.Obstacle, message string) {
 	}
 }
 
-// wake asks for another pass at t; the earliest wins.
+// wake requests another reconcile no later than t. It ignores times that have passed.
 func (d *decider) wake(t time.Time) {
 	if t.After(d.in.Now) && (d.wakeAt.IsZero() || t.Before(d.wakeAt)) {
 		d.wakeAt = t
 	}
 }
 
-// event adds an event, which is sent only if the pass also records something.
+// event adds an event, which is sent only if the decision also updates the status.
 func (d *decider) event(kind EventType, reason, action, message string) {
 	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(words.Line(message), words.MaxNote)})
 }
 
-// reference is the CassandraRollout as commands take it.
+// reference returns the name of the CassandraRollout in command-line form.
 func (d *decider) reference() string {
 	return words.Reference(d.in.Rollout.Namespace, "wcr/"+d.in.Rollout.Name)
 }

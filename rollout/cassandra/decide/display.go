@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	// shortWait is how long a restart may take before its steps are recorded for people to see.
+	// shortWait is how long a restart may take before the status shows its progress.
 	shortWait = 3 * time.Minute
-	// blink is how long the ring may be ill before that is.
-	blink = 20 * time.Second
+	// ringDebounce is how long the ring may be unhealthy before the status shows it.
+	ringDebounce = 20 * time.Second
 	// maxWaitingFor is the length of status.waitingFor that the API allows.
 	maxWaitingFor = 128
 	// stateUnknown is shown for a node that may be up or down.
 	stateUnknown = "?N"
 )
 
-// display brings what people read up to date: always together with a decision, and by itself
-// only when a wait begins that people care about.
+// display updates the informational fields of the status, if the status is written anyway or
+// isDisplayStale is true.
 func (d *decider) display() {
-	if d.st == d.old && !d.hasNews() {
+	if d.st == d.old && !d.isDisplayStale() {
 		return
 	}
 	st := d.edit()
@@ -62,24 +62,25 @@ func (d *decider) display() {
 	d.setConditions()
 }
 
-// hasNews reports whether the display alone is worth a write.
-func (d *decider) hasNews() bool {
+// isDisplayStale reports whether the informational fields alone justify a status update.
+func (d *decider) isDisplayStale() bool {
 	if d.st.ObservedGeneration != d.in.Rollout.Generation || d.hasNewApprovers() || d.hasNewVerdict() {
 		return true
 	}
 	if d.in.Rollout.Spec.ReadyWhen == v1alpha1.ReadyWhenPromoted && conditions.HasTransition(d.old.Conditions, d.conditions()) {
 		return true // Tools wait for this.
 	}
-	if (d.waiting.Reason == WaitBack || d.waiting.Reason == WaitWorkload) && !d.awaitRestartNews() {
+	if (d.waiting.Reason == WaitBack || d.waiting.Reason == WaitWorkload) && !d.shouldShowRestart() {
 		return false
 	}
-	if since := d.waiting.Since; d.waiting.Reason == WaitRing && d.in.Now.Before(since.Add(blink)) {
-		d.wake(since.Add(blink))
+	if since := d.waiting.Since; d.waiting.Reason == WaitRing && d.in.Now.Before(since.Add(ringDebounce)) {
+		d.wake(since.Add(ringDebounce))
 		return false
 	}
 	next := d.conditions()
-	ready, message := d.recorded(v1alpha1.ConditionReady), next[0].Message
-	// One problem can give way to another under the same reason. Other messages have running counts.
+	ready, message := d.oldCondition(v1alpha1.ConditionReady), next[0].Message
+	// The problem can change while the reason stays the same, so compare messages. Skip the other
+	// reasons, whose messages contain changing counts.
 	if slices.Contains([]WaitReason{WaitProblem, WaitNothing, WaitPaused}, d.waiting.Reason) && ready.Message != message {
 		return true
 	}
@@ -92,9 +93,10 @@ func (d *decider) hasNews() bool {
 	return changed || ready.Reason != next[0].Reason || d.st.WaitingFor != words.Clip(d.waiting.Short, maxWaitingFor)
 }
 
-// awaitRestartNews is true once the steps of a restart are worth showing: when it takes long, or
-// when the status still names trouble that is over, such as a cut or a lost region.
-func (d *decider) awaitRestartNews() bool {
+// shouldShowRestart reports whether the status should show the progress of a restart: the restart is
+// slow, or the status still names a resolved problem such as a network cut. It schedules a reconcile for
+// when the restart becomes slow.
+func (d *decider) shouldShowRestart() bool {
 	r := d.st.Restarting
 	if r == nil {
 		return false
@@ -113,7 +115,7 @@ func (d *decider) awaitRestartNews() bool {
 	return !d.in.Now.Before(shown)
 }
 
-// hasNewApprovers reports whether people have been asked or have answered since the last record.
+// hasNewApprovers reports whether an approval was requested or given since the last status update.
 func (d *decider) hasNewApprovers() bool {
 	return slices.ContainsFunc(d.gates, func(g gate.Gate) bool {
 		return g.Type == v1alpha1.GateApproval && !slices.ContainsFunc(d.st.Release.Gates, func(r v1alpha1.GateStatus) bool {
@@ -122,9 +124,8 @@ func (d *decider) hasNewApprovers() bool {
 	})
 }
 
-// assess derives the Ready condition. It is false where somebody has to act and no release is
-// under way.
-func (d *decider) assess() (status metav1.ConditionStatus, reason, message string) {
+// readyCondition computes the Ready condition, which is false if no release is under way and a user has to act.
+func (d *decider) readyCondition() (status metav1.ConditionStatus, reason, message string) {
 	stage := d.stage()
 	switch {
 	case len(d.problems) > 0 && !stage.UnderWay():
@@ -137,9 +138,9 @@ func (d *decider) assess() (status metav1.ConditionStatus, reason, message strin
 		if d.waiting.Reason == WaitRevert {
 			return metav1.ConditionFalse, reason, d.waiting.Message
 		}
-		return metav1.ConditionFalse, reason, d.abortedText() + " " + d.waiting.Message // Such as a requested restart.
+		return metav1.ConditionFalse, reason, d.abortedText() + " " + d.waiting.Message // The wait may be for a requested restart.
 	case stage == v1alpha1.StageIdle && d.waiting.Reason == WaitNothing && !d.isHeld():
-		// Whoever waits for Stable may then push a template, and must find the hold in place.
+		// Report Stable only once the hold is in place, because a user may then push a template.
 		return metav1.ConditionTrue, v1alpha1.ReasonReleasing, "The StatefulSets are being held, so that no node restarts before its turn."
 	case stage == v1alpha1.StageIdle && d.waiting.Reason == WaitNothing:
 		if at := slices.IndexFunc(d.st.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }); at >= 0 && !d.hasStaleChecks() {
@@ -169,8 +170,8 @@ func (d *decider) assess() (status metav1.ConditionStatus, reason, message strin
 	return metav1.ConditionTrue, reason, message
 }
 
-// sayDown names the nodes that are down, if there are any.
-func (d *decider) sayDown() string {
+// describeDownNodes returns a sentence that lists the down nodes, or "".
+func (d *decider) describeDownNodes() string {
 	var down []string
 	for i := range d.nodes {
 		if n := &d.nodes[i]; d.isDown(n) {
@@ -183,7 +184,7 @@ func (d *decider) sayDown() string {
 	return " These nodes are down: " + words.List(down, 5) + "."
 }
 
-// warnings names the checks that ended with a warning.
+// warnings returns a message that lists the checks with warnings, or "".
 func (d *decider) warnings() string {
 	var names []string
 	for i := range d.st.Checks {
@@ -215,12 +216,12 @@ func (d *decider) isObserved() bool {
 
 // conditions returns the conditions of the CassandraRollout.
 func (d *decider) conditions() []metav1.Condition {
-	ready, reason, message := d.assess()
+	ready, reason, message := d.readyCondition()
 	s := conditions.State{NotReady: ready == metav1.ConditionFalse, Reason: reason, Message: words.Clip(message, 4096)}
-	s.Stalled = s.NotReady && len(v1alpha1.ValidateCassandraSpec(&d.in.Rollout.Spec)) > 0 // Only another spec can mend it.
+	s.Stalled = s.NotReady && len(v1alpha1.ValidateCassandraSpec(&d.in.Rollout.Spec)) > 0 // Only a spec change fixes this.
 	switch {
 	case len(d.problems) == 0 && !d.isObserved():
-		// The StatefulSet controller has yet to say whether there is a new template.
+		// It is unknown whether there is a new template until the StatefulSet controller catches up.
 	case s.NotReady:
 		s.Progress = conditions.Failed
 	case reason == v1alpha1.ReasonStable:
@@ -232,20 +233,19 @@ func (d *decider) conditions() []metav1.Condition {
 	return s.List(d.in.Rollout.Spec.ReadyWhen)
 }
 
-// setConditions writes the conditions.
 func (d *decider) setConditions() {
 	next := d.conditions()
 	conditions.Date(d.old.Conditions, next, d.in.Rollout.Generation, *gate.Second(d.in.Now))
 	d.st.Conditions = next
 }
 
-// recorded is a condition as it was read, empty if it was not there.
-func (d *decider) recorded(kind string) metav1.Condition {
+// oldCondition returns a condition of the status that was read, or the zero value.
+func (d *decider) oldCondition(kind string) metav1.Condition {
 	return conditions.Find(d.old.Conditions, kind)
 }
 
-// NodeTable lists the nodes for people. It is in every status that a decision records; who writes
-// one for another reason brings it up to date.
+// NodeTable returns the value for status.nodes. [Decide] sets that field itself; other writers of the
+// status use NodeTable to keep it current.
 func NodeTable(in Input) []v1alpha1.CassandraNodeStatus { return newDecider(&in).nodeTable() }
 
 // nodeTable lists the nodes as nodetool does.

@@ -9,40 +9,40 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// lastAttempt is the one with the old template.
+// lastAttempt is the number of the restart attempt that uses the old template.
 const lastAttempt int32 = 3
 
-// followNode brings a restarting node down and back. It is true when its restart has ended.
+// followNode advances the restart of one node, and reports whether the restart has ended.
 func (d *decider) followNode(r *v1alpha1.RestartingNode) bool {
 	n := d.find(r.Datacenter, r.Pod)
 	switch {
 	case n == nil:
-		return d.letVanish(r)
+		return d.endRemovedNode(r)
 	case !n.set.Observed:
 		if r.Purpose == v1alpha1.RestartTakeBack {
-			d.steer(n, r) // That cannot wait: the next pod may be made any moment.
+			d.pinRevision(n, r) // The next pod may be created at any moment.
 		}
 		d.awaitController(n.set)
 		return false
 	case n.isGone(r):
 		return d.bringBack(n, r)
 	case r.Cancelled:
-		return d.let(n)
+		return d.fenceAndEnd(n)
 	case n.pod.Ready && n.pod.Revision == r.Revision && (r.Purpose != v1alpha1.RestartRequest || r.Attempt > 1):
-		return d.bringBack(n, r) // It has started after all, and need not go down once more.
+		return d.bringBack(n, r) // The node has started and needs no further restart.
 	case r.Attempt > 1 && n.pod.Revision == r.Revision && !d.cannotStart(n):
-		return d.bringBack(n, r) // Its process runs again, and may start this time.
+		return d.bringBack(n, r) // The process is running again and may yet succeed.
 	default:
 		return d.bringDown(n, r)
 	}
 }
 
-// let lets the next node restart, once nothing older can take this one down. The controller of
-// its set acts on its own cache, and a write of a former leader may be on its way.
-func (d *decider) let(n *node) bool {
+// fenceAndEnd ends the restart of n once n is fenced, and reports whether it did. Until then, a stale
+// StatefulSet controller or a late write of a former leader could still take n down.
+func (d *decider) fenceAndEnd(n *node) bool {
 	r := d.restartOf(n)
-	if !d.isSealed(n, r) {
-		d.seal(n, r)
+	if !d.isFenced(n, r) {
+		d.fence(n, r)
 		d.await(WaitWorkload, "StatefulSet "+n.set.Name, fmt.Sprintf("Weir is making sure that no earlier write can restart %s.", n.title()))
 		return false
 	}
@@ -51,8 +51,9 @@ func (d *decider) let(n *node) bool {
 	return true
 }
 
-// letVanish forgets a node that somebody has scaled away, or whose set is gone.
-func (d *decider) letVanish(r *v1alpha1.RestartingNode) bool {
+// endRemovedNode ends the restart of a node whose StatefulSet was scaled down or deleted, and reports
+// whether it did.
+func (d *decider) endRemovedNode(r *v1alpha1.RestartingNode) bool {
 	if s := d.set(setOf(r.Datacenter, r.Pod)); s != nil && (!s.Observed || s.Stamp < d.st.Record.ExposureSeq) {
 		d.hold(s, "what was allowed before must not happen any more")
 		d.awaitController(s)
@@ -62,19 +63,19 @@ func (d *decider) letVanish(r *v1alpha1.RestartingNode) bool {
 	return true
 }
 
-// bringDown lets a pod go down that is still there, as long as it may.
+// bringDown takes down the pod of a restarting node, if that is still safe. It always returns false.
 func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 	if why := d.whyStay(n, r); why != nil {
 		if r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && !d.isInTheWay(n) {
 			d.awaitRollback(n, why)
-			return false // It has to go back all the same, when it may.
+			return false // Wait instead of canceling: the node must still be rolled back.
 		}
 		d.awaitRing(why, why.Text())
 		d.cancel(n, r)
 		return false
 	}
 	if late := d.in.Ring.Late(n.set.Datacenter, n.name); late != nil && n.pod.Ready {
-		d.awaitRing(late, late.Text()) // It may only be slow, which is no reason to cancel.
+		d.awaitRing(late, late.Text()) // A slow node is no reason to cancel.
 		return false
 	}
 	d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
@@ -84,7 +85,8 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 			return false
 		}
 		if n.pod.Ready && !r.WithRack {
-			// The controller of its set replaces it, but one pod at a time. One that is not ready it may leave alone.
+			// The StatefulSet controller replaces this pod. Weir has to delete a pod only if it is
+			// unready, or restarts together with its rack.
 			return false
 		}
 	}
@@ -92,12 +94,12 @@ func (d *decider) bringDown(n *node, r *v1alpha1.RestartingNode) bool {
 	return false
 }
 
-// release lowers the partition for a node and those above it that restart with it.
+// release lowers the partition to cover n and the nodes that restart with it.
 func (d *decider) release(n *node, r *v1alpha1.RestartingNode) {
 	lowest := n.set.First + d.allowed(n.set)
 	switch waiting := d.countWaiting(n.set, lowest); {
 	case r.WithRack && n.ordinal >= lowest+waiting:
-		d.cancel(n, r) // A pod below it has gone before its time.
+		d.cancel(n, r) // A pod with a lower ordinal went down early.
 	case !r.WithRack || n.ordinal == lowest:
 		d.do(Effect{
 			Kind: EffectRelease, Datacenter: n.set.Datacenter, Set: n.set.Name, Pod: n.pod.Name, UID: n.pod.UID,
@@ -106,44 +108,44 @@ func (d *decider) release(n *node, r *v1alpha1.RestartingNode) {
 	}
 }
 
-// cancel withdraws a restart. The node stays on record until the seal is in place.
+// cancel withdraws a restart. The node stays in the status until it is fenced.
 func (d *decider) cancel(n *node, r *v1alpha1.RestartingNode) {
 	d.permitFor(r).Cancelled = true
 	if r.Purpose == v1alpha1.RestartUpdate {
-		d.remember(n.set).Partition = nil
+		d.editSet(n.set).Partition = nil
 	}
-	d.seal(n, r)
+	d.fence(n, r)
 }
 
-// replace deletes a pod, when the next one will have the right template.
+// replace deletes the pod of n once its replacement would get the right template.
 func (d *decider) replace(n *node, r *v1alpha1.RestartingNode) {
 	revision := r.Revision
 	if n.set.next(n.ordinal) != revision {
 		if !n.set.isComplete() {
-			d.steer(n, r)
+			d.pinRevision(n, r)
 			return
 		}
-		// While all pods are new and ready, the controller would correct the revision at once. It
-		// is written while the pod terminates.
+		// While all pods are new and ready, the StatefulSet controller would reset currentRevision at
+		// once. Write it while the pod terminates instead.
 		revision = ""
 	}
 	d.do(Effect{
 		Kind: EffectDeletePod, Datacenter: n.set.Datacenter, Set: n.set.Name, Pod: n.pod.Name, UID: n.pod.UID,
 		Revision: revision, Ready: n.pod.Ready, Raise: true, Why: "the node is to restart",
 	})
-	if revision == "" && n.set.Partition >= Held { // The next pass may come after the next pod.
+	if revision == "" && n.set.Partition >= Held { // The next reconcile may be too late for the new pod.
 		d.setRevision(n.set, r.Revision, "the next pod is to have this template")
 	}
 }
 
-// bringBack follows a node whose pod has gone, until it is back.
+// bringBack tracks a node after its pod went down, and reports whether the restart has ended.
 func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 	if n.pod == nil || n.pod.Terminating {
 		d.awaitNewPod(n)
-		d.steer(n, r)
-		if d.isBehindIll(n) {
+		d.pinRevision(n, r)
+		if d.isBehindDownNode(n) {
 			if r.Purpose == v1alpha1.RestartCure && !r.Cancelled {
-				d.permitFor(r).Cancelled = true // The set's next pods get their old template again.
+				d.permitFor(r).Cancelled = true // New pods of the set get the old template again.
 				return false
 			}
 			if slices.ContainsFunc(d.effects, func(e Effect) bool { return e.Kind == EffectSetRevision && e.isOn(n.set) }) {
@@ -153,34 +155,37 @@ func (d *decider) bringBack(n *node, r *v1alpha1.RestartingNode) bool {
 		}
 		return false
 	}
-	if steers(r) && n.pod.Revision != r.Revision && !n.pod.Ready {
-		// The controller was faster than the revision, or has overwritten it.
+	if pinsRevision(r) && n.pod.Revision != r.Revision && !n.pod.Ready {
+		// The StatefulSet controller created the pod before currentRevision was written, or overwrote
+		// that field.
 		d.permitFor(r).PodUID = n.pod.UID
 		d.await(WaitBack, n.title()+" to get its template", n.title()+" came back with the wrong template and will restart again.")
 		return false
 	}
 	if r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision != r.Revision && d.allowed(n.set) < Held {
-		// It was evicted, and recreated before the controller saw the partition. That would restart it again.
+		// The pod was evicted and recreated before the StatefulSet controller saw the partition, which
+		// would now restart it a second time.
 		d.cancel(n, r)
 	}
-	if r.Cancelled && updates(r) && n.pod.Revision == r.Revision && d.stage() == v1alpha1.StageRollingBack && d.turnBack(r) {
+	if r.Cancelled && updates(r) && n.pod.Revision == r.Revision && d.stage() == v1alpha1.StageRollingBack && d.reverseRestart(r) {
 		d.await(WaitBack, n.title()+" to get its template", n.title()+" got the new template before the release stopped, and will be rolled back.")
 		return false
 	}
 	if d.cannotStart(n) && !n.pod.Ready {
-		return d.tryAgain(n, r)
+		return d.handleFailedStart(n, r)
 	}
 	return d.rejoin(n, r)
 }
 
-// rejoin follows a node that may still start, until the ring has it back.
+// rejoin waits for a node to rejoin the ring, and reports whether the restart has ended.
 func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 	why := d.in.Ring.WhyNotBack(r.Datacenter, r.Pod, r.HostID)
-	// A node that is rolled back may be cut off from one that has yet to be. The next restart checks that.
-	if why == nil || why.IsFault && why.Kind == ring.NotConnected && r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && d.nextBack() != nil {
-		return d.welcome(n, r)
+	// A rolled-back node may be cut off from a node that still has the new template. The next restart
+	// checks that connection.
+	if why == nil || why.IsFault && why.Kind == ring.NotConnected && r.Purpose == v1alpha1.RestartTakeBack && d.stage() == v1alpha1.StageRollingBack && d.nextRollback() != nil {
+		return d.completeRestart(n, r)
 	}
-	if why.IsFault && r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == r.Revision && d.known(n.set).Revision != r.Revision && d.turnBack(r) {
+	if why.IsFault && r.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == r.Revision && d.statusOf(n.set).Revision != r.Revision && d.reverseRestart(r) {
 		d.await(WaitBack, n.title()+" to get its template", n.title()+" has not rejoined, and its StatefulSet has another template by now. It will be rolled back first.")
 		return false
 	}
@@ -188,17 +193,17 @@ func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 	return false
 }
 
-// steer sees to it that the next pod of a node gets its template. So do all others of the set
-// that are made in the meantime: a new one is not given away while another pod is to be made.
-func (d *decider) steer(n *node, r *v1alpha1.RestartingNode) {
-	if !steers(r) || n.set.next(n.ordinal) == r.Revision || n.set.isComplete() {
+// pinRevision makes the next pod of n get r.Revision. This affects every pod that the StatefulSet
+// creates meanwhile, so it does not pin the new template while another pod is about to be created.
+func (d *decider) pinRevision(n *node, r *v1alpha1.RestartingNode) {
+	if !pinsRevision(r) || n.set.next(n.ordinal) == r.Revision || n.set.isComplete() {
 		return
 	}
 	if n.set.Partition < Held {
-		// Above the partition pods get the newest template, whatever the revision says.
+		// Pods at or above the partition get the newest template regardless of currentRevision.
 		if d.allowed(n.set) < Held {
 			d.permit()
-			d.remember(n.set).Partition = nil
+			d.editSet(n.set).Partition = nil
 		}
 		d.hold(n.set, "its next pod is to have a template of its own")
 		return
@@ -212,46 +217,47 @@ func (d *decider) steer(n *node, r *v1alpha1.RestartingNode) {
 	d.setRevision(n.set, r.Revision, "the next pod is to have this template")
 }
 
-// welcome ends the restart of a node that is back.
-func (d *decider) welcome(n *node, r *v1alpha1.RestartingNode) bool {
+// completeRestart ends the restart of a node that has rejoined, and reports whether it did.
+func (d *decider) completeRestart(n *node, r *v1alpha1.RestartingNode) bool {
 	if r.Purpose == v1alpha1.RestartTakeBack && !r.Cancelled && n.pod.Revision != r.Revision && d.stage() == v1alpha1.StageRollingBack {
-		d.missedTakeBack(n, r)
+		d.retryRollback(n, r)
 		return false
 	}
 	since := r.DownSince
-	if !d.let(n) {
+	if !d.fenceAndEnd(n) {
 		return false
 	}
 	if f := d.fact(n); hasMissedWrites(f, since.Time) {
-		d.markIll(v1alpha1.IllNode{Datacenter: n.set.Datacenter, Pod: n.name, Since: since, MissedWrites: true})
+		d.markDown(v1alpha1.IllNode{Datacenter: n.set.Datacenter, Pod: n.name, Since: since, MissedWrites: true})
 	}
 	return true
 }
 
-// tryAgain decides about a node that cannot start.
-func (d *decider) tryAgain(n *node, r *v1alpha1.RestartingNode) bool {
-	if !d.isSealed(n, r) {
-		return d.let(n) // Whatever comes of it, what was written before must be past.
+// handleFailedStart retries, rolls back or gives up on a node that cannot start. It reports whether the
+// restart has ended.
+func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
+	if !d.isFenced(n, r) {
+		return d.fenceAndEnd(n) // Fence earlier writes before deciding anything.
 	}
-	trouble, newest := n.pod.CannotStart, d.known(n.set).Revision
+	trouble, newest := n.pod.CannotStart, d.statusOf(n.set).Revision
 	d.await(WaitBack, n.title()+" to start", fmt.Sprintf("%s cannot start: %s. It gets a new pod.", n.title(), trouble))
 	switch {
 	case n.pod.Revision != r.Revision, r.Purpose == v1alpha1.RestartTakeBack:
-		// It has the template with which it ran before: what keeps it from starting is no change.
+		// The node ran with this template before, so the change is not the cause.
 		if r.WithRack { // Another node may have failed because of the change.
 			return d.giveUp(n, trouble)
 		}
-		return d.acquit(n, trouble)
+		return d.giveUpAndResume(n, trouble)
 	case r.Cancelled, r.Revision != newest && r.Purpose == v1alpha1.RestartUpdate:
-		// It went down after all, or a newer template is there: this one is not worth an attempt.
-		return (r.Purpose == v1alpha1.RestartRequest || !d.turnBack(r)) && d.giveUp(n, trouble)
+		// Do not retry a restart that was canceled, or whose template is superseded.
+		return (r.Purpose == v1alpha1.RestartRequest || !d.reverseRestart(r)) && d.giveUp(n, trouble)
 	case r.Purpose == v1alpha1.RestartCure:
 		if r.Revision == newest {
 			d.fail(fmt.Sprintf("%s cannot start with the new template either: %s. Push another template, replace the node, or run nodetool removenode", n.title(), trouble))
 		}
 		return d.giveUp(n, trouble)
 	case r.Attempt < lastAttempt-1:
-		// That cures what only looks like a bad template, such as swapped addresses.
+		// A new pod fixes failures that only look like a bad template, such as swapped addresses.
 		next := d.permitFor(r)
 		next.Attempt, next.PodUID = lastAttempt-1, n.pod.UID
 		d.event(EventWarning, "NodeCannotStart", "Replace", fmt.Sprintf("%s cannot start: %s. It gets one new pod with the same template", n.title(), trouble))
@@ -264,13 +270,13 @@ func (d *decider) tryAgain(n *node, r *v1alpha1.RestartingNode) bool {
 			message += ". It has written data in the format " + words.List(formats, 3) + ", which the old version cannot read: rebuild it from its neighbours, or push a template that works"
 		}
 		d.fail(message)
-		return !d.turnBack(r) && d.giveUp(n, trouble)
+		return !d.reverseRestart(r) && d.giveUp(n, trouble)
 	}
 }
 
-// acquit leaves a node that does not start with its old template either. Then the change was
-// not at fault, and the release goes on when the node is back, unless people have ended it.
-func (d *decider) acquit(n *node, trouble string) bool {
+// giveUpAndResume gives up on a node that fails with its old template too. The change was not at fault,
+// so the release continues when the node is back, unless a user aborted it.
+func (d *decider) giveUpAndResume(n *node, trouble string) bool {
 	left := d.giveUp(n, trouble)
 	st := d.edit()
 	if d.stage() == v1alpha1.StageRollingBack && st.Release.Cause == v1alpha1.CauseFailed {
@@ -281,22 +287,22 @@ func (d *decider) acquit(n *node, trouble string) bool {
 	return left
 }
 
-// giveUp leaves a node down. It is ill from now on.
+// giveUp ends a restart and records the node as down. It returns false until the node is fenced.
 func (d *decider) giveUp(n *node, trouble string) bool {
 	r := *d.restartOf(n)
-	ill := v1alpha1.IllNode{Datacenter: r.Datacenter, Pod: r.Pod, Since: r.DownSince}
+	entry := v1alpha1.IllNode{Datacenter: r.Datacenter, Pod: r.Pod, Since: r.DownSince}
 	switch {
 	case !d.cannotStart(n):
 	case r.Purpose == v1alpha1.RestartTakeBack:
-		ill.TriedRevision = d.known(n.set).FailedRevision
+		entry.TriedRevision = d.statusOf(n.set).FailedRevision
 	case r.Purpose != v1alpha1.RestartRequest && n.pod.Revision == r.Revision:
-		ill.TriedRevision = r.Revision
+		entry.TriedRevision = r.Revision
 	}
-	if !d.let(n) {
+	if !d.fenceAndEnd(n) {
 		return false
 	}
-	d.markIll(ill)
-	d.askAgain()
+	d.markDown(entry)
+	d.resetRecoveryApproval()
 	d.event(EventWarning, "NodeLeftDown", "Wait", fmt.Sprintf("%s stays down: %s", n.title(), trouble))
 	return true
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// guard runs first in every pass, whatever the stage: it holds pods, and then does what people
-// have asked for.
+// guard runs before planning in every stage. It holds the StatefulSets, then applies user commands and a
+// failed verdict.
 func (d *decider) guard() {
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
@@ -28,16 +28,16 @@ func (d *decider) guard() {
 		}
 	}
 	if d.stage().UnderWay() {
-		d.obey()
-		d.heedVerdict()
+		d.applyCommands()
+		d.applyVerdict()
 	} else {
-		d.heedRequest()
+		d.retryRequested()
 	}
 }
 
-// heedRequest gives the restarting node a new pod, or takes it as it is, when a person asks for
-// a restart of the pod that it has now. Between releases there is nothing to retry.
-func (d *decider) heedRequest() {
+// retryRequested retries a restarting node if a user has requested a restart of its current pod. This
+// replaces the retry command between releases.
+func (d *decider) retryRequested() {
 	for _, r := range d.st.RestartingNodes() {
 		n := d.find(r.Datacenter, r.Pod)
 		if n != nil && n.pod != nil && n.pod.RestartRequested && (!n.pod.Ready || r.HostID != "") {
@@ -46,23 +46,23 @@ func (d *decider) heedRequest() {
 	}
 }
 
-// hold makes the partition of a set at least what is allowed, and stamps the set.
+// hold adds an effect that raises the partition of s to at least the allowed value and writes the fencing token.
 func (d *decider) hold(s *Set, why string) {
 	for i := range d.effects {
 		if e := &d.effects[i]; e.Kind == EffectHold && e.isOn(s) {
-			e.Partition = d.allowed(s) // Something was withdrawn in the meantime.
+			e.Partition = d.allowed(s) // The allowed partition may have risen since.
 			return
 		}
 	}
 	d.do(Effect{Kind: EffectHold, Datacenter: s.Datacenter, Set: s.Name, Partition: d.allowed(s), Why: why})
 }
 
-// keepOld sees to it that a held pod which is lost returns with the template that it had. The
-// controller of a StatefulSet that was made anew over its pods knows only the newest one, and
-// so does one in which a cure was under way.
+// keepOld ensures that a held pod is recreated with its previous template. The currentRevision of a
+// StatefulSet wrongly names the newest template after a recovery restart, or after the StatefulSet was
+// recreated over its pods.
 func (d *decider) keepOld(s *Set) {
-	k := d.known(s)
-	if k == nil || !s.Observed || s.Partition < Held || s.CurrentRevision == k.From && k.From != "" || d.isSteered(s) {
+	k := d.statusOf(s)
+	if k == nil || !s.Observed || s.Partition < Held || s.CurrentRevision == k.From && k.From != "" || d.isPinned(s) {
 		return
 	}
 	old := ""
@@ -78,7 +78,8 @@ func (d *decider) keepOld(s *Set) {
 			old = p.Revision
 		}
 	}
-	// The controller corrects a failed template that no pod has, but only once all pods are ready.
+	// If currentRevision names a failed template that no pod has, the StatefulSet controller corrects it
+	// only when all pods are ready.
 	hasAll := len(s.Pods) == int(s.Replicas) && !slices.ContainsFunc(s.Pods, func(p Pod) bool { return p.Terminating })
 	if old == "" && hasAll && s.CurrentRevision == k.FailedRevision && s.CurrentRevision != s.UpdateRevision && !s.isComplete() {
 		old = s.UpdateRevision
@@ -88,18 +89,16 @@ func (d *decider) keepOld(s *Set) {
 	}
 }
 
-// isSteered reports whether the next pod of a set is to have a template of its own choice, which
-// other held pods may not have.
-func (d *decider) isSteered(s *Set) bool {
+// isPinned reports whether a restart still needs the currentRevision of s for its next pod.
+func (d *decider) isPinned(s *Set) bool {
 	return d.st.Restarting != nil && slices.ContainsFunc(d.nodes, func(n node) bool {
 		r := d.restartOf(&n)
-		return n.set == s && r != nil && steers(r) && (n.pod == nil || n.pod.Terminating || n.pod.UID == r.PodUID || n.pod.Revision != r.Revision)
+		return n.set == s && r != nil && pinsRevision(r) && (n.pod == nil || n.pod.Terminating || n.pod.UID == r.PodUID || n.pod.Revision != r.Revision)
 	})
 }
 
-// steers reports whether a restart brings its template by the revision of held pods, and not by
-// the partition.
-func steers(r *v1alpha1.RestartingNode) bool {
+// pinsRevision reports whether r selects its template through currentRevision instead of the partition.
+func pinsRevision(r *v1alpha1.RestartingNode) bool {
 	return r.Purpose != v1alpha1.RestartUpdate && !r.Cancelled
 }
 
@@ -107,18 +106,18 @@ func (d *decider) setRevision(s *Set, revision, why string) {
 	d.do(Effect{Kind: EffectSetRevision, Datacenter: s.Datacenter, Set: s.Name, Revision: revision, Raise: revision == s.UpdateRevision, Why: why})
 }
 
-// updates reports whether a restart brings the new template.
+// updates reports whether r gives its node the new template.
 func updates(r *v1alpha1.RestartingNode) bool {
 	return r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartCure
 }
 
-// obey does what people have asked for, while a release is under way.
-func (d *decider) obey() {
+// applyCommands applies retries, aborts and rejections to a release that is under way.
+func (d *decider) applyCommands() {
 	if a := d.approvals.Command(v1alpha1.ActionRetry); a != nil && d.retryNode(a.CreationTimestamp.Time) {
 		r := &d.edit().Release
-		r.Number++ // So that the next such request counts, too.
+		r.Number++ // A new release number allows another retry.
 		r.Command = gate.CommandOf(a)
-		d.listen()
+		d.loadApprovals()
 	}
 	if d.stage() != v1alpha1.StageProgressing {
 		return
@@ -132,8 +131,8 @@ func (d *decider) obey() {
 	}
 }
 
-// retryNode gives a node a new pod that does not come back, and takes it as it is if it came back
-// as another one. It is false if there was none when a person asked for that.
+// retryNode replaces the pod of a node that has not come back, or accepts a node that came back with a
+// different host ID. It returns false if there was no such node at the time of the request.
 func (d *decider) retryNode(asked time.Time) bool {
 	if d.st.Restarting != nil {
 		retried := false
@@ -142,15 +141,15 @@ func (d *decider) retryNode(asked time.Time) bool {
 		}
 		return retried
 	}
-	sick := d.sickest()
-	if sick == nil || d.lost() != nil {
+	down := d.firstDown()
+	if down == nil || d.lost() != nil {
 		return false
 	}
 	for i := range d.edit().Ill {
 		d.st.Ill[i].TriedRevision = ""
 	}
-	if sick.pod != nil && !sick.pod.Ready && !sick.pod.Terminating && sick.set.Observed {
-		d.restart(sick, v1alpha1.RestartRequest, sick.pod.Revision, d.illness(sick).Since)
+	if down.pod != nil && !down.pod.Ready && !down.pod.Terminating && down.set.Observed {
+		d.restart(down, v1alpha1.RestartRequest, down.pod.Revision, d.downEntry(down).Since)
 	}
 	return true
 }
@@ -165,9 +164,9 @@ func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bo
 	if f == nil || asked.Before(f.ChangedAt) || n.pod.Ready && f.HostID == old.HostID {
 		return false
 	}
-	superseded := old.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == old.Revision && d.known(n.set).Revision != old.Revision
-	if superseded && !n.pod.Ready && d.turnBack(old) {
-		return true // Its template is not worth another pod. It gets the newest one in its turn.
+	superseded := old.Purpose == v1alpha1.RestartUpdate && n.pod.Revision == old.Revision && d.statusOf(n.set).Revision != old.Revision
+	if superseded && !n.pod.Ready && d.reverseRestart(old) {
+		return true // The template is superseded. The node gets the newest one in its turn.
 	}
 	r := d.permitFor(old)
 	r.HostID, r.Attempt = "", 1
@@ -177,12 +176,12 @@ func (d *decider) retryRestart(old *v1alpha1.RestartingNode, asked time.Time) bo
 	return true
 }
 
-// abort ends the release as a person wants. Its nodes in this datacenter go back.
+// abort stops the release at a user's request, and starts the rollback of the current datacenter.
 func (d *decider) abort(a *v1alpha1.Approval, how string) {
 	d.stop(v1alpha1.CauseUserAbort, how+words.Because(words.Plain(a.Spec.Reason)))
 	d.st.Release.Command = gate.CommandOf(a)
 	for _, r := range d.st.RestartingNodes() {
-		d.turnBack(&r)
+		d.reverseRestart(&r)
 	}
 }
 
@@ -193,10 +192,8 @@ func (d *decider) fail(message string) {
 	}
 }
 
-// stop ends the release in one record. No set may give its template to another pod, and the
-// templates that this release brought, or would have brought, are not started again by
-// themselves. So what failed in one datacenter does not start in the next, where Git has
-// applied it, too.
+// stop ends the release in one status update. It holds all StatefulSets and marks the release's templates as
+// failed in every datacenter, so that a change that failed in one does not start in the next.
 func (d *decider) stop(cause v1alpha1.Cause, message string) {
 	st := d.permit()
 	r := &st.Release
@@ -219,30 +216,30 @@ func (d *decider) stop(cause v1alpha1.Cause, message string) {
 	d.event(EventWarning, "ReleaseStopped", "Hold", fmt.Sprintf("Release %d ends: %s", r.Number, message))
 }
 
-// turnBack gives a restarting node its old template, if it has a pod with another or none. One
-// that still is what it was stays up. It is false where there is no way back.
-func (d *decider) turnBack(r *v1alpha1.RestartingNode) bool {
-	r = d.st.RestartOf(r.Datacenter, r.Pod) // It may have changed in this pass.
+// reverseRestart turns an update or a recovery restart into a rollback, or cancels it if the node still
+// has its old template. It returns false if the node cannot be rolled back.
+func (d *decider) reverseRestart(r *v1alpha1.RestartingNode) bool {
+	r = d.st.RestartOf(r.Datacenter, r.Pod) // This decision may have changed r.
 	n := d.find(r.Datacenter, r.Pod)
 	if updates(r) && d.isUnseen(r.Datacenter, r.Pod) {
-		d.permitFor(r).Cancelled = true // When its set is read again, follow sees whether it went down.
+		d.permitFor(r).Cancelled = true // Once the set is readable, follow checks whether the node went down.
 	}
 	if n == nil || !updates(r) {
 		return true
 	}
 	if n.pod != nil && !n.pod.Terminating && n.pod.Revision != r.Revision {
 		if !r.Cancelled {
-			if steers(r) && n.set.CurrentRevision == r.Revision {
-				// Not in the next pass: the pod may be lost by then, and nothing would tell what it had.
-				d.setRevision(n.set, n.pod.Revision, "the cure is cancelled")
+			if pinsRevision(r) && n.set.CurrentRevision == r.Revision {
+				// Do this now. By the next reconcile the pod may be gone, and its revision unknown.
+				d.setRevision(n.set, n.pod.Revision, "the recovery restart is canceled")
 			}
 			d.permitFor(r).Cancelled = true
-			d.seal(n, r)
+			d.fence(n, r)
 		}
 		return true
 	}
-	from := d.known(n.set).From
-	if from == "" || from == r.Revision || !d.canGoBack(n) {
+	from := d.statusOf(n.set).From
+	if from == "" || from == r.Revision || !d.canRollBack(n) {
 		return false
 	}
 	r = d.permitFor(r)
@@ -252,23 +249,23 @@ func (d *decider) turnBack(r *v1alpha1.RestartingNode) bool {
 	}
 	d.hold(n.set, "older writes must not give the node the new template")
 	if n.isGone(r) {
-		d.steer(n, r)
+		d.pinRevision(n, r)
 	}
 	return true
 }
 
-// seal makes older writes fail by which a node could still go down.
-func (d *decider) seal(n *node, r *v1alpha1.RestartingNode) {
+// fence writes fencing tokens, so that no older write can take n down.
+func (d *decider) fence(n *node, r *v1alpha1.RestartingNode) {
 	const why = "what was allowed before must not happen any more"
 	d.hold(n.set, why)
 	if deletes(n, r) {
-		d.do(Effect{Kind: EffectSealPod, Datacenter: n.set.Datacenter, Set: n.set.Name, Pod: n.pod.Name, UID: n.pod.UID, Why: why})
+		d.do(Effect{Kind: EffectFencePod, Datacenter: n.set.Datacenter, Set: n.set.Name, Pod: n.pod.Name, UID: n.pod.UID, Why: why})
 	}
 }
 
-// isSealed reports whether no older write can take a node down any more: its set, or its pod,
-// was stamped since, and the set's controller has seen that.
-func (d *decider) isSealed(n *node, r *v1alpha1.RestartingNode) bool {
+// isFenced reports whether the StatefulSet of n, and its pod if necessary, has the current fencing
+// token, and the StatefulSet controller has observed the set.
+func (d *decider) isFenced(n *node, r *v1alpha1.RestartingNode) bool {
 	seq := d.st.Record.ExposureSeq
 	if n.set.Stamp < seq || !n.set.Observed || n.set.Partition < d.allowed(n.set) {
 		return false
@@ -276,16 +273,17 @@ func (d *decider) isSealed(n *node, r *v1alpha1.RestartingNode) bool {
 	return !deletes(n, r) || n.pod.Stamp >= seq
 }
 
-// deletes reports whether Weir may have begun to delete the pod that a node has now, even if it is ready.
+// deletes reports whether Weir may have sent a deletion for the current pod of n, even if the pod is
+// still ready.
 func deletes(n *node, r *v1alpha1.RestartingNode) bool {
 	return (r.Purpose != v1alpha1.RestartUpdate || r.WithRack) && n.pod != nil && n.pod.UID == r.PodUID
 }
 
-// canGoBack reports whether the old version can read the data of a node. It is not known to if
-// the node reports a format that the ring did not have when the release began.
-func (d *decider) canGoBack(n *node) bool { return len(d.newFormats(n)) == 0 }
+// canRollBack reports whether n has only SSTable formats that the ring had before the release, so that
+// the old version can read its data.
+func (d *decider) canRollBack(n *node) bool { return len(d.newFormats(n)) == 0 }
 
-// newFormats are those that a node has, and the ring did not have before the release.
+// newFormats returns the SSTable formats of n that the ring did not have before the release.
 func (d *decider) newFormats(n *node) []string {
 	before := d.st.Release.Formats
 	f := d.fact(n)

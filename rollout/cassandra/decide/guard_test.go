@@ -8,7 +8,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 )
 
-// After a revert, a pod that is lost must not return with the template that failed.
+// TestFailedRevisionIsCurrent checks that a pod deleted after a revert does not return with the failed template.
 func TestFailedRevisionIsCurrent(t *testing.T) {
 	for ready, want := range map[bool]bool{true: false, false: true} {
 		in := pair()
@@ -22,8 +22,8 @@ func TestFailedRevisionIsCurrent(t *testing.T) {
 	}
 }
 
-// A node that has gone down after its requested restart was withdrawn, and cannot start, does not stay on record.
-func TestCancelledRequestEnds(t *testing.T) {
+// TestCanceledRequestEnds checks that a canceled restart ends if the node went down anyway and cannot start.
+func TestCanceledRequestEnds(t *testing.T) {
 	in := pair()
 	in.Sets[0].UpdateRevision, in.Rollout.Status.Datacenters[0].StatefulSets[0].Revision = "a", "a"
 	in.Sets[0].Pods[1].Ready, in.Sets[0].Pods[1].CannotStart = false, "it crashes"
@@ -31,6 +31,6 @@ func TestCancelledRequestEnds(t *testing.T) {
 		Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "earlier", Purpose: v1alpha1.RestartRequest, Revision: "a", Attempt: 1, Cancelled: true,
 	}
 	if st := decide.Decide(in).Status; st.Restarting != nil || len(st.Ill) != 1 {
-		t.Errorf("got restarting %+v and ill %+v", st.Restarting, st.Ill)
+		t.Errorf("got restarting %+v and down %+v", st.Restarting, st.Ill)
 	}
 }

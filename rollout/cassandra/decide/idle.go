@@ -15,8 +15,8 @@ func (d *decider) planIdle() {
 	if !d.follow() {
 		return
 	}
-	if d.isWhole() && slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool { return d.hasChanged(dc.Name) }) {
-		d.rest() // A template has arrived without a release. The next abort must not go back beyond it.
+	if d.allUpdated() && slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool { return d.hasChanged(dc.Name) }) {
+		d.becomeIdle() // All nodes got a template without a release. Make it the baseline for the next abort.
 	}
 	switch {
 	case d.hasOld(), d.hasOnlyFailed():
@@ -31,8 +31,7 @@ func (d *decider) planIdle() {
 	}
 }
 
-// begin starts a release, or starts it anew with another number: whoever approved the one before
-// has not approved this one.
+// begin starts a release with a new number, so that earlier approvals do not count.
 func (d *decider) begin() {
 	st := d.edit()
 	number, formats := st.Release.Number+1, st.Release.Formats
@@ -41,21 +40,21 @@ func (d *decider) begin() {
 	r.Number, r.Stage, r.StartTime = number, v1alpha1.StageProgressing, gate.Second(d.in.Now)
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
-		if k := d.known(s); k == nil || k.From == "" || k.From == k.Revision {
+		if k := d.statusOf(s); k == nil || k.From == "" || k.From == k.Revision {
 			continue
 		}
 		r.ReleaseChange, r.ChangeAuthor, r.ChangedBy = s.Change, s.ChangeAuthor, s.ChangedBy
 		r.Change, r.ChangeRef = words.Line(r.Change), words.Line(r.ChangeRef)
 		break
 	}
-	d.enter(cmp.Or(d.choose(), st.Datacenter)) // After a revert, no node may be left to update.
+	d.enter(cmp.Or(d.chooseDatacenter(), st.Datacenter)) // After a revert, no node may be left to update.
 	if !d.hasOnlyFailed() {
 		d.event(EventNormal, "ReleaseStarted", "Release", fmt.Sprintf("Release %d begins in %s", r.Number, st.Datacenter))
 		d.warnUnheld()
 	}
 }
 
-// warnUnheld names the configuration that can change under nodes which keep their old template.
+// warnUnheld warns about ConfigMaps and Secrets whose changes also reach nodes with the old template.
 func (d *decider) warnUnheld() {
 	var names []string
 	for i := range d.in.Sets {
@@ -71,18 +70,18 @@ func (d *decider) warnUnheld() {
 
 // finish ends a release that has reached all nodes.
 func (d *decider) finish(result v1alpha1.ReleaseResult, message string) {
-	d.record(result, message)
+	d.addHistory(result, message)
 	d.event(EventNormal, "ReleaseFinished", "Hold", fmt.Sprintf("Release %d has reached all nodes", d.st.Release.Number))
 	if d.isAtRest() {
-		d.rest()
+		d.becomeIdle()
 		return
 	}
 	r := &d.edit().Release
 	r.Stage, r.Cause, r.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "other StatefulSets still have a template that failed earlier"
 }
 
-// rest forgets what only a release needs. A template stays failed unless all nodes run it.
-func (d *decider) rest() {
+// becomeIdle clears the state of the release. A template stays marked as failed unless all nodes run it.
+func (d *decider) becomeIdle() {
 	st := d.edit()
 	r := &st.Release
 	r.Stage, r.Cause, r.Formats, r.Gates, r.SafetyGates, r.VerifiedAt, r.StepName = v1alpha1.StageIdle, "", nil, nil, nil, nil, ""
@@ -97,11 +96,11 @@ func (d *decider) rest() {
 	}
 }
 
-// maxHistory is how many ends of releases are kept.
+// maxHistory is the maximum length of status.history.
 const maxHistory = 10
 
-// record keeps how a release has ended.
-func (d *decider) record(result v1alpha1.ReleaseResult, message string) {
+// addHistory adds the result of the release to status.history.
+func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
 	r := &d.st.Release
 	entry := v1alpha1.HistoryEntry{
 		Number: r.Number, Revision: r.Revision, Result: result, Message: words.Clip(message, 2048),
@@ -112,23 +111,23 @@ func (d *decider) record(result v1alpha1.ReleaseResult, message string) {
 	st.History = st.History[:min(len(st.History), maxHistory)]
 }
 
-// ensureFinalizer keeps the CassandraRollout from vanishing while its sets are held.
+// ensureFinalizer keeps the CassandraRollout from disappearing while it holds StatefulSets.
 func (d *decider) ensureFinalizer() {
 	if !slices.Contains(d.in.Rollout.Finalizers, v1alpha1.Finalizer) {
 		d.do(Effect{Kind: EffectAddFinalizer, Why: "the StatefulSets are held as long as it exists"})
 	}
 }
 
-// planLeaving gives the sets back when the CassandraRollout is deleted.
-func (d *decider) planLeaving() {
+// planDeletion stops managing the StatefulSets of a deleted CassandraRollout.
+func (d *decider) planDeletion() {
 	d.await(WaitDeletion, "", "Weir is releasing its hold on the StatefulSets.")
 	for i := range d.in.Sets {
-		// The stamp makes a late write fail that would hold the set for ever.
+		// Fence unlabeled sets too, or a late write could hold them forever.
 		if s := &d.in.Sets[i]; s.Label == d.in.Rollout.Name || s.Label == "" && s.Stamp < d.st.Record.Seq {
 			d.do(Effect{Kind: EffectFree, Datacenter: s.Datacenter, Set: s.Name, Why: "the CassandraRollout is deleted"})
 		}
 	}
-	if p := d.lost(); p != nil { // Its sets would stay held forever.
+	if p := d.lost(); p != nil { // Its StatefulSets would stay held forever.
 		d.awaitRegion(p)
 		return
 	}

@@ -8,17 +8,17 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// setName tells a StatefulSet from one of the same name in another cluster.
+// setName identifies a StatefulSet across clusters.
 type setName struct{ datacenter, name string }
 
-// setOf is the StatefulSet to which a pod belongs.
+// setOf returns the name of a pod's StatefulSet.
 func setOf(datacenter, pod string) setName {
 	return setName{datacenter, pod[:max(0, strings.LastIndexByte(pod, '-'))]}
 }
 
-// watchMissing finds the sets on record that were not read. People delete a set to create it
-// again with larger volumes, or mistype a selector. Without its record it would return with no old
-// template to go back to, and pass every gate. So it is forgotten only when its nodes have left the ring.
+// watchMissing finds the StatefulSets that are in the status but not in the input. A user may be
+// recreating one with larger volumes, or have mistyped a selector. Its status entry is kept until its
+// nodes leave the ring; otherwise it would return with no template to roll back to, and skip every gate.
 func (d *decider) watchMissing() {
 	gone := d.in.Fresh && len(d.problems) == 0
 	for i := len(d.st.Datacenters) - 1; i >= 0; i-- {
@@ -30,7 +30,7 @@ func (d *decider) watchMissing() {
 				dc := &d.permit().Datacenters[i]
 				dc.StatefulSets = slices.Delete(dc.StatefulSets, j, j+1)
 			default:
-				d.miss(name, v1alpha1.ReasonWorkloadNotFound, "is missing. Create it again, or correct its labels. If it is gone for good, remove its nodes from the ring.")
+				d.markMissing(name, v1alpha1.ReasonWorkloadNotFound, "is missing. Create it again, or correct its labels. If it is gone for good, remove its nodes from the ring.")
 			}
 		}
 		if len(d.st.Datacenters[i].StatefulSets) == 0 {
@@ -40,25 +40,25 @@ func (d *decider) watchMissing() {
 	}
 }
 
-// miss notes a set whose nodes cannot be seen, and why.
-func (d *decider) miss(name setName, reason, why string) {
+// markMissing adds a StatefulSet to d.missing and reports a problem.
+func (d *decider) markMissing(name setName, reason, why string) {
 	d.missing = append(d.missing, name)
 	d.problems = append(slices.Clip(d.problems), Problem{Reason: reason, Message: fmt.Sprintf("StatefulSet %s (%s) %s", name.name, name.datacenter, why)})
 }
 
-// missStopped notes a set that was scaled to zero with an unreleased template. No admission policy
-// can refuse the scale-up, so people are warned once, for the first such set.
-func (d *decider) missStopped(name setName) {
-	warned := d.scaledToZero || d.recorded(v1alpha1.ConditionReleased).Reason == v1alpha1.ReasonScaledToZero
+// markScaledToZero marks a StatefulSet that was scaled to zero with an unreleased template. No admission
+// policy can refuse the scale-up, so it emits one warning, for the first such set.
+func (d *decider) markScaledToZero(name setName) {
+	warned := d.scaledToZero || d.oldCondition(v1alpha1.ConditionReleased).Reason == v1alpha1.ReasonScaledToZero
 	d.scaledToZero = true
-	d.miss(name, v1alpha1.ReasonBlocked,
+	d.markMissing(name, v1alpha1.ReasonBlocked,
 		"has no pods and an unreleased template, which all its nodes would get at once. Unless they all ran it before, put the old template back before you scale it up.")
 	if !warned {
 		d.event(EventWarning, "ScaledToZero", "Hold", d.problems[len(d.problems)-1].Message)
 	}
 }
 
-// set gives a StatefulSet that was read, or nil.
+// set returns the named StatefulSet of the input, or nil.
 func (d *decider) set(name setName) *Set {
 	for i := range d.in.Sets {
 		if s := &d.in.Sets[i]; s.Name == name.name && s.Datacenter == name.datacenter {
@@ -68,14 +68,13 @@ func (d *decider) set(name setName) *Set {
 	return nil
 }
 
-// isUnseen reports whether nothing is known of a node: its region is lost, or its set is missing.
+// isUnseen reports whether a node's datacenter is unreachable or its StatefulSet is missing.
 func (d *decider) isUnseen(datacenter, pod string) bool {
 	return d.isLost(datacenter) || len(d.missing) > 0 && slices.Contains(d.missing, setOf(datacenter, pod))
 }
 
-// planPartial replaces the planner while sets are missing from the input, so that nothing is
-// concluded about the whole ring. A restart elsewhere is cancelled if the node is still up, and
-// completed otherwise.
+// planPartial replaces plan while the input lacks some StatefulSets, and draws no conclusions about the
+// whole ring. A restart in another set is canceled if the node is still up, and completed otherwise.
 func (d *decider) planPartial() {
 	r := d.st.Restarting
 	followed := r == nil || d.isUnseen(r.Datacenter, r.Pod) || d.follow()

@@ -12,11 +12,11 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// node is one pod that a StatefulSet ought to have.
+// node is a pod that a StatefulSet should have.
 type node struct {
 	set     *Set
 	ordinal int32
-	// name of its pod, which is nil while there is none.
+	// name is the pod's name. pod is nil if the pod does not exist.
 	name string
 	pod  *Pod
 }
@@ -43,7 +43,7 @@ func nodesOf(in *Input) []node {
 	return nodes
 }
 
-// pod with an ordinal, nil if there is none.
+// pod returns the pod with the given ordinal, or nil.
 func (s *Set) pod(ordinal int32) *Pod {
 	for i := range s.Pods {
 		if s.Pods[i].Ordinal == ordinal {
@@ -53,7 +53,7 @@ func (s *Set) pod(ordinal int32) *Pod {
 	return nil
 }
 
-// next is the revision that a pod would get which is created now.
+// next returns the revision that a pod would get if it were created now.
 func (s *Set) next(ordinal int32) string {
 	if ordinal < s.First+s.Partition {
 		return s.CurrentRevision
@@ -61,20 +61,20 @@ func (s *Set) next(ordinal int32) string {
 	return s.UpdateRevision
 }
 
-// oldRevision is the template that a set is leaving, empty if there is none.
+// oldRevision returns the revision that s is updating from, or "".
 func (s *Set) oldRevision() string {
 	if s.CurrentRevision != s.UpdateRevision {
 		return s.CurrentRevision
 	}
-	// The controller of a set that was made anew over its pods knows only the newest template.
+	// A StatefulSet that was recreated over its pods has only the newest revision in its status.
 	if at := slices.IndexFunc(s.Pods, func(p Pod) bool { return p.Revision != s.UpdateRevision }); at >= 0 {
 		return s.Pods[at].Revision
 	}
 	return ""
 }
 
-// isComplete reports whether every pod is ready and has the newest template. The controller
-// then forgets the old one, and keeps to that.
+// isComplete reports whether every pod is ready and has the newest template. In that state the
+// StatefulSet controller keeps resetting currentRevision to updateRevision.
 func (s *Set) isComplete() bool {
 	for o := s.First; o < s.First+s.Replicas; o++ {
 		if p := s.pod(o); p == nil || !p.Ready || p.Terminating || p.Revision != s.UpdateRevision {
@@ -91,17 +91,16 @@ func (n *node) isNew() bool {
 	return n.pod != nil && n.set.Observed && n.pod.Revision == n.set.UpdateRevision
 }
 
-// isGone reports whether the pod of the node with a UID is on its way down, or was.
+// isGone reports whether the pod that r names is terminating or deleted.
 func (n *node) isGone(r *v1alpha1.RestartingNode) bool {
 	return n.pod == nil || n.pod.UID != r.PodUID || n.pod.Terminating
 }
 
-// sidecarWait is longer than the kubelet ever waits before it starts a container again.
+// sidecarWait exceeds the kubelet's longest restart backoff.
 const sidecarWait = 6 * time.Minute
 
-// cannotStart reports whether the pod of a node will not get ready without help. A Cassandra that runs
-// may be replaying its commit log, and its sidecars may fail only because it is not up yet. So they
-// count only once it has been answering for a while.
+// cannotStart reports whether the pod of n needs help to become ready. Sidecars may fail while Cassandra replays
+// its commit log, so if Cassandra is running, their failures count only after it has answered for sidecarWait.
 func (d *decider) cannotStart(n *node) bool {
 	if n.pod == nil || n.pod.CannotStart == "" {
 		return false
@@ -110,10 +109,10 @@ func (d *decider) cannotStart(n *node) bool {
 	return !n.pod.Running || f != nil && f.UID == n.pod.UID && f.IsServingUnready() && d.in.Now.Sub(f.Since) >= sidecarWait
 }
 
-// fact is what is known of the node, nil for nothing.
+// fact returns the polled state of n, or nil.
 func (d *decider) fact(n *node) *ring.Fact { return d.in.Ring.Find(n.set.Datacenter, n.name) }
 
-// find gives a node by its pod, nil if no set ought to have it.
+// find returns the node with the given pod name, or nil.
 func (d *decider) find(datacenter, pod string) *node {
 	for i := range d.nodes {
 		if n := &d.nodes[i]; n.set.Datacenter == datacenter && n.name == pod {
@@ -123,14 +122,14 @@ func (d *decider) find(datacenter, pod string) *node {
 	return nil
 }
 
-// known is what was recorded of a set, nil for nothing. It may be changed after edit alone.
-func (d *decider) known(s *Set) *v1alpha1.StatefulSetStatus {
+// statusOf returns the status entry for s, or nil. Call edit first to get an entry that may be modified.
+func (d *decider) statusOf(s *Set) *v1alpha1.StatefulSetStatus {
 	return d.st.StatefulSet(s.Datacenter, s.Name)
 }
 
-// allowed is the lowest partition that a set may have.
+// allowed returns the lowest partition that s may have.
 func (d *decider) allowed(s *Set) int32 {
-	if k := d.known(s); k != nil && k.Partition != nil {
+	if k := d.statusOf(s); k != nil && k.Partition != nil {
 		return *k.Partition
 	}
 	return Held
@@ -138,12 +137,12 @@ func (d *decider) allowed(s *Set) int32 {
 
 // isOld reports whether a node waits for the newest template of its set, which has not failed.
 func (d *decider) isOld(n *node) bool {
-	k := d.known(n.set)
+	k := d.statusOf(n.set)
 	return n.pod != nil && n.set.Observed && !n.isNew() && k != nil && k.Revision == n.set.UpdateRevision && k.FailedRevision != k.Revision
 }
 
-// count gives the nodes of a datacenter: all of them, those that are new, and those that wait
-// for a template. Those that stay old, since their template has failed, do not count.
+// count returns the number of total, new and old nodes in a datacenter. It excludes nodes that stay old
+// because the new template has failed.
 func (d *decider) count(datacenter string) (all, updated, old int) {
 	for i := range d.nodes {
 		n := &d.nodes[i]
@@ -155,7 +154,7 @@ func (d *decider) count(datacenter string) (all, updated, old int) {
 			updated++
 		case d.isOld(n):
 			old++
-		case d.known(n.set).HasFailed():
+		case d.statusOf(n.set).HasFailed():
 			continue
 		}
 		all++
@@ -163,14 +162,12 @@ func (d *decider) count(datacenter string) (all, updated, old int) {
 	return all, updated, old
 }
 
-// datacenters in the order of the spec.
 func (d *decider) datacenters() []v1alpha1.CassandraDatacenter { return d.in.Rollout.Spec.Datacenters }
 
-// choose finds the datacenter in which the release goes on: one with a node that a new template
-// may cure, else one that has both new and old nodes, else the first that has old ones. It is
-// empty if none has.
-func (d *decider) choose() string {
-	if n := d.curable(); n != nil {
+// chooseDatacenter returns the datacenter to update next, or "". It prefers one with a recoverable node,
+// then one that is partly updated, then the first with old nodes.
+func (d *decider) chooseDatacenter() string {
+	if n := d.recoverable(); n != nil {
 		return n.set.Datacenter
 	}
 	first := ""
@@ -186,13 +183,13 @@ func (d *decider) choose() string {
 	return first
 }
 
-// revision stands for a datacenter and the newest templates of its sets.
+// revision returns a hash of a datacenter's name and newest templates.
 func (d *decider) revision(datacenter string) string {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(datacenter))
 	for i := range d.in.Sets {
 		if s := &d.in.Sets[i]; s.Datacenter == datacenter {
-			if k := d.known(s); k != nil {
+			if k := d.statusOf(s); k != nil {
 				_, _ = h.Write([]byte("/" + k.Revision))
 			}
 		}
@@ -200,8 +197,7 @@ func (d *decider) revision(datacenter string) string {
 	return strconv.FormatUint(h.Sum64(), 36)
 }
 
-// observe takes note of new templates. A template that changes withdraws what was allowed with
-// the one before.
+// observe records new templates. A new template revokes the partition that was allowed for the previous one.
 func (d *decider) observe() {
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
@@ -209,44 +205,44 @@ func (d *decider) observe() {
 			continue
 		}
 		d.rename(s)
-		k := d.known(s)
+		k := d.statusOf(s)
 		if k != nil && s.Replicas == 0 && s.UpdateRevision != cmp.Or(k.From, k.Revision) {
-			// Its controller forgets the old template with the last pod.
-			d.missStopped(setName{s.Datacenter, s.Name})
+			// The StatefulSet controller forgets the old template once the last pod is gone.
+			d.markScaledToZero(setName{s.Datacenter, s.Name})
 			continue
 		}
 		if k != nil && k.Revision == s.UpdateRevision {
 			continue
 		}
 		d.permit()
-		k = d.remember(s)
+		k = d.editSet(s)
 		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
 		for j := range d.st.Ill {
-			if ill := &d.st.Ill[j]; ill.Datacenter == s.Datacenter && ill.TriedRevision == s.UpdateRevision {
-				ill.TriedRevision = ""
+			if entry := &d.st.Ill[j]; entry.Datacenter == s.Datacenter && entry.TriedRevision == s.UpdateRevision {
+				entry.TriedRevision = ""
 			}
 		}
 		k.Revision, k.ChangedAt, k.Partition = s.UpdateRevision, gate.Second(d.in.Now), nil
 	}
 }
 
-// rename moves what was recorded of a set to the name that its datacenter has now. Else a template
-// that has failed would count as a new one after somebody has corrected the name.
+// rename moves the status entry for s if its datacenter was renamed. Otherwise a failed template would
+// count as new.
 func (d *decider) rename(s *Set) {
-	if d.known(s) != nil {
+	if d.statusOf(s) != nil {
 		return
 	}
 	for i := range d.st.Datacenters {
 		spec, name := &d.in.Rollout.Spec, d.st.Datacenters[i].Name
 		if spec.Datacenter(name) != nil && spec.ClusterOf(name) != spec.ClusterOf(s.Datacenter) {
-			continue // A set of that name in another cluster is another set.
+			continue // This entry is for a StatefulSet in another cluster.
 		}
 		at := slices.IndexFunc(d.st.Datacenters[i].StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return k.Name == s.Name })
 		if at < 0 {
 			continue
 		}
 		before := d.edit().Datacenters[i]
-		*d.remember(s) = before.StatefulSets[at]
+		*d.editSet(s) = before.StatefulSets[at]
 		d.st.Datacenters[i].StatefulSets = slices.Delete(before.StatefulSets, at, at+1)
 		if len(before.StatefulSets) == 1 {
 			d.st.Datacenters = slices.Delete(d.st.Datacenters, i, i+1)
@@ -258,10 +254,10 @@ func (d *decider) rename(s *Set) {
 	}
 }
 
-// remember gives the record of a set, which is made if there is none.
-func (d *decider) remember(s *Set) *v1alpha1.StatefulSetStatus {
+// editSet returns the modifiable status entry for s, creating it if necessary.
+func (d *decider) editSet(s *Set) *v1alpha1.StatefulSetStatus {
 	st := d.edit()
-	if k := d.known(s); k != nil {
+	if k := d.statusOf(s); k != nil {
 		return k
 	}
 	at := slices.IndexFunc(st.Datacenters, func(dc v1alpha1.CassandraDatacenterStatus) bool { return dc.Name == s.Datacenter })
@@ -274,7 +270,8 @@ func (d *decider) remember(s *Set) *v1alpha1.StatefulSetStatus {
 	return &dc.StatefulSets[len(dc.StatefulSets)-1]
 }
 
-// changedAt is when a template of a datacenter has changed last, or of any if that is empty.
+// changedAt returns the time of the last template change in a datacenter, or in the whole ring if
+// datacenter is "".
 func (d *decider) changedAt(datacenter string) time.Time {
 	var last time.Time
 	for i := range d.st.Datacenters {

@@ -9,9 +9,9 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// whyStay is why a restarting node may not go down after all, nil if it may.
+// whyStay returns the reason why a restarting node must stay up, or nil.
 func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
-	k, problem := d.known(n.set), d.whyProblem(r.Purpose)
+	k, problem := d.statusOf(n.set), d.whyProblem(r.Purpose)
 	switch {
 	case r.Purpose == v1alpha1.RestartUpdate && (k.Revision != r.Revision || k.Partition == nil),
 		r.Purpose == v1alpha1.RestartCure && k.Revision != r.Revision:
@@ -19,7 +19,7 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 	case r.Purpose == v1alpha1.RestartCure && n.pod.Ready:
 		return &ring.Obstacle{Short: n.title() + " to be back", Message: n.title() + " has recovered without a restart."}
 	case !n.pod.Ready && (r.Purpose == v1alpha1.RestartCure || d.isDown(n)):
-		return nil // It serves nothing.
+		return nil // The node serves no requests anyway.
 	case (r.Purpose == v1alpha1.RestartUpdate || r.Purpose == v1alpha1.RestartRequest) && d.in.Rollout.Spec.Paused:
 		return &ring.Obstacle{Short: "spec.paused to be false", Message: "The release is paused."}
 	case problem != nil:
@@ -31,7 +31,7 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 		}
 	}
 	terms := d.terms(r.Purpose)
-	// A node whose pod is not ready may serve all the same. It may be ill itself, but no other.
+	// An unready node may still serve requests, so all other nodes must be healthy.
 	terms.Asked = terms.Asked || !n.pod.Ready
 	if len(d.st.RestartingWith) > 0 {
 		for _, other := range d.st.RestartingNodes() {
@@ -52,14 +52,14 @@ func (d *decider) whyProblem(purpose v1alpha1.RestartPurpose) *ring.Obstacle {
 	return nil
 }
 
-// terms are those of the ring for a kind of restart.
+// terms returns the options of the ring's safety check for a kind of restart.
 func (d *decider) terms(purpose v1alpha1.RestartPurpose) ring.Terms {
 	return ring.Terms{
 		AllowUnavailable: d.in.Rollout.Spec.AllowUnavailable, Asked: purpose == v1alpha1.RestartRequest, Rollback: purpose == v1alpha1.RestartTakeBack,
 	}
 }
 
-// whyWait is why no restart of a node may begin now, nil if it may.
+// whyWait returns the reason why a restart of n cannot begin now, or nil.
 func (d *decider) whyWait(n *node, purpose v1alpha1.RestartPurpose) *ring.Obstacle {
 	if o := d.whyProblem(purpose); o != nil {
 		return o
@@ -83,7 +83,8 @@ func (d *decider) awaitProbes(n *node) bool {
 	return why != nil
 }
 
-// whyPause finds the other node that is the last to have been ready for long enough, whoever has restarted it.
+// whyPause returns an obstacle if another node has not been ready for long enough, even if Weir did not
+// restart it. The obstacle names the node with the longest wait.
 func (d *decider) whyPause(n *node) (o *ring.Obstacle) {
 	least, until := d.in.Rollout.Spec.PauseAfterNode.Or(0), d.in.Now
 	for i := range d.nodes {

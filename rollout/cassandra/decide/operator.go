@@ -12,14 +12,15 @@ func (d *decider) isOperated() bool {
 	return slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Operated && s.Datacenter == d.st.Datacenter })
 }
 
-// adviseOnOperator says how to undo a change under cass-operator. It writes no template while a pod is
-// not ready, and waits for each rack before it writes the next, so a revert alone gets stuck.
+// adviseOnOperator adds instructions for undoing a change under cass-operator. A revert alone gets
+// stuck, because the operator writes no template while a pod is unready, and waits for each rack before
+// it writes the next.
 func (d *decider) adviseOnOperator() {
 	r := d.st.Restarting
 	isSlow := r != nil && !d.in.Now.Before(r.DownSince.Add(shortWait))
 	needsAdvice := isSlow || slices.Contains([]WaitReason{WaitApproval, WaitHeld, WaitHold, WaitPaused}, d.waiting.Reason)
 	if !needsAdvice || d.stage() != v1alpha1.StageProgressing || !d.isOperated() || !d.hasTemplateToTry() ||
-		slices.ContainsFunc(d.nodes, func(n node) bool { return !d.canGoBack(&n) }) {
+		slices.ContainsFunc(d.nodes, func(n node) bool { return !d.canRollBack(&n) }) {
 		return
 	}
 	if isSlow {

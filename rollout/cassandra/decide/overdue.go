@@ -13,8 +13,9 @@ import (
 // defaultProgressDeadline is how long a restart may take before Weir reports it.
 const defaultProgressDeadline = 30 * time.Minute
 
-// isOverdue reports whether a part of a restart that began at some time has lasted too long.
-func (d *decider) isOverdue(n *node, begun time.Time) bool {
+// checkOverdue reports whether a restart phase that started at begun has missed its deadline. It
+// schedules a reconcile for the deadline.
+func (d *decider) checkOverdue(n *node, begun time.Time) bool {
 	d.wake(d.deadline(n, begun))
 	return !d.in.Now.Before(d.deadline(n, begun))
 }
@@ -44,14 +45,14 @@ func (d *decider) watchRegions() {
 	d.setRestarting(all)
 }
 
-// awaitNewPod waits for the old pod to go and the next to be created, and asks for a person after the deadline.
+// awaitNewPod waits for the pod of n to be replaced. After the deadline, it reports the release as blocked.
 func (d *decider) awaitNewPod(n *node) {
 	since := d.in.Now
 	if f := d.fact(n); f != nil && !f.GoneSince.IsZero() {
 		since = f.GoneSince
 	}
 	switch {
-	case !d.isOverdue(n, since):
+	case !d.checkOverdue(n, since):
 		d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
 	case n.pod != nil:
 		d.await(WaitHeld, "the pod of "+n.title()+" to end", fmt.Sprintf(
@@ -62,21 +63,21 @@ func (d *decider) awaitNewPod(n *node) {
 	}
 }
 
-// awaitReturn says why a node is not back yet, and asks for a person after the deadline.
+// awaitReturn explains why n is not back yet. After the deadline, it reports the release as blocked.
 func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obstacle) {
 	retry := words.Command("retry", d.reference())
 	if !d.stage().UnderWay() {
 		retry = words.Command("restart", d.reference()+" --node "+n.name+" --datacenter "+n.set.Datacenter)
 	}
-	begun, up := r.DownSince.Time, time.Time{} // up is since when the others get to know that it is back.
+	begun, up := r.DownSince.Time, time.Time{} // up is when the node came up.
 	switch f := d.fact(n); {
 	case f == nil:
 	case f.IsUp():
-		up = f.Since // Since Weir has seen it, which is later if its region was lost.
+		up = f.Since // This is late if the region was unreachable.
 	case f.ChangedAt.After(begun):
-		begun = f.ChangedAt // It was down before Weir restarted it.
+		begun = f.ChangedAt // The node was down before Weir restarted it.
 	}
-	isOverdue := d.isOverdue(n, begun) && !d.in.Now.Before(up.Add(shortWait))
+	isOverdue := d.checkOverdue(n, begun) && !d.in.Now.Before(up.Add(shortWait))
 	if n.pod.CannotStart != "" {
 		why.Message += " In its pod, " + n.pod.CannotStart + "."
 	}
@@ -92,7 +93,7 @@ func (d *decider) awaitReturn(n *node, r *v1alpha1.RestartingNode, why *ring.Obs
 	case isOverdue:
 		d.await(WaitHeld, why.Short, fmt.Sprintf("%s has been restarting since %s. It may be replaying its commit log, so Weir does not stop it. %s To give it a new pod, run %s.",
 			n.title(), words.Clock(begun), text, retry))
-	case why.Kind == ring.NotConnected && why.IsFault: // A cut is no ordinary part of a restart.
+	case why.Kind == ring.NotConnected && why.IsFault: // A network cut is not a normal part of a restart.
 		d.awaitRing(why, text)
 	default:
 		d.waiting = Waiting{Reason: WaitBack, Short: why.Short, Message: text, Since: up}

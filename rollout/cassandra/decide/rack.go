@@ -8,8 +8,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// follow brings the restarting nodes down and back. It is true when none is left, so that the next
-// one may restart.
+// follow advances all restarts, and reports whether they have all ended.
 func (d *decider) follow() bool {
 	r := d.st.Restarting
 	if r == nil || !r.WithRack {
@@ -21,22 +20,22 @@ func (d *decider) follow() bool {
 	for i := range all {
 		r := &all[i]
 		if d.stage() == v1alpha1.StageRollingBack && r.Purpose == v1alpha1.RestartUpdate && !r.Cancelled {
-			d.turnBack(r) // Another node has stopped the release.
+			d.reverseRestart(r) // Another node has stopped the release.
 		}
 		if !d.followNode(d.st.RestartOf(r.Datacenter, r.Pod)) && urgency(d.waiting.Reason) > urgency(shown.Reason) {
 			shown = d.waiting
 		}
 	}
 	if hadPartition && d.allowed(set) == Held {
-		// One node has withdrawn the partition on which the others were going to restart.
+		// A canceled restart has revoked the partition that the other restarts needed.
 		d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.Kind == EffectRelease || e.Kind == EffectDeletePod })
 	}
 	d.waiting = shown
 	return d.st.Restarting == nil
 }
 
-// sayRestart adds to a message about a restarting node which template it gets, and who restarts with it.
-func (d *decider) sayRestart() {
+// describeRestart extends the waiting message if the restart is a rollback or covers several nodes.
+func (d *decider) describeRestart() {
 	if r := d.st.Restarting; r != nil && r.Purpose == v1alpha1.RestartTakeBack && d.waiting.Reason == WaitBack {
 		d.waiting.Message += " It is being rolled back to its old template."
 	}
@@ -45,17 +44,17 @@ func (d *decider) sayRestart() {
 	}
 }
 
-// urgency orders the reasons for which the nodes of a rack wait, by how much people need to hear of them.
+// urgency ranks wait reasons. The status shows the highest one among the nodes of a rack.
 func urgency(reason WaitReason) int {
 	return slices.Index([]WaitReason{WaitWorkload, WaitBack, WaitRing, WaitHeld}, reason)
 }
 
-// restartOf returns the record of a node's restart, or nil.
+// restartOf returns the status entry for the restart of n, or nil.
 func (d *decider) restartOf(n *node) *v1alpha1.RestartingNode {
 	return d.st.RestartOf(n.set.Datacenter, n.name)
 }
 
-// endRestart removes a node from those that restart.
+// endRestart removes r from the status.
 func (d *decider) endRestart(r *v1alpha1.RestartingNode) {
 	d.setRestarting(slices.DeleteFunc(d.st.RestartingNodes(), func(other v1alpha1.RestartingNode) bool { return other.Pod == r.Pod }))
 }
@@ -71,7 +70,8 @@ func (d *decider) setRestarting(all []v1alpha1.RestartingNode) {
 	}
 }
 
-// countWaiting counts the restarting nodes of a set, in a row from an ordinal up, that have yet to go down.
+// countWaiting returns how many consecutive nodes of s, from ordinal lowest up, are restarting but still
+// have their original pod.
 func (d *decider) countWaiting(s *Set, lowest int32) (count int32) {
 	for ; ; count++ {
 		p := s.pod(lowest + count)
@@ -84,18 +84,18 @@ func (d *decider) countWaiting(s *Set, lowest int32) (count int32) {
 	}
 }
 
-// rackOf returns the nodes that restart together with the next one, at most so many. They follow it in
-// its StatefulSet, because one partition has to cover them and no others.
-func (d *decider) rackOf(at, most int) (with []*node) {
+// rackOf returns the nodes that restart together with d.nodes[at], up to limit. Their ordinals are
+// consecutive, because one partition must cover exactly these nodes.
+func (d *decider) rackOf(at, limit int) (with []*node) {
 	n := &d.nodes[at]
 	if d.in.Rollout.Spec.RestartBy != v1alpha1.RestartByRack || !d.hasTriedTemplate(n.set.Datacenter) {
 		return nil
 	}
-	own, k := d.fact(n), d.known(n.set)
-	for i := at + 1; i < len(d.nodes) && len(with) < most; i++ {
+	own, k := d.fact(n), d.statusOf(n.set)
+	for i := at + 1; i < len(d.nodes) && len(with) < limit; i++ {
 		other := &d.nodes[i]
 		if f := d.fact(other); other.set != n.set || !d.isOld(other) || !f.IsUp() || f.Rack != own.Rack || f.Obstacle() != nil ||
-			k.Revision == k.From && !d.canGoBack(other) {
+			k.Revision == k.From && !d.canRollBack(other) {
 			break
 		}
 		with = append(with, other)
@@ -118,7 +118,7 @@ func (d *decider) rackOf(at, most int) (with []*node) {
 // hasTriedTemplate reports whether a node of a datacenter already runs the template that this release brings.
 func (d *decider) hasTriedTemplate(datacenter string) bool {
 	return slices.ContainsFunc(d.nodes, func(n node) bool {
-		k := d.known(n.set)
+		k := d.statusOf(n.set)
 		return n.set.Datacenter == datacenter && n.isNew() && k != nil && k.From != "" && (k.From != k.Revision || d.isReverting(datacenter))
 	})
 }

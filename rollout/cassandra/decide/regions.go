@@ -8,8 +8,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Unreachable is the Problem of a datacenter whose cluster could not be read. why ends with a
-// full stop.
+// Unreachable returns the Problem for a datacenter whose cluster could not be read. why must end with a period.
 func Unreachable(datacenter, why string) Problem {
 	return Problem{
 		Reason: v1alpha1.ReasonBlocked, Lost: datacenter,
@@ -33,11 +32,11 @@ func (d *decider) awaitRegion(p *Problem) {
 	d.await(WaitRegion, "datacenter "+p.Lost+" to be reachable", p.Message)
 }
 
-// adoptStamps moves the record past the stamps that an earlier CassandraRollout left in a cluster
-// which this one sees for the first time. They would fence every write there.
-func (d *decider) adoptStamps() {
-	newest := d.newestStamp()
-	if newest > d.old.Record.Seq && slices.ContainsFunc(d.in.Sets, func(s Set) bool { return d.known(&s) == nil }) {
+// adoptTokens advances the sequence number past any fencing tokens that an earlier CassandraRollout left
+// on newly seen StatefulSets. Otherwise every write to them would fail.
+func (d *decider) adoptTokens() {
+	newest := d.highestToken()
+	if newest > d.old.Record.Seq && slices.ContainsFunc(d.in.Sets, func(s Set) bool { return d.statusOf(&s) == nil }) {
 		d.edit().Record.Seq = newest + 1
 		d.permit()
 	}
@@ -55,14 +54,14 @@ func (d *decider) lostNodes() []v1alpha1.CassandraNodeStatus {
 	return nodes
 }
 
-// awaitFix keeps a release out of a datacenter while an earlier one still has a failed template.
-// A template that arrives only after the failure, in a region that was cut off for example, is not
-// marked as failed, but may well be the same change.
+// awaitFix blocks the release, and returns true, while an earlier datacenter has a failed template. A
+// template that arrived after the failure, for example in an unreachable region, is not marked as failed
+// but may be the same change.
 func (d *decider) awaitFix() bool {
 	here := d.st.Datacenter
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
-		if k := d.known(s); k != nil && k.FailedRevision == k.Revision && d.isEarlier(s.Datacenter) && d.hasTemplateToTry() && !d.isPromoted() {
+		if k := d.statusOf(s); k != nil && k.FailedRevision == k.Revision && d.isEarlier(s.Datacenter) && d.hasTemplateToTry() && !d.checkPromoted() {
 			d.await(WaitHeld, "a fix in "+s.Datacenter, fmt.Sprintf(
 				"%s still has a template that failed, and the new template of %s may be the same change. Revert or fix it in %[2]s first, then in %[1]s. To update %[2]s anyway, without gates, run %[3]s.",
 				s.Datacenter, here, words.Command("promote", d.reference())))

@@ -16,7 +16,7 @@ import (
 
 var now = time.Unix(1_800_000_000, 0)
 
-// pair is a ring of two nodes in one StatefulSet, whose newest template is b. Both have a.
+// pair returns a ring of two nodes with revision a, in a StatefulSet whose newest revision is b.
 func pair() decide.Input {
 	r := &v1alpha1.CassandraRollout{}
 	r.Name, r.Finalizers = "shop", []string{v1alpha1.Finalizer}
@@ -29,8 +29,8 @@ func pair() decide.Input {
 	}}}
 }
 
-// TestServesThoughNotReady: a node that answers serves data, whatever its readiness probe says. It
-// does not go down while another one is down.
+// TestServesThoughNotReady checks that an unready node that still answers is not restarted while another
+// node is down.
 func TestServesThoughNotReady(t *testing.T) {
 	for answers, want := range map[bool]bool{true: false, false: true} {
 		in := pair()
@@ -46,7 +46,7 @@ func TestServesThoughNotReady(t *testing.T) {
 		if answers {
 			poll.Nodes[1].Answer, poll.Nodes[1].AnsweredAt = &ring.Answer{HostID: "1"}, now
 		}
-		in.Ring.Hear(poll)
+		in.Ring.Update(poll)
 		d := decide.Decide(in)
 		if deleted := deletesPod(d); deleted != want {
 			t.Errorf("a pod that is not ready and answers (%t) is deleted: %t, while another node is down. %+v", answers, deleted, d.Effects)
@@ -54,9 +54,9 @@ func TestServesThoughNotReady(t *testing.T) {
 	}
 }
 
-// TestCureBeforeTakeBack: a node that is to go back waits until all others are up. One that only a
-// newer template can bring up must not wait for that.
-func TestCureBeforeTakeBack(t *testing.T) {
+// TestRecoveryBeforeRollback checks that a waiting rollback is canceled if a newer template may fix a
+// down node. Otherwise each would wait for the other.
+func TestRecoveryBeforeRollback(t *testing.T) {
 	for newest, want := range map[string]bool{"b": false, "c": true} {
 		in := pair()
 		in.Sets[0].UpdateRevision, in.Sets[0].Pods[0].Ready, in.Sets[0].Pods[1].Revision = newest, false, "b"
@@ -65,20 +65,20 @@ func TestCureBeforeTakeBack(t *testing.T) {
 		st.Datacenters[0].StatefulSets[0].Revision, st.Datacenters[0].StatefulSets[0].FailedRevision = newest, "b"
 		st.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartTakeBack, Revision: "a"}
 		st.Ill = []v1alpha1.IllNode{{Datacenter: "eu-1", Pod: "cassandra-0"}}
-		in.Ring.Hear(ring.Poll{At: now, Nodes: []ring.Node{
+		in.Ring.Update(ring.Poll{At: now, Nodes: []ring.Node{
 			{Datacenter: "eu-1", Pod: "cassandra-0", UID: "0", ChangedAt: now.Add(-time.Hour)},
 			{Datacenter: "eu-1", Pod: "cassandra-1", UID: "1", Ready: true, Answer: &ring.Answer{HostID: "1", Datacenter: "eu-1", Version: "5.0.6"}, AnsweredAt: now},
 		}})
 		d := decide.Decide(in)
 		if got := d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.Cancelled; got != want {
-			t.Errorf("with template %s the way back is given up: %t, want %t", newest, got, want)
+			t.Errorf("with template %s the rollback is canceled: %t, want %t", newest, got, want)
 		}
 	}
 }
 
-// TestNodeIsLostAtRest: a node that restarted between two releases and does not come back as it was
-// must not keep all later ones from beginning. The way out is the one that people read.
-func TestNodeIsLostAtRest(t *testing.T) {
+// TestNodeIsLostWhileIdle checks that a restart that is stuck between releases can be resolved with the
+// command that the status suggests.
+func TestNodeIsLostWhileIdle(t *testing.T) {
 	for ready, requested := range map[bool][]bool{true: {false, true}, false: {true}} {
 		for _, asked := range requested {
 			in := pair()
@@ -91,7 +91,7 @@ func TestNodeIsLostAtRest(t *testing.T) {
 			if ready {
 				lost.Answer, lost.AnsweredAt = &ring.Answer{HostID: "another", Datacenter: "eu-1", Version: "5.0.6"}, now
 			}
-			in.Ring.Hear(ring.Poll{At: now, Nodes: []ring.Node{lost}})
+			in.Ring.Update(ring.Poll{At: now, Nodes: []ring.Node{lost}})
 			d := decide.Decide(in)
 			accepted := d.Status != nil && d.Status.Restarting != nil && d.Status.Restarting.HostID == ""
 			deleted := deletesPod(d)
@@ -99,14 +99,13 @@ func TestNodeIsLostAtRest(t *testing.T) {
 				t.Errorf("ready %t, asked %t: accepted %t, deleted %t", ready, asked, accepted, deleted)
 			}
 			if !asked && !strings.Contains(d.Waiting.Message, "kubectl weir restart wcr/shop --node cassandra-1") {
-				t.Errorf("people read: %s", d.Waiting.Message)
+				t.Errorf("the status says: %s", d.Waiting.Message)
 			}
 		}
 	}
 }
 
-// TestRenamedDatacenter: a template that has failed is not tried again because somebody corrects
-// the name of the datacenter.
+// TestRenamedDatacenter checks that renaming a datacenter does not retry a failed template.
 func TestRenamedDatacenter(t *testing.T) {
 	in := pair()
 	st := &in.Rollout.Status
@@ -123,8 +122,8 @@ func TestRenamedDatacenter(t *testing.T) {
 	}
 }
 
-// TestTakeBackIsBounded: a node that always returns with the new template is not restarted forever.
-func TestTakeBackIsBounded(t *testing.T) {
+// TestRollbackIsBounded checks that a node that always returns with the new template is not restarted forever.
+func TestRollbackIsBounded(t *testing.T) {
 	in := pair()
 	set, st := &in.Sets[0], &in.Rollout.Status
 	set.Replicas, set.Pods, set.CurrentRevision = 1, set.Pods[:1], "b"
@@ -134,7 +133,7 @@ func TestTakeBackIsBounded(t *testing.T) {
 	for range 50 {
 		in.Now = in.Now.Add(10 * time.Second)
 		answer := &ring.Answer{HostID: "0", Datacenter: "eu-1", Version: "5.0.6"}
-		in.Ring.Hear(ring.Poll{At: in.Now, Nodes: []ring.Node{{Datacenter: "eu-1", Pod: "cassandra-0", Ready: true, Answer: answer, AnsweredAt: in.Now}}})
+		in.Ring.Update(ring.Poll{At: in.Now, Nodes: []ring.Node{{Datacenter: "eu-1", Pod: "cassandra-0", Ready: true, Answer: answer, AnsweredAt: in.Now}}})
 		d := decide.Decide(in)
 		if d.Status != nil {
 			*st, set.Stamp = *d.Status, d.Status.Record.Seq
@@ -149,9 +148,9 @@ func TestTakeBackIsBounded(t *testing.T) {
 	}
 }
 
-// hearBoth polls the pair until it is connected. In the last poll cassandra-0 may not answer,
-// although its pod is still ready.
-func hearBoth(in *decide.Input, silent bool) {
+// pollBoth polls both nodes until they are connected. If silent is true, cassandra-0 misses the last
+// poll although its pod is ready.
+func pollBoth(in *decide.Input, silent bool) {
 	gossip := []ring.Gossip{{Address: "0", HostID: "0", Status: "NORMAL"}, {Address: "1", HostID: "1", Status: "NORMAL"}}
 	nodes := make([]ring.Node, 2)
 	for poll := range 3 {
@@ -165,7 +164,7 @@ func hearBoth(in *decide.Input, silent bool) {
 				Inbound: []ring.Inbound{{Address: gossip[1-i].Address, Received: int64(poll)}},
 			}}
 		}
-		in.Ring.Hear(ring.Poll{At: in.Now, Nodes: nodes})
+		in.Ring.Update(ring.Poll{At: in.Now, Nodes: nodes})
 	}
 }
 
@@ -173,9 +172,9 @@ func deletesPod(d decide.Decision) bool {
 	return slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectDeletePod })
 }
 
-// TestTakeBackWaitsForSilentNode: the pod of a machine that has just died is still ready. A healthy
-// node does not go back to its old template meanwhile.
-func TestTakeBackWaitsForSilentNode(t *testing.T) {
+// TestRollbackWaitsForSilentNode checks that a rollback waits while another node is ready but does not
+// answer, as happens just after its machine dies.
+func TestRollbackWaitsForSilentNode(t *testing.T) {
 	for _, silent := range []bool{false, true} {
 		in := pair()
 		in.Sets[0].Pods[1].Revision = "b"
@@ -183,28 +182,28 @@ func TestTakeBackWaitsForSilentNode(t *testing.T) {
 		st.Release.Stage, st.Release.Cause, st.Datacenter = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, "eu-1"
 		st.Datacenters[0].StatefulSets[0].FailedRevision = "b"
 		st.Restarting = &v1alpha1.RestartingNode{Datacenter: "eu-1", Pod: "cassandra-1", PodUID: "1", Purpose: v1alpha1.RestartTakeBack, Revision: "a"}
-		hearBoth(&in, silent)
+		pollBoth(&in, silent)
 		if d := decide.Decide(in); deletesPod(d) == silent {
 			t.Errorf("the other node is silent: %t; got %+v, waiting for %q", silent, d.Effects, d.Waiting.Short)
 		}
 	}
 }
 
-// TestPauseHoldsRequest: a pause also stops a restart that a person asked for earlier.
-func TestPauseHoldsRequest(t *testing.T) {
+// TestPauseDelaysRequest checks that a pause also delays a restart that was requested earlier.
+func TestPauseDelaysRequest(t *testing.T) {
 	for _, paused := range []bool{false, true} {
 		in := pair()
 		in.Rollout.Spec.Paused, in.Sets[0].UpdateRevision, in.Sets[0].Pods[1].RestartRequested = paused, "a", true
 		in.Rollout.Status.Datacenters[0].StatefulSets[0] = v1alpha1.StatefulSetStatus{Name: "cassandra", Revision: "a"}
-		hearBoth(&in, false)
+		pollBoth(&in, false)
 		if d := decide.Decide(in); deletesPod(d) == paused || strings.Contains(d.Waiting.Message, "kubectl weir resume") != paused {
 			t.Errorf("paused: %t; got %+v and %q", paused, d.Effects, d.Waiting.Message)
 		}
 	}
 }
 
-// TestStatusNamesRequest: people who ask for a restart in a paused release, or after an abort, learn
-// why it waits.
+// TestStatusNamesRequest checks that the status explains why a requested restart waits in a paused or
+// aborted release.
 func TestStatusNamesRequest(t *testing.T) {
 	for _, aborted := range []bool{false, true} {
 		in := pair()
@@ -212,7 +211,7 @@ func TestStatusNamesRequest(t *testing.T) {
 		if st := &in.Rollout.Status; aborted {
 			st.Release.Stage, st.Datacenter, st.Datacenters[0].StatefulSets[0].FailedRevision = v1alpha1.StageAborted, "eu-1", "b"
 		}
-		hearBoth(&in, false)
+		pollBoth(&in, false)
 		in.Rollout.Status = *decide.Decide(in).Status
 		in.Sets[0].Pods[1].RestartRequested = true
 		d := decide.Decide(in)
@@ -225,9 +224,9 @@ func TestStatusNamesRequest(t *testing.T) {
 	}
 }
 
-// TestFirstSeenAfterRemake: a StatefulSet that was made anew over old pods is in a release like any
-// other. Without its old template on record, gates and aborts would not hold it.
-func TestFirstSeenAfterRemake(t *testing.T) {
+// TestFirstSeenAfterRecreate checks that Weir finds the old template of a StatefulSet that was recreated
+// over its pods. Gates and aborts depend on that.
+func TestFirstSeenAfterRecreate(t *testing.T) {
 	in := pair()
 	in.Rollout.Status.Datacenters, in.Sets[0].CurrentRevision = nil, "b"
 	if k := decide.Decide(in).Status.Datacenters[0].StatefulSets[0]; k.From != "a" || k.Revision != "b" {
@@ -235,7 +234,8 @@ func TestFirstSeenAfterRemake(t *testing.T) {
 	}
 }
 
-// TestNoNewPod: a node whose pod does not end, or whose next pod is refused, is reported after the deadline.
+// TestNoNewPod checks that a pod that is stuck terminating, or is never recreated, is reported after the
+// deadline.
 func TestNoNewPod(t *testing.T) {
 	for terminating, want := range map[bool]string{true: "has been terminating since", false: "see the events of StatefulSet cassandra"} {
 		in := pair()
@@ -250,7 +250,7 @@ func TestNoNewPod(t *testing.T) {
 		}
 		for _, minutes := range []time.Duration{0, 29, 30} {
 			in.Now = now.Add(minutes * time.Minute)
-			in.Ring.Hear(ring.Poll{At: in.Now, Nodes: []ring.Node{node}})
+			in.Ring.Update(ring.Poll{At: in.Now, Nodes: []ring.Node{node}})
 			d := decide.Decide(in)
 			if held := d.Waiting.Reason == decide.WaitHeld && strings.Contains(d.Waiting.Message, want); held != (minutes == 30) || deletesPod(d) {
 				t.Errorf("terminating: %t; after %d minutes got %+v and %+v", terminating, minutes, d.Waiting, d.Effects)
@@ -259,28 +259,29 @@ func TestNoNewPod(t *testing.T) {
 	}
 }
 
-// TestRelapse: a node that came back, and goes down again before it was repaired, is not covered by
-// an approval that people gave for another node in between.
-func TestRelapse(t *testing.T) {
+// TestDownAgain checks that a node that goes down again before its repair needs a new approval for a
+// recovery restart.
+func TestDownAgain(t *testing.T) {
 	in := pair()
 	in.Rollout.Status = *decide.Decide(in).Status
 	st, asked := &in.Rollout.Status, metav1.NewTime(now)
 	st.Ill = []v1alpha1.IllNode{{Datacenter: "eu-1", Pod: "cassandra-1", Since: metav1.NewTime(now.Add(-5 * time.Hour)), MissedWrites: true}}
 	st.Release.SafetyGates = []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: v1alpha1.GateUnhealthy, State: v1alpha1.GatePassed, AskedAt: &asked}}
 	in.Now, in.Sets[0].Pods[1].Ready = now.Add(time.Hour), false
-	in.Ring.Hear(ring.Poll{At: in.Now, Nodes: []ring.Node{{Datacenter: "eu-1", Pod: "cassandra-1", UID: "1", ChangedAt: in.Now.Add(-6 * time.Minute)}}})
+	in.Ring.Update(ring.Poll{At: in.Now, Nodes: []ring.Node{{Datacenter: "eu-1", Pod: "cassandra-1", UID: "1", ChangedAt: in.Now.Add(-6 * time.Minute)}}})
 	if d := decide.Decide(in); d.Status.Restarting != nil || d.Waiting.Short != "approval unhealthy" {
 		t.Errorf("restarts %+v, and waits for %q", d.Status.Restarting, d.Waiting.Short)
 	}
 }
 
-// TestSetGoneForGood: a rack that is removed during a release holds it only while the ring has its nodes.
+// TestSetGoneForGood checks that a deleted StatefulSet blocks a release only while its nodes are still
+// in the ring.
 func TestSetGoneForGood(t *testing.T) {
 	for _, decommissioned := range []bool{false, true} {
 		in := pair()
 		dc := &in.Rollout.Status.Datacenters[0]
 		dc.StatefulSets = append(dc.StatefulSets, v1alpha1.StatefulSetStatus{Name: "rack", Revision: "b", From: "a"})
-		hearBoth(&in, false)
+		pollBoth(&in, false)
 		if !decommissioned {
 			answer := in.Ring.Find("eu-1", "cassandra-0").Answer
 			answer.Gossip = append(answer.Gossip, ring.Gossip{Address: "2", HostID: "2", Status: "NORMAL"})
@@ -293,8 +294,9 @@ func TestSetGoneForGood(t *testing.T) {
 	}
 }
 
-// TestNoStaleWayBack: a template that all nodes got without a release is the one to go back to.
-func TestNoStaleWayBack(t *testing.T) {
+// TestNoStaleRollbackTarget checks that a template that reached all nodes without a release becomes the
+// rollback target.
+func TestNoStaleRollbackTarget(t *testing.T) {
 	in := pair()
 	in.Sets[0].Pods[0].Revision, in.Sets[0].Pods[1].Revision = "b", "b"
 	if k := decide.Decide(in).Status.Datacenters[0].StatefulSets[0]; k.From != "" {
@@ -302,8 +304,8 @@ func TestNoStaleWayBack(t *testing.T) {
 	}
 }
 
-// TestAbortWithoutSets: spec.datacenters is locked during a release, so an abort ends it even if a
-// selector matches nothing.
+// TestAbortWithoutSets checks that an abort ends a release even if a selector matches nothing. The
+// selector cannot be fixed until then.
 func TestAbortWithoutSets(t *testing.T) {
 	in := pair()
 	st := &in.Rollout.Status
@@ -314,7 +316,7 @@ func TestAbortWithoutSets(t *testing.T) {
 	}
 }
 
-// TestIdlePause: a pause that somebody forgot is named before the next release runs into it.
+// TestIdlePause checks that the status mentions spec.paused even between releases.
 func TestIdlePause(t *testing.T) {
 	in := pair()
 	in.Rollout.Spec.Paused, in.Sets[0].UpdateRevision = true, "a"

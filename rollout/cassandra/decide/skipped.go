@@ -33,7 +33,7 @@ func (d *decider) pendingApprovals() []string {
 	spec, r, first := &d.in.Rollout.Spec, &d.st.Release, true
 	for _, dc := range d.datacenters() {
 		if d.isReverting(dc.Name) {
-			continue // It has no template to try, and so no gates.
+			continue // A revert has no gates.
 		}
 		steps := Steps(spec, dc.Name)
 		switch here := dc.Name == d.st.Datacenter; {
@@ -67,14 +67,14 @@ func (d *decider) noteRemovedApprovals() {
 	}
 }
 
-// notePromotedApprovals records those of a step's gates that only the promotion lets the release pass.
+// notePromotedApprovals records the approvals of a step that a promotion skips.
 func (d *decider) notePromotedApprovals(gates []v1alpha1.ApprovalGate) {
 	for _, name := range d.approvals.Lacking(gates, d.st.Release.Gates) {
 		d.skip(name, gate.ReasonApprovalSkipped, words.Line(d.st.Release.Command.Username)+" promoted the release")
 	}
 }
 
-// skip records that the release goes on without an approval.
+// skip records that the release continues without an approval.
 func (d *decider) skip(name, reason, why string) {
 	if all := gate.AddNames(d.st.Release.SkippedApprovals, name); len(all) > len(d.st.Release.SkippedApprovals) {
 		d.edit().Release.SkippedApprovals = all

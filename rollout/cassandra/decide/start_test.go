@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// starting is the pair after cassandra-1 has got a pod with the new template, in which Cassandra runs.
+// starting is like pair, but cassandra-1 is starting with the new template.
 func starting() decide.Input {
 	in := pair()
 	in.Sets[0].Pods[1] = decide.Pod{Name: "cassandra-1", UID: "new", Ordinal: 1, Revision: "b", Running: true}
@@ -24,8 +24,8 @@ func starting() decide.Input {
 	return in
 }
 
-// hearStarting polls the pair some minutes after that pod was created.
-func hearStarting(in *decide.Input, minutes time.Duration, answers bool) {
+// pollStarting polls both nodes the given number of minutes after cassandra-1 restarted.
+func pollStarting(in *decide.Input, minutes time.Duration, answers bool) {
 	in.Now = now.Add(minutes * time.Minute)
 	node := ring.Node{Datacenter: "eu-1", Pod: "cassandra-1", UID: "new", ChangedAt: now}
 	if answers {
@@ -34,11 +34,11 @@ func hearStarting(in *decide.Input, minutes time.Duration, answers bool) {
 	healthy := ring.Node{
 		Datacenter: "eu-1", Pod: "cassandra-0", UID: "0", Ready: true, AnsweredAt: in.Now, Answer: &ring.Answer{HostID: "0", Datacenter: "eu-1", Version: "5.0.6"},
 	}
-	in.Ring.Hear(ring.Poll{At: in.Now, Nodes: []ring.Node{healthy, node}})
+	in.Ring.Update(ring.Poll{At: in.Now, Nodes: []ring.Node{healthy, node}})
 }
 
-// TestFailingSidecar: it is named at once, but costs the node its pod only when Cassandra has been
-// answering for longer than the sidecar needs to recover.
+// TestFailingSidecar checks that a failing sidecar is reported at once, but that the pod is replaced
+// only after Cassandra has answered for sidecarWait.
 func TestFailingSidecar(t *testing.T) {
 	in := starting()
 	in.Sets[0].Pods[1].CannotStart = "container exporter has ended 3 times"
@@ -46,20 +46,19 @@ func TestFailingSidecar(t *testing.T) {
 		minutes           time.Duration
 		answers, replaced bool
 	}{{1, false, false}, {60, false, false}, {61, true, false}, {66, true, false}, {67, true, true}} {
-		hearStarting(&in, poll.minutes, poll.answers)
+		pollStarting(&in, poll.minutes, poll.answers)
 		d := decide.Decide(in)
 		if replaced := d.Status != nil && d.Status.Restarting.Attempt > 1; replaced != poll.replaced || !strings.Contains(d.Waiting.Message, "exporter") {
-			t.Errorf("after %d minutes, replaced: %t; people read: %s", poll.minutes, replaced, d.Waiting.Message)
+			t.Errorf("after %d minutes, replaced: %t; the status says: %s", poll.minutes, replaced, d.Waiting.Message)
 		}
 	}
 }
 
-// TestRetryAfterRevert: a node that never gets ready with a template that was reverted since gets its
-// old one when a person asks for a new pod.
+// TestRetryAfterRevert checks that a retry rolls back an unready node whose template has been reverted.
 func TestRetryAfterRevert(t *testing.T) {
 	in := starting()
 	in.Sets[0].UpdateRevision = "a"
-	hearStarting(&in, 40, true)
+	pollStarting(&in, 40, true)
 	retry := v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{Name: "retry", UID: "retry", CreationTimestamp: metav1.NewTime(in.Now)}}
 	retry.Spec = v1alpha1.ApprovalSpec{
 		TargetRef: v1alpha1.TargetOf(v1alpha1.KindCassandraRollout, in.Rollout), Release: 1, Revision: "r",

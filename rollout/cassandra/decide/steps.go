@@ -14,18 +14,18 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-var implied = []v1alpha1.CassandraStep{{Name: "first", Nodes: intstr.FromInt32(1)}, {Name: "all", Nodes: intstr.FromString("100%")}}
+var defaultSteps = []v1alpha1.CassandraStep{{Name: "first", Nodes: intstr.FromInt32(1)}, {Name: "all", Nodes: intstr.FromString("100%")}}
 
 // Steps returns the steps of a datacenter, with defaults. The last step has all nodes.
 func Steps(spec *v1alpha1.CassandraRolloutSpec, datacenter string) []v1alpha1.CassandraStep {
 	steps := spec.StepsOf(datacenter)
 	if len(steps) == 0 {
-		return implied
+		return defaultSteps
 	}
-	if steps[len(steps)-1].Nodes == implied[1].Nodes {
+	if steps[len(steps)-1].Nodes == defaultSteps[1].Nodes {
 		return steps
 	}
-	return append(slices.Clip(steps), implied[1])
+	return append(slices.Clip(steps), defaultSteps[1])
 }
 
 func (d *decider) steps() []v1alpha1.CassandraStep { return Steps(&d.in.Rollout.Spec, d.st.Datacenter) }
@@ -37,7 +37,7 @@ func TermsOf(spec *v1alpha1.CassandraRolloutSpec, step *v1alpha1.CassandraStep, 
 		exposure = gate.Partial
 	}
 	terms := gate.TermsOf(step.Gates, spec.Analysis, exposure)
-	// Unlike in a Rollout, an analysis does not replace the default hold.
+	// Unlike in a Rollout, an analysis does not replace the default soak time.
 	terms.Hold, terms.Ungated = gate.ImpliedHold, ""
 	if step.Gates != nil {
 		terms.Hold = step.Gates.Hold.Or(0)
@@ -45,15 +45,15 @@ func TermsOf(spec *v1alpha1.CassandraRolloutSpec, step *v1alpha1.CassandraStep, 
 	return terms
 }
 
-// next brings the release to a step.
-func (d *decider) next(steps []v1alpha1.CassandraStep, index int32) {
+// enterStep moves the release to steps[index].
+func (d *decider) enterStep(steps []v1alpha1.CassandraStep, index int32) {
 	r := &d.edit().Release
 	r.StepIndex, r.StepName, r.VerifiedAt, r.Gates, d.gates = index, steps[index].Name, nil, nil, nil
 }
 
-// pass is true when all gates of a step have passed.
-func (d *decider) pass(terms gate.Terms) bool {
-	switch promoted := d.isPromoted(); {
+// evaluateGates evaluates the gates of a step, and reports whether all have passed.
+func (d *decider) evaluateGates(terms gate.Terms) bool {
+	switch promoted := d.checkPromoted(); {
 	case !d.hasTemplateToTry():
 		return true
 	case promoted:
@@ -61,20 +61,20 @@ func (d *decider) pass(terms gate.Terms) bool {
 		return true
 	}
 	if d.st.Release.VerifiedAt == nil {
-		if o := d.in.Ring.Illness(-1); o != nil {
+		if o := d.in.Ring.WhyUnhealthy(-1); o != nil {
 			d.awaitRing(o, o.Text())
 			return false
 		}
 		d.edit().Release.VerifiedAt = new(metav1.NewMicroTime(gate.Second(d.in.Now).Time))
 	} else if o := d.whyBad(); o != nil {
-		// What is held has to be well all the time.
+		// The datacenter must stay healthy for the entire soak time.
 		d.edit().Release.VerifiedAt = nil
 		d.awaitRing(o, o.Text())
 		return false
 	}
 	if v := d.verdict(); v != nil && v.Lone && v.Value == v1alpha1.VerdictFail && terms.Require != "" {
 		if len(d.st.Release.Gates) > 0 {
-			d.edit().Release.Gates = nil // A restart forgets this verdict, and would trust an earlier pass.
+			d.edit().Release.Gates = nil // A restarted controller would lack this verdict and trust an earlier Pass.
 		}
 		// A Rollout would try a second pod, but this step does not allow a second node.
 		d.await(WaitHeld, "a decision about the updated node", fmt.Sprintf(
@@ -96,7 +96,7 @@ func (d *decider) pass(terms gate.Terms) bool {
 			d.stop(v1alpha1.CauseUserAbort, g.Message)
 			return false
 		default:
-			d.await(WaitReason(g.Wait.Reason), g.Wait.Message, d.sayGate(g))
+			d.await(WaitReason(g.Wait.Reason), g.Wait.Message, d.describeGate(g))
 			return false
 		}
 	}
@@ -107,17 +107,17 @@ func (d *decider) pass(terms gate.Terms) bool {
 	return true
 }
 
-// hasTemplateToTry is false if all that is left to do in the datacenter is to go back to old
-// templates. That needs no gates, and must not wait for the metrics of a template that has failed.
+// hasTemplateToTry reports whether the current datacenter has a new template that has not failed. A mere
+// revert needs no gates, and must not wait for the metrics of a failed template.
 func (d *decider) hasTemplateToTry() bool {
 	return slices.ContainsFunc(d.in.Sets, func(s Set) bool {
-		k := d.known(&s)
+		k := d.statusOf(&s)
 		return s.Datacenter == d.st.Datacenter && k != nil && k.From != "" && k.From != k.Revision && k.FailedRevision != k.Revision
 	})
 }
 
-// sayGate says what a gate waits for.
-func (d *decider) sayGate(g *gate.Gate) string {
+// describeGate returns a message about what g waits for.
+func (d *decider) describeGate(g *gate.Gate) string {
 	if g.Type == v1alpha1.GateAnalysis {
 		return "The analysis " + g.Message + "."
 	}
@@ -127,19 +127,19 @@ func (d *decider) sayGate(g *gate.Gate) string {
 	return fmt.Sprintf("Gate %s is %s. To approve it, run %s.", g.Name, g.Message, words.Command("approve", d.reference()+" "+g.Name))
 }
 
-// whyBad is why the datacenter is not as good as when its step was verified: a node is down.
+// whyBad returns an obstacle if a node of the current datacenter is down.
 func (d *decider) whyBad() *ring.Obstacle {
 	for i := range d.nodes {
 		n := &d.nodes[i]
 		if f := d.fact(n); n.set.Datacenter == d.st.Datacenter && f != nil && f.State == ring.Down {
-			return d.in.Ring.Illness(-1)
+			return d.in.Ring.WhyUnhealthy(-1)
 		}
 	}
 	return nil
 }
 
-// IsAnalysed reports whether the metrics of the current step count. A pod keeps its name when it
-// gets a new template, so they count only from verifiedAt, while no node changes sides.
+// IsAnalysed reports whether the current step is being analyzed. A pod keeps its name when it is
+// updated, so metrics count only from verifiedAt, after which no node changes its template.
 func IsAnalysed(spec *v1alpha1.CassandraRolloutSpec, st *v1alpha1.CassandraRolloutStatus) bool {
 	r := &st.Release
 	return spec.Analysis != nil && r.Stage == v1alpha1.StageProgressing && r.StepIndex != atEntry && r.VerifiedAt != nil
@@ -154,11 +154,11 @@ func (d *decider) verdict() *gate.Verdict {
 	return v
 }
 
-// heedVerdict stops a release whose analysis has failed, even while it is paused.
-func (d *decider) heedVerdict() {
+// applyVerdict stops a release whose analysis has failed, even while it is paused.
+func (d *decider) applyVerdict() {
 	v, spec := d.verdict(), &d.in.Rollout.Spec
 	if v == nil || v.Value != v1alpha1.VerdictFail || v.Lone || d.revision(d.st.Datacenter) != d.st.Release.Revision {
-		return // With another revision, a newer template has arrived, which may be the fix.
+		return // A different revision means a newer template, which may be the fix.
 	}
 	message := "the analysis failed in " + d.st.Datacenter + words.Because(strings.TrimSuffix(v.Message, "."))
 	if spec.Analysis.Reports() {
@@ -171,12 +171,12 @@ func (d *decider) heedVerdict() {
 	d.showVerdict()
 	cause := v1alpha1.CauseFailed
 	if spec.OnFailure == v1alpha1.FailureRollback {
-		cause = v1alpha1.CauseUserAbort // The user has asked for an abort in advance.
+		cause = v1alpha1.CauseUserAbort // onFailure: Rollback acts like an abort.
 	}
 	d.stop(cause, message)
 }
 
-// hasNewVerdict reports whether the verdict or its gate has changed since the last record.
+// hasNewVerdict reports whether the verdict or its gate has changed since the last status update.
 func (d *decider) hasNewVerdict() bool {
 	if v := d.verdict(); v != nil && v.Value != d.st.Analysis.Verdict {
 		return true

@@ -17,13 +17,13 @@ func TestWhichFailuresStopARelease(t *testing.T) {
 		change          func(*decide.Input)
 		stops, reported bool
 	}{
-		"Failure":     {func(*decide.Input) {}, true, false},
-		"LastStep":    {func(in *decide.Input) { in.Sets[0].Pods[0].Revision = "b" }, true, false},
-		"Paused":      {func(in *decide.Input) { in.Rollout.Spec.Paused = true }, true, false},
-		"EarlierStep": {func(in *decide.Input) { in.Verdict.StepStart = now.Add(-time.Hour) }, false, false},
-		"LoneNode":    {func(in *decide.Input) { in.Verdict.Lone = true }, false, false},
-		"FixArrived":  {func(in *decide.Input) { in.Sets[0].UpdateRevision = "c" }, false, false},
-		"ReportOnly":  {func(in *decide.Input) { in.Rollout.Spec.Analysis.Enforcement = "Report" }, false, true},
+		"Failure":         {func(*decide.Input) {}, true, false},
+		"LastStep":        {func(in *decide.Input) { in.Sets[0].Pods[0].Revision = "b" }, true, false},
+		"Paused":          {func(in *decide.Input) { in.Rollout.Spec.Paused = true }, true, false},
+		"EarlierStep":     {func(in *decide.Input) { in.Verdict.StepStart = now.Add(-time.Hour) }, false, false},
+		"OnlyUpdatedNode": {func(in *decide.Input) { in.Verdict.Lone = true }, false, false},
+		"FixArrived":      {func(in *decide.Input) { in.Sets[0].UpdateRevision = "c" }, false, false},
+		"ReportOnly":      {func(in *decide.Input) { in.Rollout.Spec.Analysis.Enforcement = "Report" }, false, true},
 	} {
 		in := pair()
 		in.Rollout.Spec.Analysis, in.Sets[0].Pods[1].Revision = &v1alpha1.Analysis{}, "b"
@@ -37,7 +37,7 @@ func TestWhichFailuresStopARelease(t *testing.T) {
 			t.Errorf("%s: waits for %+v", name, d.Waiting)
 		}
 		if in.Verdict.Lone && (d.Status == nil || len(d.Status.Release.Gates) > 0) {
-			t.Errorf("%s: an earlier pass stays on record, and would count after a restart", name)
+			t.Errorf("%s: an earlier Pass stays in the status, and would count after a restart", name)
 		}
 		if r := cmp.Or(d.Status, &in.Rollout.Status).Release; (r.Stage == v1alpha1.StageAborted) != tc.stops || (r.ReportedFailure != "") != tc.reported {
 			t.Errorf("%s: stage %s, reported %q", name, r.Stage, r.ReportedFailure)
@@ -50,6 +50,6 @@ func TestUnhealthyIsWithdrawn(t *testing.T) {
 	in.Rollout.Status = *decide.Decide(in).Status
 	in.Rollout.Status.Release.SafetyGates = []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: v1alpha1.GateUnhealthy, State: v1alpha1.GateWaiting}}
 	if st := decide.Decide(in).Status; st == nil || len(st.Release.SafetyGates) > 0 {
-		t.Errorf("no node is ill, and people are still asked: %+v", st)
+		t.Errorf("no node is down, but the gate still waits: %+v", st)
 	}
 }

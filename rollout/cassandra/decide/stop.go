@@ -10,67 +10,67 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// planRollingBack gives nodes their old template: the restarting one, and after an abort all of
-// the datacenter. Finished datacenters stay as they are.
+// planRollingBack rolls back the restarting node and, after an abort, the rest of its datacenter. It
+// leaves finished datacenters alone.
 func (d *decider) planRollingBack() {
 	if !d.follow() {
 		return
 	}
-	first := d.nextBack()
-	// A cure is the only way to a healthy ring, and needs a release.
-	if first == nil || d.curable() != nil || d.st.Release.Cause != v1alpha1.CauseUserAbort {
+	first := d.nextRollback()
+	// A recoverable node ends the rollback: the ring needs its recovery restart, which requires a new release.
+	if first == nil || d.recoverable() != nil || d.st.Release.Cause != v1alpha1.CauseUserAbort {
 		d.endRollback()
 		return
 	}
-	if !d.takeBackAny(d.mayGoBack) { // A node that is down or cut off blocks all others, so it goes first.
+	if !d.rollBackAny(d.mayRollBack) { // A node that is down or cut off blocks all others, so it goes first.
 		d.awaitRollback(first, d.whyWait(first, v1alpha1.RestartTakeBack))
 	}
 }
 
-// mayGoBack reports whether the rollback of a node may begin now.
-func (d *decider) mayGoBack(n *node) bool {
-	return d.goesBack(n) && (!n.pod.Ready || d.whyWait(n, v1alpha1.RestartTakeBack) == nil)
+// mayRollBack reports whether the rollback of a node may begin now.
+func (d *decider) mayRollBack(n *node) bool {
+	return d.needsRollback(n) && (!n.pod.Ready || d.whyWait(n, v1alpha1.RestartTakeBack) == nil)
 }
 
-// isInTheWay reports whether a node whose rollback waits keeps Weir from mending what it waits for:
-// by a cure, or by the rollback of another node.
+// isInTheWay reports whether the waiting rollback of n blocks a restart that could end the wait: a
+// recovery restart, or the rollback of another node.
 func (d *decider) isInTheWay(n *node) bool {
-	if d.curable() != nil {
+	if d.recoverable() != nil {
 		return true
 	}
-	return d.st.Release.Cause == v1alpha1.CauseUserAbort && n.pod.Ready && d.goesBack(n) &&
-		slices.ContainsFunc(d.nodes, func(other node) bool { return d.restartOf(&other) == nil && d.mayGoBack(&other) })
+	return d.st.Release.Cause == v1alpha1.CauseUserAbort && n.pod.Ready && d.needsRollback(n) &&
+		slices.ContainsFunc(d.nodes, func(other node) bool { return d.restartOf(&other) == nil && d.mayRollBack(&other) })
 }
 
-// takeBackAny gives the first node for which may is true its old template, and reports whether there is one.
-func (d *decider) takeBackAny(may func(*node) bool) bool {
+// rollBackAny starts the rollback of the first node that satisfies may, and reports whether it found one.
+func (d *decider) rollBackAny(may func(*node) bool) bool {
 	for i := range d.nodes {
 		if n := &d.nodes[i]; may(n) {
-			d.restart(n, v1alpha1.RestartTakeBack, d.known(n.set).From, *gate.Second(d.in.Now))
+			d.restart(n, v1alpha1.RestartTakeBack, d.statusOf(n.set).From, *gate.Second(d.in.Now))
 			return true
 		}
 	}
 	return false
 }
 
-// takeBackReverted lets a node with a reverted template go back before its turn, if it alone keeps the
-// ring from being healthy.
-func (d *decider) takeBackReverted() bool {
+// rollBackReverted rolls back a node out of turn if its template was reverted and it alone makes the
+// ring unhealthy. It reports whether it did.
+func (d *decider) rollBackReverted() bool {
 	if d.in.Rollout.Spec.Paused || !slices.ContainsFunc(d.nodes, func(n node) bool { return d.isReverted(&n) }) {
 		return false
 	}
-	o := d.in.Ring.Illness(-1)
+	o := d.in.Ring.WhyUnhealthy(-1)
 	return o != nil && o.IsFault &&
-		d.takeBackAny(func(n *node) bool { return d.isReverted(n) && d.whyWait(n, v1alpha1.RestartTakeBack) == nil })
+		d.rollBackAny(func(n *node) bool { return d.isReverted(n) && d.whyWait(n, v1alpha1.RestartTakeBack) == nil })
 }
 
 // isReverted reports whether a node is ready, and waits for the template from before the release.
 func (d *decider) isReverted(n *node) bool {
-	k := d.known(n.set)
-	return k != nil && k.From == k.Revision && d.isOld(n) && n.pod.Ready && !n.pod.Terminating && d.canGoBack(n)
+	k := d.statusOf(n.set)
+	return k != nil && k.From == k.Revision && d.isOld(n) && n.pod.Ready && !n.pod.Terminating && d.canRollBack(n)
 }
 
-// awaitRollback says why a node cannot go back yet, and what a person can do.
+// awaitRollback explains why n cannot be rolled back yet, and suggests a remedy.
 func (d *decider) awaitRollback(n *node, why *ring.Obstacle) {
 	message := fmt.Sprintf("%s cannot go back to its old template yet. %s", n.title(), why.Text())
 	if why.Kind == ring.NodeDown {
@@ -86,29 +86,28 @@ func (d *decider) awaitRollback(n *node, why *ring.Obstacle) {
 }
 
 func (d *decider) endRollback() {
-	d.record(v1alpha1.ResultRolledBack, d.st.Release.Message)
+	d.addHistory(v1alpha1.ResultRolledBack, d.st.Release.Message)
 	d.edit().Release.Stage = v1alpha1.StageAborted
 }
 
-// missedTakeBack deals with a node that was to get its old template, but is ready with the new one
-// again: its StatefulSet controller was faster than Weir. The attempts are limited, because each
-// one restarts a healthy node.
-func (d *decider) missedTakeBack(n *node, r *v1alpha1.RestartingNode) {
+// retryRollback handles a node that came back from a rollback with the new template, because the StatefulSet
+// controller was faster than Weir. Attempts are limited, because each restarts a healthy node.
+func (d *decider) retryRollback(n *node, r *v1alpha1.RestartingNode) {
 	if r.Attempt <= lastAttempt {
 		next := d.permitFor(r)
 		next.Attempt, next.PodUID = r.Attempt+1, n.pod.UID
 		d.await(WaitBack, n.title()+" to get its template", n.title()+" came back with the new template and will restart again.")
-	} else if d.let(n) {
+	} else if d.fenceAndEnd(n) {
 		d.event(EventWarning, "RollbackIncomplete", "Hold", n.title()+" keeps coming back with the new template. Revert the template to roll it back")
 		d.endRollback()
 	}
 }
 
-// hasOnlyFailed reports whether templates have changed, and all of them to one that has failed before.
+// hasOnlyFailed reports whether at least one template has changed and every changed template has failed before.
 func (d *decider) hasOnlyFailed() bool {
 	failed := false
 	for i := range d.in.Sets {
-		switch k := d.known(&d.in.Sets[i]); {
+		switch k := d.statusOf(&d.in.Sets[i]); {
 		case k.HasFailed():
 			failed = true
 		case k != nil && k.From != "":
@@ -118,7 +117,7 @@ func (d *decider) hasOnlyFailed() bool {
 	return failed
 }
 
-// refuse ends a release that has only templates which have failed before.
+// refuse ends a release whose templates have all failed before.
 func (d *decider) refuse() {
 	r := &d.edit().Release
 	r.Cause, r.Message = v1alpha1.CauseFailed, "its template has failed before and was not started again"
@@ -137,25 +136,25 @@ func (d *decider) forgetFailures() {
 	}
 }
 
-// nextBack is the next node that goes back, nil if there is none.
-func (d *decider) nextBack() *node {
+// nextRollback returns the next node to roll back, or nil.
+func (d *decider) nextRollback() *node {
 	for i := range d.nodes {
-		if n := &d.nodes[i]; d.goesBack(n) {
+		if n := &d.nodes[i]; d.needsRollback(n) {
 			return n
 		}
 	}
 	return nil
 }
 
-// goesBack reports whether a node is in the datacenter of the release, was changed by it, and can go
-// back. Where a newer template has come, that is the way forward.
-func (d *decider) goesBack(n *node) bool {
-	k := d.known(n.set)
+// needsRollback reports whether n is in the current datacenter, was changed by the failed release, and
+// can be rolled back. It is false once the StatefulSet has a newer template.
+func (d *decider) needsRollback(n *node) bool {
+	k := d.statusOf(n.set)
 	return n.set.Datacenter == d.st.Datacenter && n.pod != nil && !n.pod.Terminating && k.HasFailed() &&
-		n.pod.Revision != k.From && n.set.Observed && d.canGoBack(n)
+		n.pod.Revision != k.From && n.set.Observed && d.canRollBack(n)
 }
 
-// planAborted rests until there is a template that has not failed, or somebody decides.
+// planAborted waits for a template that has not failed, or for a user's command.
 func (d *decider) planAborted() {
 	if !d.follow() {
 		return
@@ -170,7 +169,7 @@ func (d *decider) planAborted() {
 		d.st.Release.Command = gate.CommandOf(a)
 		return
 	}
-	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil && d.st.Release.Cause == v1alpha1.CauseFailed && d.nextBack() != nil {
+	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil && d.st.Release.Cause == v1alpha1.CauseFailed && d.nextRollback() != nil {
 		r := &d.edit().Release
 		r.Stage, r.Cause, r.Command = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, gate.CommandOf(a)
 		return
@@ -180,7 +179,7 @@ func (d *decider) planAborted() {
 		return
 	}
 	if d.isAtRest() {
-		d.rest()
+		d.becomeIdle()
 		return
 	}
 	if !d.serveRequest() && d.waiting.Reason == "" {
@@ -188,7 +187,7 @@ func (d *decider) planAborted() {
 	}
 }
 
-// abortedText says what is left of a release, and the ways out.
+// abortedText describes the state after a stopped release, and the user's options.
 func (d *decider) abortedText() string {
 	text := fmt.Sprintf("Release %d has ended: %s. Weir does not retry its template automatically.", d.st.Release.Number, d.st.Release.Message)
 	var left []string
@@ -201,8 +200,8 @@ func (d *decider) abortedText() string {
 		text += " The template still runs on " + words.List(left, 5) + "."
 	}
 	for i := range d.nodes {
-		if n := &d.nodes[i]; !d.canGoBack(n) {
-			text += " " + d.sayFormats(n) + " It can only be rebuilt from its neighbours."
+		if n := &d.nodes[i]; !d.canRollBack(n) {
+			text += " " + d.describeFormats(n) + " It can only be rebuilt from its neighbours."
 			break
 		}
 	}
@@ -213,11 +212,11 @@ func (d *decider) abortedText() string {
 	return fmt.Sprintf("%s Push a fix, %s, or run %s.", text, revert, words.Command("retry", d.reference()))
 }
 
-// countFailed gives the nodes of a datacenter whose newest template has failed, and still runs.
+// countFailed returns how many nodes of a datacenter run a newest template that has failed.
 func (d *decider) countFailed(datacenter string) (failed int32) {
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		if k := d.known(n.set); n.set.Datacenter == datacenter && n.isNew() && k != nil && k.FailedRevision == n.pod.Revision {
+		if k := d.statusOf(n.set); n.set.Datacenter == datacenter && n.isNew() && k != nil && k.FailedRevision == n.pod.Revision {
 			failed++
 		}
 	}
@@ -229,11 +228,11 @@ func (d *decider) hasOld() bool {
 	return slices.ContainsFunc(d.nodes, func(n node) bool { return d.isOld(&n) })
 }
 
-// isAtRest reports whether nothing is left of a release. A template can fail after it has reached
-// every node.
-func (d *decider) isAtRest() bool { return d.isWhole() && d.nextBack() == nil }
+// isAtRest reports whether no node needs an update or a rollback. A template can fail after it has
+// reached every node.
+func (d *decider) isAtRest() bool { return d.allUpdated() && d.nextRollback() == nil }
 
-// isWhole reports whether every node has the newest template of its set.
-func (d *decider) isWhole() bool {
+// allUpdated reports whether every node has the newest template of its set.
+func (d *decider) allUpdated() bool {
 	return d.isObserved() && !slices.ContainsFunc(d.nodes, func(n node) bool { return !n.isNew() })
 }

@@ -11,112 +11,105 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// Input is everything that a decision may rest on.
+// Input is the observed state that a decision is based on.
 type Input struct {
-	// Now is the only clock.
+	// Now is the current time.
 	Now time.Time
-	// Fresh says that everything below was read live in this pass, and that all nodes were
-	// asked in it.
+	// Fresh is true if this reconcile read all objects live and polled all nodes.
 	Fresh bool
 
-	// Rollout with its status as it was read. It is not changed.
+	// Rollout is the CassandraRollout as it was read.
 	Rollout *v1alpha1.CassandraRollout
-	// Sets are the StatefulSets of all datacenters: those in the order of the spec, and the
-	// sets of each by name.
+	// Sets are the StatefulSets, ordered by their datacenter's position in the spec, then by name.
 	Sets []Set
-	// Ring is what is known of the nodes. It is not changed.
+	// Ring is the polled state of the nodes.
 	Ring *ring.Ring
-	// Approvals that name the UID of the CassandraRollout.
+	// Approvals are the Approvals that target the CassandraRollout's UID.
 	Approvals []v1alpha1.Approval
-	// Problems that keep nodes from restarting. The guard goes on working.
+	// Problems prevent restarts. They do not disable the guard.
 	Problems []Problem
-	// Failure is the last error of effects that have kept failing; empty if they succeed.
+	// Failure is the latest error if effects keep failing, and empty otherwise.
 	Failure string
-	// Verdict is the latest of the analysis, or nil. It may be about an earlier step.
+	// Verdict is the latest analysis result, or nil. It may be for an earlier step.
 	Verdict *gate.Verdict
-	// Waits are others than usual, in tests.
+	// Waits overrides the default delays in tests.
 	Waits Waits
 }
 
-// Waits are how long decisions wait, where nothing else says that it is enough. Zero stands for the
-// usual time.
+// Waits holds the fixed delays of a release. A zero field selects the default.
 type Waits struct {
-	// Settle is for how long no template may have changed before the first node restarts: operators
-	// write one rack after the other. Usually 2 minutes.
+	// Settle is how long templates must be unchanged before the first restart, because operators update
+	// racks one by one. The default is 2 minutes.
 	Settle time.Duration
-	// CatchUp is how long a datacenter waits for an earlier one to get its template, too. Usually 10
-	// minutes.
+	// CatchUp is how long a datacenter waits for an earlier one to get a new template too. The default
+	// is 10 minutes.
 	CatchUp time.Duration
-	// Ill is for how long a node is down before it is ill. Usually 5 minutes.
+	// Ill is how long a node must be down before status.ill lists it. The default is 5 minutes.
 	Ill time.Duration
 }
 
-// SettleTime is the usual value of Waits.Settle.
+// SettleTime is the default for Waits.Settle.
 const SettleTime = 2 * time.Minute
 
-// orUsual fills in what is usual.
-func (w Waits) orUsual() Waits {
+func (w Waits) withDefaults() Waits {
 	return Waits{Settle: cmp.Or(w.Settle, SettleTime), CatchUp: cmp.Or(w.CatchUp, 10*time.Minute), Ill: cmp.Or(w.Ill, 5*time.Minute)}
 }
 
-// Held is the partition by which a StatefulSet keeps all its pods as they are.
+// Held is the partition that keeps a StatefulSet from updating any pod.
 const Held int32 = 1000000
 
 // Set is one StatefulSet.
 type Set struct {
 	Datacenter, Name string
 	UID              types.UID
-	// First is spec.ordinals.start. Partition is counted from it, as in the spec; 0 when absent.
+	// First is spec.ordinals.start. Partition is relative to First, and 0 if unset.
 	First, Replicas, Partition int32
-	// Parallel is its podManagementPolicy: a pod does not wait for those below it.
+	// Parallel is true if podManagementPolicy is Parallel.
 	Parallel bool
-	// MinReady is its minReadySeconds.
+	// MinReady is spec.minReadySeconds.
 	MinReady time.Duration
-	// Operated says that cass-operator writes it.
+	// Operated is true if cass-operator manages the StatefulSet.
 	Operated bool
-	// Observed says that the StatefulSet's controller has acted on its newest generation. Until
-	// then the revisions below may be those of an older template.
+	// Observed is true if the StatefulSet controller has processed the latest generation. Until then the
+	// revisions may be stale.
 	Observed bool
-	// CurrentRevision and UpdateRevision as its status has them: the one that held pods get, and
-	// that of the newest template.
+	// CurrentRevision is the revision that held pods get. UpdateRevision is the revision of the newest template.
 	CurrentRevision, UpdateRevision string
-	// Stamp on the set; 0 when it has none.
+	// Stamp is the fencing token, or 0.
 	Stamp int64
 	// Label is the value of the label weir.dev/rollout.
 	Label string
-	// ChangedBy is the user who wrote the newest template, as admission saw, and ChangeAuthor
-	// who made the change, if known. Change says what it changes, in words.
+	// ChangedBy is the user who applied the newest template, as recorded at admission. ChangeAuthor is
+	// the author of the change, if known. Change describes the change.
 	ChangedBy, ChangeAuthor string
 	Change                  v1alpha1.ReleaseChange
 	// Major is the major version in the image tag of the newest template, 0 if the tag shows none.
 	Major int32
 	// Unheld lists the ConfigMaps and Secrets that the template refers to by a constant name.
 	Unheld []string
-	// Pods that exist, by ordinal.
+	// Pods are the existing pods, sorted by ordinal.
 	Pods []Pod
 }
 
 // Pod is one pod of a StatefulSet.
 type Pod struct {
-	Name string
-	UID  types.UID
-	// Ordinal as in its name.
+	Name    string
+	UID     types.UID
 	Ordinal int32
-	// Revision of its template.
+	// Revision is the pod's controller-revision-hash.
 	Revision           string
 	Ready, Terminating bool
 	// Major is the major version in its image tag, 0 if the tag shows none.
 	Major int32
-	// Stamp on the pod; 0 when it has none.
+	// Stamp is the fencing token, or 0.
 	Stamp int64
-	// CannotStart says in words why its containers will not start without help: the image cannot
-	// be pulled for 2 minutes, no machine takes the pod for 5, a container has ended three times, or
-	// Cassandra has ended in a container that outlives it.
-	// Empty while it may still start, however long that takes.
+	// CannotStart explains why the pod needs help to start: image pulls have failed for 2 minutes,
+	// scheduling has failed for 5, a container has exited three times, or Cassandra has exited inside a
+	// running container. It is empty for a pod that is merely slow.
 	CannotStart string
-	// Running says that Cassandra's own container has a process. CannotStart is then about a sidecar.
+	// Running is true if the Cassandra container is running. CannotStart then refers to a sidecar.
 	Running bool
-	// RestartRequested says that a person has asked for a restart of this very pod.
+	// RestartRequested is true if a user has requested a restart of the pod with this UID.
 	RestartRequested bool
 }
 
@@ -125,68 +118,61 @@ type Problem struct {
 	// Reason is ReasonInvalidSpec, ReasonWorkloadNotFound, ReasonUnsupported or ReasonBlocked of
 	// v1alpha1.
 	Reason string
-	// Message says what is wrong, with field and value, and the remedy.
+	// Message names the field, its value and the remedy.
 	Message string
 	// Lost names a datacenter whose cluster could not be read. The input lacks its sets and nodes.
 	Lost string
-	// OfNode says that a node refuses Weir. The ring knows that too, and which node it is.
+	// OfNode is true if a node denies Weir access. The ring also reports that node as not answering.
 	OfNode bool
 }
 
-// Decision is what to record and then to do.
+// Decision is a status to write and the actions to take afterward.
 type Decision struct {
-	// ReadLive asks to decide again on live reads and a new poll before anything is done. The
-	// rest of the Decision is empty then, except Waiting.
+	// ReadLive tells the caller to read live, poll the nodes and decide again. If it is set, all other
+	// fields except Waiting are empty.
 	ReadLive bool
-	// Status to record, whole; nil when there is nothing to record. Its record.seq is one more
-	// than before.
+	// Status is the complete new status, with record.seq incremented, or nil if nothing changed.
 	Status *v1alpha1.CassandraRolloutStatus
-	// Effects in order: those that hold first, then those that take the restarting nodes down.
+	// Effects must be performed in order. Holds come before effects that take nodes down.
 	Effects []Effect
-	// Events, after the effects and best effort. There are none without a Status.
+	// Events are sent after the effects, best effort. They are empty if Status is nil.
 	Events []Event
-	// Answers to Approvals, for their status, best effort.
+	// Answers are written to the status of Approvals, best effort.
 	Answers []gate.Answer
 	// Probes are to be sent before the next poll.
 	Probes []ring.Probe
-	// WakeAt is when the decision can change by time alone; zero when only an event, or another
-	// poll, can change it.
+	// WakeAt is the earliest time at which the decision can change without new input, or zero.
 	WakeAt time.Time
-	// Waiting says why no further node restarts.
+	// Waiting is the reason why no further node restarts.
 	Waiting Waiting
 }
 
 // EffectKind is the kind of one write.
 type EffectKind string
 
-// The effects. Each is one write by compare-and-swap on the object as it was read live, stamped
-// with the seq of the record; an object with a greater stamp is not written. Every one may be
-// repeated. The comments say what must be true of the live objects; where it is not, nothing is
-// written and the pass ends.
+// The kinds of effects. Each is one idempotent compare-and-swap on an object that was read live, with
+// record.seq as its fencing token. If the object has a higher token or a precondition is unmet, nothing
+// is written and the reconcile ends.
 const (
-	// EffectHold holds Set whole (the partition becomes Held) if its partition is less than
-	// Partition: whoever has lowered it may have changed the template, too. It puts the label
-	// weir.dev/rollout on the set, and writes the stamp even if both are right: older writes fail
-	// from then on.
+	// EffectHold resets the partition of Set to Held if it is below Partition, because the write that lowered it
+	// may also have changed the template. It always writes the label weir.dev/rollout and the fencing token.
 	EffectHold EffectKind = "Hold"
-	// EffectSealPod only stamps Pod, so that an older deletion of it fails. If: the pod has UID.
-	EffectSealPod EffectKind = "SealPod"
-	// EffectRelease makes the partition of Set exactly Partition, which lets its controller give
-	// Pod the newest template. If: that is Revision, and observed; the partition is not lower; Pod has
-	// UID and is not terminating; and every pod above it, but for the next Above, has Revision.
+	// EffectFencePod writes the fencing token to Pod, so that an older deletion fails. The pod must have UID.
+	EffectFencePod EffectKind = "SealPod"
+	// EffectRelease sets the partition of Set to Partition, so that the StatefulSet controller updates Pod. The
+	// observed update revision must be Revision, and the partition must not be lower already. Pod must have UID
+	// and not be terminating. All pods above it, except the first Above, must have Revision.
 	EffectRelease EffectKind = "Release"
-	// EffectDeletePod deletes Pod, with UID and the resourceVersion that was read. If: its
-	// readiness is Ready, and the next pod will have Revision, by the partition and the
-	// revisions that the controller of Set has observed. An empty Revision stands for any.
+	// EffectDeletePod deletes Pod if its UID and resourceVersion are unchanged. Its readiness must equal
+	// Ready. Set must be observed and, unless Revision is empty, must give the next pod Revision.
 	EffectDeletePod EffectKind = "DeletePod"
-	// EffectSetRevision makes status.currentRevision of Set Revision: that of held pods which are
-	// created from now on. If: the partition is Held, and the ControllerRevision exists.
+	// EffectSetRevision writes Revision to status.currentRevision of Set, so that held pods are
+	// recreated with it. The partition must be Held, and the ControllerRevision must exist.
 	EffectSetRevision EffectKind = "SetRevision"
-	// EffectFree takes the label off Set, and makes its partition 0 if every pod has the newest
-	// template. If: the CassandraRollout is being deleted.
+	// EffectFree removes the label from Set, and resets the partition to 0 if every pod has the newest
+	// template. The CassandraRollout must have a deletion timestamp.
 	EffectFree EffectKind = "Free"
-	// EffectAddFinalizer puts the finalizer on the CassandraRollout, and EffectRemoveFinalizer
-	// takes it off.
+	// EffectAddFinalizer and EffectRemoveFinalizer change the CassandraRollout's finalizer.
 	EffectAddFinalizer    EffectKind = "AddFinalizer"
 	EffectRemoveFinalizer EffectKind = "RemoveFinalizer"
 )
@@ -194,19 +180,19 @@ const (
 // Effect is one write.
 type Effect struct {
 	Kind EffectKind
-	// Datacenter and Set it is about, and Pod with its UID; see the kinds.
+	// Datacenter, Set, Pod and UID identify the target. Each EffectKind documents the fields that it uses.
 	Datacenter, Set, Pod string
 	UID                  types.UID
 	Partition, Above     int32
 	Revision             string
 	Ready                bool
-	// Raise says that a pod may go down, or get another template, because of this write.
+	// Raise is true if the write increases exposure: it may take a pod down or change its template.
 	Raise bool
-	// Why in a few words, for logs.
+	// Why is a short reason for the log.
 	Why string
 }
 
-// isOn compares the datacenter too, because sets in different clusters can have the same name.
+// isOn reports whether e targets s. StatefulSets in different clusters can have the same name.
 func (e *Effect) isOn(s *Set) bool { return e.Set == s.Name && e.Datacenter == s.Datacenter }
 
 // EventType is the type of a Kubernetes Event.
@@ -221,21 +207,21 @@ const (
 // Event is a Kubernetes Event about the CassandraRollout.
 type Event struct {
 	Type EventType
-	// Reason is a word in CamelCase, Action what Weir does about it, Message one sentence.
+	// Reason is one CamelCase word, Action is Weir's response, and Message is one sentence.
 	Reason, Action, Message string
 }
 
-// WaitReason says why no further node restarts.
+// WaitReason classifies why no further node restarts.
 type WaitReason string
 
-// The reasons. The first group waits for people; the second for the ring, and the third is rest.
+// The wait reasons, in three groups: waiting for users, waiting for the ring, and idle.
 const (
 	WaitApproval WaitReason = "Approval"
 	WaitTimedOut WaitReason = "TimedOut"
 	WaitHold     WaitReason = "Hold"
 	WaitPaused   WaitReason = "Paused"
 	WaitProblem  WaitReason = "Problem"
-	// WaitHeld: something has lasted too long, or waiting does not mend it.
+	// WaitHeld means that the release is blocked: a deadline has passed, or waiting cannot help.
 	WaitHeld WaitReason = "Held"
 
 	WaitSettle   WaitReason = "Settle"
@@ -250,13 +236,13 @@ const (
 	WaitDeletion WaitReason = "Deletion"
 )
 
-// Waiting is why no further node restarts.
+// Waiting explains why no further node restarts.
 type Waiting struct {
 	Reason WaitReason
 	// Short completes the words "waits for".
 	Short string
-	// Message is whole sentences for people.
+	// Message is the explanation for users, in full sentences.
 	Message string
-	// Since when it has been so, zero if that is not known.
+	// Since is when the wait began, or zero if unknown.
 	Since time.Time
 }

@@ -12,8 +12,7 @@ import (
 // The one upgrade that Weir supports. 6.0 migrates the cluster metadata, which needs other rules.
 const upgradeFrom, upgradeTo int32 = 4, 5
 
-// majors returns the change of major version that updating a node is part of. from and to are
-// equal if there is none, or if nothing shows it yet.
+// majors returns the major versions before and after the update of n. They are equal if no change is known.
 func (d *decider) majors(n *node) (from, to int32) {
 	lowest, highest := d.in.Ring.Majors()
 	// Tags count only if the running one matches what nodes report: some images have their own numbers.
@@ -26,11 +25,12 @@ func (d *decider) majors(n *node) (from, to int32) {
 	return lowest, highest
 }
 
-// acceptVersion is true if a node may get the major version of its new template.
+// acceptVersion reports whether n may get the major version of its new template. For an upgrade, it
+// first requests the schema freeze.
 func (d *decider) acceptVersion(n *node) bool {
 	from, to := d.majors(n)
-	switch k := d.known(n.set); {
-	case from == to, k.Revision == k.From: // For a revert, the formats decide.
+	switch k := d.statusOf(n.set); {
+	case from == to, k.Revision == k.From: // For a revert, canRollBack decides.
 		return true
 	case from != upgradeFrom || to != upgradeTo:
 		d.await(WaitHeld, "a supported version", fmt.Sprintf(
@@ -42,20 +42,20 @@ func (d *decider) acceptVersion(n *node) bool {
 		"This release upgrades Cassandra from 4.1 to 5.0. Until all datacenters are done, do not change the schema, run repairs, or add or remove nodes. Take a snapshot now: a node that has written the new SSTable format cannot go back.")
 }
 
-// freeze asks people to leave the schema alone, and records it when they agree.
+// freeze requests approval of a schema freeze. Once approved, it records the schemas and returns true.
 func (d *decider) freeze(message string) bool {
-	if !d.ask(v1alpha1.GateSchemaFrozen, message) {
+	if !d.requireApproval(v1alpha1.GateSchemaFrozen, message) {
 		return false
 	}
 	d.edit().Upgrade = &v1alpha1.CassandraUpgrade{FrozenAt: *gate.Second(d.in.Now), Schemas: d.in.Ring.Schemas()}
 	return true
 }
 
-// ensureFrozen is false if the schema has changed during an upgrade. Waiting does not fix that, so
-// people hear of it at once, even during a hold.
+// ensureFrozen returns false if an upgrade must wait, for example because the schema has changed.
+// Waiting cannot fix that, so it is reported at once, even during the soak time.
 func (d *decider) ensureFrozen() bool {
 	if d.st.Upgrade == nil {
-		// If no tag announced the upgrade, the first node does.
+		// If the image tag did not reveal the upgrade, the version of the first updated node does.
 		lowest, highest := d.in.Ring.Majors()
 		if lowest == highest {
 			return true
@@ -65,16 +65,16 @@ func (d *decider) ensureFrozen() bool {
 	}
 	bare, change := d.in.Ring.WhyBare(), d.in.Ring.SchemaChange(d.st.Upgrade.Schemas)
 	if bare != nil || change == "" {
-		d.withdraw(v1alpha1.GateSchemaFrozen)
+		d.withdrawGate(v1alpha1.GateSchemaFrozen)
 		if bare != nil {
 			d.awaitRing(bare, bare.Text())
 		}
 		return bare == nil
 	}
 	message := "The schema changed during the upgrade. " + change + " Stop whatever is changing it: this can leave 4.1 nodes unable to start."
-	if g := d.asked(v1alpha1.GateSchemaFrozen); g == nil || g.State == v1alpha1.GatePassed {
-		d.forget(v1alpha1.GateSchemaFrozen) // That approval was for the schema before the change.
-		d.listen()
+	if g := d.safetyGate(v1alpha1.GateSchemaFrozen); g == nil || g.State == v1alpha1.GatePassed {
+		d.resetGate(v1alpha1.GateSchemaFrozen) // That approval was for the schema before the change.
+		d.loadApprovals()
 		d.event(EventWarning, "SchemaChanged", "Hold", message)
 	}
 	return d.freeze(message)

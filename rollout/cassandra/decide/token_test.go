@@ -9,8 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// TestSuccessor: a CassandraRollout that is created anew goes on where the stamps of the one before
-// end, or it could write nothing.
+// TestSuccessor checks that a recreated CassandraRollout continues after its predecessor's fencing tokens.
 func TestSuccessor(t *testing.T) {
 	r := &v1alpha1.CassandraRollout{}
 	r.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu-1"}}
@@ -20,7 +19,7 @@ func TestSuccessor(t *testing.T) {
 	}}}
 	d := decide.Decide(in)
 	if d.Status == nil || d.Status.Record.Seq != 9 {
-		t.Fatalf("the first record: %+v", d.Status)
+		t.Fatalf("the first status: %+v", d.Status)
 	}
 	r.Status = *d.Status
 	r.Generation++

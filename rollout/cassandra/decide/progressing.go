@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// atEntry is the index of the step before the first one of a datacenter: the templates have
-	// to settle, and the gates between datacenters to pass.
+	// atEntry is the step index before a datacenter's first step, while templates settle and the gates
+	// between datacenters are evaluated.
 	atEntry int32 = -1
 )
 
-// planProgressing restarts one node after the other, and asks the gates in between.
+// planProgressing restarts nodes one by one, and evaluates the gates between steps.
 func (d *decider) planProgressing() {
 	if !d.follow() {
 		return
@@ -25,7 +25,7 @@ func (d *decider) planProgressing() {
 	d.holdFinished()
 	for i := range d.in.Sets {
 		if s := &d.in.Sets[i]; !s.Observed {
-			// Until then nobody knows which of its nodes are new, nor where the release stands.
+			// It is not known yet which of its nodes are new.
 			d.awaitController(s)
 			return
 		}
@@ -38,32 +38,31 @@ func (d *decider) planProgressing() {
 		d.finish(v1alpha1.ResultPromoted, "")
 		return
 	}
-	d.place()
+	d.updateDatacenter()
 	switch {
-	case d.takeBackReverted():
+	case d.rollBackReverted():
 	case len(d.problems) > 0:
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
 	case d.serveRequest():
-	case d.waiting.Reason == WaitPaused: // The message already names a requested restart that the pause holds.
+	case d.waiting.Reason == WaitPaused:
 	case d.in.Rollout.Spec.Paused:
-		d.await(WaitPaused, "spec.paused to be false", "The release is paused."+d.sayDown())
-	case d.st.Release.StepIndex == atEntry && !d.isSettled():
+		d.await(WaitPaused, "spec.paused to be false", "The release is paused."+d.describeDownNodes())
+	case d.st.Release.StepIndex == atEntry && !d.ensureSettled():
 	case !d.ensureHealth():
 	case !d.ensureFrozen():
 	default:
-		d.walk()
+		d.runSteps()
 	}
 }
 
-// holdFinished holds the sets again whose pods are all new.
+// holdFinished restores the hold on StatefulSets whose pods are all new.
 func (d *decider) holdFinished() {
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
-		// Before its controller has the newest template as the current one, too, a lost pod would
-		// return with the old one.
-		if k := d.known(s); k != nil && k.Partition != nil && s.isComplete() && s.CurrentRevision == s.UpdateRevision {
+		// Wait for currentRevision to catch up, or a deleted pod would return with the old template.
+		if k := d.statusOf(s); k != nil && k.Partition != nil && s.isComplete() && s.CurrentRevision == s.UpdateRevision {
 			d.permit()
-			d.remember(s).Partition = nil
+			d.editSet(s).Partition = nil
 			d.hold(s, "all its pods are new")
 		}
 	}
@@ -73,7 +72,7 @@ func (d *decider) holdFinished() {
 func (d *decider) isOver() bool {
 	for i := range d.nodes {
 		n := &d.nodes[i]
-		k := d.known(n.set)
+		k := d.statusOf(n.set)
 		if k == nil || !n.set.Observed || k.FailedRevision != k.Revision && !n.isNew() {
 			return false
 		}
@@ -81,11 +80,11 @@ func (d *decider) isOver() bool {
 	return d.st.Release.StepIndex == atEntry
 }
 
-// place keeps the release in the datacenter in which it has to go on. A new template there, or
-// in an earlier one, begins it anew: people have approved another.
-func (d *decider) place() {
+// updateDatacenter moves the release to the right datacenter. A new template in the current or an
+// earlier datacenter starts a new release, because existing approvals do not cover it.
+func (d *decider) updateDatacenter() {
 	r := &d.st.Release
-	next := d.choose()
+	next := d.chooseDatacenter()
 	if next == "" {
 		next = d.st.Datacenter
 	}
@@ -98,11 +97,11 @@ func (d *decider) place() {
 	if d.revision(d.st.Datacenter) == r.Revision && !d.isEarlier(next) {
 		return
 	}
-	d.record(v1alpha1.ResultSuperseded, "a newer template arrived")
+	d.addHistory(v1alpha1.ResultSuperseded, "a newer template arrived")
 	d.begin()
 }
 
-// isEarlier reports whether a datacenter comes before the one in which the release is.
+// isEarlier reports whether datacenter precedes the current one in the spec.
 func (d *decider) isEarlier(datacenter string) bool {
 	for _, dc := range d.datacenters() {
 		switch dc.Name {
@@ -115,18 +114,18 @@ func (d *decider) isEarlier(datacenter string) bool {
 	return false
 }
 
-// enter brings the release to a datacenter. What people approve is for the templates there.
+// enter moves the release to a datacenter. Approvals apply only to that datacenter's templates.
 func (d *decider) enter(datacenter string) {
 	st := d.edit()
 	st.Datacenter, st.Analysis = datacenter, v1alpha1.AnalysisStatus{}
 	r := &st.Release
 	r.Revision, r.StepIndex, r.StepName = d.revision(datacenter), atEntry, ""
 	r.VerifiedAt, r.Gates, r.SafetyGates, d.gates = nil, nil, nil, nil
-	d.listen()
+	d.loadApprovals()
 }
 
-// isPromoted reports whether a person has skipped the steps that are left.
-func (d *decider) isPromoted() bool {
+// checkPromoted records any new promote command, and reports whether the release is promoted.
+func (d *decider) checkPromoted() bool {
 	if d.st.Release.Command.Action == v1alpha1.ActionPromote {
 		return true
 	}
@@ -138,7 +137,7 @@ func (d *decider) isPromoted() bool {
 	return true
 }
 
-// isReverting reports whether a datacenter gets back the templates from before the release.
+// isReverting reports whether all templates of a datacenter are the same as before the release.
 func (d *decider) isReverting(datacenter string) bool {
 	for i := range d.st.Datacenters {
 		if dc := &d.st.Datacenters[i]; dc.Name == datacenter {
@@ -148,16 +147,16 @@ func (d *decider) isReverting(datacenter string) bool {
 	return false
 }
 
-// isSettled reports whether the first node of a datacenter may restart: its templates are no
-// longer written, and earlier datacenters have had time to get theirs.
-func (d *decider) isSettled() bool {
-	if d.isPromoted() {
+// ensureSettled reports whether the datacenter's templates have stopped changing and earlier datacenters
+// have had time to get theirs. If not, it waits.
+func (d *decider) ensureSettled() bool {
+	if d.checkPromoted() {
 		return true
 	}
 	here, begun := d.st.Datacenter, d.hasFinished()
 	scope := here
 	if !begun {
-		scope = "" // Nothing has restarted yet, so the change may still be on its way to all.
+		scope = "" // No datacenter has finished, so the change may still be arriving anywhere.
 	}
 	if until := d.changedAt(scope).Add(d.waits.Settle); d.in.Now.Before(until) {
 		d.wake(until)
@@ -181,7 +180,7 @@ func (d *decider) isSettled() bool {
 	return true
 }
 
-// hasChanged reports whether a datacenter has got a template since the last release.
+// hasChanged reports whether a template of the datacenter has changed since the last release.
 func (d *decider) hasChanged(datacenter string) bool {
 	for i := range d.st.Datacenters {
 		if dc := &d.st.Datacenters[i]; dc.Name == datacenter {
@@ -191,8 +190,7 @@ func (d *decider) hasChanged(datacenter string) bool {
 	return false
 }
 
-// hasFinished reports whether the release has brought its template to all nodes of another
-// datacenter.
+// hasFinished reports whether the release has updated all nodes of another datacenter.
 func (d *decider) hasFinished() bool {
 	for _, dc := range d.datacenters() {
 		if dc.Name == d.st.Datacenter || !d.hasChanged(dc.Name) || d.isReverting(dc.Name) {
@@ -205,27 +203,27 @@ func (d *decider) hasFinished() bool {
 	return false
 }
 
-// walk goes through the steps of the datacenter.
-func (d *decider) walk() {
+// runSteps advances through the steps of the current datacenter until it has to wait.
+func (d *decider) runSteps() {
 	steps := d.steps()
 	for {
 		r := &d.st.Release
 		if r.StepIndex == atEntry {
 			// A node without a pod is neither old nor new, so an earlier datacenter may not be done.
-			if d.choose() == "" || slices.ContainsFunc(d.nodes, func(n node) bool { return n.pod == nil && d.isEarlier(n.set.Datacenter) }) {
+			if d.chooseDatacenter() == "" || slices.ContainsFunc(d.nodes, func(n node) bool { return n.pod == nil && d.isEarlier(n.set.Datacenter) }) {
 				d.awaitPods()
 				return
 			}
 			if d.awaitFix() {
 				return
 			}
-			if between := d.in.Rollout.Spec.Between; between != nil && d.hasFinished() && !d.pass(gate.Terms{Hold: between.Hold.Or(0), Approvals: between.Approvals}) {
+			if between := d.in.Rollout.Spec.Between; between != nil && d.hasFinished() && !d.evaluateGates(gate.Terms{Hold: between.Hold.Or(0), Approvals: between.Approvals}) {
 				return
 			}
-			d.next(steps, 0)
+			d.enterStep(steps, 0)
 			continue
 		}
-		at := min(int(r.StepIndex), len(steps)-1) // Somebody may have shortened the list.
+		at := min(int(r.StepIndex), len(steps)-1) // A user may have removed steps.
 		all, updated, old := d.count(d.st.Datacenter)
 		want, err := intstr.GetScaledValueFromIntOrPercent(&steps[at].Nodes, all, true)
 		if err != nil || at == len(steps)-1 {
@@ -238,13 +236,13 @@ func (d *decider) walk() {
 		case updated < min(want, all):
 			d.awaitPods()
 			return
-		case !d.pass(TermsOf(&d.in.Rollout.Spec, &steps[at], old > 0)):
+		case !d.evaluateGates(TermsOf(&d.in.Rollout.Spec, &steps[at], old > 0)):
 			return
 		case at < len(steps)-1:
-			d.next(steps, int32(at)+1)
+			d.enterStep(steps, int32(at)+1)
 			continue
 		}
-		// The datacenter has all its nodes, and its gates have passed.
+		// All nodes of the datacenter are updated, and its gates have passed.
 		d.enter(d.st.Datacenter)
 		d.planProgressing()
 		return
@@ -253,15 +251,16 @@ func (d *decider) walk() {
 
 // awaitPods waits for nodes that are neither old nor new.
 func (d *decider) awaitPods() {
-	if o := d.in.Ring.Illness(-1); o != nil {
+	if o := d.in.Ring.WhyUnhealthy(-1); o != nil {
 		d.awaitRing(o, o.Text())
 		return
 	}
 	d.await(WaitWorkload, "all pods", "Some nodes have no pod, or the controller of their StatefulSet has yet to see its newest template.")
 }
 
-// restartNext lets the next node of the datacenter restart, if it may, or its rack up to so many nodes.
-func (d *decider) restartNext(most int) {
+// restartNext restarts the next old node of the datacenter, if that is safe. With restartBy: Rack, it
+// restarts up to limit nodes.
+func (d *decider) restartNext(limit int) {
 	for i := range d.nodes {
 		n := &d.nodes[i]
 		if n.set.Datacenter != d.st.Datacenter || !d.isOld(n) {
@@ -275,8 +274,8 @@ func (d *decider) restartNext(most int) {
 			d.awaitRing(why, fmt.Sprintf("%s cannot restart yet. %s", n.title(), why.Text()))
 			return
 		}
-		if k := d.known(n.set); k.Revision == k.From && !d.canGoBack(n) {
-			d.await(WaitHeld, n.title()+" to be rebuilt", n.title()+" cannot go back to the old template. "+d.sayFormats(n)+" Restore the new template, or delete the node's volume and pod, so that it gets its data from its neighbours.")
+		if k := d.statusOf(n.set); k.Revision == k.From && !d.canRollBack(n) {
+			d.await(WaitHeld, n.title()+" to be rebuilt", n.title()+" cannot go back to the old template. "+d.describeFormats(n)+" Restore the new template, or delete the node's volume and pod, so that it gets its data from its neighbours.")
 			return
 		}
 		if !d.acceptVersion(n) || !d.acceptFormats() {
@@ -291,17 +290,17 @@ func (d *decider) restartNext(most int) {
 		if d.awaitProbes(n) {
 			return
 		}
-		with := d.rackOf(i, most-1)
+		with := d.rackOf(i, limit-1)
 		d.permit()
-		d.remember(n.set).Partition = new(n.ordinal - n.set.First - int32(len(with)))
-		d.restart(n, v1alpha1.RestartUpdate, d.known(n.set).Revision, *gate.Second(d.in.Now), with...)
+		d.editSet(n.set).Partition = new(n.ordinal - n.set.First - int32(len(with)))
+		d.restart(n, v1alpha1.RestartUpdate, d.statusOf(n.set).Revision, *gate.Second(d.in.Now), with...)
 		return
 	}
 }
 
-// acceptFormats is true unless new nodes have written data that the old version cannot read, and
-// people have yet to agree: after the first such node, and before the last datacenter, which has
-// the last copy that it can.
+// acceptFormats reports whether the SSTable formats let the release continue. If updated nodes have
+// written a format that the old version cannot read, it requires an approval after the first such node,
+// and again before the last datacenter, which has the last readable copy.
 func (d *decider) acceptFormats() bool {
 	var wrote *node
 	first, last := true, true
@@ -317,15 +316,16 @@ func (d *decider) acceptFormats() bool {
 	if wrote == nil || !first && !last {
 		return true
 	}
-	return d.ask(v1alpha1.GateIrreversible, d.sayFormats(wrote))
+	return d.requireApproval(v1alpha1.GateIrreversible, d.describeFormats(wrote))
 }
 
-// sayFormats says why a node cannot go back.
-func (d *decider) sayFormats(n *node) string {
+// describeFormats returns a message about the formats that prevent the rollback of n.
+func (d *decider) describeFormats(n *node) string {
 	return fmt.Sprintf("%s has written data in the format %s, which the old version cannot read.", n.title(), words.List(d.newFormats(n), 3))
 }
 
-// serveRequest restarts a node that a person has named, with the template that it has.
+// serveRequest starts a restart that a user has requested, and reports whether it did. The node keeps
+// its template.
 func (d *decider) serveRequest() bool {
 	for i := range d.nodes {
 		n := &d.nodes[i]
