@@ -12,14 +12,14 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// Keys of the Secrets that say how nodes are reached.
+// Keys of the credentials Secret and the TLS Secret.
 const (
 	usernameKey, passwordKey = "username", "password"
 	authorityKey             = "ca.crt"
 	certificateKey, keyKey   = "tls.crt", "tls.key"
 )
 
-// ReadPassword takes username and password from the data of a Secret.
+// ReadPassword loads the username and password from the data of a Secret.
 func (a *Access) ReadPassword(data map[string][]byte) error {
 	a.Username, a.Password = string(data[usernameKey]), string(data[passwordKey])
 	if a.Username == "" {
@@ -28,7 +28,7 @@ func (a *Access) ReadPassword(data map[string][]byte) error {
 	return nil
 }
 
-// ReadTLS takes certificates from the data of a Secret.
+// ReadTLS loads the certificates from the data of a Secret.
 func (a *Access) ReadTLS(data map[string][]byte) error {
 	authority := x509.NewCertPool()
 	if !authority.AppendCertsFromPEM(data[authorityKey]) {
@@ -36,8 +36,7 @@ func (a *Access) ReadTLS(data map[string][]byte) error {
 	}
 	a.TLS = &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		// The certificates of nodes seldom name the addresses of pods, so the name is not
-		// checked. That the authority has signed them is.
+		// Node certificates rarely list pod addresses, so verify the chain but not the host name.
 		InsecureSkipVerify: true, //nolint:gosec // see VerifyConnection
 		VerifyConnection:   func(state tls.ConnectionState) error { return signedBy(authority, state.PeerCertificates) },
 	}
@@ -52,26 +51,26 @@ func (a *Access) ReadTLS(data map[string][]byte) error {
 	return nil
 }
 
-// signedBy makes sure that an authority stands behind a certificate, whatever name it has.
+// signedBy verifies a certificate chain without checking the host name.
 func signedBy(authority *x509.CertPool, chain []*x509.Certificate) error {
 	if len(chain) == 0 {
 		return errors.New("the node has shown no certificate")
 	}
-	between := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
-		between.AddCert(c)
+		intermediates.AddCert(c)
 	}
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: authority, Intermediates: between})
+	_, err := chain[0].Verify(x509.VerifyOptions{Roots: authority, Intermediates: intermediates})
 	if err != nil {
 		return fmt.Errorf("the certificate of the node: %w", err)
 	}
 	return nil
 }
 
-// ErrRefused says that a node does not let Weir read what it has to.
+// ErrRefused means that a node rejected Weir's credentials or denied a read.
 var ErrRefused = errors.New("refused")
 
-// refused makes an ErrRefused of the answers that only people can change.
+// refused converts authentication and authorization failures to ErrRefused. It returns other errors unchanged.
 func refused(err error) error {
 	// A node uses the same codes if it cannot read system_auth in time.
 	if strings.Contains(err.Error(), "Unable to perform auth") {
@@ -81,7 +80,7 @@ func refused(err error) error {
 	if errors.As(err, &answer) && (answer.Code() == gocql.ErrCodeUnauthorized || answer.Code() == gocql.ErrCodeCredentials) {
 		return fmt.Errorf("%w: %s", ErrRefused, answer.Message())
 	}
-	// While it connects the driver gives no more than the words.
+	// The driver returns connection errors only as text.
 	for _, sign := range []string{"Provided username", "authentication required"} {
 		if at := strings.Index(err.Error(), sign); at >= 0 {
 			return fmt.Errorf("%w: %s", ErrRefused, err.Error()[at:])
@@ -90,7 +89,7 @@ func refused(err error) error {
 	return err
 }
 
-// Silence says in a few words why a node did not answer.
+// Silence returns a short reason why a node did not answer, or "" if err is nil.
 func Silence(err error) string {
 	if err == nil {
 		return ""

@@ -24,13 +24,13 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// authority signs certificates, and is one itself.
+// authority is a certificate and its signing key.
 type authority struct {
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 }
 
-// issue a certificate for a name, signed by the authority; by itself without one.
+// issue returns a certificate for name, signed by a. If a is nil, it is self-signed.
 func (a *authority) issue(t *testing.T, name string) (*authority, map[string][]byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -63,8 +63,7 @@ func (a *authority) issue(t *testing.T, name string) (*authority, map[string][]b
 	return &authority{certificate: certificate, key: key}, map[string][]byte{"tls.crt": encode("CERTIFICATE", der), "tls.key": encode("EC PRIVATE KEY", secret)}
 }
 
-// TestCertificates: any that the authority has signed is accepted, whatever its name, and no
-// other.
+// TestCertificates checks that only certificates from the configured CA are accepted, regardless of their names.
 func TestCertificates(t *testing.T) {
 	ca, own := (*authority)(nil).issue(t, "ca")
 	another, _ := (*authority)(nil).issue(t, "another")
@@ -125,7 +124,7 @@ func TestBadSecrets(t *testing.T) {
 	}
 }
 
-// TestRefusals: these are the words of a real node of 5.0, as the driver gives them.
+// TestRefusals checks the classification of driver errors captured from a Cassandra 5.0 node.
 func TestRefusals(t *testing.T) {
 	const connecting = "gocql: unable to create session: unable to connect to initial hosts: "
 	for text, want := range map[string]string{
@@ -140,14 +139,14 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// denial is an error of a node with the code Unauthorized.
+// denial is a CQL error with the code Unauthorized.
 type denial string
 
 func (d denial) Code() int       { return gocql.ErrCodeUnauthorized }
 func (d denial) Message() string { return string(d) }
 func (d denial) Error() string   { return string(d) }
 
-// A node that cannot read its permissions in time has not refused anything.
+// TestTimeoutIsNoRefusal checks that an authorization timeout is not reported as ErrRefused.
 func TestTimeoutIsNoRefusal(t *testing.T) {
 	for text, want := range map[denial]bool{
 		"User weir has no SELECT permission on <table system_views.settings> or any of its parents":        true,
@@ -159,7 +158,7 @@ func TestTimeoutIsNoRefusal(t *testing.T) {
 	}
 }
 
-// A node that wants TLS closes a plain connection.
+// TestPlainTextToTLS checks that Weir suggests spec.cql.tls if a node closes a plain-text connection.
 func TestPlainTextToTLS(t *testing.T) {
 	server := httptest.NewUnstartedServer(nil)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -167,8 +166,8 @@ func TestPlainTextToTLS(t *testing.T) {
 	defer server.Close()
 	_, err := connect(&net.Dialer{}, Target{IP: "127.0.0.1", Port: int32(server.Listener.Addr().(*net.TCPAddr).Port)})
 	r, now := ring.New(ring.Normal), time.Now()
-	r.Hear(ring.Poll{At: now, Nodes: []ring.Node{{Pod: "a", Ready: true, Silence: Silence(err)}}})
-	if text := r.Illness(-1).Text(); !strings.Contains(text, "spec.cql.tls") {
-		t.Errorf("after the error %q, people read: %s", err, text)
+	r.Update(ring.Poll{At: now, Nodes: []ring.Node{{Pod: "a", Ready: true, Silence: Silence(err)}}})
+	if text := r.WhyUnhealthy(-1).Text(); !strings.Contains(text, "spec.cql.tls") {
+		t.Errorf("after the error %q, the message is: %s", err, text)
 	}
 }

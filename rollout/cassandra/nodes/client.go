@@ -1,5 +1,4 @@
-// Package nodes asks Cassandra nodes over CQL what they know of themselves and of the others. It
-// is the only one that knows the driver.
+// Package nodes queries Cassandra nodes over CQL for their view of the ring. No other package uses the driver.
 package nodes
 
 import (
@@ -14,43 +13,42 @@ import (
 )
 
 const (
-	// patience is how long a poll waits for a node. What comes later is part of the
-	// next one.
-	patience = 3 * time.Second
-	// parallel questions at a time, over all rings. A question to another continent takes over a
-	// second, and no node restarts unless all have answered within one poll.
+	// pollTimeout is how long a poll waits for a node. A later answer counts in the next poll.
+	pollTimeout = 3 * time.Second
+	// parallel limits concurrent queries across all rings. It is high because a query to another
+	// continent takes over a second, and a restart requires all nodes to answer within one poll.
 	parallel = 256
-	// idle connections are closed after this time.
-	idle = 2 * time.Minute
+	// idleTimeout is how long an unused connection stays open.
+	idleTimeout = 2 * time.Minute
 )
 
-// Target is a node to ask.
+// Target is a node to query.
 type Target struct {
-	// Pod of the node. Its successor is another one, with another address.
+	// Pod is the UID of the node's pod. A replacement pod is a different target.
 	Pod types.UID
 	IP  string
-	// Port for clients.
+	// Port is the CQL port.
 	Port int32
-	// Access is what the node asks of clients; nil for nothing.
+	// Access holds the credentials, or is nil if none are needed.
 	Access *Access
-	// Dialer replaces that of the Client, if it is set.
+	// Dialer, if set, overrides the Client's dialer.
 	Dialer Dialer
-	// Upgrading also reads the repairs, and reads the schema each time. Both tables can be large.
+	// Upgrading makes every poll also read the repairs and the schema. Both can be large.
 	Upgrading bool
-	// ManagementPort is that of a management API which was told to start Cassandra, or zero.
+	// ManagementPort is the port of a management API that was told to start Cassandra, or zero.
 	ManagementPort int32
 }
 
-// Access is what a node asks of clients.
+// Access holds the credentials and TLS settings for a node.
 type Access struct {
 	Username, Password string
 	// TLS is nil for plain text.
 	TLS *tls.Config
-	// Version changes whenever one of the others does.
+	// Version must change whenever another field changes.
 	Version string
 }
 
-// same tells whether a connection to one target serves another.
+// same reports whether a connection to t can be reused for other.
 func (t Target) same(other Target) bool {
 	version := func(a *Access) string {
 		if a == nil {
@@ -61,20 +59,19 @@ func (t Target) same(other Target) bool {
 	return t.Pod == other.Pod && t.IP == other.IP && t.Port == other.Port && t.Upgrading == other.Upgrading && version(t.Access) == version(other.Access)
 }
 
-// Answer is the newest one of a node.
+// Answer is the latest result of polling a node.
 type Answer struct {
-	// Answer that it gave, nil if it never has.
+	// Answer is the last successful answer, or nil.
 	*ring.Answer
-	// At is when it was asked for that.
+	// At is when the query for that answer began.
 	At time.Time
-	// Err says why there is no newer one; nil while it may still come.
+	// Err is the error of the last completed query.
 	Err error
-	// Stopped is for how long its management API has reported that there is no process.
+	// Stopped is how long the management API has reported that Cassandra is not running.
 	Stopped time.Duration
 }
 
-// Client asks nodes, over one connection each that it keeps. Its methods may be called
-// from several goroutines.
+// Client queries nodes and keeps one connection to each. It is safe for concurrent use.
 type Client struct {
 	open   func(Target) (connection, error)
 	dialer Dialer
@@ -82,19 +79,19 @@ type Client struct {
 
 	mutex sync.Mutex
 	nodes map[types.UID]*node
-	// rest drops what is idle when nobody asks any more.
-	rest *time.Timer
+	// cleanup closes idle connections after the last call to Ask.
+	cleanup *time.Timer
 }
 
-// connection to one node.
+// connection is a connection to one node.
 type connection interface {
-	ask(ctx context.Context) (*ring.Answer, error)
+	query(ctx context.Context) (*ring.Answer, error)
 	// probe may be called at the same time as any method.
 	probe(ctx context.Context, token string) (answered bool)
 	close()
 }
 
-// New makes a Client.
+// New returns a Client that connects through dialer.
 func New(dialer Dialer) *Client {
 	c := newClient(func(target Target) (connection, error) { return connect(dialer, target) })
 	c.dialer = dialer
@@ -105,27 +102,26 @@ func newClient(open func(Target) (connection, error)) *Client {
 	return &Client{open: open, slots: make(chan struct{}, parallel), nodes: map[types.UID]*node{}}
 }
 
-// node is what the client keeps of one.
+// node is the Client's state for one pod.
 type node struct {
 	target     Target
-	connection connection // of the goroutine that asks, while there is one; nil without one
-	// asking is closed when the question that is under way has ended; nil without one.
-	asking chan struct{}
+	connection connection // may be nil; owned by the running query, if any
+	// done is closed when the running query ends. It is nil between queries.
+	done   chan struct{}
 	answer Answer
 	used   time.Time
-	// stoppedAt is the first of the latest questions that all found no process.
+	// stoppedAt is when queries began to find Cassandra stopped, or zero.
 	stoppedAt time.Time
 }
 
-// Ask all nodes at the same time and return their newest answers. It waits for each no
-// longer than a few seconds from its turn. A node that takes longer is slow and not silent: its answer
-// is there the next time.
+// Ask queries the targets concurrently and returns their latest answers. It waits a few seconds for
+// each. A slower query keeps running, and the next call returns its answer.
 func (c *Client) Ask(ctx context.Context, targets []Target) map[types.UID]Answer {
 	asked := make([]<-chan struct{}, len(targets))
 	for i, target := range targets {
 		asked[i] = c.begin(context.WithoutCancel(ctx), target) // A late answer counts the next time.
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience*time.Duration(1+(len(targets)-1)/parallel))
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout*time.Duration(1+(len(targets)-1)/parallel))
 	defer cancel()
 	for _, ended := range asked {
 		select {
@@ -142,10 +138,10 @@ func (c *Client) Ask(ctx context.Context, targets []Target) map[types.UID]Answer
 		}
 	}
 	c.drop()
-	if c.rest != nil {
-		c.rest.Stop()
+	if c.cleanup != nil {
+		c.cleanup.Stop()
 	}
-	c.rest = time.AfterFunc(idle+time.Second, func() {
+	c.cleanup = time.AfterFunc(idleTimeout+time.Second, func() {
 		c.mutex.Lock()
 		defer c.mutex.Unlock()
 		c.drop()
@@ -153,7 +149,7 @@ func (c *Client) Ask(ctx context.Context, targets []Target) map[types.UID]Answer
 	return out
 }
 
-// begin to ask a node, unless somebody does already. The channel is closed at the end.
+// begin starts a query unless one is running. The returned channel is closed when the query ends.
 func (c *Client) begin(ctx context.Context, target Target) <-chan struct{} {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -163,27 +159,27 @@ func (c *Client) begin(ctx context.Context, target Target) <-chan struct{} {
 		c.nodes[target.Pod] = n
 	}
 	n.used = time.Now()
-	if n.asking != nil {
-		return n.asking
+	if n.done != nil {
+		return n.done
 	}
 	if !n.target.same(target) {
 		n.close()
 		n.target = target
 	}
-	n.asking = make(chan struct{})
-	go c.ask(ctx, n, target, n.connection)
-	return n.asking
+	n.done = make(chan struct{})
+	go c.query(ctx, n, target, n.connection)
+	return n.done
 }
 
-// ask a node once. It owns the connection until it has ended.
-func (c *Client) ask(ctx context.Context, n *node, target Target, open connection) {
+// query queries a node once. It owns the connection until it returns.
+func (c *Client) query(ctx context.Context, n *node, target Target, open connection) {
 	c.slots <- struct{}{}
 	// A slow node must not keep others waiting.
 	free := sync.OnceFunc(func() { <-c.slots })
-	defer time.AfterFunc(patience, free).Stop()
+	defer time.AfterFunc(pollTimeout, free).Stop()
 	defer free()
 
-	ctx, cancel := context.WithTimeout(ctx, slowest)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	at := time.Now()
 	var answer *ring.Answer
@@ -192,7 +188,7 @@ func (c *Client) ask(ctx context.Context, n *node, target Target, open connectio
 		open, err = c.open(target)
 	}
 	if err == nil {
-		answer, err = open.ask(ctx)
+		answer, err = open.query(ctx)
 	}
 	isStopped := err != nil && target.ManagementPort > 0 && hasNoProcess(ctx, c.dialer, target)
 
@@ -210,24 +206,23 @@ func (c *Client) ask(ctx context.Context, n *node, target Target, open connectio
 	} else {
 		n.answer.Answer, n.answer.At = answer, at
 	}
-	close(n.asking)
-	n.asking = nil
+	close(n.done)
+	n.done = nil
 }
 
-// drop the connections to nodes that nobody has asked for a while.
+// drop closes idle connections. The caller must hold c.mutex.
 func (c *Client) drop() {
 	for pod, n := range c.nodes {
-		if n.asking == nil && time.Since(n.used) > idle {
+		if n.done == nil && time.Since(n.used) > idleTimeout {
 			n.close()
 			delete(c.nodes, pod)
 		}
 	}
 }
 
-// close the connection, if there is one.
 func (n *node) close() {
 	if n.connection != nil {
-		// The driver can block in this after a network cut, and callers hold the mutex of all rings.
+		// Closing can block after a network cut, and the caller holds a mutex that all rings share.
 		go n.connection.close()
 		n.connection = nil
 	}

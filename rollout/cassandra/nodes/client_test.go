@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// fake is a node that takes its time.
+// fake is a connection with configurable delays.
 type fake struct {
 	takes  time.Duration
 	err    error
@@ -24,7 +24,7 @@ type fake struct {
 	closing time.Duration
 }
 
-func (f *fake) ask(ctx context.Context) (*ring.Answer, error) {
+func (f *fake) query(ctx context.Context) (*ring.Answer, error) {
 	select {
 	case <-time.After(f.takes):
 		return &ring.Answer{HostID: "a"}, f.err
@@ -34,7 +34,7 @@ func (f *fake) ask(ctx context.Context) (*ring.Answer, error) {
 }
 
 func (f *fake) probe(ctx context.Context, _ string) bool {
-	_, err := f.ask(ctx)
+	_, err := f.query(ctx)
 	return err == nil
 }
 
@@ -43,7 +43,7 @@ func (f *fake) close() {
 	time.Sleep(f.closing)
 }
 
-// clientOf asks fakes by the address of the target.
+// clientOf returns a Client that connects to the fakes, which are keyed by IP address.
 func clientOf(nodes map[string]*fake) *Client {
 	return newClient(func(target Target) (connection, error) {
 		f := nodes[target.IP]
@@ -55,7 +55,7 @@ func clientOf(nodes map[string]*fake) *Client {
 	})
 }
 
-// TestSlowNode: its answer counts in the next poll, and the others do not wait for it.
+// TestSlowNode checks that a poll does not wait for a slow node, and that the next poll returns its answer.
 func TestSlowNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := &fake{takes: 8 * time.Second}
@@ -63,8 +63,8 @@ func TestSlowNode(t *testing.T) {
 		targets := []Target{{Pod: "a", IP: "1"}, {Pod: "b", IP: "2"}, {Pod: "c", IP: "3"}}
 		began := time.Now()
 		answers := c.Ask(t.Context(), targets)
-		if took := time.Since(began); took != patience {
-			t.Errorf("the poll took %s, want %s", took, patience)
+		if took := time.Since(began); took != pollTimeout {
+			t.Errorf("the poll took %s, want %s", took, pollTimeout)
 		}
 		if a := answers["a"]; a.Answer == nil || a.Err != nil || !a.At.Equal(began) {
 			t.Errorf("the fast node: %+v", a)
@@ -81,16 +81,16 @@ func TestSlowNode(t *testing.T) {
 		if b := c.Ask(t.Context(), targets)["b"]; b.Answer == nil || !b.At.Equal(began) {
 			t.Errorf("the late answer: %+v", b)
 		}
-		time.Sleep(slowest)
+		time.Sleep(queryTimeout)
 		synctest.Wait()
 		if b := c.Ask(t.Context(), targets)["b"]; b.Answer == nil || !errors.Is(b.Err, context.DeadlineExceeded) || slow.closed.Load() != 1 {
-			t.Errorf("after a question without an answer: %+v, closed %d times", b, slow.closed.Load())
+			t.Errorf("after a query without an answer: %+v, closed %d times", b, slow.closed.Load())
 		}
-		time.Sleep(slowest)
+		time.Sleep(queryTimeout)
 	})
 }
 
-// TestManyAreSlow: they do not keep the others from being asked.
+// TestManyAreSlow checks that slow nodes do not use up all query slots.
 func TestManyAreSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, targets := map[string]*fake{}, []Target{}
@@ -112,36 +112,35 @@ func TestManyAreSlow(t *testing.T) {
 	})
 }
 
-// TestCloseHangs: a connection that does not close holds up no poll.
+// TestCloseHangs checks that a blocked close does not delay polls.
 func TestCloseHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clientOf(map[string]*fake{"1": {closing: time.Hour}, "2": {}})
 		began := time.Now()
 		c.Ask(t.Context(), []Target{{Pod: "a", IP: "1"}})
 		c.Ask(t.Context(), []Target{{Pod: "a", IP: "2"}})
-		if took := time.Since(began); took > patience {
+		if took := time.Since(began); took > pollTimeout {
 			t.Errorf("the polls took %s", took)
 		}
 		time.Sleep(2 * time.Hour)
 	})
 }
 
-// TestAtRest: connections do not outlive the last question for long, though nobody asks another.
-func TestAtRest(t *testing.T) {
+// TestIdle checks that idle connections are closed without another call to Ask.
+func TestIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &fake{}
 		c := clientOf(map[string]*fake{"1": node})
 		c.Ask(t.Context(), []Target{{Pod: "a", IP: "1"}})
-		time.Sleep(idle + 2*time.Second)
+		time.Sleep(idleTimeout + 2*time.Second)
 		synctest.Wait()
 		if node.closed.Load() != 1 || len(c.nodes) != 0 {
-			t.Errorf("after %s the connection was closed %d times, and %d nodes are known", idle, node.closed.Load(), len(c.nodes))
+			t.Errorf("after %s the connection was closed %d times, and %d nodes are known", idleTimeout, node.closed.Load(), len(c.nodes))
 		}
 	})
 }
 
-// TestConnections: one a node, for as long as it is asked, and a new one for other
-// credentials.
+// TestConnections checks that a connection is reused until it fails, becomes idle or needs new credentials.
 func TestConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &fake{}
@@ -166,7 +165,7 @@ func TestConnections(t *testing.T) {
 		node.err = nil
 		c.Ask(t.Context(), []Target{target})
 		expect(3, 2)
-		time.Sleep(idle + time.Second)
+		time.Sleep(idleTimeout + time.Second)
 		c.Ask(t.Context(), []Target{{Pod: "b", IP: "2"}})
 		expect(3, 3)
 	})

@@ -8,17 +8,16 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// longestWindow is what a max_hint_window counts as that cannot be read: Cassandra's own.
-const longestWindow = 3 * time.Hour
+// defaultHintWindow is Cassandra's default, used if max_hint_window cannot be parsed.
+const defaultHintWindow = 3 * time.Hour
 
-// answerOf turns rows into what the decisions rest on.
 func answerOf(r *rows) *ring.Answer {
 	a := &ring.Answer{
 		HostID: r.Local.HostID, Generation: int64(r.Local.Generation),
 		Datacenter: r.Local.Datacenter, Rack: r.Local.Rack, Version: r.Local.Version, Schema: r.Local.Schema,
-		// 5.0 has taken the name apart.
+		// Cassandra 5.0 renamed this setting.
 		Authenticator: cmp.Or(r.Settings["authenticator"], r.Settings["authenticator.class_name"]),
-		MaxHintWindow: longestWindow,
+		MaxHintWindow: defaultHintWindow,
 	}
 	if p := r.Local.Partitioner; strings.HasSuffix(p, ".Murmur3Partitioner") || strings.HasSuffix(p, ".RandomPartitioner") {
 		a.Tokens = r.Local.Tokens
@@ -54,8 +53,8 @@ func answerOf(r *rows) *ring.Answer {
 	return a
 }
 
-// duration reads one as cassandra.yaml has it: a whole number with a unit, or
-// milliseconds without one.
+// duration parses a duration in the format of cassandra.yaml: an integer with a unit, which defaults to
+// milliseconds.
 func duration(text string) (time.Duration, bool) {
 	if days, ok := strings.CutSuffix(text, "d"); ok {
 		d, err := time.ParseDuration(days + "h")

@@ -8,9 +8,8 @@ import (
 	"strconv"
 )
 
-// hasNoProcess reports whether the management API of cass-operator's images says that Cassandra does
-// not run. That API is the main process of the container, so Kubernetes does not notice. Any other
-// answer, or none, proves nothing.
+// hasNoProcess reports whether cass-operator's management API confirms that Cassandra is not running. Kubernetes
+// cannot detect that, because the API is the container's main process. Any error yields false.
 func hasNoProcess(ctx context.Context, dialer Dialer, target Target) bool {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -19,7 +18,7 @@ func hasNoProcess(ctx context.Context, dialer Dialer, target Target) bool {
 	if err != nil {
 		return false
 	}
-	// A transport follows no redirect.
+	// Unlike a Client, a Transport does not follow redirects.
 	response, err := (&http.Transport{DialContext: cmp.Or(target.Dialer, dialer).DialContext, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return false

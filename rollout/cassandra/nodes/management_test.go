@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A process counts as stopped from the second answer in a row that says so, and on no other evidence.
+// TestStopped checks that Cassandra counts as stopped only after two consecutive 204 responses.
 func TestStopped(t *testing.T) {
 	var status atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

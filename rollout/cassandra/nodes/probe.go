@@ -18,7 +18,7 @@ const probeQuery = "SELECT session_id FROM system_traces.sessions WHERE token(se
 // Probe sends probes over the connections that Ask has opened. It returns those that their
 // coordinators have served or refused within a few seconds.
 func (c *Client) Probe(ctx context.Context, probes []ring.Probe) (answered []ring.Probe) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	var group sync.WaitGroup
 	isAnswered := make([]bool, len(probes))
@@ -40,7 +40,7 @@ func (c *Client) Probe(ctx context.Context, probes []ring.Probe) (answered []rin
 }
 
 // probe reads a token from all its replicas, and reports whether the node has served or refused the read.
-func (c *conversation) probe(ctx context.Context, token string) bool {
+func (c *cqlConnection) probe(ctx context.Context, token string) bool {
 	number, ok := new(big.Int).SetString(token, 10)
 	if !ok {
 		return true // The node would refuse it.

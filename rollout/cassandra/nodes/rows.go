@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// rows are what a node says about itself and the others, table by table.
+// rows holds the contents of a node's system tables.
 type rows struct {
 	Local     local
 	Gossip    []gossip
@@ -40,14 +40,13 @@ type gossip struct {
 	HostID, Datacenter, Rack, Status, Version, Schema, Formats string
 }
 
-// inbound is a row of system_views.internode_inbound: what came from an address.
+// inbound is a row of system_views.internode_inbound, which counts messages from a peer.
 type inbound struct {
 	Address  net.IP
 	Received int64
 }
 
-// outbound is a row of system_views.internode_outbound: what went to an address, or
-// was to go.
+// outbound is a row of system_views.internode_outbound, which counts messages to a peer.
 type outbound struct {
 	Address                           net.IP
 	Sent, Pending, Attempts, Connects int64
@@ -74,13 +73,11 @@ type setting struct{ name, value string }
 // Views are the tables of system_views that Weir reads. It needs the last two only for upgrades.
 var Views = []string{"gossip_info", "internode_inbound", "internode_outbound", "pending_hints", "streaming", "settings", "repairs", "repair_participates"}
 
-// settingNames are the settings that decisions rest on. A version leaves out those that
-// it does not know.
+// settingNames are the settings that Weir reads. Not every Cassandra version has all of them.
 var settingNames = []string{"authenticator", "authenticator.class_name", "max_hint_window"}
 
-// ask reads all tables, one after another: a node that has just started needs its time
-// for each of them.
-func ask(ctx context.Context, session *gocql.Session) (rows, error) {
+// readRows reads the tables sequentially, because each read is slow on a node that has just started.
+func readRows(ctx context.Context, session *gocql.Session) (rows, error) {
 	r := rows{Settings: map[string]string{}}
 	self, err := read(ctx, session, "system.local", "host_id, data_center, rack, release_version, schema_version, gossip_generation, partitioner, tokens",
 		func(l *local) []any {
@@ -94,7 +91,7 @@ func ask(ctx context.Context, session *gocql.Session) (rows, error) {
 	}
 	r.Local = self[0]
 	if ring.IsTooOld(r.Local.Version) {
-		return r, nil // It lacks some of the tables, and its version is all that has to be said.
+		return r, nil // Old versions lack some tables, and the version is enough to report that.
 	}
 	if r.Gossip, err = read(ctx, session, "system_views.gossip_info",
 		`address, generation, host_id, dc, rack, status_with_port, release_version, "schema", sstable_versions`,
@@ -134,8 +131,8 @@ func ask(ctx context.Context, session *gocql.Session) (rows, error) {
 	return r, err
 }
 
-// read the columns of a table. fields says where those of a row go. With keys it reads
-// only the rows of these names.
+// read selects columns from a table. fields returns the scan destinations for a row. If keys are given,
+// only rows with those names are read.
 func read[T any](ctx context.Context, session *gocql.Session, table, columns string, fields func(*T) []any, keys ...string) ([]T, error) {
 	query := session.Query("SELECT " + columns + " FROM " + table)
 	if len(keys) > 0 {
@@ -149,7 +146,7 @@ func read[T any](ctx context.Context, session *gocql.Session, table, columns str
 	return out, nil
 }
 
-// maxRows bounds the rows of one query, whose pages may never end.
+// maxRows limits the rows of one query, in case a node returns pages forever.
 const maxRows = 1_000_000
 
 // scanRows collects rows until scan returns false.

@@ -18,10 +18,9 @@ import (
 )
 
 var (
-	// capture asks a real node, such as -capture 5.0-restarted=127.0.0.1, for what the
-	// tests read.
+	// capture records test data from a real node, for example -capture 5.0-restarted=127.0.0.1.
 	capture = flag.String("capture", "", "NAME=IP of a real node whose rows testdata/NAME.rows.json is to have")
-	update  = flag.Bool("update", false, "write what is made of the rows anew")
+	update  = flag.Bool("update", false, "rewrite the golden files")
 )
 
 func TestMain(m *testing.M) {
@@ -42,7 +41,7 @@ func captureRows(from string) error {
 		return err
 	}
 	defer open.close()
-	r, err := ask(context.Background(), open.(*conversation).session)
+	r, err := readRows(context.Background(), open.(*cqlConnection).session)
 	if err != nil {
 		return err
 	}
@@ -70,8 +69,8 @@ func readGolden[T any](t *testing.T, name string) T {
 	return v
 }
 
-// TestRealRows: what is made of the rows of real nodes. The files say which version they
-// are of, and what had happened to the ring.
+// TestRealRows checks answerOf against rows captured from real nodes. Each file is named after the
+// Cassandra version and the state of the ring.
 func TestRealRows(t *testing.T) {
 	for _, name := range []string{"4.1", "5.0-down", "5.0-moved"} {
 		t.Run(name, func(t *testing.T) {

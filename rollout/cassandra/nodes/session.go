@@ -19,7 +19,7 @@ type Dialer interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// pinned always dials one node, whatever address the driver heard of.
+// pinned always dials the same node, regardless of the address that the driver requests.
 type pinned struct {
 	dialer  Dialer
 	address string
@@ -27,7 +27,7 @@ type pinned struct {
 	tls *tls.Config
 }
 
-// DialHost has its own time limit. The driver sets none for a foreign dialer, or for a TLS handshake.
+// DialHost dials with a timeout, because the driver sets none for a custom dialer or a TLS handshake.
 func (p *pinned) DialHost(ctx context.Context, _ *gocql.HostInfo) (*gocql.DialedHost, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -38,8 +38,8 @@ func (p *pinned) DialHost(ctx context.Context, _ *gocql.HostInfo) (*gocql.Dialed
 	return gocql.WrapTLS(ctx, conn, p.address, p.tls) //nolint:wrapcheck // likewise
 }
 
-// connect to one node. A driver is made to find all nodes of a ring and to move between
-// them; here each answer must come from the node that was asked.
+// connect opens a session to one node. It disables the driver's discovery and failover, because every
+// answer must come from that node.
 func connect(dialer Dialer, target Target) (connection, error) {
 	config := gocql.NewCluster(target.IP)
 	config.Port = int(target.Port)
@@ -56,7 +56,7 @@ func connect(dialer Dialer, target Target) (connection, error) {
 	config.ProtoVersion = 4
 	config.Consistency = gocql.One
 	config.ConnectTimeout = connectTimeout
-	config.Timeout = slowest
+	config.Timeout = queryTimeout
 	config.Logger = silent{}
 	if c := target.Access; c != nil {
 		if c.Username != "" {
@@ -68,21 +68,21 @@ func connect(dialer Dialer, target Target) (connection, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect: %w", refused(err))
 	}
-	return &conversation{session: session, upgrading: target.Upgrading}, nil
+	return &cqlConnection{session: session, upgrading: target.Upgrading}, nil
 }
 
-// conversation is a connection by CQL.
-type conversation struct {
+// cqlConnection implements connection with the CQL driver.
+type cqlConnection struct {
 	session   *gocql.Session
 	upgrading bool
-	// tables were read at tablesAt, when the node had the schema version schema.
+	// tables is cached. tablesAt and schema are the time and schema version of that read.
 	tables   *ring.Tables
 	tablesAt time.Time
 	schema   string
 }
 
-func (c *conversation) ask(ctx context.Context) (*ring.Answer, error) {
-	r, err := ask(ctx, c.session)
+func (c *cqlConnection) query(ctx context.Context) (*ring.Answer, error) {
+	r, err := readRows(ctx, c.session)
 	if err != nil {
 		return nil, refused(err)
 	}
@@ -90,7 +90,7 @@ func (c *conversation) ask(ctx context.Context) (*ring.Answer, error) {
 	if ring.IsTooOld(answer.Version) {
 		return answer, nil
 	}
-	if c.upgrading || c.schema != answer.Schema || time.Since(c.tablesAt) > tablesLast || len(c.tables.Bare) > 0 {
+	if c.upgrading || c.schema != answer.Schema || time.Since(c.tablesAt) > tablesTTL || len(c.tables.Bare) > 0 {
 		if c.tables, err = readTables(ctx, c.session); err != nil {
 			return nil, refused(err)
 		}
@@ -105,21 +105,21 @@ func (c *conversation) ask(ctx context.Context) (*ring.Answer, error) {
 	return answer, nil
 }
 
-func (c *conversation) close() { c.session.Close() }
+func (c *cqlConnection) close() { c.session.Close() }
 
 const (
-	// tablesLast is how long a healthy schema with an unchanged version is not read again.
-	tablesLast = 5 * time.Minute
+	// tablesTTL is how long a healthy schema is cached while its version is unchanged.
+	tablesTTL = 5 * time.Minute
 	// dialTimeout covers TCP, a tunnel to another region and TLS.
 	dialTimeout = 10 * time.Second
-	// connectTimeout covers the greeting in CQL.
+	// connectTimeout covers the CQL handshake.
 	connectTimeout = 3 * time.Second
-	// slowest is how long a node may take for one answer before the connection is given
-	// up. Right after its start it looks up a name for each address that it knows.
-	slowest = 30 * time.Second
+	// queryTimeout is how long a node may take to answer before its connection is closed. A node that
+	// has just started is slow, because it does a reverse lookup for each peer.
+	queryTimeout = 30 * time.Second
 )
 
-// silent drops what the driver has to say: each failure is an error, too.
+// silent discards the driver's log. The driver also returns each failure as an error.
 type silent struct{}
 
 func (silent) Error(string, ...gocql.LogField)   {}

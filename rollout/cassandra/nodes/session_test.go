@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/rollout/region"
 )
 
-// TestDialEnds: neither dropped packets nor a peer that never finishes TLS hold up the next question.
+// TestDialEnds checks that connect times out if packets are dropped or the TLS handshake hangs.
 func TestDialEnds(t *testing.T) {
 	for name, dial := range map[string]region.DialFunc{
 		"Dropped":     func(ctx context.Context, _, _ string) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() },
