@@ -15,7 +15,7 @@ import (
 // The lengths that the API allows for a ReleaseChange.
 const maxChange, maxChangeRef = 512, 256
 
-// changeOf tells people how the template of a StatefulSet differs from its old pods.
+// changeOf describes how the template of a StatefulSet differs from its old pods.
 func changeOf(set *appsv1.StatefulSet, pods []corev1.Pod) v1alpha1.ReleaseChange {
 	change := v1alpha1.ReleaseChange{ChangeRef: words.Clip(set.Annotations[v1alpha1.ChangeRefAnnotation], maxChangeRef)}
 	old := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision })
@@ -29,9 +29,9 @@ func changeOf(set *appsv1.StatefulSet, pods []corev1.Pod) v1alpha1.ReleaseChange
 	return change
 }
 
-// templateOf returns a template with the values that a pod has for its containers, variables,
-// annotations and labels. What the pod has beyond those is left out: a sidecar or a variable
-// that admission has injected would look as if the template removed it.
+// templateOf returns a copy of declared with the pod's values for its containers, variables, annotations
+// and labels. It omits anything that only the pod has, so that an injected sidecar or variable does not
+// appear as removed.
 func templateOf(pod *corev1.Pod, declared *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 	t := declared.DeepCopy()
 	t.Annotations, t.Labels = valuesOf(pod.Annotations, t.Annotations), valuesOf(pod.Labels, t.Labels)
@@ -58,7 +58,7 @@ func templateOf(pod *corev1.Pod, declared *corev1.PodTemplateSpec) *corev1.PodTe
 	return t
 }
 
-// valuesOf returns the entries of a map whose keys another has.
+// valuesOf returns a copy of from, restricted to the keys in keys.
 func valuesOf[M ~map[K]V, K comparable, V any](from, keys M) M {
 	found := maps.Clone(from)
 	maps.DeleteFunc(found, func(key K, _ V) bool { _, ok := keys[key]; return !ok })

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// An injected sidecar is no change, and a long annotation must not make the status invalid.
+// TestChangeOf checks that an injected sidecar is ignored and a long annotation is truncated.
 func TestChangeOf(t *testing.T) {
 	set := &appsv1.StatefulSet{Status: appsv1.StatefulSetStatus{UpdateRevision: "new"}}
 	set.Annotations = map[string]string{v1alpha1.ChangeRefAnnotation: strings.Repeat("x", 1000)}
@@ -21,7 +21,7 @@ func TestChangeOf(t *testing.T) {
 	}
 }
 
-// Settings are named, but not those that admission has added to the pods.
+// TestChangeOfSettings checks that changed settings are listed, except for those injected at admission.
 func TestChangeOfSettings(t *testing.T) {
 	pod := corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{
 		{Name: "db", Image: "cassandra:5", Env: []corev1.EnvVar{{Name: "HEAP", Value: "4G"}, {Name: "INJECTED"}}},

@@ -21,12 +21,12 @@ type Regions interface {
 type Client struct {
 	// Regions is required for datacenters with a clusterRef.
 	Regions Regions
-	home    fence.Client
+	local   fence.Client
 }
 
-// New makes a Client. live and writer are for the cluster that holds the CassandraRollouts.
+// New returns a Client. live and writer are for the cluster that has the CassandraRollouts.
 func New(live client.Reader, writer client.Client) *Client {
-	return &Client{home: fence.Client{Live: live, Writer: writer}}
+	return &Client{local: fence.Client{Live: live, Writer: writer}}
 }
 
 // cluster is one of the Kubernetes clusters of a ring.
@@ -35,19 +35,20 @@ type cluster struct {
 	name   string
 	remote *region.Cluster
 	live   client.Reader
-	// fence writes to this cluster. Each write is confirmed at home, where the record is.
-	fence, home fence.Client
+	// fence writes to this cluster. local confirms each write against the CassandraRollout in Weir's own
+	// cluster.
+	fence, local fence.Client
 }
 
 func (c *Client) cluster(ctx context.Context, owner *v1alpha1.CassandraRollout, name string) (*cluster, error) {
 	if name == "" {
-		return &cluster{live: c.home.Live, fence: c.home, home: c.home}, nil
+		return &cluster{live: c.local.Live, fence: c.local, local: c.local}, nil
 	}
 	remote, err := c.Regions.Connect(ctx, name, owner.Namespace)
 	if err != nil {
 		return nil, err //nolint:wrapcheck // it names the RemoteCluster and the remedy
 	}
-	return &cluster{name: name, remote: remote, live: remote, fence: fence.Client{Live: remote, Writer: remote}, home: c.home}, nil
+	return &cluster{name: name, remote: remote, live: remote, fence: fence.Client{Live: remote, Writer: remote}, local: c.local}, nil
 }
 
 // RemoteClusters returns the names of the RemoteClusters that a ring uses.

@@ -1,6 +1,5 @@
-// Package sets reads the StatefulSets and pods of a Cassandra ring, and writes them for
-// the decisions about it.
+// Package sets reads the StatefulSets and pods of a Cassandra ring, and performs effects on them.
 //
-// Every read is live: a ring has few objects, and they matter most while they change. Every
-// write is fenced by the record of the CassandraRollout, as package fence has it.
+// Every read is live, because a ring has few objects and they matter most while they change. Every write
+// is fenced by the status of the CassandraRollout; see package fence.
 package sets

@@ -17,20 +17,18 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// performers are the effects on StatefulSets and pods; see decide.EffectKind for what must
-// be true before each.
+// performers implements the effects on StatefulSets and pods. See decide.EffectKind for their preconditions.
 var performers = map[decide.EffectKind]func(*cluster, context.Context, *v1alpha1.CassandraRollout, decide.Effect) error{
 	decide.EffectHold:        (*cluster).hold,
-	decide.EffectSealPod:     (*cluster).sealPod,
+	decide.EffectFencePod:    (*cluster).fencePod,
 	decide.EffectRelease:     (*cluster).release,
 	decide.EffectDeletePod:   (*cluster).deletePod,
 	decide.EffectSetRevision: (*cluster).setRevision,
 	decide.EffectFree:        (*cluster).free,
 }
 
-// Apply performs one effect for the owner, which has to be as it was recorded. The error is
-// a fence.ErrPrecondition or fence.ErrFenced, with nothing written; or a conflict or another
-// error of the API server. An effect may be repeated.
+// Apply performs one effect and is idempotent. owner must have the recorded status. Apply returns
+// fence.ErrPrecondition or fence.ErrFenced if it declined to write, or an error from the API server.
 func (c *Client) Apply(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	perform, ok := performers[effect.Kind]
 	if !ok {
@@ -53,8 +51,7 @@ func (c *cluster) hold(ctx context.Context, owner *v1alpha1.CassandraRollout, ef
 	}
 	after := set.DeepCopy()
 	if partitionOf(set) < effect.Partition {
-		// Whoever lowered it may have changed the template in the same breath, and what is
-		// allowed was for the old one.
+		// The write that lowered the partition may also have changed the template, so hold all pods.
 		setPartition(after, decide.Held)
 	}
 	if after.Labels == nil {
@@ -64,7 +61,7 @@ func (c *cluster) hold(ctx context.Context, owner *v1alpha1.CassandraRollout, ef
 	return c.patch(ctx, owner, set, after)
 }
 
-func (c *cluster) sealPod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
+func (c *cluster) fencePod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	pod, err := c.pod(ctx, owner, effect)
 	if err != nil {
 		return err
@@ -130,7 +127,7 @@ func (c *cluster) deletePod(ctx context.Context, owner *v1alpha1.CassandraRollou
 	return c.fence.Delete(ctx, c.confirm(owner), pod, metav1.DeletePropagationBackground)
 }
 
-// nextRevision is what the controller gives to the next pod with an ordinal.
+// nextRevision returns the revision that a new pod with the given ordinal would get.
 func nextRevision(set *appsv1.StatefulSet, ordinal int32) string {
 	if ordinal-firstOf(set) < partitionOf(set) {
 		return set.Status.CurrentRevision
@@ -162,8 +159,7 @@ func (c *cluster) setRevision(ctx context.Context, owner *v1alpha1.CassandraRoll
 	return c.fence.PatchStatus(ctx, c.confirm(owner), set, after)
 }
 
-// free leaves a StatefulSet to its controller. Pods with an older template stay held, since
-// all of them would restart.
+// free stops managing a StatefulSet. It keeps the partition if any pods are old, because they would all restart.
 func (c *cluster) free(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error {
 	if owner.DeletionTimestamp == nil {
 		return fence.Unmet("the CassandraRollout is not being deleted")
@@ -178,12 +174,12 @@ func (c *cluster) free(ctx context.Context, owner *v1alpha1.CassandraRollout, ef
 	}
 	after := set.DeepCopy()
 	delete(after.Labels, v1alpha1.RolloutLabel)
-	whole := observed(set)
+	allUpdated := observed(set)
 	for i := range pods {
-		whole = whole && pods[i].Labels[appsv1.StatefulSetRevisionLabel] == set.Status.UpdateRevision
+		allUpdated = allUpdated && pods[i].Labels[appsv1.StatefulSetRevisionLabel] == set.Status.UpdateRevision
 	}
-	if whole && rolls(set) {
-		// A CassandraRollout that got another name is two for a moment.
+	if allUpdated && rolls(set) {
+		// While a user renames a CassandraRollout, both objects exist. Keep the hold for the new one.
 		switch awaited, err := c.isAwaited(ctx, owner, set); {
 		case err != nil:
 			return err
@@ -197,7 +193,7 @@ func (c *cluster) free(ctx context.Context, owner *v1alpha1.CassandraRollout, ef
 // isAwaited reports whether another CassandraRollout is about to hold a StatefulSet.
 func (c *cluster) isAwaited(ctx context.Context, owner *v1alpha1.CassandraRollout, set *appsv1.StatefulSet) (bool, error) {
 	list := &v1alpha1.CassandraRolloutList{}
-	if err := c.home.Live.List(ctx, list, client.InNamespace(owner.Namespace)); err != nil {
+	if err := c.local.Live.List(ctx, list, client.InNamespace(owner.Namespace)); err != nil {
 		return false, fmt.Errorf("cannot list the CassandraRollouts of namespace %s: %w", owner.Namespace, err)
 	}
 	for i := range list.Items {
@@ -230,7 +226,8 @@ func (c *cluster) writable(ctx context.Context, owner *v1alpha1.CassandraRollout
 	return set, fence.Check(set, owner.Status.Record.Seq)
 }
 
-// rolling is writable for what may take a pod down: a partition has to hold all others.
+// rolling is like writable, but also requires the RollingUpdate strategy. An effect that takes a pod
+// down needs a partition to hold the other pods.
 func (c *cluster) rolling(ctx context.Context, owner *v1alpha1.CassandraRollout, name string) (*appsv1.StatefulSet, error) {
 	set, err := c.writable(ctx, owner, name)
 	if err == nil && !rolls(set) {
@@ -239,7 +236,7 @@ func (c *cluster) rolling(ctx context.Context, owner *v1alpha1.CassandraRollout,
 	return set, err
 }
 
-// pod reads the pod of an effect, if it is still that one.
+// pod reads the pod of an effect. It fails if the pod is terminating, replaced or fenced.
 func (c *cluster) pod(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) (*corev1.Pod, error) {
 	pod := &corev1.Pod{}
 	if err := c.live.Get(ctx, client.ObjectKey{Namespace: owner.Namespace, Name: effect.Pod}, pod); err != nil {
@@ -254,12 +251,12 @@ func (c *cluster) pod(ctx context.Context, owner *v1alpha1.CassandraRollout, eff
 // observed reports whether the controller has acted on the newest generation.
 func observed(set *appsv1.StatefulSet) bool { return set.Status.ObservedGeneration == set.Generation }
 
-// confirm that the owner's record is still the newest.
+// confirm returns a check that owner's status is still current.
 func (c *cluster) confirm(owner *v1alpha1.CassandraRollout) fence.Confirmation {
-	return func(ctx context.Context) error { return c.home.Confirm(ctx, owner) }
+	return func(ctx context.Context) error { return c.local.Confirm(ctx, owner) }
 }
 
-// patch writes a StatefulSet with the stamp, unless it has all of that.
+// patch writes a StatefulSet with the fencing token, unless nothing would change.
 func (c *cluster) patch(ctx context.Context, owner *v1alpha1.CassandraRollout, before, after *appsv1.StatefulSet) error {
 	fence.Stamp(after, owner.Status.Record.Seq)
 	if partitionOf(before) == partitionOf(after) && fence.StampOf(before) == fence.StampOf(after) &&
@@ -269,7 +266,6 @@ func (c *cluster) patch(ctx context.Context, owner *v1alpha1.CassandraRollout, b
 	return c.fence.Patch(ctx, c.confirm(owner), before, after)
 }
 
-// setPartition leaves the rest of the strategy as it is.
 func setPartition(set *appsv1.StatefulSet, at int32) {
 	if set.Spec.UpdateStrategy.RollingUpdate == nil {
 		set.Spec.UpdateStrategy.RollingUpdate = &appsv1.RollingUpdateStatefulSetStrategy{}

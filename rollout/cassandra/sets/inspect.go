@@ -16,15 +16,15 @@ import (
 // grantAccess is the remedy for missing rights in another cluster.
 const grantAccess = "Install Weir's chart in that cluster with cassandra.remoteAccess=true and this namespace in cassandra.remoteNamespaces, and use the token of the ServiceAccount that this adds."
 
-// Inspection is what only the checks need to know.
+// Inspection holds the extra state that package check needs.
 type Inspection struct {
-	// Budgets in the cluster of each datacenter.
+	// Budgets maps each datacenter to the PodDisruptionBudgets in its cluster.
 	Budgets map[string][]policyv1.PodDisruptionBudget
-	// Problems that would stop a release, each with its remedy.
+	// Problems would stop a release. Each includes its remedy.
 	Problems []string
 }
 
-// Inspect looks at each datacenter that has StatefulSets.
+// Inspect reads the budgets and tests Weir's permissions in each datacenter that has StatefulSets.
 func (c *Client) Inspect(ctx context.Context, owner *v1alpha1.CassandraRollout, facts Facts) Inspection {
 	out := Inspection{Budgets: map[string][]policyv1.PodDisruptionBudget{}}
 	for _, set := range facts.StatefulSets {
@@ -47,8 +47,8 @@ func (c *Client) Inspect(ctx context.Context, owner *v1alpha1.CassandraRollout, 
 	return out
 }
 
-// refusesRelease lowers the partition in a dry run. If the hold policy does not know Weir's user,
-// it silently undoes that, and a release would wait forever.
+// refusesRelease reports whether a dry run fails to lower the partition. A hold policy that does not
+// know Weir's user silently undoes that write, and a release would wait forever.
 func (c *cluster) refusesRelease(ctx context.Context, set StatefulSet) bool {
 	const lower = decide.Held - 1
 	tried := set.DeepCopy()

@@ -25,15 +25,15 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Facts are what was read of a ring.
+// Facts is the observed Kubernetes state of a ring.
 type Facts struct {
-	// Sets in the order of the spec, those of a datacenter by name.
+	// Sets are ordered by their datacenter's position in the spec, then by name.
 	Sets []decide.Set
-	// Members are the pods that the sets ought to have, in a stable order.
+	// Members are the expected pods, in a stable order.
 	Members []Member
-	// Problems that keep nodes from restarting.
+	// Problems prevent restarts.
 	Problems []decide.Problem
-	// StatefulSets as they were read.
+	// StatefulSets are the API objects behind Sets.
 	StatefulSets []StatefulSet
 }
 
@@ -43,10 +43,10 @@ type StatefulSet struct {
 	*appsv1.StatefulSet
 }
 
-// Member is the place of one node.
+// Member is a pod that a StatefulSet should have.
 type Member struct {
 	Datacenter, Name string
-	// Pod is nil while there is none.
+	// Pod is nil if the pod does not exist.
 	Pod *corev1.Pod
 	// Cordoned is true if its machine takes no new pods.
 	Cordoned bool
@@ -54,8 +54,8 @@ type Member struct {
 	Tunnel region.DialFunc
 }
 
-// remoteTimeout limits all reads from one other cluster, so that a pass has time left to hold the
-// StatefulSets of the rest.
+// remoteTimeout limits the total time to read one remote cluster, so that a reconcile can still hold the
+// StatefulSets in the others.
 const remoteTimeout = 15 * time.Second
 
 // Observe reads the StatefulSets and pods of all datacenters, from all clusters in parallel. If
@@ -110,10 +110,10 @@ func (c *Client) observeCluster(ctx context.Context, owner *v1alpha1.CassandraRo
 	if err != nil {
 		return facts, err
 	}
-	neighbour := ""
+	neighbor := ""
 	for i := range owner.Spec.Datacenters {
 		if datacenter := &owner.Spec.Datacenters[i]; owner.Spec.ClusterOf(datacenter.Name) == name {
-			neighbour = datacenter.Name
+			neighbor = datacenter.Name
 			if err := in.observe(ctx, owner, datacenter, &facts); err != nil {
 				return facts, err
 			}
@@ -125,31 +125,31 @@ func (c *Client) observeCluster(ctx context.Context, owner *v1alpha1.CassandraRo
 	if err := in.observeTasks(ctx, owner, &facts); err != nil {
 		return facts, err
 	}
-	if err := in.observeTwin(ctx, owner, &facts); err != nil {
+	if err := in.observeDuplicate(ctx, owner, &facts); err != nil {
 		return facts, err
 	}
-	err = in.observeLeft(ctx, owner, neighbour, &facts)
+	err = in.observeUnselected(ctx, owner, neighbor, &facts)
 	return facts, err
 }
 
-// observeTwin reports a CassandraRollout of the same name that another Weir runs in this cluster.
-// The label on a StatefulSet has only the name, so both would take it for their own.
-func (c *cluster) observeTwin(ctx context.Context, owner *v1alpha1.CassandraRollout, facts *Facts) error {
+// observeDuplicate reports a CassandraRollout of the same name that another Weir installation runs in
+// this cluster. The label on a StatefulSet has only the name, so both would claim it.
+func (c *cluster) observeDuplicate(ctx context.Context, owner *v1alpha1.CassandraRollout, facts *Facts) error {
 	if c.remote == nil {
 		return nil
 	}
-	twin := &metav1.PartialObjectMetadata{}
-	twin.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(v1alpha1.KindCassandraRollout))
-	if err := c.live.Get(ctx, client.ObjectKeyFromObject(owner), twin); client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
+	duplicate := &metav1.PartialObjectMetadata{}
+	duplicate.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind(v1alpha1.KindCassandraRollout))
+	if err := c.live.Get(ctx, client.ObjectKeyFromObject(owner), duplicate); client.IgnoreNotFound(err) != nil && !meta.IsNoMatchError(err) {
 		return fmt.Errorf("cannot look for a CassandraRollout of the same name: %w", err)
 	}
-	if twin.UID != owner.UID && slices.Contains(twin.Finalizers, v1alpha1.Finalizer) {
+	if duplicate.UID != owner.UID && slices.Contains(duplicate.Finalizers, v1alpha1.Finalizer) {
 		facts.problem(v1alpha1.ReasonBlocked, "Cluster %s also has a CassandraRollout %s, and both could restart a node at once. Keep it in one cluster only.", c.name, owner.Name)
 	}
 	return nil
 }
 
-// locate adds how each pod is reached, and whether its machine is cordoned.
+// locate sets Tunnel and Cordoned for each member.
 func (c *cluster) locate(ctx context.Context, members []Member) error {
 	var reading errgroup.Group
 	reading.SetLimit(16) // One round trip after another would take too long across regions.
@@ -174,15 +174,14 @@ func (c *cluster) locate(ctx context.Context, members []Member) error {
 	return nil
 }
 
-// observeLeft finds StatefulSets that are held for the owner though no datacenter selects them any
-// more. They are given back with all others when it is deleted. They then count as part of
-// neighbour, a datacenter of the same cluster, so that effects find them.
-func (c *cluster) observeLeft(ctx context.Context, owner *v1alpha1.CassandraRollout, neighbour string, facts *Facts) error {
+// observeUnselected reports StatefulSets that have owner's label but match no datacenter. If owner is
+// being deleted, it adds them to neighbor, a datacenter in the same cluster, so that they are freed too.
+func (c *cluster) observeUnselected(ctx context.Context, owner *v1alpha1.CassandraRollout, neighbor string, facts *Facts) error {
 	list := &appsv1.StatefulSetList{}
 	if err := c.live.List(ctx, list, client.InNamespace(owner.Namespace), client.MatchingLabels{v1alpha1.RolloutLabel: owner.Name}); err != nil {
 		return fmt.Errorf("cannot list the StatefulSets with the label %s: %w", v1alpha1.RolloutLabel, err)
 	}
-	members := facts.Members // Nobody asks the pods of others.
+	members := facts.Members // Do not poll the pods of these sets.
 	for i := range list.Items {
 		set := &list.Items[i]
 		if slices.ContainsFunc(facts.Sets, func(s decide.Set) bool { return s.Name == set.Name }) {
@@ -197,13 +196,13 @@ func (c *cluster) observeLeft(ctx context.Context, owner *v1alpha1.CassandraRoll
 		if err != nil {
 			return err
 		}
-		facts.add(owner, neighbour, set, pods)
+		facts.add(owner, neighbor, set, pods)
 	}
 	facts.Members = members
 	return nil
 }
 
-// observe one datacenter.
+// observe adds the StatefulSets of one datacenter to facts.
 func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, datacenter *v1alpha1.CassandraDatacenter, facts *Facts) error {
 	selector, err := metav1.LabelSelectorAsSelector(&datacenter.Selector)
 	if err != nil {
@@ -236,7 +235,7 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 	return nil
 }
 
-// add a StatefulSet with its pods.
+// add appends a StatefulSet, its pods and its problems.
 func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *appsv1.StatefulSet, pods []corev1.Pod) {
 	f.StatefulSets = append(f.StatefulSets, StatefulSet{datacenter, set})
 	template := cassandraOf(&set.Spec.Template.Spec, "cassandra")
@@ -271,7 +270,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 		f.Members = append(f.Members, member)
 	}
 	if label := s.Label; label != "" && label != owner.Name {
-		f.mislabelled(set.Name, label, owner.Name)
+		f.mislabeled(set.Name, label, owner.Name)
 	}
 	if !rolls(set) {
 		f.problem(v1alpha1.ReasonUnsupported, "StatefulSet %s has spec.updateStrategy.type %s, so any pod that restarts gets the new template. Set it to RollingUpdate, and rollingUpdate.partition to %d in the same write, so that no node restarts before its turn.",
@@ -279,8 +278,8 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 	}
 }
 
-// mislabelled notes a StatefulSet that Weir may not write for this owner.
-func (f *Facts) mislabelled(set, label, owner string) {
+// mislabeled adds a problem for a StatefulSet whose label does not name owner.
+func (f *Facts) mislabeled(set, label, owner string) {
 	if label == v1alpha1.RolloutOff {
 		f.problem(v1alpha1.ReasonBlocked, "StatefulSet %s is not managed by Weir, because its label %s is off. Set the label to %s to hand it back.", set, v1alpha1.RolloutLabel, owner)
 		return
@@ -308,11 +307,11 @@ func podsOf(ctx context.Context, live client.Reader, set *appsv1.StatefulSet) ([
 	return pods, nil
 }
 
-// ordinalOf is the number at the end of a pod's name.
+// ordinalOf returns the number at the end of a pod's name.
 func ordinalOf(pod *corev1.Pod) int32 {
 	n, err := strconv.ParseInt(pod.Name[strings.LastIndexByte(pod.Name, '-')+1:], 10, 32)
 	if err != nil {
-		return -1 // No controller of StatefulSets has made it.
+		return -1 // The StatefulSet controller did not create this pod.
 	}
 	return int32(n)
 }
@@ -324,13 +323,13 @@ func firstOf(set *appsv1.StatefulSet) int32 {
 	return set.Spec.Ordinals.Start
 }
 
-// rolls reports whether a StatefulSet replaces pods by itself, down to its partition.
+// rolls reports whether set has the RollingUpdate strategy.
 func rolls(set *appsv1.StatefulSet) bool {
 	return set.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType
 }
 
-// partitionOf is where a StatefulSet stops to replace pods. One with another strategy has no
-// partition, and counts as held: there is nothing to write.
+// partitionOf returns the partition of set. A set without the RollingUpdate strategy counts as held,
+// because it has no partition to write.
 func partitionOf(set *appsv1.StatefulSet) int32 {
 	if !rolls(set) {
 		return decide.Held
@@ -356,10 +355,10 @@ func readiness(pod *corev1.Pod) *corev1.PodCondition {
 	return nil
 }
 
-// ReadyChangedAt is since when the pod has been ready, or not; zero if that is not known.
+// ReadyChangedAt returns when the pod's readiness last changed, or zero if unknown.
 func ReadyChangedAt(pod *corev1.Pod) time.Time {
 	if end := pod.DeletionTimestamp; end != nil && IsReady(pod) {
-		// It counts as not ready since its deletion. The condition still says when it started.
+		// A terminating pod counts as unready from its deletion, which the condition does not reflect yet.
 		return end.Add(-time.Duration(ptr.Deref(pod.DeletionGracePeriodSeconds, 0)) * time.Second)
 	}
 	if condition := readiness(pod); condition != nil {

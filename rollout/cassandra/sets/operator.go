@@ -32,7 +32,7 @@ func (m *Member) ManagementPort() int32 {
 	return 8080
 }
 
-// MarkExited notes that Cassandra has ended in a container that goes on running.
+// MarkExited records that Cassandra has exited although its container is still running.
 func (f *Facts) MarkExited(uid types.UID) {
 	for i := range f.Sets {
 		for j := range f.Sets[i].Pods {
@@ -43,7 +43,7 @@ func (f *Facts) MarkExited(uid types.UID) {
 	}
 }
 
-// observeTasks reports running tasks of cass-operator that delete pods. No partition holds those.
+// observeTasks reports running cass-operator tasks that delete pods, which a partition cannot prevent.
 func (c *cluster) observeTasks(ctx context.Context, owner *v1alpha1.CassandraRollout, facts *Facts) error {
 	var operated []string
 	for _, set := range facts.StatefulSets {
@@ -67,7 +67,8 @@ func (c *cluster) observeTasks(ctx context.Context, owner *v1alpha1.CassandraRol
 	return nil
 }
 
-// isDeletingPods is false for a plain restart: that task waits for Weir, so Weir must not wait for it.
+// isDeletingPods reports whether a running task deletes pods itself. A plain restart does not: it waits
+// for Weir, so Weir must not wait for it.
 func isDeletingPods(task map[string]any) bool {
 	scheduled := text(task, "spec", "scheduledTime") != "" && text(task, "status", "startTime") == ""
 	if scheduled || text(task, "status", "completionTime") != "" {

@@ -8,8 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TestDownSinceDeletion: a node that drains while its pod is still ready has not been down since
-// its start. It would count as ill, and as needing a repair.
+// TestDownSinceDeletion checks that a ready, terminating pod counts as down since its deletion, not its
+// start. Otherwise it would seem to need a repair.
 func TestDownSinceDeletion(t *testing.T) {
 	started, deleted := time.Unix(1000, 0), time.Unix(90000, 0)
 	pod := &corev1.Pod{}

@@ -9,28 +9,27 @@ import (
 )
 
 const (
-	// unscheduledFor is how long a pod may wait for a machine before it counts as one that
-	// cannot start.
-	unscheduledFor = 5 * time.Minute
-	// pulledFor is how long its image may take to be there: registries are away for a minute at times.
-	pulledFor = 2 * time.Minute
-	// endings of a container that was never ready, after which it will not start by itself.
-	endings = 3
+	// scheduleTimeout is how long a pod may be unschedulable before it counts as unable to start.
+	scheduleTimeout = 5 * time.Minute
+	// pullTimeout is how long image pulls may fail. It allows for a brief registry outage.
+	pullTimeout = 2 * time.Minute
+	// maxExits is the number of exits after which an unready container counts as unable to start.
+	maxExits = 3
 )
 
-// isRunning reports whether a container of a pod has a process.
+// isRunning reports whether the named container is running.
 func isRunning(pod *corev1.Pod, container string) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.Name == container && s.State.Running != nil })
 }
 
-// cannotStart says why a container of a pod will not start without help; empty while they all
-// still may. A container that runs may take as long as it likes: it may be replaying its commit log.
+// cannotStart returns the reason why a pod needs help to start, or "". A running container has no time
+// limit, because it may be replaying its commit log.
 func cannotStart(pod *corev1.Pod, now time.Time) string {
 	if IsReady(pod) || pod.DeletionTimestamp != nil {
 		return ""
 	}
 	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && now.Sub(c.LastTransitionTime.Time) >= unscheduledFor {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && now.Sub(c.LastTransitionTime.Time) >= scheduleTimeout {
 			return "its pod cannot be scheduled: " + c.Message
 		}
 	}
@@ -45,8 +44,7 @@ func cannotStart(pod *corev1.Pod, now time.Time) string {
 	return ""
 }
 
-// neverStarts says why one container of a pod with some age does not start. The reasons are the
-// kubelet's.
+// neverStarts is like cannotStart for one container. age is the age of the pod.
 func neverStarts(status *corev1.ContainerStatus, age time.Duration) string {
 	waiting, last := status.State.Waiting, status.LastTerminationState.Terminated
 	if status.State.Terminated != nil {
@@ -55,7 +53,7 @@ func neverStarts(status *corev1.ContainerStatus, age time.Duration) string {
 	if waiting != nil {
 		switch waiting.Reason {
 		case "ErrImagePull", "ImagePullBackOff":
-			if age >= pulledFor {
+			if age >= pullTimeout {
 				return "cannot get its image " + status.Image
 			}
 		case "ErrImageNeverPull", "InvalidImageName":
@@ -64,12 +62,12 @@ func neverStarts(status *corev1.ContainerStatus, age time.Duration) string {
 			return "cannot be started: " + waiting.Message
 		}
 	}
-	// The restart after the third ending is the one that the kubelet counts as the third.
+	// RestartCount does not include an exit until the container starts again.
 	ended := status.RestartCount
 	if status.State.Terminated != nil || waiting != nil && waiting.Reason == "CrashLoopBackOff" {
 		ended++
 	}
-	if ended >= endings && last != nil && status.State.Running == nil {
+	if ended >= maxExits && last != nil && status.State.Running == nil {
 		return fmt.Sprintf("has ended %d times, last with exit code %d (%s)", ended, last.ExitCode, last.Reason)
 	}
 	return ""

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestCannotStart: a pod is given up only if its containers will not start without help.
+// TestCannotStart checks which container states count as unable to start.
 func TestCannotStart(t *testing.T) {
 	waiting := func(reason string, restarts int32) corev1.ContainerStatus {
 		return corev1.ContainerStatus{
@@ -46,8 +46,8 @@ func TestCannotStart(t *testing.T) {
 	}
 }
 
-// TestOtherContainers: their troubles are told from those of Cassandra, whose container has another
-// name here, and comes after a proxy that is not in the template.
+// TestOtherContainers checks that failures of other containers are distinguished from Cassandra's, even
+// if its container has a custom name and follows an injected proxy.
 func TestOtherContainers(t *testing.T) {
 	type statuses = []corev1.ContainerStatus
 	runs := corev1.ContainerStatus{Name: "db", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}

@@ -14,7 +14,7 @@ var (
 	hashSuffix = regexp.MustCompile(`-([245-9bcdfghkmt]{10}|[0-9a-f]{8,})$`)
 )
 
-// cassandraOf returns the container with Cassandra: the one with a name, or else the first.
+// cassandraOf returns the named container, or else the first one.
 func cassandraOf(pod *corev1.PodSpec, name string) *corev1.Container {
 	if len(pod.Containers) == 0 {
 		return &corev1.Container{}
