@@ -1,6 +1,5 @@
-// Package check looks for what would keep a release of a Cassandra ring from starting, or
-// make it less safe than it has to be: on the first day, and not in the night of an upgrade.
-// It is pure.
+// Package check finds problems that would block a release of a Cassandra ring or make it less safe, so
+// that users can fix them in advance. It does no I/O.
 package check
 
 import (
@@ -38,49 +37,49 @@ const (
 	OperatorWrites   = "operator-writes"
 )
 
-// leastGrace is what a node may need to write its memory to the disk when it ends.
-const leastGrace = 5 * time.Minute
+// minGrace is how long a stopping node may need to flush its memtables.
+const minGrace = 5 * time.Minute
 
-// Input is what the checks rest on.
+// Input is the state that the checks examine.
 type Input struct {
 	Ring  *ring.Ring
 	Terms ring.Terms
-	// ByRack says that whole racks are to restart at once.
+	// ByRack is true if whole racks should restart at once.
 	ByRack bool
-	// Sets are the StatefulSets of all datacenters, and Datacenters the names of those, one for each set.
+	// Sets are the StatefulSets of the ring. Datacenters[i] is the datacenter of Sets[i].
 	Sets        []appsv1.StatefulSet
 	Datacenters []string
-	// Pods of them, those that exist.
+	// Pods are the existing pods of Sets.
 	Pods []*corev1.Pod
-	// Budgets in the cluster of each datacenter.
+	// Budgets maps each datacenter to the PodDisruptionBudgets in its cluster.
 	Budgets map[string][]policyv1.PodDisruptionBudget
-	// Problems with the spec, the StatefulSets or access to them.
+	// Problems are known errors in the spec, the StatefulSets or Weir's permissions.
 	Problems []string
-	// Partial is true if a datacenter could not be read. Its nodes would look like strangers.
+	// Partial is true if a datacenter could not be read. The ring checks would report its nodes as
+	// foreign, so they are skipped.
 	Partial bool
 	// Uncorrected lists the datacenters whose cluster is known to lack MutatingAdmissionPolicy.
 	Uncorrected []string
 }
 
-// Run all checks. settled is false as long as one of them may still turn out better, since
-// not all nodes have been heard yet.
+// Run runs all checks. settled is false if further polls may improve a result.
 func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 	checks = failures(Setup, in.Problems)
 	if !in.Partial {
 		var obstacles []string
 		obstacles, settled = nodesMayRestart(&in)
 		checks = slices.Concat(checks, failures(NodesMayRestart, obstacles), ringWarnings(in.Ring))
-		if o := in.Ring.Illness(-1); o.IsUnproven() { // A pair that has had nothing to say yet is no failure.
+		if o := in.Ring.WhyUnhealthy(-1); o.IsUnproven() { // Only warn if two nodes have not exchanged a message yet.
 			checks, settled = append(checks, v1alpha1.CassandraCheck{Name: Connections, Result: v1alpha1.CheckWarn, Message: o.Text()}), false
 		}
 		if in.ByRack && len(obstacles) == 0 {
 			checks = append(checks, wholeRacks(&in))
 		}
 	}
-	if len(in.Sets) > 0 { // Otherwise they would pass without having seen anything.
+	if len(in.Sets) > 0 { // Without StatefulSets, these checks would pass vacuously.
 		checks = append(checks, perSet(&in, DrainHook, drainHook), perSet(&in, GracePeriod, gracePeriod),
 			perSet(&in, LivenessProbe, func(set *appsv1.StatefulSet) string { return livenessProbe(set, longestStart(in.Pods, set)) }),
-			perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbours(set)) }),
+			perSet(&in, DisruptionBudget, func(set *appsv1.StatefulSet) string { return disruptionBudget(in.neighbors(set)) }),
 			perSet(&in, OldTemplates, oldTemplates))
 	}
 	// Most rings have no operator, so this check is listed only when it warns.
@@ -90,7 +89,7 @@ func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 	return checks, settled || len(in.Problems) > 0
 }
 
-// maxFailures of one check are listed, so that all checks fit into the status.
+// maxFailures limits the failures listed per check, so that all checks fit in the status.
 const maxFailures = 16
 
 // failures returns a failed check for each message, or one that passed if there are none.
@@ -106,7 +105,7 @@ func failures(name string, messages []string) []v1alpha1.CassandraCheck {
 	return checks
 }
 
-// ringWarnings are about states of the ring that block no restart.
+// ringWarnings returns warnings about ring states that do not block restarts.
 func ringWarnings(r *ring.Ring) (checks []v1alpha1.CassandraCheck) {
 	if lowest, highest := r.Majors(); lowest != highest {
 		checks = append(checks, v1alpha1.CassandraCheck{Name: MajorVersions, Result: v1alpha1.CheckWarn, Message: fmt.Sprintf(
@@ -119,8 +118,8 @@ func ringWarnings(r *ring.Ring) (checks []v1alpha1.CassandraCheck) {
 	return checks
 }
 
-// nodesMayRestart finds what keeps nodes from restarting. Reasons are said once, not for each
-// node. A machine that is being drained will be back.
+// nodesMayRestart returns one message for each kind of obstacle to a restart. It ignores cordoned
+// machines, because a drain is temporary.
 func nodesMayRestart(in *Input) (messages []string, settled bool) {
 	var found []ring.Kind
 	settled = true
@@ -141,7 +140,7 @@ func nodesMayRestart(in *Input) (messages []string, settled bool) {
 	return messages, settled
 }
 
-// firstOfRacks returns one node of each rack. What is wrong with the ring is the same for the others.
+// firstOfRacks returns one node of each rack. The other nodes of a rack have the same obstacles.
 func firstOfRacks(r *ring.Ring) (first []*ring.Fact) {
 	for i := range r.Facts() {
 		f := &r.Facts()[i]
@@ -152,7 +151,7 @@ func firstOfRacks(r *ring.Ring) (first []*ring.Fact) {
 	return first
 }
 
-// wholeRacks finds a rack whose nodes will restart one by one, although the spec asks for more.
+// wholeRacks warns if the nodes of a rack will restart one by one despite restartBy: Rack.
 func wholeRacks(in *Input) v1alpha1.CassandraCheck {
 	for _, f := range firstOfRacks(in.Ring) {
 		if o := in.Ring.WhyNotRack(f); o != nil {
@@ -167,13 +166,14 @@ func wholeRacks(in *Input) v1alpha1.CassandraCheck {
 	})
 }
 
-// perSet says what is amiss in the first StatefulSet where something is, and names the other such sets.
-func perSet(in *Input, name string, amiss func(*appsv1.StatefulSet) string) v1alpha1.CassandraCheck {
+// perSet runs a check on each StatefulSet. The result describes the first problem and names the other
+// affected sets.
+func perSet(in *Input, name string, check func(*appsv1.StatefulSet) string) v1alpha1.CassandraCheck {
 	var message string
 	var others []string
 	for i := range in.Sets {
 		title := in.Sets[i].Name + " (" + in.Datacenters[i] + ")"
-		switch why := amiss(&in.Sets[i]); {
+		switch why := check(&in.Sets[i]); {
 		case why == "":
 		case message == "":
 			message = "StatefulSet " + title + " " + why
@@ -190,7 +190,8 @@ func perSet(in *Input, name string, amiss func(*appsv1.StatefulSet) string) v1al
 	return v1alpha1.CassandraCheck{Name: name, Result: v1alpha1.CheckWarn, Message: words.Clip(message, 1024)}
 }
 
-// operatorWrites finds an operator whose updates the hold refuses, since it cannot correct them.
+// operatorWrites warns if an operator owns set and the admission policy can only refuse its updates, not
+// correct them.
 func (in *Input) operatorWrites(set *appsv1.StatefulSet) string {
 	owner := metav1.GetControllerOfNoCopy(set)
 	if owner == nil || !slices.Contains(in.Uncorrected, in.datacenterOf(set)) {
@@ -216,17 +217,17 @@ func drainHook(set *appsv1.StatefulSet) string {
 
 func gracePeriod(set *appsv1.StatefulSet) string {
 	grace := time.Duration(ptr.Deref(set.Spec.Template.Spec.TerminationGracePeriodSeconds, 30)) * time.Second
-	if grace >= leastGrace {
+	if grace >= minGrace {
 		return ""
 	}
 	return fmt.Sprintf("kills a node %s after asking it to stop, which may be in the middle of a drain: set terminationGracePeriodSeconds to 300 or more.", words.Span(grace))
 }
 
-// livenessProbe finds one that would kill a node which starts as slowly as one did last.
+// livenessProbe warns if a liveness probe would kill a node with the given startup time.
 func livenessProbe(set *appsv1.StatefulSet, start time.Duration) string {
 	for _, c := range set.Spec.Template.Spec.Containers {
 		p := c.LivenessProbe
-		if p == nil || c.StartupProbe != nil || asksManagementAPI(p) {
+		if p == nil || c.StartupProbe != nil || usesManagementAPI(p) {
 			continue
 		}
 		allows := time.Duration(p.InitialDelaySeconds+max(p.PeriodSeconds, 1)*max(p.FailureThreshold, 1)) * time.Second
@@ -238,13 +239,13 @@ func livenessProbe(set *appsv1.StatefulSet, start time.Duration) string {
 	return ""
 }
 
-// asksManagementAPI reports whether a probe is that of cass-operator, which passes before Cassandra starts.
-func asksManagementAPI(p *corev1.Probe) bool {
+// usesManagementAPI reports whether p is cass-operator's probe, which passes before Cassandra starts.
+func usesManagementAPI(p *corev1.Probe) bool {
 	const path = "/api/v0/probes/liveness"
 	return p.HTTPGet != nil && p.HTTPGet.Path == path || p.Exec != nil && strings.Contains(strings.Join(p.Exec.Command, " "), path)
 }
 
-// longestStart is the longest time from the creation of a pod until it was ready.
+// longestStart returns the longest startup time among the pods of set.
 func longestStart(pods []*corev1.Pod, set *appsv1.StatefulSet) time.Duration {
 	var longest time.Duration
 	for _, pod := range pods {
@@ -255,7 +256,7 @@ func longestStart(pods []*corev1.Pod, set *appsv1.StatefulSet) time.Duration {
 	return longest
 }
 
-// StartOf is how long a pod took from its creation until it was ready; 0 while it is not.
+// StartOf returns the time from a pod's creation until it became ready, or 0 if it is not ready.
 func StartOf(pod *corev1.Pod) time.Duration {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
@@ -265,7 +266,7 @@ func StartOf(pod *corev1.Pod) time.Duration {
 	return 0
 }
 
-// oldTemplates finds a set whose controller forgets them at once.
+// oldTemplates warns if set keeps no revision history.
 func oldTemplates(set *appsv1.StatefulSet) string {
 	if ptr.Deref(set.Spec.RevisionHistoryLimit, 10) > 0 {
 		return ""
@@ -273,7 +274,8 @@ func oldTemplates(set *appsv1.StatefulSet) string {
 	return "keeps no old templates, so a node that cannot start with a new one cannot get its old one back: set revisionHistoryLimit to 1 or more."
 }
 
-// datacenterOf takes a pointer into in.Sets. A name would not do: it can repeat across clusters.
+// datacenterOf returns the datacenter of set, which must point into in.Sets because names can repeat
+// across clusters.
 func (in *Input) datacenterOf(set *appsv1.StatefulSet) string {
 	for i := range in.Sets {
 		if &in.Sets[i] == set {
@@ -283,8 +285,8 @@ func (in *Input) datacenterOf(set *appsv1.StatefulSet) string {
 	return ""
 }
 
-// neighbours returns the sets and budgets of the datacenter of a set.
-func (in *Input) neighbours(set *appsv1.StatefulSet) (sets []*appsv1.StatefulSet, budgets []policyv1.PodDisruptionBudget) {
+// neighbors returns the StatefulSets and budgets in the same datacenter as set.
+func (in *Input) neighbors(set *appsv1.StatefulSet) (sets []*appsv1.StatefulSet, budgets []policyv1.PodDisruptionBudget) {
 	here := in.datacenterOf(set)
 	for i, datacenter := range in.Datacenters {
 		if datacenter == here {
@@ -294,8 +296,8 @@ func (in *Input) neighbours(set *appsv1.StatefulSet) (sets []*appsv1.StatefulSet
 	return sets, in.Budgets[here]
 }
 
-// disruptionBudget looks for one that lets a drain of machines take no more than one node of a
-// datacenter. One for each rack lets it take a node of every rack, and with them the quorum.
+// disruptionBudget warns unless a single budget limits evictions to one pod in the whole datacenter.
+// Per-rack budgets allow one eviction in every rack, which loses the quorum.
 func disruptionBudget(sets []*appsv1.StatefulSet, budgets []policyv1.PodDisruptionBudget) string {
 	replicas := int32(0)
 	for _, set := range sets {

@@ -17,7 +17,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// good is a StatefulSet with nothing amiss, with its pod and its budget.
+// good returns an Input that passes all checks.
 func good() check.Input {
 	began := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	labels := map[string]string{"app": "cassandra"}
@@ -101,25 +101,25 @@ func TestManifests(t *testing.T) {
 	}
 }
 
-// TestRing: what keeps nodes from restarting is said once, and may pass.
+// TestRing checks the results for an unproven connection and for a keyspace that would lose its quorum.
 func TestRing(t *testing.T) {
 	in := good()
 	node := func(pod string, keyspace ...ring.Keyspace) ring.Node {
 		return ring.Node{Datacenter: "eu-1", Pod: pod, Ready: true, Answer: &ring.Answer{HostID: pod, Datacenter: "eu-1", Version: "5.0.6", Keyspaces: keyspace}}
 	}
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	hear := func(nodes ...ring.Node) {
+	poll := func(nodes ...ring.Node) {
 		for i := range nodes {
 			nodes[i].AnsweredAt = at
 		}
-		in.Ring.Hear(ring.Poll{At: at, Nodes: nodes})
+		in.Ring.Update(ring.Poll{At: at, Nodes: nodes})
 	}
-	hear(node("cassandra-0"), node("cassandra-1"))
+	poll(node("cassandra-0"), node("cassandra-1"))
 	if checks, settled := check.Run(in); settled || checks[1].Result != v1alpha1.CheckPass || checks[2].Name != check.Connections || checks[2].Result != v1alpha1.CheckWarn {
 		t.Errorf("nobody knows yet whether the nodes are connected: settled %t, %+v", settled, checks)
 	}
 	in.Ring = ring.New(ring.Normal)
-	hear(node("cassandra-0", ring.Keyspace{Name: "shop", Replication: map[string]string{"class": "SimpleStrategy", "replication_factor": "1"}}))
+	poll(node("cassandra-0", ring.Keyspace{Name: "shop", Replication: map[string]string{"class": "SimpleStrategy", "replication_factor": "1"}}))
 	if checks, settled := check.Run(in); !settled || checks[1].Result != v1alpha1.CheckFail || !strings.Contains(checks[1].Message, "shop") {
 		t.Errorf("replication factor 1 stays: settled %t, %+v", settled, checks)
 	}
