@@ -45,11 +45,11 @@ type cluster struct {
 	wakeAt time.Time
 	owner  *v1alpha1.CassandraRollout
 	sets   []*appsv1.StatefulSet
-	// pods are those of the nodes.
+	// pods[i] is the pod of nodes[i].
 	pods []*corev1.Pod
 	// restarts are in the order in which they began.
 	restarts []*restart
-	// cuts are the reports of the polls that found one.
+	// cuts holds one message for each poll that found a cut.
 	cuts []string
 }
 
@@ -65,7 +65,7 @@ func (c *cluster) must(err error) {
 	}
 }
 
-// newCluster returns one in which Weir has checked the ring. Its release has no holds.
+// newCluster returns a cluster whose first checks have run. Its releases have no soak time.
 func newCluster(t *testing.T, w *network, by v1alpha1.RestartUnit) *cluster {
 	c, scheme := &cluster{network: w, t: t}, runtime.NewScheme()
 	c.must(clientgoscheme.AddToScheme(scheme))
@@ -159,9 +159,9 @@ func (c *cluster) podStore() interceptor.Funcs {
 	}
 }
 
-// decide notes the cuts that Weir finds, also those that the status does not show.
+// decide wraps decide.Decide to record every cut, even if the status does not show it.
 func (c *cluster) decide(in decide.Input) decide.Decision {
-	if o := in.Ring.Illness(-1); o != nil && o.Kind == ring.NotConnected && !o.IsUnproven() {
+	if o := in.Ring.WhyUnhealthy(-1); o != nil && o.Kind == ring.NotConnected && !o.IsUnproven() {
 		c.cuts = append(c.cuts, o.Message)
 	}
 	return decide.Decide(in)
@@ -176,7 +176,7 @@ func (c *cluster) push() {
 	c.wakeAt = time.Now()
 }
 
-// replace gives a node a new pod, with the revision that the partition says.
+// replace gives a node a new pod, whose revision depends on the partition.
 func (c *cluster) replace(n *node) {
 	pod, set := c.pods[n.index], c.setOf(n)
 	n.stop()
@@ -216,10 +216,10 @@ func (c *cluster) step() {
 	}
 }
 
-// run goes on until done is true or the time is over, and returns done's last result.
-func (c *cluster) run(most time.Duration, done func() bool) bool {
+// run advances the simulation until done returns true or the time is up. It returns the last result of done.
+func (c *cluster) run(limit time.Duration, done func() bool) bool {
 	ctx := c.t.Context()
-	for end := time.Now().Add(most); !done(); time.Sleep(time.Second) {
+	for end := time.Now().Add(limit); !done(); time.Sleep(time.Second) {
 		if time.Now().After(end) {
 			return false
 		}
@@ -244,7 +244,7 @@ func (c *cluster) ready() *metav1.Condition {
 	return meta.FindStatusCondition(c.owner.Status.Conditions, v1alpha1.ConditionReady)
 }
 
-// awaitRestarts runs until so many restarts have begun.
+// awaitRestarts runs until count restarts have begun.
 func (c *cluster) awaitRestarts(count int) {
 	c.t.Helper()
 	if !c.run(time.Hour+time.Duration(count)*3*restartTakes, func() bool { return len(c.restarts) >= count }) {

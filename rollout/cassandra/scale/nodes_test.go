@@ -14,11 +14,11 @@ import (
 
 const (
 	racks, tokensPerNode = 3, 16
-	// A node takes part in gossip so long before it serves clients.
+	// gossipSettles is how long a node gossips before it serves clients.
 	gossipSettles = 15 * time.Second
-	// The others deliver their hints within so long after they have heard of it.
+	// hintsTake is how long peers take to deliver hints to a restarted node.
 	hintsTake = 20 * time.Second
-	// A sender notices a cut when its messages have gone unacknowledged for so long.
+	// userTimeout is how long messages go unacknowledged before the sender notices a cut.
 	userTimeout = 30 * time.Second
 	// rangeTimeout is the default of range_request_timeout.
 	rangeTimeout = 10 * time.Second
@@ -28,16 +28,16 @@ const (
 
 var (
 	datacenters = []string{"eu", "us", "ap"}
-	// roundTrips are those between Weir and each datacenter.
+	// roundTrips holds the round-trip time from Weir to each datacenter.
 	roundTrips = []time.Duration{3 * time.Millisecond, 90 * time.Millisecond, 160 * time.Millisecond}
 )
 
-// network is the nodes of a ring, and the messages between them. It computes those when they are read.
+// network simulates the nodes of a ring. It computes their messages lazily.
 type network struct {
 	mutex  sync.Mutex
 	random *rand.Rand
 	nodes  []*node
-	// order is that of the rows in system tables, which is not that of the pods.
+	// order is the row order of the system tables, which differs from the pod order.
 	order     []*node
 	addresses int
 	// refusesProbes is true if Weir may not read system_traces. probes counts the reads otherwise.
@@ -60,10 +60,10 @@ type node struct {
 	links []link
 }
 
-// link is the messages from one node to another.
+// link counts the messages from one node to another.
 type link struct {
 	sent, received, pending, attempts, connects int64
-	// isBusy says that requests pass, which are counted until countedAt.
+	// isBusy is true if the link carries requests. They have been counted up to countedAt.
 	isBusy    bool
 	countedAt time.Time
 	// isCut drops all messages, the first of them at lostAt.
@@ -71,8 +71,8 @@ type link struct {
 	lostAt time.Time
 }
 
-// newNetwork makes nodes that have been up for a day. In a busy ring, those of a datacenter exchange
-// requests if they have the same data.
+// newNetwork returns nodes that have been up for a day. If isBusy is true, replicas in the same
+// datacenter exchange requests.
 func newNetwork(regions, each int, isBusy bool) *network {
 	w := &network{random: rand.New(rand.NewPCG(uint64(regions), uint64(each)))}
 	for i := range regions * each {
@@ -212,7 +212,7 @@ func (n *node) isServing() bool {
 	return n.isUp && time.Since(n.started) >= gossipSettles
 }
 
-// latency is that of one direction between Weir and the node. Now and then, the node collects garbage.
+// latency returns a one-way delay between Weir and the node, with an occasional garbage collection pause.
 func (n *node) latency() time.Duration {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -236,7 +236,7 @@ func (w *network) DialContext(_ context.Context, _, address string) (net.Conn, e
 	return connection{near, remote}, nil
 }
 
-// connection has the address by which the driver knows its node.
+// connection overrides RemoteAddr, which the driver uses to identify the node.
 type connection struct {
 	net.Conn
 	remote net.Addr
@@ -246,7 +246,7 @@ func (c connection) RemoteAddr() net.Addr { return c.remote }
 
 func (n *node) rackName() string { return "r" + strconv.Itoa(n.rack+1) }
 
-// perPeer makes a table of the rows that a function returns for each node. It may return nil.
+// perPeer builds a table by calling row for each peer. It skips nil rows.
 func perPeer(row func(n, peer *node) []any) func(*node) [][]any {
 	return func(n *node) (rows [][]any) {
 		defer n.lock()()

@@ -13,7 +13,7 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 )
 
-// This file speaks as much of version 4 of the native protocol as Weir uses.
+// This file implements the subset of CQL native protocol v4 that Weir uses.
 
 // Opcodes of frames.
 const (
@@ -21,7 +21,7 @@ const (
 	opQuery, opResult, opPrepare, opExecute             = 0x07, 0x08, 0x09, 0x0a
 )
 
-// types are the encodings of the types of columns.
+// types maps column types to their wire encoding.
 var types = map[string][]byte{
 	"bigint": {0, 0x02}, "boolean": {0, 0x04}, "int": {0, 0x09}, "timestamp": {0, 0x0b}, "uuid": {0, 0x0c}, "text": {0, 0x0d}, "inet": {0, 0x10},
 	"list": {0, 0x20, 0, 0x0d}, "map": {0, 0x21, 0, 0x0d, 0, 0x0d}, "set": {0, 0x22, 0, 0x0d},
@@ -67,7 +67,7 @@ func readToken(n *node, parameters []byte) []byte {
 	if n.refusesProbes {
 		return appendString(appendInt(nil, gocql.ErrCodeUnauthorized), "User weir has no SELECT permission on <table system_traces.sessions> or any of its parents")
 	}
-	// The flags, the number of values and the length of the first one are between these two.
+	// Skip the flags, the value count and the first value's length.
 	consistency, token := gocql.Consistency(binary.BigEndian.Uint16(parameters)), int64(binary.BigEndian.Uint64(parameters[9:]))
 	if consistency != gocql.All || n.readFromOwner(token) { // At a lower level, another replica may serve it.
 		return nil
@@ -146,7 +146,7 @@ func parse(statement string) (t table, selected []int, err error) {
 	return t, selected, nil
 }
 
-// appendColumns appends metadata. That of parameters also has the number of partition keys.
+// appendColumns appends column metadata. For parameters, keys is the number of partition keys.
 func appendColumns(out []byte, columns []string, keys ...int) []byte {
 	const oneTable = 1
 	for _, n := range append([]int{oneTable, len(columns)}, keys...) {

@@ -16,10 +16,10 @@ import (
 
 var isLarge = os.Getenv("WEIR_SIM_LARGE") != ""
 
-// TestHealthyRings checks that a ring which loses no message never reports a cut, passes its check,
-// and costs little time between two restarts.
+// TestHealthyRings checks that a ring without message loss reports no cut, passes its checks and waits
+// only briefly between restarts.
 func TestHealthyRings(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // The rows of each poll are garbage.
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // Each poll allocates many short-lived rows.
 	type size struct{ regions, each, restarts int }
 	sizes := []size{{1, 18, 8}}
 	if isLarge {
@@ -53,7 +53,7 @@ func TestHealthyRings(t *testing.T) {
 					if isBusy && c.probes > 0 {
 						t.Errorf("Weir has sent %d probes to a busy ring", c.probes)
 					}
-					// The time is simulated. Every release first waits for further templates.
+					// The time is simulated. Exclude the initial wait for templates to settle.
 					added = append(added, first-decide.SettleTime)
 					if limit := map[int]time.Duration{1: 45 * time.Second, 3: time.Minute}[s.regions]; slices.Max(added) > limit {
 						t.Errorf("Weir adds %s to a restart", slices.Max(added))
@@ -77,8 +77,9 @@ func TestCuts(t *testing.T) {
 	for name, tc := range map[string]struct {
 		isBusy, refusesProbes bool
 		pair                  func(*network) (from, to *node)
-		// during is true if the cut begins during the first restart. stopsAfter are the restarts until Weir
-		// can know of it: a pair without requests or probes shows a cut only when gossip picks it.
+		// during is true if the cut begins during the first restart. stopsAfter is the number of
+		// restarts allowed before Weir detects it. Without requests or probes, a cut shows only when
+		// gossip picks the pair.
 		during     bool
 		stopsAfter int
 	}{
