@@ -17,10 +17,10 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 )
 
-// defaultPort for clients.
+// defaultPort is the default CQL port.
 const defaultPort = 9042
 
-// access says how the nodes are asked. What is wrong with a Secret becomes a Problem.
+// access returns the CQL port and credentials. It reports an unusable Secret as a Problem in o.
 func (r *Reconciler) access(ctx context.Context, o *observation) (port int32, access *nodes.Access, err error) {
 	cql := o.owner.Spec.CQL
 	if cql == nil {
@@ -58,13 +58,13 @@ func (r *Reconciler) access(ctx context.Context, o *observation) (port int32, ac
 			return port, nil, err
 		}
 		if access.TLS == nil {
-			access.Username, access.Password = "", "" // They would be sent in plain text.
+			access.Username, access.Password = "", "" // Never send credentials in plain text by accident.
 		}
 	}
 	return port, access, nil
 }
 
-// forbidden says how the owner of a Secret lets Weir read it, and no other.
+// forbidden adds a Problem with the commands that let Weir read just the named Secret.
 func (r *Reconciler) forbidden(ctx context.Context, o *observation, field, name string) error {
 	review := &authenticationv1.SelfSubjectReview{}
 	if err := r.Writer.Create(ctx, review); err != nil {
@@ -80,19 +80,19 @@ func (r *Reconciler) forbidden(ctx context.Context, o *observation, field, name 
 	return nil
 }
 
-// blocked notes something that keeps nodes from restarting until a person mends it.
+// blocked adds a Problem that prevents restarts until a user fixes it.
 func (o *observation) blocked(format string, args ...any) {
 	o.input.Problems = append(o.input.Problems, decide.Problem{Reason: v1alpha1.ReasonBlocked, Message: fmt.Sprintf(format, args...)})
 }
 
-// invalid notes an error in the spec.
+// invalid adds a Problem for an error in the spec.
 func (o *observation) invalid(message string) {
 	if p := (decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Message: message + "."}); !slices.Contains(o.input.Problems, p) {
 		o.input.Problems = append(o.input.Problems, p)
 	}
 }
 
-// refusal says what a node has to allow.
+// refusal returns the Problem for a node that denies Weir access.
 func refusal(m *sets.Member, access *nodes.Access, err error) *decide.Problem {
 	remedy := "Name a Secret with username and password in spec.cql.credentialsSecretRef, and check that both are correct."
 	if access != nil && strings.Contains(err.Error(), "has no SELECT permission") {

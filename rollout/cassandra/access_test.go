@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/nodes"
 )
 
-// TestAccess: what keeps Weir from asking the nodes is said with the remedy.
+// TestAccess checks that each CQL access problem is reported with its remedy.
 func TestAccess(t *testing.T) {
 	named := func(name string) func(*v1alpha1.CassandraRollout) {
 		return func(r *v1alpha1.CassandraRollout) {
@@ -34,13 +34,13 @@ func TestAccess(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, tc.change, secret.DeepCopy())
-			w.refuses = tc.refuses
-			inputs, _ := w.pass(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
+			f := newFixture(t, tc.change, secret.DeepCopy())
+			f.refuses = tc.refuses
+			inputs, _ := f.reconcile(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
 			problems := inputs[len(inputs)-1].Problems
 			if tc.want == "" {
-				if len(problems) != 0 || w.targets[0].Port != 9142 || w.targets[0].Access.Username != "weir" {
-					t.Errorf("problems %v, asked %+v", problems, w.targets)
+				if len(problems) != 0 || f.targets[0].Port != 9142 || f.targets[0].Access.Username != "weir" {
+					t.Errorf("problems %v, asked %+v", problems, f.targets)
 				}
 				return
 			}
@@ -51,15 +51,16 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// TestNoPasswordWithoutTLS: where the spec asks for TLS, a missing certificate does not expose the password.
+// TestNoPasswordWithoutTLS checks that the password is not sent if the spec requires TLS and the
+// certificate is missing.
 func TestNoPasswordWithoutTLS(t *testing.T) {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "weir"}, Data: map[string][]byte{"username": []byte("weir"), "password": []byte("x")}}
-	w := newWorld(t, func(r *v1alpha1.CassandraRollout) {
+	f := newFixture(t, func(r *v1alpha1.CassandraRollout) {
 		r.Spec.CQL = &v1alpha1.CassandraCQL{CredentialsSecretRef: &v1alpha1.LocalSecretReference{Name: "weir"}, TLS: &v1alpha1.CassandraTLS{}}
 		r.Spec.CQL.TLS.SecretRef.Name = "gone"
 	}, secret)
-	w.pass(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
-	if access := w.targets[0].Access; access.Username+access.Password != "" {
+	f.reconcile(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
+	if access := f.targets[0].Access; access.Username+access.Password != "" {
 		t.Errorf("the node is asked with %+v", access)
 	}
 }

@@ -29,11 +29,11 @@ type Analyses interface {
 	Answer(owner v1alpha1.Key) (analysis.Answer, bool)
 }
 
-// sides are the pods of the current datacenter, by their template.
+// sides holds the pod names of the current datacenter, split by template.
 type sides struct{ old, updated []string }
 
-// observeAnalysis reads the latest verdict, and the templates for every datacenter: a mistake in
-// the last one should show before the first one starts.
+// observeAnalysis reads the latest verdict and the analysis templates. It reads them for every
+// datacenter, so that mistakes show before the first one starts.
 func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error {
 	spec := &o.owner.Spec
 	if spec.Analysis == nil {
@@ -60,8 +60,8 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 	return nil
 }
 
-// analyse starts or stops the analysis to match what was just recorded.
-func (r *Reconciler) analyse(o *observation, k *known) {
+// syncAnalysis starts or stops the analysis to match the recorded status.
+func (r *Reconciler) syncAnalysis(o *observation, k *ringState) {
 	name, spec, status := client.ObjectKeyFromObject(o.owner), &o.owner.Spec, &o.owner.Status
 	compared, templates := sidesOf(o), o.templates[status.Datacenter]
 	if !decide.IsAnalysed(spec, status) || len(compared.updated) == 0 || len(templates) < len(spec.Analysis.TemplateRefs) {
@@ -69,14 +69,14 @@ func (r *Reconciler) analyse(o *observation, k *known) {
 		return
 	}
 	start := status.Release.VerifiedAt.UTC()
-	// Each step is a comparison of its own, so nothing counted for another one may be reused.
+	// Use a distinct revision for each step, so that counts from other steps are not reused.
 	revision := fmt.Sprintf("%s-%d", status.Release.Revision, start.Unix())
 	subject := metrics.Request{
 		Namespace: name.Namespace, Workload: status.Datacenter, Release: status.Release.Number,
 		StableRevision: "before-" + revision, CanaryRevision: revision, Start: start, StepStart: start, Templates: templates,
 	}
 	if since := status.Release.StartTime; len(compared.old) == 0 && since != nil {
-		compared.old, subject.StableUntil = compared.updated, since.UTC() // A pod keeps its name.
+		compared.old, subject.StableUntil = compared.updated, since.UTC() // Compare the pods with their own past.
 	}
 	analysis.Configure(&subject, spec.Analysis)
 	steps := 0
@@ -90,13 +90,13 @@ func (r *Reconciler) analyse(o *observation, k *known) {
 }
 
 // stopAnalysis stops the analysis of a ring, if one is running. k may be nil.
-func (r *Reconciler) stopAnalysis(name types.NamespacedName, k *known) {
+func (r *Reconciler) stopAnalysis(name types.NamespacedName, k *ringState) {
 	if k != nil && k.compared.Swap(nil) != nil {
 		r.Analyses.Forget(key(name))
 	}
 }
 
-// sidesOf counts the nodes of a rack that the release does not change as old ones.
+// sidesOf splits the pods of the current datacenter. Racks that the release does not change count as old.
 func sidesOf(o *observation) *sides {
 	status, released := &o.owner.Status, map[string]bool{}
 	for _, datacenter := range status.Datacenters {

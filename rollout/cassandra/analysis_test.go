@@ -15,40 +15,40 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 )
 
-// followed are the subjects of the running analyses.
-type followed map[v1alpha1.Key]metrics.Request
+// fakeAnalyses records the requests of the running analyses.
+type fakeAnalyses map[v1alpha1.Key]metrics.Request
 
-func (f followed) Follow(owner v1alpha1.Key, subject metrics.Request) { f[owner] = subject }
-func (f followed) Forget(owner v1alpha1.Key)                          { delete(f, owner) }
-func (f followed) Answer(v1alpha1.Key) (analysis.Answer, bool)        { return analysis.Answer{}, false }
+func (f fakeAnalyses) Follow(owner v1alpha1.Key, subject metrics.Request) { f[owner] = subject }
+func (f fakeAnalyses) Forget(owner v1alpha1.Key)                          { delete(f, owner) }
+func (f fakeAnalyses) Answer(v1alpha1.Key) (analysis.Answer, bool)        { return analysis.Answer{}, false }
 
 func TestAnalysisOfAStep(t *testing.T) {
 	template := &v1alpha1.AnalysisTemplate{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "drops"}}
 	template.Spec.Metrics = []v1alpha1.Metric{{Name: "drops", Type: v1alpha1.MetricCount, Count: &v1alpha1.CountMetric{Events: "drops_total"}}}
 	source, verified := &v1alpha1.MetricSource{ObjectMeta: metav1.ObjectMeta{Name: "eu"}}, time.Unix(1_700_000_000, 0)
-	w := newWorld(t, func(r *v1alpha1.CassandraRollout) {
+	f := newFixture(t, func(r *v1alpha1.CassandraRollout) {
 		r.Spec.Analysis, r.Spec.Datacenters[0].MetricSourceName = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "drops"}}}, "eu"
 		r.Status.Datacenter, r.Status.Release.Stage, r.Status.Release.VerifiedAt = "eu-1", v1alpha1.StageProgressing, new(metav1.NewMicroTime(verified))
 		r.Status.Datacenters = []v1alpha1.CassandraDatacenterStatus{{Name: "eu-1", StatefulSets: []v1alpha1.StatefulSetStatus{{Name: "cassandra", From: "a", Revision: "b"}}}}
 	}, template, source)
 	name := types.NamespacedName{Namespace: "shop", Name: "shop"}
-	running := followed{v1alpha1.RolloutKey(name): {Workload: "web"}}
-	w.Templates, w.Analyses = analysis.NewCatalog(w.api), running
+	running := fakeAnalyses{v1alpha1.RolloutKey(name): {Workload: "web"}}
+	f.Templates, f.Analyses = analysis.NewCatalog(f.api), running
 	halfway := func(in decide.Input) decide.Decision {
 		in.Sets[0].Pods = []decide.Pod{{Name: "old", Revision: "a"}, {Name: "new", Revision: "b"}}
 		return decide.Decision{}
 	}
-	w.pass(t, halfway)
+	f.reconcile(t, halfway)
 	if got := running[key(name)]; !got.Start.Equal(verified) || got.FalseRollbackRate != 0.005 || got.Templates[0].Spec.MetricSourceName != "eu" {
 		t.Errorf("want the datacenter's source, from the start of the step, with half of the rate: %+v", got)
 	}
-	if stable, canary, _ := w.Names(key(name)); !slices.Equal(stable, []string{"old"}) || !slices.Equal(canary, []string{"new"}) {
+	if stable, canary, _ := f.Names(key(name)); !slices.Equal(stable, []string{"old"}) || !slices.Equal(canary, []string{"new"}) {
 		t.Errorf("compares %q with %q", canary, stable)
 	}
-	if err := w.api.Delete(t.Context(), source); err != nil {
+	if err := f.api.Delete(t.Context(), source); err != nil {
 		t.Fatal(err)
 	}
-	inputs, _ := w.pass(t, halfway)
+	inputs, _ := f.reconcile(t, halfway)
 	if p := inputs[0].Problems; len(p) != 1 || !strings.Contains(p[0].Message, `MetricSource "eu" does not exist`) {
 		t.Errorf("without the source: %+v", p)
 	}

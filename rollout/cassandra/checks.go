@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// checkEvery is how long a good result lasts, and recheckEvery one that keeps nodes from
-	// restarting: it may have been mended.
+	// checkEvery is the normal interval of the checks. recheckEvery applies after a failure, so that a
+	// fix shows soon.
 	checkEvery, recheckEvery = time.Hour, time.Minute
-	// lookEvery is how often a ring at rest is looked at, by its pods alone.
-	lookEvery = time.Minute
+	// idleInterval is how often the pods of an idle ring are read.
+	idleInterval = time.Minute
 )
 
-// checksDue tells whether it is time to look for what would keep a release from starting: at
-// the creation, at each release, once an hour, and when somebody asks for it.
-func (r *Reconciler) checksDue(owner *v1alpha1.CassandraRollout, k *known) bool {
+// checksDue reports whether the checks should run, and updates k.checking. They run on creation, at each
+// release, hourly and on request.
+func (r *Reconciler) checksDue(owner *v1alpha1.CassandraRollout, k *ringState) bool {
 	last := owner.Status.CheckedAt
 	due := last == nil || r.nextCheck(owner, k) <= round.MinWake
 	if last != nil && !due {
@@ -41,9 +41,8 @@ func (r *Reconciler) checksDue(owner *v1alpha1.CassandraRollout, k *known) bool 
 	return due
 }
 
-// nextCheck is the time until the checks are due again: soon while one has failed or a node is
-// missing.
-func (r *Reconciler) nextCheck(owner *v1alpha1.CassandraRollout, k *known) time.Duration {
+// nextCheck returns the time until the checks are due. It is shorter if a check has failed or a node is missing.
+func (r *Reconciler) nextCheck(owner *v1alpha1.CassandraRollout, k *ringState) time.Duration {
 	if owner.Status.CheckedAt == nil {
 		return round.MinWake
 	}
@@ -54,9 +53,9 @@ func (r *Reconciler) nextCheck(owner *v1alpha1.CassandraRollout, k *known) time.
 	return max(every-r.Now().Sub(owner.Status.CheckedAt.Time), round.MinWake)
 }
 
-// check runs the checks if they are due, and writes what they found. It waits for a while as
-// long as the nodes have not been heard often enough to tell.
-func (r *Reconciler) check(ctx context.Context, o *observation, k *known) (bool, error) {
+// check runs the checks if they are due, and reports whether it wrote their results. It delays the write
+// for up to r.Quiet while further polls may improve them.
+func (r *Reconciler) check(ctx context.Context, o *observation, k *ringState) (bool, error) {
 	if k.checking.IsZero() || !o.input.Fresh {
 		return false, nil
 	}
@@ -91,7 +90,7 @@ func (r *Reconciler) check(ctx context.Context, o *observation, k *known) (bool,
 	return true, nil
 }
 
-// podsOf are the pods that exist.
+// podsOf returns the existing pods of the ring.
 func podsOf(o *observation) []*corev1.Pod {
 	var pods []*corev1.Pod
 	for i := range o.facts.Members {

@@ -16,20 +16,19 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// observation is everything that one pass read.
+// observation is the state that one reconcile has read.
 type observation struct {
-	// owner as it was read, and then as it was recorded.
+	// owner is the CassandraRollout. Each write replaces it with the stored version.
 	owner *v1alpha1.CassandraRollout
 	facts sets.Facts
 	input decide.Input
-	// templates of the analysis, by datacenter.
+	// templates holds the analysis templates by datacenter.
 	templates map[string][]metrics.Template
 }
 
-// observe reads everything that a decision may rest on. With poll, or while a requested restart
-// waits, it asks the nodes, too. An error is never an observation: an object that cannot be read
-// is not one that is not there.
-func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, k *known, poll bool) (*observation, error) {
+// observe reads the input for a decision. It also polls the nodes if poll is true or a user has
+// requested a restart. It never treats an unreadable object as missing.
+func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollout, k *ringState, poll bool) (*observation, error) {
 	facts, err := r.Sets.Observe(ctx, owner)
 	if err != nil {
 		return nil, err //nolint:wrapcheck // it says what could not be read
@@ -59,7 +58,7 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 	if k.refused != nil && len(o.input.Problems) == 0 {
 		o.input.Problems = append(o.input.Problems, *k.refused)
 	}
-	// The time is read last: nothing above is younger than it.
+	// Read the clock last, so that no observation is newer than Now.
 	o.input.Now = r.Now()
 	if k.failure != nil && o.input.Now.Sub(k.failingSince) >= failingFor {
 		o.input.Failure = words.Clip(k.failure.Error(), 1024)
@@ -67,8 +66,8 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 	return o, nil
 }
 
-// poll asks all nodes, and lets the ring take note of what they say.
-func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port int32, access *nodes.Access) {
+// poll queries all nodes and updates k.ring.
+func (r *Reconciler) poll(ctx context.Context, o *observation, k *ringState, port int32, access *nodes.Access) {
 	var targets []nodes.Target
 	for i := range o.facts.Members {
 		m := &o.facts.Members[i]
@@ -101,18 +100,18 @@ func (r *Reconciler) poll(ctx context.Context, o *observation, k *known, port in
 			if errors.Is(answer.Err, nodes.ErrRefused) && k.refused == nil {
 				k.refused = refusal(m, access, answer.Err)
 			}
-			// The operator labels a pod before it tells it to start.
+			// Allow some time, because cass-operator labels a pod before it starts Cassandra.
 			if answer.Stopped >= r.Answer && m.ManagementPort() > 0 {
 				o.facts.MarkExited(m.Pod.UID)
 			}
 		}
 		poll.Nodes = append(poll.Nodes, n)
 	}
-	k.ring.Hear(poll)
+	k.ring.Update(poll)
 }
 
-// probe sends probes. If r.Nodes cannot, they count as refused.
-func (r *Reconciler) probe(ctx context.Context, k *known, probes []ring.Probe) {
+// probe sends probes. If r.Nodes does not support them, they count as refused.
+func (r *Reconciler) probe(ctx context.Context, k *ringState, probes []ring.Probe) {
 	if p, ok := r.Nodes.(prober); ok && len(probes) > 0 {
 		probes = p.Probe(ctx, probes)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/nodes"
 )
 
-// stopped is a ring whose management APIs have reported for some time that there is no process.
+// stopped implements Nodes. It reports that Cassandra has been stopped for this duration.
 type stopped time.Duration
 
 func (s stopped) Ask(_ context.Context, targets []nodes.Target) map[types.UID]nodes.Answer {
@@ -24,28 +24,29 @@ func (s stopped) Ask(_ context.Context, targets []nodes.Target) map[types.UID]no
 	return map[types.UID]nodes.Answer{"pod": {Stopped: time.Duration(s)}}
 }
 
-// Under cass-operator, a node cannot start if it has had no process for a while after it was told to start.
+// TestExitedUnderOperator checks that a node counts as unable to start if Cassandra stays stopped after
+// cass-operator started it.
 func TestExitedUnderOperator(t *testing.T) {
 	for _, tc := range []struct {
 		state   string
 		stopped time.Duration
 		want    bool
 	}{{"Starting", time.Minute, true}, {"Started-not-Ready", time.Minute, true}, {"Starting", 10 * time.Second, false}, {"Ready-to-Start", time.Hour, false}} {
-		w := newWorld(t, func(r *v1alpha1.CassandraRollout) { r.Status.Release.Stage = v1alpha1.StageProgressing })
-		w.Nodes = stopped(tc.stopped)
+		f := newFixture(t, func(r *v1alpha1.CassandraRollout) { r.Status.Release.Stage = v1alpha1.StageProgressing })
+		f.Nodes = stopped(tc.stopped)
 		pod := &corev1.Pod{}
-		if err := w.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "cassandra-0"}, pod); err != nil {
+		if err := f.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "cassandra-0"}, pod); err != nil {
 			t.Fatal(err)
 		}
 		pod.Labels["cassandra.datastax.com/node-state"] = tc.state
-		if err := w.api.Update(t.Context(), pod); err != nil {
+		if err := f.api.Update(t.Context(), pod); err != nil {
 			t.Fatal(err)
 		}
 		pod.Status.Conditions[0].Status = corev1.ConditionFalse
-		if err := w.api.Status().Update(t.Context(), pod); err != nil {
+		if err := f.api.Status().Update(t.Context(), pod); err != nil {
 			t.Fatal(err)
 		}
-		inputs, _ := w.pass(t, atRest)
+		inputs, _ := f.reconcile(t, atRest)
 		if got := inputs[0].Sets[0].Pods[0].CannotStart; strings.Contains(got, "server-system-logger") != tc.want {
 			t.Errorf("%+v: got %q", tc, got)
 		}

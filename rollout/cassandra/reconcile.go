@@ -22,7 +22,7 @@ import (
 	"github.com/weir-dev/weir/rollout/round"
 )
 
-// Nodes asks Cassandra.
+// Nodes queries Cassandra nodes.
 type Nodes interface {
 	Ask(ctx context.Context, targets []nodes.Target) map[types.UID]nodes.Answer
 }
@@ -38,17 +38,17 @@ var _ prober = (*nodes.Client)(nil)
 type Sets interface {
 	Observe(ctx context.Context, owner *v1alpha1.CassandraRollout) (sets.Facts, error)
 	Inspect(ctx context.Context, owner *v1alpha1.CassandraRollout, facts sets.Facts) sets.Inspection
-	// Apply performs one effect on its object as it is now, or fails with
-	// fence.ErrPrecondition, fence.ErrFenced or a conflict of the API.
+	// Apply performs one effect on the live object. It may fail with fence.ErrPrecondition,
+	// fence.ErrFenced or an API conflict.
 	Apply(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error
 }
 
-// Recorder makes Kubernetes Events.
+// Recorder emits Kubernetes Events.
 type Recorder interface {
 	Eventf(regarding, related runtime.Object, eventtype, reason, action, note string, args ...any)
 }
 
-// Telemetry counts what happens.
+// Telemetry records the controller's metrics.
 type Telemetry interface {
 	Effect(kind string, err error)
 	ReleaseEnded(namespace string, result v1alpha1.ReleaseResult)
@@ -56,12 +56,12 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Pace says how often is looked, and how long facts last.
-type Pace struct {
+// Intervals configures how often nodes are polled and how long the results stay valid.
+type Intervals struct {
 	ring.Timing
-	// Poll is the time between two polls while something is under way.
+	// Poll is the interval between polls while the ring is not idle.
 	Poll time.Duration
-	// Waits of the decisions. Zero stands for the usual ones.
+	// Waits overrides the default delays of package decide.
 	Waits decide.Waits
 }
 
@@ -69,13 +69,13 @@ type Pace struct {
 // may overwrite it, and may create the next pod at any moment.
 const recheckRevision = 500 * time.Millisecond
 
-// failingFor is how long effects have to keep failing before the status says so. Conflicts are common.
+// failingFor is how long effects must keep failing before the status reports it. Brief conflicts are common.
 const failingFor = time.Minute
 
-// Normal is the pace outside of tests.
-var Normal = Pace{Timing: ring.Normal, Poll: 10 * time.Second}
+// Normal holds the intervals used in production.
+var Normal = Intervals{Timing: ring.Normal, Poll: 10 * time.Second}
 
-// Reconciler makes passes over CassandraRollouts. All fields are required.
+// Reconciler reconciles CassandraRollouts. All fields are required.
 type Reconciler struct {
 	// Decide is decide.Decide.
 	Decide func(decide.Input) decide.Decision
@@ -89,7 +89,7 @@ type Reconciler struct {
 	// Templates and Analyses are used only for CassandraRollouts with spec.analysis.
 	Templates Templates
 	Analyses  Analyses
-	// Hold says whether this cluster has MutatingAdmissionPolicy.
+	// Hold is the hold mode, which depends on whether this cluster has MutatingAdmissionPolicy.
 	Hold v1alpha1.HoldMode
 	// Now is the clock.
 	Now func() time.Time
@@ -97,49 +97,47 @@ type Reconciler struct {
 
 	owners round.Owners[*v1alpha1.CassandraRollout]
 	mutex  sync.Mutex
-	rings  map[types.NamespacedName]*known
+	rings  map[types.NamespacedName]*ringState
 }
 
-// known is what is kept of one ring between two passes.
-type known struct {
+// ringState is the state of one ring that is kept between reconciles.
+type ringState struct {
 	uid  types.UID
 	ring *ring.Ring
-	// refused says that a node would not tell, when it was asked last; nil if all did.
+	// refused is set if a node denied access in the last poll.
 	refused *decide.Problem
-	// failure is why the effects of the last pass failed, and failingSince when they first did.
+	// failure is the error from the last reconcile's effects. failingSince is when the failures began.
 	failure      error
 	failingSince time.Time
-	// checking is since when the checks that are due have waited for the ring, zero if none is
-	// due.
+	// checking is when the checks became due, or zero if they are not due.
 	checking time.Time
-	// incomplete says that a pod was missing or not ready when the pods were last read.
+	// incomplete is true if a pod was missing or unready at the last read.
 	incomplete bool
 	// compared is nil unless an analysis is running. The runner reads it from its own goroutine.
 	compared atomic.Pointer[sides]
 }
 
-// Reconcile makes a pass over one CassandraRollout, and further ones at once while others
-// write at the same time.
+// Reconcile reconciles one CassandraRollout. It retries at once after a conflict.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	var next time.Duration
 	err := round.Repeat(ctx, func(bool) (err error) {
-		next, err = r.pass(ctx, request.NamespacedName)
+		next, err = r.reconcileOnce(ctx, request.NamespacedName)
 		return err
 	})
 	if errors.Is(err, round.ErrGone) {
 		r.forget(request.NamespacedName)
-		return reconcile.Result{}, r.warnLeft(ctx, request.NamespacedName)
+		return reconcile.Result{}, r.warnOrphans(ctx, request.NamespacedName)
 	}
 	return reconcile.Result{RequeueAfter: next}, err
 }
 
-// pass observes, decides, records and acts once, and says after what time the next one is due.
-func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.Duration, error) {
+// reconcileOnce observes, decides, writes the status and acts. It returns the delay until the next reconcile.
+func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedName) (time.Duration, error) {
 	owner, err := r.owners.Read(ctx, nil, r.Live, name, &v1alpha1.CassandraRollout{})
 	if err != nil {
 		return 0, err
 	}
-	k := r.know(owner)
+	k := r.stateOf(owner)
 	due := r.checksDue(owner, k)
 	o, err := r.observe(ctx, owner, k, underWay(owner) || due)
 	if err != nil {
@@ -155,14 +153,14 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 	if err := r.record(ctx, o, d); err != nil {
 		return 0, err
 	}
-	r.analyse(o, k)
+	r.syncAnalysis(o, k)
 	if k.failure == nil {
 		k.failingSince = r.Now()
 	}
 	k.failure = r.act(ctx, o, d.Effects)
-	r.tell(ctx, o, d)
+	r.publish(ctx, o, d)
 	r.probe(ctx, k, d.Probes)
-	checked, err := r.check(ctx, o, k) // Also after a failure: that is when people look.
+	checked, err := r.check(ctx, o, k) // Run even after a failure, when users need the checks most.
 	if err == nil {
 		err = r.showNodes(ctx, o)
 	}
@@ -171,7 +169,7 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 	}
 	switch {
 	case d.Status != nil || checked:
-		return round.MinWake, nil // The next pass finds what there is to wait for.
+		return round.MinWake, nil // The next reconcile computes the real delay.
 	case slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectSetRevision }):
 		return min(r.Poll, recheckRevision), nil
 	case underWay(o.owner) || !k.checking.IsZero() || o.input.Fresh && d.Waiting.Reason != decide.WaitNothing:
@@ -179,44 +177,44 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName) (time.
 	case slices.ContainsFunc(o.input.Sets, func(s decide.Set) bool { return !s.Observed }):
 		// A new template shows only in the status of its StatefulSet, which is not watched.
 		return r.until(d.WakeAt, r.Poll), nil
-	case len(sets.RemoteClusters(&owner.Spec)) > 0: // No watch reports a new template there.
+	case len(sets.RemoteClusters(&owner.Spec)) > 0: // Remote clusters are not watched.
 		return r.until(d.WakeAt, min(r.nextCheck(o.owner, k), 3*r.Poll)), nil
 	default:
-		return r.until(d.WakeAt, min(r.nextCheck(o.owner, k), lookEvery)), nil
+		return r.until(d.WakeAt, min(r.nextCheck(o.owner, k), idleInterval)), nil
 	}
 }
 
-// underWay tells whether the nodes have to be watched.
+// underWay reports whether the nodes need regular polling.
 func underWay(owner *v1alpha1.CassandraRollout) bool {
 	status := &owner.Status
 	return status.Release.Stage.UnderWay() || status.Restarting != nil || len(status.Ill) > 0 || status.Upgrade != nil
 }
 
-// until the time at which a decision can change by time alone, at most a while.
-func (r *Reconciler) until(wake time.Time, most time.Duration) time.Duration {
+// until returns the delay until wake, capped at limit. If wake is zero, it returns limit.
+func (r *Reconciler) until(wake time.Time, limit time.Duration) time.Duration {
 	if wake.IsZero() {
-		return most
+		return limit
 	}
-	return min(max(wake.Sub(r.Now()), round.MinWake), most)
+	return min(max(wake.Sub(r.Now()), round.MinWake), limit)
 }
 
-// know gives what is kept of a ring.
-func (r *Reconciler) know(owner *v1alpha1.CassandraRollout) *known {
+// stateOf returns the state of owner's ring, creating it if necessary.
+func (r *Reconciler) stateOf(owner *v1alpha1.CassandraRollout) *ringState {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if r.rings == nil {
-		r.rings = map[types.NamespacedName]*known{}
+		r.rings = map[types.NamespacedName]*ringState{}
 	}
 	name := client.ObjectKeyFromObject(owner)
 	if k := r.rings[name]; k != nil && k.uid == owner.UID {
 		return k
 	}
 	r.stopAnalysis(name, r.rings[name])
-	r.rings[name] = &known{uid: owner.UID, ring: ring.New(r.Timing)}
+	r.rings[name] = &ringState{uid: owner.UID, ring: ring.New(r.Timing)}
 	return r.rings[name]
 }
 
-// forget a CassandraRollout that is gone.
+// forget drops the state of a deleted CassandraRollout.
 func (r *Reconciler) forget(name types.NamespacedName) {
 	r.Telemetry.Forget(key(name))
 	r.owners.Forget(name)
@@ -226,7 +224,6 @@ func (r *Reconciler) forget(name types.NamespacedName) {
 	delete(r.rings, name)
 }
 
-// key of a CassandraRollout.
 func key(name types.NamespacedName) v1alpha1.Key {
 	return v1alpha1.Key{Kind: v1alpha1.KindCassandraRollout, NamespacedName: name}
 }

@@ -32,34 +32,34 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
 )
 
-// world is an API server with a ring of one node, and a Reconciler whose decisions the test makes.
-type world struct {
+// fixture is a fake API server with a one-node ring, and a Reconciler whose decisions the test supplies.
+type fixture struct {
 	*Reconciler
 	api   client.Client
 	clock time.Time
-	// polled counts the polls, and refuses is what the node says to them.
+	// polled counts the polls. refuses, if set, is the error that they return.
 	polled  int
 	refuses error
 	targets []nodes.Target
-	// told is what metrics say of the CassandraRollout.
-	told telemetry.State
+	// reported is the last state passed to Telemetry.
+	reported telemetry.State
 }
 
-func (w *world) Ask(_ context.Context, targets []nodes.Target) map[types.UID]nodes.Answer {
-	w.polled, w.targets = w.polled+1, targets
-	if w.refuses != nil {
-		return map[types.UID]nodes.Answer{"pod": {Err: w.refuses}}
+func (f *fixture) Ask(_ context.Context, targets []nodes.Target) map[types.UID]nodes.Answer {
+	f.polled, f.targets = f.polled+1, targets
+	if f.refuses != nil {
+		return map[types.UID]nodes.Answer{"pod": {Err: f.refuses}}
 	}
 	answer := &ring.Answer{HostID: "a", Datacenter: "eu-1", Version: "5.0.6", Gossip: []ring.Gossip{{HostID: "a", Address: "10.0.0.1", Status: "NORMAL"}}}
-	return map[types.UID]nodes.Answer{"pod": {Answer: answer, At: w.clock}}
+	return map[types.UID]nodes.Answer{"pod": {Answer: answer, At: f.clock}}
 }
 
-func (w *world) Effect(string, error)                        {}
-func (w *world) ReleaseEnded(string, v1alpha1.ReleaseResult) {}
-func (w *world) Set(_ v1alpha1.Key, state telemetry.State)   { w.told = state }
-func (w *world) Forget(v1alpha1.Key)                         { w.told = telemetry.State{} }
+func (f *fixture) Effect(string, error)                        {}
+func (f *fixture) ReleaseEnded(string, v1alpha1.ReleaseResult) {}
+func (f *fixture) Set(_ v1alpha1.Key, state telemetry.State)   { f.reported = state }
+func (f *fixture) Forget(v1alpha1.Key)                         { f.reported = telemetry.State{} }
 
-func newWorld(t *testing.T, change func(*v1alpha1.CassandraRollout), objects ...client.Object) *world {
+func newFixture(t *testing.T, change func(*v1alpha1.CassandraRollout), objects ...client.Object) *fixture {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
@@ -75,12 +75,12 @@ func newWorld(t *testing.T, change func(*v1alpha1.CassandraRollout), objects ...
 	pod.Status = corev1.PodStatus{PodIP: "10.0.0.1", Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
 	owner := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "shop", UID: "owner"}}
 	owner.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu-1", Selector: metav1.LabelSelector{MatchLabels: labels}}}
-	w := &world{clock: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
-	owner.Status.CheckedAt = ptr.To(metav1.NewTime(w.clock))
+	f := &fixture{clock: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
+	owner.Status.CheckedAt = ptr.To(metav1.NewTime(f.clock))
 	if change != nil {
 		change(owner)
 	}
-	w.api = fake.NewClientBuilder().WithScheme(scheme).WithObjects(append(objects, set, pod, owner)...).
+	f.api = fake.NewClientBuilder().WithScheme(scheme).WithObjects(append(objects, set, pod, owner)...).
 		WithStatusSubresource(owner, set, &v1alpha1.Approval{}).
 		WithInterceptorFuncs(interceptor.Funcs{
 			Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
@@ -97,32 +97,33 @@ func newWorld(t *testing.T, change func(*v1alpha1.CassandraRollout), objects ...
 				return c.Create(ctx, obj, opts...)
 			},
 		}).Build()
-	w.Reconciler = &Reconciler{
-		Live: w.api, Writer: w.api, Sets: sets.New(w.api, w.api), Nodes: w, Events: events.NewFakeRecorder(100), Telemetry: w,
-		Now: func() time.Time { return w.clock }, Pace: Normal,
+	f.Reconciler = &Reconciler{
+		Live: f.api, Writer: f.api, Sets: sets.New(f.api, f.api), Nodes: f, Events: events.NewFakeRecorder(100), Telemetry: f,
+		Now: func() time.Time { return f.clock }, Pace: Normal,
 	}
-	return w
+	return f
 }
 
-// pass makes one with a decision, and gives the inputs that it was asked with.
-func (w *world) pass(t *testing.T, decision func(decide.Input) decide.Decision) ([]decide.Input, time.Duration) {
+// reconcile calls Reconcile with the given decision function. It returns that function's inputs and the
+// requeue delay.
+func (f *fixture) reconcile(t *testing.T, decision func(decide.Input) decide.Decision) ([]decide.Input, time.Duration) {
 	t.Helper()
 	var inputs []decide.Input
-	w.Decide = func(in decide.Input) decide.Decision {
+	f.Decide = func(in decide.Input) decide.Decision {
 		inputs = append(inputs, in)
 		return decision(in)
 	}
-	result, err := w.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}})
+	result, err := f.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return inputs, result.RequeueAfter
 }
 
-func (w *world) owner(t *testing.T) *v1alpha1.CassandraRollout {
+func (f *fixture) owner(t *testing.T) *v1alpha1.CassandraRollout {
 	t.Helper()
 	r := &v1alpha1.CassandraRollout{}
-	if err := w.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "shop"}, r); err != nil {
+	if err := f.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "shop"}, r); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -132,46 +133,47 @@ func atRest(decide.Input) decide.Decision {
 	return decide.Decision{Waiting: decide.Waiting{Reason: decide.WaitNothing}}
 }
 
-// TestNodesAreAskedWhenItMatters: those of a ring at rest are asked once an hour.
-func TestNodesAreAskedWhenItMatters(t *testing.T) {
-	w := newWorld(t, nil)
-	w.clock = w.clock.Add(10 * time.Minute)
-	inputs, next := w.pass(t, atRest)
-	if w.polled != 0 || len(inputs) != 1 || inputs[0].Fresh || next != lookEvery {
-		t.Errorf("at rest: %d polls, %d decisions, next in %s", w.polled, len(inputs), next)
+// TestPollsOnlyWhenNeeded checks that nodes are polled for a release or a live read, but not while the
+// ring is idle.
+func TestPollsOnlyWhenNeeded(t *testing.T) {
+	f := newFixture(t, nil)
+	f.clock = f.clock.Add(10 * time.Minute)
+	inputs, next := f.reconcile(t, atRest)
+	if f.polled != 0 || len(inputs) != 1 || inputs[0].Fresh || next != idleInterval {
+		t.Errorf("idle: %d polls, %d decisions, next in %s", f.polled, len(inputs), next)
 	}
-	inputs, _ = w.pass(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
-	if w.polled != 1 || len(inputs) != 2 || !inputs[1].Fresh || inputs[1].Ring.Find("eu-1", "cassandra-0").State != ring.Up {
-		t.Errorf("a decision that needs the nodes: %d polls, %d decisions", w.polled, len(inputs))
+	inputs, _ = f.reconcile(t, func(in decide.Input) decide.Decision { return decide.Decision{ReadLive: !in.Fresh} })
+	if f.polled != 1 || len(inputs) != 2 || !inputs[1].Fresh || inputs[1].Ring.Find("eu-1", "cassandra-0").State != ring.Up {
+		t.Errorf("a decision that needs the nodes: %d polls, %d decisions", f.polled, len(inputs))
 	}
-	w = newWorld(t, func(r *v1alpha1.CassandraRollout) { r.Status.Release.Stage = v1alpha1.StageProgressing })
-	inputs, next = w.pass(t, atRest)
-	if w.polled != 1 || len(inputs) != 1 || !inputs[0].Fresh || next != Normal.Poll {
-		t.Errorf("during a release: %d polls, %d decisions, next in %s", w.polled, len(inputs), next)
+	f = newFixture(t, func(r *v1alpha1.CassandraRollout) { r.Status.Release.Stage = v1alpha1.StageProgressing })
+	inputs, next = f.reconcile(t, atRest)
+	if f.polled != 1 || len(inputs) != 1 || !inputs[0].Fresh || next != Normal.Poll {
+		t.Errorf("during a release: %d polls, %d decisions, next in %s", f.polled, len(inputs), next)
 	}
 }
 
-// TestRequestIsWatched: a requested restart does not wait on old facts, although no release is under way.
+// TestRequestIsWatched checks that nodes are polled while a requested restart waits, even without a release.
 func TestRequestIsWatched(t *testing.T) {
-	w := newWorld(t, nil)
+	f := newFixture(t, nil)
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "cassandra-0"}}
-	if err := w.api.Patch(t.Context(), pod, client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"annotations": {"weir.dev/restart": "pod"}}}`))); err != nil {
+	if err := f.api.Patch(t.Context(), pod, client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"annotations": {"weir.dev/restart": "pod"}}}`))); err != nil {
 		t.Fatal(err)
 	}
-	_, next := w.pass(t, func(decide.Input) decide.Decision {
+	_, next := f.reconcile(t, func(decide.Input) decide.Decision {
 		return decide.Decision{Waiting: decide.Waiting{Reason: decide.WaitRing}}
 	})
-	if w.polled != 1 || next != Normal.Poll {
-		t.Errorf("%d polls, the next in %s", w.polled, next)
+	if f.polled != 1 || next != Normal.Poll {
+		t.Errorf("%d polls, the next in %s", f.polled, next)
 	}
 }
 
-// TestRecordComesFirst: an effect rests on the record, and is not performed without it.
-func TestRecordComesFirst(t *testing.T) {
-	w := newWorld(t, nil)
+// TestStatusComesFirst checks that no effect is performed until the status update succeeds.
+func TestStatusComesFirst(t *testing.T) {
+	f := newFixture(t, nil)
 	partition := func() *int32 {
 		set := &appsv1.StatefulSet{}
-		if err := w.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "cassandra"}, set); err != nil {
+		if err := f.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "cassandra"}, set); err != nil {
 			t.Fatal(err)
 		}
 		if set.Spec.UpdateStrategy.RollingUpdate == nil {
@@ -180,15 +182,15 @@ func TestRecordComesFirst(t *testing.T) {
 		return set.Spec.UpdateStrategy.RollingUpdate.Partition
 	}
 	attempts := 0
-	inputs, next := w.pass(t, func(in decide.Input) decide.Decision {
-		if attempts++; attempts == 1 { // Somebody edits the CassandraRollout meanwhile.
-			edited := w.owner(t)
+	inputs, next := f.reconcile(t, func(in decide.Input) decide.Decision {
+		if attempts++; attempts == 1 { // Cause a conflict.
+			edited := f.owner(t)
 			edited.Spec.Paused = true
-			if err := w.api.Update(t.Context(), edited); err != nil {
+			if err := f.api.Update(t.Context(), edited); err != nil {
 				t.Fatal(err)
 			}
 		} else if partition() != nil {
-			t.Error("an effect was performed on a record that was not made")
+			t.Error("an effect was performed although the status update failed")
 		}
 		status := in.Rollout.Status.DeepCopy()
 		status.Record.Seq++
@@ -199,38 +201,38 @@ func TestRecordComesFirst(t *testing.T) {
 	if len(inputs) != 2 || !inputs[1].Rollout.Spec.Paused {
 		t.Errorf("after a conflict it has to decide anew: %d decisions", len(inputs))
 	}
-	r := w.owner(t)
+	r := f.owner(t)
 	if at := partition(); at == nil || *at != decide.Held || r.Status.Record.Seq != 1 || len(r.Finalizers) != 1 || next > time.Second {
 		t.Errorf("partition %v, seq %d, finalizers %v, next in %s", at, r.Status.Record.Seq, r.Finalizers, next)
 	}
 }
 
-// TestLabelAdded: the owner of a StatefulSet learns that its manifest lacks the label.
+// TestLabelAdded checks that Weir emits a warning when it adds its label to a StatefulSet.
 func TestLabelAdded(t *testing.T) {
 	for _, label := range []string{"", "shop"} {
-		w := newWorld(t, nil)
+		f := newFixture(t, nil)
 		recorder := events.NewFakeRecorder(10)
-		w.Events = recorder
-		w.pass(t, func(in decide.Input) decide.Decision {
+		f.Events = recorder
+		f.reconcile(t, func(in decide.Input) decide.Decision {
 			in.Sets[0].Label = label
 			return decide.Decision{Effects: []decide.Effect{{Kind: decide.EffectHold, Datacenter: "eu-1", Set: "cassandra", Partition: decide.Held}}}
 		})
-		if said := len(recorder.Events) == 1 && strings.Contains(<-recorder.Events, "Add it to the manifest"); said != (label == "") {
-			t.Errorf("with the label %q the owner is told: %t", label, said)
+		if warned := len(recorder.Events) == 1 && strings.Contains(<-recorder.Events, "Add it to the manifest"); warned != (label == "") {
+			t.Errorf("with the label %q got a warning: %t", label, warned)
 		}
 	}
 }
 
-// TestGivenBack: a StatefulSet whose nodes have an older template stays held, and its owner is told
-// how to go on.
-func TestGivenBack(t *testing.T) {
-	w := newWorld(t, func(r *v1alpha1.CassandraRollout) { r.Finalizers = []string{v1alpha1.Finalizer} })
+// TestStillHeldWarning checks that freeing a StatefulSet with old pods emits an event that explains how
+// to update them.
+func TestStillHeldWarning(t *testing.T) {
+	f := newFixture(t, func(r *v1alpha1.CassandraRollout) { r.Finalizers = []string{v1alpha1.Finalizer} })
 	recorder := events.NewFakeRecorder(10)
-	w.Events = recorder
-	if err := w.api.Delete(t.Context(), w.owner(t)); err != nil {
+	f.Events = recorder
+	if err := f.api.Delete(t.Context(), f.owner(t)); err != nil {
 		t.Fatal(err)
 	}
-	w.pass(t, func(in decide.Input) decide.Decision {
+	f.reconcile(t, func(in decide.Input) decide.Decision {
 		in.Sets[0].UpdateRevision = "new"
 		return decide.Decision{Effects: []decide.Effect{{Kind: decide.EffectFree, Datacenter: "eu-1", Set: "cassandra"}}}
 	})
@@ -240,182 +242,182 @@ func TestGivenBack(t *testing.T) {
 			t.Errorf("the event says %q", event)
 		}
 	default:
-		t.Error("nobody is told")
+		t.Error("got no event")
 	}
 }
 
-// TestChecks: what they find is written, and they are repeated when it is bad, or when a person
-// asks.
+// TestChecks checks that the checks run on creation, and once for each user request.
 func TestChecks(t *testing.T) {
-	w := newWorld(t, func(r *v1alpha1.CassandraRollout) { r.Status.CheckedAt = nil })
-	w.pass(t, atRest)
-	r := w.owner(t)
-	if w.polled != 1 || r.Status.CheckedAt == nil || r.Status.Checks[0].Result != v1alpha1.CheckPass {
-		t.Fatalf("at the creation: %d polls, %+v", w.polled, r.Status.Checks)
+	f := newFixture(t, func(r *v1alpha1.CassandraRollout) { r.Status.CheckedAt = nil })
+	f.reconcile(t, atRest)
+	r := f.owner(t)
+	if f.polled != 1 || r.Status.CheckedAt == nil || r.Status.Checks[0].Result != v1alpha1.CheckPass {
+		t.Fatalf("at the creation: %d polls, %+v", f.polled, r.Status.Checks)
 	}
-	w.clock = w.clock.Add(time.Minute)
-	r.Annotations = map[string]string{v1alpha1.CheckAnnotation: w.clock.Add(-time.Hour).Format(time.RFC3339Nano)} // Their clock is slow.
-	if err := w.api.Update(t.Context(), r); err != nil {
+	f.clock = f.clock.Add(time.Minute)
+	r.Annotations = map[string]string{v1alpha1.CheckAnnotation: f.clock.Add(-time.Hour).Format(time.RFC3339Nano)} // The user's clock is behind.
+	if err := f.api.Update(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}
-	w.clock = w.clock.Add(time.Second)
-	w.pass(t, atRest)
-	if r := w.owner(t); !r.Status.CheckedAt.Equal(ptr.To(metav1.NewTime(w.clock))) {
-		t.Errorf("a person has asked: checked at %s", r.Status.CheckedAt)
+	f.clock = f.clock.Add(time.Second)
+	f.reconcile(t, atRest)
+	if r := f.owner(t); !r.Status.CheckedAt.Equal(ptr.To(metav1.NewTime(f.clock))) {
+		t.Errorf("after a request: checked at %s", r.Status.CheckedAt)
 	}
-	if w.pass(t, atRest); w.polled != 2 {
-		t.Errorf("asked once, and checked %d times", w.polled-1)
+	if f.reconcile(t, atRest); f.polled != 2 {
+		t.Errorf("asked once, and checked %d times", f.polled-1)
 	}
 }
 
-// TestNodeLost: that a node of a ring at rest goes down is not first seen an hour later.
+// TestNodeLost checks that a down node in an idle ring is reported without waiting for the hourly checks.
 func TestNodeLost(t *testing.T) {
-	w := newWorld(t, nil)
-	w.clock = w.clock.Add(2 * time.Minute)
+	f := newFixture(t, nil)
+	f.clock = f.clock.Add(2 * time.Minute)
 	pod := &corev1.Pod{}
-	if err := w.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "cassandra-0"}, pod); err != nil {
+	if err := f.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "cassandra-0"}, pod); err != nil {
 		t.Fatal(err)
 	}
 	pod.Status.Conditions[0].Status = corev1.ConditionFalse
-	if err := w.api.Update(t.Context(), pod); err != nil {
+	if err := f.api.Update(t.Context(), pod); err != nil {
 		t.Fatal(err)
 	}
-	w.refuses = errors.New("connection refused")
-	_, next := w.pass(t, atRest)
+	f.refuses = errors.New("connection refused")
+	_, next := f.reconcile(t, atRest)
 	for range 100 {
-		if r := w.owner(t); slices.ContainsFunc(r.Status.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }) {
+		if r := f.owner(t); slices.ContainsFunc(r.Status.Checks, func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckFail }) {
 			return
 		}
-		w.clock = w.clock.Add(next)
-		_, next = w.pass(t, atRest)
+		f.clock = f.clock.Add(next)
+		_, next = f.reconcile(t, atRest)
 	}
-	t.Errorf("after %s nobody is told: %+v", w.clock.Sub(w.owner(t).Status.CheckedAt.Time), w.owner(t).Status.Checks)
+	t.Errorf("after %s no check has failed: %+v", f.clock.Sub(f.owner(t).Status.CheckedAt.Time), f.owner(t).Status.Checks)
 }
 
-// manual is a StatefulSet of the ring with a strategy by which its controller restarts no pod.
+// manual returns a StatefulSet of the ring with the OnDelete strategy.
 func manual() *appsv1.StatefulSet {
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "a-manual", UID: "manual", Labels: map[string]string{"app": "cassandra"}}}
 	set.Spec.Selector, set.Spec.UpdateStrategy.Type = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "none"}}, appsv1.OnDeleteStatefulSetStrategyType
 	return set
 }
 
-func (w *world) set(t *testing.T, name string) *appsv1.StatefulSet {
+func (f *fixture) set(t *testing.T, name string) *appsv1.StatefulSet {
 	t.Helper()
 	set := &appsv1.StatefulSet{}
-	if err := w.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: name}, set); err != nil {
+	if err := f.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: name}, set); err != nil {
 		t.Fatal(err)
 	}
 	return set
 }
 
-// TestAnotherStrategy: a StatefulSet that cannot be held leaves the others held, and does not keep
-// the CassandraRollout from being deleted.
+// TestAnotherStrategy checks that an OnDelete StatefulSet prevents neither holding the others nor
+// deleting the CassandraRollout.
 func TestAnotherStrategy(t *testing.T) {
-	w := newWorld(t, nil, manual())
-	w.pass(t, decide.Decide)
-	w.pass(t, decide.Decide)
-	if set := w.set(t, "cassandra"); set.Spec.UpdateStrategy.RollingUpdate == nil || *set.Spec.UpdateStrategy.RollingUpdate.Partition != decide.Held {
+	f := newFixture(t, nil, manual())
+	f.reconcile(t, decide.Decide)
+	f.reconcile(t, decide.Decide)
+	if set := f.set(t, "cassandra"); set.Spec.UpdateStrategy.RollingUpdate == nil || *set.Spec.UpdateStrategy.RollingUpdate.Partition != decide.Held {
 		t.Errorf("the other StatefulSet is not held: %+v", set.Spec.UpdateStrategy)
 	}
-	if set := w.set(t, "a-manual"); set.Labels[v1alpha1.RolloutLabel] != "shop" || set.Spec.UpdateStrategy.RollingUpdate != nil {
+	if set := f.set(t, "a-manual"); set.Labels[v1alpha1.RolloutLabel] != "shop" || set.Spec.UpdateStrategy.RollingUpdate != nil {
 		t.Errorf("it has labels %v and strategy %+v", set.Labels, set.Spec.UpdateStrategy)
 	}
-	if ready := w.owner(t).Status.Conditions[0]; ready.Reason != v1alpha1.ReasonUnsupported || !strings.Contains(ready.Message, "OnDelete") || w.told.Reason != ready.Reason {
-		t.Errorf("people read: %s, and metrics say %q", ready.Message, w.told.Reason)
+	if ready := f.owner(t).Status.Conditions[0]; ready.Reason != v1alpha1.ReasonUnsupported || !strings.Contains(ready.Message, "OnDelete") || f.reported.Reason != ready.Reason {
+		t.Errorf("the status says: %s, and metrics say %q", ready.Message, f.reported.Reason)
 	}
-	w.remove(t)
+	f.remove(t)
 }
 
-// remove the CassandraRollout, and see that it goes.
-func (w *world) remove(t *testing.T) {
+// remove deletes the CassandraRollout and checks that it disappears.
+func (f *fixture) remove(t *testing.T) {
 	t.Helper()
-	if err := w.api.Delete(t.Context(), w.owner(t)); err != nil {
+	if err := f.api.Delete(t.Context(), f.owner(t)); err != nil {
 		t.Fatal(err)
 	}
 	for range 3 {
-		w.pass(t, decide.Decide)
+		f.reconcile(t, decide.Decide)
 	}
-	err := w.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "shop"}, &v1alpha1.CassandraRollout{})
+	err := f.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "shop"}, &v1alpha1.CassandraRollout{})
 	if !apierrors.IsNotFound(err) {
 		t.Errorf("the CassandraRollout is still there: %v", err)
 	}
 }
 
-// TestNotSelectedAnyMore: a StatefulSet that was held, and that no datacenter selects any more, is
-// named, and given back at the end.
+// TestNotSelectedAnyMore checks that a held StatefulSet that matches no datacenter is reported, and is
+// freed on deletion.
 func TestNotSelectedAnyMore(t *testing.T) {
 	left := manual()
 	left.Labels = map[string]string{v1alpha1.RolloutLabel: "shop"}
 	left.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{
 		Type: appsv1.RollingUpdateStatefulSetStrategyType, RollingUpdate: &appsv1.RollingUpdateStatefulSetStrategy{Partition: ptr.To(decide.Held)},
 	}
-	w := newWorld(t, nil, left)
-	w.pass(t, decide.Decide)
-	if ready := w.owner(t).Status.Conditions[0]; ready.Reason != v1alpha1.ReasonBlocked || !strings.Contains(ready.Message, "a-manual is held by its label") {
-		t.Errorf("people read: %s", ready.Message)
+	f := newFixture(t, nil, left)
+	f.reconcile(t, decide.Decide)
+	if ready := f.owner(t).Status.Conditions[0]; ready.Reason != v1alpha1.ReasonBlocked || !strings.Contains(ready.Message, "a-manual is held by its label") {
+		t.Errorf("the status says: %s", ready.Message)
 	}
-	w.remove(t)
-	if set := w.set(t, "a-manual"); set.Labels[v1alpha1.RolloutLabel] != "" || *set.Spec.UpdateStrategy.RollingUpdate.Partition != 0 {
+	f.remove(t)
+	if set := f.set(t, "a-manual"); set.Labels[v1alpha1.RolloutLabel] != "" || *set.Spec.UpdateStrategy.RollingUpdate.Partition != 0 {
 		t.Errorf("it is still held: %v, %d", set.Labels, *set.Spec.UpdateStrategy.RollingUpdate.Partition)
 	}
 }
 
-// TestRenamed: a StatefulSet stays held while one CassandraRollout takes it over from another.
+// TestRenamed checks that a StatefulSet stays held while one CassandraRollout takes it over from another.
 func TestRenamed(t *testing.T) {
 	for _, renamed := range []bool{false, true} {
 		next := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "next", UID: "next"}}
 		next.Spec.Datacenters = []v1alpha1.CassandraDatacenter{{Name: "eu-1", Selector: metav1.LabelSelector{MatchLabels: map[string]string{"app": map[bool]string{true: "cassandra", false: "another"}[renamed]}}}}
-		w := newWorld(t, nil, next)
-		w.pass(t, decide.Decide)
-		w.pass(t, decide.Decide)
-		w.remove(t)
-		set := w.set(t, "cassandra")
+		f := newFixture(t, nil, next)
+		f.reconcile(t, decide.Decide)
+		f.reconcile(t, decide.Decide)
+		f.remove(t)
+		set := f.set(t, "cassandra")
 		if held := *set.Spec.UpdateStrategy.RollingUpdate.Partition == decide.Held; held != renamed || set.Labels[v1alpha1.RolloutLabel] != "" {
 			t.Errorf("with a successor: %t, held: %t, labels %v", renamed, held, set.Labels)
 		}
 	}
 }
 
-// TestHeldByNobody: whoever owns a StatefulSet learns why its pods get no new template.
+// TestHeldByNobody checks the warning on a held StatefulSet whose CassandraRollout does not exist.
 func TestHeldByNobody(t *testing.T) {
 	left := manual()
 	left.Labels = map[string]string{v1alpha1.RolloutLabel: "gone"}
-	w := newWorld(t, nil, left)
+	f := newFixture(t, nil, left)
 	recorder := events.NewFakeRecorder(10)
-	w.Events = recorder
+	f.Events = recorder
 	for _, want := range []bool{false, true} {
-		if _, err := w.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "gone"}}); err != nil {
+		if _, err := f.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "gone"}}); err != nil {
 			t.Fatal(err)
 		}
-		if said := len(recorder.Events) == 1; said != want {
-			t.Errorf("held: %t, and said: %t", want, said)
+		if warned := len(recorder.Events) == 1; warned != want {
+			t.Errorf("held: %t, warned: %t", want, warned)
 		}
-		left = w.set(t, "a-manual")
+		left = f.set(t, "a-manual")
 		left.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{
 			Type: appsv1.RollingUpdateStatefulSetStrategyType, RollingUpdate: &appsv1.RollingUpdateStatefulSetStrategy{Partition: ptr.To(decide.Held)},
 		}
-		if err := w.api.Update(t.Context(), left); err != nil {
+		if err := f.api.Update(t.Context(), left); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// TestOneCannotBeHeld: the others are held all the same, and nothing else happens.
+// TestOneCannotBeHeld checks that after a failed hold, the remaining holds are performed and other
+// effects are skipped.
 func TestOneCannotBeHeld(t *testing.T) {
-	w := newWorld(t, nil)
-	w.Decide = func(decide.Input) decide.Decision {
+	f := newFixture(t, nil)
+	f.Decide = func(decide.Input) decide.Decision {
 		return decide.Decision{Effects: []decide.Effect{
 			{Kind: decide.EffectHold, Set: "gone", Partition: decide.Held}, {Kind: decide.EffectHold, Set: "cassandra", Partition: decide.Held},
 			{Kind: decide.EffectDeletePod, Set: "cassandra", Pod: "cassandra-0", UID: "pod", Ready: true, Raise: true},
 		}}
 	}
-	if _, err := w.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}}); err == nil {
-		t.Error("nobody is told that one could not be held")
+	if _, err := f.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}}); err == nil {
+		t.Error("the failed hold returned no error")
 	}
-	if strategy := w.set(t, "cassandra").Spec.UpdateStrategy.RollingUpdate; strategy == nil || *strategy.Partition != decide.Held {
+	if strategy := f.set(t, "cassandra").Spec.UpdateStrategy.RollingUpdate; strategy == nil || *strategy.Partition != decide.Held {
 		t.Errorf("the other one is not held: %+v", strategy)
 	}
-	if err := w.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "cassandra-0"}, &corev1.Pod{}); err != nil {
+	if err := f.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "cassandra-0"}, &corev1.Pod{}); err != nil {
 		t.Errorf("a pod went down: %v", err)
 	}
 }
@@ -427,37 +429,37 @@ func (refusing) Apply(context.Context, *v1alpha1.CassandraRollout, decide.Effect
 	return errors.New("the webhook denies it")
 }
 
-// TestWritesKeepFailing: the status says so after a minute, checks go on, and the message goes when
-// the write succeeds. A deletion that hangs says so, too.
+// TestWritesKeepFailing checks that the status reports failing writes after a minute and until they
+// succeed, also during deletion. The checks must still run.
 func TestWritesKeepFailing(t *testing.T) {
-	w := newWorld(t, func(r *v1alpha1.CassandraRollout) { r.Status.CheckedAt = nil })
-	working := w.Sets
-	w.Sets, w.Decide = refusing{working}, decide.Decide
+	f := newFixture(t, func(r *v1alpha1.CassandraRollout) { r.Status.CheckedAt = nil })
+	working := f.Sets
+	f.Sets, f.Decide = refusing{working}, decide.Decide
 	for i, want := range []bool{false, false, true} {
-		if _, err := w.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}}); err == nil {
-			t.Fatal("the pass is not repeated")
+		if _, err := f.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}}); err == nil {
+			t.Fatal("the reconcile is not retried")
 		}
-		status := w.owner(t).Status
+		status := f.owner(t).Status
 		if ready := status.Conditions[0]; status.CheckedAt == nil || want != (ready.Reason == v1alpha1.ReasonBlocked && strings.Contains(ready.Message, "the webhook denies it")) {
-			t.Errorf("pass %d: checked at %s, and people read %s: %s", i, status.CheckedAt, ready.Reason, ready.Message)
+			t.Errorf("reconcile %d: checked at %s, and the status is %s: %s", i, status.CheckedAt, ready.Reason, ready.Message)
 		}
-		w.clock = w.clock.Add(failingFor / 2)
+		f.clock = f.clock.Add(failingFor / 2)
 	}
-	w.Sets = working
-	w.pass(t, decide.Decide)
-	w.pass(t, decide.Decide)
-	if ready := w.owner(t).Status.Conditions[0]; strings.Contains(ready.Message, "webhook") {
-		t.Errorf("people still read: %s", ready.Message)
+	f.Sets = working
+	f.reconcile(t, decide.Decide)
+	f.reconcile(t, decide.Decide)
+	if ready := f.owner(t).Status.Conditions[0]; strings.Contains(ready.Message, "webhook") {
+		t.Errorf("the status still says: %s", ready.Message)
 	}
-	w.Sets = refusing{working}
-	if err := w.api.Delete(t.Context(), w.owner(t)); err != nil {
+	f.Sets = refusing{working}
+	if err := f.api.Delete(t.Context(), f.owner(t)); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		_, _ = w.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}})
-		w.clock = w.clock.Add(failingFor)
+		_, _ = f.Reconcile(t.Context(), reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "shop", Name: "shop"}})
+		f.clock = f.clock.Add(failingFor)
 	}
-	if ready := w.owner(t).Status.Conditions[0]; !strings.Contains(ready.Message, "webhook") {
-		t.Errorf("the deletion hangs, and people read: %s", ready.Message)
+	if ready := f.owner(t).Status.Conditions[0]; !strings.Contains(ready.Message, "webhook") {
+		t.Errorf("the deletion hangs, and the status says: %s", ready.Message)
 	}
 }

@@ -21,8 +21,8 @@ import (
 	"github.com/weir-dev/weir/rollout/round"
 )
 
-// record writes the decision into the status, by compare-and-swap on the resourceVersion that
-// the decision rests on. From then on the observation has the CassandraRollout as recorded.
+// record writes d.Status, if set, and updates o.owner. It fails if the CassandraRollout has changed
+// since it was read.
 func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decision) error {
 	if d.Status == nil {
 		return nil
@@ -41,7 +41,7 @@ func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decisi
 	return nil
 }
 
-// update writes a status.
+// update writes status and replaces o.owner with the result.
 func (r *Reconciler) update(ctx context.Context, o *observation, status v1alpha1.CassandraRolloutStatus) error {
 	recorded := o.owner.DeepCopy()
 	recorded.Status = status
@@ -53,8 +53,8 @@ func (r *Reconciler) update(ctx context.Context, o *observation, status v1alpha1
 	return err
 }
 
-// showNodes writes the table of nodes when one has gone down or come up. Decisions are recorded too
-// seldom for that, and people must not take a node for up that is restarting.
+// showNodes updates status.nodes if a node has gone down or come up. Decisions write the status too
+// rarely, so a restarting node would appear to be up.
 func (r *Reconciler) showNodes(ctx context.Context, o *observation) error {
 	if !o.input.Fresh || o.owner.DeletionTimestamp != nil {
 		return nil
@@ -68,8 +68,8 @@ func (r *Reconciler) showNodes(ctx context.Context, o *observation) error {
 	return r.update(ctx, o, status)
 }
 
-// act performs the effects in order. Those after one that cannot be performed rest on it, but for
-// those that hold a StatefulSet: one that cannot be written must not leave all others free.
+// act performs the effects in order. After a failure it skips the rest, except for holds: one unwritable
+// StatefulSet must not leave the others unheld.
 func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.Effect) error {
 	var failed error
 	for _, effect := range effects {
@@ -80,7 +80,6 @@ func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.E
 	return failed
 }
 
-// perform one effect.
 func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.Effect) (err error) {
 	switch effect.Kind {
 	case decide.EffectAddFinalizer:
@@ -100,8 +99,7 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	return nil
 }
 
-// warnAfter tells people what is left for them to do when Weir has taken a StatefulSet over, or
-// has given it back.
+// warnAfter emits a warning if users have work to do after Weir starts or stops managing a StatefulSet.
 func (r *Reconciler) warnAfter(o *observation, effect decide.Effect) {
 	at := slices.IndexFunc(o.input.Sets, func(s decide.Set) bool { return s.Datacenter == effect.Datacenter && s.Name == effect.Set })
 	if at < 0 {
@@ -119,9 +117,9 @@ func (r *Reconciler) warnAfter(o *observation, effect decide.Effect) {
 	}
 }
 
-// warnLeft tells the owners of StatefulSets that are held by the name of a CassandraRollout which
-// does not exist: from a manifest that has the label still, or has it for another reason.
-func (r *Reconciler) warnLeft(ctx context.Context, name types.NamespacedName) error {
+// warnOrphans emits a warning on each StatefulSet that is held for a CassandraRollout that does not
+// exist, for example because a manifest still has the label.
+func (r *Reconciler) warnOrphans(ctx context.Context, name types.NamespacedName) error {
 	list := &appsv1.StatefulSetList{}
 	if err := r.Live.List(ctx, list, client.InNamespace(name.Namespace), client.MatchingLabels{v1alpha1.RolloutLabel: name.Name}); err != nil {
 		return fmt.Errorf("cannot list the StatefulSets with the label %s: %w", v1alpha1.RolloutLabel, err)
@@ -138,9 +136,9 @@ func (r *Reconciler) warnLeft(ctx context.Context, name types.NamespacedName) er
 	return nil
 }
 
-// tell people and machines what was decided. It is best effort, and comes after everything
-// that matters.
-func (r *Reconciler) tell(ctx context.Context, o *observation, d decide.Decision) {
+// publish emits events and metrics, and updates the status of Approvals. It is best effort and runs
+// after the effects.
+func (r *Reconciler) publish(ctx context.Context, o *observation, d decide.Decision) {
 	for _, e := range d.Events {
 		r.Events.Eventf(o.owner, nil, string(e.Type), e.Reason, e.Action, "%s", e.Message)
 	}
