@@ -39,7 +39,7 @@ func (c *Cluster) Tunnel(namespace, pod string) DialFunc {
 		if err != nil {
 			return nil, err
 		}
-		// A WebSocket is broken after a missed deadline. A pipe, like a TCP connection, is not.
+		// Use a pipe, which survives a missed deadline as a TCP connection does. A WebSocket does not.
 		near, far := net.Pipe()
 		go send(socket, far)
 		go receive(socket, far)

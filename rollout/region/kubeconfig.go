@@ -58,7 +58,7 @@ func restConfig(kubeconfig []byte) (*rest.Config, error) {
 	}
 	return &rest.Config{
 		Host: cluster.Server, BearerToken: user.Token, UserAgent: "weir", Timeout: timeout, QPS: -1,
-		Proxy: http.ProxyURL(nil), // Not that of the environment.
+		Proxy: http.ProxyURL(nil), // Ignore the proxy environment variables.
 		TLSClientConfig: rest.TLSClientConfig{
 			ServerName: cluster.TLSServerName, CAData: cluster.CertificateAuthorityData,
 			CertData: user.ClientCertificateData, KeyData: user.ClientKeyData,
@@ -66,13 +66,13 @@ func restConfig(kubeconfig []byte) (*rest.Config, error) {
 	}, nil
 }
 
-// expiration returns when the first of the credentials expires, or nil if none says that it does.
+// expiration returns the earliest expiry of the credentials, or nil if none is known.
 func expiration(config *rest.Config) *metav1.Time {
 	var times []time.Time
 	if certificates, err := cert.ParseCertsPEM(config.CertData); err == nil {
 		times = append(times, certificates[0].NotAfter)
 	}
-	if parts := strings.Split(config.BearerToken, "."); len(parts) == 3 { // A JSON Web Token, which only the API server has to trust.
+	if parts := strings.Split(config.BearerToken, "."); len(parts) == 3 { // A JSON Web Token. Only the API server needs to verify it.
 		var claims struct{ Exp float64 }
 		if text, err := base64.RawURLEncoding.DecodeString(parts[1]); err == nil && json.Unmarshal(text, &claims) == nil && claims.Exp > 0 {
 			times = append(times, time.Unix(int64(claims.Exp), 0))

@@ -40,13 +40,13 @@ type Cluster struct {
 	config    *rest.Config
 	http      *http.Client
 	podAccess v1alpha1.PodAccess
-	// kubeconfig that the connection was made from.
+	// kubeconfig is kept to detect changes to the Secret.
 	kubeconfig string
 }
 
 // Clusters hands out connections. It is safe for concurrent use.
 type Clusters struct {
-	home      client.Reader
+	local     client.Reader
 	namespace string
 	dial      DialFunc
 
@@ -54,17 +54,16 @@ type Clusters struct {
 	open  map[string]*Cluster
 }
 
-// New returns Clusters that reads RemoteClusters from home, and their Secrets from a namespace
-// there.
-func New(home client.Reader, namespace string, dial DialFunc) *Clusters {
-	return &Clusters{home: home, namespace: namespace, dial: dial, open: map[string]*Cluster{}}
+// New returns a Clusters that reads RemoteClusters through local, and their Secrets from the given namespace.
+func New(local client.Reader, namespace string, dial DialFunc) *Clusters {
+	return &Clusters{local: local, namespace: namespace, dial: dial, open: map[string]*Cluster{}}
 }
 
 // Connect returns the named cluster, if a namespace may use it. It reads the RemoteCluster and
 // its Secret each time, so new credentials and withdrawn permissions apply at once.
 func (c *Clusters) Connect(ctx context.Context, name, namespace string) (*Cluster, error) {
 	remote := &v1alpha1.RemoteCluster{}
-	switch err := c.home.Get(ctx, client.ObjectKey{Name: name}, remote); {
+	switch err := c.local.Get(ctx, client.ObjectKey{Name: name}, remote); {
 	case apierrors.IsNotFound(err):
 		return nil, fmt.Errorf("RemoteCluster %q does not exist: create it, or correct clusterRef.name", name)
 	case err != nil:
@@ -75,7 +74,7 @@ func (c *Clusters) Connect(ctx context.Context, name, namespace string) (*Cluste
 		return nil, err
 	}
 	ns := &corev1.Namespace{}
-	if err := c.home.Get(ctx, client.ObjectKey{Name: namespace}, ns); err != nil {
+	if err := c.local.Get(ctx, client.ObjectKey{Name: namespace}, ns); err != nil {
 		return nil, fmt.Errorf("cannot read namespace %q: %w", namespace, err)
 	}
 	if !allowed.Matches(labels.Set(ns.Labels)) {
@@ -95,7 +94,7 @@ func allowedNamespaces(remote *v1alpha1.RemoteCluster) (labels.Selector, error) 
 // connect reuses the previous connection unless its settings have changed.
 func (c *Clusters) connect(ctx context.Context, remote *v1alpha1.RemoteCluster) (*Cluster, error) {
 	secret, key := &corev1.Secret{}, client.ObjectKey{Namespace: c.namespace, Name: remote.Spec.KubeconfigSecretRef.Name}
-	switch err := c.home.Get(ctx, key, secret); {
+	switch err := c.local.Get(ctx, key, secret); {
 	case apierrors.IsNotFound(err):
 		return nil, fmt.Errorf("spec.kubeconfigSecretRef: Secret %s does not exist: create it with the key %s", key, kubeconfigKey)
 	case err != nil:
@@ -133,7 +132,7 @@ func (c *Clusters) forget(name string) {
 	c.drop(name)
 }
 
-// drop needs the mutex.
+// drop closes and removes a connection. The caller must hold c.mutex.
 func (c *Clusters) drop(name string) {
 	if old := c.open[name]; old != nil {
 		utilnet.CloseIdleConnectionsFor(old.http.Transport)

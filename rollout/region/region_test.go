@@ -172,7 +172,7 @@ func TestExpiration(t *testing.T) {
 	}
 }
 
-// TestTunnel: the server echoes one message and then reports an error, which ends the connection.
+// TestTunnel checks that a tunnel carries data both ways and closes when the server reports an error.
 func TestTunnel(t *testing.T) {
 	f := newFixture(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.RequestURI != "/api/v1/namespaces/shop/pods/c-0/portforward?ports=9042" {

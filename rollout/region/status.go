@@ -19,8 +19,8 @@ import (
 // probeEvery is how often each cluster is probed.
 const probeEvery = 30 * time.Second
 
-// Status maintains the Ready condition of RemoteClusters. The condition is for people: no
-// decision depends on it.
+// Status maintains the Ready condition of RemoteClusters. The condition is informational: no decision
+// depends on it.
 type Status struct {
 	Clusters *Clusters
 	Writer   client.StatusClient
@@ -29,7 +29,7 @@ type Status struct {
 // Reconcile probes one cluster.
 func (s *Status) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	remote := &v1alpha1.RemoteCluster{}
-	switch err := s.Clusters.home.Get(ctx, request.NamespacedName, remote); {
+	switch err := s.Clusters.local.Get(ctx, request.NamespacedName, remote); {
 	case apierrors.IsNotFound(err):
 		s.Clusters.forget(request.Name)
 		return reconcile.Result{}, nil
