@@ -7,11 +7,10 @@ import (
 	"strings"
 )
 
-// URLKey is the key of a Secret that holds the URL to which a Channel's messages go.
+// URLKey is the Secret key for a Channel's URL.
 const URLKey = "url"
 
-// ParseURL reads that URL. For many servers it is a password, so no error names more of it
-// than the host.
+// ParseURL parses and validates a Channel's URL. The URL is often a credential, so errors include only its host.
 func ParseURL(address string) (*url.URL, error) {
 	parsed, err := url.Parse(strings.TrimSpace(address))
 	switch {
@@ -23,12 +22,12 @@ func ParseURL(address string) (*url.URL, error) {
 	return parsed, nil
 }
 
-// InCluster says whether a host is a Service by its full name.
+// InCluster reports whether host is the qualified name of a Service.
 func InCluster(host string) bool {
 	return strings.HasSuffix(host, ".svc") || strings.HasSuffix(host, ".svc.cluster.local")
 }
 
-// WithoutURL is an error of the HTTP client without the URL, which it quotes.
+// WithoutURL strips the URL from an HTTP client error.
 func WithoutURL(err error) error {
 	if quoting, ok := errors.AsType[*url.Error](err); ok {
 		return quoting.Err

@@ -24,50 +24,48 @@ import (
 )
 
 const (
-	// answerTimeout bounds what happens before a press is acknowledged: Slack waits for
-	// three seconds.
+	// answerTimeout limits the work before a button press is acknowledged. Slack waits only three seconds.
 	answerTimeout = 2 * time.Second
-	// verdictTimeout bounds the wait for the controller to say whether a decision counts.
+	// verdictTimeout limits the wait for the controller to accept or refuse an Approval.
 	verdictTimeout = 20 * time.Second
 )
 
-// ChannelLabel names, on an Approval, the Channel that it came by.
+// ChannelLabel is the label that names the Channel through which an Approval was made.
 const ChannelLabel = "weir.dev/channel"
 
-// Member is who has pressed a button, as the chat knows them.
+// Member identifies the chat user who pressed a button.
 type Member struct {
 	ID string
-	// Secret has the tokens of the app by which the press came. A Channel of another app
-	// may know somebody else by the ID.
+	// Secret names the Secret of the app that delivered the press. In another app, ID may mean a different user.
 	Secret string
 }
 
-// Answerer makes decisions of presses, in the name of who has pressed.
+// Answerer turns button presses into Approvals on behalf of the user.
 type Answerer struct {
-	// Cluster is its name for people.
+	// Cluster is the cluster's display name.
 	Cluster string
-	// Cached reads Channels and subjects, Live the Approvals that were made.
+	// Cached reads Channels and rollouts. Live reads Approvals.
 	Cached, Live client.Reader
 	Writer       client.Client
-	// Count counts presses by what became of them.
+	// Count is called with the result of each press.
 	Count func(result string)
 }
 
-// What may become of a press.
+// The results of a button press.
 const (
-	// PressRecorded: it is an Approval.
+	// PressRecorded means that the press is stored as an Approval.
 	PressRecorded = "Recorded"
-	// PressAnswered: it is none, and who has pressed reads why.
+	// PressAnswered means that the user got a reply and no Approval was created.
 	PressAnswered = "Answered"
-	// PressFailed: it can be repeated.
+	// PressFailed means that an error occurred and the user can try again.
 	PressFailed = "Failed"
-	// PressRefused: it does not come from a button of Weir, or not from a member.
+	// PressRefused means that the button is not Weir's, or the user is not a workspace member.
 	PressRefused = "Refused"
 )
 
-// Answer records a press as an Approval. What it says is for the person alone; a decision
-// that was recorded has a name. The error is for a press that may work when it is repeated.
-func (a *Answerer) Answer(ctx context.Context, press Press, by Member, why string) (say, recorded string, err error) {
+// Answer records a press as an Approval. It returns either a private reply for the user or the name of
+// the Approval. After an error, the press can be retried.
+func (a *Answerer) Answer(ctx context.Context, press Press, by Member, why string) (reply, recorded string, err error) {
 	defer func() {
 		switch {
 		case err != nil:
@@ -81,12 +79,12 @@ func (a *Answerer) Answer(ctx context.Context, press Press, by Member, why strin
 	return a.answer(ctx, press, by, why)
 }
 
-func (a *Answerer) answer(ctx context.Context, press Press, by Member, why string) (say, recorded string, err error) {
+func (a *Answerer) answer(ctx context.Context, press Press, by Member, why string) (reply, recorded string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	user, say, err := a.whoIs(ctx, press, by)
+	user, reply, err := a.identify(ctx, press, by)
 	if user == nil {
-		return say, "", err
+		return reply, "", err
 	}
 	if press.Action == "" {
 		return fmt.Sprintf("In cluster %s you are %s, with the groups %s.", a.Cluster, user.Username, strings.Join(user.Groups, ", ")), "", nil
@@ -95,14 +93,14 @@ func (a *Answerer) answer(ctx context.Context, press Press, by Member, why strin
 		return refusal, "", err
 	}
 	if press.Occasion != 0 {
-		// An Approval does not name the occasion, so the controller would count an old button for
-		// the new question.
+		// An Approval does not name the occasion, so the controller would count an old button toward a
+		// new approval request.
 		r, err := readSubject(ctx, a.Cached, press.key())
 		if err != nil {
 			return "", "", err
 		}
 		if r.Occasion(press.Gate) != press.Occasion {
-			return "This question is no longer open. See the latest message about this release.", "", nil
+			return "This approval request is no longer open. See the latest message about this release.", "", nil
 		}
 	}
 	approval := approvalOf(press, user.Username, why)
@@ -118,8 +116,8 @@ func (a *Answerer) answer(ctx context.Context, press Press, by Member, why strin
 	return "", approval.Name, nil
 }
 
-// whoIs finds who has pressed, or says why nobody.
-func (a *Answerer) whoIs(ctx context.Context, press Press, by Member) (user *v1alpha1.SlackUser, say string, err error) {
+// identify returns the user who pressed the button, or nil and a reply that explains why there is none.
+func (a *Answerer) identify(ctx context.Context, press Press, by Member) (user *v1alpha1.SlackUser, reply string, err error) {
 	if press.Cluster != a.Cluster {
 		return nil, fmt.Sprintf("This message is about cluster %s, but Slack sent your press to cluster %s: two clusters share one Slack app. Create one app per cluster.", press.Cluster, a.Cluster), nil
 	}
@@ -131,12 +129,12 @@ func (a *Answerer) whoIs(ctx context.Context, press Press, by Member) (user *v1a
 		return nil, fmt.Sprintf("Channel %s does not belong to this Slack app.", press.Channel), nil
 	}
 	if user = userOf(channel, by); user == nil {
-		say = fmt.Sprintf("Nobody in this cluster is linked to your Slack account. Add this to spec.slack.users of Channel %s: {id: %s, username: ..., groups: [...]}. 'kubectl auth whoami' prints both.", press.Channel, by.ID)
+		reply = fmt.Sprintf("Nobody in this cluster is linked to your Slack account. Add this to spec.slack.users of Channel %s: {id: %s, username: ..., groups: [...]}. 'kubectl auth whoami' prints both.", press.Channel, by.ID)
 	}
-	return user, say, nil
+	return user, reply, nil
 }
 
-// userOf finds who a member is in the cluster.
+// userOf returns the Kubernetes user that is linked to a member, or nil.
 func userOf(channel *v1alpha1.Channel, by Member) *v1alpha1.SlackUser {
 	for i := range channel.Spec.Slack.Users {
 		if u := &channel.Spec.Slack.Users[i]; u.ID == by.ID {
@@ -146,8 +144,8 @@ func userOf(channel *v1alpha1.Channel, by Member) *v1alpha1.SlackUser {
 	return nil
 }
 
-// review asks the API server whether a person may decide this, by the rules that kubectl
-// meets. It gives the refusal in the words of the admission policy.
+// review checks that user has the permissions that kubectl would need for the action. If not, it returns
+// the admission policy's message.
 func (a *Answerer) review(ctx context.Context, press Press, user *v1alpha1.SlackUser) (refusal string, err error) {
 	kind := press.key().Kind
 	right := explain.RightTo(kind, press.Action, press.Gate)
@@ -169,7 +167,7 @@ func (a *Answerer) review(ctx context.Context, press Press, user *v1alpha1.Slack
 	return explain.Refusal(kind, press.Rollout, press.Action, press.Gate, right), nil
 }
 
-// approvalOf is the decision. Its name is the same for a press that comes twice.
+// approvalOf returns the Approval for a press. A repeated press yields the same name.
 func approvalOf(press Press, username, why string) *v1alpha1.Approval {
 	identity := fmt.Appendf(nil, "%s %d %s %s %s %s", press.UID, press.Release, press.Revision, press.Action, press.Gate, username)
 	if press.Occasion != 0 {
@@ -177,7 +175,7 @@ func approvalOf(press Press, username, why string) *v1alpha1.Approval {
 	}
 	sum := sha256.Sum256(identity)
 	var labels map[string]string
-	if len(press.Channel) <= validation.LabelValueMaxLength { // Names may be longer.
+	if len(press.Channel) <= validation.LabelValueMaxLength { // A name can be too long for a label.
 		labels = map[string]string{ChannelLabel: press.Channel}
 	}
 	return &v1alpha1.Approval{
@@ -190,18 +188,18 @@ func approvalOf(press Press, username, why string) *v1alpha1.Approval {
 	}
 }
 
-// create makes an Approval, or finds that it is there already: its name comes from what it says. But
-// anybody who may make one could have taken the name for another.
+// create creates an Approval unless an equivalent one exists. It compares the specs, because another
+// user could have taken the predictable name.
 func create(ctx context.Context, writer client.Writer, live client.Reader, approval *v1alpha1.Approval) error {
 	err := writer.Create(ctx, approval)
 	if !apierrors.IsAlreadyExists(err) {
 		return err //nolint:wrapcheck // The callers say what could not be recorded.
 	}
-	there := &v1alpha1.Approval{}
-	if err := live.Get(ctx, client.ObjectKeyFromObject(approval), there); err != nil {
+	existing := &v1alpha1.Approval{}
+	if err := live.Get(ctx, client.ObjectKeyFromObject(approval), existing); err != nil {
 		return fmt.Errorf("cannot read Approval %s: %w", approval.Name, err)
 	}
-	same := there.Spec
+	same := existing.Spec
 	same.Reason = approval.Spec.Reason
 	if !equality.Semantic.DeepEqual(same, approval.Spec) {
 		return fmt.Errorf("approval %s already exists with a different decision: delete it", approval.Name)
@@ -209,8 +207,8 @@ func create(ctx context.Context, writer client.Writer, live client.Reader, appro
 	return nil
 }
 
-// Verdict waits until the controller has said whether a decision counts, and gives what the
-// person should read: nothing if it does, since the card shows it.
+// Verdict waits for the controller to process an Approval, and returns a reply for the user. It returns
+// "" if the Approval was accepted, because the card shows that.
 func (a *Answerer) Verdict(ctx context.Context, namespace, name string) string {
 	ctx, cancel := context.WithTimeout(ctx, verdictTimeout)
 	defer cancel()
@@ -234,7 +232,7 @@ func (a *Answerer) Verdict(ctx context.Context, namespace, name string) string {
 	}
 }
 
-// ParsePress reads what a button says. Whatever else somebody sends is refused.
+// ParsePress decodes the value of a Weir button, and rejects any other input.
 func ParsePress(value string) (Press, error) {
 	var press Press
 	decoder := json.NewDecoder(strings.NewReader(value))

@@ -17,8 +17,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// reviewing is a cluster whose RBAC lets the group leads answer gate sre.
-func reviewing(t *testing.T) client.Client {
+// newRBACClient returns a fake client that lets the group "leads" approve the gate "sre".
+func newRBACClient(t *testing.T) client.Client {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{authorizationv1.AddToScheme, v1alpha1.AddToScheme} {
@@ -55,11 +55,11 @@ func TestAnswer(t *testing.T) {
 		reason string
 		press  Press
 		by     Member
-		say    string // empty: it is recorded
+		reply  string // empty if an Approval is expected
 	}{
-		"Alice":        {"who may approve does", press(nil), Member{"UALICE", "app"}, ""},
-		"Carol":        {"who may not reads the words of kubectl", press(nil), Member{"UCAROL", "app"}, "you may not answer gate sre of Rollout pay: it needs verb approve on rollouts/sre in group weir.dev"},
-		"Stranger":     {"who is not linked reads what to add", press(nil), Member{"UOTHER", "app"}, "{id: UOTHER, username: ..., groups: [...]}"},
+		"Alice":        {"an authorized user can approve", press(nil), Member{"UALICE", "app"}, ""},
+		"Carol":        {"an unauthorized user gets the same message as from kubectl", press(nil), Member{"UCAROL", "app"}, "you may not answer gate sre of Rollout pay: it needs verb approve on rollouts/sre in group weir.dev"},
+		"Stranger":     {"an unlinked user gets setup instructions", press(nil), Member{"UOTHER", "app"}, "{id: UOTHER, username: ..., groups: [...]}"},
 		"OtherApp":     {"a member of another workspace may have the ID", press(nil), Member{"UALICE", "other"}, "does not belong to this Slack app"},
 		"OtherCluster": {"two clusters may share an app by mistake", press(func(p *Press) { p.Cluster = "lab" }), Member{"UALICE", "app"}, "two clusters share one Slack app"},
 		"Abort":        {"each decision has its own verb", press(func(p *Press) { p.Action, p.Gate = v1alpha1.ActionAbort, "" }), Member{"UALICE", "app"}, "you may not abort Rollout pay: it needs verb abort on rollouts"},
@@ -67,28 +67,28 @@ func TestAnswer(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			c := reviewing(t)
+			c := newRBACClient(t)
 			a := &Answerer{Cluster: "prod", Cached: c, Live: c, Writer: c, Count: func(string) {}}
-			say, recorded, err := a.Answer(t.Context(), tc.press, tc.by, "")
-			if err != nil || !strings.Contains(say, tc.say) || (recorded != "") != (tc.say == "") {
-				t.Errorf("%s: want %q, got %q, recorded as %q, %v", tc.reason, tc.say, say, recorded, err)
+			reply, recorded, err := a.Answer(t.Context(), tc.press, tc.by, "")
+			if err != nil || !strings.Contains(reply, tc.reply) || (recorded != "") != (tc.reply == "") {
+				t.Errorf("%s: want %q, got %q, recorded as %q, %v", tc.reason, tc.reply, reply, recorded, err)
 			}
 			var list v1alpha1.ApprovalList
-			if err := c.List(t.Context(), &list); err != nil || (len(list.Items) == 1) != (tc.say == "") {
+			if err := c.List(t.Context(), &list); err != nil || (len(list.Items) == 1) != (tc.reply == "") {
 				t.Errorf("%s: there are %d Approvals, %v", tc.reason, len(list.Items), err)
 			}
 		})
 	}
 }
 
-// A press that comes twice is one Approval, in the name of who has pressed.
+// TestAnswerTwice checks that a repeated press creates one Approval, in the user's name.
 func TestAnswerTwice(t *testing.T) {
-	c := reviewing(t)
+	c := newRBACClient(t)
 	a := &Answerer{Cluster: "prod", Cached: c, Live: c, Writer: c, Count: func(string) {}}
 	press := Press{Cluster: "prod", Channel: "releases", Namespace: "shop", Rollout: "pay", UID: "u", Release: 7, Revision: "w1", Action: v1alpha1.ActionApprove, Gate: "sre"}
 	for range 2 {
-		if say, recorded, err := a.Answer(t.Context(), press, Member{"UALICE", "app"}, ""); err != nil || say != "" || recorded == "" {
-			t.Fatalf("a repeated press is answered %q, %q, %v", say, recorded, err)
+		if reply, recorded, err := a.Answer(t.Context(), press, Member{"UALICE", "app"}, ""); err != nil || reply != "" || recorded == "" {
+			t.Fatalf("a repeated press is answered %q, %q, %v", reply, recorded, err)
 		}
 	}
 	var list v1alpha1.ApprovalList
@@ -97,7 +97,7 @@ func TestAnswerTwice(t *testing.T) {
 	}
 }
 
-// FuzzParsePress: whatever is accepted is what a button may say.
+// FuzzParsePress checks that every accepted press survives a round trip through JSON.
 func FuzzParsePress(f *testing.F) {
 	f.Add(`{"c":"prod","h":"releases"}`)
 	f.Add(`{"c":"prod","h":"releases","a":"Approve","g":"sre","l":7,"x":1}`)

@@ -24,19 +24,18 @@ import (
 )
 
 const (
-	// Pauses before a question is asked again, after an answer that says to wait.
-	minWait, usualWait, maxWait = 10 * time.Second, 30 * time.Second, 10 * time.Minute
-	// Pauses after an answer that is not clear, or none. Each is twice the one before.
+	// The bounds and default of the delay after a "wait" answer.
+	minWait, defaultWait, maxWait = 10 * time.Second, 30 * time.Second, 10 * time.Minute
+	// The bounds of the exponential backoff after a failed request or an invalid answer.
 	minAskPause, maxAskPause = 5 * time.Second, 5 * time.Minute
-	// setupPace is how often is looked whether a question can be asked by now.
-	setupPace = 10 * time.Second
-	// asksAtOnce bounds the questions that one Channel is asked at a time, so that one that
-	// hangs holds up no other. busyPace is how soon the rest tries again.
-	asksAtOnce, busyPace = 4, time.Second
-	// eventPace is how often an Event is repeated whose words stay the same: the API server
-	// forgets them after an hour.
-	eventPace = 30 * time.Minute
-	// maxNote and maxWhy are the lengths that an Event and an Approval take.
+	// setupInterval is the retry interval for a Channel that cannot be opened.
+	setupInterval = 10 * time.Second
+	// maxRequests limits concurrent requests per Channel, so that a hanging Channel does not block
+	// others. Excess requests are retried after busyInterval.
+	maxRequests, busyInterval = 4, time.Second
+	// eventInterval is how often an unchanged Event is repeated. The API server deletes Events after an hour.
+	eventInterval = 30 * time.Minute
+	// maxNote and maxWhy limit the length of an Event's note and an Approval's reason.
 	maxNote, maxWhy = 1000, 1000
 )
 
@@ -46,7 +45,7 @@ type GateKey struct {
 	Gate string
 }
 
-// AskedGates are the gates of a Rollout that other systems answer.
+// AskedGates returns the gates of r that external systems approve.
 func AskedGates(r *explain.Subject) []GateKey {
 	owner := v1alpha1.Key{Kind: r.Kind, NamespacedName: types.NamespacedName{Namespace: r.Namespace, Name: r.Name}}
 	var keys []GateKey
@@ -58,39 +57,37 @@ func AskedGates(r *explain.Subject) []GateKey {
 	return keys
 }
 
-// Asker asks other systems about the gates that name their Channels, and makes Approvals of
-// clear answers. Whatever else comes back approves nothing.
+// Asker sends approval requests to external systems for gates with a channelRef. It creates an Approval
+// only for a valid "allow" or "deny" answer.
 type Asker struct {
-	// Cluster is its name for people.
+	// Cluster is the cluster's display name.
 	Cluster string
 	// Cached reads Rollouts, Channels and namespaces; Live reads Secrets, in Namespace.
 	Cached, Live client.Reader
 	Writer       client.Writer
 	Namespace    string
-	// Open makes the system of a Channel from its Secret. The error is a Refusal.
+	// Open returns the System for a Channel's Secret. Any error is a Refusal.
 	Open func(secret *corev1.Secret) (System, error)
-	// Count counts answers by what became of them.
+	// Count is called with the result of each request.
 	Count func(result string)
 	Now   func() time.Time
 
 	mutex sync.Mutex
-	asked map[GateKey]*asked
-	// busy is how many questions each Channel is being asked.
+	gates map[GateKey]*gateState
+	// busy counts the requests in flight per Channel.
 	busy map[string]int
 }
 
-// asked is what the asker keeps of a gate. Two looks at one gate never run at the same time.
-type asked struct {
-	question string
-	// isAnswered says that there is an Approval: what follows is the controller's.
+// gateState is the Asker's state for one gate. A gate is never reconciled concurrently.
+type gateState struct {
+	request string
+	// isAnswered is true once the Approval exists.
 	isAnswered bool
-	// next is when to ask again. failures are the answers in a row that were not clear, and
-	// since is when they began.
+	// next is the time of the next request. failures counts consecutive failures, and since is when they began.
 	next     time.Time
 	failures int
 	since    time.Time
-	// version is that of the configuration that was last used. gone is set if its receiver has
-	// answered 410 Gone.
+	// version identifies the configuration last used. gone is set if its receiver answered 410 Gone.
 	version string
 	gone    *Refusal
 	// note is the newest Event, and notedAt when it was written.
@@ -98,60 +95,60 @@ type asked struct {
 	notedAt time.Time
 }
 
-// Reconcile asks about one gate, if it is time to.
+// Reconcile sends the approval request for one gate, if it is due.
 func (a *Asker) Reconcile(ctx context.Context, key GateKey) (reconcile.Result, error) {
 	rollout, err := readSubject(ctx, a.Cached, key.Key)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	question, channel := questionOf(a.Cluster, rollout, key.Gate, a.Now())
-	state := a.stateOf(key, question)
-	if question == nil || state.isAnswered {
+	request, channel := requestOf(a.Cluster, rollout, key.Gate, a.Now())
+	state := a.stateOf(key, request)
+	if request == nil || state.isAnswered {
 		return reconcile.Result{}, nil
 	}
 	if rest := state.next.Sub(a.Now()); rest > 0 {
 		return reconcile.Result{RequeueAfter: rest}, nil
 	}
-	if !a.begin(channel) {
-		return reconcile.Result{RequeueAfter: busyPace}, nil
+	if !a.acquire(channel) {
+		return reconcile.Result{RequeueAfter: busyInterval}, nil
 	}
-	defer a.end(channel)
-	after, err := a.look(ctx, state, rollout, question, channel)
+	defer a.release(channel)
+	after, err := a.poll(ctx, state, rollout, request, channel)
 	state.next = a.Now().Add(after)
 	return reconcile.Result{RequeueAfter: after}, err
 }
 
-// stateOf is what is kept of a gate: nothing when there is no question, and nothing of another
-// question.
-func (a *Asker) stateOf(key GateKey, question *Question) *asked {
+// stateOf returns the state of a gate, and resets it if the request has changed. If request is nil, it
+// deletes the state and returns nil.
+func (a *Asker) stateOf(key GateKey, request *ApprovalRequest) *gateState {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
-	if question == nil {
-		delete(a.asked, key)
+	if request == nil {
+		delete(a.gates, key)
 		return nil
 	}
-	if a.asked == nil {
-		a.asked, a.busy = map[GateKey]*asked{}, map[string]int{}
+	if a.gates == nil {
+		a.gates, a.busy = map[GateKey]*gateState{}, map[string]int{}
 	}
-	if s := a.asked[key]; s == nil || s.question != question.ID {
-		a.asked[key] = &asked{question: question.ID}
+	if s := a.gates[key]; s == nil || s.request != request.ID {
+		a.gates[key] = &gateState{request: request.ID}
 	}
-	return a.asked[key]
+	return a.gates[key]
 }
 
-// begin to ask a Channel, unless it has enough to answer.
-func (a *Asker) begin(channel string) bool {
+// acquire takes one of a Channel's request slots, and reports whether one was free.
+func (a *Asker) acquire(channel string) bool {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
-	if a.busy[channel] >= asksAtOnce {
+	if a.busy[channel] >= maxRequests {
 		return false
 	}
 	a.busy[channel]++
 	return true
 }
 
-// end what was begun.
-func (a *Asker) end(channel string) {
+// release frees the slot that acquire took.
+func (a *Asker) release(channel string) {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	if a.busy[channel]--; a.busy[channel] == 0 {
@@ -159,18 +156,18 @@ func (a *Asker) end(channel string) {
 	}
 }
 
-// look asks once, and says when to ask again.
-func (a *Asker) look(ctx context.Context, state *asked, r *explain.Subject, question *Question, channel string) (time.Duration, error) {
+// poll sends the request once, and returns the delay until the next attempt.
+func (a *Asker) poll(ctx context.Context, state *gateState, r *explain.Subject, request *ApprovalRequest, channel string) (time.Duration, error) {
 	system, err := a.open(ctx, state, channel, r.Namespace)
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
-		return setupPace, a.complain(ctx, state, r, question.Gate, channel, refusal.Message)
+		return setupInterval, a.warn(ctx, state, r, request.Gate, channel, refusal.Message)
 	}
 	if err != nil {
-		return setupPace, err
+		return setupInterval, err
 	}
-	reply, err := system.Ask(ctx, question)
+	reply, err := system.Ask(ctx, request)
 	if err == nil && reply.Action != "" {
-		err = a.record(ctx, r, question, channel, reply)
+		err = a.record(ctx, r, request, channel, reply)
 		state.isAnswered = err == nil
 	}
 	if err != nil {
@@ -182,7 +179,7 @@ func (a *Asker) look(ctx context.Context, state *asked, r *explain.Subject, ques
 				state.gone = refusal
 			}
 		}
-		return pause, a.complain(ctx, state, r, question.Gate, channel, err.Error())
+		return pause, a.warn(ctx, state, r, request.Gate, channel, err.Error())
 	}
 	state.failures, state.since = 0, time.Time{}
 	if state.isAnswered {
@@ -190,13 +187,12 @@ func (a *Asker) look(ctx context.Context, state *asked, r *explain.Subject, ques
 		return 0, nil
 	}
 	a.Count(PressAnswered)
-	note := fmt.Sprintf("Channel %s says that gate %s has to wait%s", channel, question.Gate, words.Because(reply.Reason))
-	return min(max(cmp.Or(reply.RetryAfter, usualWait), minWait), maxWait), a.note(ctx, state, r, corev1.EventTypeNormal, "ToldToWait", note)
+	note := fmt.Sprintf("Channel %s says that gate %s has to wait%s", channel, request.Gate, words.Because(reply.Reason))
+	return min(max(cmp.Or(reply.RetryAfter, defaultWait), minWait), maxWait), a.note(ctx, state, r, corev1.EventTypeNormal, "ToldToWait", note)
 }
 
-// open finds the system of a Channel. The error is a Refusal where people can do something
-// about it.
-func (a *Asker) open(ctx context.Context, state *asked, name, namespace string) (System, error) {
+// open returns the System for a Channel. Errors that users can fix are Refusals.
+func (a *Asker) open(ctx context.Context, state *gateState, name, namespace string) (System, error) {
 	channel := &v1alpha1.Channel{}
 	switch err := a.Cached.Get(ctx, client.ObjectKey{Name: name}, channel); {
 	case apierrors.IsNotFound(err):
@@ -207,7 +203,7 @@ func (a *Asker) open(ctx context.Context, state *asked, name, namespace string) 
 	if channel.Spec.Type != v1alpha1.ChannelWebhook {
 		return nil, &Refusal{Reason: "NoSystem", Message: fmt.Sprintf("it is of type %s: channelRef needs a Channel of type %s", channel.Spec.Type, v1alpha1.ChannelWebhook)}
 	}
-	admits, err := admission(ctx, a.Cached, channel)
+	admits, err := namespaceFilter(ctx, a.Cached, channel)
 	if err != nil {
 		return nil, err
 	}
@@ -230,36 +226,36 @@ func (a *Asker) open(ctx context.Context, state *asked, name, namespace string) 
 	return a.Open(secret)
 }
 
-// record makes the Approval of a clear answer.
-func (a *Asker) record(ctx context.Context, r *explain.Subject, question *Question, channel string, reply Reply) error {
+// record creates the Approval for a reply.
+func (a *Asker) record(ctx context.Context, r *explain.Subject, request *ApprovalRequest, channel string, reply Reply) error {
 	why := reply.Reason
 	if reply.Action == v1alpha1.ActionReject && why == "" {
 		why = "Channel " + channel + " gave no reason"
 	}
-	approval := approvalOf(pressOf(a.Cluster, channel, r, reply.Action, question.Gate), v1alpha1.ChannelApprover+channel, words.Clip(why, maxWhy))
+	approval := approvalOf(pressOf(a.Cluster, channel, r, reply.Action, request.Gate), v1alpha1.ChannelApprover+channel, words.Clip(why, maxWhy))
 	if err := create(ctx, a.Writer, a.Live, approval); err != nil {
 		return fmt.Errorf("cannot record the answer %s: %w", reply.Action, err)
 	}
 	log.FromContext(ctx).Info("An answer was recorded", "channel", channel, "action", reply.Action,
-		"kind", r.Kind, "rollout", question.Rollout, "release", question.Release, "gate", question.Gate, "approval", approval.Name)
+		"kind", r.Kind, "rollout", request.Rollout, "release", request.Release, "gate", request.Gate, "approval", approval.Name)
 	return nil
 }
 
-// complain says in an Event since when and why a gate has had no clear answer.
-func (a *Asker) complain(ctx context.Context, state *asked, r *explain.Subject, gate, channel, why string) error {
+// warn emits an Event that explains why a gate has had no valid answer, and for how long.
+func (a *Asker) warn(ctx context.Context, state *gateState, r *explain.Subject, gate, channel, why string) error {
 	if state.since.IsZero() {
 		state.since = a.Now()
 	}
-	log.FromContext(ctx).Info("A question has no clear answer", "channel", channel, "kind", r.Kind, "rollout", r.Namespace+"/"+r.Name, "gate", gate, "failures", state.failures)
+	log.FromContext(ctx).Info("An approval request has no clear answer", "channel", channel, "kind", r.Kind, "rollout", r.Namespace+"/"+r.Name, "gate", gate, "failures", state.failures)
 	note := fmt.Sprintf("Gate %s has had no clear answer from Channel %s%s: %s", gate, channel, words.Since(state.since), why)
 	return a.note(ctx, state, r, corev1.EventTypeWarning, "NoClearAnswer", note)
 }
 
-// note writes an Event, unless it says what the one before said. The recorder of client-go
-// would keep the words of the first one.
-func (a *Asker) note(ctx context.Context, state *asked, r *explain.Subject, kind, reason, note string) error {
+// note creates an Event unless it repeats a recent one. It avoids client-go's recorder, which would keep
+// the first message of a series.
+func (a *Asker) note(ctx context.Context, state *gateState, r *explain.Subject, kind, reason, note string) error {
 	note = words.Clip(note, maxNote)
-	if state.note == note && a.Now().Before(state.notedAt.Add(eventPace)) {
+	if state.note == note && a.Now().Before(state.notedAt.Add(eventInterval)) {
 		return nil
 	}
 	event := &eventsv1.Event{

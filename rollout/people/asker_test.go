@@ -17,17 +17,17 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// oracle is a system with one answer, and when it was asked.
-type oracle struct {
+// fakeSystem gives a fixed answer and records the time of each request.
+type fakeSystem struct {
 	reply Reply
 	err   error
 	asked []time.Duration
 	now   *time.Time
-	// during is called while it is asked.
+	// during is called during each request.
 	during func()
 }
 
-func (b *oracle) Ask(context.Context, *Question) (Reply, error) {
+func (b *fakeSystem) Ask(context.Context, *ApprovalRequest) (Reply, error) {
 	b.asked = append(b.asked, b.now.Sub(noon))
 	if b.during != nil {
 		b.during()
@@ -35,7 +35,7 @@ func (b *oracle) Ask(context.Context, *Question) (Reply, error) {
 	return b.reply, b.err
 }
 
-// answeredBy lets a Channel answer gate cab, which has been asked at noon.
+// answeredBy adds the gate "cab", which has waited for the given Channel since noon.
 func answeredBy(channel string) func(*v1alpha1.Rollout) {
 	return func(r *v1alpha1.Rollout) {
 		r.Spec.Steps = []v1alpha1.Step{{Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "cab", ChannelRef: &v1alpha1.ChannelReference{Name: channel}}}}}}
@@ -44,16 +44,16 @@ func answeredBy(channel string) func(*v1alpha1.Rollout) {
 	}
 }
 
-// hall is a cluster with one Rollout, whose gate a board answers.
-type hall struct {
+// askerFixture is a fake cluster with one Rollout whose gate an external system approves.
+type askerFixture struct {
 	client.Client
 	t     *testing.T
-	board *oracle
+	board *fakeSystem
 	asker *Asker
 	now   time.Time
 }
 
-func newHall(t *testing.T, r *v1alpha1.Rollout, more ...client.Object) *hall {
+func newAskerFixture(t *testing.T, r *v1alpha1.Rollout, more ...client.Object) *askerFixture {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, eventsv1.AddToScheme, v1alpha1.AddToScheme} {
@@ -75,46 +75,46 @@ func newHall(t *testing.T, r *v1alpha1.Rollout, more ...client.Object) *hall {
 		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "weir-system", Name: "board"}},
 		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}},
 	}
-	h := &hall{t: t, now: noon}
-	h.Client = fake.NewClientBuilder().WithScheme(scheme).WithObjects(append(append(channels, r), more...)...).Build()
-	h.board = &oracle{now: &h.now}
-	h.asker = &Asker{
-		Cluster: "prod-eu", Cached: h, Live: h, Writer: h, Namespace: "weir-system", Count: func(string) {}, Now: func() time.Time { return h.now },
-		Open: func(*corev1.Secret) (System, error) { return h.board, nil },
+	f := &askerFixture{t: t, now: noon}
+	f.Client = fake.NewClientBuilder().WithScheme(scheme).WithObjects(append(append(channels, r), more...)...).Build()
+	f.board = &fakeSystem{now: &f.now}
+	f.asker = &Asker{
+		Cluster: "prod-eu", Cached: f, Live: f, Writer: f, Namespace: "weir-system", Count: func(string) {}, Now: func() time.Time { return f.now },
+		Open: func(*corev1.Secret) (System, error) { return f.board, nil },
 	}
-	return h
+	return f
 }
 
-// work looks at the gate whenever it is time to.
-func (h *hall) work(d time.Duration) {
-	h.t.Helper()
-	for end := h.now.Add(d); h.now.Before(end); {
-		result, err := h.asker.Reconcile(h.t.Context(), GateKey{v1alpha1.RolloutKey(client.ObjectKey{Namespace: "shop", Name: "pay"}), "cab"})
+// run reconciles the gate for d of simulated time.
+func (f *askerFixture) run(d time.Duration) {
+	f.t.Helper()
+	for end := f.now.Add(d); f.now.Before(end); {
+		result, err := f.asker.Reconcile(f.t.Context(), GateKey{v1alpha1.RolloutKey(client.ObjectKey{Namespace: "shop", Name: "pay"}), "cab"})
 		if err != nil {
-			h.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 		if result.RequeueAfter == 0 {
-			h.now = end
+			f.now = end
 			return
 		}
-		h.now = h.now.Add(result.RequeueAfter)
+		f.now = f.now.Add(result.RequeueAfter)
 	}
 }
 
-func (h *hall) approvals() []v1alpha1.Approval {
-	h.t.Helper()
+func (f *askerFixture) approvals() []v1alpha1.Approval {
+	f.t.Helper()
 	var list v1alpha1.ApprovalList
-	if err := h.List(h.t.Context(), &list); err != nil {
-		h.t.Fatal(err)
+	if err := f.List(f.t.Context(), &list); err != nil {
+		f.t.Fatal(err)
 	}
 	return list.Items
 }
 
-func (h *hall) notes() []string {
-	h.t.Helper()
+func (f *askerFixture) notes() []string {
+	f.t.Helper()
 	var list eventsv1.EventList
-	if err := h.List(h.t.Context(), &list); err != nil {
-		h.t.Fatal(err)
+	if err := f.List(f.t.Context(), &list); err != nil {
+		f.t.Fatal(err)
 	}
 	var notes []string
 	for i := range list.Items {
@@ -127,7 +127,8 @@ func asking(change ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	return rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, append([]func(*v1alpha1.Rollout){answeredBy("board")}, change...)...)
 }
 
-// A clear answer is one Approval in the name of the Channel, and ends the asking.
+// TestAskerRecords checks that "allow" or "deny" creates one Approval in the Channel's name and stops
+// the requests.
 func TestAskerRecords(t *testing.T) {
 	cases := map[string]struct {
 		reply Reply
@@ -140,12 +141,12 @@ func TestAskerRecords(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			h := newHall(t, asking())
-			h.board.reply = tc.reply
-			h.work(time.Hour)
-			got := h.approvals()
-			if len(got) != 1 || len(h.board.asked) != 1 {
-				t.Fatalf("want one question and one Approval, got %v and %+v", h.board.asked, got)
+			f := newAskerFixture(t, asking())
+			f.board.reply = tc.reply
+			f.run(time.Hour)
+			got := f.approvals()
+			if len(got) != 1 || len(f.board.asked) != 1 {
+				t.Fatalf("want one request and one Approval, got %v and %+v", f.board.asked, got)
 			}
 			spec := got[0].Spec
 			if spec.Approver.Username != "channel:board" || spec.Action != tc.reply.Action || spec.Gate != "cab" || spec.Release != 7 || spec.Revision != "w1" || spec.Reason != tc.why {
@@ -155,53 +156,53 @@ func TestAskerRecords(t *testing.T) {
 	}
 }
 
-// Whoever says wait is asked again when they like, within limits.
+// TestAskerWaits checks that the retry delay of a "wait" answer is honored within bounds.
 func TestAskerWaits(t *testing.T) {
 	cases := map[string]struct{ after, want time.Duration }{
 		"Unsaid": {0, 30 * time.Second}, "Said": {time.Minute, time.Minute}, "Short": {time.Second, 10 * time.Second}, "Long": {24 * time.Hour, 10 * time.Minute},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			h := newHall(t, asking())
-			h.board.reply = Reply{Reason: "the board meets at two", RetryAfter: tc.after}
-			h.work(tc.want + time.Second)
-			if len(h.board.asked) != 2 || h.board.asked[1] != tc.want || len(h.approvals()) > 0 {
-				t.Errorf("it was asked after %v, want 0s and %s", h.board.asked, tc.want)
+			f := newAskerFixture(t, asking())
+			f.board.reply = Reply{Reason: "the board meets at two", RetryAfter: tc.after}
+			f.run(tc.want + time.Second)
+			if len(f.board.asked) != 2 || f.board.asked[1] != tc.want || len(f.approvals()) > 0 {
+				t.Errorf("it was asked after %v, want 0s and %s", f.board.asked, tc.want)
 			}
-			expect(t, "People read it once.", []string{"Channel board says that gate cab has to wait: the board meets at two"}, h.notes())
+			expect(t, "The Event is emitted once.", []string{"Channel board says that gate cab has to wait: the board meets at two"}, f.notes())
 		})
 	}
 }
 
-// Whatever is no clear answer approves nothing, and an Event says since when and why.
-func TestAskerComplains(t *testing.T) {
-	h := newHall(t, asking())
-	h.board.err = &Refusal{Message: "board.tools.svc answers 500"}
-	h.work(20 * time.Minute)
+// TestAskerWarns checks that failed requests back off, approve nothing and are reported in an Event.
+func TestAskerWarns(t *testing.T) {
+	f := newAskerFixture(t, asking())
+	f.board.err = &Refusal{Message: "board.tools.svc answers 500"}
+	f.run(20 * time.Minute)
 	want := []time.Duration{0, 5, 15, 35, 75, 155, 315, 615, 915}
-	if len(h.board.asked) != len(want) {
-		t.Fatalf("it was asked after %v", h.board.asked)
+	if len(f.board.asked) != len(want) {
+		t.Fatalf("it was asked after %v", f.board.asked)
 	}
 	for i := range want {
-		if h.board.asked[i] != want[i]*time.Second {
-			t.Errorf("question %d came after %s, want %s", i, h.board.asked[i], want[i]*time.Second)
+		if f.board.asked[i] != want[i]*time.Second {
+			t.Errorf("request %d came after %s, want %s", i, f.board.asked[i], want[i]*time.Second)
 		}
 	}
 	note := "Gate cab has had no clear answer from Channel board since 2026-03-04T12:00:00Z: board.tools.svc answers 500"
-	expect(t, "One Event says it.", []string{note}, h.notes())
-	h.work(20 * time.Minute)
-	expect(t, "It is repeated before the API server forgets it.", []string{note, note}, h.notes())
-	if len(h.approvals()) > 0 {
+	expect(t, "One Event says it.", []string{note}, f.notes())
+	f.run(20 * time.Minute)
+	expect(t, "It is repeated before the API server forgets it.", []string{note, note}, f.notes())
+	if len(f.approvals()) > 0 {
 		t.Error("there is an Approval")
 	}
-	h.board.err, h.board.reply = nil, Reply{Action: v1alpha1.ActionApprove}
-	h.work(maxAskPause + time.Second)
-	if len(h.approvals()) != 1 {
+	f.board.err, f.board.reply = nil, Reply{Action: v1alpha1.ActionApprove}
+	f.run(maxAskPause + time.Second)
+	if len(f.approvals()) != 1 {
 		t.Error("the answer after the outage is not recorded")
 	}
 }
 
-// A question that cannot be asked says what is missing.
+// TestAskerCannotAsk checks that an Event explains each misconfigured Channel.
 func TestAskerCannotAsk(t *testing.T) {
 	for channel, want := range map[string]string{
 		"nobody":  "there is no such Channel: create it, or correct channelRef",
@@ -210,17 +211,17 @@ func TestAskerCannotAsk(t *testing.T) {
 		"keyless": `Secret "gone" does not exist in namespace "weir-system": create it, or correct spec.webhook.secretRef`,
 	} {
 		t.Run(channel, func(t *testing.T) {
-			h := newHall(t, asking(answeredBy(channel)))
-			h.work(time.Minute)
-			if notes := h.notes(); len(notes) != 1 || !strings.Contains(notes[0], want) || len(h.board.asked) > 0 {
-				t.Errorf("want %q and no question, got %q and %v", want, notes, h.board.asked)
+			f := newAskerFixture(t, asking(answeredBy(channel)))
+			f.run(time.Minute)
+			if notes := f.notes(); len(notes) != 1 || !strings.Contains(notes[0], want) || len(f.board.asked) > 0 {
+				t.Errorf("want %q and no request, got %q and %v", want, notes, f.board.asked)
 			}
 		})
 	}
 }
 
-// Nobody is asked before it is time, or when an answer would not count.
-func TestNoQuestion(t *testing.T) {
+// TestNoRequest checks that no request is sent if the gate is not waiting or the answer would not count.
+func TestNoRequest(t *testing.T) {
 	gate := func(change func(*v1alpha1.GateStatus)) func(*v1alpha1.Rollout) {
 		return func(r *v1alpha1.Rollout) { change(&r.Status.Release.Gates[0]) }
 	}
@@ -230,57 +231,56 @@ func TestNoQuestion(t *testing.T) {
 		"Late":        gate(func(g *v1alpha1.GateStatus) { g.Deadline = &metav1.Time{Time: noon.Add(-time.Second)} }),
 		"Paused":      func(r *v1alpha1.Rollout) { r.Spec.Paused = true },
 		"RollingBack": func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageRollingBack },
-		"People":      func(r *v1alpha1.Rollout) { r.Spec.Steps[0].Gates.Approvals[0].ChannelRef = nil },
+		"NoChannel":   func(r *v1alpha1.Rollout) { r.Spec.Steps[0].Gates.Approvals[0].ChannelRef = nil },
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := newHall(t, asking(change))
-			h.work(time.Hour)
-			if len(h.board.asked) > 0 || len(h.notes()) > 0 {
-				t.Errorf("it was asked %v, and people read %q", h.board.asked, h.notes())
+			f := newAskerFixture(t, asking(change))
+			f.run(time.Hour)
+			if len(f.board.asked) > 0 || len(f.notes()) > 0 {
+				t.Errorf("it was asked %v, and the Events are %q", f.board.asked, f.notes())
 			}
 		})
 	}
 }
 
-// An Approval that cannot be stored is a question that is still open.
+// TestAskerCannotRecord checks that the request is repeated if the Approval cannot be created.
 func TestAskerCannotRecord(t *testing.T) {
-	h := newHall(t, asking())
-	h.board.reply = Reply{Action: v1alpha1.ActionApprove}
-	h.asker.Writer = interceptor.NewClient(h.Client.(client.WithWatch), interceptor.Funcs{ //nolint:forcetypeassert // the fake client is one
+	f := newAskerFixture(t, asking())
+	f.board.reply = Reply{Action: v1alpha1.ActionApprove}
+	f.asker.Writer = interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{ //nolint:forcetypeassert // the fake client is one
 		Create: func(ctx context.Context, c client.WithWatch, obj client.Object, opts ...client.CreateOption) error {
-			if _, ok := obj.(*v1alpha1.Approval); ok && h.now.Equal(noon) {
+			if _, ok := obj.(*v1alpha1.Approval); ok && f.now.Equal(noon) {
 				return context.DeadlineExceeded
 			}
 			return c.Create(ctx, obj, opts...)
 		},
 	})
-	h.work(time.Minute)
-	if len(h.board.asked) != 2 || len(h.approvals()) != 1 {
-		t.Errorf("it was asked after %v, and there are %d Approvals", h.board.asked, len(h.approvals()))
+	f.run(time.Minute)
+	if len(f.board.asked) != 2 || len(f.approvals()) != 1 {
+		t.Errorf("it was asked after %v, and there are %d Approvals", f.board.asked, len(f.approvals()))
 	}
 }
 
-// A Channel that hangs gets a few questions at a time, so that others get theirs.
-func TestAskerIsNotHeldUp(t *testing.T) {
-	h := newHall(t, asking())
-	h.board.during = func() {
-		for range asksAtOnce - 1 {
-			if !h.asker.begin("board") {
-				t.Error("the Channel gets fewer questions than it may")
+// TestAskerLimitsConcurrency checks that concurrent requests are limited per Channel.
+func TestAskerLimitsConcurrency(t *testing.T) {
+	f := newAskerFixture(t, asking())
+	f.board.during = func() {
+		for range maxRequests - 1 {
+			if !f.asker.acquire("board") {
+				t.Error("the Channel gets fewer requests than the limit")
 			}
 		}
-		if h.asker.begin("board") {
-			t.Error("the Channel gets more questions than it may")
+		if f.asker.acquire("board") {
+			t.Error("the Channel gets more requests than the limit")
 		}
-		if !h.asker.begin("other") {
+		if !f.asker.acquire("other") {
 			t.Error("another Channel is held up")
 		}
 	}
-	h.work(time.Second)
+	f.run(time.Second)
 }
 
-// TestNameTaken: an answer is recorded if its Approval is there already, and not if another one has
-// its name.
+// TestNameTaken checks that create accepts an existing Approval only if it has the same decision.
 func TestNameTaken(t *testing.T) {
 	scheme := runtime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
@@ -292,12 +292,12 @@ func TestNameTaken(t *testing.T) {
 	other := answer()
 	other.Spec.Action, other.Spec.Approver = v1alpha1.ActionApprove, &v1alpha1.Approver{Username: "mallory"}
 	for _, tc := range []struct {
-		there *v1alpha1.Approval
-		fails bool
+		existing *v1alpha1.Approval
+		fails    bool
 	}{{answer(), false}, {other, true}} {
-		c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(tc.there).Build()
+		c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(tc.existing).Build()
 		if err := create(t.Context(), c, c, answer()); (err != nil) != tc.fails {
-			t.Errorf("beside %+v: got %v", tc.there.Spec, err)
+			t.Errorf("with existing %+v: got %v", tc.existing.Spec, err)
 		}
 	}
 }

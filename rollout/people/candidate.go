@@ -10,19 +10,19 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// candidate is a Rollout of which there may be something to tell in a Channel.
+// candidate is a rollout that may need a message in a Channel.
 type candidate struct {
 	*explain.Subject
 	cluster, channel string
-	// before is what was told so far.
-	before *told
+	// before lists the notifications sent so far.
+	before *entry
 	review
 }
 
-// known is what is to be remembered of the newest release, whatever is sent.
-func (c *candidate) known() told {
-	if c.told != nil {
-		return *c.told
+// known returns the history entry for the latest release, without the pending notification.
+func (c *candidate) known() entry {
+	if c.entry != nil {
+		return *c.entry
 	}
 	return c.before.of(c.Release.Number)
 }
@@ -30,12 +30,12 @@ func (c *candidate) known() told {
 // isReplaced reports whether the card of an older release may still have buttons.
 func (c *candidate) isReplaced() bool {
 	return c.before != nil && c.before.Card != "" && c.before.Release != c.Release.Number &&
-		!slices.Contains(c.before.Told, string(v1alpha1.EventPromoted)) && !slices.Contains(c.before.Told, bypassed.key())
+		!slices.Contains(c.before.Sent, string(v1alpha1.EventPromoted)) && !slices.Contains(c.before.Sent, bypassed.key())
 }
 
-// isDue says whether there is something to send.
+// isDue reports whether there is a message or an edit to send.
 func (c *candidate) isDue(outlet Outlet) bool {
-	if c.tell != nil {
+	if c.pending != nil {
 		return true
 	}
 	if _, ok := outlet.(Board); !ok {
@@ -53,15 +53,14 @@ func (c *candidate) card() *Card {
 	return &card
 }
 
-// compare orders candidates by how much it matters that people read them soon. An edit
-// tells nobody anything.
+// compare orders candidates by urgency. Edits come last, because they notify no one.
 func (c *candidate) compare(other *candidate) int {
 	order := []v1alpha1.ReleaseEvent{v1alpha1.EventWaiting, v1alpha1.EventHeld, v1alpha1.EventRolledBack, v1alpha1.EventPromoted}
 	rank := func(c *candidate) int {
-		if c.tell == nil {
+		if c.pending == nil {
 			return len(order) + 1
 		}
-		if i := slices.Index(order, c.tell.event); i >= 0 {
+		if i := slices.Index(order, c.pending.event); i >= 0 {
 			return i
 		}
 		return len(order)
@@ -69,14 +68,14 @@ func (c *candidate) compare(other *candidate) int {
 	return cmp.Or(cmp.Compare(rank(c), rank(other)), cmp.Compare(c.Namespace, other.Namespace), cmp.Compare(c.Name, other.Name))
 }
 
-// send sends one message or edit, and gives what is to be remembered; nil for nothing.
-func (c *candidate) send(ctx context.Context, outlet Outlet, now time.Time) (*told, error) {
+// send sends one message or edit. It returns the new history entry, or nil to delete the entry.
+func (c *candidate) send(ctx context.Context, outlet Outlet, now time.Time) (*entry, error) {
 	if feed, ok := outlet.(Feed); ok {
-		return c.after(c.known()), feed.Tell(ctx, eventOf(c.cluster, c.Subject, *c.tell, now))
+		return c.after(c.known()), feed.Tell(ctx, eventOf(c.cluster, c.Subject, *c.pending, now))
 	}
 	board, ok := outlet.(Board)
 	if !ok {
-		return c.after(c.known()), outlet.Send(ctx, message(c.cluster, c.Subject, *c.tell, now))
+		return c.after(c.known()), outlet.Send(ctx, message(c.cluster, c.Subject, *c.pending, now))
 	}
 	known, card := c.known(), c.card()
 	switch {
@@ -90,43 +89,44 @@ func (c *candidate) send(ctx context.Context, outlet Outlet, now time.Time) (*to
 		}
 		return c.after(known), err
 	case known.Shows != card.fingerprint():
-		// Before people are told: they find the buttons there.
+		// Update the card first, so that notified users find its buttons.
 		known.Shows = card.fingerprint()
 		return c.edited(known), board.Edit(ctx, known.Card, *card)
 	case c.isMessage():
-		return c.after(known), board.Reply(ctx, known.Card, message(c.cluster, c.Subject, *c.tell, now), c.audience())
+		return c.after(known), board.Reply(ctx, known.Card, message(c.cluster, c.Subject, *c.pending, now), c.audience())
 	}
 	return c.after(known), nil
 }
 
-// isMessage says whether the news is worth a message of its own: nobody is told of an edit.
+// isMessage reports whether the notification needs its own message, because an edit alerts no one.
 func (c *candidate) isMessage() bool {
-	return c.tell != nil && (c.tell.asks() || c.tell.event == v1alpha1.EventRolledBack || c.tell.isUnchecked)
+	return c.pending != nil && (c.pending.needsAction() || c.pending.event == v1alpha1.EventRolledBack || c.pending.isUnchecked)
 }
 
-// edited is what is to be remembered after an edit of the card.
-func (c *candidate) edited(known told) *told {
+// edited returns the history entry to store after the card is edited.
+func (c *candidate) edited(known entry) *entry {
 	switch {
 	case c.isMessage():
 		return &known
-	case c.told == nil: // It is stable, and this was the last edit.
+	case c.entry == nil: // The rollout is stable, and this was the last edit.
 		return nil
 	}
 	return c.after(known)
 }
 
-// audience of the news: who answers questions, and who made the change that has failed.
+// audience returns whom to mention: the author after a rollback, or the approvers if the release needs
+// attention.
 func (c *candidate) audience() Audience {
-	if c.tell.event == v1alpha1.EventRolledBack {
+	if c.pending.event == v1alpha1.EventRolledBack {
 		return Audience{Username: c.Author()}
 	}
-	return Audience{Asked: c.tell.asks() || c.tell.isUnchecked}
+	return Audience{Asked: c.pending.needsAction() || c.pending.isUnchecked}
 }
 
-// after is what was told when the news is, too.
-func (c *candidate) after(known told) *told {
-	if c.tell != nil {
-		known.Told = append(known.Told, c.tell.key())
+// after returns known with the pending notification marked as sent.
+func (c *candidate) after(known entry) *entry {
+	if c.pending != nil {
+		known.Sent = append(known.Sent, c.pending.key())
 	}
 	return &known
 }

@@ -19,30 +19,29 @@ type Card struct {
 	// Headline and Lines are plain text.
 	Headline string
 	Lines    []string
-	// Commands answer where there are no buttons.
+	// Commands replace the buttons in chats where buttons do not work.
 	Commands []string
 	Buttons  []Button
 }
 
-// Button is something that a person can decide.
+// Button is an action that a user can take on a card.
 type Button struct {
 	Label string
 	Press Press
-	// Good and Bad set a button apart from others.
+	// Good and Bad select the primary and the danger style.
 	Good, Bad bool
-	// Confirm is asked before the press counts; empty for nothing.
+	// Confirm, if set, is the text of a confirmation dialog.
 	Confirm string
-	// AsksWhy asks for a reason, without which the press does not count.
+	// AsksWhy is true if the user must give a reason.
 	AsksWhy bool
 }
 
-// Press is what a button says when it is pressed. An old button names an old release, and
-// so cannot affect a newer one.
+// Press is the payload of a button. It names its release, so an old button cannot affect a newer one.
 type Press struct {
-	// Cluster and Channel that the card is of.
+	// Cluster and Channel identify the origin of the card.
 	Cluster string `json:"c"`
 	Channel string `json:"h"`
-	// The decision, as an Approval has it. Without an action the press is a test.
+	// These fields are copied to the Approval. Action is empty for the test button.
 	Namespace string                  `json:"n,omitempty"`
 	Rollout   string                  `json:"r,omitempty"`
 	UID       types.UID               `json:"u,omitempty"`
@@ -52,11 +51,11 @@ type Press struct {
 	Gate      string                  `json:"g,omitempty"`
 	// Kind is empty on buttons from versions that knew only Rollouts.
 	Kind string `json:"k,omitempty"`
-	// Occasion is that of one of Weir's own gates: see explain.Subject.Occasion.
+	// Occasion distinguishes repeated requests for a safety gate. See explain.Subject.Occasion.
 	Occasion int64 `json:"o,omitempty"`
 }
 
-// pressOf is a decision about the latest release of a subject.
+// pressOf returns the payload for an action on the latest release of r.
 func pressOf(cluster, channel string, r *explain.Subject, action v1alpha1.ApprovalAction, gate string) Press {
 	return Press{
 		Cluster: cluster, Channel: channel, Kind: r.Kind, Namespace: r.Namespace, Rollout: r.Name, UID: r.UID,
@@ -69,21 +68,21 @@ func (p *Press) key() v1alpha1.Key {
 	return v1alpha1.Key{Kind: cmp.Or(p.Kind, v1alpha1.KindRollout), NamespacedName: types.NamespacedName{Namespace: p.Namespace, Name: p.Rollout}}
 }
 
-// fingerprint changes with what people see of a card.
+// fingerprint returns a hash of the card's content.
 func (c *Card) fingerprint() string {
 	text, err := json.Marshal(c)
 	if err != nil {
-		return "" // It has nothing that cannot be written.
+		return "" // A Card always marshals.
 	}
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:8])
 }
 
-// cardOf is the card of the newest release of a Rollout. It has no times that go on by
-// themselves, so that it is edited when something has happened.
+// cardOf returns the card for the latest release of r. It omits relative times, so that the card changes
+// only when the release does.
 func cardOf(cluster, channel string, r *explain.Subject) Card {
-	current := news{event: v1alpha1.EventRolledBack} // Only a release that was withdrawn has no news.
-	if all := newsOf(r); len(all) > 0 {
+	current := notification{event: v1alpha1.EventRolledBack} // Only a withdrawn release has no notifications.
+	if all := notificationsOf(r); len(all) > 0 {
 		current = all[0]
 	}
 	notice := r.Notice(current.event, current.about, time.Time{})
@@ -99,12 +98,12 @@ func cardOf(cluster, channel string, r *explain.Subject) Card {
 	return card
 }
 
-// replacedCard is what remains of the card of a release that a newer one has replaced.
+// replacedCard returns the final card for a superseded release.
 func replacedCard(cluster string, r *explain.Subject, old int64) Card {
 	return Card{Headline: fmt.Sprintf("%s: %s has replaced release %d with release %d", cluster, r.Title, old, r.Release.Number)}
 }
 
-// greetingCard has a button by which people see whether theirs will work.
+// greetingCard returns a card with a button that lets users test their setup.
 func greetingCard(cluster, channel, text string) Card {
 	return Card{Headline: text, Buttons: []Button{{Label: "Test", Press: Press{Cluster: cluster, Channel: channel}}}}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// board is a chat with cards, which notes what was done to them.
+// board is a fake Board that logs its calls.
 type board struct {
 	chat
 	cards int
@@ -44,38 +44,37 @@ func (b *board) Reply(_ context.Context, name, text string, _ Audience) error {
 	return nil
 }
 
-// TestCards follows the card of a release: it is edited when something happens, and answered
-// where people have to know.
+// TestCards checks that a card is edited as its release changes, and gets a reply when users must act.
 func TestCards(t *testing.T) {
-	o := newOffice(t, rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle))
+	f := newSenderFixture(t, rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle))
 	b := &board{chat: chat{url: "app"}}
-	o.outlet = b
-	work := func(r *v1alpha1.Rollout) []string {
+	f.outlet = b
+	run := func(r *v1alpha1.Rollout) []string {
 		b.lines = nil
 		if r != nil {
-			o.becomes(r)
+			f.update(r)
 		}
-		o.work(time.Minute)
+		f.run(time.Minute)
 		return slices.Clone(b.lines)
 	}
-	expect(t, "The greeting has a button to try.", []string{"new card 1: Weir in cluster prod-eu reports releases here. 0 of 1 rollouts are waiting for a person. [Test]"}, work(nil))
+	expect(t, "The greeting has a button to try.", []string{"new card 1: Weir in cluster prod-eu reports releases here. 0 of 1 rollouts are waiting for a person. [Test]"}, run(nil))
 	expect(t, "A release has one card.", []string{"new card 2: prod-eu: shop/pay has started release 7 [Abort...]"},
-		work(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing)))
-	expect(t, "A question is a message of its own.", []string{
+		run(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing)))
+	expect(t, "An approval request is a message of its own.", []string{
 		"card 2: prod-eu: shop/pay waits for approval leads [Approve leads, Reject leads..., Abort...]", "below card 2: prod-eu: shop/pay waits for approval leads",
-	}, work(rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads"))))
-	expect(t, "Nothing happens, and nothing is edited.", nil, work(nil))
+	}, run(rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads"))))
+	expect(t, "Nothing happens, and nothing is edited.", nil, run(nil))
 	newer := func(r *v1alpha1.Rollout) { r.Status.Release.Number = 8 }
 	expect(t, "The card of a release that was replaced loses its buttons.", []string{
 		"card 2: prod-eu: shop/pay has replaced release 7 with release 8 []", "new card 3: prod-eu: shop/pay has started release 8 [Abort...]",
-	}, work(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing, newer)))
+	}, run(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing, newer)))
 	expect(t, "So does that of one that was promoted.", []string{"card 3: prod-eu: shop/pay has promoted release 8 []"},
-		work(rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, newer, func(r *v1alpha1.Rollout) {
+		run(rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, newer, func(r *v1alpha1.Rollout) {
 			r.Status.History = []v1alpha1.HistoryEntry{{Number: 8, Result: v1alpha1.ResultPromoted}}
 		})))
 }
 
-// The card of a failed release still says so after the template was reverted.
+// TestCardAfterRevert checks that a card still shows a failure after the template is reverted.
 func TestCardAfterRevert(t *testing.T) {
 	card := cardOf("prod-eu", "releases", explain.SubjectOf(rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, func(r *v1alpha1.Rollout) {
 		r.Status.Stable.Revision = "good"
@@ -85,11 +84,12 @@ func TestCardAfterRevert(t *testing.T) {
 		append([]string{card.Headline}, card.Lines...))
 }
 
-// A card that begins with a question still gets the reply that mentions people.
+// TestFirstCardAsks checks that approvers are mentioned even if a release is already waiting when its
+// card is posted.
 func TestFirstCardAsks(t *testing.T) {
-	o := newOffice(t, rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")))
+	f := newSenderFixture(t, rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")))
 	b := &board{chat: chat{url: "app"}}
-	o.outlet = b
-	o.work(time.Minute)
+	f.outlet = b
+	f.run(time.Minute)
 	expect(t, "It follows the greeting and the card.", []string{"below card 2: prod-eu: shop/pay waits for approval leads"}, b.lines[2:])
 }

@@ -1,17 +1,16 @@
-// Package people tells people of releases. What there is to tell follows from the
-// present status of the Rollouts: there is no queue, so that after an outage people
-// read what is true then.
+// Package people sends notifications about releases and collects approvals. It derives notifications
+// from the current status instead of a queue, so users get no stale messages after an outage.
 //
-// It sees Rollouts and CassandraRollouts alike, as an explain.Subject.
+// It handles both Rollouts and CassandraRollouts through explain.Subject.
 //
-//	news.go     what there is to tell of a Rollout, and what was told already
-//	message.go  news as the text of a chat
-//	memory.go   what a Channel has been told, kept in a ConfigMap
-//	sender.go   one pass over a Channel: at most one message
-//	outlet.go   what a chat is to the sender
-//	card.go     a release as a message with buttons
-//	answer.go   a pressed button becomes an Approval
-//	asker.go    so does the answer of another system
+//	notification.go  chooses the notifications for a rollout
+//	message.go       formats a notification for a chat
+//	history.go       stores the sent notifications in a ConfigMap
+//	sender.go        reconciles Channels
+//	outlet.go        defines the interfaces to chats
+//	card.go          shows a release as a message with buttons
+//	answer.go        turns a button press into an Approval
+//	asker.go         requests approvals from external systems
 //
-// The controller knows nothing of all this, and no decision waits for it.
+// The controller does not depend on this package and never waits for it.
 package people

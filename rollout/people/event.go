@@ -12,37 +12,36 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// Event is a piece of news as another system reads it.
+// Event is a notification for an external system.
 type Event struct {
 	// ID is the same when an event is sent again.
 	ID string `json:"-"`
-	// Type such as release.started.
+	// Type is the event type, such as "release.started".
 	Type string `json:"-"`
 	Facts
-	// Gate that waits, if one does.
+	// Gate names the waiting gate, if any.
 	Gate string `json:"gate,omitempty"`
 	// Bypassed is true if the version was promoted because it rolled out without Weir.
 	Bypassed bool `json:"bypassed,omitempty"`
-	// Message says it to people.
+	// Message is the human-readable text.
 	Message string `json:"message"`
 }
 
-// Feed is a system that takes events instead of texts.
+// Feed is an Outlet that accepts structured events. Tell sends one event.
 type Feed interface {
 	Outlet
 	Tell(ctx context.Context, event *Event) error
 }
 
-// eventTypes are the events as other systems know them.
+// eventTypes maps release events to values of Event.Type.
 var eventTypes = map[v1alpha1.ReleaseEvent]string{
 	v1alpha1.EventStarted: "release.started", v1alpha1.EventAdvanced: "release.advanced", v1alpha1.EventWaiting: "release.waiting",
 	v1alpha1.EventHeld: "release.held", v1alpha1.EventRolledBack: "release.rolledBack", v1alpha1.EventPromoted: "release.promoted",
 }
 
-// eventOf is a piece of news for another system.
-func eventOf(cluster string, r *explain.Subject, n news, now time.Time) *Event {
+func eventOf(cluster string, r *explain.Subject, n notification, now time.Time) *Event {
 	notice := r.Notice(n.event, n.about, now)
-	// What is due later may happen again in a release, at another time.
+	// Hash the due time too, because a delayed notification can recur within a release.
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %d", r.UID, r.Release.Number, n.key(), n.due.Unix()))
 	event := &Event{
 		ID: hex.EncodeToString(sum[:16]), Type: eventTypes[n.event], Facts: factsOf(cluster, r),

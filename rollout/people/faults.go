@@ -2,11 +2,11 @@ package people
 
 import "sync"
 
-// reasonButtonsFail is the reason of a Channel that delivers messages and does not get all presses.
+// reasonButtonsFail is the Ready reason of a Channel that delivers messages but loses button presses.
 const reasonButtonsFail = "ButtonsFail"
 
-// ButtonFaults records why the buttons of Slack apps do not work, by the name of the app's Secret.
-// Those who listen for presses write it, and the Sender shows it in the status of Channels.
+// ButtonFaults records why the buttons of Slack apps do not work, keyed by the app's Secret name. Socket
+// listeners write it, and the Sender copies it to the status of Channels.
 type ButtonFaults struct{ bySecret sync.Map }
 
 // Set records a fault. An empty one means that the buttons work.

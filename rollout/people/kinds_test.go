@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// ringIn is the CassandraRollout shop/pay, with release 7 running in a datacenter.
+// ringIn returns the CassandraRollout shop/pay, with release 7 running in a datacenter.
 func ringIn(datacenter, state string, change func(*v1alpha1.CassandraRolloutStatus)) *v1alpha1.CassandraRollout {
 	r := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "pay", UID: "ring"}}
 	st := &r.Status
@@ -21,8 +21,8 @@ func ringIn(datacenter, state string, change func(*v1alpha1.CassandraRolloutStat
 	return r
 }
 
-// ringAsksItself waits at one of Weir's own gates.
-func ringAsksItself(gate string, at time.Time) *v1alpha1.CassandraRollout {
+// ringAtSafetyGate returns a CassandraRollout that waits at a safety gate.
+func ringAtSafetyGate(gate string, at time.Time) *v1alpha1.CassandraRollout {
 	return ringIn("us-1", v1alpha1.ReasonWaitingForApproval, func(st *v1alpha1.CassandraRolloutStatus) {
 		st.Release.SafetyGates = []v1alpha1.GateStatus{{
 			Type: v1alpha1.GateApproval, Name: gate, State: v1alpha1.GateWaiting, AskedAt: &metav1.Time{Time: at}, Message: "Repair db-2.",
@@ -30,43 +30,45 @@ func ringAsksItself(gate string, at time.Time) *v1alpha1.CassandraRollout {
 	})
 }
 
-// A ring asks the same gates several times in one release, beside a Rollout of the same name.
+// TestRingIsReported checks that each repetition of a CassandraRollout's gate is reported once,
+// independently of a Rollout with the same name.
 func TestRingIsReported(t *testing.T) {
 	namesake := rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads"))
 	asks := func(st *v1alpha1.CassandraRolloutStatus) { st.Release.Gates = namesake.Status.Release.Gates }
-	o := newOffice(t, namesake, ringIn("eu-1", v1alpha1.ReasonWaitingForApproval, asks))
+	f := newSenderFixture(t, namesake, ringIn("eu-1", v1alpha1.ReasonWaitingForApproval, asks))
 	const ring = "prod-eu: CassandraRollout shop/pay "
-	expect(t, "Both ask.", []string{"prod-eu: shop/pay waits for approval leads", ring + "waits for approval leads in eu-1"}, o.work(time.Minute)[1:])
+	expect(t, "Both ask.", []string{"prod-eu: shop/pay waits for approval leads", ring + "waits for approval leads in eu-1"}, f.run(time.Minute)[1:])
 	for _, step := range []struct {
 		ring *v1alpha1.CassandraRollout
 		want string
 	}{
 		{ringIn("us-1", v1alpha1.ReasonWaitingForApproval, asks), "waits for approval leads in us-1"},
-		{ringAsksItself(v1alpha1.GateRepaired, noon), "waits for approval repaired in us-1"},
-		{ringAsksItself(v1alpha1.GateRepaired, noon.Add(time.Hour)), "waits for approval repaired in us-1"},
+		{ringAtSafetyGate(v1alpha1.GateRepaired, noon), "waits for approval repaired in us-1"},
+		{ringAtSafetyGate(v1alpha1.GateRepaired, noon.Add(time.Hour)), "waits for approval repaired in us-1"},
 		{ringIn("us-1", v1alpha1.ReasonHeld, func(st *v1alpha1.CassandraRolloutStatus) { st.WaitingFor = "db-1 to be up" }), "is held in us-1"},
 		{ringIn("us-1", v1alpha1.ReasonHeld, func(st *v1alpha1.CassandraRolloutStatus) {
 			st.Release.Stage, st.Release.Cause = v1alpha1.StageAborted, v1alpha1.CauseFailed
 		}), "has stopped release 7"},
 		{ringIn("", v1alpha1.ReasonBlocked, func(st *v1alpha1.CassandraRolloutStatus) { st.Release.Stage = v1alpha1.StageIdle }), "cannot release: Blocked"},
 	} {
-		o.becomes(step.ring)
-		expect(t, "Each is reported once.", []string{ring + step.want}, o.work(time.Hour))
+		f.update(step.ring)
+		expect(t, "Each is reported once.", []string{ring + step.want}, f.run(time.Hour))
 	}
 }
 
 func TestOwnGateIsExplained(t *testing.T) {
-	r := explain.SubjectOf(ringAsksItself(v1alpha1.GateRepaired, noon))
+	r := explain.SubjectOf(ringAtSafetyGate(v1alpha1.GateRepaired, noon))
 	expect(t, "The message says what to do first.", []string{"prod-eu: CassandraRollout shop/pay waits for approval repaired in us-1\n" +
 		"Release 7: cassandra 5.0.5 to 5.0.6. Nodes updated in us-1: 1/3.\nRepair db-2.\n" +
 		"To approve: `kubectl weir approve wcr/pay repaired -n shop --release 7 --revision of-us-1 --asked-at 1772625600 --uid ring`\nTo see more: `kubectl weir why wcr/pay -n shop`",
-	}, []string{message("prod-eu", r, newsOf(r)[0], noon)})
+	}, []string{message("prod-eu", r, notificationsOf(r)[0], noon)})
 }
 
-// When Weir asks one of its own gates again, the same person can answer, but not with the old button.
+// TestOwnGateIsAskedAgain checks that the same user can approve a repeated safety gate, but not with the
+// old button.
 func TestOwnGateIsAskedAgain(t *testing.T) {
-	first, second := ringAsksItself("sre", noon), ringAsksItself("sre", noon.Add(time.Hour))
-	c := reviewing(t)
+	first, second := ringAtSafetyGate("sre", noon), ringAtSafetyGate("sre", noon.Add(time.Hour))
+	c := newRBACClient(t)
 	a := &Answerer{Cluster: "prod", Cached: c, Live: c, Writer: c, Count: func(string) {}}
 	press := func(r *v1alpha1.CassandraRollout) string {
 		_, recorded, err := a.Answer(t.Context(), cardOf("prod", "releases", explain.SubjectOf(r)).Buttons[0].Press, Member{"UALICE", "app"}, "")

@@ -8,9 +8,9 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// message is a piece of news as the text of a chat. Commands stand in backticks, from
-// which they are copied unchanged.
-func message(cluster string, r *explain.Subject, n news, now time.Time) string {
+// message formats a notification for a chat. It puts commands in backticks, so that they can be copied
+// unchanged.
+func message(cluster string, r *explain.Subject, n notification, now time.Time) string {
 	notice := r.Notice(n.event, n.about, now)
 	lines := append([]string{cluster + ": " + notice.Headline}, notice.Details...)
 	for i := range lines {
@@ -22,7 +22,7 @@ func message(cluster string, r *explain.Subject, n news, now time.Time) string {
 	return strings.Join(lines, "\n")
 }
 
-// greeting is the first message of a Channel, and the proof that messages arrive.
+// greeting returns a Channel's first message, which shows that delivery works.
 func greeting(cluster string, rollouts []reported) string {
 	text := fmt.Sprintf("Weir in cluster %s reports releases here.", cluster)
 	if len(rollouts) == 0 {
@@ -37,10 +37,10 @@ func greeting(cluster string, rollouts []reported) string {
 	return text + fmt.Sprintf(" %d of %d rollouts are waiting for a person.", waiting, len(rollouts))
 }
 
-// waits says whether a release waits for somebody to act.
+// waits reports whether a release is waiting for a user.
 func waits(r *explain.Subject) bool {
-	for _, n := range newsOf(r) {
-		if n.asks() && r.Release.Stage.UnderWay() {
+	for _, n := range notificationsOf(r) {
+		if n.needsAction() && r.Release.Stage.UnderWay() {
 			return true
 		}
 	}

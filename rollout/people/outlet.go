@@ -7,37 +7,37 @@ import (
 	"time"
 )
 
-// Outlet is a chat, as the sender knows it.
+// Outlet is a destination for messages, such as a chat.
 type Outlet interface {
-	// Send posts a text. The error is a Refusal where people can do something about it.
+	// Send posts a text. Errors that users can fix are Refusals.
 	Send(ctx context.Context, text string) error
-	// Fingerprint changes when messages go elsewhere. It tells nobody where.
+	// Fingerprint identifies the destination without revealing it.
 	Fingerprint() string
 }
 
 // Board is a chat whose messages can be edited, and have buttons.
 type Board interface {
 	Outlet
-	// Post posts a card and gives the name by which it is edited.
+	// Post posts a card and returns its name for Edit and Reply.
 	Post(ctx context.Context, card Card) (name string, err error)
 	Edit(ctx context.Context, name string, card Card) error
 	// Reply posts a text below a card, and shows it in the channel.
 	Reply(ctx context.Context, name, text string, to Audience) error
 }
 
-// Audience is whom a message mentions, as far as the chat knows them.
+// Audience selects the users that a message mentions, if they have chat accounts.
 type Audience struct {
-	// Asked are those who answer questions.
+	// Asked mentions the approvers.
 	Asked bool
-	// Username of a person.
+	// Username is a Kubernetes user to mention.
 	Username string
 }
 
-// Refusal is why a message could not be sent, for the status of the Channel.
+// Refusal is a delivery error to show in the status of a Channel.
 type Refusal struct {
-	// Reason is a word, Message says what is wrong and what to do.
+	// Reason is one CamelCase word. Message gives the problem and its remedy.
 	Reason, Message string
-	// RetryAfter is how long the chat asks to be left alone, if it does.
+	// RetryAfter is the delay that the receiver requested, if any.
 	RetryAfter time.Duration
 }
 
@@ -62,5 +62,5 @@ func RetryAfter(response *http.Response) time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-// Error is the message.
+// Error returns the message.
 func (r *Refusal) Error() string { return r.Message }

@@ -18,7 +18,7 @@ var markup = strings.NewReplacer(
 )
 
 var (
-	// underscores matches a word with underscores. Those between its letters are no markup.
+	// underscores matches a word with underscores. An underscore between letters is not markup.
 	underscores = regexp.MustCompile(`[\pL\pN_]*_[\pL\pN_]*`)
 	// mention matches an at sign, unless it is inside an ordinary name such as an email address.
 	mention = regexp.MustCompile(`(?i)\B@|@(all|channel|everyone|here)`)

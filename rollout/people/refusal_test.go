@@ -22,55 +22,55 @@ func touch(t *testing.T, c client.Client, name string) {
 }
 
 func TestSenderStopsWhenGone(t *testing.T) {
-	o := newOffice(t)
-	o.chat.err = &Refusal{Reason: "Gone", Message: "it answers 410 Gone"}
-	o.work(time.Second)
-	o.chat.err = nil
-	expect(t, "Nothing is sent after a 410.", nil, o.work(time.Hour))
-	o.restart()
-	expect(t, "A new process remembers it.", nil, o.work(time.Hour))
-	if ready := o.ready(); ready == nil || ready.Reason != "Gone" {
+	f := newSenderFixture(t)
+	f.chat.err = &Refusal{Reason: "Gone", Message: "it answers 410 Gone"}
+	f.run(time.Second)
+	f.chat.err = nil
+	expect(t, "Nothing is sent after a 410.", nil, f.run(time.Hour))
+	f.restart()
+	expect(t, "A new process remembers it.", nil, f.run(time.Hour))
+	if ready := f.ready(); ready == nil || ready.Reason != "Gone" {
 		t.Errorf("the condition is %v", ready)
 	}
-	touch(t, o, "slack")
-	if sent := o.work(time.Hour); len(sent) != 1 || o.ready().Status != metav1.ConditionTrue {
-		t.Errorf("after a change of the Secret, %q is sent and the condition is %v", sent, o.ready())
+	touch(t, f, "slack")
+	if sent := f.run(time.Hour); len(sent) != 1 || f.ready().Status != metav1.ConditionTrue {
+		t.Errorf("after a change of the Secret, %q is sent and the condition is %v", sent, f.ready())
 	}
 }
 
 func TestAskerHonorsRetryAfter(t *testing.T) {
 	for asked, want := range map[time.Duration]time.Duration{time.Second: 5 * time.Second, 20 * time.Minute: 20 * time.Minute, 1000 * time.Hour: time.Hour} {
-		h := newHall(t, asking())
-		h.board.err = &Refusal{Reason: "TooManyRequests", Message: "it answers 429", RetryAfter: asked}
-		if h.work(want + time.Second); len(h.board.asked) != 2 || h.board.asked[1] != want {
-			t.Errorf("with Retry-After %s it was asked after %v, want 0s and %s", asked, h.board.asked, want)
+		f := newAskerFixture(t, asking())
+		f.board.err = &Refusal{Reason: "TooManyRequests", Message: "it answers 429", RetryAfter: asked}
+		if f.run(want + time.Second); len(f.board.asked) != 2 || f.board.asked[1] != want {
+			t.Errorf("with Retry-After %s it was asked after %v, want 0s and %s", asked, f.board.asked, want)
 		}
 	}
 }
 
 func TestAskerStopsWhenGone(t *testing.T) {
-	h := newHall(t, asking())
-	h.board.err = &Refusal{Reason: "Gone", Message: "it answers 410 Gone"}
-	h.work(10 * time.Minute)
-	if notes := h.notes(); len(h.board.asked) != 1 || len(notes) != 1 || !strings.Contains(notes[0], "410 Gone") {
-		t.Errorf("it was asked after %v, and the Events are %q", h.board.asked, notes)
+	f := newAskerFixture(t, asking())
+	f.board.err = &Refusal{Reason: "Gone", Message: "it answers 410 Gone"}
+	f.run(10 * time.Minute)
+	if notes := f.notes(); len(f.board.asked) != 1 || len(notes) != 1 || !strings.Contains(notes[0], "410 Gone") {
+		t.Errorf("it was asked after %v, and the Events are %q", f.board.asked, notes)
 	}
-	h.board.err, h.board.reply = nil, Reply{Action: v1alpha1.ActionApprove}
-	touch(t, h, "board")
-	if h.work(10 * time.Minute); len(h.approvals()) != 1 {
+	f.board.err, f.board.reply = nil, Reply{Action: v1alpha1.ActionApprove}
+	touch(t, f, "board")
+	if f.run(10 * time.Minute); len(f.approvals()) != 1 {
 		t.Error("it is not asked after a change of the Secret")
 	}
 
-	h = newHall(t, asking())
+	f = newAskerFixture(t, asking())
 	channel := &v1alpha1.Channel{}
-	if err := h.Get(t.Context(), client.ObjectKey{Name: "board"}, channel); err != nil {
+	if err := f.Get(t.Context(), client.ObjectKey{Name: "board"}, channel); err != nil {
 		t.Fatal(err)
 	}
 	channel.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: "Gone"}}
-	if err := h.Update(t.Context(), channel); err != nil {
+	if err := f.Update(t.Context(), channel); err != nil {
 		t.Fatal(err)
 	}
-	if h.work(time.Minute); len(h.board.asked) > 0 {
+	if f.run(time.Minute); len(f.board.asked) > 0 {
 		t.Error("a Channel that has answered a ping with 410 is asked")
 	}
 }

@@ -23,64 +23,61 @@ import (
 )
 
 const (
-	// messagePace is the least time between two messages to a chat: Slack takes one a
-	// second.
-	messagePace = time.Second
-	// passPace is the least time between two passes, each of which looks at all Rollouts.
-	passPace = 200 * time.Millisecond
-	// secretPace is how often a Secret is read again. There is no watch on Secrets.
-	secretPace = time.Minute
-	// pingPace is how long a system gets no request before it is pinged, so that the Channel
-	// shows a dead receiver before a release needs it. A chat would show pings to people.
-	pingPace = 5 * time.Minute
-	// Pauses after a message that could not be sent.
+	// messageInterval is the minimum time between messages to a chat. Slack accepts one per second.
+	messageInterval = time.Second
+	// reconcileInterval is the minimum time between reconciles of a Channel, each of which scans all rollouts.
+	reconcileInterval = 200 * time.Millisecond
+	// secretInterval is how often a Secret is reread. Secrets are not watched.
+	secretInterval = time.Minute
+	// pingInterval is how long a Feed may be idle before it is pinged, to detect a dead receiver before
+	// a release needs it. Chats are not pinged, because users would see that.
+	pingInterval = 5 * time.Minute
+	// The bounds of the backoff after a failed message.
 	minPause, maxPause = 5 * time.Second, 30 * time.Second
 )
 
-// Sender tells Channels what there is to tell. Each of its passes sends one message at
-// most, and then looks again at what is true.
+// Sender sends notifications to Channels. Each reconcile sends at most one message, so that every
+// message reflects the current state.
 type Sender struct {
-	// Cluster is its name for people.
+	// Cluster is the cluster's display name.
 	Cluster string
-	// Kinds are those that the server can read in this cluster.
+	// Kinds are the rollout kinds that the server can read in this cluster.
 	Kinds []explain.Kind
 	// Cached reads the Kinds, Channels and namespaces; Live reads Secrets and ConfigMaps,
 	// in Namespace.
 	Cached, Live client.Reader
 	Writer       client.Client
 	Namespace    string
-	// Open makes the outlet of a Channel from its Secret. The error is a Refusal.
+	// Open returns the Outlet for a Channel and its Secret. Any error is a Refusal.
 	Open func(channel *v1alpha1.Channel, secret *corev1.Secret) (Outlet, error)
-	// Count counts messages by what became of them.
+	// Count is called with the result of each message.
 	Count func(channel, result string)
 	Now   func() time.Time
-	// Buttons is written by those who listen for presses.
+	// Buttons holds the faults that the socket listeners report.
 	Buttons *ButtonFaults
 
-	mutex sync.Mutex
-	lines map[string]*line
+	mutex    sync.Mutex
+	channels map[string]*channelState
 }
 
-// line is what the sender keeps of one Channel between two passes. Two passes over one
-// Channel never run at the same time.
-type line struct {
-	uid    types.UID
-	memory *memory
-	outlet Outlet
-	// generation and secretUntil are what the outlet is good for.
+// channelState is the Sender's state for one Channel. A Channel is never reconciled concurrently.
+type channelState struct {
+	uid     types.UID
+	history *history
+	outlet  Outlet
+	// outlet is valid for this Channel generation, until secretUntil.
 	generation  int64
 	secretUntil time.Time
-	// version is that of the configuration from which the outlet was made.
+	// version identifies the configuration of outlet.
 	version string
-	// idleUntil is when the next pass may begin, failures how many messages in a row
-	// could not be sent.
+	// idleUntil is the earliest time of the next reconcile. failures counts consecutive failed messages.
 	idleUntil time.Time
 	failures  int
 	// sentAt is when a message was last delivered.
 	sentAt time.Time
 }
 
-// Reconcile makes one pass over a Channel.
+// Reconcile sends a Channel's next message, if one is due.
 func (s *Sender) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	channel := &v1alpha1.Channel{}
 	switch err := s.Cached.Get(ctx, request.NamespacedName, channel); {
@@ -90,117 +87,117 @@ func (s *Sender) Reconcile(ctx context.Context, request reconcile.Request) (reco
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("cannot read Channel %q: %w", request.Name, err)
 	}
-	l := s.lineOf(channel)
-	if rest := l.idleUntil.Sub(s.Now()); rest > 0 {
+	state := s.stateOf(channel)
+	if rest := state.idleUntil.Sub(s.Now()); rest > 0 {
 		return reconcile.Result{RequeueAfter: rest}, nil
 	}
-	l.idleUntil = s.Now().Add(passPace)
-	after, err := s.pass(ctx, l, channel)
+	state.idleUntil = s.Now().Add(reconcileInterval)
+	after, err := s.sendNext(ctx, state, channel)
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
-		l.failures++
-		pause := min(minPause<<min(l.failures-1, 10), maxPause)
+		state.failures++
+		pause := min(minPause<<min(state.failures-1, 10), maxPause)
 		after = refusal.pause(pause)
-		l.idleUntil = s.Now().Add(after)
+		state.idleUntil = s.Now().Add(after)
 		log.FromContext(ctx).Info("A message was not sent", "reason", refusal.Reason, "again", after.String())
 		s.Count(channel.Name, refusal.Reason)
 		err = s.report(ctx, channel, metav1.ConditionFalse, refusal.Reason, refusal.Message)
 	}
 	if err != nil {
-		l.memory = nil // It may not be what is stored.
+		state.history = nil // The cached history may be stale.
 		return reconcile.Result{}, err
 	}
 	return reconcile.Result{RequeueAfter: after}, nil
 }
 
-// lineOf is what is kept of a Channel.
-func (s *Sender) lineOf(channel *v1alpha1.Channel) *line {
+// stateOf returns the state of a Channel, creating it if necessary.
+func (s *Sender) stateOf(channel *v1alpha1.Channel) *channelState {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if s.lines == nil {
-		s.lines = map[string]*line{}
+	if s.channels == nil {
+		s.channels = map[string]*channelState{}
 	}
-	if l := s.lines[channel.Name]; l == nil || l.uid != channel.UID {
-		s.lines[channel.Name] = &line{uid: channel.UID}
+	if state := s.channels[channel.Name]; state == nil || state.uid != channel.UID {
+		s.channels[channel.Name] = &channelState{uid: channel.UID}
 	}
-	return s.lines[channel.Name]
+	return s.channels[channel.Name]
 }
 
 func (s *Sender) forget(channel string) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	delete(s.lines, channel)
+	delete(s.channels, channel)
 }
 
-// pass sends what is most urgent, and says when to look again.
-func (s *Sender) pass(ctx context.Context, l *line, channel *v1alpha1.Channel) (time.Duration, error) {
-	if l.memory == nil {
-		m, err := recall(ctx, s.Live, s.Namespace, channel)
+// sendNext sends the most urgent message, and returns the delay until the next reconcile.
+func (s *Sender) sendNext(ctx context.Context, state *channelState, channel *v1alpha1.Channel) (time.Duration, error) {
+	if state.history == nil {
+		m, err := loadHistory(ctx, s.Live, s.Namespace, channel)
 		if err != nil {
 			return 0, err
 		}
-		l.memory = &m
+		state.history = &m
 	}
-	if err := s.open(ctx, l, channel); err != nil {
+	if err := s.open(ctx, state, channel); err != nil {
 		return 0, err
 	}
-	if l.memory.Annotations[goneAnnotation] == l.version {
-		return secretPace, nil
+	if state.history.Annotations[goneAnnotation] == state.version {
+		return secretInterval, nil
 	}
-	rollouts, err := reach(ctx, s.Cached, s.Kinds, channel)
+	rollouts, err := selectRollouts(ctx, s.Cached, s.Kinds, channel)
 	if err != nil {
 		return 0, err
 	}
-	next := l.memory.copy()
-	best, later, err := s.choose(channel, l.outlet, rollouts, next)
+	next := state.history.copy()
+	best, later, err := s.choose(channel, state.outlet, rollouts, next)
 	if err != nil {
 		return 0, err
 	}
-	_, isFeed := l.outlet.(Feed)
-	needsPing := isFeed && best == nil && s.Now().Sub(l.sentAt) >= pingPace
+	_, isFeed := state.outlet.(Feed)
+	needsPing := isFeed && best == nil && s.Now().Sub(state.sentAt) >= pingInterval
 	switch {
-	case next.Annotations[greetedAnnotation] != l.outlet.Fingerprint(), needsPing:
-		return messagePace, s.send(ctx, l, channel, next, func() error {
-			if err := greet(ctx, l.outlet, s.Cluster, channel.Name, rollouts); err != nil {
+	case next.Annotations[greetedAnnotation] != state.outlet.Fingerprint(), needsPing:
+		return messageInterval, s.send(ctx, state, channel, next, func() error {
+			if err := greet(ctx, state.outlet, s.Cluster, channel.Name, rollouts); err != nil {
 				return err
 			}
-			next.Annotations[greetedAnnotation] = l.outlet.Fingerprint()
+			next.Annotations[greetedAnnotation] = state.outlet.Fingerprint()
 			return nil
 		})
 	case best != nil:
-		return messagePace, s.send(ctx, l, channel, next, func() error {
-			t, err := best.send(ctx, l.outlet, s.Now())
+		return messageInterval, s.send(ctx, state, channel, next, func() error {
+			t, err := best.send(ctx, state.outlet, s.Now())
 			if err != nil {
 				return err
 			}
-			return next.keep(best.UID, t)
+			return next.set(best.UID, t)
 		})
 	}
-	// Buttons break and recover between messages. A message that failed stays in the status.
-	if ready := meta.FindStatusCondition(channel.Status.Conditions, v1alpha1.ConditionReady); ready != nil && l.failures == 0 &&
+	// Buttons can break or recover between messages. Update the status, but do not overwrite a delivery failure.
+	if ready := meta.FindStatusCondition(channel.Status.Conditions, v1alpha1.ConditionReady); ready != nil && state.failures == 0 &&
 		(ready.Status == metav1.ConditionTrue || ready.Reason == reasonButtonsFail) {
 		err = s.reportDelivery(ctx, channel)
 	}
-	return later, errors.Join(err, s.keep(ctx, l, next))
+	return later, errors.Join(err, s.save(ctx, state, next))
 }
 
-// send a message, and store that it was sent: in this order, since to hear twice of a
-// question is better than never.
-func (s *Sender) send(ctx context.Context, l *line, channel *v1alpha1.Channel, next memory, message func() error) error {
+// send sends a message and then stores the history. In this order, a crash duplicates a message instead
+// of losing it.
+func (s *Sender) send(ctx context.Context, state *channelState, channel *v1alpha1.Channel, next history, message func() error) error {
 	delete(next.Annotations, goneAnnotation)
 	if err := message(); err != nil {
 		if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Reason == ReasonGone {
-			// The status is written first, because no later pass would write it.
+			// Write the status first, because later reconciles skip this Channel.
 			if err := s.report(ctx, channel, metav1.ConditionFalse, refusal.Reason, refusal.Message); err != nil {
 				return err
 			}
-			next.Annotations[goneAnnotation] = l.version
+			next.Annotations[goneAnnotation] = state.version
 			delete(next.Annotations, greetedAnnotation)
 		}
-		return errors.Join(s.keep(ctx, l, next), err)
+		return errors.Join(s.save(ctx, state, next), err)
 	}
-	l.failures, l.sentAt, l.idleUntil = 0, s.Now(), s.Now().Add(messagePace)
+	state.failures, state.sentAt, state.idleUntil = 0, s.Now(), s.Now().Add(messageInterval)
 	s.Count(channel.Name, "Sent")
-	if err := s.keep(ctx, l, next); err != nil {
+	if err := s.save(ctx, state, next); err != nil {
 		return err
 	}
 	return s.reportDelivery(ctx, channel)
@@ -211,16 +208,16 @@ func (s *Sender) reportDelivery(ctx context.Context, channel *v1alpha1.Channel) 
 	if fault := s.Buttons.of(channel.Spec.SecretName()); fault != "" {
 		return s.report(ctx, channel, metav1.ConditionFalse, reasonButtonsFail, "Messages are delivered, but buttons do not work: "+fault)
 	}
-	taker := "chat"
+	receiver := "chat"
 	if channel.Spec.Type == v1alpha1.ChannelWebhook {
-		taker = "system"
+		receiver = "system"
 	}
-	return s.report(ctx, channel, metav1.ConditionTrue, "Sent", "The "+taker+" accepted the last message.")
+	return s.report(ctx, channel, metav1.ConditionTrue, "Sent", "The "+receiver+" accepted the last message.")
 }
 
-// open makes the outlet, or makes sure that the Secret still says the same.
-func (s *Sender) open(ctx context.Context, l *line, channel *v1alpha1.Channel) error {
-	if l.outlet != nil && l.generation == channel.Generation && s.Now().Before(l.secretUntil) {
+// open creates the outlet, or recreates it if the Channel has changed or the Secret is due to be reread.
+func (s *Sender) open(ctx context.Context, state *channelState, channel *v1alpha1.Channel) error {
+	if state.outlet != nil && state.generation == channel.Generation && s.Now().Before(state.secretUntil) {
 		return nil
 	}
 	secret, err := secretOf(ctx, s.Live, s.Namespace, channel)
@@ -228,16 +225,16 @@ func (s *Sender) open(ctx context.Context, l *line, channel *v1alpha1.Channel) e
 		return err
 	}
 	if err == nil {
-		l.outlet, err = s.Open(channel, secret)
+		state.outlet, err = s.Open(channel, secret)
 	}
 	if err != nil {
-		// When it is mended, a greeting shows that messages arrive again.
-		l.outlet = nil
-		next := l.memory.copy()
+		// Greet again after the fix, to show that delivery works.
+		state.outlet = nil
+		next := state.history.copy()
 		delete(next.Annotations, greetedAnnotation)
-		return errors.Join(s.keep(ctx, l, next), err)
+		return errors.Join(s.save(ctx, state, next), err)
 	}
-	l.generation, l.secretUntil, l.version = channel.Generation, s.Now().Add(secretPace), versionOf(channel, secret)
+	state.generation, state.secretUntil, state.version = channel.Generation, s.Now().Add(secretInterval), versionOf(channel, secret)
 	return nil
 }
 
@@ -246,8 +243,7 @@ func versionOf(channel *v1alpha1.Channel, secret *corev1.Secret) string {
 	return fmt.Sprintf("%s/%d/%s", channel.UID, channel.Generation, secret.ResourceVersion)
 }
 
-// secretOf reads the Secret that says how to reach a Channel. The error is a Refusal if there
-// is none.
+// secretOf reads a Channel's Secret. It returns a Refusal if the Secret does not exist.
 func secretOf(ctx context.Context, live client.Reader, namespace string, channel *v1alpha1.Channel) (*corev1.Secret, error) {
 	secret, name := &corev1.Secret{}, channel.Spec.SecretName()
 	switch err := live.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, secret); {
@@ -259,22 +255,22 @@ func secretOf(ctx context.Context, live client.Reader, namespace string, channel
 	return secret, nil
 }
 
-// choose reviews all Rollouts of a Channel. It gives the most urgent news, and how soon to
-// choose again if nothing happens.
-func (s *Sender) choose(channel *v1alpha1.Channel, outlet Outlet, rollouts []reported, next memory) (*candidate, time.Duration, error) {
-	now, later, isKnown := s.Now(), secretPace, next.knows(channel)
+// choose returns the most urgent candidate, or nil, and the delay until the next review. It updates next
+// for the rollouts that need no message.
+func (s *Sender) choose(channel *v1alpha1.Channel, outlet Outlet, rollouts []reported, next history) (*candidate, time.Duration, error) {
+	now, later, isKnown := s.Now(), secretInterval, next.isCurrent(channel)
 	var best *candidate
 	gone := maps.Clone(next.Data)
 	for _, r := range rollouts {
 		delete(gone, string(r.UID))
-		before := next.told(r.UID)
-		found := reviewNews(r.Subject, before, listener{events: r.events, isNew: !isKnown && before == nil}, now)
+		before := next.entry(r.UID)
+		found := reviewNotifications(r.Subject, before, listener{events: r.events, isNew: !isKnown && before == nil}, now)
 		if !found.later.IsZero() {
 			later = min(later, found.later.Sub(now))
 		}
 		c := &candidate{Subject: r.Subject, cluster: s.Cluster, channel: channel.Name, before: before, review: found}
 		if !c.isDue(outlet) {
-			if err := next.keep(r.UID, found.told); err != nil {
+			if err := next.set(r.UID, found.entry); err != nil {
 				return nil, 0, err
 			}
 		} else if best == nil || c.compare(best) < 0 {
@@ -284,23 +280,23 @@ func (s *Sender) choose(channel *v1alpha1.Channel, outlet Outlet, rollouts []rep
 	for uid := range gone {
 		delete(next.Data, uid)
 	}
-	next.takeIn(channel)
+	next.markCurrent(channel)
 	return best, later, nil
 }
 
-// keep stores the memory if it has changed.
-func (s *Sender) keep(ctx context.Context, l *line, next memory) error {
-	if maps.Equal(next.Data, l.memory.Data) && maps.Equal(next.Annotations, l.memory.Annotations) {
+// save stores the history if it has changed.
+func (s *Sender) save(ctx context.Context, state *channelState, next history) error {
+	if maps.Equal(next.Data, state.history.Data) && maps.Equal(next.Annotations, state.history.Annotations) {
 		return nil
 	}
 	if err := next.store(ctx, s.Writer); err != nil {
 		return err
 	}
-	l.memory = &next
+	state.history = &next
 	return nil
 }
 
-// report says in the status whether messages arrive.
+// report sets the Ready condition of a Channel.
 func (s *Sender) report(ctx context.Context, channel *v1alpha1.Channel, ready metav1.ConditionStatus, reason, message string) error {
 	changed := channel.DeepCopy()
 	changed.Status.ObservedGeneration = channel.Generation

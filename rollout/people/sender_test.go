@@ -37,8 +37,8 @@ func (c *chat) Send(_ context.Context, text string) error {
 	return nil
 }
 
-// office is a cluster with one Channel and its sender.
-type office struct {
+// senderFixture is a fake cluster with one Channel and a Sender.
+type senderFixture struct {
 	client.Client
 	t      *testing.T
 	chat   *chat
@@ -47,7 +47,7 @@ type office struct {
 	now    time.Time
 }
 
-func newOffice(t *testing.T, objects ...client.Object) *office {
+func newSenderFixture(t *testing.T, objects ...client.Object) *senderFixture {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, v1alpha1.AddToScheme} {
@@ -62,55 +62,55 @@ func newOffice(t *testing.T, objects ...client.Object) *office {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "weir-system", Name: "slack"}}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&v1alpha1.Channel{}).
 		WithObjects(append(objects, channel, secret)...).Build()
-	o := &office{Client: c, t: t, chat: &chat{url: "one"}, now: noon}
-	o.outlet = o.chat
-	o.restart()
-	return o
+	f := &senderFixture{Client: c, t: t, chat: &chat{url: "one"}, now: noon}
+	f.outlet = f.chat
+	f.restart()
+	return f
 }
 
-// restart makes a new sender, as after the death of the process.
-func (o *office) restart() {
-	o.sender = &Sender{
-		Cluster: "prod-eu", Kinds: explain.Kinds(), Buttons: &ButtonFaults{}, Cached: o, Live: o, Writer: o, Namespace: "weir-system",
-		Open:  func(*v1alpha1.Channel, *corev1.Secret) (Outlet, error) { return o.outlet, nil },
+// restart replaces the Sender to simulate a process restart.
+func (f *senderFixture) restart() {
+	f.sender = &Sender{
+		Cluster: "prod-eu", Kinds: explain.Kinds(), Buttons: &ButtonFaults{}, Cached: f, Live: f, Writer: f, Namespace: "weir-system",
+		Open:  func(*v1alpha1.Channel, *corev1.Secret) (Outlet, error) { return f.outlet, nil },
 		Count: func(string, string) {},
-		Now:   func() time.Time { return o.now },
+		Now:   func() time.Time { return f.now },
 	}
 }
 
-// work makes passes for a time, and gives the messages of it.
-func (o *office) work(d time.Duration) []string {
-	o.t.Helper()
-	o.chat.lines = nil
-	for end := o.now.Add(d); o.now.Before(end); {
-		result, err := o.sender.Reconcile(o.t.Context(), reconcile.Request{NamespacedName: client.ObjectKey{Name: "releases"}})
+// run reconciles for d of simulated time, and returns the messages sent.
+func (f *senderFixture) run(d time.Duration) []string {
+	f.t.Helper()
+	f.chat.lines = nil
+	for end := f.now.Add(d); f.now.Before(end); {
+		result, err := f.sender.Reconcile(f.t.Context(), reconcile.Request{NamespacedName: client.ObjectKey{Name: "releases"}})
 		if err != nil {
-			o.t.Fatal(err)
+			f.t.Fatal(err)
 		}
-		o.now = o.now.Add(max(result.RequeueAfter, time.Millisecond))
+		f.now = f.now.Add(max(result.RequeueAfter, time.Millisecond))
 	}
-	return o.chat.lines
+	return f.chat.lines
 }
 
-// becomes changes a Rollout or a CassandraRollout.
-func (o *office) becomes(r client.Object) {
-	o.t.Helper()
+// update replaces a Rollout or a CassandraRollout.
+func (f *senderFixture) update(r client.Object) {
+	f.t.Helper()
 	kind, _ := explain.KindNamed(explain.SubjectOf(r).Kind)
 	stored := kind.New()
-	if err := o.Get(o.t.Context(), client.ObjectKeyFromObject(r), stored); err != nil {
-		o.t.Fatal(err)
+	if err := f.Get(f.t.Context(), client.ObjectKeyFromObject(r), stored); err != nil {
+		f.t.Fatal(err)
 	}
 	r.SetResourceVersion(stored.GetResourceVersion())
-	if err := o.Update(o.t.Context(), r); err != nil {
-		o.t.Fatal(err)
+	if err := f.Update(f.t.Context(), r); err != nil {
+		f.t.Fatal(err)
 	}
 }
 
-func (o *office) ready() *metav1.Condition {
-	o.t.Helper()
+func (f *senderFixture) ready() *metav1.Condition {
+	f.t.Helper()
 	var channel v1alpha1.Channel
-	if err := o.Get(o.t.Context(), client.ObjectKey{Name: "releases"}, &channel); err != nil {
-		o.t.Fatal(err)
+	if err := f.Get(f.t.Context(), client.ObjectKey{Name: "releases"}, &channel); err != nil {
+		f.t.Fatal(err)
 	}
 	return meta.FindStatusCondition(channel.Status.Conditions, v1alpha1.ConditionReady)
 }
@@ -122,106 +122,107 @@ func expect(t *testing.T, why string, want, got []string) {
 	}
 }
 
-// TestSender follows a Channel from its greeting through a release.
+// TestSender checks a Channel's messages from its greeting to the end of a release.
 func TestSender(t *testing.T) {
-	o := newOffice(t,
+	f := newSenderFixture(t,
 		rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle),
 		rolloutIn("cart", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")),
 		rolloutIn("old", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, failed),
 	)
-	expect(t, "A new Channel is greeted, and told what waits for people.", []string{
+	expect(t, "A new Channel is greeted, and gets the waiting releases.", []string{
 		"Weir in cluster prod-eu reports releases here. 1 of 3 rollouts are waiting for a person.",
 		"prod-eu: shop/cart waits for approval leads",
-	}, o.work(time.Hour))
-	if ready := o.ready(); ready == nil || ready.Status != metav1.ConditionTrue {
+	}, f.run(time.Hour))
+	if ready := f.ready(); ready == nil || ready.Status != metav1.ConditionTrue {
 		t.Errorf("the Channel is not ready: %v", ready)
 	}
 
-	o.becomes(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
-	expect(t, "A release begins.", []string{"prod-eu: shop/pay has started release 7"}, o.work(time.Minute))
-	o.restart()
-	expect(t, "A new process does not repeat what was said.", nil, o.work(time.Minute))
-	o.becomes(rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted))
-	expect(t, "It is promoted.", []string{"prod-eu: shop/pay has promoted release 7"}, o.work(time.Hour))
+	f.update(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
+	expect(t, "A release begins.", []string{"prod-eu: shop/pay has started release 7"}, f.run(time.Minute))
+	f.restart()
+	expect(t, "A new process does not repeat what was said.", nil, f.run(time.Minute))
+	f.update(rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle, promoted))
+	expect(t, "It is promoted.", []string{"prod-eu: shop/pay has promoted release 7"}, f.run(time.Hour))
 
-	o.chat.url = "two"
-	expect(t, "Another chat is greeted.", []string{"Weir in cluster prod-eu reports releases here. 1 of 3 rollouts are waiting for a person."}, o.work(2*time.Minute))
+	f.chat.url = "two"
+	expect(t, "Another chat is greeted.", []string{"Weir in cluster prod-eu reports releases here. 1 of 3 rollouts are waiting for a person."}, f.run(2*time.Minute))
 }
 
-// TestSenderPace: people first read what needs them, and a chat gets a message a second.
-func TestSenderPace(t *testing.T) {
-	o := newOffice(t, rolloutIn("a", v1alpha1.ReasonStable, v1alpha1.StageIdle), rolloutIn("b", v1alpha1.ReasonStable, v1alpha1.StageIdle), rolloutIn("c", v1alpha1.ReasonStable, v1alpha1.StageIdle))
-	o.work(time.Minute)
-	o.becomes(rolloutIn("a", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
-	o.becomes(rolloutIn("b", v1alpha1.ReasonRollingBack, v1alpha1.StageRollingBack, failed))
-	o.becomes(rolloutIn("c", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")))
-	expect(t, "The question comes first.", []string{"prod-eu: shop/c waits for approval leads"}, o.work(messagePace))
-	expect(t, "The rollback is next.", []string{"prod-eu: shop/b is rolling back release 7"}, o.work(messagePace))
-	expect(t, "What goes on by itself is last.", []string{"prod-eu: shop/a has started release 7"}, o.work(messagePace))
+// TestSenderOrder checks that messages are sent in order of urgency, one per second.
+func TestSenderOrder(t *testing.T) {
+	f := newSenderFixture(t, rolloutIn("a", v1alpha1.ReasonStable, v1alpha1.StageIdle), rolloutIn("b", v1alpha1.ReasonStable, v1alpha1.StageIdle), rolloutIn("c", v1alpha1.ReasonStable, v1alpha1.StageIdle))
+	f.run(time.Minute)
+	f.update(rolloutIn("a", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
+	f.update(rolloutIn("b", v1alpha1.ReasonRollingBack, v1alpha1.StageRollingBack, failed))
+	f.update(rolloutIn("c", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")))
+	expect(t, "The approval request comes first.", []string{"prod-eu: shop/c waits for approval leads"}, f.run(messageInterval))
+	expect(t, "The rollback is next.", []string{"prod-eu: shop/b is rolling back release 7"}, f.run(messageInterval))
+	expect(t, "Progress comes last.", []string{"prod-eu: shop/a has started release 7"}, f.run(messageInterval))
 }
 
-// TestSenderOutage: after an outage of the chat people read what is true then.
+// TestSenderOutage checks that only the current state is sent after a chat outage.
 func TestSenderOutage(t *testing.T) {
-	o := newOffice(t, rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle))
-	o.work(time.Minute)
-	o.chat.err = &Refusal{Reason: "Unreachable", Message: "cannot reach hooks.slack.com: no route"}
-	o.becomes(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
-	o.work(10 * time.Minute)
-	if ready := o.ready(); ready.Status != metav1.ConditionFalse || ready.Message != "cannot reach hooks.slack.com: no route" {
+	f := newSenderFixture(t, rolloutIn("pay", v1alpha1.ReasonStable, v1alpha1.StageIdle))
+	f.run(time.Minute)
+	f.chat.err = &Refusal{Reason: "Unreachable", Message: "cannot reach hooks.slack.com: no route"}
+	f.update(rolloutIn("pay", v1alpha1.ReasonReleasing, v1alpha1.StageProgressing))
+	f.run(10 * time.Minute)
+	if ready := f.ready(); ready.Status != metav1.ConditionFalse || ready.Message != "cannot reach hooks.slack.com: no route" {
 		t.Errorf("the Channel does not say what is wrong: %v", ready)
 	}
-	o.becomes(rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")))
-	o.work(time.Minute)
-	o.chat.err = nil
-	expect(t, "The newest state is told soon.", []string{"prod-eu: shop/pay waits for approval leads"}, o.work(maxPause+messagePace))
-	if ready := o.ready(); ready.Status != metav1.ConditionTrue {
+	f.update(rolloutIn("pay", v1alpha1.ReasonWaitingForApproval, v1alpha1.StageProgressing, waitsFor("leads")))
+	f.run(time.Minute)
+	f.chat.err = nil
+	expect(t, "The newest state is sent soon.", []string{"prod-eu: shop/pay waits for approval leads"}, f.run(maxPause+messageInterval))
+	if ready := f.ready(); ready.Status != metav1.ConditionTrue {
 		t.Errorf("the Channel does not say that messages arrive again: %v", ready)
 	}
 }
 
-// A Channel shows that its buttons have stopped working, and that they work again, without a message.
+// TestSenderShowsButtonFaults checks that a Channel's status tracks button faults even if no message is sent.
 func TestSenderShowsButtonFaults(t *testing.T) {
-	o := newOffice(t)
-	o.work(time.Minute)
+	f := newSenderFixture(t)
+	f.run(time.Minute)
 	for _, step := range [][2]string{{"invalid_auth", reasonButtonsFail}, {"", "Sent"}} {
-		o.sender.Buttons.Set("slack", step[0])
-		if o.work(time.Minute); o.ready().Reason != step[1] {
-			t.Errorf("with the fault %q the Channel says %v", step[0], o.ready())
+		f.sender.Buttons.Set("slack", step[0])
+		if f.run(time.Minute); f.ready().Reason != step[1] {
+			t.Errorf("with the fault %q the Channel says %v", step[0], f.ready())
 		}
 	}
 }
 
-// A chat that asks to be left alone is.
+// TestSenderRetryAfter checks that the Sender honors Retry-After.
 func TestSenderRetryAfter(t *testing.T) {
-	o := newOffice(t)
-	o.chat.err = &Refusal{Reason: "TooManyRequests", RetryAfter: 10 * time.Minute}
-	o.work(time.Second)
-	o.chat.err = nil
-	if got := o.now.Sub(noon); got < 10*time.Minute {
+	f := newSenderFixture(t)
+	f.chat.err = &Refusal{Reason: "TooManyRequests", RetryAfter: 10 * time.Minute}
+	f.run(time.Second)
+	f.chat.err = nil
+	if got := f.now.Sub(noon); got < 10*time.Minute {
 		t.Errorf("the next message would be sent after %s", got)
 	}
 }
 
-// A Secret that is not there is named, and its return is greeted.
+// TestSenderWithoutSecret checks that the status names a missing Secret, and that a greeting is sent
+// once it is restored.
 func TestSenderWithoutSecret(t *testing.T) {
-	o := newOffice(t)
-	o.work(time.Minute)
+	f := newSenderFixture(t)
+	f.run(time.Minute)
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "weir-system", Name: "slack"}}
-	if err := o.Delete(t.Context(), secret); err != nil {
+	if err := f.Delete(t.Context(), secret); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, "Nothing is sent.", nil, o.work(2*time.Minute))
-	if ready := o.ready(); ready.Reason != "NoSecret" || !strings.Contains(ready.Message, `Secret "slack" does not exist in namespace "weir-system"`) {
+	expect(t, "Nothing is sent.", nil, f.run(2*time.Minute))
+	if ready := f.ready(); ready.Reason != "NoSecret" || !strings.Contains(ready.Message, `Secret "slack" does not exist in namespace "weir-system"`) {
 		t.Errorf("the Channel does not name the Secret: %v", ready)
 	}
 	secret.ResourceVersion = ""
-	if err := o.Create(t.Context(), secret); err != nil {
+	if err := f.Create(t.Context(), secret); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, "The chat is greeted.", []string{"Weir in cluster prod-eu reports releases here. There is nothing to report yet."}, o.work(2*time.Minute))
+	expect(t, "The chat is greeted.", []string{"Weir in cluster prod-eu reports releases here. There is nothing to report yet."}, f.run(2*time.Minute))
 }
 
-func TestReach(t *testing.T) {
+func TestSelectRollouts(t *testing.T) {
 	names := func(channels ...string) func(*v1alpha1.Rollout) {
 		return func(r *v1alpha1.Rollout) {
 			for _, name := range channels {
@@ -231,7 +232,7 @@ func TestReach(t *testing.T) {
 	}
 	elsewhere := rolloutIn("elsewhere", v1alpha1.ReasonStable, v1alpha1.StageIdle, names("team"))
 	elsewhere.Namespace = "lab"
-	o := newOffice(t,
+	f := newSenderFixture(t,
 		rolloutIn("plain", v1alpha1.ReasonStable, v1alpha1.StageIdle), rolloutIn("named", v1alpha1.ReasonStable, v1alpha1.StageIdle, names("team", "releases")),
 		rolloutIn("other", v1alpha1.ReasonStable, v1alpha1.StageIdle, names("team")), elsewhere,
 		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop", Labels: map[string]string{"team": "shop"}}},
@@ -245,15 +246,15 @@ func TestReach(t *testing.T) {
 		want    []string
 	}{
 		"Default": {"a default Channel gets Rollouts that name none", v1alpha1.Channel{ObjectMeta: metav1.ObjectMeta{Name: "releases", Annotations: isDefault}}, []string{"named", "plain"}},
-		"Named":   {"another one those that name it", v1alpha1.Channel{ObjectMeta: metav1.ObjectMeta{Name: "team"}}, []string{"elsewhere", "named", "other"}},
+		"Named":   {"other Channels get the Rollouts that name them", v1alpha1.Channel{ObjectMeta: metav1.ObjectMeta{Name: "team"}}, []string{"elsewhere", "named", "other"}},
 		"Selector": {
-			"from the namespaces that it admits, whoever names it",
+			"a Channel reports only the namespaces that it selects",
 			v1alpha1.Channel{ObjectMeta: metav1.ObjectMeta{Name: "team"}, Spec: v1alpha1.ChannelSpec{NamespaceSelector: ofShop}}, []string{"named", "other"},
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			found, err := reach(t.Context(), o, explain.Kinds(), &tc.channel)
+			found, err := selectRollouts(t.Context(), f, explain.Kinds(), &tc.channel)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -266,12 +267,12 @@ func TestReach(t *testing.T) {
 	}
 }
 
-// What people and servers wrote stands in a message as text.
+// TestMessageIsPlain checks that untrusted text cannot add markup or mentions to a message.
 func TestMessageIsPlain(t *testing.T) {
 	r := rolloutIn("pay", v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, failed, func(r *v1alpha1.Rollout) {
 		r.Status.Release.Message = "aborted by bob: <!channel> <https://example.com|click> @here & so on"
 	})
-	got := message("prod-eu", explain.SubjectOf(r), news{event: v1alpha1.EventRolledBack}, noon)
+	got := message("prod-eu", explain.SubjectOf(r), notification{event: v1alpha1.EventRolledBack}, noon)
 	for _, bad := range []string{"<", "@here", "& "} {
 		if strings.Contains(got, bad) {
 			t.Errorf("the message has %q:\n%s", bad, got)

@@ -26,18 +26,18 @@ const (
 	AppTokenKey = "appToken"
 )
 
-// ActionID is that of every button, and ReasonID that of the field for a reason.
+// ActionID is the prefix of all button IDs. ReasonID is the ID of the reason field.
 const (
 	ActionID = "weir"
 	ReasonID = "reason"
 )
 
-// Lengths that Slack takes.
+// Slack's length limits.
 const (
 	maxHeader, maxSection, maxLabel, maxConfirm = 150, 3000, 75, 300
 )
 
-// appRemedies are for the errors of Slack's API that people can do something about.
+// appRemedies maps Slack API errors to advice for users.
 var appRemedies = map[string]string{ //nolint:gosec // words of Slack, and no tokens
 	"not_in_channel":    "invite the app: type /invite @weir in the channel",
 	"channel_not_found": "correct spec.slack.channel, and if the channel is private, invite the app: type /invite @weir there",
@@ -54,12 +54,12 @@ type App struct {
 	client *slack.Client
 	spec   v1alpha1.SlackChannel
 	token  string
-	// isSilent says that nobody would hear a button.
-	isSilent bool
+	// noButtons is true if Weir cannot receive button presses.
+	noButtons bool
 }
 
-// NewApp makes the client of an app. Without an app-level token nobody hears presses, and
-// messages have commands instead of buttons.
+// NewApp returns a client for a Slack app. Without an app-level token Weir cannot receive presses, so
+// cards show commands instead of buttons.
 func NewApp(client *http.Client, token, appToken string, spec v1alpha1.SlackChannel) (*App, error) {
 	token = strings.TrimSpace(token)
 	switch {
@@ -68,12 +68,12 @@ func NewApp(client *http.Client, token, appToken string, spec v1alpha1.SlackChan
 	case spec.Channel == "":
 		return nil, &people.Refusal{Reason: "NoChannel", Message: "spec.slack.channel is missing: a Slack app needs the ID of its channel, such as C0123ABCDEF"}
 	}
-	return &App{client: slack.New(token, slack.OptionHTTPClient(client)), spec: spec, token: token, isSilent: appToken == ""}, nil
+	return &App{client: slack.New(token, slack.OptionHTTPClient(client)), spec: spec, token: token, noButtons: appToken == ""}, nil
 }
 
-// Fingerprint of the app and its channel.
+// Fingerprint returns a hash of the app's token, channel and button support.
 func (a *App) Fingerprint() string {
-	sum := sha256.Sum256([]byte(a.token + " " + a.spec.Channel + " " + strconv.FormatBool(a.isSilent)))
+	sum := sha256.Sum256([]byte(a.token + " " + a.spec.Channel + " " + strconv.FormatBool(a.noButtons)))
 	return hex.EncodeToString(sum[:8])
 }
 
@@ -88,13 +88,13 @@ func quiet() slack.MsgOption {
 	return slack.MsgOptionCompose(slack.MsgOptionDisableLinkUnfurl(), slack.MsgOptionDisableMediaUnfurl())
 }
 
-// Post posts a card and gives its name.
+// Post posts a card and returns its name.
 func (a *App) Post(ctx context.Context, card people.Card) (string, error) {
 	_, name, err := a.client.PostMessageContext(ctx, a.spec.Channel, a.render(card), quiet())
 	return name, refusalOf(err)
 }
 
-// Edit changes a card. One that somebody has deleted stays so.
+// Edit updates a card. It ignores cards that were deleted or can no longer be edited.
 func (a *App) Edit(ctx context.Context, name string, card people.Card) error {
 	_, _, _, err := a.client.UpdateMessageContext(ctx, a.spec.Channel, name, a.render(card))
 	if answer, ok := errors.AsType[slack.SlackErrorResponse](err); ok && slices.Contains([]string{"message_not_found", "cant_update_message", "edit_window_closed"}, answer.Err) {
@@ -103,7 +103,7 @@ func (a *App) Edit(ctx context.Context, name string, card people.Card) error {
 	return refusalOf(err)
 }
 
-// Reply posts a text below a card, and shows it in the channel: nobody is told of an edit.
+// Reply posts a text in a card's thread and in the channel. Unlike an edit, it notifies users.
 func (a *App) Reply(ctx context.Context, name, text string, to people.Audience) error {
 	if to.Asked && a.spec.Mention != "" {
 		text = "<!subteam^" + a.spec.Mention + "> " + text
@@ -117,18 +117,18 @@ func (a *App) Reply(ctx context.Context, name, text string, to people.Audience) 
 	return refusalOf(err)
 }
 
-// render makes the blocks of a card, and the text that notifications show. All of it is
-// plain text: what people wrote is no markup.
+// render returns the blocks of a card and its notification text. It uses plain text, so that user input
+// is never read as markup.
 func (a *App) render(card people.Card) slack.MsgOption {
 	blocks := []slack.Block{slack.NewHeaderBlock(text(card.Headline, maxHeader))}
 	lines := card.Lines
-	if a.isSilent {
+	if a.noButtons {
 		lines = slices.Concat(lines, card.Commands)
 	}
 	if len(lines) > 0 {
 		blocks = append(blocks, slack.NewSectionBlock(text(strings.Join(lines, "\n"), maxSection), nil, nil))
 	}
-	if len(card.Buttons) > 0 && !a.isSilent {
+	if len(card.Buttons) > 0 && !a.noButtons {
 		buttons := make([]slack.BlockElement, len(card.Buttons))
 		for i, b := range card.Buttons {
 			buttons[i] = button(b, i)
@@ -138,11 +138,11 @@ func (a *App) render(card people.Card) slack.MsgOption {
 	return slack.MsgOptionCompose(slack.MsgOptionText(people.Plain(card.Headline), false), slack.MsgOptionBlocks(blocks...))
 }
 
-// button makes a button. Each of a message needs an ID of its own.
+// button renders b. The index i makes its ID unique within the message.
 func button(b people.Button, i int) *slack.ButtonBlockElement {
 	value, err := json.Marshal(b.Press)
 	if err != nil {
-		value = nil // It has nothing that cannot be written.
+		value = nil // A Press always marshals.
 	}
 	made := slack.NewButtonBlockElement(ActionID+"-"+strconv.Itoa(i), string(value), text(b.Label, maxLabel))
 	switch {
@@ -158,7 +158,8 @@ func button(b people.Button, i int) *slack.ButtonBlockElement {
 	return made
 }
 
-// text is a plain text of at most so many characters.
+// text returns a plain text block of at most n characters. Slack counts characters, whereas words.Clip
+// counts bytes.
 func text(s string, n int) *slack.TextBlockObject {
 	if runes := []rune(s); len(runes) > n {
 		s = string(runes[:n-1]) + "…"
@@ -166,7 +167,7 @@ func text(s string, n int) *slack.TextBlockObject {
 	return slack.NewTextBlockObject(slack.PlainTextType, s, false, false)
 }
 
-// refusalOf says why Slack did not do something, and what to do.
+// refusalOf converts a Slack error to a Refusal with a remedy.
 func refusalOf(err error) error {
 	if err == nil {
 		return nil

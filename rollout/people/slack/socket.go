@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// pressesAtOnce bounds what is worked on at a time. The rest waits in the socket.
+	// pressesAtOnce limits how many presses are handled concurrently. The rest wait in the socket.
 	pressesAtOnce = 16
 	// handshakeTimeout bounds the opening of a connection.
 	handshakeTimeout = 10 * time.Second
@@ -32,21 +32,21 @@ const (
 	maxReason, maxTitle = 1000, 24
 )
 
-// Socket hears the presses of one Slack app, by a connection that it opens.
+// Socket receives the button presses of one Slack app over an outbound connection.
 type Socket struct {
-	// Client and Dial make connections; Proxy and TLS are those of Client. TLS may be nil.
+	// Client calls the API and Dial opens the WebSocket. Proxy and TLS should match Client. TLS may be nil.
 	Client *http.Client
 	TLS    *tls.Config
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 	Proxy  func(*http.Request) (*url.URL, error)
-	// Token and AppToken are those of the app, and Secret is where they are from.
+	// Token and AppToken are the app's tokens. Secret names the Secret that holds them.
 	Token, AppToken, Secret string
 	Answerer                *people.Answerer
-	// Faults is told whether presses arrive.
+	// Faults records whether presses can be received.
 	Faults *people.ButtonFaults
 }
 
-// listener is one connection with what it knows of its app.
+// listener is one connection of a Socket.
 type listener struct {
 	*Socket
 	api    *slack.Client
@@ -55,7 +55,7 @@ type listener struct {
 	team, enterprise string
 }
 
-// Listen answers presses until the context ends or the tokens are of no use.
+// Listen handles presses until ctx is done or Slack rejects the tokens.
 func (s *Socket) Listen(ctx context.Context) error {
 	err := s.listen(ctx)
 	if err != nil && ctx.Err() == nil {
@@ -85,8 +85,8 @@ func (s *Socket) listen(ctx context.Context) error {
 	return l.socket.RunContext(ctx) //nolint:wrapcheck // Listen says what to do.
 }
 
-// handle takes presses from the socket, each in a goroutine: one that waits for the API
-// server keeps no other waiting.
+// handle reads presses from the socket. Each runs in its own goroutine, so that a slow API call does not
+// delay the others.
 func (l *listener) handle(ctx context.Context) {
 	free := make(chan struct{}, pressesAtOnce)
 	for {
@@ -114,8 +114,8 @@ func (l *listener) handle(ctx context.Context) {
 	}
 }
 
-// press answers one press. It is acknowledged when the decision is stored, and not before:
-// what Slack shows as done is done.
+// press handles one press. It stores the Approval before it acknowledges the press, so that Slack never
+// shows a lost press as successful.
 func (l *listener) press(ctx context.Context, envelope string, callback *slack.InteractionCallback) {
 	press, why, channel, err := l.read(callback)
 	if err != nil {
@@ -128,23 +128,23 @@ func (l *listener) press(ctx context.Context, envelope string, callback *slack.I
 	if press.Cluster != l.Answerer.Cluster {
 		l.Faults.Set(l.Secret, "another cluster uses the same Slack app, so presses get lost. Create one app per cluster, then restart the server")
 	}
-	if callback.Type == slack.InteractionTypeBlockActions && asksWhy(press) {
-		if err := l.askWhy(ctx, callback, press); err == nil {
+	if callback.Type == slack.InteractionTypeBlockActions && needsReason(press) {
+		if err := l.promptReason(ctx, callback, press); err == nil {
 			l.acknowledge(ctx, envelope)
 		}
 		return
 	}
-	say, recorded, err := l.Answerer.Answer(ctx, press, people.Member{ID: callback.User.ID, Secret: l.Secret}, why)
+	reply, recorded, err := l.Answerer.Answer(ctx, press, people.Member{ID: callback.User.ID, Secret: l.Secret}, why)
 	if err != nil {
 		log.FromContext(ctx).Error(err, "A press was not recorded, and can be repeated", "member", callback.User.ID)
 		return
 	}
 	l.acknowledge(ctx, envelope)
 	if recorded != "" {
-		say = l.Answerer.Verdict(ctx, press.Namespace, recorded)
+		reply = l.Answerer.Verdict(ctx, press.Namespace, recorded)
 	}
-	if say != "" {
-		l.reply(ctx, channel, callback.User.ID, say)
+	if reply != "" {
+		l.reply(ctx, channel, callback.User.ID, reply)
 	}
 }
 
@@ -161,8 +161,8 @@ func (l *listener) acknowledge(ctx context.Context, envelope string) {
 	}
 }
 
-// read checks that a press comes from this app and a member of its workspace or organization, and
-// reads what the button says. It returns the channel with an error, too.
+// read checks that a press comes from the app's workspace or organization, and decodes it. The returned
+// channel is valid even if there is an error.
 func (l *listener) read(callback *slack.InteractionCallback) (press people.Press, why, channel string, err error) {
 	var value string
 	switch channel = callback.Container.ChannelID; callback.Type {
@@ -203,11 +203,11 @@ func (l *listener) isMember(callback *slack.InteractionCallback) bool {
 	return callback.Enterprise.ID == l.enterprise
 }
 
-// asksWhy says whether a decision needs a reason.
-func asksWhy(press people.Press) bool { return press.Action == v1alpha1.ActionReject }
+// needsReason reports whether the user must give a reason for the action.
+func needsReason(press people.Press) bool { return press.Action == v1alpha1.ActionReject }
 
-// askWhy opens a dialog for the reason. What it says comes as another press.
-func (l *listener) askWhy(ctx context.Context, callback *slack.InteractionCallback, press people.Press) error {
+// promptReason opens a dialog for the reason. The submitted dialog arrives as another press.
+func (l *listener) promptReason(ctx context.Context, callback *slack.InteractionCallback, press people.Press) error {
 	value, err := json.Marshal(press)
 	if err != nil {
 		return fmt.Errorf("cannot write the press: %w", err)
@@ -229,8 +229,8 @@ func (l *listener) askWhy(ctx context.Context, callback *slack.InteractionCallba
 	return nil
 }
 
-// ownHosts lets connections go to Slack alone, whatever address an answer names: the tokens
-// are for nobody else.
+// ownHosts wraps proxy to reject hosts outside Slack, so that a URL in a response cannot send the tokens
+// elsewhere.
 func ownHosts(proxy func(*http.Request) (*url.URL, error)) func(*http.Request) (*url.URL, error) {
 	return func(request *http.Request) (*url.URL, error) {
 		host := request.URL.Hostname()

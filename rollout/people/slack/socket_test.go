@@ -17,8 +17,8 @@ import (
 	"github.com/weir-dev/weir/rollout/people"
 )
 
-// replyTo runs a Socket against a local Slack that delivers one payload. It returns what the user
-// is told, or the error with which the connection is closed.
+// replyTo runs a Socket against a fake Slack that delivers one payload. It returns the reply to the
+// user, or "closed" if the connection ends first.
 func replyTo(t *testing.T, enterprise, payload string) string {
 	t.Helper()
 	replies := make(chan string, 10)
@@ -69,7 +69,8 @@ func replyTo(t *testing.T, enterprise, payload string) string {
 	}
 }
 
-// The button is one of another cluster, so that the answer to a member needs no API server.
+// TestWhoMayPress checks which Slack users may press buttons. The button names another cluster, so the
+// reply needs no API server.
 func TestWhoMayPress(t *testing.T) {
 	const accepted, refused = "C1 U1: This message is about cluster there", "C1 U1: Weir has refused your press: it comes from outside"
 	const inT1, inE1 = `"team": {"id": "T1"}, "enterprise": null`, `"team": {"id": "T1"}, "enterprise": {"id": "E1"}`

@@ -1,4 +1,4 @@
-// Package slack sends messages to Slack, and to chats that take the same ones.
+// Package slack sends messages to Slack and Slack-compatible chats.
 package slack
 
 import (
@@ -18,14 +18,13 @@ import (
 	"github.com/weir-dev/weir/rollout/people"
 )
 
-// maxAnswer is how much of an answer is read.
+// maxAnswer is the maximum number of response bytes to read.
 const maxAnswer = 64 << 10
 
-// word is how Slack names an error. Whatever else a server answers is not repeated: it
-// may be anything.
-var word = regexp.MustCompile(`^[a-z_]{3,64}$`)
+// errorCode matches Slack's error codes. Other response bodies are untrusted and never quoted.
+var errorCode = regexp.MustCompile(`^[a-z_]{3,64}$`)
 
-// remedies are for the errors of incoming webhooks.
+// remedies maps the errors of incoming webhooks to advice for users.
 var remedies = map[string]string{ //nolint:gosec // words of Slack, and no tokens
 	"no_service":          "the webhook was removed or disabled: create another, and put its URL into the Secret",
 	"no_team":             "the workspace does not exist: create a webhook in one that does, and put its URL into the Secret",
@@ -41,8 +40,7 @@ type Webhook struct {
 	url    *url.URL
 }
 
-// NewWebhook makes the client of a webhook by its URL, which is a secret: no error names
-// more of it than the host.
+// NewWebhook returns a client for a webhook URL. The URL is a secret, so errors include only its host.
 func NewWebhook(client *http.Client, address string) (*Webhook, error) {
 	parsed, err := people.ParseURL(address)
 	if err != nil {
@@ -51,14 +49,13 @@ func NewWebhook(client *http.Client, address string) (*Webhook, error) {
 	return &Webhook{client: client, url: parsed}, nil
 }
 
-// Fingerprint of the URL.
+// Fingerprint returns a hash of the URL.
 func (w *Webhook) Fingerprint() string {
 	sum := sha256.Sum256([]byte(w.url.String()))
 	return hex.EncodeToString(sum[:8])
 }
 
-// Send posts a text. The message has that one field, which all chats with such webhooks
-// know.
+// Send posts a text. It sets only the "text" field, which all compatible chats support.
 func (w *Webhook) Send(ctx context.Context, text string) error {
 	body, err := json.Marshal(map[string]string{"text": text})
 	if err != nil {
@@ -81,13 +78,13 @@ func (w *Webhook) Send(ctx context.Context, text string) error {
 	return w.refusal(response, strings.TrimSpace(string(answer)))
 }
 
-// refusal says why the chat did not take a message, and what to do.
+// refusal converts an error response to a Refusal with a remedy.
 func (w *Webhook) refusal(response *http.Response, answer string) error {
-	said := http.StatusText(response.StatusCode)
-	if word.MatchString(answer) {
-		said = answer
+	detail := http.StatusText(response.StatusCode)
+	if errorCode.MatchString(answer) {
+		detail = answer
 	}
-	refusal := &people.Refusal{Reason: "Refused", Message: fmt.Sprintf("%s answers %d %s", w.url.Hostname(), response.StatusCode, said), RetryAfter: people.RetryAfter(response)}
+	refusal := &people.Refusal{Reason: "Refused", Message: fmt.Sprintf("%s answers %d %s", w.url.Hostname(), response.StatusCode, detail), RetryAfter: people.RetryAfter(response)}
 	switch {
 	case response.StatusCode == http.StatusTooManyRequests:
 		refusal.Reason = "TooManyRequests"

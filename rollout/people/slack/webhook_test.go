@@ -12,9 +12,8 @@ import (
 	"github.com/weir-dev/weir/rollout/people"
 )
 
-// answering is a server of incoming webhooks with one answer, and its client, which
-// follows no redirects.
-func answering(t *testing.T, status int, header, body string) (*httptest.Server, *http.Client) {
+// newServer returns a webhook server with a fixed response, and a client that does not follow redirects.
+func newServer(t *testing.T, status int, header, body string) (*httptest.Server, *http.Client) {
 	t.Helper()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if got, err := io.ReadAll(r.Body); err != nil || string(got) != `{"text":"Hello"}` || r.Header.Get("Content-Type") != "application/json" {
@@ -40,8 +39,8 @@ func TestSend(t *testing.T) {
 		after                time.Duration
 	}{
 		"Taken":    {reason: "an answer of 2xx is success", status: 200, body: "ok"},
-		"Removed":  {reason: "Slack's word is told, with a remedy", status: 404, body: "no_service", want: "answers 404 no_service: the webhook was removed"},
-		"Archived": {reason: "each has its own", status: 410, body: "channel_is_archived", want: "answers 410 channel_is_archived: the channel of the webhook is archived"},
+		"Removed":  {reason: "Slack's error code is reported, with a remedy", status: 404, body: "no_service", want: "answers 404 no_service: the webhook was removed"},
+		"Archived": {reason: "each code has its own remedy", status: 410, body: "channel_is_archived", want: "answers 410 channel_is_archived: the channel of the webhook is archived"},
 		"Foreign":  {reason: "what an unknown server says is not repeated", status: 403, body: "<html>token=abc</html>", want: "answers 403 Forbidden: check that the URL"},
 		"Redirect": {reason: "a redirect is not followed", status: 302, header: "Location: https://example.com/", want: "does not follow redirects"},
 		"Limit":    {reason: "Slack says how long to wait", status: 429, header: "Retry-After: 30", want: "answers 429 Too Many Requests", after: 30 * time.Second},
@@ -49,7 +48,7 @@ func TestSend(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			server, client := answering(t, tc.status, tc.header, tc.body)
+			server, client := newServer(t, tc.status, tc.header, tc.body)
 			hook, err := NewWebhook(client, server.URL+"/services/T0/B0/secret\n")
 			if err != nil {
 				t.Fatal(err)
@@ -66,15 +65,15 @@ func TestSend(t *testing.T) {
 				t.Errorf("%s: want a refusal with %q after %s, got %+v", tc.reason, tc.want, tc.after, err)
 			}
 			if strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "abc") {
-				t.Errorf("the error tells secrets: %v", err)
+				t.Errorf("the error leaks secrets: %v", err)
 			}
 		})
 	}
 }
 
-// Errors of the HTTP client quote the URL, which is a password.
+// TestUnreachable checks that a network error does not leak the secret URL.
 func TestUnreachable(t *testing.T) {
-	server, client := answering(t, 200, "", "ok")
+	server, client := newServer(t, 200, "", "ok")
 	hook, err := NewWebhook(client, server.URL+"/services/secret")
 	if err != nil {
 		t.Fatal(err)

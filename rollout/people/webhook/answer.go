@@ -12,14 +12,13 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// maxAnswer is how long an answer may be.
+// maxAnswer is the maximum size of a response body.
 const maxAnswer = 64 << 10
 
-// actions are the decisions by their words. To wait is none.
+// actions maps the values of "answer" to actions.
 var actions = map[string]v1alpha1.ApprovalAction{"allow": v1alpha1.ActionApprove, "deny": v1alpha1.ActionReject, "wait": ""}
 
-// parseAnswer reads an answer. What is not clear is refused: of a field that is there twice,
-// nobody knows which was meant.
+// parseAnswer decodes the response to an approval request. It rejects ambiguous input, such as duplicate fields.
 func parseAnswer(body []byte) (people.Reply, error) {
 	if len(body) == 0 {
 		return people.Reply{}, unclear("an empty answer")
@@ -49,7 +48,7 @@ func parseAnswer(body []byte) (people.Reply, error) {
 	return reply, nil
 }
 
-// unclear is the refusal of an answer. It does not repeat it, since that may be anything.
+// unclear returns the Refusal for an invalid answer. It does not quote the untrusted body.
 func unclear(what string) error {
 	return &people.Refusal{Reason: "Unclear", Message: "it answers with " + what + `: Weir expects {"answer": "allow"}, "deny" or "wait"`}
 }

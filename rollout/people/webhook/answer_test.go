@@ -18,23 +18,23 @@ func TestParseAnswer(t *testing.T) {
 		err          string
 	}{
 		"Allow":     {reason: "the one word that approves", body: `{"answer": "allow"}`, want: people.Reply{Action: v1alpha1.ActionApprove}},
-		"Deny":      {reason: "with a reason that people read", body: `{"answer": "deny", "reason": "stocktaking\n\u001b[2Juntil Monday"}`, want: people.Reply{Action: v1alpha1.ActionReject, Reason: "stocktaking [2Juntil Monday"}},
+		"Deny":      {reason: "the reason is sanitized", body: `{"answer": "deny", "reason": "stocktaking\n\u001b[2Juntil Monday"}`, want: people.Reply{Action: v1alpha1.ActionReject, Reason: "stocktaking [2Juntil Monday"}},
 		"Wait":      {reason: "for as long as it says", body: "{\"answer\": \"wait\", \"retryAfter\": \"60s\"}\n", want: people.Reply{RetryAfter: time.Minute}},
 		"More":      {reason: "a system may say more than Weir knows", body: `{"answer": "allow", "ticket": 7}`, want: people.Reply{Action: v1alpha1.ActionApprove}},
 		"Empty":     {reason: "a queue answers before anybody has decided", err: "an empty answer"},
 		"Object":    {reason: "nothing is said", body: `{}`, err: `an unknown "answer"`},
 		"Null":      {reason: "nothing is said either", body: `null`, err: `an unknown "answer"`},
 		"Yes":       {reason: "yes to what?", body: `{"answer": "yes"}`, err: `an unknown "answer"`},
-		"Case":      {reason: "words are what they are", body: `{"answer": "Allow"}`, err: `an unknown "answer"`},
-		"FieldCase": {reason: "so are fields", body: `{"Answer": "allow"}`, err: `an unknown "answer"`},
+		"Case":      {reason: "values are case-sensitive", body: `{"answer": "Allow"}`, err: `an unknown "answer"`},
+		"FieldCase": {reason: "field names are case-sensitive", body: `{"Answer": "allow"}`, err: `an unknown "answer"`},
 		"Type":      {reason: "true is no word", body: `{"answer": true}`, err: "something else"},
 		"List":      {reason: "one answer is expected", body: `[{"answer": "allow"}]`, err: "something else"},
 		"Twice":     {reason: "nobody knows which is meant", body: `{"answer": "deny", "answer": "allow"}`, err: "something else"},
-		"Two":       {reason: "nor here", body: `{"answer": "allow"}{"answer": "deny"}`, err: "something else"},
+		"Two":       {reason: "two objects are ambiguous", body: `{"answer": "allow"}{"answer": "deny"}`, err: "something else"},
 		"Page":      {reason: "a login page is no answer", body: `<html>allow</html>`, err: "something else"},
 		"Huge":      {reason: "nobody needs that much to say yes", body: `{"answer": "allow", "reason": "` + strings.Repeat("x", maxAnswer) + `"}`, err: "more than 64 KiB"},
 		"Later":     {reason: "a time has a unit", body: `{"answer": "wait", "retryAfter": "60"}`, err: "not a duration such as 60s"},
-		"Earlier":   {reason: "and is to come", body: `{"answer": "wait", "retryAfter": "-60s"}`, err: "not a duration such as 60s"},
+		"Earlier":   {reason: "a delay cannot be negative", body: `{"answer": "wait", "retryAfter": "-60s"}`, err: "not a duration such as 60s"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestParseAnswer(t *testing.T) {
 	}
 }
 
-// FuzzParseAnswer: whatever approves says so to any other reader of JSON, too.
+// FuzzParseAnswer checks that encoding/json reads every accepted answer the same way.
 func FuzzParseAnswer(f *testing.F) {
 	for _, seed := range []string{
 		`{"answer": "allow"}`, `{"answer": "deny", "reason": "no\u0000"}`, `{"answer": "wait", "retryAfter": "1h"}`, `{"answer": "deny", "answer": "allow"}`,
@@ -62,10 +62,10 @@ func FuzzParseAnswer(f *testing.F) {
 			}
 			return
 		}
-		var said map[string]any
+		var decoded map[string]any
 		words := map[v1alpha1.ApprovalAction]string{v1alpha1.ActionApprove: "allow", v1alpha1.ActionReject: "deny", "": "wait"}
-		if err := json.Unmarshal(body, &said); err != nil || said["answer"] != words[reply.Action] {
-			t.Errorf("%q is read as %+v, and by others as %v, %v", body, reply, said, err)
+		if err := json.Unmarshal(body, &decoded); err != nil || decoded["answer"] != words[reply.Action] {
+			t.Errorf("%q is read as %+v, and by others as %v, %v", body, reply, decoded, err)
 		}
 		if strings.ContainsFunc(reply.Reason, func(r rune) bool { return !unicode.IsPrint(r) }) || reply.RetryAfter < 0 {
 			t.Errorf("%q is read as %+v", body, reply)

@@ -1,5 +1,5 @@
-// Package webhook sends signed requests to other systems, by the scheme Standard Webhooks.
+// Package webhook sends requests to external systems, signed according to Standard Webhooks.
 //
-//	hook.go    the Secret of a Channel, and requests
-//	answer.go  what a system answers to a question
+//	hook.go    reads a Channel's Secret and sends requests
+//	answer.go  parses the response to an approval request
 package webhook

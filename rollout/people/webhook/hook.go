@@ -23,28 +23,27 @@ import (
 	"github.com/weir-dev/weir/rollout/people"
 )
 
-// Keys of the Secret, beside that of the URL.
+// Keys of the Secret, in addition to people.URLKey.
 const (
 	SecretKey         = "secret"
 	PreviousSecretKey = "previousSecret"
 	CAKey             = "ca.crt"
 )
 
-// minKey is how many bytes a key must have: the scheme asks for as many.
+// minKey is the minimum key size in bytes, as Standard Webhooks requires.
 const minKey = 24
 
 // Hook sends requests to one system.
 type Hook struct {
 	client *http.Client
 	url    *url.URL
-	// keys sign each request: the present one, and the one before if it still counts.
-	keys []*standardwebhooks.Webhook
-	// fingerprint of all that the Secret says.
+	// keys sign each request. They are the current key and, during a rotation, the previous one.
+	keys        []*standardwebhooks.Webhook
 	fingerprint string
 }
 
-// New makes a Hook from the data of a Secret. Clients are made for the certificates that a
-// server is trusted by, nil for those of the system.
+// New returns a Hook for the data of a Secret. clientFor must return a client that trusts roots, or the
+// system roots if roots is nil.
 func New(data map[string][]byte, clientFor func(roots *x509.CertPool) *http.Client) (*Hook, error) {
 	address, err := people.ParseURL(string(data[people.URLKey]))
 	if err != nil {
@@ -78,7 +77,7 @@ func New(data map[string][]byte, clientFor func(roots *x509.CertPool) *http.Clie
 	return h, nil
 }
 
-// signerOf reads a key.
+// signerOf parses a signing key.
 func signerOf(secret string) (*standardwebhooks.Webhook, error) {
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(strings.TrimSpace(secret), "whsec_"))
 	if err == nil && len(key) < minKey {
@@ -90,21 +89,21 @@ func signerOf(secret string) (*standardwebhooks.Webhook, error) {
 	return standardwebhooks.NewWebhookRaw(key) //nolint:wrapcheck // the caller says what to do
 }
 
-// Fingerprint of the Secret.
+// Fingerprint returns a hash of the Secret's data.
 func (h *Hook) Fingerprint() string { return h.fingerprint }
 
-// Send sends a text, as a ping: all else is sent as data.
+// Send sends text as a ping event.
 func (h *Hook) Send(ctx context.Context, text string) error {
-	return h.tell(ctx, uuid.NewString(), "ping", map[string]string{"message": text})
+	return h.deliver(ctx, uuid.NewString(), "ping", map[string]string{"message": text})
 }
 
-// Tell sends what has happened in a release.
+// Tell sends a release event.
 func (h *Hook) Tell(ctx context.Context, event *people.Event) error {
-	return h.tell(ctx, event.ID, event.Type, event)
+	return h.deliver(ctx, event.ID, event.Type, event)
 }
 
-// tell sends something to which the answer does not matter.
-func (h *Hook) tell(ctx context.Context, id, kind string, data any) error {
+// deliver posts an event and ignores the response body.
+func (h *Hook) deliver(ctx context.Context, id, kind string, data any) error {
 	response, err := h.post(ctx, id, kind, data)
 	if err != nil {
 		return err
@@ -116,10 +115,10 @@ func (h *Hook) tell(ctx context.Context, id, kind string, data any) error {
 	return nil
 }
 
-// Ask asks a question once. Each request has an ID of its own, by which receivers recognise
-// repetitions: one that ignored them would never answer.
-func (h *Hook) Ask(ctx context.Context, question *people.Question) (people.Reply, error) {
-	response, err := h.post(ctx, question.ID+"-"+uuid.NewString(), "approval.waiting", question)
+// Ask sends an approval request once. Each attempt has a unique webhook ID, because a receiver that
+// drops duplicates would otherwise never answer.
+func (h *Hook) Ask(ctx context.Context, request *people.ApprovalRequest) (people.Reply, error) {
+	response, err := h.post(ctx, request.ID+"-"+uuid.NewString(), "approval.waiting", request)
 	if err != nil {
 		return people.Reply{}, err
 	}
@@ -162,7 +161,7 @@ func (h *Hook) post(ctx context.Context, id, kind string, data any) (*http.Respo
 	return response, nil
 }
 
-// unreachable says why there is no response, or not all of it.
+// unreachable converts a network error to a Refusal.
 func (h *Hook) unreachable(err error) error {
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok && !lookup.IsNotFound {
 		// The resolver's text is left out, because it names a local port that differs each time.
@@ -174,7 +173,7 @@ func (h *Hook) unreachable(err error) error {
 	return &people.Refusal{Reason: "Unreachable", Message: fmt.Sprintf("cannot reach %s: %s", h.url.Hostname(), people.WithoutURL(err))}
 }
 
-// refusal says what is wrong with the status of a response, and what to do.
+// refusal converts an unexpected HTTP status to a Refusal with a remedy.
 func (h *Hook) refusal(response *http.Response) error {
 	refusal := &people.Refusal{
 		Reason: "Refused", RetryAfter: people.RetryAfter(response),

@@ -22,13 +22,12 @@ import (
 	"github.com/weir-dev/weir/rollout/people"
 )
 
-// timeout of requests.
 const timeout = 300 * time.Millisecond
 
-// Keys as the documentation makes them.
+// The keys have the documented format.
 var newKey, oldKey = "whsec_" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat("n", 32))), "whsec_" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat("o", 32)))
 
-// system is a server that answers all requests alike, and remembers them.
+// system is a test server that verifies signatures and records requests.
 type system struct {
 	*httptest.Server
 	ids    []string
@@ -62,7 +61,7 @@ func newSystem(t *testing.T, answer http.HandlerFunc) *system {
 	return s
 }
 
-// hook to the system, whose certificate is in the Secret.
+// hook returns a Hook that sends to s and trusts its certificate.
 func (s *system) hook(t *testing.T) *Hook {
 	t.Helper()
 	h, err := New(map[string][]byte{
@@ -81,14 +80,14 @@ func (s *system) hook(t *testing.T) *Hook {
 	return h
 }
 
-func question() *people.Question {
-	return &people.Question{ID: "9c31", Facts: people.Facts{Cluster: "prod-eu", Rollout: "shop/pay", Release: 7}, Gate: "change-board"}
+func request() *people.ApprovalRequest {
+	return &people.ApprovalRequest{ID: "9c31", Facts: people.Facts{Cluster: "prod-eu", Rollout: "shop/pay", Release: 7}, Gate: "change-board"}
 }
 
-// Whatever is no clear answer is a Refusal, which says what is wrong and tells no secret.
+// TestAsk checks that every invalid response yields a Refusal that explains it and leaks no secret.
 func TestAsk(t *testing.T) {
 	const allow = `{"answer": "allow"}`
-	says := func(status int, body string) http.HandlerFunc {
+	responds := func(status int, body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(status)
 			_, _ = io.WriteString(w, body)
@@ -97,28 +96,28 @@ func TestAsk(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		answer http.HandlerFunc
-		want   string // empty: it allows
+		want   string // empty if an approval is expected
 	}{
-		"Allow":   {"a clear answer", says(200, allow), ""},
-		"Created": {"another status may be that of a queue", says(201, allow), "answers 201 Created"},
-		"Error":   {"an error allows nothing, whatever it says", says(500, allow), "answers 500 Internal Server Error"},
-		"Key":     {"a wrong key is the usual mistake", says(401, ""), "check that the receiver has the same key"},
+		"Allow":   {"a clear answer", responds(200, allow), ""},
+		"Created": {"another status may be that of a queue", responds(201, allow), "answers 201 Created"},
+		"Error":   {"an error allows nothing, whatever it says", responds(500, allow), "answers 500 Internal Server Error"},
+		"Key":     {"a wrong key is the usual mistake", responds(401, ""), "check that the receiver has the same key"},
 		"Redirect": {"a redirect is not followed", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/other", http.StatusTemporaryRedirect)
 		}, "does not follow redirects"},
-		"Huge":  {"2 MiB are no answer", says(200, strings.Repeat(" ", 2<<20)+allow), "more than 64 KiB"},
+		"Huge":  {"2 MiB are no answer", responds(200, strings.Repeat(" ", 2<<20)+allow), "more than 64 KiB"},
 		"Hangs": {"nobody waits for ever", func(http.ResponseWriter, *http.Request) { time.Sleep(2 * timeout) }, "does not answer in time"},
 		"HangsInAnswer": {"nor for the end of an answer", func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = io.WriteString(w, allow[:5])
 			_ = http.NewResponseController(w).Flush()
-			time.Sleep(2 * timeout) // Until the client hangs up would be too short: it still reads then.
+			time.Sleep(2 * timeout) // Do not return as soon as the client hangs up, because it may still be reading.
 		}, "does not answer in time"},
 		"Cut": {"half an answer is none", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "cannot reach 127.0.0.1"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			s := newSystem(t, tc.answer)
-			reply, err := s.hook(t).Ask(t.Context(), question())
+			reply, err := s.hook(t).Ask(t.Context(), request())
 			if tc.want == "" {
 				if err != nil || reply.Action != v1alpha1.ActionApprove {
 					t.Errorf("%s: got %+v, %v", tc.reason, reply, err)
@@ -136,14 +135,13 @@ func TestAsk(t *testing.T) {
 	}
 }
 
-// A receiver ignores an ID that it has seen: questions have new ones, and events that are
-// repeated the same.
+// TestIDs checks that a repeated approval request gets a new webhook ID, while a repeated event keeps its ID.
 func TestIDs(t *testing.T) {
 	s := newSystem(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"answer": "wait"}`) })
 	h := s.hook(t)
-	event := &people.Event{ID: "e1", Type: "release.started", Facts: question().Facts, Message: "shop/pay begins release 7"}
+	event := &people.Event{ID: "e1", Type: "release.started", Facts: request().Facts, Message: "shop/pay begins release 7"}
 	for range 2 {
-		if _, err := h.Ask(t.Context(), question()); err != nil {
+		if _, err := h.Ask(t.Context(), request()); err != nil {
 			t.Fatal(err)
 		}
 		if err := h.Tell(t.Context(), event); err != nil {
@@ -154,11 +152,11 @@ func TestIDs(t *testing.T) {
 		t.Errorf("the IDs are %q", s.ids)
 	}
 	asked, _ := s.bodies[0]["data"].(map[string]any)
-	told, _ := s.bodies[1]["data"].(map[string]any)
+	sent, _ := s.bodies[1]["data"].(map[string]any)
 	if s.bodies[0]["type"] != "approval.waiting" || asked["question"] != "9c31" || asked["rollout"] != "shop/pay" || asked["gate"] != "change-board" {
-		t.Errorf("the question is %v", s.bodies[0])
+		t.Errorf("the request is %v", s.bodies[0])
 	}
-	if s.bodies[1]["type"] != "release.started" || told["release"] != 7.0 || told["message"] != event.Message {
+	if s.bodies[1]["type"] != "release.started" || sent["release"] != 7.0 || sent["message"] != event.Message {
 		t.Errorf("the event is %v", s.bodies[1])
 	}
 }

@@ -26,7 +26,7 @@ func TestRetryAfterAndGone(t *testing.T) {
 			w.WriteHeader(tc.status)
 		}).hook(t)
 		h.client.Timeout = time.Minute
-		_, asked := h.Ask(t.Context(), question())
+		_, asked := h.Ask(t.Context(), request())
 		for _, err := range []error{asked, h.Send(t.Context(), "hello")} {
 			if refusal, ok := errors.AsType[*people.Refusal](err); !ok || refusal.Reason != tc.reason || refusal.RetryAfter.Round(time.Minute) != tc.want {
 				t.Errorf("%s: got %#v, want %s and %s", name, err, tc.reason, tc.want)

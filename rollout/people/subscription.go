@@ -15,16 +15,16 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// reported is a Rollout that is reported in a Channel, and which events are.
+// reported is a rollout and the events that a Channel reports for it.
 type reported struct {
 	*explain.Subject
 	events []v1alpha1.ReleaseEvent
 }
 
-// reach gives the Rollouts that are reported in a Channel. They are those of the cache:
-// nobody may change them.
-func reach(ctx context.Context, cached client.Reader, kinds []explain.Kind, channel *v1alpha1.Channel) ([]reported, error) {
-	admits, err := admission(ctx, cached, channel)
+// selectRollouts returns the rollouts that a Channel reports. They are shared with the cache and must
+// not be modified.
+func selectRollouts(ctx context.Context, cached client.Reader, kinds []explain.Kind, channel *v1alpha1.Channel) ([]reported, error) {
+	admits, err := namespaceFilter(ctx, cached, channel)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func reach(ctx context.Context, cached client.Reader, kinds []explain.Kind, chan
 		}
 		for _, item := range items {
 			r := explain.SubjectOf(item)
-			if events, ok := asksFor(r, channel); ok && admits(r.Namespace) {
+			if events, ok := subscription(r, channel); ok && admits(r.Namespace) {
 				found = append(found, reported{Subject: r, events: events})
 			}
 		}
@@ -61,9 +61,9 @@ func readSubject(ctx context.Context, cached client.Reader, key v1alpha1.Key) (*
 	return explain.SubjectOf(object), nil
 }
 
-// asksFor says whether a Rollout is to be reported in a Channel, and what of it: because
-// it names the Channel, or because it names none and this is a default one.
-func asksFor(r *explain.Subject, channel *v1alpha1.Channel) ([]v1alpha1.ReleaseEvent, bool) {
+// subscription returns the events of r to report in a Channel, and whether r uses the Channel at all. A
+// rollout that names no Channel uses the default ones.
+func subscription(r *explain.Subject, channel *v1alpha1.Channel) ([]v1alpha1.ReleaseEvent, bool) {
 	if len(r.Notifications) == 0 {
 		return channel.Spec.Events, channel.Annotations[v1alpha1.DefaultChannelAnnotation] == "true"
 	}
@@ -77,8 +77,8 @@ func asksFor(r *explain.Subject, channel *v1alpha1.Channel) ([]v1alpha1.ReleaseE
 	return channel.Spec.Events, true
 }
 
-// admission says of which namespaces a Channel takes reports.
-func admission(ctx context.Context, cached client.Reader, channel *v1alpha1.Channel) (func(namespace string) bool, error) {
+// namespaceFilter returns a function that reports whether a Channel accepts a namespace.
+func namespaceFilter(ctx context.Context, cached client.Reader, channel *v1alpha1.Channel) (func(namespace string) bool, error) {
 	if channel.Spec.NamespaceSelector == nil {
 		return func(string) bool { return true }, nil
 	}

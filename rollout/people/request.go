@@ -12,12 +12,12 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Facts are what another system reads of a release.
+// Facts describes a release to an external system.
 type Facts struct {
 	Cluster string `json:"cluster"`
 	// Kind is Rollout or CassandraRollout.
 	Kind string `json:"kind"`
-	// Rollout as namespace/name.
+	// Rollout has the form namespace/name.
 	Rollout      string `json:"rollout"`
 	Release      int64  `json:"release"`
 	Change       string `json:"change,omitempty"`
@@ -26,7 +26,7 @@ type Facts struct {
 	ChangeAuthor string `json:"changeAuthor,omitempty"`
 	Step         string `json:"step,omitempty"`
 	Weight       string `json:"weight,omitempty"`
-	// Datacenter and Updated say how far a CassandraRollout is.
+	// Datacenter and Updated give the progress of a CassandraRollout.
 	Datacenter string `json:"datacenter,omitempty"`
 	Updated    string `json:"updated,omitempty"`
 }
@@ -41,41 +41,40 @@ func factsOf(cluster string, r *explain.Subject) Facts {
 	}
 }
 
-// Question is whether a release may pass a gate. Another system answers it.
-type Question struct {
-	// ID stays the same however often the question is asked.
+// ApprovalRequest asks an external system whether a release may pass a gate.
+type ApprovalRequest struct {
+	// ID is the same each time the request is repeated.
 	ID string `json:"question"`
 	Facts
 	Gate string `json:"gate"`
-	// Verdict of the analysis, and Message what it rests on.
+	// Verdict is the result of the analysis, and Message explains it.
 	Verdict  v1alpha1.VerdictValue `json:"verdict,omitempty"`
 	Message  string                `json:"message,omitempty"`
 	Deadline time.Time             `json:"deadline,omitzero"`
 }
 
-// Reply is the answer to a question: an action, or none to ask again later.
+// Reply is the answer to an approval request. An empty Action means to ask again later.
 type Reply struct {
 	Action v1alpha1.ApprovalAction
 	Reason string
-	// RetryAfter is how long to wait before the question is asked again; zero if that was
-	// not said.
+	// RetryAfter is the requested delay before the next request, or zero.
 	RetryAfter time.Duration
 }
 
-// System answers questions.
+// System is an external system that answers approval requests.
 type System interface {
-	// Ask asks once. The error is a Refusal for whatever is no clear answer.
-	Ask(ctx context.Context, question *Question) (Reply, error)
+	// Ask sends one request. It returns a Refusal unless it gets a valid answer.
+	Ask(ctx context.Context, request *ApprovalRequest) (Reply, error)
 }
 
-// questionOf returns what to ask about a gate now, and which Channel. It returns nil for nothing.
-func questionOf(cluster string, r *explain.Subject, gate string, now time.Time) (question *Question, channel string) {
+// requestOf returns the approval request for a gate and the Channel to send it to, or nil if none is needed.
+func requestOf(cluster string, r *explain.Subject, gate string, now time.Time) (request *ApprovalRequest, channel string) {
 	g, channel := r.Waiting(gate), r.ChannelOf(gate)
 	// An answer given during a pause would be old when the release continues.
 	if g == nil || channel == "" || r.IsPaused {
 		return nil, ""
 	}
-	q := &Question{Facts: factsOf(cluster, r), Gate: gate, Verdict: r.Analysis.Verdict, Message: words.Line(r.Analysis.Message)}
+	q := &ApprovalRequest{Facts: factsOf(cluster, r), Gate: gate, Verdict: r.Analysis.Verdict, Message: words.Line(r.Analysis.Message)}
 	if g.Deadline != nil {
 		q.Deadline = g.Deadline.UTC()
 		if now.After(q.Deadline) {

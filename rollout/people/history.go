@@ -15,29 +15,27 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Annotations of the ConfigMap in which is kept what a Channel has been told.
+// Annotations of a Channel's history ConfigMap.
 const (
 	// greetedAnnotation is the fingerprint of the outlet that was greeted.
 	greetedAnnotation = "weir.dev/greeted"
 	// goneAnnotation is the version of the configuration whose receiver has answered 410 Gone.
 	goneAnnotation = "weir.dev/gone"
-	// generationAnnotation is the generation of the Channel by which Rollouts were last
-	// taken in.
+	// generationAnnotation is the Channel generation for which rollouts were last selected.
 	generationAnnotation = "weir.dev/channel-generation"
 )
 
-// memory is what a Channel has been told: a ConfigMap with one key for each Rollout that
-// is not at rest. The status of the Rollout is no place for it, since such writes would
-// collide with decisions.
-type memory struct{ *corev1.ConfigMap }
+// history lists the notifications sent to a Channel. It is a ConfigMap with one key per active rollout.
+// Storing it in the rollout's status would conflict with the controller's writes.
+type history struct{ *corev1.ConfigMap }
 
-// recall reads the memory of a Channel; an empty one when there is none, or that of
-// another Channel of the name.
-func recall(ctx context.Context, live client.Reader, namespace string, channel *v1alpha1.Channel) (memory, error) {
+// loadHistory reads a Channel's history. The result is empty if the ConfigMap is missing or belongs to
+// an earlier Channel of the same name.
+func loadHistory(ctx context.Context, live client.Reader, namespace string, channel *v1alpha1.Channel) (history, error) {
 	stored := &corev1.ConfigMap{}
 	key := client.ObjectKey{Namespace: namespace, Name: "weir-channel-" + channel.Name}
 	if err := live.Get(ctx, key, stored); client.IgnoreNotFound(err) != nil {
-		return memory{}, fmt.Errorf("cannot read the message history of Channel %q: %w", channel.Name, err)
+		return history{}, fmt.Errorf("cannot read the message history of Channel %q: %w", channel.Name, err)
 	}
 	owner := metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Channel", Name: channel.Name, UID: channel.UID}
 	if len(stored.OwnerReferences) != 1 || stored.OwnerReferences[0] != owner {
@@ -45,12 +43,12 @@ func recall(ctx context.Context, live client.Reader, namespace string, channel *
 			Namespace: key.Namespace, Name: key.Name, ResourceVersion: stored.ResourceVersion, OwnerReferences: []metav1.OwnerReference{owner},
 		}}
 	}
-	return memory{stored}, nil
+	return history{stored}, nil
 }
 
-// copy is a memory to write into.
-func (m memory) copy() memory {
-	next := memory{m.DeepCopy()}
+// copy returns a deep copy with non-nil maps.
+func (m history) copy() history {
+	next := history{m.DeepCopy()}
 	if next.Data == nil {
 		next.Data = map[string]string{}
 	}
@@ -60,17 +58,17 @@ func (m memory) copy() memory {
 	return next
 }
 
-// told of a Rollout, nil for nothing. What cannot be read was not written by Weir.
-func (m memory) told(uid types.UID) *told {
-	var t told
+// entry returns the entry for a rollout, or nil if it is missing or malformed.
+func (m history) entry(uid types.UID) *entry {
+	var t entry
 	if json.Unmarshal([]byte(m.Data[string(uid)]), &t) != nil {
 		return nil
 	}
 	return &t
 }
 
-// keep what was told of a Rollout; nil forgets it.
-func (m memory) keep(uid types.UID, t *told) error {
+// set stores the entry for a rollout. A nil entry deletes it.
+func (m history) set(uid types.UID, t *entry) error {
 	if t == nil {
 		delete(m.Data, string(uid))
 		return nil
@@ -83,24 +81,24 @@ func (m memory) keep(uid types.UID, t *told) error {
 	return nil
 }
 
-// knows says whether the Rollouts that a Channel reaches were taken in by its spec as it is.
-func (m memory) knows(channel *v1alpha1.Channel) bool {
+// isCurrent reports whether rollouts were last selected with the Channel's current spec.
+func (m history) isCurrent(channel *v1alpha1.Channel) bool {
 	return m.Annotations[generationAnnotation] == strconv.FormatInt(channel.Generation, 10)
 }
 
-// takeIn notes that they are by now.
-func (m memory) takeIn(channel *v1alpha1.Channel) {
+// markCurrent records the Channel's generation for isCurrent.
+func (m history) markCurrent(channel *v1alpha1.Channel) {
 	m.Annotations[generationAnnotation] = strconv.FormatInt(channel.Generation, 10)
 }
 
-// store writes the memory, against whoever has written it since.
-func (m memory) store(ctx context.Context, writer client.Writer) error {
+// store writes the ConfigMap. It fails if the ConfigMap has changed since it was read.
+func (m history) store(ctx context.Context, writer client.Writer) error {
 	write := func() error { return writer.Update(ctx, m.ConfigMap) }
 	if m.ResourceVersion == "" {
 		write = func() error { return writer.Create(ctx, m.ConfigMap) }
 	}
 	err := write()
-	if apierrors.IsNotFound(err) { // Somebody has deleted it.
+	if apierrors.IsNotFound(err) { // The ConfigMap was deleted.
 		m.ResourceVersion, m.UID = "", ""
 		err = writer.Create(ctx, m.ConfigMap)
 	}

@@ -1,0 +1,249 @@
+package people
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/explain"
+)
+
+// unableFor is how long a rollout must be unable to release before users are notified. GitOps tools
+// often apply dependent objects one after another.
+const unableFor = 5 * time.Minute
+
+// systemFor is how long an external system may take to answer a gate before users are notified. Most
+// answer at once.
+const systemFor = time.Minute
+
+// notification is one fact to report about a rollout.
+type notification struct {
+	event v1alpha1.ReleaseEvent
+	// about distinguishes notifications of the same event in a release. It is a gate name, for example.
+	about string
+	// round distinguishes repetitions within a release. A CassandraRollout repeats its steps in each datacenter.
+	round string
+	// due is the earliest time to send the notification. Zero means at once.
+	due time.Time
+	// isReminder is true if this repeats an earlier notification.
+	isReminder bool
+	// isUnchecked is true for a promotion that skipped an approval or all gates.
+	isUnchecked bool
+}
+
+// key returns the identifier of n in the history.
+func (n notification) key() string {
+	key := strings.TrimSuffix(string(n.event)+"/"+n.about, "/") + n.round
+	if n.isReminder {
+		key += "/again"
+	}
+	return key
+}
+
+// needsAction reports whether a user has to act for the release to continue.
+func (n notification) needsAction() bool {
+	return n.event == v1alpha1.EventWaiting || n.event == v1alpha1.EventHeld
+}
+
+// isProgress reports whether n only announces progress. Any other notification supersedes it.
+func (n notification) isProgress() bool {
+	return n.event == v1alpha1.EventStarted || n.event == v1alpha1.EventAdvanced
+}
+
+// unmanaged reports that a user has told Weir to stop managing the workload.
+var unmanaged = notification{event: v1alpha1.EventHeld, about: "LetGo"}
+
+// bypassed reports that a version has rolled out without Weir.
+var bypassed = notification{event: v1alpha1.EventPromoted, about: "Bypassed", isUnchecked: true}
+
+// serviceDown reports that no stable pod is available after a rollback.
+var serviceDown = notification{event: v1alpha1.EventHeld, about: v1alpha1.ReasonServiceDown}
+
+// degraded reports that the service has degraded after a promotion.
+var degraded = notification{event: v1alpha1.EventHeld, about: v1alpha1.ConditionDegraded}
+
+// isReported reports whether a subscription to the chosen events includes n. Subscribing to Held or
+// RolledBack also includes unchecked promotions and outages.
+func (n notification) isReported(chosen []v1alpha1.ReleaseEvent) bool {
+	trouble := v1alpha1.EventHeld.Reported(chosen) || v1alpha1.EventRolledBack.Reported(chosen)
+	return n.event.Reported(chosen) || trouble && (n.isUnchecked || n == serviceDown || n == degraded)
+}
+
+// notificationsOf returns the notifications that currently apply to r, most important first.
+func notificationsOf(r *explain.Subject) []notification {
+	if r.IsLetGo {
+		// The status goes through a rollback and a promotion while the workload takes over. Weir
+		// has decided neither.
+		return []notification{unmanaged}
+	}
+	var all []notification
+	switch {
+	case r.IsDown():
+		all = append(all, serviceDown)
+	case r.IsScaledToZero(): // The warning must arrive before a scale-up.
+		all = append(all, notification{event: v1alpha1.EventHeld, about: "ScaledToZero"})
+	case explain.Unable(r.State):
+		all = append(all, notification{event: v1alpha1.EventHeld, about: r.State, due: unableSince(r).Add(unableFor)})
+	case r.Degraded() != "":
+		all = append(all, degraded)
+	}
+	for _, gate := range r.Questions() {
+		all = append(all, gateNotifications(r, r.Waiting(gate))...)
+	}
+	if r.State == v1alpha1.ReasonHeld && r.Release.Stage.UnderWay() {
+		cause, _ := r.Hold()
+		all = append(all, notification{event: v1alpha1.EventHeld, about: cause, round: roundOf(r)})
+	}
+	switch stage, end := r.Release.Stage, r.Ending(); {
+	case stage.GoesUp(), stage == v1alpha1.StageAdopting:
+		// EventStarted covers the first step of a Rollout, but not that of each datacenter.
+		if step := r.Release.StepIndex; step > 0 || step == 0 && r.Datacenter != "" {
+			all = append(all, notification{event: v1alpha1.EventAdvanced, about: r.Release.Position, round: roundOf(r)})
+		}
+		all = append(all, notification{event: v1alpha1.EventStarted})
+	case end != nil && end.Bypassed:
+		all = append(all, bypassed)
+	case end != nil && end.Result == v1alpha1.ResultPromoted:
+		all = append(all, notification{event: v1alpha1.EventPromoted, isUnchecked: len(end.SkippedApprovals) > 0})
+	case r.Release.Recheck.Outage != "":
+		all = append(all, notification{event: v1alpha1.EventRolledBack, about: "Outage"})
+	case stage == v1alpha1.StageRollingBack, stage == v1alpha1.StageAborted:
+		if cause := r.Release.Cause; cause == v1alpha1.CauseFailed || cause == v1alpha1.CauseDeadlineExceeded || cause == v1alpha1.CauseUserAbort {
+			all = append(all, notification{event: v1alpha1.EventRolledBack})
+		}
+	}
+	return all
+}
+
+// gateNotifications returns the approval request for a waiting gate and, if the gate can time out, a reminder.
+func gateNotifications(r *explain.Subject, g *v1alpha1.GateStatus) []notification {
+	request := notification{event: v1alpha1.EventWaiting, about: g.Name, round: roundOf(r)}
+	if occasion := r.Occasion(g.Name); occasion != 0 {
+		request.round += "@" + strconv.FormatInt(occasion, 10)
+	}
+	if g.AskedAt != nil && r.ChannelOf(g.Name) != "" {
+		request.due = g.AskedAt.Add(systemFor)
+	}
+	if g.AskedAt == nil || g.Deadline == nil {
+		return []notification{request}
+	}
+	reminder := request
+	reminder.due, reminder.isReminder = g.Deadline.Add(-g.Deadline.Sub(g.AskedAt.Time)/4), true
+	return []notification{request, reminder}
+}
+
+// roundOf returns a value that changes whenever earlier approvals of the same release stop counting.
+func roundOf(r *explain.Subject) string {
+	if r.Datacenter == "" {
+		return ""
+	}
+	return "@" + r.Revision
+}
+
+// unableSince returns when a subject became unable to release. Depending on the cause, that
+// changed Ready, Stalled or both. Released does not count, because an upgrade of Weir may have added it.
+func unableSince(r *explain.Subject) time.Time {
+	var since time.Time
+	for i := range r.Conditions {
+		if at := r.Conditions[i].LastTransitionTime.Time; at.After(since) && r.Conditions[i].Type != v1alpha1.ConditionReleased {
+			since = at
+		}
+	}
+	return since
+}
+
+// entry lists the notifications that a Channel has received about one rollout.
+type entry struct {
+	// Release is the release number. Sent holds the keys of the notifications.
+	Release int64    `json:"release"`
+	Sent    []string `json:"told"`
+	// Card is the name of the release's card, and Shows is the card's fingerprint.
+	Card  string `json:"card,omitempty"`
+	Shows string `json:"shows,omitempty"`
+}
+
+// of returns a copy of t if it is for the given release, or else an empty entry.
+func (t *entry) of(release int64) entry {
+	if t == nil || t.Release != release {
+		return entry{Release: release}
+	}
+	known := *t
+	known.Sent = slices.Clone(t.Sent)
+	return known
+}
+
+// covers reports whether n needs no message: it was already sent, it ends a release that Weir stopped
+// managing, or it promotes a release whose start was never seen.
+func (t *entry) covers(n notification) bool {
+	has := func(n notification) bool { return slices.Contains(t.Sent, n.key()) }
+	switch {
+	case n == bypassed:
+		return has(n)
+	case n.event == v1alpha1.EventPromoted:
+		return has(n) || has(unmanaged) || !has(notification{event: v1alpha1.EventStarted})
+	case n.event == v1alpha1.EventRolledBack:
+		return has(n) || has(unmanaged)
+	default:
+		return has(n)
+	}
+}
+
+// listener describes a Channel's subscription to one rollout.
+type listener struct {
+	events []v1alpha1.ReleaseEvent
+	// isNew is true if the Channel or its selector is newer than the rollout's state. Only waiting
+	// releases are reported then, to avoid a flood of old rollbacks.
+	isNew bool
+}
+
+// wants reports whether l should get n. other is a more urgent pending notification, or nil.
+func (l listener) wants(n notification, r *explain.Subject, other *notification) bool {
+	if l.isNew && (!n.needsAction() || !r.Release.Stage.UnderWay()) {
+		return false
+	}
+	return n.isReported(l.events) && (!n.isProgress() || other == nil)
+}
+
+// review is the result of reviewNotifications.
+type review struct {
+	// pending is the one notification to send now, or nil.
+	pending *notification
+	// later is when the next delayed notification is due, or zero.
+	later time.Time
+	// entry is the history entry to store, or nil to delete it.
+	entry *entry
+}
+
+// reviewNotifications compares the current notifications of r with its history. It marks unwanted
+// notifications as sent.
+func reviewNotifications(r *explain.Subject, before *entry, to listener, now time.Time) review {
+	var out review
+	known := before.of(r.Release.Number)
+	for _, n := range notificationsOf(r) {
+		switch {
+		case known.covers(n):
+		case now.Before(n.due) && (!to.isNew || n.isReminder):
+			out.later = soonest(out.later, n.due)
+		case !to.wants(n, r, out.pending):
+			known.Sent = append(known.Sent, n.key())
+		case out.pending == nil:
+			out.pending = &n
+		}
+	}
+	// Keep the entry after a bypass or a degradation. Neither depends on an earlier message, so they
+	// would be sent again.
+	if out.pending != nil || r.State != v1alpha1.ReasonStable || r.Bypass() != nil || r.Degraded() != "" {
+		out.entry = &known
+	}
+	return out
+}
+
+// soonest returns the earlier of a and b, or b if a is zero.
+func soonest(a, b time.Time) time.Time {
+	if a.IsZero() || b.Before(a) {
+		return b
+	}
+	return a
+}
