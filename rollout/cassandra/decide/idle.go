@@ -23,7 +23,10 @@ func (d *decider) planIdle() {
 		d.begin()
 	case len(d.problems) > 0:
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
-	case !d.serveRequest() && d.waiting.Reason == "":
+	default:
+		if started := d.serveRequest(); started || d.waiting.Reason != "" {
+			return
+		}
 		d.await(WaitNothing, "", "All nodes have the newest template.")
 		if d.in.Rollout.Spec.Paused {
 			d.waiting.Message += " The next release will wait, because spec.paused is true."

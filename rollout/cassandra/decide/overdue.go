@@ -51,8 +51,9 @@ func (d *decider) awaitNewPod(n *node) {
 	if f := d.fact(n); f != nil && !f.GoneSince.IsZero() {
 		since = f.GoneSince
 	}
+	isOverdue := d.checkOverdue(n, since)
 	switch {
-	case !d.checkOverdue(n, since):
+	case !isOverdue:
 		d.await(WaitBack, n.title()+" to restart", n.title()+" is restarting.")
 	case n.pod != nil:
 		d.await(WaitHeld, "the pod of "+n.title()+" to end", fmt.Sprintf(

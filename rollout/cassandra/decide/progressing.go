@@ -11,11 +11,9 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-const (
-	// atEntry is the step index before a datacenter's first step, while templates settle and the gates
-	// between datacenters are evaluated.
-	atEntry int32 = -1
-)
+// atEntry is the step index before a datacenter's first step, while templates settle and the gates
+// between datacenters are evaluated.
+const atEntry int32 = -1
 
 // planProgressing restarts nodes one by one, and evaluates the gates between steps.
 func (d *decider) planProgressing() {
@@ -39,18 +37,24 @@ func (d *decider) planProgressing() {
 		return
 	}
 	d.updateDatacenter()
-	switch {
-	case d.rollBackReverted():
-	case len(d.problems) > 0:
+	if d.rollBackReverted() {
+		return
+	}
+	if len(d.problems) > 0 {
 		d.await(WaitProblem, "a problem to be fixed", d.problems[0].Message)
-	case d.serveRequest():
-	case d.waiting.Reason == WaitPaused:
-	case d.in.Rollout.Spec.Paused:
+		return
+	}
+	if started := d.serveRequest(); started || d.waiting.Reason == WaitPaused {
+		return // Keep the message about the requested restart.
+	}
+	if d.in.Rollout.Spec.Paused {
 		d.await(WaitPaused, "spec.paused to be false", "The release is paused."+d.describeDownNodes())
-	case d.st.Release.StepIndex == atEntry && !d.ensureSettled():
-	case !d.ensureHealth():
-	case !d.ensureFrozen():
-	default:
+		return
+	}
+	if d.st.Release.StepIndex == atEntry && !d.ensureSettled() {
+		return
+	}
+	if d.ensureHealth() && d.ensureFrozen() {
 		d.runSteps()
 	}
 }
@@ -236,9 +240,11 @@ func (d *decider) runSteps() {
 		case updated < min(want, all):
 			d.awaitPods()
 			return
-		case !d.evaluateGates(TermsOf(&d.in.Rollout.Spec, &steps[at], old > 0)):
+		}
+		if !d.evaluateGates(TermsOf(&d.in.Rollout.Spec, &steps[at], old > 0)) {
 			return
-		case at < len(steps)-1:
+		}
+		if at < len(steps)-1 {
 			d.enterStep(steps, int32(at)+1)
 			continue
 		}

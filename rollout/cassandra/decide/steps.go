@@ -53,7 +53,8 @@ func (d *decider) enterStep(steps []v1alpha1.CassandraStep, index int32) {
 
 // evaluateGates evaluates the gates of a step, and reports whether all have passed.
 func (d *decider) evaluateGates(terms gate.Terms) bool {
-	switch promoted := d.checkPromoted(); {
+	promoted := d.checkPromoted()
+	switch {
 	case !d.hasTemplateToTry():
 		return true
 	case promoted:
