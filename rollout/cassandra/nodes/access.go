@@ -70,6 +70,12 @@ func signedBy(authority *x509.CertPool, chain []*x509.Certificate) error {
 // ErrRefused means that a node rejected Weir's credentials or denied a read.
 var ErrRefused = errors.New("refused")
 
+// refusedError is an ErrRefused with the reason that the node gave.
+type refusedError struct{ reason string }
+
+func (e *refusedError) Error() string { return ErrRefused.Error() + ": " + e.reason }
+func (e *refusedError) Unwrap() error { return ErrRefused }
+
 // refused converts authentication and authorization failures to ErrRefused. It returns other errors unchanged.
 func refused(err error) error {
 	// A node uses the same codes if it cannot read system_auth in time.
@@ -78,12 +84,12 @@ func refused(err error) error {
 	}
 	var answer gocql.RequestError
 	if errors.As(err, &answer) && (answer.Code() == gocql.ErrCodeUnauthorized || answer.Code() == gocql.ErrCodeCredentials) {
-		return fmt.Errorf("%w: %s", ErrRefused, answer.Message())
+		return &refusedError{reason: answer.Message()}
 	}
 	// The driver returns connection errors only as text.
 	for _, sign := range []string{"Provided username", "authentication required"} {
 		if at := strings.Index(err.Error(), sign); at >= 0 {
-			return fmt.Errorf("%w: %s", ErrRefused, err.Error()[at:])
+			return &refusedError{reason: err.Error()[at:]}
 		}
 	}
 	return err
@@ -94,9 +100,8 @@ func Silence(err error) string {
 	if err == nil {
 		return ""
 	}
-	if errors.Is(err, ErrRefused) {
-		_, why, _ := strings.Cut(err.Error(), ErrRefused.Error()+": ")
-		return why
+	if refusal, ok := errors.AsType[*refusedError](err); ok {
+		return refusal.reason
 	}
 	for _, known := range []struct{ sign, words string }{
 		{"connection refused", "connection refused"}, {"no route to host", "no route to host"},
