@@ -17,6 +17,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/telemetry"
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
+	"github.com/weir-dev/weir/rollout/cassandra/sets"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/round"
 )
@@ -126,7 +127,7 @@ func (r *Reconciler) warnOrphans(ctx context.Context, name types.NamespacedName)
 	}
 	for i := range list.Items {
 		set := &list.Items[i]
-		if rolling := set.Spec.UpdateStrategy.RollingUpdate; rolling == nil || ptr.Deref(rolling.Partition, 0) < decide.Held {
+		if rolling := set.Spec.UpdateStrategy.RollingUpdate; rolling == nil || ptr.Deref(rolling.Partition, 0) < decide.Held || sets.HasOtherOwnerKind(set) {
 			continue
 		}
 		r.Events.Eventf(set, nil, string(decide.EventWarning), "HeldByNobody", "Hold",

@@ -214,11 +214,21 @@ func Selects(r *v1alpha1.CassandraRollout, cluster string, set client.Object) bo
 	})
 }
 
+// HasOtherOwnerKind reports whether a StatefulSet is annotated as belonging to a kind other than
+// CassandraRollout. No CassandraRollout may write it then, whatever name its label has.
+func HasOtherOwnerKind(set client.Object) bool {
+	kind := set.GetAnnotations()[v1alpha1.OwnerKindAnnotation]
+	return kind != "" && kind != v1alpha1.KindCassandraRollout
+}
+
 // writable reads a StatefulSet that Weir may write for the owner.
 func (c *cluster) writable(ctx context.Context, owner *v1alpha1.CassandraRollout, name string) (*appsv1.StatefulSet, error) {
 	set := &appsv1.StatefulSet{}
 	if err := c.live.Get(ctx, client.ObjectKey{Namespace: owner.Namespace, Name: name}, set); err != nil {
 		return nil, fmt.Errorf("cannot read StatefulSet %q: %w", name, fence.Missing(err))
+	}
+	if HasOtherOwnerKind(set) {
+		return nil, fence.Unmet("StatefulSet %q belongs to another kind (annotation %s)", name, v1alpha1.OwnerKindAnnotation)
 	}
 	if label := set.Labels[v1alpha1.RolloutLabel]; label != "" && label != owner.Name {
 		return nil, fence.Unmet("StatefulSet %q has the label %s=%s", name, v1alpha1.RolloutLabel, label)

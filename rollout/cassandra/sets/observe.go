@@ -184,7 +184,7 @@ func (c *cluster) observeUnselected(ctx context.Context, owner *v1alpha1.Cassand
 	members := facts.Members // Do not poll the pods of these sets.
 	for i := range list.Items {
 		set := &list.Items[i]
-		if slices.ContainsFunc(facts.Sets, func(s decide.Set) bool { return s.Name == set.Name }) {
+		if HasOtherOwnerKind(set) || slices.ContainsFunc(facts.Sets, func(s decide.Set) bool { return s.Name == set.Name }) {
 			continue
 		}
 		if owner.DeletionTimestamp == nil {
@@ -221,6 +221,11 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 	slices.SortFunc(list.Items, func(a, b appsv1.StatefulSet) int { return strings.Compare(a.Name, b.Name) })
 	for i := range list.Items {
 		set := &list.Items[i]
+		if HasOtherOwnerKind(set) {
+			facts.problem(v1alpha1.ReasonBlocked, "StatefulSet %s belongs to an owner of kind %.63q (annotation %s). Correct the selectors in spec.datacenters, or remove the annotation if that owner is gone.",
+				set.Name, set.Annotations[v1alpha1.OwnerKindAnnotation], v1alpha1.OwnerKindAnnotation)
+			continue
+		}
 		if slices.ContainsFunc(facts.Sets, func(s decide.Set) bool { return s.Name == set.Name }) {
 			facts.problem(v1alpha1.ReasonInvalidSpec, "StatefulSet %s is selected by two datacenters, including %s. Correct the selectors in spec.datacenters.",
 				set.Name, datacenter.Name)
