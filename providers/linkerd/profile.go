@@ -114,7 +114,8 @@ func (profile) Operations(rule split.Rule, change split.Change) []jsonpatch.Oper
 	}
 	none := false
 	for _, e := range change.Edits {
-		switch none = none || e.Unset; {
+		none = none || e.Unset
+		switch {
 		case e.Remove:
 			entries[e.Index] = nil
 			continue
