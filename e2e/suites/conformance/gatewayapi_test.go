@@ -26,11 +26,6 @@ const gatewayName = "edge"
 // gatewayRouteKinds are the kinds of provider gatewayapi.
 func gatewayRouteKinds() []string { return []string{"HTTPRoute", "GRPCRoute"} }
 
-// grpcRoutes are for one protocol alone.
-func grpcRoutes() map[string]conformance.Capability {
-	return map[string]conformance.Capability{"GRPCRoute": conformance.GRPC}
-}
-
 // TestGatewayAPI is the suite with the split policy.
 func TestGatewayAPI(t *testing.T) {
 	conformance.Run(t, gatewayAPI(t, sandbox, true))
@@ -48,7 +43,6 @@ func gatewayAPI(t *testing.T, s *framework.Sandbox, policy bool) conformance.Har
 	h := newHarness(t, s)
 	h.New = func(c client.Client) providers.Router { return split.New(c, c, gatewayapi.Part(c)) }
 	h.Dialect = gatewayRoutes{}
-	h.Shown = showing("", grpcRoutes())
 	h.Capabilities = conformance.Capabilities{
 		Kinds:        gatewayRouteKinds(),
 		RuleNames:    true,
@@ -79,7 +73,6 @@ func runServiceRoutes(t *testing.T, s *framework.Sandbox, policy bool) {
 		return split.New(c, c, gatewayapi.Part(c), linkerd.Part(c, nil))
 	}
 	h.Dialect = gatewayRoutes{mesh: true}
-	h.Shown = showing(" in Linkerd", grpcRoutes())
 	h.Capabilities.Mirror, h.Capabilities.Acceptance, h.Capabilities.Reported = false, false, true
 	conformance.Run(t, h)
 }

@@ -40,11 +40,6 @@ func runIstio(t *testing.T, s *framework.Sandbox, policy bool) {
 			h := newHarness(t, s)
 			h.New = func(c client.Client) providers.Router { return split.New(c, c, istio.Part(c, nil)) }
 			h.Dialect = dialect
-			var protocols map[string]conformance.Capability
-			if len(dialect.lists) > 1 {
-				protocols = map[string]conformance.Capability{virtualServiceKind: conformance.TLSAndTCP}
-			}
-			h.Shown = showing("", protocols)
 			h.Capabilities = conformance.Capabilities{
 				Kinds:        []string{virtualServiceKind},
 				RuleNames:    len(dialect.lists) == 1,

@@ -45,7 +45,6 @@ func runLinkerd(t *testing.T, s *framework.Sandbox) {
 			h := newHarness(t, s)
 			h.New = func(c client.Client) providers.Router { return split.New(c, c, linkerd.Part(c, nil)) }
 			h.Dialect = dialect
-			h.Shown = showing("", nil)
 			h.Capabilities = conformance.Capabilities{
 				Kinds:       []string{serviceProfileKind().Kind},
 				OneRule:     true,

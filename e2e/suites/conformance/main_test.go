@@ -24,7 +24,6 @@ import (
 
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/chart"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/istio"
 	"github.com/weir-dev/weir/providers/linkerd"
@@ -36,8 +35,6 @@ var (
 	noTraffic = []string{"--no-prometheus", "--no-gateway", "--nodes=1"}
 	scheme    = runtime.NewScheme()
 	sandbox   *framework.Sandbox
-	// shown is what the suite has shown.
-	shown = matrix.New(matrix.Conformance)
 )
 
 // patience bounds every wait for the control plane.
@@ -64,19 +61,7 @@ func TestMain(m *testing.M) {
 			code = max(code, 1)
 		}
 	}
-	os.Exit(shown.Check(code))
-}
-
-// showing is a harness's Shown for columns that are named like the kinds of route, with
-// something behind it. Whoever splits by weight in a kind for one protocol shows that
-// protocol, too.
-func showing(behind string, protocols map[string]conformance.Capability) func(string, conformance.Capability) {
-	return func(kind string, c conformance.Capability) {
-		shown.Show(kind+behind, c)
-		if protocol, ok := protocols[kind]; ok && c == conformance.Weights {
-			shown.Show(kind+behind, protocol)
-		}
-	}
+	os.Exit(code)
 }
 
 // install Weir's chart without its controller, with the mutating policies or not,

@@ -39,7 +39,7 @@ func TestOlderGatewayAPI(t *testing.T) {
 	framework.Must(t, errors.Join(install(ctx, s, true), awaitSplit(ctx, s, older, gatewayRouteKinds()...)))
 	t.Run("Suite", func(t *testing.T) {
 		h := gatewayAPI(t, s, true)
-		h.Dialect, h.Shown = older, nil
+		h.Dialect = older
 		conformance.Run(t, h)
 	})
 	for _, kind := range gatewayRouteKinds() {

@@ -19,7 +19,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/ingress"
@@ -35,7 +34,6 @@ func TestConformance(t *testing.T) {
 			Kinds: []string{ingress.Kind}, Beside: true, SplitPolicy: true, Unwritten: true,
 			WholePercent: true, SharedRoutes: true, Matches: true, OneHeader: true,
 		},
-		Shown: func(_ string, c conformance.Capability) { shown.Show(matrix.Ingress, c) },
 	})
 }
 

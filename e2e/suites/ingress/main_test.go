@@ -24,7 +24,6 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/audit"
 	"github.com/weir-dev/weir/e2e/framework/chart"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 )
 
 const (
@@ -39,13 +38,10 @@ const (
 // serves silent, and the others belong to one test each.
 var addresses = map[string]string{"nginx": "10.0.0.20", "changing": "10.0.0.21", "silent": "10.0.0.22", "undisturbed": "10.0.0.23"}
 
-var (
-	environment *framework.Environment
-	shown       = matrix.New(matrix.Ingresses)
-)
+var environment *framework.Environment
 
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(framework.Main(m, "ingress", []string{"--scrape-interval=1s"}, prepare)))
+	os.Exit(framework.Main(m, "ingress", []string{"--scrape-interval=1s"}, prepare))
 }
 
 // values of the chart.

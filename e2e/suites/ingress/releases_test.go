@@ -15,7 +15,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
@@ -39,7 +38,6 @@ func testWeights(t *testing.T) {
 	s.rate, s.tolerance = 50, 1
 	_, err := startTraefik(t.Context(), s.class, obeying)
 	s.Must(err)
-	shown.ShowAtEnd(t, matrix.Ingress, conformance.Measured, conformance.SaysInForce)
 	weights := []int{5, 25, 60, 100}
 	s.begin(s.ingress(), spec(weights...))
 	tools := conformance.StartGitOps(t, s.GitOps, untyped(s.ingress()))

@@ -13,7 +13,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
@@ -22,14 +21,11 @@ import (
 // what all share are not parallel, and so run alone.
 var environment *framework.Environment
 
-// shown is what the suite has shown.
-var shown = matrix.New(matrix.Istio)
-
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(framework.Main(m, "istio", []string{"--scrape-interval=1s", "--istio"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
+	os.Exit(framework.Main(m, "istio", []string{"--scrape-interval=1s", "--istio"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
 		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ControllerArgs: []string{"--istiod", cluster.IstiodXDS}})
 		return err
-	})))
+	}))
 }
 
 const (

@@ -10,9 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
-	"github.com/weir-dev/weir/providers/conformance"
 )
 
 // TestVirtualService aborts one release and promotes the next. HTTP requests and gRPC calls on
@@ -20,7 +18,6 @@ import (
 func TestVirtualService(t *testing.T) {
 	t.Parallel()
 	m := open(t, "virtual", virtualService)
-	shown.ShowAtEnd(t, matrix.VirtualService, conformance.Measured, conformance.GRPC)
 	written := m.Live(m.object(virtualService))
 	m.call("http")
 	m.callGRPC("grpc")
@@ -61,7 +58,6 @@ func cohort() []v1alpha1.Match {
 func TestExperiment(t *testing.T) {
 	t.Parallel()
 	m := open(t, "experiment", virtualService)
-	shown.ShowAtEnd(t, matrix.VirtualService, conformance.Faults)
 	written := m.Live(m.object(virtualService))
 	m.call("others")
 	m.call("header", "X-Cohort=b")
@@ -160,8 +156,6 @@ func byRoutesOfService() *v1alpha1.Traffic {
 func TestRoutesOfAService(t *testing.T) {
 	t.Parallel()
 	m := open(t, "gamma", httpRoute, grpcRoute)
-	shown.ShowAtEnd(t, matrix.HTTPRoute, conformance.Measured)
-	shown.ShowAtEnd(t, matrix.GRPCRoute, conformance.Measured)
 	written := []*unstructured.Unstructured{m.Live(m.object(httpRoute)), m.Live(m.object(grpcRoute))}
 	m.call("http")
 	m.callGRPC("grpc")

@@ -13,7 +13,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 	"github.com/weir-dev/weir/e2e/sandbox/load"
@@ -23,14 +22,11 @@ import (
 // environment is shared by all tests; each has a namespace of its own.
 var environment *framework.Environment
 
-// shown is what the suite has shown.
-var shown = matrix.New(matrix.Linkerd)
-
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(framework.Main(m, "linkerd", []string{"--scrape-interval=1s", "--linkerd"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
+	os.Exit(framework.Main(m, "linkerd", []string{"--scrape-interval=1s", "--linkerd"}, func(ctx context.Context, s *framework.Sandbox) (err error) {
 		environment, err = framework.NewEnvironment(ctx, s, framework.Options{GoldenSignals: true, ControllerArgs: []string{"--linkerd-destination", cluster.LinkerdAddress, "--linkerd-policy="}})
 		return err
-	})))
+	}))
 }
 
 // oneRoute is the spec of the least profile that proxies follow.

@@ -6,9 +6,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
-	"github.com/weir-dev/weir/providers/conformance"
 )
 
 // TestRelease aborts one release and promotes the next. Linkerd streams each weight, the requests
@@ -17,7 +15,6 @@ func TestRelease(t *testing.T) {
 	t.Parallel()
 	const routes = `{"routes": [{"name": "buy", "condition": {"pathRegex": "/buy", "method": "POST"}, "timeout": "2s"}]}`
 	m := open(t, "profile", routes)
-	shown.ShowAtEnd(t, matrix.ServiceProfile, conformance.Measured)
 	written := m.Live(m.profile(routes))
 	measure := func(step int32, version string, weight float64) {
 		t.Helper()

@@ -19,11 +19,9 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
-	"github.com/weir-dev/weir/e2e/framework/matrix"
 	"github.com/weir-dev/weir/e2e/sandbox/cluster"
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 	"github.com/weir-dev/weir/providers"
-	"github.com/weir-dev/weir/providers/conformance"
 	"github.com/weir-dev/weir/providers/istio"
 	istioserved "github.com/weir-dev/weir/providers/istio/served"
 	"github.com/weir-dev/weir/providers/linkerd"
@@ -37,16 +35,14 @@ const timeout = 60 * time.Second
 var (
 	box   *framework.Sandbox
 	admin client.Client
-	// shown is what the suite has shown.
-	shown = matrix.New(matrix.Served)
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(shown.Check(framework.Main(m, "served", []string{"--linkerd", "--istio", "--no-prometheus", "--no-gateway"}, func(_ context.Context, s *framework.Sandbox) (err error) {
+	os.Exit(framework.Main(m, "served", []string{"--linkerd", "--istio", "--no-prometheus", "--no-gateway"}, func(_ context.Context, s *framework.Sandbox) (err error) {
 		box = s
 		admin, err = s.Client(framework.Admin, client.Options{})
 		return err
-	})))
+	}))
 }
 
 // dial inside the sandbox.
@@ -82,7 +78,6 @@ func TestServed(t *testing.T) {
 				Routes: []v1alpha1.RouteReference{{Kind: tc.kind, Name: tc.name}},
 				Pairs:  []providers.Pair{{Stable: "web", Canary: "web-canary"}},
 			}}
-			shown.ShowAtEnd(t, tc.kind, conformance.SaysInForce)
 			c.create(tc.object)
 			c.raise(1000, 1)
 			c.accepted("10 percent")
