@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// testUntouched: a route that nobody split is as its user wrote it.
+// testUntouched checks the observation of a route that was never split.
 func testUntouched(t *testing.T, f *fixture) {
 	route := f.create(t, f.route("shop", shopRules()...))
 	target := f.target("shop")
@@ -22,16 +22,16 @@ func testUntouched(t *testing.T, f *fixture) {
 	o := f.observe(t, target)
 	want := providers.Observation{
 		Services: servicesOf(f.Dialect.Rules(route)), Routes: []string{f.kind + "/" + route.GetName()},
-		Accepted: o.Accepted, Message: o.Message, Unconfirmed: o.Unconfirmed, ForeignWriter: o.ForeignWriter, // of no matter here
-		Requests: o.Requests, Uncounted: o.Uncounted, Stamp: f.unsplitStamp(0),
-		Processed: true, // nobody serves it: what its parents are does not exist, or reports nothing
+		Accepted: o.Accepted, Message: o.Message, Unconfirmed: o.Unconfirmed, ForeignWriter: o.ForeignWriter, // not checked here
+		Requests: o.Requests, Uncounted: o.Uncounted, Stamp: f.unsplitToken(0),
+		Processed: true, // its parents do not exist or report nothing
 	}
 	if diff := cmp.Diff(want, o); diff != "" {
 		t.Errorf("observation (-want +got):\n%s", diff)
 	}
 }
 
-// servicesOf the backends of rules, in the order of their names.
+// servicesOf returns the sorted names of the rules' backends.
 func servicesOf(rules []Rule) []string {
 	var out []string
 	for _, r := range rules {
@@ -43,20 +43,20 @@ func servicesOf(rules []Rule) []string {
 	return slices.Compact(out)
 }
 
-// testRaiseAndRestore: every weight is reached exactly, asking twice writes
-// nothing, and at the end all is as it was.
+// testRaiseAndRestore checks that every weight is reached exactly, that repeated calls write nothing,
+// and that Restore brings back the original route.
 func testRaiseAndRestore(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
+	f.recorder.base(start)
 	target := f.target("shop")
 	for i, weight := range f.weights(10, 100, 1000, 3333, 5000, 10000, 0, 1) {
-		stamp := int64(i + 1)
-		f.witness.atMost(max(weight, f.observe(t, target).Weight), number(f.get(t, "shop")))
-		f.raise(t, target, weight, stamp)
-		f.mustCarry(t, target, weight, stamp)
+		token := int64(i + 1)
+		f.recorder.atMost(max(weight, f.observe(t, target).Weight), number(f.get(t, "shop")))
+		f.increase(t, target, weight, token)
+		f.mustCarry(t, target, weight, token)
 		reached := f.get(t, "shop")
-		f.raise(t, target, weight, stamp)
-		f.lower(t, target, weight, stamp)
+		f.increase(t, target, weight, token)
+		f.decrease(t, target, weight, token)
 		if got := f.get(t, "shop"); number(got) != number(reached) {
 			t.Errorf("asking for %d again wrote version %d", weight, number(got))
 		}
@@ -73,43 +73,43 @@ func testRaiseAndRestore(t *testing.T, f *fixture) {
 	}
 }
 
-// testLowerIsMonotone: lowering never raises, whatever the caller believed.
+// testLowerIsMonotone checks that Lower never increases the weight.
 func testLowerIsMonotone(t *testing.T, f *fixture) {
-	f.witness.base(f.create(t, f.route("shop", shopRules()...)))
+	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
 	target := f.target("shop")
-	f.raise(t, target, 2500, 1)
-	f.witness.atMost(2500, number(f.get(t, "shop")))
-	f.lower(t, target, 5000, 2)
+	f.increase(t, target, 2500, 1)
+	f.recorder.atMost(2500, number(f.get(t, "shop")))
+	f.decrease(t, target, 5000, 2)
 	f.mustCarry(t, target, 2500, 2)
-	f.lower(t, target, 100, 3)
+	f.decrease(t, target, 100, 3)
 	f.mustCarry(t, target, 100, 3)
-	f.lower(t, target, 0, 4)
+	f.decrease(t, target, 0, 4)
 	f.mustCarry(t, target, 0, 4)
-	f.witness.atMost(0, number(f.get(t, "shop")))
-	f.lower(t, target, 10000, 5)
+	f.recorder.atMost(0, number(f.get(t, "shop")))
+	f.decrease(t, target, 10000, 5)
 	f.mustCarry(t, target, 0, 5)
 }
 
-// testLowerOnlyStamps: a route that is as the user wrote it is only stamped.
-func testLowerOnlyStamps(t *testing.T, f *fixture) {
+// testLowerOnlyFences checks that Lower writes only the token to a route that is not split.
+func testLowerOnlyFences(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
-	f.witness.atMost(0, 0)
+	f.recorder.base(start)
+	f.recorder.atMost(0, 0)
 	target := f.target("shop")
-	f.lower(t, target, 500, 7)
+	f.decrease(t, target, 500, 7)
 	if diff := cmp.Diff(start.Object["spec"], f.get(t, "shop").Object["spec"]); diff != "" {
-		t.Errorf("lowering changed the user's route (-want +got):\n%s", diff)
+		t.Errorf("decreasing changed the user's route (-want +got):\n%s", diff)
 	}
-	if o := f.observe(t, target); o.Stamp != f.unsplitStamp(7) || o.Split {
-		t.Errorf("observation: %+v, want stamp 7 and no split", o)
+	if o := f.observe(t, target); o.Stamp != f.unsplitToken(7) || o.Split {
+		t.Errorf("observation: %+v, want token 7 and no split", o)
 	}
 }
 
-// testFencing: an object with a newer stamp is not written.
+// testFencing checks that an object with a newer token is not written.
 func testFencing(t *testing.T, f *fixture) {
-	f.witness.base(f.create(t, f.route("shop", shopRules()...)))
+	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
 	target := f.target("shop")
-	f.raise(t, target, 500, 9)
+	f.increase(t, target, 500, 9)
 	reached := f.get(t, "shop")
 	calls := map[string]error{
 		"Lower":   f.provider.Lower(t.Context(), target, 0, 8),
@@ -118,56 +118,56 @@ func testFencing(t *testing.T, f *fixture) {
 	}
 	for name, err := range calls {
 		if !errors.Is(err, providers.ErrFenced) {
-			t.Errorf("%s with an older stamp: error is %v, want ErrFenced", name, err)
+			t.Errorf("%s with an older token: error is %v, want ErrFenced", name, err)
 		}
 	}
 	if got := f.get(t, "shop"); number(got) != number(reached) {
 		t.Error("a fenced call wrote")
 	}
-	f.lower(t, target, 0, 9) // the same stamp may go on
+	f.decrease(t, target, 0, 9) // an equal token is accepted
 }
 
-// testDeposedLeader: several leaders of the past raise as fast as they can; when
-// the present one has lowered, none of them raises any more.
+// testDeposedLeader checks that former leaders cannot increase the weight once the current leader has
+// decreased it.
 func testDeposedLeader(t *testing.T, f *fixture) {
-	f.witness.base(f.create(t, f.route("shop", shopRules()...)))
+	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
 	target := f.target("shop")
 	if f.Capabilities.Beside {
-		f.raise(t, target, 0, 1) // Until there is an object to stamp, only Confirm stops a leader.
+		f.increase(t, target, 0, 1) // Until an object holds the token, only Confirm stops a leader.
 	}
 	var leaders sync.WaitGroup
 	for i := range int64(4) {
 		leaders.Go(func() {
 			old := f.New(f.Weir)
 			for n := range int32(10) {
-				// Conflicts and fences are what is to happen.
+				// Conflicts and ErrFenced are expected.
 				_ = old.Raise(t.Context(), target, 1000+100*n*int32(i+1), i+1, nil)
 			}
 		})
 	}
-	insist(t, "lower to 0", func(ctx context.Context) error { return f.provider.Lower(ctx, target, 0, 100) })
-	f.witness.atMost(0, number(f.get(t, "shop")))
+	retryConflicts(t, "decrease to 0", func(ctx context.Context) error { return f.provider.Lower(ctx, target, 0, 100) })
+	f.recorder.atMost(0, number(f.get(t, "shop")))
 	leaders.Wait()
 	if o := f.observe(t, target); o.Weight != 0 || o.Stamp != 100 {
-		t.Errorf("observation: %+v, want weight 0 and stamp 100", o)
+		t.Errorf("observation: %+v, want weight 0 and token 100", o)
 	}
 }
 
-// testOvertakenWrite: what happens between a call's read and its write is not
-// overwritten, be it a newer leader's lowering or a user's edit.
+// testOvertakenWrite checks that a call does not overwrite a change that a newer leader or a user makes
+// between its read and its write.
 func testOvertakenWrite(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
+	f.recorder.base(start)
 	target := f.target("shop")
-	f.raise(t, target, 500, 1)
-	deposed := f.New(overtaken(f.Weir, func() { f.lower(t, target, 0, 3) }))
+	f.increase(t, target, 500, 1)
+	deposed := f.New(overtaken(f.Weir, func() { f.decrease(t, target, 0, 3) }))
 	if err := deposed.Raise(t.Context(), target, 5000, 2, nil); !errors.Is(err, providers.ErrFenced) {
-		t.Errorf("a raise that a newer leader's lowering overtook: error is %v, want ErrFenced", err)
+		t.Errorf("an increase that a newer leader's decrease overtook: error is %v, want ErrFenced", err)
 	}
 	f.mustCarry(t, target, 0, 3)
 	want := start.DeepCopy()
 	f.Dialect.Annotate(want, "web", 1)
-	f.witness.base(want)
+	f.recorder.base(want)
 	edited := f.New(overtaken(f.Weir, func() {
 		live := f.get(t, "shop")
 		f.Dialect.Annotate(live, "web", 1)
@@ -181,21 +181,19 @@ func testOvertakenWrite(t *testing.T, f *fixture) {
 	mustBe(t, want, f.get(t, "shop"))
 }
 
-// testConfirm: what does not only lower is confirmed between its read and its
-// write, and writes nothing when that is refused. A process that was stopped
-// before it read a route, even one that was restored and has no stamp, is found
-// out by this alone.
+// testConfirm checks that Raise and Restore call Confirm between reading and writing, and write nothing
+// if it fails. Nothing else stops a stale process on a restored route, which has no token.
 func testConfirm(t *testing.T, f *fixture) {
-	f.witness.base(f.create(t, f.route("shop", shopRules()...)))
+	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
 	target := f.target("shop")
 	refused := errors.New("others have decided since")
 	before := f.get(t, "shop")
 	refuse := func(context.Context) error { return refused }
 	calls := map[string]error{"Raise": f.provider.Raise(t.Context(), target, 2500, 1, refuse)}
 	if got := f.get(t, "shop"); number(got) != number(before) {
-		t.Error("a raise without a confirmation wrote")
+		t.Error("an increase without a confirmation wrote")
 	}
-	f.raise(t, target, 500, 2)
+	f.increase(t, target, 500, 2)
 	before = f.get(t, "shop")
 	calls["Restore"] = f.provider.Restore(t.Context(), target, 2, refuse)
 	if got := f.get(t, "shop"); number(got) != number(before) {
@@ -207,23 +205,21 @@ func testConfirm(t *testing.T, f *fixture) {
 		}
 	}
 
-	// A decision that is made while the confirmation is given is newer than the
-	// read, so the write loses.
-	f.lower(t, target, 0, 2)
+	// A decision made during Confirm is newer than the read, so the write loses.
+	f.decrease(t, target, 0, 2)
 	err := f.provider.Raise(t.Context(), target, 5000, 3, func(context.Context) error {
 		if f.observe(t, target).Stamp < 9 {
-			f.lower(t, target, 0, 9)
+			f.decrease(t, target, 0, 9)
 		}
 		return nil
 	})
 	if !errors.Is(err, providers.ErrFenced) {
-		t.Errorf("Raise with a lowering between its read and its write: error is %v, want ErrFenced", err)
+		t.Errorf("Raise with a decrease between its read and its write: error is %v, want ErrFenced", err)
 	}
 	f.mustCarry(t, target, 0, 9)
 }
 
-// testCrashAnywhere: a call that ends after any of its writes is finished by the
-// same call of the next process.
+// testCrashAnywhere checks that repeating a call completes it after a crash at any write.
 func testCrashAnywhere(t *testing.T, f *fixture) {
 	calls := []struct {
 		name string
@@ -240,9 +236,9 @@ func testCrashAnywhere(t *testing.T, f *fixture) {
 		}},
 	}
 	first, second := f.create(t, f.route("first", shopRules()...)), f.create(t, f.route("second", shopRules()...))
-	f.witness.base(first)
-	f.witness.base(second)
-	f.witness.oneRule()
+	f.recorder.base(first)
+	f.recorder.base(second)
+	f.recorder.oneRule()
 	target := f.target("first", "second")
 	for _, c := range calls {
 		for n := 1; ; n++ {
@@ -272,20 +268,19 @@ func testCrashAnywhere(t *testing.T, f *fixture) {
 	mustBe(t, second, f.get(t, "second"))
 }
 
-// testOneRuleAtATime: no write changes two rules, and none changes a rule that
-// is not ours.
+// testOneRuleAtATime checks that no write changes two rules, or another workload's rule.
 func testOneRuleAtATime(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
-	f.witness.oneRule()
+	f.recorder.base(start)
+	f.recorder.oneRule()
 	target := f.target("shop")
-	f.raise(t, target, 500, 1)
-	f.raise(t, target, 2500, 2)
-	f.lower(t, target, 100, 3)
+	f.increase(t, target, 500, 1)
+	f.increase(t, target, 2500, 2)
+	f.decrease(t, target, 100, 3)
 	f.restore(t, target, 4)
-	f.witness.caughtUp(t, f.get(t, "shop"))
+	f.recorder.caughtUp(t, f.get(t, "shop"))
 	theirs := f.Dialect.Rules(start)[1]
-	for _, v := range f.witness.versions() {
+	for _, v := range f.recorder.versions() {
 		if diff := cmp.Diff(theirs, v.rules[1]); diff != "" {
 			t.Errorf("version %d: somebody else's rule (-want +got):\n%s", v.number, diff)
 		}
@@ -293,61 +288,59 @@ func testOneRuleAtATime(t *testing.T, f *fixture) {
 	mustBe(t, start, f.get(t, "shop"))
 }
 
-// testUserEdits: what the user changes during the split is theirs, in a rule
-// that is split and in one that is not.
+// testUserEdits checks that edits made during a release are kept, in split and unsplit rules.
 func testUserEdits(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
+	f.recorder.base(start)
 	target := f.target("shop")
-	f.raise(t, target, 500, 1)
+	f.increase(t, target, 500, 1)
 	want := start.DeepCopy()
 	for i, rule := range []string{"pay", "web"} {
 		live := f.get(t, "shop")
 		f.Dialect.Annotate(live, rule, i+1)
 		f.Dialect.Annotate(want, rule, i+1)
-		f.witness.base(want)
+		f.recorder.base(want)
 		if err := f.User.Update(t.Context(), live); err != nil {
 			t.Fatalf("cannot edit rule %s: %v", rule, err)
 		}
 		f.mustCarry(t, target, 500, 1)
 	}
-	f.raise(t, target, 2500, 2)
+	f.increase(t, target, 2500, 2)
 	f.mustCarry(t, target, 2500, 2)
 	f.restore(t, target, 3)
 	mustBe(t, want, f.get(t, "shop"))
 }
 
-// testLowersBeforeRaising: of two routes that differ, the higher one is lowered
-// before the other is raised.
-func testLowersBeforeRaising(t *testing.T, f *fixture) {
+// testDecreasesFirst checks that Raise decreases one route's weight before it increases another's.
+func testDecreasesFirst(t *testing.T, f *fixture) {
 	for _, name := range []string{"first", "second"} {
-		f.witness.base(f.create(t, f.route(name, shopRules()[:1]...)))
+		f.recorder.base(f.create(t, f.route(name, shopRules()[:1]...)))
 	}
-	f.raise(t, f.target("second"), 5000, 1)
+	f.increase(t, f.target("second"), 5000, 1)
 	from := number(f.get(t, "second"))
-	f.raise(t, f.target("first", "second"), 2500, 2)
-	f.witness.caughtUp(t, f.get(t, "first"))
-	f.witness.caughtUp(t, f.get(t, "second"))
+	f.increase(t, f.target("first", "second"), 2500, 2)
+	f.recorder.caughtUp(t, f.get(t, "first"))
+	f.recorder.caughtUp(t, f.get(t, "second"))
 	var names []string
-	for _, v := range f.witness.versions() {
+	for _, v := range f.recorder.versions() {
 		if v.number > from {
 			names = append(names, v.name)
 		}
 	}
 	want := []string{f.route("second").GetName(), f.route("first").GetName()}
 	names = slices.Compact(names) // Each write is followed by one that returns the rules to their managers.
-	if !slices.EqualFunc(names, want, isOf) {
+	if !slices.EqualFunc(names, want, belongsTo) {
 		t.Errorf("objects written, in their order: got %v, want %v", names, want)
 	}
 }
 
-// testTwoOwners: two Rollouts split rules of one route without meeting.
+// testTwoOwners checks that two Rollouts can split different rules of one route independently.
 func testTwoOwners(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
+	f.recorder.base(start)
 	web, pay := f.target("shop"), f.targetOf("pay", "shop")
-	f.raise(t, web, 500, 40)
-	f.raise(t, pay, 2500, 3) // stamps are each owner's own
+	f.increase(t, web, 500, 40)
+	f.increase(t, pay, 2500, 3) // each owner has its own token
 	f.mustCarry(t, web, 500, 40)
 	f.mustCarry(t, pay, 2500, 3)
 	if o := f.observe(t, web); slices.Contains(o.Services, "pay-canary") {
@@ -355,25 +348,24 @@ func testTwoOwners(t *testing.T, f *fixture) {
 	}
 	f.restore(t, web, 41)
 	f.mustCarry(t, pay, 2500, 3)
-	f.lower(t, pay, 0, 4)
-	f.raise(t, web, 100, 42)
+	f.decrease(t, pay, 0, 4)
+	f.increase(t, web, 100, 42)
 	f.restore(t, pay, 5)
 	f.mustCarry(t, web, 100, 42)
 	f.restore(t, web, 43)
 	mustBe(t, start, f.get(t, "shop"))
 }
 
-// testTwoOwnersOfOneRule: a rule that another Rollout splits is refused.
+// testTwoOwnersOfOneRule checks that a rule split by another Rollout is refused.
 func testTwoOwnersOfOneRule(t *testing.T, f *fixture) {
-	f.witness.base(f.create(t, f.route("shop", shopRules()...)))
-	f.raise(t, f.target("shop"), 500, 1)
+	f.recorder.base(f.create(t, f.route("shop", shopRules()...)))
+	f.increase(t, f.target("shop"), 500, 1)
 	other := f.target("shop")
 	other.Owner = "other"
 	f.wantRefused(t, other)
 }
 
-// testMixedRules: weights that the user gave several backends keep their ratio,
-// at any share, and come back.
+// testMixedRules checks that the user's backend weights keep their ratio and are restored.
 func testMixedRules(t *testing.T, f *fixture) {
 	rules := []Rule{
 		{Name: "mixed", Backends: []Backend{{"legacy", 3, ""}, {"web", 90, ""}, {"other", 7, ""}}},
@@ -384,15 +376,15 @@ func testMixedRules(t *testing.T, f *fixture) {
 	if f.Capabilities.OneRule {
 		routes = map[string][]Rule{"mixed": rules[:1], "equal": rules[1:2], "hundred": rules[2:]}
 	}
-	f.witness.oneRule()
+	f.recorder.oneRule()
 	starts := map[string]*unstructured.Unstructured{}
 	for name, rules := range routes {
 		starts[name] = f.create(t, f.route(name, rules...))
-		f.witness.base(starts[name])
+		f.recorder.base(starts[name])
 	}
 	target := f.target(slices.Sorted(maps.Keys(routes))...)
 	for i, weight := range []int32{10, 777, 5000, 10000} {
-		f.raise(t, target, weight, int64(i+1))
+		f.increase(t, target, weight, int64(i+1))
 		f.mustCarry(t, target, weight, int64(i+1))
 	}
 	f.restore(t, target, 9)
@@ -401,10 +393,9 @@ func testMixedRules(t *testing.T, f *fixture) {
 	}
 }
 
-// testAcceptance: what the data plane has not taken in its present state is not
-// accepted.
+// testAcceptance checks that Accepted is true only if the status covers the current generation.
 func testAcceptance(t *testing.T, f *fixture) {
-	f.witness.base(f.create(t, f.route("shop", shopRules()[:1]...)))
+	f.recorder.base(f.create(t, f.route("shop", shopRules()[:1]...)))
 	target := f.target("shop")
 	accepted := func(want bool, when string) {
 		t.Helper()
@@ -420,10 +411,10 @@ func testAcceptance(t *testing.T, f *fixture) {
 	}
 	accept()
 	accepted(true, "when the status says so")
-	f.raise(t, target, 500, 1)
-	accepted(false, "after a raise")
+	f.increase(t, target, 500, 1)
+	accepted(false, "after an increase")
 	accept()
-	accepted(true, "when the status says so of the raised weight")
-	f.lower(t, target, 500, 2)
-	accepted(true, "after a mere stamp")
+	accepted(true, "when the status says so of the increased weight")
+	f.decrease(t, target, 500, 2)
+	accepted(true, "after a mere token")
 }

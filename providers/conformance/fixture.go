@@ -19,15 +19,13 @@ import (
 )
 
 const (
-	// patience bounds every wait for the API server or for another writer.
-	patience = 30 * time.Second
-	// poll is how often a wait looks.
-	poll = 20 * time.Millisecond
+	// timeout bounds every wait for the API server or for another writer.
+	timeout      = 30 * time.Second
+	pollInterval = 20 * time.Millisecond
 )
 
-// shopRules are the rules of the route that most tests use: one that is only
-// the workload's, one of somebody else, and another of the workload's. A kind whose
-// objects are one rule has the first.
+// shopRules returns the rules that most tests use: two for the workload, and one for another workload
+// between them. A kind with one rule per object uses only the first.
 func shopRules() []Rule {
 	return []Rule{
 		{Name: "web", Backends: []Backend{{Service: "web", Weight: 1}}},
@@ -36,24 +34,23 @@ func shopRules() []Rule {
 	}
 }
 
-// fixture is one namespace with routes, and a witness who sees every version of
-// them.
+// fixture is a namespace with routes and a recorder of all their versions.
 type fixture struct {
 	Harness
 	kind      string
 	namespace string
 	provider  providers.Router
-	witness   *witness
+	recorder  *recorder
 }
 
 func newFixture(t *testing.T, h Harness, kind string) *fixture {
 	t.Helper()
 	f := &fixture{Harness: h, kind: kind, namespace: h.Namespace(t), provider: h.New(h.Weir)}
-	f.witness = newWitness(t, f)
+	f.recorder = newRecorder(t, f)
 	return f
 }
 
-// route is the manifest of a route of the fixture's kind.
+// route returns the manifest of a route of the fixture's kind.
 func (f *fixture) route(name string, rules ...Rule) *unstructured.Unstructured {
 	if f.Capabilities.OneRule && len(rules) > 1 {
 		rules = rules[:1]
@@ -61,7 +58,7 @@ func (f *fixture) route(name string, rules ...Rule) *unstructured.Unstructured {
 	return f.Dialect.Manifest(Route{Kind: f.kind, Namespace: f.namespace, Name: name, Rules: rules})
 }
 
-// create the object as the user, and give it back as the API server stored it.
+// create creates the object as the user and returns the stored version.
 func (f *fixture) create(t *testing.T, manifest *unstructured.Unstructured) *unstructured.Unstructured {
 	t.Helper()
 	stored := manifest.DeepCopy()
@@ -71,11 +68,11 @@ func (f *fixture) create(t *testing.T, manifest *unstructured.Unstructured) *uns
 	if f.Capabilities.Reported {
 		f.accept(t, stored)
 	}
-	f.witness.caughtUp(t, stored) // A short test would be over before its watch had begun.
+	f.recorder.caughtUp(t, stored) // A short test would be over before its watch had begun.
 	return stored
 }
 
-// accept the object as it is, in its status.
+// accept marks the object's current generation as accepted.
 func (f *fixture) accept(t *testing.T, object *unstructured.Unstructured) {
 	t.Helper()
 	f.Dialect.Accept(object)
@@ -84,7 +81,7 @@ func (f *fixture) accept(t *testing.T, object *unstructured.Unstructured) {
 	}
 }
 
-// get the object live.
+// get reads a route from the API server.
 func (f *fixture) get(t *testing.T, name string) *unstructured.Unstructured {
 	t.Helper()
 	u := f.route(name)
@@ -92,15 +89,15 @@ func (f *fixture) get(t *testing.T, name string) *unstructured.Unstructured {
 		t.Fatalf("cannot read %s: %v", name, err)
 	}
 	if f.Capabilities.Beside {
-		f.noteBeside(t, u)
+		f.noteCompanions(t, u)
 	}
 	return u
 }
 
-// target of the workload web on the routes.
+// target returns the target of the workload "web".
 func (f *fixture) target(routes ...string) providers.Target { return f.targetOf("web", routes...) }
 
-// targetOf a workload of this name, with one Service of the same name.
+// targetOf returns the target of a workload that has one Service of the same name.
 func (f *fixture) targetOf(workload string, routes ...string) providers.Target {
 	t := providers.Target{
 		Namespace: f.namespace, Owner: workload,
@@ -112,30 +109,27 @@ func (f *fixture) targetOf(workload string, routes ...string) providers.Target {
 	return t
 }
 
-// raise, lower and restore that must succeed.
-
-func (f *fixture) raise(t *testing.T, target providers.Target, weight int32, stamp int64) {
+func (f *fixture) increase(t *testing.T, target providers.Target, weight int32, token int64) {
 	t.Helper()
-	if err := f.provider.Raise(t.Context(), target, weight, stamp, nil); err != nil {
-		t.Fatalf("cannot raise to %d: %v", weight, err)
+	if err := f.provider.Raise(t.Context(), target, weight, token, nil); err != nil {
+		t.Fatalf("cannot increase to %d: %v", weight, err)
 	}
 }
 
-func (f *fixture) lower(t *testing.T, target providers.Target, weight int32, stamp int64) {
+func (f *fixture) decrease(t *testing.T, target providers.Target, weight int32, token int64) {
 	t.Helper()
-	if err := f.provider.Lower(t.Context(), target, weight, stamp); err != nil {
-		t.Fatalf("cannot lower to %d: %v", weight, err)
+	if err := f.provider.Lower(t.Context(), target, weight, token); err != nil {
+		t.Fatalf("cannot decrease to %d: %v", weight, err)
 	}
 }
 
-func (f *fixture) restore(t *testing.T, target providers.Target, stamp int64) {
+func (f *fixture) restore(t *testing.T, target providers.Target, token int64) {
 	t.Helper()
-	if err := f.provider.Restore(t.Context(), target, stamp, nil); err != nil {
+	if err := f.provider.Restore(t.Context(), target, token, nil); err != nil {
 		t.Fatalf("cannot restore: %v", err)
 	}
 }
 
-// observe the target live.
 func (f *fixture) observe(t *testing.T, target providers.Target) providers.Observation {
 	t.Helper()
 	o, err := f.provider.Observe(t.Context(), target, true)
@@ -145,18 +139,18 @@ func (f *fixture) observe(t *testing.T, target providers.Target) providers.Obser
 	return o
 }
 
-// mustCarry checks that the target's rules carry exactly this.
-func (f *fixture) mustCarry(t *testing.T, target providers.Target, weight int32, stamp int64) {
+// mustCarry checks that all of the target's rules have the given weight and token.
+func (f *fixture) mustCarry(t *testing.T, target providers.Target, weight int32, token int64) {
 	t.Helper()
 	o := f.observe(t, target)
 	got := []any{o.Split, o.LowestWeight, o.Weight, o.Stamp, o.HighestStamp}
-	want := []any{true, weight, weight, stamp, stamp}
+	want := []any{true, weight, weight, token, token}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Fatalf("split, lowest and highest weight, lowest and highest stamp (-want +got):\n%s", diff)
+		t.Fatalf("split, lowest and highest weight, lowest and highest token (-want +got):\n%s", diff)
 	}
 }
 
-// mustBe checks that the object is what it was, with everything that users write.
+// mustBe checks that two objects agree in all fields that users write.
 func mustBe(t *testing.T, want, got *unstructured.Unstructured) {
 	t.Helper()
 	if diff := cmp.Diff(written(want), written(got)); diff != "" {
@@ -164,35 +158,35 @@ func mustBe(t *testing.T, want, got *unstructured.Unstructured) {
 	}
 }
 
-// written is what users write of an object.
+// written returns the fields of u that users write.
 func written(u *unstructured.Unstructured) map[string]any {
 	annotations := u.GetAnnotations()
 	delete(annotations, lastApplied)
-	return map[string]any{"spec": u.Object["spec"], "labels": u.GetLabels(), "annotations": orEmpty(annotations), besideField: u.Object[besideField]}
+	return map[string]any{"spec": u.Object["spec"], "labels": u.GetLabels(), "annotations": nilIfEmpty(annotations), companionField: u.Object[companionField]}
 }
 
-// orEmpty makes nothing and an empty map the same.
-func orEmpty(m map[string]string) map[string]string {
+// nilIfEmpty lets empty and nil maps compare equal.
+func nilIfEmpty(m map[string]string) map[string]string {
 	if len(m) == 0 {
 		return nil
 	}
 	return m
 }
 
-// eventually waits until the question is answered without an error.
+// eventually polls until ask returns nil, and fails the test on timeout.
 func eventually(t *testing.T, what string, ask func(context.Context) error) {
 	t.Helper()
 	var last error
-	err := wait.PollUntilContextTimeout(t.Context(), poll, patience, true, func(ctx context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(t.Context(), pollInterval, timeout, true, func(ctx context.Context) (bool, error) {
 		last = ask(ctx)
 		return last == nil, nil
 	})
 	if err != nil {
-		t.Fatalf("%s: not within %s: %v", what, patience, last)
+		t.Fatalf("%s: not within %s: %v", what, timeout, last)
 	}
 }
 
-// overtaken makes a client whose first write is preceded by somebody else's.
+// overtaken returns a client that calls by before its first write.
 func overtaken(c client.WithWatch, by func()) client.Client {
 	var once sync.Once
 	return aroundWrites(c, func(write func() error) error {
@@ -201,11 +195,10 @@ func overtaken(c client.WithWatch, by func()) client.Client {
 	})
 }
 
-// errCrash is what a provider meets whose process ends.
+// errCrash simulates the end of the provider's process.
 var errCrash = errors.New("the process ended")
 
-// crashing makes a client that ends with its first write: that write is done, and
-// nothing after it. Its writes are counted.
+// crashing returns a client that fails with errCrash once it has completed a write, and its write count.
 func crashing(c client.WithWatch) (client.Client, *int) {
 	var lock sync.Mutex
 	writes := 0
@@ -224,7 +217,7 @@ func crashing(c client.WithWatch) (client.Client, *int) {
 	return aroundWrites(c, count), &writes
 }
 
-// aroundWrites makes a client that hands each of its writes to a function.
+// aroundWrites returns a client that passes each write to around.
 func aroundWrites(c client.WithWatch, around func(write func() error) error) client.Client {
 	return interceptor.NewClient(c, interceptor.Funcs{
 		Create: func(ctx context.Context, inner client.WithWatch, o client.Object, opts ...client.CreateOption) error {

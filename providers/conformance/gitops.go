@@ -14,9 +14,8 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// insist repeats a call that loses races until it is done, as the controller
-// does in its next pass.
-func insist(t *testing.T, what string, call func(context.Context) error) {
+// retryConflicts repeats call after a conflict, as the controller's next reconcile would.
+func retryConflicts(t *testing.T, what string, call func(context.Context) error) {
 	t.Helper()
 	eventually(t, what, func(ctx context.Context) error {
 		err := call(ctx)
@@ -27,18 +26,18 @@ func insist(t *testing.T, what string, call func(context.Context) error) {
 	})
 }
 
-// carries waits until a version of the route had exactly this weight, and, with
-// the policy, checks that it stays.
+// carries checks that the weight survives a write by every tool. Without the split policy, it only waits
+// until some version of the route has had the weight.
 func (f *fixture) carries(t *testing.T, g *GitOps, target providers.Target, weight int32) {
 	t.Helper()
 	if !f.Capabilities.SplitPolicy {
 		eventually(t, fmt.Sprintf("a version with %d", weight), func(context.Context) error {
-			for _, v := range f.witness.versions() {
-				if len(v.rules) > 0 && f.witness.share(v.rules[0]) == weight {
+			for _, v := range f.recorder.versions() {
+				if len(v.rules) > 0 && f.recorder.share(v.rules[0]) == weight {
 					return nil
 				}
 			}
-			return fmt.Errorf("none among %d", len(f.witness.versions()))
+			return fmt.Errorf("none among %d", len(f.recorder.versions()))
 		})
 		return
 	}
@@ -49,39 +48,38 @@ func (f *fixture) carries(t *testing.T, g *GitOps, target providers.Target, weig
 	}
 }
 
-// testUnderGitOps: a whole release while three tools put the manifest back. The
-// witness checks that no version of the route is less than whole or exposes more
-// than was asked for.
+// testUnderGitOps runs a release while three tools keep reapplying the manifest. The recorder checks
+// that every version of the route is intact and within the requested weight.
 func testUnderGitOps(t *testing.T, f *fixture) {
 	manifest := f.route("shop", shopRules()...)
-	f.witness.base(f.create(t, manifest))
-	f.witness.atMost(0, 0)
+	f.recorder.base(f.create(t, manifest))
+	f.recorder.atMost(0, 0)
 	g := StartGitOps(t, f.User, manifest)
 	target := f.target("shop")
 	g.Round(t)
-	stamp := int64(0)
+	token := int64(0)
 	for _, weight := range f.weights(10, 500, 5000, 100, 0, 10000) {
-		stamp++
-		// In this order: a tool may undo the split between the two reads.
+		token++
+		// The order matters, because a tool may undo the split between the two reads.
 		if before := f.observe(t, target).Weight; before < weight {
-			f.witness.atMost(weight, number(f.get(t, "shop")))
+			f.recorder.atMost(weight, number(f.get(t, "shop")))
 		}
-		insist(t, fmt.Sprintf("raise to %d", weight), func(ctx context.Context) error {
-			return f.provider.Raise(ctx, target, weight, stamp, nil)
+		retryConflicts(t, fmt.Sprintf("increase to %d", weight), func(ctx context.Context) error {
+			return f.provider.Raise(ctx, target, weight, token, nil)
 		})
-		f.witness.atMost(weight, number(f.get(t, "shop")))
+		f.recorder.atMost(weight, number(f.get(t, "shop")))
 		f.carries(t, g, target, weight)
 	}
-	insist(t, "lower to 0", func(ctx context.Context) error { return f.provider.Lower(ctx, target, 0, stamp+1) })
-	f.witness.atMost(0, number(f.get(t, "shop")))
+	retryConflicts(t, "decrease to 0", func(ctx context.Context) error { return f.provider.Lower(ctx, target, 0, token+1) })
+	f.recorder.atMost(0, number(f.get(t, "shop")))
 	g.Round(t)
-	f.givesBack(t, g, target, stamp+2)
+	f.checkRestore(t, g, target, token+2)
 }
 
-// givesBack restores, and checks that the route is what the tools write.
-func (f *fixture) givesBack(t *testing.T, g *GitOps, target providers.Target, stamp int64) {
+// checkRestore restores the route and checks that it equals the tools' manifest.
+func (f *fixture) checkRestore(t *testing.T, g *GitOps, target providers.Target, token int64) {
 	t.Helper()
-	insist(t, "restore", func(ctx context.Context) error { return f.provider.Restore(ctx, target, stamp, nil) })
+	retryConflicts(t, "restore", func(ctx context.Context) error { return f.provider.Restore(ctx, target, token, nil) })
 	g.Round(t)
 	g.lock.Lock()
 	manifest := g.manifest.DeepCopy()
@@ -93,18 +91,18 @@ func (f *fixture) givesBack(t *testing.T, g *GitOps, target providers.Target, st
 	mustBe(t, want, f.get(t, manifest.GetName()))
 }
 
-// testChangesUnderGitOps: what is committed to Git during the split reaches the
-// route, in our rules and in others, and the split stays.
+// testChangesUnderGitOps checks that commits during a release reach both split and unsplit rules, and
+// that the split survives.
 func testChangesUnderGitOps(t *testing.T, f *fixture) {
 	manifest := f.route("shop", shopRules()...)
-	f.witness.base(f.create(t, manifest))
+	f.recorder.base(f.create(t, manifest))
 	g := StartGitOps(t, f.User, manifest)
 	target := f.target("shop")
-	insist(t, "raise", func(ctx context.Context) error { return f.provider.Raise(ctx, target, 500, 1, nil) })
+	retryConflicts(t, "increase", func(ctx context.Context) error { return f.provider.Raise(ctx, target, 500, 1, nil) })
 	for i, rule := range []string{"pay", "web"} {
 		next := manifest.DeepCopy()
 		f.Dialect.Annotate(next, rule, i+1)
-		f.witness.base(f.stored(t, next))
+		f.recorder.base(f.stored(t, next))
 		manifest = g.commit(func(u *unstructured.Unstructured) { f.Dialect.Annotate(u, rule, i+1) })
 		g.Round(t)
 		want := f.Dialect.Rules(f.stored(t, manifest))
@@ -117,11 +115,11 @@ func testChangesUnderGitOps(t *testing.T, f *fixture) {
 			f.carries(t, g, target, 500)
 		}
 	}
-	insist(t, "lower to 0", func(ctx context.Context) error { return f.provider.Lower(ctx, target, 0, 2) })
-	f.givesBack(t, g, target, 3)
+	retryConflicts(t, "decrease to 0", func(ctx context.Context) error { return f.provider.Lower(ctx, target, 0, 2) })
+	f.checkRestore(t, g, target, 3)
 }
 
-// stored is the manifest as the API server would store it.
+// stored returns the manifest as the API server would store it.
 func (f *fixture) stored(t *testing.T, manifest *unstructured.Unstructured) *unstructured.Unstructured {
 	t.Helper()
 	u := manifest.DeepCopy()
@@ -134,14 +132,13 @@ func (f *fixture) stored(t *testing.T, manifest *unstructured.Unstructured) *uns
 	return u
 }
 
-// testTakesBackUnderGitOps: restoring from the middle of a split, with the tools
-// at work between every two writes, still ends.
-func testTakesBackUnderGitOps(t *testing.T, f *fixture) {
+// testRestoreUnderGitOps checks that Restore finishes even if the tools write after each of its writes.
+func testRestoreUnderGitOps(t *testing.T, f *fixture) {
 	manifest := f.route("shop", shopRules()...)
-	f.witness.base(f.create(t, manifest))
+	f.recorder.base(f.create(t, manifest))
 	g := StartGitOps(t, f.User, manifest)
 	target := f.target("shop")
-	insist(t, "raise", func(ctx context.Context) error { return f.provider.Raise(ctx, target, 2500, 1, nil) })
+	retryConflicts(t, "increase", func(ctx context.Context) error { return f.provider.Raise(ctx, target, 2500, 1, nil) })
 	for n := 0; ; n++ {
 		weir, _ := crashing(f.Weir)
 		err := f.New(weir).Restore(t.Context(), target, 2, nil)
@@ -153,11 +150,10 @@ func testTakesBackUnderGitOps(t *testing.T, f *fixture) {
 		}
 		g.Round(t)
 	}
-	f.givesBack(t, g, target, 3)
+	f.checkRestore(t, g, target, 3)
 }
 
-// testNoDrift: with the policy, a tool that compares what it would write with
-// what is there finds no difference, whatever rules and weights the user has.
+// testNoDrift checks that, with the split policy, a dry run shows no difference for any rules and weights.
 func testNoDrift(t *testing.T, f *fixture) {
 	seed := rand.Uint64()                    //nolint:gosec // Nothing secret.
 	random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // It must repeat by its seed.
@@ -170,13 +166,13 @@ func testNoDrift(t *testing.T, f *fixture) {
 		manifest := f.route(fmt.Sprintf("shop-%d", n), rules...)
 		f.create(t, manifest)
 		target := f.target(manifest.GetName())
-		f.raise(t, target, 100, 1) // so that there is a split at 0, too
-		f.raise(t, target, weight, 1)
+		f.increase(t, target, 100, 1) // so that there is a split at 0, too
+		f.increase(t, target, weight, 1)
 		f.noDrift(t, manifest, fmt.Sprintf("seed %d, route %d at %d", seed, n, weight))
 	}
 }
 
-// randomRules with weights of the user's, one at least with the workload.
+// randomRules returns rules with random weights. At least one leads to the workload.
 func randomRules(random *rand.Rand) []Rule {
 	rules := make([]Rule, 1+random.IntN(5))
 	for i := range rules {
@@ -191,7 +187,7 @@ func randomRules(random *rand.Rand) []Rule {
 	return rules
 }
 
-// noDrift checks what tools would make of the object.
+// noDrift checks that dry runs of apply, replace and edit leave the spec unchanged.
 func (f *fixture) noDrift(t *testing.T, manifest *unstructured.Unstructured, what string) {
 	t.Helper()
 	live := f.get(t, manifest.GetName())
@@ -215,18 +211,18 @@ func (f *fixture) noDrift(t *testing.T, manifest *unstructured.Unstructured, wha
 			t.Errorf("%s: %s would change (-live +written):\n%s", what, name, diff)
 		}
 	}
-	delete(live.Object, besideField)
+	delete(live.Object, companionField)
 	if diff := cmp.Diff(written(live), written(replaced)); diff != "" {
 		t.Errorf("%s: replace would change (-live +written):\n%s", what, diff)
 	}
 }
 
-// testNamesForeignWriter: without the policy, whoever undoes the split is named, by a manifest or by hand.
+// testNamesForeignWriter checks that, without the split policy, Observe names the writer that undid the split.
 func testNamesForeignWriter(t *testing.T, f *fixture) {
 	manifest := f.route("shop", shopRules()...)
 	f.create(t, manifest)
 	target := f.target("shop")
-	f.raise(t, target, 500, 1)
+	f.increase(t, target, 500, 1)
 	if o := f.observe(t, target); o.ForeignWriter != "" {
 		t.Errorf("foreign writer is %q before anyone wrote", o.ForeignWriter)
 	}
@@ -250,7 +246,7 @@ func testNamesForeignWriter(t *testing.T, f *fixture) {
 		if o.ForeignWriter != name || o.Weight != 0 || o.LowestWeight != 0 || o.Stamp != 1 {
 			t.Errorf("after %s undid the split: %+v", writer, o)
 		}
-		f.raise(t, target, 500, 1)
+		f.increase(t, target, 500, 1)
 		f.mustCarry(t, target, 500, 1)
 		if o := f.observe(t, target); o.ForeignWriter != "" {
 			t.Errorf("foreign writer is %q when the split is back", o.ForeignWriter)

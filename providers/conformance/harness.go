@@ -1,15 +1,13 @@
 // Package conformance is the suite that every traffic provider must pass on a
 // real API server.
 //
-// It checks the contract of package providers: that calls are idempotent and may
-// be cut off anywhere; that lowering is monotone on what is there; that stamps
-// fence; that every version of every object keeps each rule whole and everything
-// that is not Weir's; that all routes are lowered before any is raised; and that
-// every rule comes back as the user wrote it, whatever they did meanwhile. In the
-// last part GitOps tools work against the provider all the time.
+// It checks the contract of package providers. Calls are idempotent and survive a crash at any point.
+// Lower never increases a weight, stale tokens are rejected, and decreases precede increases. No write
+// damages a rule or a field of the user's, and Restore keeps the user's edits. Some tests run while
+// GitOps tools keep reapplying the routes.
 //
-// A provider brings a Harness. What it cannot do it says in its Capabilities, so
-// that nothing is skipped in silence. A provider without weights brings a Switch.
+// A provider supplies a [Harness] and declares its [Capabilities]. The suite fails if a declared
+// capability does not work. A provider without weights supplies a [Switch].
 package conformance
 
 import (
@@ -21,54 +19,48 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// Capabilities of a provider and of the cluster that it is tried on.
+// Capabilities declares what a provider and the test cluster support.
 type Capabilities struct {
 	// Kinds of route that the provider writes.
 	Kinds []string
-	// OneRule: an object is one rule rather than a list of them. Of the rules of a
-	// Route, Manifest is given the first.
+	// OneRule is true if an object is a single rule. Manifest then gets only a Route's first rule.
 	OneRule bool
-	// Unwritten: a route that says nothing of backends has one. Whoever applies it
-	// leaves the split alone, and whoever takes the split out of it leaves no name.
+	// Unwritten is true if the manifest omits the field that holds the split. Applying it then leaves
+	// the split alone, and removing the split records no field manager.
 	Unwritten bool
-	// Beside: the split of all rules and the stamp are in one object of the provider's own,
-	// whose name ends with that of the route. No writer of the route can undo the split, so
-	// set SplitPolicy and Unwritten too.
+	// Beside is true if the split and the token are in a separate object, whose name ends with the
+	// route's. Writing the route cannot undo such a split, so set SplitPolicy and Unwritten too.
 	Beside bool
-	// WholePercent: there are no finer weights.
+	// WholePercent is true if weights must be whole percentages.
 	WholePercent bool
-	// OneHeader: a step can match a single header and nothing else.
+	// OneHeader is true if a step can match only a single header.
 	OneHeader bool
-	// RuleNames: single rules of a route can be named.
+	// RuleNames is true if rules can be selected by name.
 	RuleNames bool
-	// SharedRoutes: several Rollouts can split rules of one route.
+	// SharedRoutes is true if several Rollouts can split rules of one route.
 	SharedRoutes bool
-	// MixedRules: a rule can have backends that are not the workload's, and
-	// weights that the user gave.
+	// MixedRules is true if a rule can have other workloads' backends, with weights set by the user.
 	MixedRules bool
-	// Matches, Mirror and Fault: what steps may do beside the weight.
+	// Matches, Mirror and Fault declare which routing rules a step may use.
 	Matches, Mirror, Fault bool
-	// QueryParams are the kinds of route whose matches may be of these.
+	// QueryParams lists the kinds of route that can match query parameters.
 	QueryParams []string
-	// Sticky are the kinds of route that keep users with one version. Others are split
-	// by their weights alone, or refused.
+	// Sticky lists the kinds of route with session affinity. Other kinds must ignore or refuse it.
 	Sticky []string
-	// Acceptance: the objects' status says what the data plane accepted.
+	// Acceptance is true if a route's status shows what the data plane has accepted.
 	Acceptance bool
-	// Reported: the data plane has put its name into the status of every route, by
-	// which the provider knows it.
+	// Reported is true if the provider identifies the data plane by its name in each route's status.
 	Reported bool
-	// SplitPolicy: an admission policy of the cluster puts the split into the
-	// writes of others. Without one the provider must say who undid it.
+	// SplitPolicy is true if an admission policy adds the split to other clients' writes. Otherwise the
+	// provider must name the writer that undid it.
 	SplitPolicy bool
 }
 
-// Harness is what a provider brings to be tried.
+// Harness connects a provider to the suite.
 type Harness struct {
-	// New makes the provider on a client. It is made anew after each crash.
+	// New returns a provider that uses the client. It is called again after each simulated crash.
 	New func(client.Client) providers.Router
-	// Weir is a client of Weir's own user, User one of somebody else, who may
-	// write routes and their status.
+	// Weir has the controller's identity. User has another identity, and may write routes and their status.
 	Weir, User client.WithWatch
 	// Namespace makes a namespace for one test.
 	Namespace func(t *testing.T) string
@@ -76,26 +68,24 @@ type Harness struct {
 	Dialect Dialect
 	// Capabilities of provider and cluster.
 	Capabilities Capabilities
-	// Shown is told what a passed test has shown of a kind of route, from several
-	// goroutines; nil for nobody.
+	// Shown, if not nil, is called with each capability whose test has passed. Calls may be concurrent.
 	Shown func(kind string, shown Capability)
 }
 
 // Dialect turns routes into the objects of one API and back.
 type Dialect interface {
-	// Manifest is the route as a user keeps it in Git. Where names of objects mean
-	// something it makes one of the route's name, and leaves one that it has made.
+	// Manifest returns the route as a user keeps it in Git. If the API prescribes object names, Manifest
+	// derives one from the route's name, unless that already has the right form.
 	Manifest(Route) *unstructured.Unstructured
 	// Rules reads the rules of an object.
 	Rules(*unstructured.Unstructured) []Rule
-	// TwinRest is what a canary's entry has of the Rest of the user's entry beside
-	// it: all that is not about the user's Service alone.
+	// TwinRest returns the canary backend's Rest, given the stable backend's. It omits settings that
+	// apply only to the user's Service.
 	TwinRest(rest string) string
-	// Annotate makes a change in the object's rule of this name that has nothing
-	// to do with weights, such as a timeout; n tells changes apart.
+	// Annotate makes a change unrelated to weights, such as a timeout, in the named rule. Each n gives a
+	// different change.
 	Annotate(object *unstructured.Unstructured, rule string, n int)
-	// Accept writes into the object's status that the data plane took its
-	// present generation.
+	// Accept marks the current generation as accepted in the object's status.
 	Accept(*unstructured.Unstructured)
 }
 
@@ -105,7 +95,7 @@ type Route struct {
 	Rules                 []Rule
 }
 
-// Rule of a route.
+// Rule is one rule of a route.
 type Rule struct {
 	Name     string
 	Backends []Backend
@@ -114,7 +104,7 @@ type Rule struct {
 	Rest string
 }
 
-// Backend of a rule.
+// Backend is a weighted destination of a rule.
 type Backend struct {
 	Service string
 	Weight  int64
@@ -123,7 +113,7 @@ type Backend struct {
 	Rest string
 }
 
-// Run tries the provider.
+// Run tests a provider against its declared capabilities.
 func Run(t *testing.T, h Harness) {
 	t.Helper()
 	for _, kind := range h.Capabilities.Kinds {
@@ -139,8 +129,7 @@ func Run(t *testing.T, h Harness) {
 	}
 }
 
-// show what a test has shown, unless it has failed. The fixture's witness has spoken
-// before.
+// show calls h.Shown if the test has passed. It must run after the recorder's checks.
 func (h Harness) show(t *testing.T, kind, test string) {
 	t.Helper()
 	if h.Shown == nil || t.Failed() {
@@ -151,32 +140,32 @@ func (h Harness) show(t *testing.T, kind, test string) {
 	}
 }
 
-// tests by name, as far as they apply.
+// tests returns the tests that apply to the declared capabilities, by name.
 func (h Harness) tests() map[string]func(*testing.T, *fixture) {
 	tests := map[string]func(*testing.T, *fixture){
-		"Untouched":            testUntouched,
-		"RaiseAndRestore":      testRaiseAndRestore,
-		"LowerIsMonotone":      testLowerIsMonotone,
-		"LowerOnlyStamps":      testLowerOnlyStamps,
-		"Fencing":              testFencing,
-		"DeposedLeader":        testDeposedLeader,
-		"Confirm":              testConfirm,
-		"OvertakenWrite":       testOvertakenWrite,
-		"CrashAnywhere":        testCrashAnywhere,
-		"UserEdits":            testUserEdits,
-		"LowersBeforeRaising":  testLowersBeforeRaising,
-		"TwoOwnersOfOneRule":   testTwoOwnersOfOneRule,
-		"MissingRoute":         testMissingRoute,
-		"NoRuleOfTheWorkload":  testNoRule,
-		"UnderGitOps":          testUnderGitOps,
-		"ChangesUnderGitOps":   testChangesUnderGitOps,
-		"TakesBackUnderGitOps": testTakesBackUnderGitOps,
-		"Upgrades":             testUpgrades,
-		"UpgradeInBetween":     testUpgradeInBetween,
-		"MergesOnTheClient":    testMergesOnTheClient,
+		"Untouched":           testUntouched,
+		"RaiseAndRestore":     testRaiseAndRestore,
+		"LowerIsMonotone":     testLowerIsMonotone,
+		"LowerOnlyFences":     testLowerOnlyFences,
+		"Fencing":             testFencing,
+		"DeposedLeader":       testDeposedLeader,
+		"Confirm":             testConfirm,
+		"OvertakenWrite":      testOvertakenWrite,
+		"CrashAnywhere":       testCrashAnywhere,
+		"UserEdits":           testUserEdits,
+		"DecreasesFirst":      testDecreasesFirst,
+		"TwoOwnersOfOneRule":  testTwoOwnersOfOneRule,
+		"MissingRoute":        testMissingRoute,
+		"NoRuleOfTheWorkload": testNoRule,
+		"UnderGitOps":         testUnderGitOps,
+		"ChangesUnderGitOps":  testChangesUnderGitOps,
+		"RestoreUnderGitOps":  testRestoreUnderGitOps,
+		"Upgrades":            testUpgrades,
+		"UpgradeInBetween":    testUpgradeInBetween,
+		"MergesOnTheClient":   testMergesOnTheClient,
 	}
 	c := h.Capabilities
-	tests["Extras"] = testExtras
+	tests["RoutingRules"] = testRoutingRules
 	tests["Sessions"] = testSessions
 	if len(c.Sticky) > 0 {
 		tests["SessionsCrash"] = testSessionsCrash
@@ -186,12 +175,12 @@ func (h Harness) tests() map[string]func(*testing.T, *fixture) {
 		tests["OneRuleAtATime"] = testOneRuleAtATime
 	}
 	if c.Matches {
-		tests["ExtrasCrash"] = testExtrasCrash
-		tests["ExtrasShared"] = testExtrasShared
-		tests["ExtrasUndone"] = testExtrasUndone
+		tests["RoutingRulesCrash"] = testRoutingRulesCrash
+		tests["RoutingRulesShared"] = testRoutingRulesShared
+		tests["RoutingRulesUndone"] = testRoutingRulesUndone
 	}
 	if c.Matches && !c.Beside {
-		tests["ExtrasOutdated"] = testExtrasOutdated
+		tests["RoutingRulesOutdated"] = testRoutingRulesOutdated
 	}
 	if c.RuleNames {
 		tests["RuleNames"] = testRuleNames

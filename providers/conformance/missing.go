@@ -9,14 +9,14 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// testMissingRoute: a route that is not there is named, raises nothing elsewhere,
-// and keeps no other from being lowered or given back.
+// testMissingRoute checks that a missing route is reported and blocks Raise, but does not keep Lower and
+// Restore from changing other routes.
 func testMissingRoute(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
+	f.recorder.base(start)
 	both := f.target("missing", "shop")
-	f.raise(t, f.target("shop"), 500, 1)
-	f.witness.atMost(500, 0)
+	f.increase(t, f.target("shop"), 500, 1)
+	f.recorder.atMost(500, 0)
 	f.wantMissing(t, "Raise", f.provider.Raise(t.Context(), both, 5000, 2, nil))
 	_, err := f.provider.Observe(t.Context(), both, true)
 	f.wantMissing(t, "Observe", err)
@@ -36,10 +36,10 @@ func (f *fixture) wantMissing(t *testing.T, call string, err error) {
 	}
 }
 
-// testNoRule: a route without a backend of the workload is refused.
+// testNoRule checks that a route without a backend of the workload is refused.
 func testNoRule(t *testing.T, f *fixture) {
 	f.create(t, f.route("shop", shopRules()...))
-	f.witness.atMost(0, 0)
+	f.recorder.atMost(0, 0)
 	f.wantRefused(t, f.targetOf("ledger", "shop"))
 }
 
@@ -65,13 +65,13 @@ func (f *fixture) wantRefused(t *testing.T, target providers.Target) {
 	}
 }
 
-// testRuleNames: only the rules that are named are split.
+// testRuleNames checks that only the named rules are split.
 func testRuleNames(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
+	f.recorder.base(start)
 	target := f.target("shop")
 	target.Routes[0].RuleNames = []string{"web-too"}
-	f.raise(t, target, 500, 1)
+	f.increase(t, target, 500, 1)
 	f.mustCarry(t, target, 500, 1)
 	rules := f.Dialect.Rules(f.get(t, "shop"))
 	for i, r := range f.Dialect.Rules(start)[:2] {
@@ -83,10 +83,10 @@ func testRuleNames(t *testing.T, f *fixture) {
 	mustBe(t, start, f.get(t, "shop"))
 }
 
-// testMissingRuleName: a rule name that is not there is refused.
+// testMissingRuleName checks that an unknown rule name is refused.
 func testMissingRuleName(t *testing.T, f *fixture) {
 	f.create(t, f.route("shop", shopRules()...))
-	f.witness.atMost(0, 0)
+	f.recorder.atMost(0, 0)
 	target := f.target("shop")
 	target.Routes[0].RuleNames = []string{"web", "v2"}
 	f.wantRefused(t, target)

@@ -32,18 +32,18 @@ type Switch struct {
 	Weir, User client.WithWatch
 	// Manifest is the object as its user keeps it in Git. Stored is the object before the release.
 	Manifest, Stored *unstructured.Unstructured
-	// Decide records a new decision, and returns the Move that rests on it.
+	// Decide records a new decision and returns a Move that acts on it.
 	Decide func(*testing.T) Move
 	// Await waits until the provider and the data plane both show a position.
 	Await func(*testing.T, Position)
-	// Restore gives the object back to its user.
+	// Restore reverts the object to what the user wrote.
 	Restore func(*testing.T)
 }
 
 // RunSwitch checks every part of the contract that is not about rules or weights.
 func RunSwitch(t *testing.T, s Switch) {
 	t.Helper()
-	// They share one object, which each leaves at Stable for the next.
+	// The tests share one object, and each leaves it at Stable.
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T)
@@ -61,7 +61,7 @@ func RunSwitch(t *testing.T, s Switch) {
 // roundTrip lists the moves to the canary and back.
 var roundTrip = []struct{ from, to Position }{{Stable, Both}, {Both, Canary}, {Canary, Both}, {Both, Stable}}
 
-// testCrashAnywhere: one write completes a move, and the next process writes nothing.
+// testCrashAnywhere checks that one write completes a move, and that a retry writes nothing.
 func (s Switch) testCrashAnywhere(t *testing.T) {
 	for _, step := range roundTrip {
 		move := s.Decide(t)
@@ -77,7 +77,8 @@ func (s Switch) testCrashAnywhere(t *testing.T) {
 	}
 }
 
-// testConfirmAndFencing: an outdated decision moves nothing, before and after its successor stamps.
+// testConfirmAndFencing checks that an outdated decision moves nothing, both before and after the newer
+// token is written.
 func (s Switch) testConfirmAndFencing(t *testing.T) {
 	old := s.Decide(t)
 	s.Decide(t)
@@ -87,12 +88,12 @@ func (s Switch) testConfirmAndFencing(t *testing.T) {
 	s.Await(t, Stable)
 	s.move(t, Stable, Stable)
 	if err := old(s.Weir, Stable, Both); !errors.Is(err, providers.ErrFenced) {
-		t.Errorf("a move with an older stamp: error is %v, want ErrFenced", err)
+		t.Errorf("a move with an older token: error is %v, want ErrFenced", err)
 	}
 	s.Await(t, Stable)
 }
 
-// testDeposedLeader: former leaders expose the canary as fast as they can, and the present one wins.
+// testDeposedLeader checks that the current leader wins against former leaders that keep exposing the canary.
 func (s Switch) testDeposedLeader(t *testing.T) {
 	old := s.Decide(t)
 	var leaders sync.WaitGroup
@@ -108,7 +109,7 @@ func (s Switch) testDeposedLeader(t *testing.T) {
 	s.Await(t, Stable)
 }
 
-// testOvertakenWrite: a move loses against a newer decision between its read and its write.
+// testOvertakenWrite checks that a move fails if a newer decision comes between its read and its write.
 func (s Switch) testOvertakenWrite(t *testing.T) {
 	if err := s.Decide(t)(overtaken(s.Weir, func() { s.move(t, Stable, Stable) }), Stable, Both); err == nil {
 		t.Error("a move that was overtaken succeeded")
@@ -116,7 +117,7 @@ func (s Switch) testOvertakenWrite(t *testing.T) {
 	s.Await(t, Stable)
 }
 
-// testUserEdits: an edit keeps the position, and a move keeps the edit.
+// testUserEdits checks that an edit keeps the position, and a move keeps the edit.
 func (s Switch) testUserEdits(t *testing.T) {
 	s.move(t, Stable, Both)
 	edited := s.get(t)
@@ -133,7 +134,7 @@ func (s Switch) testUserEdits(t *testing.T) {
 	}
 }
 
-// testUnderGitOps: every position holds while tools put the manifest back.
+// testUnderGitOps checks that every position survives while tools reapply the manifest.
 func (s Switch) testUnderGitOps(t *testing.T) {
 	tools := StartGitOps(t, s.User, s.Manifest)
 	for _, step := range roundTrip {
@@ -143,14 +144,14 @@ func (s Switch) testUnderGitOps(t *testing.T) {
 	}
 }
 
-// testRestore: at the end the object is as its user wrote it.
+// testRestore checks that the object ends up as the user wrote it.
 func (s Switch) testRestore(t *testing.T) {
 	s.move(t, Stable, Both)
 	s.Restore(t)
 	mustBe(t, s.Stored, s.get(t))
 }
 
-// move decides anew and moves, again if somebody else wrote first.
+// move makes a new decision and retries the move until it succeeds.
 func (s Switch) move(t *testing.T, from, to Position) {
 	t.Helper()
 	move := s.Decide(t)

@@ -17,17 +17,16 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
-// helm is the field manager of a tool that applies on the server and does not force.
+// helm is the field manager of a tool that uses server-side apply without force.
 const helm = "helm"
 
-// install or upgrade by server-side apply without force, as Helm does: whoever else
-// manages a field of the manifest that has another value refuses it.
+// upgrade uses server-side apply without force, as Helm does. It fails if it would change a field that
+// another manager owns.
 func (u user) upgrade(ctx context.Context, manifest *unstructured.Unstructured) error {
 	return u.Apply(ctx, client.ApplyConfigurationFromUnstructured(manifest), client.FieldOwner(helm))
 }
 
-// upgraded applies the manifest without force, which must succeed, and gives the object
-// as it is then.
+// upgraded applies the manifest without force and returns the resulting object.
 func (f *fixture) upgraded(t *testing.T, manifest *unstructured.Unstructured, when string) *unstructured.Unstructured {
 	t.Helper()
 	if err := (user{f.User}).upgrade(t.Context(), manifest.DeepCopy()); err != nil {
@@ -36,17 +35,17 @@ func (f *fixture) upgraded(t *testing.T, manifest *unstructured.Unstructured, wh
 	return f.get(t, manifest.GetName())
 }
 
-// testUpgrades: a tool that does not force upgrades at each stage of a release and after
-// it, with a manifest that has changed and with one that has not.
+// testUpgrades checks that an apply without force succeeds during and after a release, with both changed
+// and unchanged manifests.
 func testUpgrades(t *testing.T, f *fixture) {
 	manifest := f.route("shop", shopRules()...)
-	f.witness.base(f.upgraded(t, manifest, "install"))
+	f.recorder.base(f.upgraded(t, manifest, "install"))
 	target := f.target("shop")
 	for i, weight := range f.weights(10, 2500, 10000, 100, 0) {
-		f.raise(t, target, weight, int64(i+1))
-		f.keeps(t, target, manifest, weight)
+		f.increase(t, target, weight, int64(i+1))
+		f.checkUpgrade(t, target, manifest, weight)
 		f.Dialect.Annotate(manifest, "web", i+1)
-		f.witness.base(f.stored(t, manifest))
+		f.recorder.base(f.stored(t, manifest))
 		f.upgraded(t, manifest, fmt.Sprintf("a change at %d", weight))
 	}
 	f.restore(t, target, 9)
@@ -56,13 +55,13 @@ func testUpgrades(t *testing.T, f *fixture) {
 	}
 	mustBe(t, end, f.upgraded(t, manifest, "the same after the release"))
 	f.Dialect.Annotate(manifest, "web", 9)
-	f.witness.base(f.stored(t, manifest))
+	f.recorder.base(f.stored(t, manifest))
 	f.upgraded(t, manifest, "a change after the release")
 }
 
-// keeps checks that an upgrade without any change keeps the split where the policy sees to
-// that, and else is known for who undid it.
-func (f *fixture) keeps(t *testing.T, target providers.Target, manifest *unstructured.Unstructured, weight int32) {
+// checkUpgrade checks that an unchanged upgrade keeps the split. Without the split policy, it checks
+// that Helm is reported as the foreign writer.
+func (f *fixture) checkUpgrade(t *testing.T, target providers.Target, manifest *unstructured.Unstructured, weight int32) {
 	t.Helper()
 	before := f.get(t, "shop")
 	if ownership.Taken(before) {
@@ -80,12 +79,11 @@ func (f *fixture) keeps(t *testing.T, target providers.Target, manifest *unstruc
 	}
 }
 
-// testUpgradeInBetween: an upgrade that comes between Weir's write and the one that
-// returns the rules to their manager may be refused. It changes nothing then, and the
-// next one is done.
+// testUpgradeInBetween upgrades between Weir's write and its return of field ownership. That upgrade may
+// be refused, but must then change nothing, and the next one must succeed.
 func testUpgradeInBetween(t *testing.T, f *fixture) {
 	manifest := f.route("shop", shopRules()[:1]...)
-	f.witness.base(f.upgraded(t, manifest, "install"))
+	f.recorder.base(f.upgraded(t, manifest, "install"))
 	upgrade := func() {
 		before := f.get(t, "shop")
 		err := (user{f.User}).upgrade(t.Context(), manifest.DeepCopy())
@@ -100,15 +98,15 @@ func testUpgradeInBetween(t *testing.T, f *fixture) {
 	if err := f.New(secondWrite(f.Weir, upgrade)).Raise(t.Context(), target, 500, 1, nil); err != nil {
 		t.Fatal(err)
 	}
-	f.upgraded(t, manifest, "after the raise")
-	f.raise(t, target, 500, 2)
+	f.upgraded(t, manifest, "after the increase")
+	f.increase(t, target, 500, 2)
 	if err := f.New(secondWrite(f.Weir, upgrade)).Restore(t.Context(), target, 3, nil); err != nil {
 		t.Fatal(err)
 	}
 	f.upgraded(t, manifest, "after the release")
 }
 
-// secondWrite makes a client whose second write is preceded by somebody else's.
+// secondWrite returns a client that calls by before its second patch.
 func secondWrite(c client.WithWatch, by func()) client.Client {
 	writes := 0
 	return interceptor.NewClient(c, interceptor.Funcs{
@@ -121,17 +119,16 @@ func secondWrite(c client.WithWatch, by func()) client.Client {
 	})
 }
 
-// testMergesOnTheClient: a tool that compares a manifest, what it applied last and what is
-// there without asking the API server, as Argo CD does by default, sees nothing of a
-// release that is over. While it lasts, lists that differ are a drift to it.
+// testMergesOnTheClient checks that a client-side three-way diff, Argo CD's default, shows only the
+// changed lists during a release, and nothing afterward.
 func testMergesOnTheClient(t *testing.T, f *fixture) {
 	manifest := f.route("shop", shopRules()...)
 	start := f.create(t, manifest)
-	f.witness.base(start)
-	manifest.Object["spec"] = start.Object["spec"] // Defaults of the API are a drift, too.
-	f.raise(t, f.target("shop"), 500, 1)
+	f.recorder.base(start)
+	manifest.Object["spec"] = start.Object["spec"] // API defaults would count as drift too.
+	f.increase(t, f.target("shop"), 500, 1)
 	during := drift(t, manifest, f.get(t, "shop"))
-	// A manifest that has no such list says nothing about it.
+	// A list that the manifest omits cannot drift.
 	if f.Capabilities.Unwritten && len(during) != 0 || !f.Capabilities.Unwritten && (len(during) != 1 || during["spec"] == nil) {
 		t.Errorf("during the release the drift is %v, want lists of spec alone that the manifest has", during)
 	}
@@ -141,8 +138,7 @@ func testMergesOnTheClient(t *testing.T, f *fixture) {
 	}
 }
 
-// drift is what a merge on the client would change, in an object that was applied with the
-// same manifest before.
+// drift returns what a client-side apply would change in live, which was applied from the same manifest.
 func drift(t *testing.T, manifest, live *unstructured.Unstructured) map[string]any {
 	t.Helper()
 	wanted, err := manifest.MarshalJSON()

@@ -25,9 +25,8 @@ const (
 	replacer   = "kubectl-replace"
 )
 
-// GitOps is three tools that put one manifest back, each about once a second, each in
-// a way of its own: client-side apply as kubectl does, forced server-side apply,
-// and replace.
+// GitOps simulates three tools that each reapply a manifest about once a second. They use client-side
+// apply, forced server-side apply, and replace.
 type GitOps struct {
 	client   client.Client
 	lock     sync.Mutex
@@ -35,7 +34,7 @@ type GitOps struct {
 	written  map[string]int // by manager, in this round
 }
 
-// StartGitOps starts the tools on an object that is there, as the client's user. They stop when the test is over.
+// StartGitOps starts the tools on an existing object. They stop when the test ends.
 func StartGitOps(t *testing.T, c client.Client, manifest *unstructured.Unstructured) *GitOps {
 	t.Helper()
 	g := &GitOps{client: c, manifest: manifest, written: map[string]int{}}
@@ -51,7 +50,7 @@ func StartGitOps(t *testing.T, c client.Client, manifest *unstructured.Unstructu
 	return g
 }
 
-// keepWriting puts the manifest back again and again, first after a delay.
+// keepWriting reapplies the manifest repeatedly, starting after delay.
 func (g *GitOps) keepWriting(ctx context.Context, t *testing.T, delay time.Duration, tool tool) {
 	next := time.NewTimer(delay)
 	defer next.Stop()
@@ -61,11 +60,11 @@ func (g *GitOps) keepWriting(ctx context.Context, t *testing.T, delay time.Durat
 			return
 		case <-next.C:
 		}
-		// Tools do not keep in step. If these did, no gap between their writes would be longer than a
-		// third of a second, and a slow API server would never take one of Weir's.
+		// Without jitter, no gap between the tools' writes would exceed a third of a second, and on a
+		// slow API server all of Weir's writes would conflict.
 		next.Reset(wait.Jitter(time.Second/2, 2))
 		g.lock.Lock()
-		// A write counts for the round in which it began: it has the manifest of that time.
+		// A write counts for the round in which it began, because it uses that round's manifest.
 		manifest, written := g.manifest.DeepCopy(), g.written
 		g.lock.Unlock()
 		err := tool.write(ctx, manifest)
@@ -108,23 +107,21 @@ func (g *GitOps) Round(t *testing.T) {
 	})
 }
 
-// tool puts the manifest of an object that is there back in its own way. It may
-// change the manifest that it is given.
+// tool is one way to reapply a manifest to an existing object. write may modify its argument.
 type tool struct {
 	manager string
 	write   func(context.Context, *unstructured.Unstructured) error
 }
 
-// toolsOf a user.
 func toolsOf(c client.Client) []tool {
 	u := user{c}
 	return []tool{{applier, u.apply}, {reconciler, u.reconcile}, {replacer, u.replace}}
 }
 
-// user of tools.
+// user writes manifests as common deployment tools do.
 type user struct{ client.Client }
 
-// current state of the manifest's object.
+// current reads the object that the manifest describes.
 func (u user) current(ctx context.Context, manifest *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(manifest.GroupVersionKind())
@@ -132,8 +129,7 @@ func (u user) current(ctx context.Context, manifest *unstructured.Unstructured) 
 	return live, err
 }
 
-// apply as kubectl does for kinds that it does not know: a three-way merge of
-// what was last applied, the manifest and what is there.
+// apply merges the last applied, the desired and the live object, as kubectl does for custom resources.
 func (u user) apply(ctx context.Context, manifest *unstructured.Unstructured) error {
 	live, err := u.current(ctx, manifest)
 	if err != nil {
@@ -164,12 +160,12 @@ func (u user) apply(ctx context.Context, manifest *unstructured.Unstructured) er
 	return u.Patch(ctx, live, client.RawPatch(types.MergePatchType, patch), client.FieldOwner(applier))
 }
 
-// reconcile by forced server-side apply, as Flux and Argo CD do.
+// reconcile uses forced server-side apply, as Flux and Argo CD do.
 func (u user) reconcile(ctx context.Context, manifest *unstructured.Unstructured) error {
 	return u.Apply(ctx, client.ApplyConfigurationFromUnstructured(manifest), client.ForceOwnership, client.FieldOwner(reconciler))
 }
 
-// replace the object by the manifest, whatever it has become.
+// replace overwrites the live object with the manifest.
 func (u user) replace(ctx context.Context, manifest *unstructured.Unstructured) error {
 	live, err := u.current(ctx, manifest)
 	if err != nil {

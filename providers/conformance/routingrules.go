@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// matching are extras that match one value.
+// matching returns routing rules that match one value.
 func matching(field string, v v1alpha1.ValueMatch) *v1alpha1.Extras {
 	var m v1alpha1.Match
 	switch field {
@@ -28,11 +28,10 @@ func matching(field string, v v1alpha1.ValueMatch) *v1alpha1.Extras {
 	return &v1alpha1.Extras{Matches: []v1alpha1.Match{m}}
 }
 
-// possible are extras by what they need, each with whether the provider can do it
-// in routes of a kind.
-func (c Capabilities) possible(kind string) map[string]struct {
-	extras *v1alpha1.Extras
-	can    bool
+// routingCases returns sample routing rules by name, and whether the provider supports each for kind.
+func (c Capabilities) routingCases(kind string) map[string]struct {
+	routingRules *v1alpha1.Extras
+	can          bool
 } {
 	delay := matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"})
 	delay.Fault = &v1alpha1.Fault{Type: v1alpha1.FaultDelay, Delay: &v1alpha1.FaultDelayed{Duration: "1500ms"}, Weight: 50}
@@ -44,8 +43,8 @@ func (c Capabilities) possible(kind string) map[string]struct {
 		Cookies: []v1alpha1.ValueMatch{{Name: "cohort", Value: "b"}},
 	})
 	return map[string]struct {
-		extras *v1alpha1.Extras
-		can    bool
+		routingRules *v1alpha1.Extras
+		can          bool
 	}{
 		"headers":     {matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"}), c.Matches},
 		"expressions": {matching("headers", v1alpha1.ValueMatch{Type: v1alpha1.MatchRegularExpression, Name: "x-cohort", Value: "b|c"}), c.Matches},
@@ -59,59 +58,58 @@ func (c Capabilities) possible(kind string) map[string]struct {
 	}
 }
 
-// asking is the target with extras.
-func asking(target providers.Target, extras *v1alpha1.Extras) providers.Target {
-	target.Extras = extras
-	target.Planned = []*v1alpha1.Extras{extras}
+// withRules returns target with the given routing rules.
+func withRules(target providers.Target, routingRules *v1alpha1.Extras) providers.Target {
+	target.Extras = routingRules
+	target.Planned = []*v1alpha1.Extras{routingRules}
 	return target
 }
 
-// mustHave checks that every rule does exactly what the extras say.
+// mustHave checks that exactly the target's routing rules and the weight are applied.
 func (f *fixture) mustHave(t *testing.T, target providers.Target, weight int32) {
 	t.Helper()
 	o := f.observe(t, target)
 	got := []any{o.Split, o.Extras, o.Whole, o.Stray, o.LowestWeight, o.Weight}
 	if diff := cmp.Diff([]any{true, true, true, false, weight, weight}, got); diff != "" {
-		t.Fatalf("split, some of the extras, all of them, others, lowest and highest weight (-want +got):\n%s", diff)
+		t.Fatalf("split, some of the routing rules, all of them, others, lowest and highest weight (-want +got):\n%s", diff)
 	}
 }
 
-// testExtras: what a step does beside the weight comes, goes with the first
-// lowering, and leaves the user's rules as they were. What the provider cannot do is
-// refused by name, and before anything is written.
-func testExtras(t *testing.T, f *fixture) {
-	for name, tc := range f.Capabilities.possible(f.kind) {
+// testRoutingRules checks that Raise adds routing rules, Lower removes them, and the user's rules stay
+// intact. Unsupported routing rules must be refused before any write.
+func testRoutingRules(t *testing.T, f *fixture) {
+	for name, tc := range f.Capabilities.routingCases(f.kind) {
 		t.Run(name, func(t *testing.T) {
 			start := f.create(t, f.route(strings.ToLower(name), shopRules()...))
-			if tc.extras.Mirror == nil { // A mirror is in the user's rule itself.
-				f.witness.base(start)
+			if tc.routingRules.Mirror == nil { // A mirror is in the user's rule itself.
+				f.recorder.base(start)
 			}
 			plain := f.target(start.GetName())
-			target := asking(plain, tc.extras)
+			target := withRules(plain, tc.routingRules)
 			if !tc.can {
 				f.wantRefused(t, target)
 				return
 			}
-			f.raise(t, target, 0, 1)
+			f.increase(t, target, 0, 1)
 			f.mustHave(t, target, 0)
 			reached := f.get(t, start.GetName())
-			f.raise(t, target, 0, 1)
-			f.lower(t, target, 10000, 1)
+			f.increase(t, target, 0, 1)
+			f.decrease(t, target, 10000, 1)
 			if got := f.get(t, start.GetName()); number(got) != number(reached) {
 				t.Error("asking for the same again wrote")
 			}
 			if o := f.observe(t, plain); !o.Stray || !o.Exposes() {
-				t.Errorf("extras that nobody asks for any more: %+v", o)
+				t.Errorf("routing rules that nobody asks for any more: %+v", o)
 			}
-			if tc.extras.Mirror == nil {
-				f.raise(t, target, 500, 2)
+			if tc.routingRules.Mirror == nil {
+				f.increase(t, target, 500, 2)
 				f.mustHave(t, target, 500)
 			}
-			f.lower(t, plain, 0, 3)
+			f.decrease(t, plain, 0, 3)
 			if o := f.observe(t, plain); o.Exposes() {
-				t.Errorf("after lowering to nothing: %+v", o)
+				t.Errorf("after decreasing to nothing: %+v", o)
 			}
-			f.raise(t, target, 0, 4)
+			f.increase(t, target, 0, 4)
 			f.mustHave(t, target, 0)
 			f.restore(t, plain, 5)
 			mustBe(t, start, f.get(t, start.GetName()))
@@ -119,8 +117,8 @@ func testExtras(t *testing.T, f *fixture) {
 	}
 }
 
-// throughCrashes makes a call, numbered for messages, by processes that each end after
-// one write, until one comes to its end.
+// throughCrashes repeats call, crashing after each write, until it succeeds. number identifies the call
+// in messages.
 func (f *fixture) throughCrashes(t *testing.T, number int, call func(providers.Router) error) {
 	t.Helper()
 	for n := 0; ; n++ {
@@ -135,14 +133,13 @@ func (f *fixture) throughCrashes(t *testing.T, number int, call func(providers.R
 	}
 }
 
-// testExtrasCrash: extras come and go by the calls of processes that each end after
-// one write.
-func testExtrasCrash(t *testing.T, f *fixture) {
+// testRoutingRulesCrash checks that routing rules are added and removed despite a crash after each write.
+func testRoutingRulesCrash(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
+	f.recorder.base(start)
 	plain := f.target("shop")
-	b := asking(plain, matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"}))
-	c := asking(plain, matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "c"}))
+	b := withRules(plain, matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"}))
+	c := withRules(plain, matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "c"}))
 	for i, call := range []func(providers.Router) error{
 		func(p providers.Router) error { return p.Raise(t.Context(), b, 500, 1, nil) },
 		func(p providers.Router) error { return p.Raise(t.Context(), c, 500, 2, nil) },
@@ -161,15 +158,14 @@ func testExtrasCrash(t *testing.T, f *fixture) {
 	mustBe(t, start, f.get(t, "shop"))
 }
 
-// testExtrasShared: two Rollouts have extras in rules of one route, and each takes
-// away its own.
-func testExtrasShared(t *testing.T, f *fixture) {
+// testRoutingRulesShared checks that two Rollouts on one route remove only their own routing rules.
+func testRoutingRulesShared(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
-	extras := matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"})
-	web, pay := asking(f.target("shop"), extras), asking(f.targetOf("pay", "shop"), extras)
-	f.raise(t, web, 500, 40)
-	f.raise(t, pay, 0, 3)
+	f.recorder.base(start)
+	routingRules := matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"})
+	web, pay := withRules(f.target("shop"), routingRules), withRules(f.targetOf("pay", "shop"), routingRules)
+	f.increase(t, web, 500, 40)
+	f.increase(t, pay, 0, 3)
 	f.mustHave(t, web, 500)
 	f.mustHave(t, pay, 0)
 	f.restore(t, web, 41)
@@ -178,35 +174,34 @@ func testExtrasShared(t *testing.T, f *fixture) {
 	mustBe(t, start, f.get(t, "shop"))
 }
 
-// testExtrasUndone: somebody puts the route back as it is in Git, by each kind of tool.
-// With the split policy nothing is lost, and no tool sees a drift. Without it what is
-// gone is seen, and comes back.
-func testExtrasUndone(t *testing.T, f *fixture) {
-	possible := f.Capabilities.possible(f.kind)
+// testRoutingRulesUndone reapplies the manifest with each GitOps tool. With the split policy, the
+// routing rules must survive without drift. Without it, the provider must detect the loss and repair it.
+func testRoutingRulesUndone(t *testing.T, f *fixture) {
+	routingCases := f.Capabilities.routingCases(f.kind)
 	for _, name := range []string{"headers", "mirror"} {
-		if !possible[name].can {
+		if !routingCases[name].can {
 			continue
 		}
 		for _, tool := range toolsOf(f.User) {
 			t.Run(name+"/"+tool.manager, func(t *testing.T) {
 				manifest := f.route(name+"-"+tool.manager, shopRules()...)
 				f.create(t, manifest)
-				target := asking(f.target(manifest.GetName()), possible[name].extras)
-				f.raise(t, target, 0, 1)
+				target := withRules(f.target(manifest.GetName()), routingCases[name].routingRules)
+				f.increase(t, target, 0, 1)
 				f.undoneBy(t, tool, manifest, target)
 			})
 		}
 	}
 }
 
-// undoneBy is what becomes of extras at no weight when a tool writes the manifest.
+// undoneBy checks the routing rules at weight 0 after tool has written the manifest.
 func (f *fixture) undoneBy(t *testing.T, tool tool, manifest *unstructured.Unstructured, target providers.Target) {
 	t.Helper()
 	before := f.get(t, manifest.GetName())
 	if f.Capabilities.SplitPolicy {
 		f.noDrift(t, manifest, "before "+tool.manager)
 	}
-	insist(t, tool.manager, func(ctx context.Context) error { return tool.write(ctx, manifest.DeepCopy()) })
+	retryConflicts(t, tool.manager, func(ctx context.Context) error { return tool.write(ctx, manifest.DeepCopy()) })
 	if f.Capabilities.SplitPolicy {
 		f.mustHave(t, target, 0)
 		if diff := cmp.Diff(before.Object["spec"], f.get(t, manifest.GetName()).Object["spec"]); diff != "" {
@@ -215,22 +210,22 @@ func (f *fixture) undoneBy(t *testing.T, tool tool, manifest *unstructured.Unstr
 		return
 	}
 	if o := f.observe(t, target); o.Extras || o.Whole || o.ForeignWriter != tool.manager {
-		t.Errorf("after %s undid the extras: %+v", tool.manager, o)
+		t.Errorf("after %s undid the routing rules: %+v", tool.manager, o)
 	}
-	f.raise(t, target, 0, 1)
+	f.increase(t, target, 0, 1)
 	f.mustHave(t, target, 0)
 }
 
-// testExtrasOutdated: a user's edit of a rule reaches the rule that was made from it,
-// which goes on matching meanwhile.
-func testExtrasOutdated(t *testing.T, f *fixture) {
+// testRoutingRulesOutdated checks that an edit of a user's rule reaches the rule generated from it,
+// which keeps matching in the meantime.
+func testRoutingRulesOutdated(t *testing.T, f *fixture) {
 	start := f.create(t, f.route("shop", shopRules()...))
-	f.witness.base(start)
-	target := asking(f.target("shop"), matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"}))
-	f.raise(t, target, 0, 1)
+	f.recorder.base(start)
+	target := withRules(f.target("shop"), matching("headers", v1alpha1.ValueMatch{Name: "x-cohort", Value: "b"}))
+	f.increase(t, target, 0, 1)
 	want := start.DeepCopy()
 	f.Dialect.Annotate(want, "web", 1)
-	f.witness.base(want)
+	f.recorder.base(want)
 	live := f.get(t, "shop")
 	f.Dialect.Annotate(live, "web", 1)
 	if err := f.User.Update(t.Context(), live); err != nil {
@@ -239,7 +234,7 @@ func testExtrasOutdated(t *testing.T, f *fixture) {
 	if o := f.observe(t, target); !o.Extras || o.Whole || o.Stray {
 		t.Errorf("after an edit of a rule: %+v", o)
 	}
-	f.raise(t, target, 0, 2)
+	f.increase(t, target, 0, 2)
 	f.mustHave(t, target, 0)
 	f.restore(t, target, 3)
 	mustBe(t, want, f.get(t, "shop"))

@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-// likeTheirs is a dialect whose canaries' entries have all that the user's have.
-type likeTheirs struct{ Dialect }
+// exactCopies is a dialect whose canary backends have all the fields of the user's.
+type exactCopies struct{ Dialect }
 
-func (likeTheirs) TwinRest(rest string) string { return rest }
+func (exactCopies) TwinRest(rest string) string { return rest }
 
-// TestWitness: what the witness objects to, and what it lets pass.
-func TestWitness(t *testing.T) {
+// TestRecorder checks which versions of a route the recorder reports as violations.
+func TestRecorder(t *testing.T) {
 	base := Rule{Name: "web", Rest: "{}", Backends: []Backend{{"web", 3, "80"}, {"legacy", 1, "80"}}}
 	rule := func(rest string, backends ...Backend) Rule { return Rule{Name: "web", Rest: rest, Backends: backends} }
 	cases := map[string]struct {
@@ -19,7 +19,7 @@ func TestWitness(t *testing.T) {
 		rules  []Rule
 		before []Rule
 		limit  int32
-		want   string // part of the objection, empty for none
+		want   string // substring of the problem, or empty
 	}{
 		"AsWritten": {reason: "the user's own rule", rules: []Rule{base}, limit: 0},
 		"Split": {
@@ -27,7 +27,7 @@ func TestWitness(t *testing.T) {
 			rules:  []Rule{rule("{}", Backend{"web", 285, "80"}, Backend{"legacy", 100, "80"}, Backend{"web-canary", 15, "80"})},
 			limit:  500,
 		},
-		"NotWhole": {
+		"WeightLost": {
 			reason: "weight is lost",
 			rules:  []Rule{rule("{}", Backend{"web", 280, "80"}, Backend{"legacy", 100, "80"}, Backend{"web-canary", 15, "80"})},
 			limit:  10000, want: "the whole is not shared",
@@ -66,11 +66,11 @@ func TestWitness(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := &witness{
-				dialect: likeTheirs{}, bases: map[string][]Rule{"shop/web": {base}}, mine: []string{"web"}, one: true,
+			rec := &recorder{
+				dialect: exactCopies{}, bases: map[string][]Rule{"shop/web": {base}}, workloads: []string{"web"}, singleRule: true,
 				ceilings: []ceiling{{from: 1, share: tc.limit}},
 			}
-			got := strings.Join(w.problems(version{name: "shop", number: 2, rules: tc.rules}, version{name: "shop", number: 1, rules: tc.before}), "; ")
+			got := strings.Join(rec.problems(version{name: "shop", number: 2, rules: tc.rules}, version{name: "shop", number: 1, rules: tc.before}), "; ")
 			if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
 				t.Errorf("\n%s\nobjections: %q, want %q", tc.reason, got, tc.want)
 			}

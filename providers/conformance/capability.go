@@ -2,11 +2,10 @@ package conformance
 
 import "slices"
 
-// Capability is something that a provider can do, in the words of the documentation's
-// table.
+// Capability names a feature of a provider, for [Harness.Shown].
 type Capability string
 
-// Capabilities that the suites show, in the order of the table.
+// The known capabilities.
 const (
 	Weights          Capability = "Weights"
 	UserWeights      Capability = "Weights of yours in a rule are kept"
@@ -21,20 +20,19 @@ const (
 	GRPC             Capability = "gRPC"
 	TLSAndTCP        Capability = "TLS and TCP"
 	KeptInWrites     Capability = "Kept in writes of GitOps tools"
-	SaysInForce      Capability = "Says what is in force"
+	ConfirmsWeights  Capability = "Says what is in force"
 	Measured         Capability = "Measured with requests"
 )
 
-// AllCapabilities in the order of the table.
+// AllCapabilities returns every known capability.
 func AllCapabilities() []Capability {
 	return []Capability{
 		Weights, UserWeights, RuleNames, SharedRoutes, MatchHeaders, MatchCookies, MatchQueryParams, Mirrors, Faults,
-		StickySessions, GRPC, TLSAndTCP, KeptInWrites, SaysInForce, Measured,
+		StickySessions, GRPC, TLSAndTCP, KeptInWrites, ConfirmsWeights, Measured,
 	}
 }
 
-// shownBy are the capabilities that each test shows by passing. What the extras of a
-// step need is told by their name; what cannot be done is refused in the same test.
+// shownBy returns the capabilities that a passing test demonstrates.
 func (c Capabilities) shownBy(kind, test string) []Capability {
 	switch test {
 	case "RaiseAndRestore":
@@ -48,9 +46,9 @@ func (c Capabilities) shownBy(kind, test string) []Capability {
 	case "NoDrift":
 		return []Capability{KeptInWrites}
 	case "Acceptance":
-		return []Capability{SaysInForce}
-	case "Extras":
-		return c.shownByExtras(kind)
+		return []Capability{ConfirmsWeights}
+	case "RoutingRules":
+		return c.routingCapabilities(kind)
 	case "Sessions":
 		if slices.Contains(c.Sticky, kind) {
 			return []Capability{StickySessions}
@@ -61,14 +59,14 @@ func (c Capabilities) shownBy(kind, test string) []Capability {
 	}
 }
 
-// shownByExtras are the capabilities that extras need which are possible.
-func (c Capabilities) shownByExtras(kind string) []Capability {
+// routingCapabilities returns the declared capabilities that testRoutingRules covers.
+func (c Capabilities) routingCapabilities(kind string) []Capability {
 	needed := map[string]Capability{
 		"headers": MatchHeaders, "cookies": MatchCookies, "queryParams": MatchQueryParams, "mirror": Mirrors, "abort": Faults,
 	}
 	var out []Capability
-	for name, extras := range c.possible(kind) {
-		if shown, ok := needed[name]; ok && extras.can {
+	for name, routingRules := range c.routingCases(kind) {
+		if shown, ok := needed[name]; ok && routingRules.can {
 			out = append(out, shown)
 		}
 	}

@@ -1,0 +1,6 @@
+package conformance
+
+// SaysInForce is the former name of ConfirmsWeights.
+//
+// Deprecated: Use [ConfirmsWeights].
+const SaysInForce = ConfirmsWeights
