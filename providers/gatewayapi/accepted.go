@@ -16,19 +16,18 @@ import (
 // coreGroup is how some implementations write the empty group in status.
 const coreGroup = "core"
 
-// report is what the parents of a route say of it.
+// report holds the status that a route's parents have reported.
 type report struct {
 	object *unstructured.Unstructured
 	spec   gatewayv1.CommonRouteSpec
 	status gatewayv1.RouteStatus
 	// gone are the parents that are known not to exist.
 	gone []parentKey
-	// inCharge are the controllers of those parents of which it was looked for.
+	// inCharge maps a parent to its controller, if that was looked up.
 	inCharge map[parentKey]gatewayv1.GatewayController
 }
 
-// newReport reads what an object's parents say. Where that cannot be read, the
-// report is empty.
+// newReport parses the status of a route. On error it returns an empty report.
 func newReport(object *unstructured.Unstructured) (*report, error) {
 	r := &report{object: object}
 	var route struct {
@@ -40,7 +39,7 @@ func newReport(object *unstructured.Unstructured) (*report, error) {
 	}
 	r.spec, r.status = route.Spec, route.Status
 	if len(r.spec.ParentRefs) == 0 {
-		// A route that others delegate to need not name them. Whoever serves it says so.
+		// A delegated route may omit parentRefs, so take its parents from the status.
 		for _, s := range r.status.Parents {
 			r.spec.ParentRefs = append(r.spec.ParentRefs, s.ParentRef)
 		}
@@ -53,17 +52,17 @@ func newReport(object *unstructured.Unstructured) (*report, error) {
 	return r, nil
 }
 
-// String is Kind/name of the route.
+// String returns the route's Kind/name.
 func (r *report) String() string { return r.object.GetKind() + "/" + r.object.GetName() }
 
-// accepted tells whether every parent has taken the route as it is now, and if
-// not, which has not and why.
+// accepted reports whether every parent has accepted the current generation. If not, it also returns a
+// message with the parent and the reason.
 func (r *report) accepted() (bool, string) {
 	for _, parent := range r.spec.ParentRefs {
 		if slices.Contains(r.gone, r.parentKey(parent)) {
 			return false, fmt.Sprintf("%s: %s: does not exist", r, r.parentName(parent))
 		}
-		if problem := r.parentAccepted(parent); problem != "" {
+		if problem := r.parentProblem(parent); problem != "" {
 			return false, fmt.Sprintf("%s: %s: %s", r, r.parentName(parent), problem)
 		}
 	}
@@ -92,7 +91,7 @@ func isRefusal(c *metav1.Condition) bool {
 	if c.Type == string(gatewayv1.RouteConditionPartiallyInvalid) {
 		return c.Status == metav1.ConditionTrue
 	}
-	return slices.Contains(awaited(), c.Type) && c.Status == metav1.ConditionFalse && c.Reason != string(gatewayv1.RouteReasonPending)
+	return slices.Contains(requiredConditions(), c.Type) && c.Status == metav1.ConditionFalse && c.Reason != string(gatewayv1.RouteReasonPending)
 }
 
 // unconfirmed returns the controllers whose conditions name no generation, for split.Status.
@@ -111,8 +110,7 @@ func (r *report) unconfirmed() map[string]string {
 	return out
 }
 
-// processed tells whether every parent has reported on the route as it is now,
-// whatever it says, or does not exist.
+// processed reports whether every existing parent has reported on the current generation, whatever the result.
 func (r *report) processed() bool {
 	for _, parent := range r.spec.ParentRefs {
 		if !r.parentProcessed(parent) && !slices.Contains(r.gone, r.parentKey(parent)) {
@@ -122,8 +120,7 @@ func (r *report) processed() bool {
 	return true
 }
 
-// unanswered tells whether all parents of which an answer is missing have never reported
-// on the route at all.
+// unanswered reports whether all pending parents have never reported on any generation of the route.
 func (r *report) unanswered() bool {
 	for _, parent := range r.spec.ParentRefs {
 		if !r.parentProcessed(parent) && !slices.Contains(r.gone, r.parentKey(parent)) && len(r.answersOf(parent)) > 0 {
@@ -133,16 +130,12 @@ func (r *report) unanswered() bool {
 	return true
 }
 
-// answersOf are the reports on one parent. Several controllers may answer for
-// it, as two meshes for a Service. Where it is known whose the parent is, only
-// theirs counts, even where all agree: what is left of a former controller may be
-// on this generation.
+// answersOf returns the status entries for a parent. Several controllers may report on it, such as two
+// meshes on a Service. If the parent's controller is known, only its entries count, because even an
+// entry for the current generation may be left over from a former controller.
 //
-// A report on an older generation beside another controller's on this one is
-// either what a controller that is gone has left, or that of one that is slow. The
-// two look the same, so nothing is concluded from that: to take the slow one for
-// gone would delete a canary that it still sends requests to. Without the
-// knowledge all must agree, and the message names who does not.
+// Otherwise all controllers must agree. An outdated entry may belong to a removed controller or to a
+// slow one, and ignoring a slow one would delete a canary that still gets requests.
 func (r *report) answersOf(parent gatewayv1.ParentReference) []gatewayv1.RouteParentStatus {
 	key := r.parentKey(parent)
 	inCharge, known := r.inCharge[key]
@@ -155,11 +148,10 @@ func (r *report) answersOf(parent gatewayv1.ParentReference) []gatewayv1.RoutePa
 	return out
 }
 
-// isAbout tells whether a report is on this parent of the route. What it says of listener
-// and port counts only where the route names one parent several times: some implementations
-// add the listener that they have found, and some leave the port out.
+// isAbout reports whether a status entry refers to parent. It compares listener and port only if the route names
+// the same parent several times, because some implementations add the listener and some omit the port.
 func (r *report) isAbout(reported, parent gatewayv1.ParentReference) bool {
-	key, wanted, told := r.parentKey(parent), partOf(parent), partOf(reported)
+	key, wanted, got := r.parentKey(parent), partOf(parent), partOf(reported)
 	if r.parentKey(reported) != key {
 		return false
 	}
@@ -169,11 +161,10 @@ func (r *report) isAbout(reported, parent gatewayv1.ParentReference) bool {
 			parts = append(parts, partOf(p))
 		}
 	}
-	return len(parts) == 1 || told == wanted || !slices.Contains(parts, told) && told.mayBe(wanted)
+	return len(parts) == 1 || got == wanted || !slices.Contains(parts, got) && got.mayBe(wanted)
 }
 
-// carriers are the controllers of all parents, sorted; none while a parent has not
-// reported, nor while it is known not to exist.
+// carriers returns the sorted controller names of all parents, or nil if any parent has not reported.
 func (r *report) carriers() []string {
 	names := map[string]bool{}
 	for _, parent := range r.spec.ParentRefs {
@@ -188,24 +179,23 @@ func (r *report) carriers() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// several tells whether reports are of more than one controller.
-func several(answers []gatewayv1.RouteParentStatus) bool {
+// severalControllers reports whether the entries come from more than one controller.
+func severalControllers(answers []gatewayv1.RouteParentStatus) bool {
 	return slices.ContainsFunc(answers, func(s gatewayv1.RouteParentStatus) bool {
 		return s.ControllerName != answers[0].ControllerName
 	})
 }
 
-// awaited are the conditions in which a parent answers.
-func awaited() []string {
+// requiredConditions returns the condition types that every parent must report.
+func requiredConditions() []string {
 	return []string{string(gatewayv1.RouteConditionAccepted), string(gatewayv1.RouteConditionResolvedRefs)}
 }
 
-// parentProcessed tells whether one parent has reported on the route as it is
-// now.
+// parentProcessed reports whether a parent has reported on the current generation.
 func (r *report) parentProcessed(parent gatewayv1.ParentReference) bool {
 	answers := r.answersOf(parent)
 	for _, s := range answers {
-		for _, kind := range awaited() {
+		for _, kind := range requiredConditions() {
 			if c := meta.FindStatusCondition(s.Conditions, kind); c == nil || !r.current(c) {
 				return false
 			}
@@ -214,14 +204,14 @@ func (r *report) parentProcessed(parent gatewayv1.ParentReference) bool {
 	return len(answers) > 0
 }
 
-// parentAccepted says what keeps one parent from carrying the route as it is
-// now; nothing if nothing does. All who answer for it must agree. Of several the
-// one that does not is named: if it is gone, nobody else takes its report away.
-func (r *report) parentAccepted(parent gatewayv1.ParentReference) string {
+// parentProblem returns why a parent has not accepted the current generation, or "". If several
+// controllers report on it, the message names the one that objects, because the user must delete the
+// entry of a removed controller.
+func (r *report) parentProblem(parent gatewayv1.ParentReference) string {
 	answers := r.answersOf(parent)
 	for _, s := range answers {
-		problem := r.answerAccepted(s)
-		if problem != "" && several(answers) {
+		problem := r.entryProblem(s)
+		if problem != "" && severalControllers(answers) {
 			return fmt.Sprintf("%s: %s (others answer for it, too: if this controller is gone, take its entry out of status.parents)", s.ControllerName, problem)
 		}
 		if problem != "" {
@@ -234,10 +224,10 @@ func (r *report) parentAccepted(parent gatewayv1.ParentReference) string {
 	return ""
 }
 
-// answerAccepted says what is missing in one report on a parent.
-func (r *report) answerAccepted(s gatewayv1.RouteParentStatus) string {
-	for _, kind := range awaited() {
-		if problem := r.holds(s.Conditions, kind); problem != "" {
+// entryProblem returns why a status entry does not accept the route, or "".
+func (r *report) entryProblem(s gatewayv1.RouteParentStatus) string {
+	for _, kind := range requiredConditions() {
+		if problem := r.conditionProblem(s.Conditions, kind); problem != "" {
 			return problem
 		}
 	}
@@ -248,8 +238,8 @@ func (r *report) answerAccepted(s gatewayv1.RouteParentStatus) string {
 	return ""
 }
 
-// holds says what keeps a condition from being true of the route as it is now.
-func (r *report) holds(conditions []metav1.Condition, kind string) string {
+// conditionProblem returns why a condition is not true for the current generation, or "".
+func (r *report) conditionProblem(conditions []metav1.Condition, kind string) string {
 	c := meta.FindStatusCondition(conditions, kind)
 	switch {
 	case c == nil:
@@ -262,19 +252,18 @@ func (r *report) holds(conditions []metav1.Condition, kind string) string {
 	return ""
 }
 
-// current is true when the condition is about the route as it is now. The API
-// demands observedGeneration, yet some implementations never set it; see unconfirmed.
+// current reports whether c refers to the current generation. The API requires observedGeneration, but
+// some implementations never set it; see unconfirmed.
 func (r *report) current(c *metav1.Condition) bool {
 	return c.ObservedGeneration == 0 || c.ObservedGeneration >= r.object.GetGeneration()
 }
 
-// part of a parent that a reference names: a listener, a port, or both.
+// part is the listener and port that a parent reference names. Both are optional.
 type part struct {
 	section string
 	port    int32
 }
 
-// partOf a reference.
 func partOf(p gatewayv1.ParentReference) part {
 	var out part
 	if p.SectionName != nil {
@@ -286,7 +275,7 @@ func partOf(p gatewayv1.ParentReference) part {
 	return out
 }
 
-// mayBe is true if nothing that both name is different.
+// mayBe reports whether p and other agree in every field that both set.
 func (p part) mayBe(other part) bool {
 	return (p.section == "" || other.section == "" || p.section == other.section) && (p.port == 0 || other.port == 0 || p.port == other.port)
 }
@@ -294,7 +283,6 @@ func (p part) mayBe(other part) bool {
 // parentKey identifies a parent after the API's defaults.
 type parentKey struct{ group, kind, namespace, name string }
 
-// parentKey of a reference in this route.
 func (r *report) parentKey(p gatewayv1.ParentReference) parentKey {
 	k := parentKey{
 		group:     gatewayv1.GroupName,
@@ -317,7 +305,7 @@ func (r *report) parentKey(p gatewayv1.ParentReference) parentKey {
 	return k
 }
 
-// parentName for messages: Kind/name, with its namespace where that differs.
+// parentName returns Kind/name for messages, plus the namespace if it is not the route's.
 func (r *report) parentName(p gatewayv1.ParentReference) string {
 	k := r.parentKey(p)
 	if k.namespace != r.object.GetNamespace() {

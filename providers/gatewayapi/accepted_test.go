@@ -5,10 +5,9 @@ import (
 	"time"
 )
 
-// TestReports: statuses as implementations write them, each for what the route names.
+// TestReports checks that the status entries of various implementations are matched to the right parent.
 func TestReports(t *testing.T) {
 	type ref = map[string]any
-	// report of a controller on this generation, or an older one.
 	report := func(generation int64, parent ref) any {
 		status := parentStatus("", generation, "True", "True")
 		status["parentRef"] = parent
@@ -106,8 +105,8 @@ func TestReports(t *testing.T) {
 	}
 }
 
-// TestSilence: the wait for a report ends where nobody has ever made one, some time after
-// the last change of the route.
+// TestSilence checks that the wait for a status times out only if no controller has ever reported, and
+// restarts when the route changes.
 func TestSilence(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	quiet := newSilence()
@@ -124,9 +123,9 @@ func TestSilence(t *testing.T) {
 	}
 	delete(route.Object, "status")
 	if processed() {
-		t.Error("the first look ends the wait")
+		t.Error("the first check ends the wait")
 	}
-	if now = now.Add(patience - time.Second); processed() {
+	if now = now.Add(statusTimeout - time.Second); processed() {
 		t.Error("the wait is too short")
 	}
 	if now = now.Add(time.Second); !processed() {

@@ -20,12 +20,12 @@ const tlsPolicy = "BackendTLSPolicy"
 // policyKind is a kind of object that tells gateways how to treat a Service.
 type policyKind struct {
 	group, kind string
-	// versions in which it may be served, the newest first. What is read here is the same in all.
+	// versions lists the API versions, newest first. The fields read here are the same in all of them.
 	versions []string
-	// field of the spec with one target, or a list of them.
+	// field is the spec field that holds the target or the list of targets.
 	field string
-	// controller that follows it, empty for any. To ask for a kind that the cluster lacks
-	// costs a request each time, so only routes of this controller do.
+	// controller, if set, limits the check to that controller's routes. This saves a request on each
+	// check in clusters that lack the kind.
 	controller string
 	// remedy is a format for the name of the canary's Service.
 	remedy string
@@ -41,11 +41,11 @@ func policyKinds() []policyKind {
 	}
 }
 
-// policies looks for policies on Services, live.
+// policies finds the policies attached to Services, using live reads.
 type policies struct{ live client.Reader }
 
-// attached finds a policy that applies to a user's Service and not to its twin. The canary
-// would lose its TLS, health checks or access rules, and be blamed for the errors.
+// attached returns an error if a policy applies to a user's Service but not to the canary Service. The
+// canary would lose its TLS, health checks or access rules, and be blamed for the errors.
 func (p policies) attached(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error {
 	if len(target.Pairs) == 0 {
 		return nil
@@ -67,7 +67,7 @@ func (p policies) attached(ctx context.Context, target providers.Target, routes 
 	return nil
 }
 
-// check is an error when a policy applies to a port of the stable Service, and none to that of the canary's.
+// check returns an error if a port has a policy on the stable Service but none on the canary Service.
 func (k policyKind) check(list []unstructured.Unstructured, pair providers.Pair) error {
 	covered := map[string]bool{}
 	for _, policy := range list {
@@ -92,7 +92,7 @@ func (k policyKind) check(list []unstructured.Unstructured, pair providers.Pair)
 // allPorts is the sectionName of a target that has none.
 const allPorts = ""
 
-// ports of a Service that a policy applies to. Service is the default kind of a target.
+// ports returns the ports of a Service that a policy applies to. A target's kind defaults to Service.
 func (k policyKind) ports(policy unstructured.Unstructured, service string) []string {
 	spec, _ := policy.Object["spec"].(map[string]any)
 	targets, isList := spec[k.field].([]any)

@@ -14,7 +14,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
-// tlsPolicyFor is a BackendTLSPolicy of a version for Services.
+// tlsPolicyFor returns a BackendTLSPolicy that targets the given Services.
 func tlsPolicyFor(version string, services ...string) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(schema.GroupVersionKind{Group: gatewayv1.GroupName, Version: version, Kind: tlsPolicy})
@@ -28,8 +28,7 @@ func tlsPolicyFor(version string, services ...string) *unstructured.Unstructured
 	return u
 }
 
-// TestAttachedPolicy: a policy on the user's Service that the canary's would be
-// without is refused, naming it.
+// TestAttachedPolicy checks that a policy on only the user's Service is refused and named in the error.
 func TestAttachedPolicy(t *testing.T) {
 	const refused = `BackendTLSPolicy/tls: spec.targetRefs: is for Service "ledger" and not for the canary's: name Service "ledger-canary" there, too`
 	target := ledger()
@@ -41,18 +40,18 @@ func TestAttachedPolicy(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		policy *unstructured.Unstructured
-		// lists are the answers to a list of each version, none for success.
+		// lists maps an API version to the error that listing it returns.
 		lists map[string]error
 		want  string
 	}{
-		"Other":     {reason: "a policy on another Service is no matter", policy: tlsPolicyFor("v1", "web")},
+		"Other":     {reason: "a policy on another Service is irrelevant", policy: tlsPolicyFor("v1", "web")},
 		"Both":      {reason: "a policy on both Services applies to the canary, too", policy: tlsPolicyFor("v1", "ledger", "ledger-canary")},
 		"Stable":    {reason: "a policy on the user's Service alone would be lost", policy: tlsPolicyFor("v1", "ledger"), want: refused},
 		"Older":     {reason: "Gateway API before 1.4 knows the kind as v1alpha3 alone", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": noMatch}, want: refused},
 		"Unserved":  {reason: "a version that was served may be no more", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": notFound}, want: refused},
 		"None":      {reason: "a cluster without the kind has no such policy", policy: tlsPolicyFor("v1", "ledger"), lists: map[string]error{"v1": noMatch, "v1alpha3": noMatch}},
 		"Forbidden": {reason: "without the right to list it none is known", policy: tlsPolicyFor("v1", "ledger"), lists: map[string]error{"v1": forbidden}},
-		"Broken":    {reason: "not to know is not to be without", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": noMatch, "v1alpha3": broken}, want: "cannot look for a BackendTLSPolicy that is in the way: cannot list the kind: no route to host"},
+		"Broken":    {reason: "a failed lookup must not count as an empty result", policy: tlsPolicyFor("v1alpha3", "ledger"), lists: map[string]error{"v1": noMatch, "v1alpha3": broken}, want: "cannot look for a BackendTLSPolicy that is in the way: cannot list the kind: no route to host"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -65,7 +64,7 @@ func TestAttachedPolicy(t *testing.T) {
 					return inner.List(ctx, list, opts...)
 				},
 			})
-			p := alone(faulty)
+			p := newSplitter(faulty)
 			_, err := p.Observe(t.Context(), target, true)
 			for call, err := range map[string]error{"Observe": err, "Raise": p.Raise(t.Context(), target, 500, 1, nil)} {
 				if (err == nil) != (tc.want == "") || err != nil && err.Error() != tc.want {
@@ -76,7 +75,7 @@ func TestAttachedPolicy(t *testing.T) {
 	}
 }
 
-// TestPolicyOfPort: a policy for another port of the canary does not stand in for a missing one.
+// TestPolicyOfPort checks that the canary's policy must cover the same port as the user's.
 func TestPolicyOfPort(t *testing.T) {
 	policy := func(service, port string) *unstructured.Unstructured {
 		u := tlsPolicyFor("v1", service)

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// servedBy is a route with one backend of a weight, on which a controller reports.
+// servedBy returns a route with one backend and a status from controller.
 func servedBy(controller string, weight int64) *unstructured.Unstructured {
 	route := simpleRoute("HTTPRoute", "ledger-http", "ledger")
 	dialect{}.Rules(route)[0].Backends[0].Raw["weight"] = weight
@@ -15,12 +15,12 @@ func servedBy(controller string, weight int64) *unstructured.Unstructured {
 	return route
 }
 
-// checkRaise plans a share and raises a route to it. It expects a refusal with a text both times, or none.
+// checkRaise checks that Observe and Raise both fail with refusal at share, or succeed if refusal is empty.
 func checkRaise(t *testing.T, share int32, refusal string, objects ...*unstructured.Unstructured) {
 	t.Helper()
 	target := ledger()
 	target.Routes, target.PlannedWeights = target.Routes[:1], []int32{share}
-	p := alone(newCluster(t, objects...))
+	p := newSplitter(newCluster(t, objects...))
 	_, beforehand := p.Observe(t.Context(), target, true)
 	for _, err := range []error{beforehand, p.Raise(t.Context(), target, share, 1, nil)} {
 		if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
@@ -29,7 +29,7 @@ func checkRaise(t *testing.T, share int32, refusal string, objects ...*unstructu
 	}
 }
 
-// TestAWSWeights: the AWS Load Balancer Controller gives up on a whole Gateway at a weight above 999.
+// TestAWSWeights checks that weights above 999 are refused on AWS, where they would stall the whole Gateway.
 func TestAWSWeights(t *testing.T) {
 	const aws = "gateway.k8s.aws/alb"
 	checkRaise(t, 10, "", servedBy(aws, 1))
@@ -39,7 +39,7 @@ func TestAWSWeights(t *testing.T) {
 	checkRaise(t, 50, "", servedBy("example.com/gateway", 100))
 }
 
-// TestCloudPolicies: these policies apply to one Service each, so the canary needs its own.
+// TestCloudPolicies checks that the canary Service needs its own copy of each per-Service cloud policy.
 func TestCloudPolicies(t *testing.T) {
 	for kind, tc := range map[string]struct{ controller, version, field string }{
 		"HealthCheckPolicy":        {"networking.gke.io/gateway", "networking.gke.io/v1", "targetRef"},
@@ -61,12 +61,12 @@ func TestCloudPolicies(t *testing.T) {
 	}
 }
 
-// TestNodePorts: only the load balancers of AWS ask for node ports.
+// TestNodePorts checks that only AWS load balancers need node ports.
 func TestNodePorts(t *testing.T) {
 	target := ledger()
 	target.Routes = target.Routes[:1]
 	for controller, want := range map[string]bool{"gateway.k8s.aws/alb": true, "example.com/gateway": false} {
-		seen, err := alone(newCluster(t, servedBy(controller, 1))).Observe(t.Context(), target, true)
+		seen, err := newSplitter(newCluster(t, servedBy(controller, 1))).Observe(t.Context(), target, true)
 		if err != nil || seen.NodePorts != want {
 			t.Errorf("%s: NodePorts is %t, error %v", controller, seen.NodePorts, err)
 		}

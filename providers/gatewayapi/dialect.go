@@ -12,12 +12,10 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// What a route may have at most: rules, entries of a rule, matches of a rule and of all
-// rules.
+// Gateway API's limits on rules per route, backends per rule, matches per rule and matches per route.
 const maxRules, maxBackends, maxMatches, maxAllMatches = 16, 16, 64, 128
 
-// dialect of HTTPRoute and GRPCRoute. The two kinds are the same in everything
-// that is used here.
+// dialect implements split.Dialect for HTTPRoute and GRPCRoute, which share the fields used here.
 type dialect struct {
 	kind    string
 	parents parents
@@ -25,12 +23,11 @@ type dialect struct {
 
 var _ split.Dialect = dialect{}
 
-// gatewayKind is a kind of Gateway API in the version that is used here.
 func gatewayKind(kind string) schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: gatewayv1.GroupName, Version: gatewayv1.GroupVersion.Version, Kind: kind}
 }
 
-// older versions in which meshes and gateways have installed a kind of route.
+// older returns the older API versions of kind that meshes and gateways install.
 func older(kind string) []string {
 	if kind == grpcRoute {
 		return []string{"v1alpha2"}
@@ -38,7 +35,7 @@ func older(kind string) []string {
 	return []string{"v1beta1"}
 }
 
-// Kind of the routes.
+// Kind implements split.Dialect.
 func (d dialect) Kind() split.Kind {
 	return split.Kind{
 		GroupVersionKind: gatewayKind(d.kind),
@@ -53,7 +50,7 @@ func (d dialect) Kind() split.Kind {
 	}
 }
 
-// Rules of a route.
+// Rules implements split.Dialect.
 func (dialect) Rules(object *unstructured.Unstructured) []split.Rule {
 	spec, _ := object.Object["spec"].(map[string]any)
 	list, _ := spec["rules"].([]any)
@@ -90,17 +87,17 @@ func readBackend(raw map[string]any, namespace string) split.Backend {
 	return out
 }
 
-// Operations that make a change.
+// Operations implements split.Writer.
 func (dialect) Operations(rule split.Rule, change split.Change) []jsonpatch.Operation {
 	return entries().ListOperations(rule, change)
 }
 
-// entries of a rule name their Service.
+// entries describes the format of backendRefs.
 func entries() split.Entries {
 	return split.Entries{Service: "/name", Name: func(_ map[string]any, service string) string { return service }}
 }
 
-// Refuse routes that nothing serves, and rules whose weights do not move users.
+// Refuse rejects routes without a parent, and rules with sessionPersistence.
 func (dialect) Refuse(object *unstructured.Unstructured, rules []split.Rule) *split.Refusal {
 	spec, _ := object.Object["spec"].(map[string]any)
 	refs, _ := spec["parentRefs"].([]any)
@@ -122,17 +119,16 @@ func (dialect) Refuse(object *unstructured.Unstructured, rules []split.Rule) *sp
 	return nil
 }
 
-// Status as the route's parents report it. Whose a Gateway is that several
-// controllers answer for is asked of the API server in any case: it is seldom
-// asked, and no event would bring a live read.
+// Status returns the status that the route's parents report. If several controllers report on a Gateway, Status
+// looks up the responsible one even if live is false. That case is rare, and no event would trigger a live read.
 func (d dialect) Status(ctx context.Context, object *unstructured.Unstructured, live bool) split.Status {
 	r, err := newReport(object)
 	if err != nil {
 		return split.Status{Message: r.String() + ": " + err.Error()}
 	}
-	d.parents.settle(ctx, r)
+	d.parents.findControllers(ctx, r)
 	if live {
-		d.parents.find(ctx, r)
+		d.parents.findMissing(ctx, r)
 	}
 	ok, message := r.accepted()
 	rejection := r.rejection()

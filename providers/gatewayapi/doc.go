@@ -1,6 +1,5 @@
 // Package gatewayapi splits traffic by the weights of HTTPRoute and GRPCRoute.
 //
-// Weights are written as package split says. A Gateway or a mesh that serves a
-// route says in its status what it has taken, which is the first evidence that
-// a weight is in force; the measured share is the second.
+// Package split writes the weights. The route's status is the first evidence that the Gateway or mesh
+// has applied a weight, and the measured share of requests is the second.
 package gatewayapi

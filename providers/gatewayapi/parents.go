@@ -10,20 +10,17 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
-// gatewayKindName is the kind of parent that may be looked for, gatewayClassName
-// the one that says whose it is.
 const gatewayKindName, gatewayClassName = "Gateway", "GatewayClass"
 
-// parents looks for the Gateways of routes, live.
+// parents looks up the Gateways of routes, using live reads.
 type parents struct {
 	live    client.Reader
 	silence *silence
 }
 
-// find notes which Gateways that have not reported on the route as it is
-// now do not exist: nobody ever will for them, and nothing serves the route there.
-// Of those that cannot be read nothing is known.
-func (p parents) find(ctx context.Context, r *report) {
+// findMissing adds the pending Gateways that do not exist to r.gone. They serve no traffic and will
+// never report. A Gateway that cannot be read stays pending.
+func (p parents) findMissing(ctx context.Context, r *report) {
 	for _, parent := range r.spec.ParentRefs {
 		k := r.parentKey(parent)
 		if !k.isGateway() || r.parentProcessed(parent) {
@@ -38,22 +35,18 @@ func (p parents) find(ctx context.Context, r *report) {
 	}
 }
 
-// isGateway tells whether the parent is one that may be looked for.
 func (k parentKey) isGateway() bool {
 	return k.group == gatewayv1.GroupName && k.kind == gatewayKindName
 }
 
-// settle finds out whose those Gateways are for which several controllers answer:
-// whoever moved a Gateway from one implementation to another has left the
-// reports of the former in the status of its routes, where nothing brings them up
-// to date or takes them away. A Gateway belongs to the controller that its class
-// names. What any other still carries by an old configuration, no change of the
-// route reaches any more, so to wait for it would be of no use. Of a Gateway or a
-// class that cannot be read nothing is known.
-func (p parents) settle(ctx context.Context, r *report) {
+// findControllers looks up the responsible controller of each Gateway that has reports from several.
+// Moving a Gateway to another implementation leaves the old controller's entries in the status of its
+// routes forever. That controller no longer sees changes, so waiting for it is pointless. If the Gateway
+// or its class cannot be read, the controller stays unknown.
+func (p parents) findControllers(ctx context.Context, r *report) {
 	for _, parent := range r.spec.ParentRefs {
 		k := r.parentKey(parent)
-		if !k.isGateway() || !several(r.answersOf(parent)) {
+		if !k.isGateway() || !severalControllers(r.answersOf(parent)) {
 			continue
 		}
 		if name := p.controllerOf(ctx, k); name != "" {
@@ -65,8 +58,7 @@ func (p parents) settle(ctx context.Context, r *report) {
 	}
 }
 
-// controllerOf is the controller that the class of a Gateway names; empty where it
-// cannot be told.
+// controllerOf returns the controller that a Gateway's class names, or "" if it cannot be read.
 func (p parents) controllerOf(ctx context.Context, k parentKey) gatewayv1.GatewayController {
 	gateway, class := &unstructured.Unstructured{}, &unstructured.Unstructured{}
 	gateway.SetGroupVersionKind(gatewayKind(gatewayKindName))

@@ -7,8 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// edgeOf is the Gateway edge of a class with a controller, without that class where
-// the controller is empty.
+// edgeOf returns the Gateway "edge" and, unless controller is empty, its GatewayClass.
 func edgeOf(controller string) []*unstructured.Unstructured {
 	edge := object("Gateway")
 	edge.SetNamespace("shop")
@@ -23,8 +22,7 @@ func edgeOf(controller string) []*unstructured.Unstructured {
 	return []*unstructured.Unstructured{edge, class}
 }
 
-// TestControllers: several controllers have reported on one parent, and one of
-// them on an older generation.
+// TestControllers checks whose status counts if several controllers disagree about one parent.
 func TestControllers(t *testing.T) {
 	const remedy = " (others answer for it, too: if this controller is gone, take its entry out of status.parents)"
 	target := ledger()
@@ -55,19 +53,19 @@ func TestControllers(t *testing.T) {
 			processed: true,
 		},
 		"FormerRefuses": {
-			reason:    "nor does what it had against this generation",
+			reason:    "a former controller's rejection is ignored",
 			class:     present,
 			reports:   []any{by(former, parentStatus("edge", 2, "False", "True")), by(present, parentStatus("edge", 2, "True", "True"))},
 			processed: true,
 		},
 		"PresentIsSlow": {
-			reason:  "the one whose it is has not taken note yet, whatever another says",
+			reason:  "the responsible controller is behind, whatever others report",
 			class:   present,
 			reports: []any{by(former, parentStatus("edge", 2, "True", "True")), by(present, parentStatus("edge", 1, "True", "True"))},
 			message: "HTTPRoute/ledger-http: Gateway/edge: has reported on generation 1, not yet on 2",
 		},
 		"PresentIsSilent": {
-			reason:  "that others have answered is no answer of the one whose it is",
+			reason:  "other controllers cannot answer for the responsible one",
 			class:   "example.com/next",
 			reports: []any{by(former, parentStatus("edge", 1, "True", "True")), by(present, parentStatus("edge", 2, "True", "True"))},
 			message: "HTTPRoute/ledger-http: Gateway/edge: has not reported on the route yet",
@@ -84,7 +82,7 @@ func TestControllers(t *testing.T) {
 			message: "HTTPRoute/ledger-http: Service/ledger: example.com/former: has reported on generation 1, not yet on 2" + remedy,
 		},
 		"One": {
-			reason:  "of one controller nothing has to be found out",
+			reason:  "a single controller needs no lookup",
 			class:   present,
 			reports: []any{by(former, parentStatus("edge", 1, "True", "True"))},
 			message: "HTTPRoute/ledger-http: Gateway/edge: has reported on generation 1, not yet on 2",
@@ -99,7 +97,7 @@ func TestControllers(t *testing.T) {
 			}
 			c := newCluster(t, append(edgeOf(tc.class), route)...)
 			for _, live := range []bool{false, true} {
-				seen, err := alone(c).Observe(t.Context(), target, live)
+				seen, err := newSplitter(c).Observe(t.Context(), target, live)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -111,7 +109,7 @@ func TestControllers(t *testing.T) {
 	}
 }
 
-// TestCarriers: who carries a route is who has reported on it for its parents.
+// TestCarriers checks that Carriers lists the controllers of the route's current parents.
 func TestCarriers(t *testing.T) {
 	report := func(parent, controller string) any {
 		status := parentStatus(parent, 1, "True", "True")
@@ -125,13 +123,13 @@ func TestCarriers(t *testing.T) {
 		want    []string
 	}{
 		"Former": {
-			reason:  "what a former controller has left is nobody's any more, even where it has accepted the route as it is",
+			reason:  "a former controller's entry is ignored, even for the current generation",
 			reports: []any{report("edge", "a"), report("edge", "b"), report("inner", "b")}, class: "b", want: []string{"b"},
 		},
-		"None":  {reason: "nobody has taken the route"},
-		"Part":  {reason: "as long as one parent has not answered not all are known", reports: []any{report("edge", "b")}},
-		"All":   {reason: "each is named once", reports: []any{report("edge", "b"), report("inner", "a"), report("inner", "b")}, want: []string{"a", "b"}},
-		"Stray": {reason: "what is no parent any more says nothing", reports: []any{report("edge", "b"), report("inner", "b"), report("former", "a")}, want: []string{"b"}},
+		"None":       {reason: "nobody has taken the route"},
+		"Part":       {reason: "as long as one parent has not answered not all are known", reports: []any{report("edge", "b")}},
+		"All":        {reason: "each is named once", reports: []any{report("edge", "b"), report("inner", "a"), report("inner", "b")}, want: []string{"a", "b"}},
+		"Unexpected": {reason: "entries for removed parents are ignored", reports: []any{report("edge", "b"), report("inner", "b"), report("former", "a")}, want: []string{"b"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

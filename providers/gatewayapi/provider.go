@@ -6,7 +6,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// Part of a splitter that splits HTTPRoutes and GRPCRoutes beside others.
+// Part returns the split.Part for HTTPRoutes and GRPCRoutes.
 func Part(live client.Reader) split.Part {
 	p := parents{live: live, silence: newSilence()}
 	return split.Part{

@@ -15,10 +15,9 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// alone is a splitter of HTTPRoutes and GRPCRoutes and nothing else.
-func alone(c client.Client) *split.Splitter { return split.New(c, c, Part(c)) }
+func newSplitter(c client.Client) *split.Splitter { return split.New(c, c, Part(c)) }
 
-// ledger is a target over two routes, as in a service with HTTP and gRPC.
+// ledger returns a target with an HTTPRoute and a GRPCRoute.
 func ledger() providers.Target {
 	return providers.Target{
 		Namespace: "shop", Owner: "ledger",
@@ -27,14 +26,14 @@ func ledger() providers.Target {
 	}
 }
 
-// object of a kind, empty.
+// object returns an empty Gateway API object.
 func object(kind string) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(gatewayKind(kind))
 	return u
 }
 
-// newCluster is a fake API server.
+// newCluster returns a fake client that holds the objects.
 func newCluster(t *testing.T, objects ...*unstructured.Unstructured) client.WithWatch {
 	t.Helper()
 	b := fake.NewClientBuilder()
@@ -49,7 +48,7 @@ func withGeneration(o *unstructured.Unstructured, generation int64) *unstructure
 	return o
 }
 
-// simpleRoute with one rule to the Service, at one Gateway that accepted it.
+// simpleRoute returns a route with one rule for service, accepted by one Gateway.
 func simpleRoute(kind, name, service string) *unstructured.Unstructured {
 	u := object(kind)
 	u.SetName(name)
@@ -66,7 +65,7 @@ func simpleRoute(kind, name, service string) *unstructured.Unstructured {
 	return u
 }
 
-// parentStatus as a Gateway API implementation writes it.
+// parentStatus returns an entry for status.parents.
 func parentStatus(parent string, generation int64, accepted, resolved string) map[string]any {
 	condition := func(kind, status string) map[string]any {
 		c := map[string]any{
@@ -94,11 +93,11 @@ func TestObserve(t *testing.T) {
 	http := func() *unstructured.Unstructured { return simpleRoute("HTTPRoute", "ledger-http", "ledger") }
 	grpc := func() *unstructured.Unstructured { return simpleRoute("GRPCRoute", "ledger-grpc", "ledger") }
 	both := []string{"HTTPRoute/ledger-http", "GRPCRoute/ledger-grpc"}
-	split := func(o *unstructured.Unstructured, weight int32, stamp int64) *unstructured.Unstructured {
+	split := func(o *unstructured.Unstructured, weight int32, token int64) *unstructured.Unstructured {
 		one := target
 		one.Routes = []v1alpha1.RouteReference{{Kind: o.GetKind(), Name: o.GetName()}}
 		c := newCluster(t, o)
-		if err := alone(c).Raise(t.Context(), one, weight, stamp, nil); err != nil {
+		if err := newSplitter(c).Raise(t.Context(), one, weight, token, nil); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.Get(t.Context(), client.ObjectKeyFromObject(o), o); err != nil {
@@ -109,7 +108,7 @@ func TestObserve(t *testing.T) {
 	cases := map[string]struct {
 		reason  string
 		objects []*unstructured.Unstructured
-		// noEdge says that there is no Gateway of the name that the routes have.
+		// noEdge omits the routes' Gateway.
 		noEdge bool
 		want   providers.Observation
 		err    error
@@ -158,7 +157,7 @@ func TestObserve(t *testing.T) {
 				Rejected: true, Message: "GRPCRoute/ledger-grpc: Gateway/edge: Accepted is False: AcceptedFalse: as told",
 			},
 		},
-		"RefusedBesideSlow": {
+		"RefusedWhileOtherIsSlow": {
 			reason:  "a refusal is reported at once, although another route has no answer yet",
 			objects: []*unstructured.Unstructured{withGeneration(http(), 2), accepted(grpc(), parentStatus("edge", 1, "False", "True"))},
 			want: providers.Observation{
@@ -192,7 +191,7 @@ func TestObserve(t *testing.T) {
 			},
 		},
 		"Missing": {
-			reason:  "what is there is told along with what is missing",
+			reason:  "what is there is reported along with what is missing",
 			objects: []*unstructured.Unstructured{split(http(), 500, 3)},
 			want: providers.Observation{
 				Split: true, Weight: 500, Processed: true, HighestStamp: 3, Services: []string{"ledger"}, Routes: both[:1],
@@ -211,7 +210,7 @@ func TestObserve(t *testing.T) {
 				objects = append(objects, edge)
 			}
 			c := newCluster(t, objects...)
-			got, err := alone(c).Observe(t.Context(), target, true)
+			got, err := newSplitter(c).Observe(t.Context(), target, true)
 			if of := "is carried by example.com/gateway, of which no series are known"; !strings.Contains(got.Uncounted, of) {
 				t.Errorf("\n%s\nuncounted is %q, want that a route %s", tc.reason, got.Uncounted, of)
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// TestRefuse: routes that Gateway API admits, and that cannot carry a split.
+// TestRefuse checks that valid routes are refused if they cannot be split.
 func TestRefuse(t *testing.T) {
 	spec := func(u *unstructured.Unstructured) map[string]any { return u.Object["spec"].(map[string]any) }
 	rule := func(u *unstructured.Unstructured) map[string]any {
@@ -40,7 +40,7 @@ func TestRefuse(t *testing.T) {
 			want:   `HTTPRoute/ledger-http: spec.rules[0].sessionPersistence: pins sessions to a backend, so that weights do not move them: remove it for the time of releases, or leave the rule out of ruleNames of the Rollout`,
 		},
 		"SessionPersistenceElsewhere": {
-			reason: "another rule's sessions are no matter",
+			reason: "another rule's sessions are irrelevant",
 			edit: func(u *unstructured.Unstructured) {
 				spec(u)["rules"] = append(spec(u)["rules"].([]any), map[string]any{"sessionPersistence": map[string]any{"type": "Cookie"}})
 			},
@@ -53,7 +53,7 @@ func TestRefuse(t *testing.T) {
 			u := simpleRoute("HTTPRoute", "ledger-http", "ledger")
 			tc.edit(u)
 			c := newCluster(t, u)
-			err := alone(c).Raise(t.Context(), target, 500, 1, nil)
+			err := newSplitter(c).Raise(t.Context(), target, 500, 1, nil)
 			var unsupported *providers.UnsupportedError
 			got := ""
 			if errors.As(err, &unsupported) {

@@ -13,14 +13,14 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// sticky is the ledger, whose users are kept with their version at a weight.
+// sticky returns the ledger target with session affinity.
 func sticky(weight, before int32) providers.Target {
 	target := ledger()
 	target.Session = &providers.Session{Cookie: "weir-ledger", MaxAge: time.Hour, Release: "5d8f-3", Weight: weight, Before: before}
 	return target
 }
 
-// rulesOf a route on a cluster, by name.
+// rulesOf reads a route and returns its rules by name.
 func rulesOf(t *testing.T, c client.Client, kind, name string) map[string]map[string]any {
 	t.Helper()
 	u := object(kind)
@@ -36,9 +36,8 @@ func rulesOf(t *testing.T, c client.Client, kind, name string) map[string]map[st
 	return out
 }
 
-// TestSessionRules: what keeps users of an HTTPRoute. Headers that the user's filters
-// add are added as before, in the one filter that an entry may have; and a GRPCRoute
-// beside it is split by its weights alone.
+// TestSessionRules checks an HTTPRoute's session rules. The cookie must be merged into the user's header
+// filter, and the target's GRPCRoute must get only weights.
 func TestSessionRules(t *testing.T) {
 	modifier := func(add ...any) any {
 		return map[string]any{"type": "ResponseHeaderModifier", "responseHeaderModifier": map[string]any{"add": add}}
@@ -48,7 +47,7 @@ func TestSessionRules(t *testing.T) {
 	entry := route.Object["spec"].(map[string]any)["rules"].([]any)[0].(map[string]any)["backendRefs"].([]any)[0].(map[string]any)
 	entry["filters"] = []any{modifier(header("x-team", "ledger"))}
 	c := newCluster(t, route, simpleRoute("GRPCRoute", "ledger-grpc", "ledger"))
-	if err := alone(c).Raise(t.Context(), sticky(2500, 500), 2500, 1, nil); err != nil {
+	if err := newSplitter(c).Raise(t.Context(), sticky(2500, 500), 2500, 1, nil); err != nil {
 		t.Fatal(err)
 	}
 	backend := func(name string, weight int64, filters ...any) any {
@@ -84,13 +83,13 @@ func TestSessionRules(t *testing.T) {
 	if got := rulesOf(t, c, "GRPCRoute", "ledger-grpc"); len(got) != 1 {
 		t.Errorf("rules of the GRPCRoute: %v", got)
 	}
-	o, err := alone(c).Observe(t.Context(), sticky(2500, 500), true)
+	o, err := newSplitter(c).Observe(t.Context(), sticky(2500, 500), true)
 	if err != nil || o.Loose || o.Stray || o.LowestWeight != 2500 {
 		t.Errorf("the routes carry %+v, %v", o, err)
 	}
 }
 
-// TestSessionRefused: HTTPRoutes that cannot have sessions, said before a release.
+// TestSessionRefused checks that an HTTPRoute that cannot support sessions is refused before a release.
 func TestSessionRefused(t *testing.T) {
 	const remedy = ": take sessionAffinity out of spec.traffic of the Rollout, or leave the rule out of its ruleNames"
 	rules := func(u *unstructured.Unstructured) []any {
@@ -153,7 +152,7 @@ func TestSessionRefused(t *testing.T) {
 			c := newCluster(t, u)
 			target := sticky(0, 0)
 			target.Routes = target.Routes[:1]
-			_, err := alone(c).Observe(t.Context(), target, false)
+			_, err := newSplitter(c).Observe(t.Context(), target, false)
 			var unsupported *providers.UnsupportedError
 			got := ""
 			if errors.As(err, &unsupported) {

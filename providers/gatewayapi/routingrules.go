@@ -11,21 +11,19 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// grpcRoute is the kind of route whose requests have no URL.
 const grpcRoute = "GRPCRoute"
 
-// Matched is a copy of a rule for those of its requests that meet one of the matches.
-// With matches it says more than the rule that it is made from, and so counts before
-// it.
-func (d dialect) Matched(rule split.Rule, name string, copies []split.Copy, extras *v1alpha1.Extras) (map[string]any, *split.Refusal) {
-	if extras.Fault != nil {
+// Matched implements split.Writer. Added matches make the copy more specific than the original rule, so
+// it takes precedence.
+func (d dialect) Matched(rule split.Rule, name string, copies []split.Copy, routingRules *v1alpha1.Extras) (map[string]any, *split.Refusal) {
+	if routingRules.Fault != nil {
 		return nil, &split.Refusal{
 			Field: split.RulePath(rule, "fault"), Problem: "is not supported by Gateway API",
 			Remedy: "take the fault out of the steps, or use a VirtualService",
 		}
 	}
-	matches, refusal := split.MatchBoth(rule, "matches", extras, func(base map[string]any, m v1alpha1.Match) (map[string]any, *split.Refusal) {
-		return d.both(rule, base, m)
+	matches, refusal := split.MatchBoth(rule, "matches", routingRules, func(base map[string]any, m v1alpha1.Match) (map[string]any, *split.Refusal) {
+		return d.combine(rule, base, m)
 	})
 	if refusal != nil {
 		return nil, refusal
@@ -54,8 +52,8 @@ func (d dialect) Matched(rule split.Rule, name string, copies []split.Copy, extr
 	return raw, nil
 }
 
-// setCookie has answers of an entry set a cookie, if there is one to set. An entry has
-// at most one filter that changes headers of answers, in which a name stands once.
+// setCookie makes a backend's responses set cookie, unless it is empty. Gateway API allows one response
+// header filter per backend, and each header name once in that filter.
 func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refusal {
 	if cookie == "" {
 		return nil
@@ -85,14 +83,13 @@ func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refu
 	return nil
 }
 
-// isSetCookie says whether a header of a filter is this one.
 func isSetCookie(header map[string]any) bool {
 	name, _ := header["name"].(string)
 	return strings.EqualFold(name, "Set-Cookie")
 }
 
-// both is met by requests that meet a match of the rule and one of a step.
-func (d dialect) both(rule split.Rule, base map[string]any, m v1alpha1.Match) (map[string]any, *split.Refusal) {
+// combine returns a match that requires both the rule's match base and the step's match m.
+func (d dialect) combine(rule split.Rule, base map[string]any, m v1alpha1.Match) (map[string]any, *split.Refusal) {
 	out := runtime.DeepCopyJSON(base)
 	if len(m.QueryParams) > 0 && d.kind == grpcRoute {
 		return nil, &split.Refusal{
@@ -106,8 +103,7 @@ func (d dialect) both(rule split.Rule, base map[string]any, m v1alpha1.Match) (m
 	return out, add(rule, out, "queryParams", m.QueryParams, func(a, b string) bool { return a == b })
 }
 
-// add matches of values to a list of them. Of two of one name Gateway API takes only
-// one.
+// add appends values to a field of match. It refuses duplicate names, because Gateway API uses only one.
 func add(rule split.Rule, match map[string]any, field string, values []v1alpha1.ValueMatch, same func(a, b string) bool) *split.Refusal {
 	list, _ := match[field].([]any)
 	for _, v := range values {
@@ -129,7 +125,7 @@ func add(rule split.Rule, match map[string]any, field string, values []v1alpha1.
 	return nil
 }
 
-// orExact is the type of a match, Exact where none is said.
+// orExact returns t, which defaults to Exact.
 func orExact(t v1alpha1.MatchType) string {
 	if t == "" {
 		return string(v1alpha1.MatchExact)
@@ -137,7 +133,7 @@ func orExact(t v1alpha1.MatchType) string {
 	return string(t)
 }
 
-// Mirrored is a filter that mirrors a share of the requests.
+// Mirrored returns a filter that mirrors a share of the requests.
 func (d dialect) Mirrored(rule split.Rule, copied split.Copy, weight int32) (map[string]any, *split.Refusal) {
 	to := map[string]any{"group": "", "kind": "Service", "name": copied.Service}
 	if port, ok := rule.Backends[copied.From].Raw["port"]; ok {
