@@ -25,8 +25,8 @@ func (p *Provider) Abandoned(ctx context.Context, namespace, rollout string) ([]
 	return canaries, nil
 }
 
-// DeleteAbandoned deletes the canary Ingresses of a Rollout that is gone. That only takes traffic
-// away from a canary, so it ignores their stamps.
+// DeleteAbandoned deletes the canary Ingresses of a deleted Rollout. That only takes traffic away from a
+// canary, so it ignores fencing tokens.
 func (p *Provider) DeleteAbandoned(ctx context.Context, namespace, rollout string) error {
 	if p.Checker == nil {
 		return nil

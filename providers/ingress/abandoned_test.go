@@ -38,7 +38,7 @@ func TestClassRemoved(t *testing.T) {
 		o, err := p.Observe(t.Context(), target, true)
 		checkError(t, "before", err, "set ingress.nginx")
 		if o.Weight != 2500 || o.Accepted || len(o.Routes) != 1 {
-			t.Errorf("want the weight, but not in force: %+v", o)
+			t.Errorf("want the weight, but not applied: %+v", o)
 		}
 		if restore {
 			must(t, p.Restore(t.Context(), target, 2, nil))
@@ -53,7 +53,8 @@ func TestClassRemoved(t *testing.T) {
 	}
 }
 
-// A rollback waits for terminating pods unless the controller is known not to use them.
+// TestTerminatingPods checks that a rollback waits for terminating pods, unless the controller is known
+// not to use them.
 func TestTerminatingPods(t *testing.T) {
 	for name, tc := range map[string]struct {
 		checker Checker

@@ -41,7 +41,7 @@ const (
 // ingress-nginx ignores before 1.7: 500 of 10,000 would then be all traffic.
 const percent = v1alpha1.FullWeight / 100
 
-// canaryName is the name of the canary Ingress that a Rollout has for one of the user's.
+// canaryName returns the name of a Rollout's canary Ingress for a user's Ingress.
 func canaryName(rollout, ingress string) string {
 	name := "weir-" + rollout + "-" + ingress
 	if len(name) <= validation.DNS1123SubdomainMaxLength {
@@ -50,7 +50,7 @@ func canaryName(rollout, ingress string) string {
 	return fmt.Sprintf("weir-%s-%x", rollout, sha256.Sum256([]byte(ingress)))
 }
 
-// classOf is the IngressClass of an Ingress, or empty.
+// classOf returns the IngressClass of an Ingress, or "".
 func classOf(ingress *networkingv1.Ingress) string {
 	return ptr.Deref(ingress.Spec.IngressClassName, ingress.Annotations[classAnnotation])
 }
@@ -61,7 +61,7 @@ func isSet(ingress *networkingv1.Ingress, annotation string) bool {
 	return err == nil && set
 }
 
-// numberOf reads a numeric annotation. Like the controllers, it takes anything else for 0.
+// numberOf parses a numeric annotation. Like the controllers, it treats an invalid value as 0.
 func numberOf(ingress *networkingv1.Ingress, annotation string) int64 {
 	n, err := strconv.ParseInt(ingress.Annotations[annotation], 10, 64)
 	if err != nil {
@@ -70,34 +70,34 @@ func numberOf(ingress *networkingv1.Ingress, annotation string) int64 {
 	return max(n, 0)
 }
 
-func stampOf(canary *networkingv1.Ingress) int64 { return numberOf(canary, v1alpha1.SeqAnnotation) }
+func tokenOf(canary *networkingv1.Ingress) int64 { return numberOf(canary, v1alpha1.SeqAnnotation) }
 
-// weightOf a canary Ingress, in parts per 10,000.
+// weightOf returns the weight of a canary Ingress, in parts per 10,000.
 func weightOf(canary *networkingv1.Ingress) int32 {
 	return int32(min(numberOf(canary, weightAnnotation), 100)) * percent
 }
 
-// stateOf changes with every write by Weir and with every change of the routing, but not when
-// a controller writes the status.
+// stateOf returns a string that changes with every write by Weir and every change of the routing, but
+// not with status updates.
 func stateOf(canary *networkingv1.Ingress) string {
 	if canary == nil {
 		return ""
 	}
-	return fmt.Sprint(canary.UID, canary.Generation, stampOf(canary), routingOf(canary))
+	return fmt.Sprint(canary.UID, canary.Generation, tokenOf(canary), routingOf(canary))
 }
 
-// headerOf is the header that extras match. It is nil if they do anything else, or nothing.
-func headerOf(extras *v1alpha1.Extras) *v1alpha1.ValueMatch {
-	if extras == nil || extras.Mirror != nil || extras.Fault != nil || len(extras.Matches) != 1 {
+// headerOf returns the header match if the routing rules consist of exactly one, and nil otherwise.
+func headerOf(routingRules *v1alpha1.Extras) *v1alpha1.ValueMatch {
+	if routingRules == nil || routingRules.Mirror != nil || routingRules.Fault != nil || len(routingRules.Matches) != 1 {
 		return nil
 	}
-	if m := extras.Matches[0]; len(m.Headers) == 1 && len(m.Cookies)+len(m.QueryParams) == 0 {
+	if m := routingRules.Matches[0]; len(m.Headers) == 1 && len(m.Cookies)+len(m.QueryParams) == 0 {
 		return &m.Headers[0]
 	}
 	return nil
 }
 
-// routing is the annotations that send the canary a weight, and the requests with a header.
+// routing returns the annotations that send the canary its weight and all requests that match header.
 func routing(weight int32, header *v1alpha1.ValueMatch) map[string]string {
 	annotations := map[string]string{canaryAnnotation: "true", weightAnnotation: strconv.Itoa(int(weight / percent))}
 	if weight < percent {
@@ -119,23 +119,22 @@ func isRouting(annotation, _ string) bool {
 	return strings.HasPrefix(annotation, canaryAnnotation) || annotation == behaviorAnnotation
 }
 
-// routingOf is the annotations of a canary Ingress that decide which requests it gets.
+// routingOf returns the annotations that decide which requests a canary Ingress gets.
 func routingOf(canary *networkingv1.Ingress) map[string]string {
 	annotations := maps.Clone(canary.Annotations)
 	maps.DeleteFunc(annotations, func(key, value string) bool { return !isRouting(key, value) })
 	return annotations
 }
 
-// hasRouting reports whether a canary Ingress gets only its weight and the requests with a
-// header, which may be nil.
+// hasRouting reports whether a canary Ingress routes only by its weight and by header, which may be nil.
 func hasRouting(canary *networkingv1.Ingress, header *v1alpha1.ValueMatch) bool {
 	return maps.Equal(routingOf(canary), routing(weightOf(canary), header))
 }
 
-// routed is a stamped copy of a canary Ingress with other paths and routing annotations.
-func routed(canary *networkingv1.Ingress, paths []path, annotations map[string]string, stamp int64) *networkingv1.Ingress {
+// routed returns a copy of a canary Ingress with the given paths, routing annotations and fencing token.
+func routed(canary *networkingv1.Ingress, paths []path, annotations map[string]string, token int64) *networkingv1.Ingress {
 	next := canary.DeepCopy()
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.SeqAnnotation, strconv.FormatInt(stamp, 10))
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.SeqAnnotation, strconv.FormatInt(token, 10))
 	maps.DeleteFunc(next.Annotations, isRouting)
 	maps.Copy(next.Annotations, annotations)
 	next.Spec.Rules = rulesOf(paths)
@@ -149,7 +148,7 @@ var upstreamAnnotations = []string{
 	nginx + "upstream-hash-by", nginx + "upstream-hash-by-subset", nginx + "upstream-hash-by-subset-size",
 }
 
-// copyUpstream gives a canary Ingress the upstreamAnnotations of the user's, and returns it.
+// copyUpstream copies the upstreamAnnotations from user to canary, and returns canary.
 func copyUpstream(canary, user *networkingv1.Ingress) *networkingv1.Ingress {
 	for _, key := range upstreamAnnotations {
 		if value, ok := user.Annotations[key]; ok {
@@ -161,13 +160,13 @@ func copyUpstream(canary, user *networkingv1.Ingress) *networkingv1.Ingress {
 	return canary
 }
 
-// hasUpstream reports whether a canary Ingress has the upstreamAnnotations of the user's, which may be nil.
+// hasUpstream reports whether canary has the same upstreamAnnotations as user. It is true if user is nil.
 func hasUpstream(canary, user *networkingv1.Ingress) bool {
 	return user == nil || !slices.ContainsFunc(upstreamAnnotations, func(key string) bool { return canary.Annotations[key] != user.Annotations[key] })
 }
 
-// newCanary is a canary Ingress without paths. It has neither the TLS section nor the annotations
-// of the user's: the controllers take most from there, and cert-manager would act on a copy.
+// newCanary returns a canary Ingress without paths. It omits the user's TLS section and annotations,
+// because controllers read most of them from the user's Ingress, and cert-manager would act on a copy.
 func newCanary(target providers.Target, user *networkingv1.Ingress, labels map[string]string) *networkingv1.Ingress {
 	canary := &networkingv1.Ingress{
 		ObjectMeta: metav1.ObjectMeta{

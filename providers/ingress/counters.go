@@ -15,8 +15,8 @@ import (
 // backend is a Service and port of the workload behind one Ingress.
 type backend struct{ ingress, stable, canary, port string }
 
-// counters are the series in which the controller counts the workload's requests. Both products
-// claim the same IngressClass, so only the check can tell which one it is.
+// counters returns the series in which the controller counts the workload's requests. Traefik and
+// ingress-nginx claim the same IngressClass, so only the reports can identify the controller.
 func (v *view) counters(reports []Report) (counters *evidence.RequestCounters, uncounted string) {
 	backends := v.backends()
 	if len(backends) == 0 || slices.ContainsFunc(reports, func(r Report) bool { return r.Verdict != Obeys }) {
@@ -40,13 +40,13 @@ func (v *view) backends() []backend {
 	for _, user := range v.users {
 		for _, p := range stablePaths(user, v.Pairs) {
 			port := cmp.Or(p.backend.Port.Name, strconv.Itoa(int(p.backend.Port.Number)))
-			backends = append(backends, backend{user.Name, p.backend.Name, twinOf(p.backend.Name, v.Pairs), port})
+			backends = append(backends, backend{user.Name, p.backend.Name, canaryServiceOf(p.backend.Name, v.Pairs), port})
 		}
 	}
 	return backends
 }
 
-// traefikCounters name both versions after the user's Ingress and Service.
+// traefikCounters returns Traefik's series, which name both versions after the user's Ingress and Service.
 func traefikCounters(namespace string, backends []backend) *evidence.RequestCounters {
 	const provider = "@kubernetesingressnginx"
 	c := &evidence.RequestCounters{
@@ -68,7 +68,8 @@ func traefikCounters(namespace string, backends []backend) *evidence.RequestCoun
 	return c
 }
 
-// nginxCounters count both versions under the user's Service. The label canary tells them apart.
+// nginxCounters returns the series of ingress-nginx. It counts both versions under the user's Service,
+// and distinguishes them by the label "canary".
 func nginxCounters(namespace string, backends []backend) *evidence.RequestCounters {
 	c := &evidence.RequestCounters{
 		ServiceLabel: "canary", Stable: []string{""},

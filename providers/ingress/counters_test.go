@@ -61,7 +61,7 @@ func TestCounters(t *testing.T) {
 	}
 }
 
-// TestUndefinedHost: by default, ingress-nginx does not count requests for wildcard hosts.
+// TestUndefinedHost checks that the advice names the flag that ingress-nginx needs to count wildcard hosts.
 func TestUndefinedHost(t *testing.T) {
 	if got := nginxCounters("shop", nil).Advice; !strings.Contains(got, "--metrics-per-undefined-host") {
 		t.Errorf("the advice for missing series does not name the flag: %q", got)

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// A policy judges the dry run as it would judge the real canary Ingress.
+// TestDryRun checks that admission policies see the same annotations in the dry run as in the real write.
 func TestDryRun(t *testing.T) {
 	const key, rule = nginx + "service-upstream", "each Ingress needs service-upstream"
 	p, target := setUp(t)

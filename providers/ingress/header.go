@@ -13,25 +13,25 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// These match a character for which ingress-nginx 1.12 and newer drops an annotation. It only
-// logs that, so the step would seem to be in force.
+// These match the characters that make ingress-nginx 1.12 and newer drop an annotation. It only logs the
+// problem, so the step would appear to be applied.
 var (
 	droppedInText    = regexp.MustCompile(`[^[:alnum:] ._~/:-]`)
 	droppedInPattern = regexp.MustCompile(`[^[:alnum:]._~/:^$()\[\]{}*+?|&=\\-]`)
 )
 
-// validateExtras returns an error if the canary annotations cannot express the extras of a step.
-func validateExtras(ingress string, extras *v1alpha1.Extras) error {
-	if extras.ID() != "" && headerOf(extras) == nil {
+// validateRoutingRules returns an error if the canary annotations cannot express a step's routing rules.
+func validateRoutingRules(ingress string, routingRules *v1alpha1.Extras) error {
+	if routingRules.ID() != "" && headerOf(routingRules) == nil {
 		return refuse(ingress, rulesField, "a step can match one header, and cannot mirror or inject faults", "use an HTTPRoute or a VirtualService")
 	}
-	return ValidateHeader(ingress, extras)
+	return ValidateHeader(ingress, routingRules)
 }
 
 // ValidateHeader returns an error if a step matches one header that the canary annotations cannot
 // hold. The error names the given Ingress.
-func ValidateHeader(ingress string, extras *v1alpha1.Extras) error {
-	header := headerOf(extras)
+func ValidateHeader(ingress string, routingRules *v1alpha1.Extras) error {
+	header := headerOf(routingRules)
 	if header == nil {
 		return nil
 	}
@@ -50,8 +50,8 @@ func ValidateHeader(ingress string, extras *v1alpha1.Extras) error {
 	return nil
 }
 
-// extras returns the extras of the current step and of all planned ones.
-func (v *view) extras() []*v1alpha1.Extras {
+// routingRules returns the routing rules of the current step and of all planned steps.
+func (v *view) routingRules() []*v1alpha1.Extras {
 	return append([]*v1alpha1.Extras{v.Extras}, v.Planned...)
 }
 
@@ -59,7 +59,7 @@ func (v *view) extras() []*v1alpha1.Extras {
 // workload. Traefik tries its longest rule first, and the header makes the canary's rule longer
 // than those of more specific paths. Those may be in any namespace.
 func (v *view) priorityProblem(ctx context.Context, cached client.Reader, user *networkingv1.Ingress) error {
-	if !slices.ContainsFunc(v.extras(), func(e *v1alpha1.Extras) bool { return headerOf(e) != nil }) {
+	if !slices.ContainsFunc(v.routingRules(), func(e *v1alpha1.Extras) bool { return headerOf(e) != nil }) {
 		return nil
 	}
 	var list networkingv1.IngressList
@@ -74,7 +74,7 @@ func (v *view) priorityProblem(ctx context.Context, cached client.Reader, user *
 			continue
 		}
 		for _, p := range pathsOf(other) {
-			own := other.Namespace == v.Namespace && twinOf(p.backend.Name, v.Pairs) != ""
+			own := other.Namespace == v.Namespace && canaryServiceOf(p.backend.Name, v.Pairs) != ""
 			if !own && slices.ContainsFunc(split, func(s path) bool { return s.includes(p) }) {
 				problems = append(problems, fmt.Sprintf("%s%s of Ingress %s/%s", p.host, p.path, other.Namespace, other.Name))
 			}

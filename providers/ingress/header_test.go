@@ -61,7 +61,7 @@ func TestHeaderStepWithLongerPath(t *testing.T) {
 		if tc.elsewhere != "" {
 			user, other := get(t, p, "front"), parse(t, userIngress)
 			paths := pathsOf(user)
-			paths[1].backend.Name = "web" // A Service of the same name is another one there.
+			paths[1].backend.Name = "web" // In another namespace, the same name is a different Service.
 			user.Spec.Rules, other.Spec.Rules = rulesOf(paths[:1]), rulesOf(paths[1:2])
 			other.Namespace, other.Annotations[classAnnotation] = "bank", tc.elsewhere
 			must(t, p.Client.Update(t.Context(), user))

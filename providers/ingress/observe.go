@@ -83,10 +83,10 @@ func (v *view) addCanary(o *providers.Observation, canary *networkingv1.Ingress)
 	matches := header != nil && hasRouting(canary, header)
 	o.Split = true
 	o.Weight, o.LowestWeight = max(o.Weight, weightOf(canary)), min(o.LowestWeight, weightOf(canary))
-	o.Stamp, o.HighestStamp = min(o.Stamp, stampOf(canary)), max(o.HighestStamp, stampOf(canary))
+	o.Stamp, o.HighestStamp = min(o.Stamp, tokenOf(canary)), max(o.HighestStamp, tokenOf(canary))
 	o.Extras, o.Whole = o.Extras || matches, o.Whole && matches
-	o.Stray = o.Stray || v.isStray(canary)
-	// A new path or load balancing needs a raise, but is no reason to restart the step.
+	o.Stray = o.Stray || v.isUnexpected(canary)
+	// A change of paths or load balancing needs a call to Raise, but must not restart the step.
 	o.Loose = o.Loose || (matches || weightOf(canary) > 0) && (!hasAll(pathsOf(canary), v.wanted(canary)) || !hasUpstream(canary, v.users[canary.Name]))
 }
 
@@ -103,14 +103,14 @@ func (v *view) addUser(o *providers.Observation, user *networkingv1.Ingress) {
 	}
 }
 
-// follow asks the Checker about the canary Ingress of a name.
+// follow asks the Checker about the named canary Ingress.
 func (p *Provider) follow(ctx context.Context, v *view, name string) (class string, report Report) {
 	class = classOf(cmp.Or(v.canaries[name], v.users[name]))
 	if !p.Checker.Knows(class) {
 		if canary := v.canaries[name]; canary != nil && !maps.Equal(routingOf(canary), routing(0, nil)) {
 			return class, Report{Trouble: "Weir cannot check the controller of IngressClass " + class}
 		}
-		// Nothing is raised for this class, and a rollback must not wait for an answer forever.
+		// Weir never increases a weight for this class, and a rollback must not wait forever.
 		return class, Report{InForce: true}
 	}
 	return class, p.Checker.Follow(ctx, class, Subject{

@@ -18,7 +18,7 @@ type path struct {
 	backend networkingv1.IngressServiceBackend
 }
 
-// pathsOf an Ingress, in their order.
+// pathsOf returns the paths of an Ingress that lead to a Service, in order.
 func pathsOf(ingress *networkingv1.Ingress) []path {
 	var paths []path
 	for _, rule := range ingress.Spec.Rules {
@@ -59,8 +59,8 @@ func servicesOf(ingress *networkingv1.Ingress) []string {
 	return names
 }
 
-// twinOf is the canary Service for one of the user's. It is empty for that of another workload.
-func twinOf(service string, pairs []providers.Pair) string {
+// canaryServiceOf returns the canary Service paired with service, or "" if there is none.
+func canaryServiceOf(service string, pairs []providers.Pair) string {
 	for _, pair := range pairs {
 		if pair.Stable == service {
 			return pair.Canary
@@ -69,16 +69,16 @@ func twinOf(service string, pairs []providers.Pair) string {
 	return ""
 }
 
-// stablePaths are the paths of the user's Ingress that lead to the workload.
+// stablePaths returns the paths of the user's Ingress that lead to the workload.
 func stablePaths(user *networkingv1.Ingress, pairs []providers.Pair) []path {
-	return slices.DeleteFunc(pathsOf(user), func(p path) bool { return twinOf(p.backend.Name, pairs) == "" })
+	return slices.DeleteFunc(pathsOf(user), func(p path) bool { return canaryServiceOf(p.backend.Name, pairs) == "" })
 }
 
-// canaryPaths are the same paths, leading to the canary.
+// canaryPaths returns the stablePaths with their backends replaced by the canary Services.
 func canaryPaths(user *networkingv1.Ingress, pairs []providers.Pair) []path {
 	paths := stablePaths(user, pairs)
 	for i := range paths {
-		paths[i].backend.Name = twinOf(paths[i].backend.Name, pairs)
+		paths[i].backend.Name = canaryServiceOf(paths[i].backend.Name, pairs)
 	}
 	return paths
 }

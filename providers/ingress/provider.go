@@ -30,21 +30,21 @@ type Provider struct {
 	// Checker is nil if no IngressClass is configured. Weir then has no rights on Ingresses, and
 	// the Provider refuses them all without reading them.
 	Checker Checker
-	// CopyLabels returns a copy of those labels of the user's that a canary Ingress gets.
+	// CopyLabels returns the labels that a canary Ingress inherits from the user's Ingress, as a new map.
 	CopyLabels func(map[string]string) map[string]string
 }
 
 // Lower implements providers.Router. It creates nothing, so a rollback is safe with any controller.
 // At weight 0 it deletes a canary Ingress whose controller Weir can no longer check.
-func (p *Provider) Lower(ctx context.Context, target providers.Target, weight int32, stamp int64) error {
+func (p *Provider) Lower(ctx context.Context, target providers.Target, weight int32, token int64) error {
 	if p.Checker == nil {
 		return nil
 	}
-	w, err := p.begin(ctx, target, stamp, nil)
+	w, err := p.begin(ctx, target, token, nil)
 	if err != nil {
 		return err
 	}
-	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) { return w.lowered(name, weight), nil })
+	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) { return w.decreased(name, weight), nil })
 	if weight == 0 && target.Extras == nil && isFromWebhook(err) {
 		err = w.changeAll(ctx, deleted)
 	}
@@ -62,7 +62,7 @@ func (p *Provider) Lower(ctx context.Context, target providers.Target, weight in
 }
 
 // Raise implements providers.Router.
-func (p *Provider) Raise(ctx context.Context, target providers.Target, weight int32, stamp int64, confirm providers.Confirm) error {
+func (p *Provider) Raise(ctx context.Context, target providers.Target, weight int32, token int64, confirm providers.Confirm) error {
 	if p.Checker == nil {
 		return notEnabled(target)
 	}
@@ -70,7 +70,7 @@ func (p *Provider) Raise(ctx context.Context, target providers.Target, weight in
 		return refuse(target.Routes[0].Name, rulesField, "weight "+v1alpha1.FormatWeight(weight)+" is not a whole percent", "round it, or use an HTTPRoute")
 	}
 	target.Releasing = true
-	w, err := p.begin(ctx, target, stamp, confirm)
+	w, err := p.begin(ctx, target, token, confirm)
 	if err != nil {
 		return err
 	}
@@ -78,10 +78,10 @@ func (p *Provider) Raise(ctx context.Context, target providers.Target, weight in
 		return err
 	}
 	err = w.changeAll(ctx, func(name string) (*networkingv1.Ingress, error) {
-		if canary := w.canaries[name]; canary == nil || weightOf(canary) <= weight && !w.isStray(canary) {
+		if canary := w.canaries[name]; canary == nil || weightOf(canary) <= weight && !w.isUnexpected(canary) {
 			return canary, nil
 		}
-		return w.lowered(name, weight), nil
+		return w.decreased(name, weight), nil
 	})
 	if err != nil {
 		return err
@@ -94,19 +94,19 @@ func (p *Provider) Raise(ctx context.Context, target providers.Target, weight in
 		}
 		paths := canaryPaths(user, target.Pairs)
 		if canary == nil {
-			return copyUpstream(routed(newCanary(target, user, p.CopyLabels(user.Labels)), paths, routing(0, nil), stamp), user), nil
+			return copyUpstream(routed(newCanary(target, user, p.CopyLabels(user.Labels)), paths, routing(0, nil), token), user), nil
 		}
-		return copyUpstream(routed(canary, paths, routing(weight, headerOf(target.Extras)), stamp), user), nil
+		return copyUpstream(routed(canary, paths, routing(weight, headerOf(target.Extras)), token), user), nil
 	})
 }
 
-// Restore implements providers.Router. It deletes each canary Ingress once weight 0 is in force,
-// which may take another call: older versions of ingress-nginx keep the weight of a deleted one.
-func (p *Provider) Restore(ctx context.Context, target providers.Target, stamp int64, confirm providers.Confirm) error {
+// Restore implements providers.Router. Older versions of ingress-nginx keep the weight of a deleted
+// canary Ingress, so Restore deletes it only once weight 0 is applied. That may take another call.
+func (p *Provider) Restore(ctx context.Context, target providers.Target, token int64, confirm providers.Confirm) error {
 	if p.Checker == nil {
 		return nil
 	}
-	w, err := p.begin(ctx, target, stamp, confirm)
+	w, err := p.begin(ctx, target, token, confirm)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (p *Provider) Restore(ctx context.Context, target providers.Target, stamp i
 			return nil, nil
 		}
 		if closed := routing(0, nil); !maps.Equal(routingOf(canary), closed) {
-			return routed(canary, pathsOf(canary), closed, stamp), nil
+			return routed(canary, pathsOf(canary), closed, token), nil
 		}
 		if _, report := p.follow(ctx, &w.view, name); !report.InForce {
 			return canary, nil
@@ -129,15 +129,15 @@ func (p *Provider) Restore(ctx context.Context, target providers.Target, stamp i
 	return err
 }
 
-// isFromWebhook reports whether an admission webhook refused a write or could not be called. The
-// end of a release must not depend on that of ingress-nginx, which sees no deletions. Only the
-// message tells such an error from one that a retry cures.
+// isFromWebhook reports whether an admission webhook refused a write or could not be called. Ending a
+// release must not depend on the webhook of ingress-nginx, which does not see deletions. Only the
+// message distinguishes this error from a transient one.
 func isFromWebhook(err error) bool {
 	var refusal apierrors.APIStatus
 	return errors.As(err, &refusal) && strings.Contains(refusal.Status().Message, `webhook "`)
 }
 
-// deleted is the change that deletes a canary Ingress.
+// deleted is the plan that deletes a canary Ingress.
 func deleted(string) (*networkingv1.Ingress, error) { return nil, nil }
 
 // Splits reports whether a Rollout, which may be gone, has a canary Ingress.
@@ -146,9 +146,9 @@ func (p *Provider) Splits(ctx context.Context, namespace, rollout string) (bool,
 	return len(canaries) > 0, err
 }
 
-// Withdraw deletes all of Weir's canary Ingresses of a class. It is for a controller that ignores
-// the annotations, where a lower weight would change nothing. It only takes traffic away from
-// canaries, so it needs no stamp.
+// Withdraw deletes all of Weir's canary Ingresses of a class. It is for a controller that ignores the
+// annotations, where a lower weight would change nothing. It only takes traffic away from canaries, so
+// it needs no fencing token.
 func Withdraw(ctx context.Context, c client.Client, class string) error {
 	var list networkingv1.IngressList
 	if err := c.List(ctx, &list, client.HasLabels{v1alpha1.ManagedLabel}); err != nil {
@@ -169,21 +169,21 @@ func Withdraw(ctx context.Context, c client.Client, class string) error {
 type writer struct {
 	view
 	provider *Provider
-	stamp    int64
+	token    int64
 	confirm  providers.Confirm
 }
 
-// plan returns the canary Ingress of a name as it should be, or nil if there should be none.
+// plan returns the desired state of the named canary Ingress, or nil if it should not exist.
 type plan func(name string) (*networkingv1.Ingress, error)
 
-func (p *Provider) begin(ctx context.Context, target providers.Target, stamp int64, confirm providers.Confirm) (*writer, error) {
-	w := &writer{view: view{Target: target}, provider: p, stamp: stamp, confirm: confirm}
+func (p *Provider) begin(ctx context.Context, target providers.Target, token int64, confirm providers.Confirm) (*writer, error) {
+	w := &writer{view: view{Target: target}, provider: p, token: token, confirm: confirm}
 	return w, w.read(ctx, p.Live)
 }
 
-// lowered is a canary Ingress with at most a weight, or nil if none of its paths is left. It
-// follows the user's paths, but gains no Service: only a raise checks that one has endpoints.
-func (w *writer) lowered(name string, weight int32) *networkingv1.Ingress {
+// decreased returns the canary Ingress capped at weight, or nil if it has no paths left. It follows the
+// user's paths but adds no Service, because endpoints are checked only before an increase.
+func (w *writer) decreased(name string, weight int32) *networkingv1.Ingress {
 	canary := w.canaries[name]
 	if canary == nil {
 		return nil
@@ -197,7 +197,7 @@ func (w *writer) lowered(name string, weight int32) *networkingv1.Ingress {
 	if !hasRouting(canary, header) {
 		header = nil
 	}
-	return routed(canary, paths, routing(min(weight, weightOf(canary)), header), w.stamp)
+	return routed(canary, paths, routing(min(weight, weightOf(canary)), header), w.token)
 }
 
 // changeAll applies a plan to each canary Ingress, even if it fails for another.
@@ -213,8 +213,8 @@ func (w *writer) changeAll(ctx context.Context, want plan) error {
 func (w *writer) change(ctx context.Context, name string, want plan) error {
 	for range maxAttempts {
 		current := w.canaries[name]
-		if current != nil && stampOf(current) > w.stamp {
-			return fmt.Errorf("cannot write Ingress %q: %w: %d, not %d", name, providers.ErrFenced, stampOf(current), w.stamp)
+		if current != nil && tokenOf(current) > w.token {
+			return fmt.Errorf("cannot write Ingress %q: %w: %d, not %d", name, providers.ErrFenced, tokenOf(current), w.token)
 		}
 		next, err := want(name)
 		if err != nil || equality.Semantic.DeepEqual(current, next) {

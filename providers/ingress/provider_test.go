@@ -77,7 +77,7 @@ func get(t *testing.T, p *Provider, name string) *networkingv1.Ingress {
 	return ingress
 }
 
-// A process that loses its decision after the create leaves an Ingress that exposes nothing.
+// TestCreatedWithoutWeight checks that the canary Ingress stays at weight 0 if Confirm fails after the create.
 func TestCreatedWithoutWeight(t *testing.T) {
 	p, target := setUp(t)
 	answers := []error{nil, errors.New("outdated")}
@@ -114,7 +114,7 @@ spec:
 	}
 }
 
-// Clients with a cookie stay with their version, but not after a rollback.
+// TestAffinity checks that cookie affinity applies during a release, but not after a rollback.
 func TestAffinity(t *testing.T) {
 	p, target := setUp(t)
 	must(t, p.Raise(t.Context(), target, 2500, 1, nil))
@@ -127,7 +127,7 @@ func TestAffinity(t *testing.T) {
 	}
 }
 
-// Lower takes away whatever an edit has given the canary.
+// TestEdits checks that Lower removes any traffic that a manual edit has given the canary.
 func TestEdits(t *testing.T) {
 	for name, tc := range map[string]struct {
 		ingress, annotation string
@@ -153,7 +153,7 @@ func TestEdits(t *testing.T) {
 	}
 }
 
-// Neither a raise nor a rollback creates anything that cannot work.
+// TestRefusals checks that neither Raise nor Lower creates a canary Ingress that cannot work.
 func TestRefusals(t *testing.T) {
 	for want, change := range map[string]func(*Provider){
 		"set ingress.CLASS":        func(p *Provider) { p.Checker = nil },
@@ -164,26 +164,26 @@ func TestRefusals(t *testing.T) {
 		},
 	} {
 		p, target := setUp(t)
-		looker := *p
+		observer := *p
 		change(p)
 		if err := p.Raise(t.Context(), target, 2500, 1, nil); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 		must(t, p.Lower(t.Context(), target, 0, 2))
-		if split, err := looker.Splits(t.Context(), "shop", "web"); split || err != nil {
+		if split, err := observer.Splits(t.Context(), "shop", "web"); split || err != nil {
 			t.Errorf("%s: split %t, %v", want, split, err)
 		}
 	}
 }
 
-func TestDeletedOnceWeightZeroIsInForce(t *testing.T) {
+func TestDeletedOnceWeightZeroIsApplied(t *testing.T) {
 	p, target := setUp(t)
 	must(t, p.Raise(t.Context(), target, v1alpha1.FullWeight, 1, nil))
-	for _, inForce := range []bool{false, true} {
-		p.Checker = fixedChecker{Verdict: Obeys, InForce: inForce}
+	for _, applied := range []bool{false, true} {
+		p.Checker = fixedChecker{Verdict: Obeys, InForce: applied}
 		must(t, p.Restore(t.Context(), target, 2, nil))
-		if o, err := p.Observe(t.Context(), target, true); err != nil || o.Exposes() || o.Split == inForce {
-			t.Errorf("in force %t: %+v, %v", inForce, o, err)
+		if o, err := p.Observe(t.Context(), target, true); err != nil || o.Exposes() || o.Split == applied {
+			t.Errorf("applied %t: %+v, %v", applied, o, err)
 		}
 	}
 }
@@ -198,7 +198,8 @@ func (f failing) Patch(context.Context, client.Object, client.Patch, ...client.P
 	return apierrors.NewInternalError(errors.New(f.cause))
 }
 
-// A broken webhook blocks neither a rollback nor a promotion. Other errors are left to a retry.
+// TestEndWithoutWebhook checks that a broken webhook blocks neither a rollback nor a promotion, and that
+// other errors are returned for a retry.
 func TestEndWithoutWebhook(t *testing.T) {
 	for cause, stays := range map[string]bool{`failed calling webhook "nginx"`: false, "etcdserver: request timed out": true} {
 		for _, rollback := range []bool{true, false} {

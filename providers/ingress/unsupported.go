@@ -29,14 +29,14 @@ func refuse(ingress, field, problem, remedy string) error {
 	return &providers.UnsupportedError{Object: Kind + "/" + ingress, Field: field, Problem: problem, Remedy: remedy}
 }
 
-// notEnabled is the problem of every Ingress where Weir has no rights on Ingresses.
+// notEnabled returns the error for an installation in which Weir has no access to Ingresses.
 func notEnabled(target providers.Target) error {
 	return refuse(target.Routes[0].Name, classField, "Weir does not know the address of any Ingress controller, and can neither see nor change a weight",
 		"for ingress-nginx or Traefik, set ingress.CLASS in Weir's chart to the controller's URL. Otherwise "+useHTTPRoute+orByPods+
 			". If that value was removed during a release, run: kubectl delete ingress -n "+target.Namespace+" -l "+v1alpha1.RolloutLabel+"="+target.Owner)
 }
 
-// problem is the first reason why a route cannot carry the split, or nil.
+// problem returns the first reason why a route cannot be split, or nil.
 func (p *Provider) problem(ctx context.Context, v *view, ref v1alpha1.RouteReference) error {
 	name := canaryName(v.Owner, ref.Name)
 	user, canary := v.users[name], v.canaries[name]
@@ -44,7 +44,7 @@ func (p *Provider) problem(ctx context.Context, v *view, ref v1alpha1.RouteRefer
 	case user == nil && canary == nil:
 		return &providers.NotFoundError{Kind: Kind, Name: ref.Name}
 	case user == nil:
-		// The caller drops routes that are not found, and would never lower the canary Ingress.
+		// The caller drops routes that are not found, and would never decrease the canary's weight.
 		return refuse(ref.Name, "metadata.name", "it was deleted during a release", "create it again, or correct spec.traffic.routeRefs")
 	}
 	if err := cmp.Or(Validate(user), p.classProblem(user), v.specProblem(user), v.pathProblem(user), v.neighborProblem(user)); err != nil || !v.Releasing {
@@ -65,7 +65,7 @@ func (p *Provider) problem(ctx context.Context, v *view, ref v1alpha1.RouteRefer
 	return nil
 }
 
-// Validate finds what keeps an Ingress from being split in any cluster, for any workload.
+// Validate returns an error if an Ingress cannot be split, regardless of cluster and workload.
 func Validate(user *networkingv1.Ingress) error {
 	switch {
 	case isSet(user, canaryAnnotation):
@@ -82,7 +82,7 @@ func defaultBackendProblem(user *networkingv1.Ingress) error {
 	return refuse(user.Name, "spec.defaultBackend", "only rules can be split", "replace it with a rule for the path /")
 }
 
-// classProblem finds a class whose controller cannot be checked.
+// classProblem returns an error if the controller of the Ingress cannot be checked.
 func (p *Provider) classProblem(user *networkingv1.Ingress) error {
 	class := classOf(user)
 	switch {
@@ -98,23 +98,23 @@ func (p *Provider) classProblem(user *networkingv1.Ingress) error {
 	}
 }
 
-// specProblem finds what the Rollout asks for and the annotations cannot express.
+// specProblem returns an error if the Rollout needs a feature that the annotations lack.
 func (v *view) specProblem(user *networkingv1.Ingress) error {
 	if v.Session != nil {
 		return refuse(user.Name, "metadata.annotations", "Weir cannot set cookies through an Ingress",
 			"remove spec.traffic.sessionAffinity and annotate the Ingress with "+affinityAnnotation+": cookie")
 	}
-	for _, extras := range v.extras() {
-		if err := validateExtras(user.Name, extras); err != nil {
+	for _, routingRules := range v.routingRules() {
+		if err := validateRoutingRules(user.Name, routingRules); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// pathProblem finds that the workload is not reached through rules.
+// pathProblem returns an error if the workload is the default backend, or if no path leads to it.
 func (v *view) pathProblem(user *networkingv1.Ingress) error {
-	if b := user.Spec.DefaultBackend; b != nil && b.Service != nil && twinOf(b.Service.Name, v.Pairs) != "" {
+	if b := user.Spec.DefaultBackend; b != nil && b.Service != nil && canaryServiceOf(b.Service.Name, v.Pairs) != "" {
 		return defaultBackendProblem(user)
 	}
 	if len(v.Pairs) > 0 && len(stablePaths(user, v.Pairs)) == 0 {
@@ -123,7 +123,7 @@ func (v *view) pathProblem(user *networkingv1.Ingress) error {
 	return nil
 }
 
-// neighborProblem finds another Ingress that would interfere with the canary Ingress.
+// neighborProblem returns an error if another Ingress would interfere with the canary Ingress.
 func (v *view) neighborProblem(user *networkingv1.Ingress) error {
 	var split []path
 	for _, other := range v.sharing(user) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// ingress-nginx reads the load balancing of the canary's pods from the canary Ingress.
+// TestUpstreamAnnotations checks that the canary Ingress follows the user's load-balancing annotations.
 func TestUpstreamAnnotations(t *testing.T) {
 	p, target := setUp(t)
 	want := map[string]string{

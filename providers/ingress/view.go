@@ -14,8 +14,8 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// view is the Ingresses of a namespace, as they concern one target. They may belong to a cache
-// and must not be changed.
+// view groups a namespace's Ingresses by their role for one target. They may belong to a cache and must
+// not be modified.
 type view struct {
 	providers.Target
 	// canaries are the target's canary Ingresses by name, including those whose route is gone.
@@ -53,7 +53,7 @@ func (v *view) isNamed(ingress *networkingv1.Ingress) bool {
 	return slices.ContainsFunc(v.Routes, func(ref v1alpha1.RouteReference) bool { return ref.Name == ingress.Name })
 }
 
-// names of the canary Ingresses that exist or may be needed, sorted.
+// names returns the sorted names of the canary Ingresses that exist or may be needed.
 func (v *view) names() []string {
 	return unique(slices.AppendSeq(slices.Collect(maps.Keys(v.canaries)), maps.Keys(v.users)))
 }
@@ -63,7 +63,7 @@ func unique(names []string) []string {
 	return slices.Compact(names)
 }
 
-// wanted are the paths that an existing canary Ingress should have. There are none if the user's
+// wanted returns the paths that an existing canary Ingress should have. It returns nil if the user's
 // Ingress is gone, or has moved to a class whose controller may not have been checked.
 func (v *view) wanted(canary *networkingv1.Ingress) []path {
 	user := v.users[canary.Name]
@@ -73,14 +73,14 @@ func (v *view) wanted(canary *networkingv1.Ingress) []path {
 	return canaryPaths(user, v.Pairs)
 }
 
-// isStray reports whether a canary Ingress gets requests that the target does not ask for,
+// isUnexpected reports whether a canary Ingress gets requests that the target does not ask for,
 // whatever its weight.
-func (v *view) isStray(canary *networkingv1.Ingress) bool {
+func (v *view) isUnexpected(canary *networkingv1.Ingress) bool {
 	return !hasAll(v.wanted(canary), pathsOf(canary)) || !hasRouting(canary, nil) && !hasRouting(canary, headerOf(v.Extras))
 }
 
-// sharing are the Ingresses that are split together with one of the user's, including itself.
-// The controllers attach a canary to a Service and port, not to an Ingress.
+// sharing returns user and the Ingresses that are split along with it. Controllers attach a canary to a
+// Service and port, not to an Ingress.
 func (v *view) sharing(user *networkingv1.Ingress) []*networkingv1.Ingress {
 	split := stablePaths(user, v.Pairs)
 	isSplit := func(p path) bool {

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// A controller is probed at fastPace while a new number is on its way, else at slowPace.
-	fastPace, slowPace = 100 * time.Millisecond, time.Second
+	// A controller is probed at fastInterval while a new number propagates, and otherwise at slowInterval.
+	fastInterval, slowInterval = 100 * time.Millisecond, time.Second
 	// inARow is how many probes must succeed before a number counts as known. One address may
 	// hide several replicas.
 	inARow = 20
@@ -41,14 +41,14 @@ type Options struct {
 	// Resolve and Dial reach the controllers. Resolve returns at least one address, or an error.
 	Resolve func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
-	// Wake asks for a pass over a Rollout. It must not block.
+	// Wake requests a reconcile of a Rollout. It must not block.
 	Wake func(rollout types.NamespacedName)
 }
 
-// Checker implements ingress.Checker. It sends and writes nothing while all subjects are at rest.
+// Checker implements ingress.Checker. It sends and writes nothing while all subjects are idle.
 type Checker struct{ checks map[string]*check }
 
-// New makes a Checker, which works once it is started.
+// New returns a Checker. Call Start to run it.
 func New(options Options) *Checker {
 	c := &Checker{checks: map[string]*check{}}
 	for class := range options.Classes {
@@ -76,27 +76,27 @@ func (c *Checker) Follow(ctx context.Context, class string, subject ingress.Subj
 		var deadline time.Time
 		c.checks[class].update(func(l *ledger) {
 			report = l.follow(subject, time.Now())
-			deadline = l.since.Add(2 * patience)
+			deadline = l.since.Add(2 * verdictTimeout)
 		})
-		// Without this wait every release would begin as Unsupported. A subject with a canary
-		// Ingress never waits, since its pass may have to lower the weight.
+		// Without this wait every release would begin as Unsupported. A subject with a canary Ingress
+		// never waits, since its reconcile may have to decrease the weight.
 		if report.Verdict != ingress.Unchecked || subject.State != "" || !subject.Releasing || time.Now().After(deadline) || !pause(ctx) {
 			return report
 		}
 	}
 }
 
-// pause waits for fastPace. It returns false if the context ends first.
+// pause waits for fastInterval. It returns false if the context ends first.
 func pause(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-time.After(fastPace):
+	case <-time.After(fastInterval):
 		return true
 	}
 }
 
-// check is the check of one class.
+// check probes the controller of one IngressClass.
 type check struct {
 	Options
 	class  string
@@ -118,10 +118,11 @@ type session struct {
 	numbers
 	// covered is the last change that was seen before the newest number was written.
 	covered int64
-	// outcome is that of the last probes that got an answer, and streak is how many had it.
+	// outcome is the result of the last answered probe, and streak counts how often it occurred in a row.
 	outcome outcome
 	streak  int
-	// probed, read and written are when each last happened. tried is the last change at that probe.
+	// probed is the time of the last probe, and tried is the ledger's change count at that time. read
+	// and written are the last accesses to the check's Ingress.
 	probed, read, written time.Time
 	tried                 int64
 }
@@ -145,7 +146,7 @@ func (c *check) run(ctx context.Context) {
 		switch {
 		case subjects == 0:
 			s = session{check: c}
-		case time.Since(s.probed) >= slowPace, changes != s.tried, !s.isKnown() && time.Since(s.written) < patience:
+		case time.Since(s.probed) >= slowInterval, changes != s.tried, !s.isKnown() && time.Since(s.written) < verdictTimeout:
 			s.probed, s.tried = time.Now(), changes
 			if err := s.round(ctx); err != nil && ctx.Err() == nil {
 				log.FromContext(ctx).Error(err, "Cannot act on the check of the Ingress controller")
@@ -156,7 +157,7 @@ func (c *check) run(ctx context.Context) {
 
 // round probes the controller and acts on the result.
 func (s *session) round(ctx context.Context) error {
-	// Good answers are repeated at once, until they prove something.
+	// Repeat a successful probe immediately, until the streak is long enough.
 	found := s.probe(ctx)
 	for found == current && !s.isKnown() {
 		found = s.probe(ctx)
@@ -185,14 +186,14 @@ func (s *session) round(ctx context.Context) error {
 // probe probes once, and updates the streak and the verdict.
 func (s *session) probe(ctx context.Context) outcome {
 	var unread error
-	if !s.isKnown() && time.Since(s.read) >= slowPace { // Somebody may have changed or deleted the number.
+	if !s.isKnown() && time.Since(s.read) >= slowInterval { // Somebody may have changed or deleted the number.
 		_, unread = s.readNumber(ctx)
 	}
 	f := s.prober.probe(ctx, s.numbers)
 	switch {
 	case unread != nil && (f.outcome == silent || f.outcome == alwaysStable):
 		f = finding{outcome: silent, cause: unread} // That is not the controller's fault.
-	case f.outcome == silent: // It keeps the streak, or a busy controller would never complete one.
+	case f.outcome == silent: // Keep the streak, or a busy controller would never complete one.
 		f.cause = fmt.Errorf("the controller of IngressClass %s does not answer at %s, or does not watch namespace %s (%w)", s.class, f.address, s.Namespace, f.cause)
 	case f.outcome == s.outcome:
 		s.streak++
@@ -228,7 +229,7 @@ func (s *session) readNumber(ctx context.Context) (*networkingv1.Ingress, error)
 	return canary, nil
 }
 
-// writeNext writes the next number, which covers the changes up to one.
+// writeNext writes the next number, which covers all changes through upTo.
 func (s *session) writeNext(ctx context.Context, upTo int64) error {
 	canary, err := s.readNumber(ctx)
 	if err != nil || !s.isKnown() {

@@ -23,8 +23,8 @@ import (
 	"github.com/weir-dev/weir/providers/ingress"
 )
 
-// cluster stands in for two replicas of ingress-nginx behind a headless Service. The first has
-// no faults. It opens no connections, and its time is simulated.
+// cluster simulates two replicas of ingress-nginx behind a headless Service, without a network or real
+// time. Only the second replica has faults.
 type cluster struct {
 	client.Client
 	t       *testing.T
@@ -113,15 +113,15 @@ func (c *cluster) follow(state string, releasing bool) ingress.Report {
 	return c.checker.Follow(c.t.Context(), "nginx", ingress.Subject{Name: "web", State: state, Releasing: releasing})
 }
 
-// wantInForceAfter checks how long a new state takes to be in force. Long waits are probed less often.
-func (c *cluster) wantInForceAfter(state string, want time.Duration) {
+// wantAppliedAfter checks how long it takes to confirm a new state. The tolerance allows for slowInterval.
+func (c *cluster) wantAppliedAfter(state string, want time.Duration) {
 	c.t.Helper()
 	start := time.Now()
 	for !c.follow(state, false).InForce && time.Since(start) < time.Minute {
 		time.Sleep(10 * time.Millisecond)
 	}
-	if got := time.Since(start); got < want || got > want+want/10+slowPace/2 {
-		c.t.Errorf("state %q was in force after %s, want %s", state, got, want)
+	if got := time.Since(start); got < want || got > want+want/10+slowInterval/2 {
+		c.t.Errorf("state %q was applied after %s, want %s", state, got, want)
 	}
 }
 
@@ -148,7 +148,7 @@ func TestVerdicts(t *testing.T) {
 					t.Errorf("got %+v, want verdict %d", got, tc.want)
 				}
 				c.locked(func() { c.broken = nil })
-				time.Sleep(2 * slowPace)
+				time.Sleep(2 * slowInterval)
 				if got, want := c.follow("", true), (ingress.Report{Verdict: ingress.Obeys, Controller: ingress.NGINX, InForce: true}); got != want {
 					t.Errorf("after the repair: got %+v, want %+v", got, want)
 				}
@@ -156,7 +156,7 @@ func TestVerdicts(t *testing.T) {
 		})
 		t.Run(name+" during a release", func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
-				c.wantInForceAfter("25", settle)
+				c.wantAppliedAfter("25", settle)
 				c.locked(func() { c.broken, c.wakes = tc.broken, 0 })
 				time.Sleep(7 * time.Second)
 				if got := c.follow("25", true); got.Verdict != tc.want || got.InForce != (tc.broken == nil) {
@@ -173,7 +173,7 @@ func TestVerdicts(t *testing.T) {
 						t.Error("the Rollout was not woken")
 					}
 				})
-				c.wantInForceAfter("", patience)
+				c.wantAppliedAfter("", verdictTimeout)
 			})
 		})
 	}
@@ -183,11 +183,11 @@ func TestSlowReplica(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		const lag = 20 * time.Second
 		c.locked(func() { c.lag = lag })
-		c.wantInForceAfter("25", lag+settle)
-		// The number that is on its way says nothing about a later change.
+		c.wantAppliedAfter("25", lag+settle)
+		// A pending number does not confirm a later change.
 		c.follow("50", true)
 		time.Sleep(lag / 2)
-		c.wantInForceAfter("0", lag/2+lag+settle)
+		c.wantAppliedAfter("0", lag/2+lag+settle)
 		if !c.has("nginx") {
 			t.Error("a slow controller was taken for one that ignores the annotations")
 		}
@@ -198,11 +198,11 @@ func TestQuietBetweenReleases(t *testing.T) {
 	for name, release := range map[string]func(*cluster){
 		"none yet": func(c *cluster) { c.follow("", false) },
 		"ended": func(c *cluster) {
-			c.wantInForceAfter("25", settle)
-			c.wantInForceAfter("", settle)
+			c.wantAppliedAfter("25", settle)
+			c.wantAppliedAfter("", settle)
 			time.Sleep(2 * linger)
 		},
-		"Rollout gone": func(c *cluster) { c.follow("25", true); time.Sleep(forgetAfter + slowPace) },
+		"Rollout gone": func(c *cluster) { c.follow("25", true); time.Sleep(forgetAfter + slowInterval) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
@@ -221,28 +221,28 @@ func TestQuietBetweenReleases(t *testing.T) {
 
 func TestCheckDeletedAndCreatedAgain(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
-		c.wantInForceAfter("25", settle)
-		c.wantInForceAfter("50", settle)
+		c.wantAppliedAfter("25", settle)
+		c.wantAppliedAfter("50", settle)
 		if err := c.Delete(t.Context(), checkIngress()); err != nil {
 			t.Fatal(err)
 		}
 		c.locked(func() { c.written = nil })
-		time.Sleep(2 * patience)
+		time.Sleep(2 * verdictTimeout)
 		if got := c.follow("50", true); got.Verdict != ingress.Silent || !strings.Contains(got.Trouble, "which Weir's chart creates") || !c.has("nginx") {
 			t.Errorf("got %+v, want silence that names the Ingress, and no withdrawal", got)
 		}
 		if err := c.Create(t.Context(), checkIngress()); err != nil {
 			t.Fatal(err)
 		}
-		c.wantInForceAfter("75", settle)
+		c.wantAppliedAfter("75", settle)
 	})
 }
 
-// Behind one address, the answers of a good replica do not hide those of a bad one.
+// TestMixedReplicas checks that a good replica does not hide a bad one behind the same address.
 func TestMixedReplicas(t *testing.T) {
 	s, now := standing{verdict: ingress.Obeys}, time.Now()
 	for i := range 10 {
-		s.judge(finding{outcome: []outcome{alwaysStable, current}[i%2]}, false, now.Add(time.Duration(i)*slowPace))
+		s.judge(finding{outcome: []outcome{alwaysStable, current}[i%2]}, false, now.Add(time.Duration(i)*slowInterval))
 	}
 	if s.verdict != ingress.Ignores {
 		t.Errorf("got verdict %d", s.verdict)

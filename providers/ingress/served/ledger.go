@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	// patience is how long a controller may be silent, or know no number, before that is its verdict.
-	patience = 5 * time.Second
+	// verdictTimeout is how long a controller may fail to answer, or match no number, before it fails the check.
+	verdictTimeout = 5 * time.Second
 	// settle is how long the other worker processes of ingress-nginx take to follow the first.
 	settle = time.Second
-	// linger is how long a subject is kept that needs no check. One pass may ask about it both
-	// before and after it finds that a release is due.
+	// linger is how long an idle subject is kept. A reconcile may ask about it both before and after
+	// finding that a release is due.
 	linger = 2 * time.Second
-	// A Rollout that has not asked for remindAfter is woken. If it has not asked for forgetAfter,
-	// it is gone or has other routes.
+	// A Rollout that has not called Follow for remindAfter is woken. After forgetAfter, it is assumed to
+	// be deleted or to use other routes.
 	remindAfter, forgetAfter = 30 * time.Second, 2 * time.Minute
 )
 
@@ -31,16 +31,16 @@ type entry struct {
 	ingress.Subject
 	// change is the position of the subject's current state among all changes in the ledger.
 	change int64
-	// changed is when that state was first seen. inForce is zero until the controller confirms it.
-	changed, inForce time.Time
+	// changed is when that state was first seen. applied is zero until the controller confirms it.
+	changed, applied time.Time
 	// needed is when the subject last asked and needed the check.
 	needed time.Time
-	// told is the last report that the Rollout has got or was woken for, at the time toldAt.
-	told   ingress.Report
-	toldAt time.Time
+	// sent is the last report that the Rollout received or was woken for, at sentAt.
+	sent   ingress.Report
+	sentAt time.Time
 }
 
-// ledger draws the conclusions for one class. It has no clock and does no I/O.
+// ledger turns the probe results of one class into reports. It has no clock and does no I/O.
 type ledger struct {
 	entries map[subjectKey]*entry
 	changes int64
@@ -63,40 +63,40 @@ func (l *ledger) follow(subject ingress.Subject, now time.Time) ingress.Report {
 	key := subjectKey{subject.Rollout, subject.Name}
 	e := l.entries[key]
 	if e == nil {
-		if isAtRest(subject) {
+		if isIdle(subject) {
 			return ingress.Report{InForce: true}
 		}
 		if len(l.entries) == 0 {
 			l.since = now
 		}
-		e = &entry{inForce: now}
+		e = &entry{applied: now}
 		l.entries[key] = e
 	}
 	if e.State != subject.State {
 		l.changes++
-		e.change, e.changed, e.inForce = l.changes, now, time.Time{}
+		e.change, e.changed, e.applied = l.changes, now, time.Time{}
 	}
 	e.Subject = subject
-	e.told, e.toldAt = l.report(e, now), now
+	e.sent, e.sentAt = l.report(e, now), now
 	if !e.isDone() {
 		e.needed = now
 	}
-	return e.told
+	return e.sent
 }
 
 // isDone reports whether a subject needs no more checking.
-func (e *entry) isDone() bool { return isAtRest(e.Subject) && e.told.InForce }
+func (e *entry) isDone() bool { return isIdle(e.Subject) && e.sent.InForce }
 
-func isAtRest(s ingress.Subject) bool { return s.State == "" && !s.Releasing && !s.Watching }
+func isIdle(s ingress.Subject) bool { return s.State == "" && !s.Releasing && !s.Watching }
 
 func (l *ledger) report(e *entry, now time.Time) ingress.Report {
-	inForce := !e.inForce.IsZero() && !now.Before(e.inForce)
+	applied := !e.applied.IsZero() && !now.Before(e.applied)
 	if l.verdict != ingress.Obeys {
 		// This controller cannot confirm anything. A deletion gets some time instead, so that a
 		// rollback can end.
-		inForce = e.State == "" && (inForce || now.Sub(e.changed) >= patience)
+		applied = e.State == "" && (applied || now.Sub(e.changed) >= verdictTimeout)
 	}
-	return ingress.Report{Verdict: l.verdict, Controller: l.controller, InForce: inForce, Trouble: l.trouble}
+	return ingress.Report{Verdict: l.verdict, Controller: l.controller, InForce: applied, Trouble: l.trouble}
 }
 
 // judge updates the verdict with a finding. repeated is true if enough probes in a row had it.
@@ -105,7 +105,7 @@ func (s *standing) judge(f finding, repeated bool, now time.Time) {
 		if since.IsZero() {
 			*since = now
 		}
-		return now.Sub(*since) >= patience
+		return now.Sub(*since) >= verdictTimeout
 	}
 	switch f.outcome {
 	case current, lagging:
@@ -128,13 +128,13 @@ func (s *standing) judge(f finding, repeated bool, now time.Time) {
 	}
 }
 
-// confirm notes that the controller knows all changes up to one, and reports whether others wait.
+// confirm records that the controller has all changes through upTo, and reports whether any remain.
 func (l *ledger) confirm(upTo int64, now time.Time) (waiting bool) {
 	for _, e := range l.entries {
-		if e.inForce.IsZero() && e.change <= upTo {
-			e.inForce = now.Add(settle)
+		if e.applied.IsZero() && e.change <= upTo {
+			e.applied = now.Add(settle)
 		}
-		waiting = waiting || e.inForce.IsZero()
+		waiting = waiting || e.applied.IsZero()
 	}
 	return waiting
 }
@@ -143,10 +143,10 @@ func (l *ledger) confirm(upTo int64, now time.Time) (waiting bool) {
 func (l *ledger) sweep(now time.Time) (wake []types.NamespacedName) {
 	for key, e := range l.entries {
 		switch report := l.report(e, now); {
-		case now.Sub(e.needed) >= forgetAfter, e.isDone() && now.Sub(e.toldAt) >= linger:
+		case now.Sub(e.needed) >= forgetAfter, e.isDone() && now.Sub(e.sentAt) >= linger:
 			delete(l.entries, key)
-		case report != e.told, now.Sub(e.toldAt) >= remindAfter:
-			e.told, e.toldAt = report, now
+		case report != e.sent, now.Sub(e.sentAt) >= remindAfter:
+			e.sent, e.sentAt = report, now
 			wake = append(wake, e.Rollout)
 		}
 	}

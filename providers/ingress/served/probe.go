@@ -41,7 +41,7 @@ func Backend(word string) http.Handler {
 			w.Header().Set(controllerHeader, string(ingress.NGINX))
 		}
 		w.Header().Set("Cache-Control", "no-store")
-		_, _ = io.WriteString(w, word) // The sender takes a lost answer for silence.
+		_, _ = io.WriteString(w, word) // The prober treats a lost response as silence.
 	})
 }
 
@@ -54,7 +54,7 @@ func ParseAddress(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// outcome of probing, from the best to the worst.
+// outcome classifies a probe. The values are ordered from best to worst.
 type outcome int
 
 const (
@@ -75,14 +75,14 @@ type finding struct {
 	outcome    outcome
 	address    *url.URL
 	controller ingress.Controller
-	// cause of the silence.
+	// cause is the error behind the outcome silent.
 	cause error
 }
 
-// numbers are the two that a controller may know. Number 0 is the check as the chart creates it.
+// numbers holds the two numbers that a controller may know. The chart creates the check at number 0.
 type numbers struct{ newest, previous int64 }
 
-// headerValue selects the canary for a number.
+// headerValue returns the header value that selects the canary at number.
 func headerValue(number int64) string {
 	if number == 0 {
 		return "always" // The default of canary-by-header-value.
@@ -126,7 +126,7 @@ func (p *prober) probe(ctx context.Context, n numbers) finding {
 	})
 }
 
-// worst probes all targets at the same time. There must be at least one.
+// worst probes all targets concurrently and returns the worst finding. targets must not be empty.
 func worst[T any](targets []T, probe func(T) finding) finding {
 	findings := make([]finding, len(targets))
 	var group sync.WaitGroup
@@ -141,7 +141,7 @@ func worst[T any](targets []T, probe func(T) finding) finding {
 	return result
 }
 
-// replicas are the URLs behind an address: one for each pod of a headless Service.
+// replicas returns the URLs behind an address. A headless Service has one for each pod.
 func (p *prober) replicas(ctx context.Context, address *url.URL) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -160,7 +160,7 @@ func (p *prober) replicas(ctx context.Context, address *url.URL) ([]string, erro
 	return urls, nil
 }
 
-// probeOnce finds the first request that the canary answers.
+// probeOnce tries no number, the newest and the previous one, and stops when the canary answers.
 func (p *prober) probeOnce(ctx context.Context, replica string, n numbers) finding {
 	for _, try := range []struct {
 		value    string
@@ -177,7 +177,7 @@ func (p *prober) probeOnce(ctx context.Context, replica string, n numbers) findi
 	return finding{outcome: alwaysStable}
 }
 
-// ask sends one request. Anything but the word of a backend is an error, including a redirect.
+// ask sends one request. Any response other than Stable or Canary is an error, including a redirect.
 func (p *prober) ask(ctx context.Context, replica, value string) (word string, controller ingress.Controller, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
