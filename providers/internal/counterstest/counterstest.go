@@ -1,5 +1,4 @@
-// Package counterstest tests the series of which a provider says that requests are
-// counted in them.
+// Package counterstest tests the selectors of a provider's request counters.
 package counterstest
 
 import (
@@ -15,18 +14,17 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Case is a series, and what it is to count as.
+// Case is a series and its expected classification.
 type Case struct {
 	Reason string
 	// Labels that differ from those of a good request, as name=value.
 	Labels string
-	// Counted says that it counts as a request of its Service, Failed as a failed one,
-	// Timed that it is a histogram of how long these took.
+	// Counted, Failed and Timed are true if the Total, Failed and Durations selectors should match.
 	Counted, Failed, Timed bool
 }
 
-// Run checks that the counters select series as the cases say. Labels are those of a
-// good request to Service web-canary in namespace shop.
+// Run checks the counters against the cases. good holds the labels of a successful request to Service
+// web-canary in namespace shop.
 func Run(t *testing.T, counters evidence.RequestCounters, good map[string]string, cases map[string]Case) {
 	t.Helper()
 	if good[counters.ServiceLabel] != "web-canary" || good[counters.NamespaceLabel] != "shop" {
@@ -57,7 +55,7 @@ func Run(t *testing.T, counters evidence.RequestCounters, good map[string]string
 	}
 }
 
-// selected tells whether any of the selectors selects a series.
+// selected reports whether any of the selectors matches series.
 func selected(t *testing.T, selectors []v1alpha1.Selector, series map[string]string) bool {
 	t.Helper()
 	return slices.ContainsFunc(selectors, func(s v1alpha1.Selector) bool {
@@ -65,7 +63,7 @@ func selected(t *testing.T, selectors []v1alpha1.Selector, series map[string]str
 	})
 }
 
-// within tells whether each condition of a wide selector is one of a narrow one.
+// within reports whether narrow includes every matcher of wide.
 func within(t *testing.T, narrow, wide v1alpha1.Selector) bool {
 	t.Helper()
 	own := parse(t, narrow)

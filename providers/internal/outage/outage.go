@@ -1,10 +1,8 @@
-// Package outage knows how long proxies may take to come back to a control plane that
-// was away.
+// Package outage estimates how long proxies take to reconnect to a control plane after an outage.
 //
-// Who asks a control plane itself sees it again at its own next attempt. Proxies that
-// have lost it wait between their attempts, longer each time, and until then route as
-// they were told last: they still send requests to pods that a release would now take
-// away. So that what a control plane serves is what proxies have only after a while.
+// Weir reconnects quickly, but proxies back off exponentially and keep their old routes in the meantime.
+// They may still send requests to pods that a release is about to remove. The control plane's answers
+// therefore describe the proxies only after a delay.
 package outage
 
 import (
@@ -12,30 +10,29 @@ import (
 	"time"
 )
 
-// Outage follows one control plane. It is not safe for concurrent use; the zero value
-// of its times is that of one that was never away.
+// Outage tracks the availability of one control plane, which it initially assumes to be up. It is not
+// safe for concurrent use.
 type Outage struct {
 	// Name of the control plane, as users know it.
 	Name string
-	// Factor and Max bound the time that proxies take: so many times as long as it was
-	// away, and no longer than Max.
+	// Proxies are assumed to reconnect within Factor times the length of the outage, capped at Max.
 	Factor int
 	Max    time.Duration
 
-	// since is when it was first missed, zero while it is there; back is when it
-	// answered again, and until is when its proxies have it, too.
+	// since is when the current outage began, or zero. back is when the control plane recovered, and
+	// until is when its proxies will have reconnected.
 	since, back, until time.Time
 }
 
-// Failed notes that it did not answer.
+// Failed records that the control plane did not answer.
 func (o *Outage) Failed(now time.Time) {
 	if o.since.IsZero() {
 		o.since = now
 	}
 }
 
-// Answered notes that it did. While proxies come back to it from one outage another
-// one may begin and end: the later end counts.
+// Answered records that the control plane answered. If the reconnect periods of two outages overlap, the
+// later end applies.
 func (o *Outage) Answered(now time.Time) {
 	if o.since.IsZero() {
 		return
@@ -47,8 +44,8 @@ func (o *Outage) Answered(now time.Time) {
 	o.since = time.Time{}
 }
 
-// Settling says that proxies may still be without it, in words that stay the same for as
-// long as that is so; empty when they have it.
+// Settling returns a message while proxies may still be disconnected, and "" afterward. The message does
+// not change during that period.
 func (o *Outage) Settling(now time.Time) string {
 	if !now.Before(o.until) {
 		return ""
@@ -57,5 +54,5 @@ func (o *Outage) Settling(now time.Time) string {
 		o.Name, clock(o.back), clock(o.until.Add(time.Second)))
 }
 
-// clock is a time of day, to be read by people.
+// clock formats t as a time of day.
 func clock(t time.Time) string { return t.UTC().Format("15:04:05 UTC") }

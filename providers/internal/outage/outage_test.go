@@ -15,7 +15,7 @@ func TestOutage(t *testing.T) {
 	}
 	tests := map[string]struct {
 		events  []event
-		settled float64 // 0 for a control plane whose word counts at once
+		settled float64 // 0 if there is no delay
 	}{
 		"NeverAway":        {events: []event{{1, false}, {2, false}}},
 		"Short":            {events: []event{{1, true}, {1.5, false}}, settled: 6.5},
@@ -47,9 +47,8 @@ func TestOutage(t *testing.T) {
 	}
 }
 
-// TestWords: what people read does not change from second to second, which would be a
-// write of a status each time.
-func TestWords(t *testing.T) {
+// TestMessageIsStable checks that the message does not change over time, which would cause status updates.
+func TestMessageIsStable(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	o := Outage{Name: "istiod", Factor: 10, Max: 30 * time.Second}

@@ -1,5 +1,4 @@
-// Package routetest is what the tests of providers that write routes share: routes
-// and patches in files of testdata.
+// Package routetest loads routes and compares golden files for the tests of providers.
 package routetest
 
 import (
@@ -23,7 +22,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// Object of testdata/NAME.yaml, as a client would read it, with numbers as int64.
+// Object loads testdata/NAME.yaml as a client would, with numbers as int64.
 func Object(t *testing.T, name string) *unstructured.Unstructured {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name+".yaml"))
@@ -41,16 +40,15 @@ func Object(t *testing.T, name string) *unstructured.Unstructured {
 	return u
 }
 
-// Golden compares patches, and the reason for which they are as they are, with
-// testdata/NAME.golden.
+// Golden compares patches, headed by reason, with testdata/NAME.golden.
 func Golden(t *testing.T, name, reason string, patches [][]jsonpatch.Operation) {
 	t.Helper()
 	compare(t, name+".golden", "# "+reason+"\n\n"+Render(t, patches))
 }
 
-// Life compares an object as its user wrote it, at weights in parts per 10,000, and given
-// back with testdata/NAME.golden.yaml. The target has the object as its one route.
-func Life(t *testing.T, name string, object *unstructured.Unstructured, c client.Client, router providers.Router, target providers.Target, weights ...int32) {
+// Lifecycle takes object through the weights, in parts per 10,000, and restores it. It compares all
+// stages with testdata/NAME.golden.yaml. The object must be the target's only route.
+func Lifecycle(t *testing.T, name string, object *unstructured.Unstructured, c client.Client, router providers.Router, target providers.Target, weights ...int32) {
 	t.Helper()
 	var b strings.Builder
 	note := func(stage string) {
@@ -60,7 +58,7 @@ func Life(t *testing.T, name string, object *unstructured.Unstructured, c client
 		if err := c.Get(t.Context(), client.ObjectKeyFromObject(object), u); err != nil {
 			t.Fatal(err)
 		}
-		u.SetResourceVersion("") // It is of no API server.
+		u.SetResourceVersion("") // The fake client's value is meaningless.
 		delete(u.Object, "status")
 		text, err := yaml.Marshal(u.Object)
 		if err != nil {
@@ -69,22 +67,22 @@ func Life(t *testing.T, name string, object *unstructured.Unstructured, c client
 		fmt.Fprintf(&b, "---\n# %s\n%s", stage, text)
 	}
 	note("as its user wrote it")
-	stamp := int64(1)
+	token := int64(1)
 	for _, weight := range weights {
-		if err := router.Raise(t.Context(), target, weight, stamp, nil); err != nil {
+		if err := router.Raise(t.Context(), target, weight, token, nil); err != nil {
 			t.Fatal(err)
 		}
 		note("at " + v1alpha1.FormatWeight(weight))
-		stamp++
+		token++
 	}
-	if err := router.Restore(t.Context(), target, stamp, nil); err != nil {
+	if err := router.Restore(t.Context(), target, token, nil); err != nil {
 		t.Fatal(err)
 	}
 	note("given back")
 	compare(t, name+".golden.yaml", b.String())
 }
 
-// compare what a test got with a golden file.
+// compare checks got against a golden file, or rewrites the file with -update.
 func compare(t *testing.T, file, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", file)
@@ -102,7 +100,7 @@ func compare(t *testing.T, file, got string) {
 	}
 }
 
-// Render patches for people: one operation a line, one blank line between two.
+// Render formats patches with one operation per line and a blank line between patches.
 func Render(t *testing.T, patches [][]jsonpatch.Operation) string {
 	t.Helper()
 	var b strings.Builder
