@@ -14,16 +14,14 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// destinationRule is the kind that says how proxies speak to a host.
 const destinationRule = "DestinationRule"
 
-// policies looks for policies on hosts, live.
+// policies finds the traffic policies of hosts, using live reads.
 type policies struct{ live client.Reader }
 
-// attached finds a DestinationRule that says how proxies speak to a user's Service
-// and not to its twin: TLS, outlier detection or pools would be lost. One for a
-// wildcard is no matter: it is for both, unless one of them has its own, which wins.
-// Those of other namespaces than the Service's are not known.
+// attached returns an error if a DestinationRule configures a user's Service but not the canary Service,
+// which would lose its TLS, outlier detection or connection pools. Wildcard rules are ignored, because
+// they apply to any Service without its own rule. Other namespaces are not checked.
 func (p policies) attached(ctx context.Context, target providers.Target, _ []*unstructured.Unstructured) error {
 	if len(target.Pairs) == 0 {
 		return nil
@@ -56,7 +54,7 @@ func (p policies) attached(ctx context.Context, target providers.Target, _ []*un
 	return nil
 }
 
-// decode a DestinationRule. Fields that its type does not know are left out.
+// decode parses a DestinationRule, ignoring unknown fields.
 func decode(item unstructured.Unstructured) (*networkingv1.DestinationRule, error) {
 	rule := &networkingv1.DestinationRule{}
 	text, err := item.MarshalJSON()
@@ -69,8 +67,7 @@ func decode(item unstructured.Unstructured) (*networkingv1.DestinationRule, erro
 	return rule, nil
 }
 
-// isFor tells whether a DestinationRule is for a Service of its namespace, and for
-// no other host.
+// isFor reports whether the rule's host is exactly the given Service in the rule's namespace.
 func isFor(rule *networkingv1.DestinationRule, service string) bool {
 	return serviceOf(rule.Spec.GetHost(), rule.Namespace) == service
 }

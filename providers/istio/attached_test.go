@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/providers/internal/routetest"
 )
 
-// ruleFor is a DestinationRule for a host, named like it, with a traffic policy.
+// ruleFor returns a DestinationRule with a traffic policy for host.
 func ruleFor(host string, with ...func(spec map[string]any)) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(istioKind(destinationRule))
@@ -29,10 +29,10 @@ func ruleFor(host string, with ...func(spec map[string]any)) *unstructured.Unstr
 	return u
 }
 
-// plain takes the traffic policy out.
+// plain removes the traffic policy.
 func plain(spec map[string]any) { delete(spec, "trafficPolicy") }
 
-// subset adds one, with a traffic policy or without.
+// subset adds a subset, optionally with a traffic policy.
 func subset(policy bool) func(spec map[string]any) {
 	return func(spec map[string]any) {
 		s := map[string]any{"name": "v1", "labels": map[string]any{"version": "v1"}}
@@ -43,8 +43,8 @@ func subset(policy bool) func(spec map[string]any) {
 	}
 }
 
-// TestAttachedPolicy: a DestinationRule for the user's Service that the canary's
-// would be without is refused, naming it.
+// TestAttachedPolicy checks that a DestinationRule for only the user's Service is refused and named in
+// the error.
 func TestAttachedPolicy(t *testing.T) {
 	const remedy = `has a traffic policy for Service "cart" that does not apply to the canary: add a DestinationRule with the same policy for host `
 	const behind = `; you can create it before the Service exists`
@@ -58,7 +58,7 @@ func TestAttachedPolicy(t *testing.T) {
 		want   string
 	}{
 		"None":  {reason: "nothing is lost"},
-		"Other": {reason: "one for another Service is no matter", rules: []*unstructured.Unstructured{ruleFor("web"), ruleFor("www.example.com")}},
+		"Other": {reason: "one for another Service is irrelevant", rules: []*unstructured.Unstructured{ruleFor("web"), ruleFor("www.example.com")}},
 		"Both":  {reason: "one for each applies to the canary, too", rules: []*unstructured.Unstructured{ruleFor("cart"), ruleFor("cart-canary.shop.svc.cluster.local")}},
 		"Deliberate": {
 			reason: "what the canary's says is the user's to decide",
@@ -104,7 +104,7 @@ func TestAttachedPolicy(t *testing.T) {
 			list: apierrors.NewNotFound(resource, ""),
 		},
 		"Broken": {
-			reason: "not to know is not to be without", list: errors.New("no route to host"),
+			reason: "a failed lookup must not count as an empty result", list: errors.New("no route to host"),
 			want: "cannot look for a DestinationRule that is in the way: cannot list the kind: no route to host",
 		},
 	}
@@ -119,7 +119,7 @@ func TestAttachedPolicy(t *testing.T) {
 					return inner.List(ctx, list, opts...)
 				},
 			})
-			p := alone(faulty)
+			p := newSplitter(faulty)
 			_, err := p.Observe(t.Context(), targetOf("cart"), true)
 			for call, err := range map[string]error{"Observe": err, "Raise": p.Raise(t.Context(), targetOf("cart"), 500, 1, nil)} {
 				if (err == nil) != (tc.want == "") || err != nil && err.Error() != tc.want {
@@ -131,7 +131,7 @@ func TestAttachedPolicy(t *testing.T) {
 	c := newCluster(t, routetest.Object(t, "shop"), ruleFor("cart"))
 	undiscovered := targetOf("cart")
 	undiscovered.Pairs = nil
-	if _, err := alone(c).Observe(t.Context(), undiscovered, true); err != nil {
-		t.Errorf("before the Services are known nothing is looked for: %v", err)
+	if _, err := newSplitter(c).Observe(t.Context(), undiscovered, true); err != nil {
+		t.Errorf("before the Services are known nothing is checked: %v", err)
 	}
 }

@@ -5,19 +5,16 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// controllerName is how Istio signs what it reports on routes of Gateway API, whether
-// a gateway, sidecars or a waypoint carry them. VirtualServices are carried by the
-// same proxies.
+// controllerName identifies Istio in the status of Gateway API routes, for gateways, sidecars and
+// waypoints alike. The same proxies serve VirtualServices.
 const controllerName = "istio.io/gateway-controller"
 
-// Counters of the proxy that splits: a caller's sidecar and a gateway say that they
-// are the source, a waypoint has a name of its own. It is the one that knows to which
-// Service it sent a request, and counts each request once. It also sees what never
-// reached a pod: refused connections, ejected endpoints. The sidecars of the pods see
-// none of that, and name the Service that the caller meant. They tell how pods differ.
+// Counters returns Istio's request series. Totals come from the proxy that splits the traffic: the
+// caller's sidecar, a gateway or a waypoint. That proxy knows the chosen Service, counts each request
+// once, and sees failures that never reach a pod, such as refused connections. The pods' own sidecars
+// report the Service that the caller addressed, so they only serve to compare pods.
 //
-// Copies of mirrored requests are in none of these series. Requests that a fault of
-// the route aborts are left out: the canary was not asked.
+// The series exclude mirrored requests, and requests that an injected fault aborted before the canary saw them.
 func Counters() evidence.RequestCounters {
 	const callers, pods = `reporter=~"source|waypoint"`, `reporter="destination"`
 	of := func(metric, reporter, conditions string) v1alpha1.Selector {
@@ -28,11 +25,11 @@ func Counters() evidence.RequestCounters {
 		Total: []v1alpha1.Selector{series("")},
 		Failed: []v1alpha1.Selector{
 			series(`,response_code=~"5.."`),
-			// The statuses that say that the server is at fault: unknown, deadline
-			// exceeded, resource exhausted, unimplemented, internal, unavailable, data loss.
+			// Server errors: unknown, deadline exceeded, resource exhausted, unimplemented, internal,
+			// unavailable, data loss.
 			series(`,request_protocol="grpc",grpc_response_status=~"2|4|8|12|13|14|15"`),
-			// Not connected, no healthy endpoint, overflow, retries exceeded, no cluster,
-			// no route. The code that the caller got may be any, or 0.
+			// Not connected, no healthy endpoint, overflow, retries exceeded, no cluster, no route.
+			// These can have any response code, including 0.
 			series(`,response_flags=~"(.+,)?(UF|UH|UO|URX|NC|NR)(,.+)?"`),
 		},
 		Durations:    []v1alpha1.Selector{of("istio_request_duration_milliseconds", callers, "")},

@@ -6,7 +6,7 @@ import (
 	"github.com/weir-dev/weir/providers/internal/counterstest"
 )
 
-// TestCounters: which requests are of the canary, and which of them failed.
+// TestCounters checks which series count as requests, failures and durations.
 func TestCounters(t *testing.T) {
 	counterstest.Run(t, Counters(), map[string]string{
 		"__name__": "istio_requests_total", "reporter": "source", "request_protocol": "http", "response_code": "200", "response_flags": "-",

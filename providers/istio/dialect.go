@@ -12,9 +12,9 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// dialect of VirtualService.
+// dialect implements split.Dialect for VirtualService.
 type dialect struct {
-	// proxies are asked what istiod serves to them; nil where nobody can be.
+	// proxies is nil if Weir does not query istiod.
 	proxies Proxies
 	// live reads the ports of Services.
 	live client.Reader
@@ -22,7 +22,7 @@ type dialect struct {
 
 var _ split.Dialect = dialect{}
 
-// Kind of the routes.
+// Kind implements split.Dialect.
 func (dialect) Kind() split.Kind {
 	return split.Kind{
 		GroupVersionKind: istioKind("VirtualService"),
@@ -36,11 +36,10 @@ func (dialect) Kind() split.Kind {
 	}
 }
 
-// lists of routes in a VirtualService.
+// lists returns the spec fields of a VirtualService that hold routes.
 func lists() []string { return []string{"http", "tls", "tcp"} }
 
-// Rules of a VirtualService: its http, tls and tcp routes. Those that redirect,
-// answer by themselves or delegate have no backends.
+// Rules returns the http, tls and tcp routes. Redirects, direct responses and delegates have no backends.
 func (dialect) Rules(object *unstructured.Unstructured) []split.Rule {
 	var rules []split.Rule
 	spec, _ := object.Object["spec"].(map[string]any)
@@ -58,8 +57,8 @@ func (dialect) Rules(object *unstructured.Unstructured) []split.Rule {
 	return rules
 }
 
-// readBackends reads the destinations of one route. A weight that is not written,
-// or is 0, is that of the whole where there is one destination, else none.
+// readBackends parses the destinations of a route. A destination with a missing or zero weight gets no
+// traffic, unless it is the only one.
 func readBackends(rule map[string]any, namespace string) []split.Backend {
 	entries, _ := rule["route"].([]any)
 	out := make([]split.Backend, 0, len(entries))
@@ -77,12 +76,12 @@ func readBackends(rule map[string]any, namespace string) []split.Backend {
 	return out
 }
 
-// Operations that make a change.
+// Operations implements split.Writer.
 func (dialect) Operations(rule split.Rule, change split.Change) []jsonpatch.Operation {
 	return entries().ListOperations(rule, change)
 }
 
-// entries of a rule name their Service by the host of their destination.
+// entries describes the format of route destinations, which name their Service by host.
 func entries() split.Entries {
 	return split.Entries{
 		Service: "/destination/host",
@@ -98,8 +97,8 @@ func entries() split.Entries {
 	}
 }
 
-// Refuse a VirtualService that leaves its rules to another one. If some rules are
-// its own, they may be the workload's: which they are need not be known yet.
+// Refuse rejects a VirtualService that only delegates. It accepts any that has backends of its own,
+// because the workload's Services may not be known yet.
 func (d dialect) Refuse(object *unstructured.Unstructured, rules []split.Rule) *split.Refusal {
 	own := func(r split.Rule) bool { return len(r.Backends) > 0 }
 	if len(rules) > 0 || slices.ContainsFunc(d.Rules(object), own) {
@@ -127,15 +126,14 @@ func (d dialect) Refuse(object *unstructured.Unstructured, rules []split.Rule) *
 	return nil
 }
 
-// Status as Istio writes it where it was told to, and as istiod serves the object
-// where it can be asked. An object at rest is not asked for, but for those who read
-// live, since they are about to act on it.
+// Status combines the object's status, if Istio writes one, with what istiod serves. For an object
+// without a fencing token it queries istiod only on live reads, which precede an action.
 func (d dialect) Status(ctx context.Context, object *unstructured.Unstructured, live bool) split.Status {
 	reported := statusOf(object)
-	if !reported.Accepted || d.proxies == nil || !live && !split.Stamped(object) {
+	if !reported.Accepted || d.proxies == nil || !live && !split.HasToken(object) {
 		return reported
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	if problem := d.pending(ctx, object); problem != "" {
 		return split.Status{Unannounced: true, Message: "VirtualService/" + object.GetName() + ": " + problem}

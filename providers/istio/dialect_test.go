@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/providers/internal/routetest"
 )
 
-// TestRules: the backends of every rule, as "Service weight".
+// TestRules checks that the routes of all protocols are parsed with Istio's defaults.
 func TestRules(t *testing.T) {
 	type rule struct {
 		Name, List string
@@ -40,7 +40,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// refusal is the text of an *UnsupportedError, empty for no error.
+// refusal returns the text of an *UnsupportedError, or "" for nil.
 func refusal(t *testing.T, err error) string {
 	t.Helper()
 	var unsupported *providers.UnsupportedError
@@ -53,8 +53,7 @@ func refusal(t *testing.T, err error) string {
 	return unsupported.Error()
 }
 
-// TestRefuse: VirtualServices that cannot carry a split, before the Services are
-// known and after.
+// TestRefuse checks which VirtualServices are refused, before and after the Services are discovered.
 func TestRefuse(t *testing.T) {
 	delegating := func(delegate map[string]any) func(map[string]any) {
 		return func(spec map[string]any) {
@@ -69,7 +68,7 @@ func TestRefuse(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		edit   func(spec map[string]any)
-		// before and after the Services are known; empty for supported.
+		// before and after are the expected errors without and with discovered Services.
 		before, after string
 	}{
 		"Plain": {reason: "nothing is wrong", edit: func(map[string]any) {}},
@@ -89,7 +88,7 @@ func TestRefuse(t *testing.T) {
 			before: here + `, from a Rollout in its namespace "checkout"`, after: here + `, from a Rollout in its namespace "checkout"`,
 		},
 		"DelegateBesides": {
-			reason: "what it delegates besides its own rules is no matter",
+			reason: "what it delegates besides its own rules is irrelevant",
 			edit: func(spec map[string]any) {
 				http, _ := spec["http"].([]any)
 				spec["http"] = append([]any{map[string]any{"delegate": map[string]any{"name": "cart"}}}, http...)
@@ -119,7 +118,7 @@ func TestRefuse(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, edited(t, tc.edit))
-			p := alone(c)
+			p := newSplitter(c)
 			undiscovered := targetOf("cart")
 			undiscovered.Pairs = nil
 			_, err := p.Observe(t.Context(), undiscovered, true)
@@ -133,7 +132,7 @@ func TestRefuse(t *testing.T) {
 	}
 }
 
-// TestLargeWeights: of weights above a million none is lost.
+// TestLargeWeights checks that weights above a million are split and restored exactly.
 func TestLargeWeights(t *testing.T) {
 	c := newCluster(t, edited(t, func(spec map[string]any) {
 		spec["http"] = []any{map[string]any{"route": []any{
@@ -143,9 +142,9 @@ func TestLargeWeights(t *testing.T) {
 		delete(spec, "tls")
 		delete(spec, "tcp")
 	}))
-	p := alone(c)
+	p := newSplitter(c)
 	var got [][]int64
-	for _, call := range []call{raising(targetOf("cart"), 500, 1), lowering(targetOf("cart"), 10, 2), lowering(targetOf("cart"), 0, 3), restoring(targetOf("cart"), 4)} {
+	for _, call := range []call{increasing(targetOf("cart"), 500, 1), decreasing(targetOf("cart"), 10, 2), decreasing(targetOf("cart"), 0, 3), restoring(targetOf("cart"), 4)} {
 		if err := call(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
@@ -161,16 +160,16 @@ func TestLargeWeights(t *testing.T) {
 	}
 }
 
-// TestMissing: what is known about a VirtualService that is not there.
+// TestMissing checks that the error for a missing VirtualService includes a hint.
 func TestMissing(t *testing.T) {
 	c := newCluster(t)
 	target := targetOf("cart")
-	_, err := alone(c).Observe(t.Context(), target, false)
+	_, err := newSplitter(c).Observe(t.Context(), target, false)
 	var missing *providers.NotFoundError
 	if !errors.As(err, &missing) || missing.Name != "shop" || missing.Hint == "" {
 		t.Errorf("a VirtualService of another namespace is a likely mistake, so the remedy says more: error is %v", err)
 	}
-	p := alone(c)
+	p := newSplitter(c)
 	if kinds := p.Kinds(); len(kinds) != 1 || kinds[0].Kind != "VirtualService" {
 		t.Errorf("kinds are %v", kinds)
 	}

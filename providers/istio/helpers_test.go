@@ -17,10 +17,9 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// alone is a splitter of VirtualServices and nothing else.
-func alone(c client.Client) *split.Splitter { return split.New(c, c, Part(c, nil)) }
+func newSplitter(c client.Client) *split.Splitter { return split.New(c, c, Part(c, nil)) }
 
-// targetOf a workload on VirtualService shop, with one Service of the same name.
+// targetOf returns a target on the VirtualService "shop", with one Service named after the workload.
 func targetOf(workload string, rules ...string) providers.Target {
 	return providers.Target{
 		Namespace: "shop", Owner: workload,
@@ -59,7 +58,7 @@ func newCluster(t *testing.T, objects ...*unstructured.Unstructured) *cluster {
 	return c
 }
 
-// shop is VirtualService shop as it is.
+// shop reads the VirtualService "shop".
 func (c *cluster) shop(t *testing.T) *unstructured.Unstructured {
 	t.Helper()
 	u := &unstructured.Unstructured{}
@@ -70,7 +69,7 @@ func (c *cluster) shop(t *testing.T) *unstructured.Unstructured {
 	return u
 }
 
-// edited is the VirtualService of testdata/shop.yaml after an edit of its spec.
+// edited returns testdata/shop.yaml with edit applied to its spec.
 func edited(t *testing.T, edit func(spec map[string]any)) *unstructured.Unstructured {
 	t.Helper()
 	u := routetest.Object(t, "shop")

@@ -2,10 +2,8 @@ package istio
 
 import "strings"
 
-// serviceOf is the Service of a namespace that a host names, empty where it names
-// something else. Istio takes a name without dots for a Service in the namespace
-// of the rule, and any other for a full name, so that "web.shop" is no Service.
-// Clusters may have another domain than cluster.local.
+// serviceOf returns the Service in namespace that host names, or "". Istio treats any host with a dot as
+// fully qualified, so "web.shop" is not a Service. The cluster domain need not be cluster.local.
 func serviceOf(host, namespace string) string {
 	name, rest, full := strings.Cut(host, ".")
 	if !full {
@@ -18,7 +16,7 @@ func serviceOf(host, namespace string) string {
 	return ""
 }
 
-// hostOf is the host of another Service of the same namespace, in the same form.
+// hostOf replaces the Service name in the host like with service.
 func hostOf(like, service string) string {
 	_, rest, full := strings.Cut(like, ".")
 	if !full {

@@ -11,23 +11,21 @@ import (
 	"github.com/weir-dev/weir/providers/internal/routetest"
 )
 
-// call of a provider.
 type call func(context.Context, providers.Router) error
 
-func raising(target providers.Target, weight int32, stamp int64) call {
-	return func(ctx context.Context, p providers.Router) error { return p.Raise(ctx, target, weight, stamp, nil) }
+func increasing(target providers.Target, weight int32, token int64) call {
+	return func(ctx context.Context, p providers.Router) error { return p.Raise(ctx, target, weight, token, nil) }
 }
 
-func lowering(target providers.Target, weight int32, stamp int64) call {
-	return func(ctx context.Context, p providers.Router) error { return p.Lower(ctx, target, weight, stamp) }
+func decreasing(target providers.Target, weight int32, token int64) call {
+	return func(ctx context.Context, p providers.Router) error { return p.Lower(ctx, target, weight, token) }
 }
 
-func restoring(target providers.Target, stamp int64) call {
-	return func(ctx context.Context, p providers.Router) error { return p.Restore(ctx, target, stamp, nil) }
+func restoring(target providers.Target, token int64) call {
+	return func(ctx context.Context, p providers.Router) error { return p.Restore(ctx, target, token, nil) }
 }
 
-// TestPatches shows, in golden files, every patch of the life of a split in a
-// VirtualService.
+// TestPatches compares the patches for each stage of a split with golden files.
 func TestPatches(t *testing.T) {
 	cart := targetOf("cart")
 	cases := map[string]struct {
@@ -35,51 +33,51 @@ func TestPatches(t *testing.T) {
 		before []call
 		call   call
 	}{
-		"first-raise": {
+		"first-increase": {
 			reason: "each rule with the Service is split by a patch of its own, in all protocols; the canary's host has the same form, and no subset",
-			call:   raising(cart, 500, 7),
+			call:   increasing(cart, 500, 7),
 		},
-		"raise-named-rule": {
+		"increase-named-rule": {
 			reason: "only the rule that was named is split",
-			call:   raising(targetOf("cart", "mixed"), 500, 7),
+			call:   increasing(targetOf("cart", "mixed"), 500, 7),
 		},
-		"raise-again": {
+		"increase-again": {
 			reason: "the destinations are there: only weights change",
-			before: []call{raising(cart, 500, 7)}, call: raising(cart, 2500, 8),
+			before: []call{increasing(cart, 500, 7)}, call: increasing(cart, 2500, 8),
 		},
-		"raise-tenth-of-a-percent": {
+		"increase-tenth-of-a-percent": {
 			reason: "0.1 % is possible at any weights of the user's",
-			call:   raising(cart, 10, 7),
+			call:   increasing(cart, 10, 7),
 		},
-		"raise-almost-all": {
+		"increase-almost-all": {
 			reason: "a weight that counts though it is 0 is written, also where it stays the same number",
-			call:   raising(cart, 9900, 7),
+			call:   increasing(cart, 9900, 7),
 		},
-		"raise-all": {
+		"increase-all": {
 			reason: "at 100 % the numbers are the user's own, with the weights that are not written",
-			before: []call{raising(cart, 2500, 7)}, call: raising(cart, 10000, 9),
+			before: []call{increasing(cart, 2500, 7)}, call: increasing(cart, 10000, 9),
 		},
-		"lower": {
+		"decrease": {
 			reason: "weights go down, the destinations stay",
-			before: []call{raising(cart, 2500, 7)}, call: lowering(cart, 0, 9),
+			before: []call{increasing(cart, 2500, 7)}, call: decreasing(cart, 0, 9),
 		},
-		"lower-user-route": {
-			reason: "on a VirtualService that is as the user wrote it, lowering only stamps",
-			call:   lowering(cart, 0, 9),
+		"decrease-user-route": {
+			reason: "on a VirtualService that is as the user wrote it, decreasing writes only the token",
+			call:   decreasing(cart, 0, 9),
 		},
 		"restore": {
 			reason: "weights that were not written are not written again, and one that was 0 is 0",
-			before: []call{raising(cart, 2500, 7)}, call: restoring(cart, 9),
+			before: []call{increasing(cart, 2500, 7)}, call: restoring(cart, 9),
 		},
 		"second-owner": {
 			reason: "another Rollout's rules and annotations stay",
-			before: []call{raising(targetOf("cart", "cart", "mixed"), 500, 7)}, call: raising(targetOf("web"), 100, 3),
+			before: []call{increasing(targetOf("cart", "cart", "mixed"), 500, 7)}, call: increasing(targetOf("web"), 100, 3),
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, routetest.Object(t, "shop"))
-			p := alone(c)
+			p := newSplitter(c)
 			for _, before := range tc.before {
 				if err := before(t.Context(), p); err != nil {
 					t.Fatal(err)
@@ -98,15 +96,15 @@ func TestPatches(t *testing.T) {
 	}
 }
 
-// TestRestoreGivesBack: whatever was asked for between, the end is the start.
-func TestRestoreGivesBack(t *testing.T) {
+// TestRestore checks that the VirtualService is unchanged after two overlapping releases.
+func TestRestore(t *testing.T) {
 	cart, web := targetOf("cart", "cart", "mixed"), targetOf("web")
 	start := routetest.Object(t, "shop")
 	c := newCluster(t, start.DeepCopy())
-	p := alone(c)
+	p := newSplitter(c)
 	calls := []call{
-		raising(cart, 10, 1), raising(cart, 3333, 2), lowering(cart, 1, 3), raising(web, 777, 1), raising(cart, 10000, 4),
-		raising(targetOf("cart", "mixed"), 5000, 5), lowering(cart, 5000, 6), restoring(cart, 7), restoring(web, 2),
+		increasing(cart, 10, 1), increasing(cart, 3333, 2), decreasing(cart, 1, 3), increasing(web, 777, 1), increasing(cart, 10000, 4),
+		increasing(targetOf("cart", "mixed"), 5000, 5), decreasing(cart, 5000, 6), restoring(cart, 7), restoring(web, 2),
 	}
 	for i, call := range calls {
 		if err := call(t.Context(), p); err != nil {
@@ -123,8 +121,7 @@ func TestRestoreGivesBack(t *testing.T) {
 	}
 }
 
-// TestManyRules: a VirtualService may have any number of rules, each of which takes
-// a write.
+// TestManyRules checks that the limit on writes grows with the number of rules.
 func TestManyRules(t *testing.T) {
 	const rules = 40
 	start := edited(t, func(spec map[string]any) {
@@ -140,14 +137,14 @@ func TestManyRules(t *testing.T) {
 		delete(spec, "tcp")
 	})
 	c := newCluster(t, start.DeepCopy())
-	p := alone(c)
-	for _, call := range []call{raising(targetOf("cart"), 500, 1), lowering(targetOf("cart"), 0, 2), restoring(targetOf("cart"), 3)} {
+	p := newSplitter(c)
+	for _, call := range []call{increasing(targetOf("cart"), 500, 1), decreasing(targetOf("cart"), 0, 2), restoring(targetOf("cart"), 3)} {
 		c.patches = nil
 		if err := call(t.Context(), p); err != nil || len(c.patches) != rules {
 			t.Fatalf("%d writes, and error %v", len(c.patches), err)
 		}
 	}
 	if diff := cmp.Diff(start.Object["spec"], c.shop(t).Object["spec"]); diff != "" {
-		t.Errorf("not given back (-want +got):\n%s", diff)
+		t.Errorf("not restored (-want +got):\n%s", diff)
 	}
 }

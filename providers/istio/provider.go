@@ -8,16 +8,14 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// Group of Istio's traffic API, and the version of it that is used here, which
-// Istio serves since 1.22.
+// The group and version of Istio's traffic API. Istio has served v1 since 1.22.
 const (
 	Group   = "networking.istio.io"
 	version = "v1"
 )
 
-// Part of a splitter that splits VirtualServices beside others. In a
-// mesh its policies are for routes of any kind. What istiod serves to proxies is
-// evidence that weights are in force; proxies may be nil.
+// Part returns the split.Part for VirtualServices. Its check of DestinationRules applies to all kinds of
+// route. proxies confirms that weights are applied, and may be nil.
 func Part(live client.Reader, proxies Proxies) split.Part {
 	d := dialect{proxies: proxies, live: live}
 	return split.Part{
@@ -26,7 +24,6 @@ func Part(live client.Reader, proxies Proxies) split.Part {
 	}
 }
 
-// istioKind is a kind of Istio's traffic API.
 func istioKind(kind string) schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: Group, Version: version, Kind: kind}
 }

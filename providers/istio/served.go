@@ -17,33 +17,28 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// askTimeout bounds the questions about one object. A pass waits for them.
-const askTimeout = time.Second
+// queryTimeout bounds the queries for one object, which block a reconcile.
+const queryTimeout = time.Second
 
-// mesh is what stands for all sidecars where gateways are named.
+// mesh is the reserved gateway name for all sidecars.
 const mesh = "mesh"
 
-// Proxies tells what istiod serves to sidecars.
+// Proxies reports what istiod serves to sidecars.
 type Proxies interface {
-	// Served are the routes that a VirtualService gives a sidecar for requests to a
-	// Service at a port, in their order; none where it gives none. An error means that
-	// istiod cannot be asked.
+	// Served returns, in order, the routes that a sidecar gets from the VirtualService object for a
+	// Service and port. An error means that istiod cannot be queried.
 	Served(ctx context.Context, service, object client.ObjectKey, port int32) ([]ServedRoute, error)
 }
 
-// ServedRoute is one route as a sidecar has it. Routes are compared, so that what one
-// says in another way must be written in one.
+// ServedRoute is a route as a sidecar receives it, normalized for comparison.
 type ServedRoute struct {
 	// Name of the rule, and of the match if it has one.
 	Name string
-	// Last is true when the route takes whatever comes to it, so that istiod leaves out
-	// all that come after.
+	// Last is true if the route matches every request, so that istiod omits all later routes.
 	Last bool
-	// Conditions of the requests that it takes, sorted: exact and regular values of
-	// headers and query parameters, as Weir writes them, by Condition.
+	// Conditions holds the sorted exact and regex matches of headers and query parameters; see [Condition].
 	Conditions []string
-	// Weights of destinations, as Destination gives them, without those of no weight
-	// and without a common divisor.
+	// Weights is keyed by [Destination] and normalized by [Reduce].
 	Weights map[string]uint32
 	// Mirrors are destinations with their share in parts per million, in order.
 	Mirrors []ServedMirror
@@ -55,8 +50,7 @@ type ServedMirror struct {
 	Millionths  uint32
 }
 
-// Destination names a host's subset, the same whether the host is written with the
-// cluster's domain or without.
+// Destination returns a key for a host and subset that does not depend on the cluster domain.
 func Destination(host, subset string) string {
 	host = strings.ToLower(host)
 	if before, _, ok := strings.Cut(host, ".svc."); ok {
@@ -66,23 +60,22 @@ func Destination(host, subset string) string {
 }
 
 const (
-	// Header and Parameter are places of conditions.
+	// Header marks a condition on a request header.
 	Header = "header"
-	// Parameter of the query.
+	// Parameter marks a condition on a query parameter.
 	Parameter = "parameter"
-	// Exact and Regular are kinds of conditions.
+	// Exact marks a match by equality.
 	Exact = "exact"
-	// Regular expressions match.
+	// Regular marks a match by regular expression.
 	Regular = "regex"
 )
 
-// Condition writes that a header or a query parameter has an exact value, or one that a
-// regular expression matches.
+// Condition formats a match for comparison. place is Header or Parameter, and kind is Exact or Regular.
 func Condition(place, name, kind, value string) string {
 	return place + " " + strings.ToLower(name) + " " + kind + " " + value
 }
 
-// Reduce weights: those of none are left out, the others have no common divisor.
+// Reduce deletes zero weights and divides the rest by their greatest common divisor.
 func Reduce(weights map[string]uint32) {
 	divisor := uint32(0)
 	for name, w := range weights {
@@ -99,7 +92,7 @@ func Reduce(weights map[string]uint32) {
 	}
 }
 
-// same compares routes. Those after one that takes whatever comes are not served.
+// same reports whether served matches written. istiod omits the routes after a catch-all.
 func same(written, served []ServedRoute) bool {
 	if len(served) > len(written) {
 		return false
@@ -112,19 +105,19 @@ func same(written, served []ServedRoute) bool {
 	return len(served) == len(written) || len(served) > 0 && served[len(served)-1].Last
 }
 
-// equal compares all but whether a route is the last, which only istiod knows.
+// equal compares all fields except Last, which only istiod knows.
 func (s ServedRoute) equal(w ServedRoute) bool {
 	return s.Name == w.Name && maps.Equal(s.Weights, w.Weights) &&
 		slices.Equal(s.Mirrors, w.Mirrors) && slices.Equal(s.Conditions, w.Conditions)
 }
 
-// pending says why an object is not in force as it is written, empty when it is.
+// pending returns why istiod does not serve the object as written, or "".
 func (d dialect) pending(ctx context.Context, object *unstructured.Unstructured) string {
 	vs, err := decodeService(object)
 	if err != nil {
 		return err.Error()
 	}
-	if !sidecars(vs) {
+	if !reachesAllSidecars(vs) {
 		return ""
 	}
 	asked, found := 0, 0
@@ -155,8 +148,8 @@ func (d dialect) pending(ctx context.Context, object *unstructured.Unstructured)
 	return ""
 }
 
-// compare what is served for a Service at a port with what is written. A port for
-// something else than requests serves nothing, of which is nothing said.
+// compare reports whether istiod serves routes for a Service and port, and returns a message if they
+// differ from written. A non-HTTP port has no routes, which is not a problem.
 func (d dialect) compare(ctx context.Context, vs *networkingv1.VirtualService, service string, port int32, written []ServedRoute) (bool, string) {
 	routes, err := d.proxies.Served(ctx, client.ObjectKey{Namespace: vs.Namespace, Name: service}, client.ObjectKeyFromObject(vs), port)
 	switch {
@@ -169,8 +162,7 @@ func (d dialect) compare(ctx context.Context, vs *networkingv1.VirtualService, s
 	}
 }
 
-// decodeService reads a VirtualService. Fields that its type does not know are left
-// out.
+// decodeService parses a VirtualService, ignoring unknown fields.
 func decodeService(object *unstructured.Unstructured) (*networkingv1.VirtualService, error) {
 	vs := &networkingv1.VirtualService{}
 	text, err := object.MarshalJSON()
@@ -183,9 +175,8 @@ func decodeService(object *unstructured.Unstructured) (*networkingv1.VirtualServ
 	return vs, nil
 }
 
-// sidecars tells whether sidecars of every namespace have the requests of a
-// VirtualService by its own routes; see the package's comment for those that have not.
-func sidecars(vs *networkingv1.VirtualService) bool {
+// reachesAllSidecars reports whether sidecars in every namespace get the routes of vs without delegation.
+func reachesAllSidecars(vs *networkingv1.VirtualService) bool {
 	spec := &vs.Spec
 	if len(spec.GetGateways()) > 0 && !slices.Contains(spec.GetGateways(), mesh) {
 		return false
@@ -196,7 +187,7 @@ func sidecars(vs *networkingv1.VirtualService) bool {
 	return !slices.ContainsFunc(spec.GetHttp(), func(r *networkingapi.HTTPRoute) bool { return r.GetDelegate() != nil })
 }
 
-// services are the Services of its namespace that a VirtualService is for.
+// services returns the hosts of vs that are Services in its namespace.
 func services(vs *networkingv1.VirtualService) []string {
 	var out []string
 	for _, host := range vs.Spec.GetHosts() {
@@ -207,7 +198,7 @@ func services(vs *networkingv1.VirtualService) []string {
 	return out
 }
 
-// ports of a Service; none of one that is not there.
+// ports returns the TCP ports of a Service, or nil if it does not exist.
 func (d dialect) ports(ctx context.Context, key client.ObjectKey) ([]int32, error) {
 	service := &corev1.Service{}
 	err := d.live.Get(ctx, key, service)

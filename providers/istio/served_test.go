@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// proxies serve the same at every port but those that are named.
+// proxies is a fake that serves routes on every port without an entry in ports.
 type proxies struct {
 	routes []ServedRoute
 	ports  map[int32][]ServedRoute
@@ -32,7 +32,6 @@ func (p proxies) Served(_ context.Context, _, _ client.ObjectKey, port int32) ([
 	return p.routes, p.err
 }
 
-// virtualService with a spec.
 func virtualService(t *testing.T, spec string) *unstructured.Unstructured {
 	t.Helper()
 	raw, err := yaml.YAMLToJSON([]byte("{apiVersion: networking.istio.io/v1, kind: VirtualService, metadata: {name: web, namespace: shop}, spec: " + spec + "}"))
@@ -46,7 +45,7 @@ func virtualService(t *testing.T, spec string) *unstructured.Unstructured {
 	return u
 }
 
-// shares of Services of namespace shop.
+// shares builds ServedRoute.Weights from alternating Service names and weights.
 func shares(pairs ...any) map[string]uint32 {
 	out := map[string]uint32{}
 	for i := 0; i < len(pairs); i += 2 {
@@ -59,13 +58,13 @@ func shares(pairs ...any) map[string]uint32 {
 
 func TestServedStatus(t *testing.T) {
 	const plain = "hosts: [web], http: [{route: [{destination: {host: web}, weight: 90}, {destination: {host: web-canary}, weight: 10}]}]"
-	inForce := ServedRoute{Last: true, Weights: shares("web", 9, "web-canary", 1)}
+	applied := ServedRoute{Last: true, Weights: shares("web", 9, "web-canary", 1)}
 	cases := map[string]struct {
 		reason, spec string
 		proxies      proxies
 		message      string
 	}{
-		"Same":  {reason: "what is served is what is written", spec: "{" + plain + "}", proxies: proxies{routes: []ServedRoute{inForce}}},
+		"Same":  {reason: "what is served is what is written", spec: "{" + plain + "}", proxies: proxies{routes: []ServedRoute{applied}}},
 		"Other": {"other weights are those of before", "{" + plain + "}", proxies{routes: []ServedRoute{{Weights: shares("web", 1)}}}, "serves other routes for web:80 yet"},
 		"Full": {
 			reason: "a host may be written with the domain, and a destination of weight 0 is not served",
@@ -75,9 +74,9 @@ func TestServedStatus(t *testing.T) {
 		},
 		"Only":        {reason: "a destination alone has all", spec: "{hosts: [web], http: [{route: [{destination: {host: web}}]}]}", proxies: proxies{routes: []ServedRoute{{Weights: shares("web", 1)}}}},
 		"Down":        {"an istiod that cannot be asked accepts nothing", "{" + plain + "}", proxies{err: errors.New("connection refused")}, "istiod cannot be asked: connection refused"},
-		"Hidden":      {"a VirtualService that is served nowhere is not in force", "{" + plain + "}", proxies{}, "serves nothing of it"},
-		"OtherPort":   {reason: "a port that is not for requests serves nothing", spec: "{" + plain + "}", proxies: proxies{routes: []ServedRoute{inForce}, ports: map[int32][]ServedRoute{9000: nil}}},
-		"OnePort":     {"all ports that are for requests have to follow", "{" + plain + "}", proxies{routes: []ServedRoute{inForce}, ports: map[int32][]ServedRoute{9000: {{Weights: shares("web", 1)}}}}, "web:9000"},
+		"Hidden":      {"a VirtualService that is served nowhere is not applied", "{" + plain + "}", proxies{}, "serves nothing of it"},
+		"OtherPort":   {reason: "a port that is not for requests serves nothing", spec: "{" + plain + "}", proxies: proxies{routes: []ServedRoute{applied}, ports: map[int32][]ServedRoute{9000: nil}}},
+		"OnePort":     {"all ports that are for requests have to follow", "{" + plain + "}", proxies{routes: []ServedRoute{applied}, ports: map[int32][]ServedRoute{9000: {{Weights: shares("web", 1)}}}}, "web:9000"},
 		"Gateway":     {reason: "what is bound to gateways alone is served to none of the sidecars", spec: "{gateways: [edge], " + plain + "}"},
 		"NotExported": {reason: "what is exported to its namespace alone cannot be seen", spec: "{exportTo: ['.'], " + plain + "}"},
 		"External":    {reason: "hosts that are no Services of the namespace are not asked for", spec: "{hosts: [www.example.com], http: [{route: [{destination: {host: web}}]}]}"},

@@ -12,26 +12,26 @@ import (
 	"github.com/weir-dev/weir/providers/internal/routetest"
 )
 
-// sticky is a target whose users are kept with their version at a weight.
+// sticky returns target with session affinity.
 func sticky(target providers.Target, weight, before int32) providers.Target {
 	target.Session = &providers.Session{Cookie: "weir-cart", MaxAge: time.Hour, Release: "5d8f-3", Weight: weight, Before: before}
 	return target
 }
 
-// TestSessionPatches shows, in golden files, the rules of sessions in a VirtualService:
-// right before the one that they are made from, stable's entries with their subset.
+// TestSessionPatches compares session rules with golden files. They must directly precede the user's
+// rule, and stable destinations must keep their subset.
 func TestSessionPatches(t *testing.T) {
 	cart := targetOf("cart", "cart", "mixed")
 	c := newCluster(t, routetest.Object(t, "shop"))
-	p := alone(c)
+	p := newSplitter(c)
 	first, next := sticky(cart, 500, 0), sticky(cart, 2500, 500)
 	for _, step := range []struct {
 		name, reason string
 		call         call
 	}{
-		{"session-first", "a rule that draws, and two that keep, come right before the user's", raising(first, 500, 7)},
-		{"session-next", "the next draw takes the place of the last one, and those of stable are drawn again", raising(next, 2500, 8)},
-		{"session-lower", "all go in the first write of a lowering", lowering(sticky(cart, 0, 0), 0, 9)},
+		{"session-first", "one rule that assigns users and two that keep them come right before the user's", increasing(first, 500, 7)},
+		{"session-next", "the next assignment takes the place of the last one, and those of stable are reassigned", increasing(next, 2500, 8)},
+		{"session-decrease", "all go in the first write of a decrease", decreasing(sticky(cart, 0, 0), 0, 9)},
 	} {
 		c.patches = nil
 		if err := step.call(t.Context(), p); err != nil {
@@ -41,7 +41,7 @@ func TestSessionPatches(t *testing.T) {
 	}
 }
 
-// TestSessionRefused: what a VirtualService cannot keep is said before a release.
+// TestSessionRefused checks that a VirtualService that cannot support sessions is refused before a release.
 func TestSessionRefused(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -77,7 +77,7 @@ func TestSessionRefused(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, edited(t, tc.edit))
-			_, err := alone(c).Observe(t.Context(), sticky(targetOf("cart", tc.rules...), 0, 0), false)
+			_, err := newSplitter(c).Observe(t.Context(), sticky(targetOf("cart", tc.rules...), 0, 0), false)
 			var unsupported *providers.UnsupportedError
 			got := ""
 			if errors.As(err, &unsupported) {
@@ -92,19 +92,19 @@ func TestSessionRefused(t *testing.T) {
 	}
 }
 
-// TestSessionRestored: a VirtualService comes back as it was, whatever the sessions.
+// TestSessionRestored checks that Restore removes all session rules.
 func TestSessionRestored(t *testing.T) {
 	start := routetest.Object(t, "shop")
 	c := newCluster(t, start.DeepCopy())
-	p := alone(c)
+	p := newSplitter(c)
 	cart := targetOf("cart", "cart", "mixed")
-	for i, call := range []call{raising(sticky(cart, 500, 0), 500, 1), raising(sticky(cart, 2500, 500), 2500, 2), restoring(cart, 3)} {
+	for i, call := range []call{increasing(sticky(cart, 500, 0), 500, 1), increasing(sticky(cart, 2500, 500), 2500, 2), restoring(cart, 3)} {
 		if err := call(t.Context(), p); err != nil {
 			t.Fatalf("call %d: %v", i, err)
 		}
 	}
 	spec := func(u *unstructured.Unstructured) any { return u.Object["spec"] }
 	if diff := cmp.Diff(spec(start), spec(c.shop(t))); diff != "" {
-		t.Errorf("not given back (-want +got):\n%s", diff)
+		t.Errorf("not restored (-want +got):\n%s", diff)
 	}
 }

@@ -11,15 +11,14 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// reconciled is the condition in which Istio said how many proxies have an object,
-// in versions before 1.23 and only where PILOT_ENABLE_STATUS was set.
+// reconciled is the condition that reports how many proxies have an object. Istio writes it only before
+// 1.23, and only with PILOT_ENABLE_STATUS.
 const reconciled = "Reconciled"
 
-// errorLevel is that of findings with which an object does not do what it says.
+// errorLevel marks the validation messages that mean an object does not work.
 const errorLevel = "ERROR"
 
-// reported is what Istio may say in the status of an object. It writes numbers as
-// text, as protocol buffers have large ones in JSON.
+// reported is the status of a VirtualService. Protocol buffers encode 64-bit numbers as JSON strings.
 type reported struct {
 	ObservedGeneration intstr.IntOrString `json:"observedGeneration"`
 	Conditions         []struct {
@@ -37,8 +36,7 @@ type reported struct {
 	} `json:"validationMessages"`
 }
 
-// statusOf reads what Istio says of an object. Nothing is all it says by default,
-// and means nothing.
+// statusOf parses the object's status. Istio writes none by default, so an empty status counts as accepted.
 func statusOf(object *unstructured.Unstructured) split.Status {
 	status, _ := object.Object["status"].(map[string]any)
 	var r reported
@@ -52,8 +50,7 @@ func statusOf(object *unstructured.Unstructured) split.Status {
 	return split.Status{Processed: processed, Rejected: processed, Message: fmt.Sprintf("VirtualService/%s: %s", object.GetName(), problem)}
 }
 
-// problem says what Istio has against the object, empty for nothing, and whether
-// proxies have it nevertheless.
+// problem returns the problem that Istio reports, or "", and whether proxies have the object regardless.
 func (r reported) problem(generation int64) (problem string, processed bool) {
 	current := covers(r.ObservedGeneration, generation)
 	for _, c := range r.Conditions {
@@ -75,8 +72,7 @@ func (r reported) problem(generation int64) (problem string, processed bool) {
 	return "", true
 }
 
-// covers is true when what was observed is the generation, or no older one, or when
-// nothing is said of what was.
+// covers reports whether observed is unset or at least generation.
 func covers(observed intstr.IntOrString, generation int64) bool {
 	n := int64(observed.IntValue())
 	return n == 0 || n >= generation

@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// TestStatus: what Istio says of a VirtualService of generation 3.
+// TestStatus checks how the status of a VirtualService at generation 3 is interpreted.
 func TestStatus(t *testing.T) {
 	reconciled := func(status string, generation any) map[string]any {
 		return map[string]any{"conditions": []any{map[string]any{
@@ -53,11 +53,11 @@ func TestStatus(t *testing.T) {
 			want:   split.Status{Message: "VirtualService/shop: not all proxies have it: 1/2 proxies up to date"},
 		},
 		"Error": {
-			reason: "an error that was found is told, and proxies have the object nevertheless",
+			reason: "an error that was found is reported, and proxies have the object nevertheless",
 			status: found("ERROR", "3"),
 			want:   split.Status{Processed: true, Rejected: true, Message: "VirtualService/shop: Istio found ReferencedResourceNotFound (IST0101): see istioctl analyze"},
 		},
-		"OldError":   {reason: "one that was found in an older generation may be mended", status: found("ERROR", "2"), want: accepted},
+		"OldError":   {reason: "one that was found in an older generation may be fixed", status: found("ERROR", "2"), want: accepted},
 		"Warning":    {reason: "a warning keeps nothing from working", status: found("WARNING", "3"), want: accepted},
 		"OtherKinds": {reason: "other conditions say nothing of proxies", status: map[string]any{"conditions": []any{map[string]any{"type": "Ready", "status": "False"}}}, want: accepted},
 		"Unreadable": {

@@ -10,8 +10,8 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// markUnconfirmed implements split.Part.Amend. It marks a VirtualService about which istiod is not
-// asked, unless Istio reports in its status which generation the proxies have.
+// markUnconfirmed implements split.Part.Amend. It marks a VirtualService that neither a query to istiod
+// nor its own status can confirm.
 func (d dialect) markUnconfirmed(_ context.Context, _ providers.Target, object *unstructured.Unstructured, _ bool, status *split.Status) {
 	if object.GroupVersionKind().Group != Group || reportsGeneration(object) {
 		return
@@ -19,7 +19,7 @@ func (d dialect) markUnconfirmed(_ context.Context, _ providers.Target, object *
 	why := "Weir does not ask istiod (chart value istio.istiod)"
 	if d.proxies != nil {
 		vs, err := decodeService(object)
-		if err != nil || sidecars(vs) && len(services(vs)) > 0 && len(vs.Spec.GetHttp()) > 0 {
+		if err != nil || reachesAllSidecars(vs) && len(services(vs)) > 0 && len(vs.Spec.GetHttp()) > 0 {
 			return
 		}
 		why = "istiod can confirm only http routes that all sidecars get for a Service"

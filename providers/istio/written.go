@@ -8,17 +8,17 @@ import (
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 )
 
-// hundredth and whole of the requests, in millionths.
+// These are 1% and 100% in parts per million.
 const hundredth, whole = 10_000, 1_000_000
 
-// writtenFor are the routes that a VirtualService ought to give a sidecar at a port, as
-// istiod's route builder has it: one for each match of a rule.
+// writtenFor returns the routes that a sidecar should get from vs for a port. Like istiod, it builds one
+// route per match.
 func writtenFor(vs *networkingv1.VirtualService, port uint32) []ServedRoute {
 	var out []ServedRoute
 	for _, rule := range vs.Spec.GetHttp() {
 		base := ServedRoute{Name: rule.GetName(), Weights: weightsOf(rule, vs.Namespace), Mirrors: mirrorsOf(rule, vs.Namespace)}
 		if len(rule.GetMatch()) == 0 {
-			return append(out, base) // It takes all the others.
+			return append(out, base) // A catch-all hides the later rules.
 		}
 		for _, match := range rule.GetMatch() {
 			if !reaches(match, port) {
@@ -35,8 +35,8 @@ func writtenFor(vs *networkingv1.VirtualService, port uint32) []ServedRoute {
 	return out
 }
 
-// reaches tells whether a match is for requests of any sidecar at a port. Those for
-// gateways, or for callers with certain labels, are served to these alone.
+// reaches reports whether a match applies to every sidecar at port, rather than only to gateways or
+// certain callers.
 func reaches(match *networkingapi.HTTPMatchRequest, port uint32) bool {
 	if match.GetPort() != 0 && match.GetPort() != port {
 		return false
@@ -47,7 +47,7 @@ func reaches(match *networkingapi.HTTPMatchRequest, port uint32) bool {
 	return len(match.GetSourceLabels()) == 0 && match.GetSourceNamespace() == ""
 }
 
-// weightsOf the destinations of a rule. One alone has all.
+// weightsOf returns a rule's normalized weights. A single destination gets all traffic.
 func weightsOf(rule *networkingapi.HTTPRoute, namespace string) map[string]uint32 {
 	out := map[string]uint32{}
 	if rule.GetRedirect() != nil || rule.GetDirectResponse() != nil {
@@ -64,7 +64,7 @@ func weightsOf(rule *networkingapi.HTTPRoute, namespace string) map[string]uint3
 	return out
 }
 
-// destinationOf a rule in a namespace.
+// destinationOf returns the key of d, resolving a short host in namespace.
 func destinationOf(d *networkingapi.Destination, namespace string) string {
 	host := d.GetHost()
 	if serviceOf(host, namespace) == host {
@@ -73,8 +73,8 @@ func destinationOf(d *networkingapi.Destination, namespace string) string {
 	return Destination(host, d.GetSubset())
 }
 
-// mirrorsOf a rule, that of the field with one mirror first. Without a share all is
-// mirrored, and with one of 0 nothing.
+// mirrorsOf returns a rule's mirrors, starting with the singular field. The share defaults to 100%, and
+// mirrors at 0% are omitted.
 func mirrorsOf(rule *networkingapi.HTTPRoute, namespace string) []ServedMirror {
 	var out []ServedMirror
 	add := func(to *networkingapi.Destination, share uint32) {
@@ -100,11 +100,11 @@ func mirrorsOf(rule *networkingapi.HTTPRoute, namespace string) []ServedMirror {
 	return out
 }
 
-// millionths of a percentage, as istiod rounds it.
+// millionths converts p to parts per million, rounding as istiod does.
 func millionths(p *networkingapi.Percent) uint32 { return uint32(p.GetValue() * hundredth) }
 
-// conditionsOf a match. Names that begin with a sign of their own are no headers but
-// claims of a token, which Weir does not write, and are not compared.
+// conditionsOf returns the sorted conditions of a match. It skips names that start with "@", which are
+// JWT claims that Weir never writes.
 func conditionsOf(match *networkingapi.HTTPMatchRequest) []string {
 	var out []string
 	add := func(place string, values map[string]*networkingapi.StringMatch) {
@@ -116,7 +116,7 @@ func conditionsOf(match *networkingapi.HTTPMatchRequest) []string {
 			case *networkingapi.StringMatch_Exact:
 				out = append(out, Condition(place, name, Exact, v.GetExact()))
 			case *networkingapi.StringMatch_Regex:
-				if v.GetRegex() != "*" { // That is said as presence.
+				if v.GetRegex() != "*" { // istiod turns "*" into a presence match.
 					out = append(out, Condition(place, name, Regular, v.GetRegex()))
 				}
 			}

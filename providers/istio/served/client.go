@@ -19,46 +19,42 @@ import (
 const (
 	// Pauses before the stream is opened again.
 	minPause, maxPause = 100 * time.Millisecond, 5 * time.Second
-	// gather is how long new names wait for others.
-	gather = 20 * time.Millisecond
-	// forgetAfter is how long a name is subscribed to that nobody asks for, and
-	// forgetPace how often is looked for such names.
-	forgetAfter, forgetPace = 2 * time.Minute, 30 * time.Second
-	// maxBackoff is the longest time that Envoy waits between two attempts to connect
-	// to its control plane: it draws it from a range that doubles from 0.5 to 30 s
-	// (RetryInitialDelayMs, RetryMaxDelayMs and JitteredExponentialBackOffStrategy).
-	// After an outage of one second or more, all but one of a thousand are back within
-	// backoffFactor times its length.
+	// batchDelay is how long to collect new names before subscribing to them.
+	batchDelay = 20 * time.Millisecond
+	// An unused subscription is dropped after forgetAfter. The client checks every forgetInterval.
+	forgetAfter, forgetInterval = 2 * time.Minute, 30 * time.Second
+	// maxBackoff is Envoy's longest delay between attempts to reconnect. It picks the delay from a range that
+	// doubles from 0.5 to 30 s (RetryInitialDelayMs, RetryMaxDelayMs and JitteredExponentialBackOffStrategy).
+	// After an outage of at least a second, 99.9% of proxies reconnect within backoffFactor times its length.
 	maxBackoff, backoffFactor = 30 * time.Second, 10
 )
 
-// errNotYet says that there was no time to ask.
+// errNotYet means that the client stopped while it was waiting for a query.
 var errNotYet = errors.New("it has not been asked yet")
 
-// Options of a client.
+// Options configures a Client.
 type Options struct {
 	// Address of istiod, HOST:PORT.
 	Address string
-	// CA is a file with the certificates that istiod's is signed by; empty for plain
-	// text. Token is a file with the token of a service account for audience istio-ca.
-	// Both are read anew for each stream.
+	// CA is the path of istiod's CA bundle, or empty for plain text. Token is the path of a service
+	// account token for the audience istio-ca. Both files are reread for each stream.
 	CA, Token string
 	// Namespace that Weir runs in.
 	Namespace string
 	// Domain of the cluster, such as cluster.local.
 	Domain string
-	// Dial opens connections; nil for the network.
+	// Dial, if not nil, replaces the default dialer.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Client asks one istiod. It is safe for concurrent use.
 type Client struct {
 	options Options
-	// wanted has an entry when the names have changed.
+	// wanted signals that a name was added.
 	wanted chan struct{}
 
 	mu sync.Mutex
-	// names that are subscribed to.
+	// names holds the subscriptions by route configuration name.
 	names map[string]*subscription
 	// problem is why there is no stream, nil where there is one.
 	problem error
@@ -67,7 +63,7 @@ type Client struct {
 	changed chan struct{}
 }
 
-// subscription is what is known of one name.
+// subscription is the state of one route configuration.
 type subscription struct {
 	asked time.Time
 	// routes are nil before istiod has served the name on this stream.
@@ -76,7 +72,7 @@ type subscription struct {
 
 var _ istio.Proxies = &Client{}
 
-// New makes a client, which opens its stream when it is first asked.
+// New returns a client that opens its stream on the first query.
 func New(options Options) *Client {
 	return &Client{
 		options: options, wanted: make(chan struct{}, 1), names: map[string]*subscription{},
@@ -84,11 +80,11 @@ func New(options Options) *Client {
 	}
 }
 
-// Served routes, as package istio wants them.
+// Served implements istio.Proxies.
 func (c *Client) Served(ctx context.Context, service, object client.ObjectKey, port int32) ([]istio.ServedRoute, error) {
 	name := fmt.Sprintf("%s.%s.svc.%s:%d", service.Name, service.Namespace, c.options.Domain, port)
 	for {
-		routes, changed, err := c.look(name)
+		routes, changed, err := c.lookup(name)
 		switch {
 		case err != nil:
 			return nil, err
@@ -103,8 +99,8 @@ func (c *Client) Served(ctx context.Context, service, object client.ObjectKey, p
 	}
 }
 
-// look at what is known of a name, and subscribe to it if it is new.
-func (c *Client) look(name string) (served, <-chan struct{}, error) {
+// lookup returns the cached routes for name, and subscribes to it if it is new.
+func (c *Client) lookup(name string) (served, <-chan struct{}, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.names[name]
@@ -113,7 +109,7 @@ func (c *Client) look(name string) (served, <-chan struct{}, error) {
 		c.names[name] = s
 		select {
 		case c.wanted <- struct{}{}:
-		default: // That the names have changed is known.
+		default: // A signal is already pending.
 		}
 	}
 	s.asked = time.Now()
@@ -126,27 +122,26 @@ func (c *Client) look(name string) (served, <-chan struct{}, error) {
 	return s.routes, c.changed, nil
 }
 
-// Start asks until the context ends. It opens a stream while there is anything to ask
-// for, and another one when it breaks.
+// Start runs until ctx ends. It keeps a stream open while there are subscriptions, and reopens it if it breaks.
 func (c *Client) Start(ctx context.Context) error {
 	pause := minPause
 	for {
-		heard := false
+		responded := false
 		err := c.awaitNames(ctx)
 		if err == nil {
-			err = c.session(ctx, func() { heard = true })
+			err = c.session(ctx, func() { responded = true })
 		}
 		if ctx.Err() != nil {
-			c.lost(ctx.Err())
+			c.invalidate(ctx.Err())
 			return nil
 		}
-		if heard {
+		if responded {
 			pause = minPause
 		}
-		if err == nil { // Nobody asks any more.
+		if err == nil { // No subscriptions are left.
 			continue
 		}
-		c.lost(err)
+		c.invalidate(err)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -155,7 +150,7 @@ func (c *Client) Start(ctx context.Context) error {
 	}
 }
 
-// awaitNames waits until there is anything to ask for.
+// awaitNames waits until there is a subscription.
 func (c *Client) awaitNames(ctx context.Context) error {
 	for len(c.current(time.Time{})) == 0 {
 		select {
@@ -167,8 +162,7 @@ func (c *Client) awaitNames(ctx context.Context) error {
 	return nil
 }
 
-// current names that somebody asked for after a time, in order. The others are
-// forgotten.
+// current drops the subscriptions unused since after, and returns the remaining names, sorted.
 func (c *Client) current(after time.Time) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -176,8 +170,8 @@ func (c *Client) current(after time.Time) []string {
 	return slices.Sorted(maps.Keys(c.names))
 }
 
-// lost the stream: nothing is known any more. Who asks is told why.
-func (c *Client) lost(err error) {
+// invalidate clears the cache after the stream breaks. Queries then fail with err.
+func (c *Client) invalidate(err error) {
 	c.update(func() {
 		c.problem = err
 		c.outage.Failed(time.Now())
@@ -187,8 +181,8 @@ func (c *Client) lost(err error) {
 	})
 }
 
-// got route configurations. Of a name that was forgotten since nothing is kept.
-func (c *Client) got(configs map[string]served) {
+// store caches the route configurations that still have a subscription.
+func (c *Client) store(configs map[string]served) {
 	c.update(func() {
 		c.problem = nil
 		c.outage.Answered(time.Now())
@@ -200,7 +194,7 @@ func (c *Client) got(configs map[string]served) {
 	})
 }
 
-// update what is known, and wake those who wait for it.
+// update runs change under the lock and wakes waiting queries.
 func (c *Client) update(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -26,18 +26,18 @@ import (
 	"github.com/weir-dev/weir/providers/istio"
 )
 
-// key of the VirtualService and the Service of the tests.
+// key returns the name of both the VirtualService and the Service.
 func key() client.ObjectKey { return client.ObjectKey{Namespace: "shop", Name: "web"} }
 
-// istiod is one of which the tests say what it serves.
+// istiod is a fake xDS server.
 type istiod struct {
 	discoveryv3.UnimplementedAggregatedDiscoveryServiceServer
 	mu       sync.Mutex
 	listener *bufconn.Listener
 	server   *grpc.Server
-	// answer makes the resources of names; nil for silence.
+	// answer returns the resources for names. If it is nil, the server never responds.
 	answer func(names []string) []proto.Message
-	// push is closed when something else is served, and requests are all that came.
+	// push is closed when answer changes. requests records every request.
 	push     chan struct{}
 	requests []*discoveryv3.DiscoveryRequest
 }
@@ -97,7 +97,6 @@ func (i *istiod) StreamAggregatedResources(s discoveryv3.AggregatedDiscoveryServ
 	}
 }
 
-// start istiod, which serves answer.
 func (i *istiod) start(t testing.TB, answer func([]string) []proto.Message) {
 	t.Helper()
 	listener, server := bufconn.Listen(1<<20), grpc.NewServer()
@@ -109,7 +108,7 @@ func (i *istiod) start(t testing.TB, answer func([]string) []proto.Message) {
 	t.Cleanup(server.Stop)
 }
 
-// serve something else from now on.
+// serve replaces the answer and pushes it to clients.
 func (i *istiod) serve(answer func([]string) []proto.Message) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -118,7 +117,6 @@ func (i *istiod) serve(answer func([]string) []proto.Message) {
 	i.push = make(chan struct{})
 }
 
-// stop istiod.
 func (i *istiod) stop() {
 	i.mu.Lock()
 	server := i.server
@@ -137,7 +135,7 @@ func (i *istiod) dial(ctx context.Context, _ string) (net.Conn, error) {
 	return listener.DialContext(ctx)
 }
 
-// newClient of an istiod, which runs for as long as the test.
+// newClient starts a client that runs until the test ends.
 func newClient(t testing.TB, i *istiod) *Client {
 	t.Helper()
 	c := New(Options{Address: "istiod:15010", Namespace: "weir-system", Domain: "cluster.local", Dial: i.dial})
@@ -155,7 +153,7 @@ func newClient(t testing.TB, i *istiod) *Client {
 	return c
 }
 
-// weighted serves a canary's weight of 100 for every name.
+// weighted returns an answer that gives the canary a percentage under every name.
 func weighted(canary uint32) func([]string) []proto.Message {
 	return func(names []string) []proto.Message {
 		var out []proto.Message
@@ -168,7 +166,7 @@ func weighted(canary uint32) func([]string) []proto.Message {
 	}
 }
 
-// route of a VirtualService in namespace shop.
+// route returns an Envoy route that comes from a VirtualService in namespace shop.
 func route(name, of string, clusters ...*routev3.WeightedCluster_ClusterWeight) *routev3.Route {
 	return &routev3.Route{
 		Name:  name,
@@ -182,12 +180,11 @@ func route(name, of string, clusters ...*routev3.WeightedCluster_ClusterWeight) 
 	}
 }
 
-// cluster of a Service with a weight.
 func cluster(service string, weight uint32) *routev3.WeightedCluster_ClusterWeight {
 	return &routev3.WeightedCluster_ClusterWeight{Name: "outbound|80||" + service + ".shop.svc.cluster.local", Weight: wrapperspb.UInt32(weight)}
 }
 
-// ask for what is served, within a time.
+// ask calls Served with a timeout.
 func ask(t testing.TB, c *Client, within time.Duration) ([]istio.ServedRoute, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), within)
@@ -195,7 +192,7 @@ func ask(t testing.TB, c *Client, within time.Duration) ([]istio.ServedRoute, er
 	return c.Served(ctx, key(), key(), 80)
 }
 
-// await a canary's weight, asking as Weir does.
+// await polls until the canary has the given weight.
 func await(t testing.TB, c *Client, canary uint32) {
 	t.Helper()
 	for tick := time.Tick(5 * time.Millisecond); ; <-tick {
@@ -209,7 +206,7 @@ func await(t testing.TB, c *Client, canary uint32) {
 	}
 }
 
-// What is pushed is what is known, and a stream that breaks is opened again.
+// TestFollow checks that the client follows pushes and reopens a broken stream.
 func TestFollow(t *testing.T) {
 	i := &istiod{}
 	i.start(t, weighted(11))
@@ -217,7 +214,7 @@ func TestFollow(t *testing.T) {
 	got, err := ask(t, c, time.Minute)
 	want := []istio.ServedRoute{{Last: true, Weights: map[string]uint32{"web.shop.svc|": 89, "web-canary.shop.svc|": 11}}}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
-		t.Errorf("the first question waits for its answer: error %v (-want +got):\n%s", err, diff)
+		t.Errorf("the first query waits for its answer: error %v (-want +got):\n%s", err, diff)
 	}
 	i.serve(weighted(23))
 	await(t, c, 23)
@@ -247,8 +244,7 @@ func TestFollow(t *testing.T) {
 	await(t, c, 31)
 }
 
-// New names are asked for together, each acknowledgement says them all, and the node is
-// said once.
+// TestNames checks that new names are batched, that requests list all names, and that the node is sent once.
 func TestNames(t *testing.T) {
 	i := &istiod{}
 	i.start(t, weighted(1))
@@ -283,7 +279,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// Nothing waits longer than its context says.
+// TestSilent checks that a query ends with its context if istiod does not respond.
 func TestSilent(t *testing.T) {
 	i := &istiod{}
 	i.start(t, nil)
@@ -292,7 +288,7 @@ func TestSilent(t *testing.T) {
 	}
 }
 
-// What cannot be read ends the stream.
+// TestGarbage checks that the client reports a malformed response and then recovers.
 func TestGarbage(t *testing.T) {
 	i := &istiod{}
 	i.start(t, func([]string) []proto.Message { return []proto.Message{wrapperspb.String("garbage")} })
@@ -304,12 +300,12 @@ func TestGarbage(t *testing.T) {
 	await(t, c, 7)
 }
 
-// Names that nobody asks for are left out.
+// TestForget checks that unused subscriptions are dropped.
 func TestForget(t *testing.T) {
 	c := New(Options{Domain: "cluster.local"})
 	began := time.Now()
 	for _, name := range []string{"a", "b"} {
-		if routes, _, err := c.look(name); routes != nil || err != nil {
+		if routes, _, err := c.lookup(name); routes != nil || err != nil {
 			t.Fatalf("got %v and error %v", routes, err)
 		}
 	}
@@ -317,19 +313,19 @@ func TestForget(t *testing.T) {
 	if diff := cmp.Diff([]string{"b"}, c.current(began)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
-	if c.got(map[string]served{"a": {}}); c.names["a"] != nil {
+	if c.store(map[string]served{"a": {}}); c.names["a"] != nil {
 		t.Error("what is served of a forgotten name is kept")
 	}
 }
 
-// A token is not sent in plain text.
+// TestPlainToken checks that a token is never sent in plain text.
 func TestPlainToken(t *testing.T) {
 	if _, err := (Options{Token: "/token"}).identify(t.Context()); err == nil {
 		t.Error("a token goes out in plain text")
 	}
 }
 
-// BenchmarkPush is what one push costs, by the names in it.
+// BenchmarkPush measures decoding a push, for different numbers of names.
 func BenchmarkPush(b *testing.B) {
 	for _, names := range []int{1, 200} {
 		b.Run(fmt.Sprint(names), func(b *testing.B) {

@@ -13,12 +13,10 @@ import (
 	"github.com/weir-dev/weir/providers/istio"
 )
 
-// served are the routes of one route configuration, by the VirtualService that they
-// come from.
+// served groups the routes of a route configuration by their VirtualService.
 type served map[client.ObjectKey][]istio.ServedRoute
 
-// read what VirtualServices say in a route configuration. All of its virtual hosts are
-// of one Service.
+// read extracts the routes that come from VirtualServices. All virtual hosts in config belong to one Service.
 func read(config *routev3.RouteConfiguration) served {
 	out := served{}
 	for _, host := range config.GetVirtualHosts() {
@@ -31,7 +29,7 @@ func read(config *routev3.RouteConfiguration) served {
 	return out
 }
 
-// origin is the VirtualService that istiod made a route from: it writes its path
+// origin returns the VirtualService that a route comes from. istiod records it as
 // /apis/networking.istio.io/VERSION/namespaces/NAMESPACE/virtual-service/NAME.
 func origin(m *corev3.Metadata) (client.ObjectKey, bool) {
 	path := m.GetFilterMetadata()["istio"].GetFields()["config"].GetStringValue()
@@ -42,10 +40,10 @@ func origin(m *corev3.Metadata) (client.ObjectKey, bool) {
 	return client.ObjectKey{Namespace: parts[5], Name: parts[7]}, true
 }
 
-// readRoute reads one route. One that redirects or answers by itself has no weights.
+// readRoute converts one route. Redirects and direct responses have no weights.
 func readRoute(r *routev3.Route) istio.ServedRoute {
 	out := istio.ServedRoute{
-		Name: r.GetName(), Last: takesAll(r.GetMatch()), Conditions: conditions(r.GetMatch()), Weights: map[string]uint32{},
+		Name: r.GetName(), Last: isCatchAll(r.GetMatch()), Conditions: conditions(r.GetMatch()), Weights: map[string]uint32{},
 	}
 	action := r.GetRoute()
 	if cluster := action.GetCluster(); cluster != "" {
@@ -63,7 +61,7 @@ func readRoute(r *routev3.Route) istio.ServedRoute {
 	return out
 }
 
-// destination of a cluster: istiod names it outbound|PORT|SUBSET|HOST.
+// destination converts an Envoy cluster name of the form outbound|PORT|SUBSET|HOST.
 func destination(cluster string) string {
 	parts := strings.Split(cluster, "|")
 	if len(parts) != 4 {
@@ -72,7 +70,7 @@ func destination(cluster string) string {
 	return istio.Destination(parts[3], parts[2])
 }
 
-// millionths of a share.
+// millionths converts p to parts per million.
 func millionths(p *typev3.FractionalPercent) uint32 {
 	switch p.GetDenominator() {
 	case typev3.FractionalPercent_HUNDRED:
@@ -84,15 +82,14 @@ func millionths(p *typev3.FractionalPercent) uint32 {
 	}
 }
 
-// takesAll tells whether a route takes whatever comes to it, as istiod decides that,
-// which leaves out all that come after.
-func takesAll(m *routev3.RouteMatch) bool {
+// isCatchAll reports whether istiod considers m to match every request, and so omits later routes.
+func isCatchAll(m *routev3.RouteMatch) bool {
 	all := m.GetPrefix() == "/" || m.GetPathSeparatedPrefix() == "/" || m.GetSafeRegex().GetRegex() == ".*"
 	return all && len(m.GetHeaders()) == 0 && len(m.GetQueryParameters()) == 0 && len(m.GetDynamicMetadata()) == 0
 }
 
-// conditions of a match that Weir may have written. Headers with a colon stand for
-// other fields of a match, and what is inverted for those that requests must not have.
+// conditions returns the conditions of m that Weir may have written. It skips pseudo-headers and
+// inverted matches, which come from other fields of a VirtualService.
 func conditions(m *routev3.RouteMatch) []string {
 	var out []string
 	add := func(place, name string, v *matcherv3.StringMatcher) {

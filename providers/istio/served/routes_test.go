@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/providers/istio"
 )
 
-// TestRead: of a virtual host only what VirtualServices say is kept.
+// TestRead checks that only the routes from VirtualServices are kept.
 func TestRead(t *testing.T) {
 	exact := func(v string) *matcherv3.StringMatcher {
 		return &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: v}}

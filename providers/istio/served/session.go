@@ -24,37 +24,33 @@ import (
 )
 
 const (
-	// routesType is the type of route configurations.
 	routesType = "type.googleapis.com/envoy.config.route.v3.RouteConfiguration"
 	// connectTimeout bounds one attempt to connect.
 	connectTimeout = 5 * time.Second
-	// pingAfter is how long a stream may be silent before the other end is asked
-	// whether it is there, and pingTimeout how long that takes at most. istiod allows
-	// it, and its own agents do it.
+	// The client pings an idle stream after pingAfter and waits pingTimeout for the reply. istiod allows
+	// these keepalives, and its own agents send them.
 	pingAfter, pingTimeout = 30 * time.Second, 10 * time.Second
-	// answerTimeout bounds the time until new names are answered. istiod answers them
-	// always, also with nothing.
+	// answerTimeout bounds the wait after subscribing. istiod always responds, even if it has no routes.
 	answerTimeout = 15 * time.Second
-	// maxResponse is the largest response that is taken.
+	// maxResponse is the size limit of a response, in bytes.
 	maxResponse = 64 << 20
 )
 
-// errSilent says that istiod holds a stream and does not answer on it.
+// errSilent means that istiod keeps the stream open but does not respond.
 var errSilent = errors.New("no answer on the stream")
 
-// stream of discovery.
 type stream = discoveryv3.AggregatedDiscoveryService_StreamAggregatedResourcesClient
 
-// session is the life of one stream. It ends with an error when that breaks, and
-// without when nobody asks for anything any more. heard is called with every response.
-func (c *Client) session(ctx context.Context, heard func()) error {
+// session runs one stream and calls onResponse for each response. It returns an error if the stream
+// breaks, and nil when no subscriptions are left.
+func (c *Client) session(ctx context.Context, onResponse func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	conn, err := c.options.connect()
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }() // It says only that it is closed.
+	defer func() { _ = conn.Close() }() // Close fails only if already closed.
 	ctx, err = c.options.identify(ctx)
 	if err != nil {
 		return err
@@ -65,10 +61,10 @@ func (c *Client) session(ctx context.Context, heard func()) error {
 	}
 	responses, broken := make(chan *discoveryv3.DiscoveryResponse), make(chan error, 1)
 	go func() { broken <- receive(s, responses) }()
-	return c.talk(s, responses, broken, heard)
+	return c.exchange(s, responses, broken, onResponse)
 }
 
-// receive what comes until the stream ends.
+// receive forwards responses until the stream ends.
 func receive(s stream, responses chan<- *discoveryv3.DiscoveryResponse) error {
 	for {
 		r, err := s.Recv()
@@ -83,9 +79,9 @@ func receive(s stream, responses chan<- *discoveryv3.DiscoveryResponse) error {
 	}
 }
 
-// talk asks for the names and takes what is served.
-func (c *Client) talk(s stream, responses <-chan *discoveryv3.DiscoveryResponse, broken <-chan error, heard func()) error {
-	forget := time.NewTicker(forgetPace)
+// exchange keeps the stream's subscriptions up to date and caches the responses.
+func (c *Client) exchange(s stream, responses <-chan *discoveryv3.DiscoveryResponse, broken <-chan error, onResponse func()) error {
+	forget := time.NewTicker(forgetInterval)
 	defer forget.Stop()
 	asked := &subscriber{stream: s, node: c.options.node()}
 	var oldest time.Time
@@ -103,7 +99,7 @@ func (c *Client) talk(s stream, responses <-chan *discoveryv3.DiscoveryResponse,
 		case <-asked.silence:
 			return errSilent
 		case <-c.wanted:
-			time.Sleep(gather) // Others may come. What is served waits as well.
+			time.Sleep(batchDelay) // Collect more names. This also delays responses.
 		case now := <-forget.C:
 			oldest = now.Add(-forgetAfter)
 		case r := <-responses:
@@ -111,33 +107,32 @@ func (c *Client) talk(s stream, responses <-chan *discoveryv3.DiscoveryResponse,
 			if err != nil {
 				return err
 			}
-			heard()
-			c.got(configs)
-			asked.took(r)
+			onResponse()
+			c.store(configs)
+			asked.received(r)
 		}
 	}
 }
 
-// subscriber sends what is asked for.
+// subscriber sends subscriptions and acknowledgments.
 type subscriber struct {
 	stream stream
 	node   *corev3.Node
 	names  []string
-	// version and nonce are those of the last response. It has to be acknowledged when
-	// that is due; a request with an older nonce is passed over.
+	// version and nonce identify the last response, and due is true until it is acknowledged. istiod
+	// ignores a request with an older nonce.
 	version, nonce string
 	due            bool
-	// silence tells when an answer has been waited for too long.
+	// silence fires when a response is overdue.
 	silence <-chan time.Time
 }
 
-// took a response, which is to be acknowledged.
-func (s *subscriber) took(r *discoveryv3.DiscoveryResponse) {
+// received marks r for acknowledgment.
+func (s *subscriber) received(r *discoveryv3.DiscoveryResponse) {
 	s.version, s.nonce, s.due, s.silence = r.GetVersionInfo(), r.GetNonce(), true, nil
 }
 
-// send the names, if they are others than were sent, or a response is to be
-// acknowledged. An acknowledgement says all names, too.
+// send sends all names if they have changed or an acknowledgment is due.
 func (s *subscriber) send(names []string) error {
 	if !s.due && slices.Equal(s.names, names) {
 		return nil
@@ -151,11 +146,11 @@ func (s *subscriber) send(names []string) error {
 	if s.silence == nil && !subset(names, s.names) {
 		s.silence = time.After(answerTimeout)
 	}
-	s.node, s.names, s.due = nil, names, false // The node is said once.
+	s.node, s.names, s.due = nil, names, false // Only the first request includes the node.
 	return nil
 }
 
-// subset tells whether all names are among others, both in order.
+// subset reports whether the sorted list others contains all names.
 func subset(names, others []string) bool {
 	return !slices.ContainsFunc(names, func(n string) bool {
 		_, found := slices.BinarySearch(others, n)
@@ -163,7 +158,7 @@ func subset(names, others []string) bool {
 	})
 }
 
-// decode a response.
+// decode returns the route configurations in r by name.
 func decode(r *discoveryv3.DiscoveryResponse) (map[string]served, error) {
 	if r.GetTypeUrl() != routesType {
 		return nil, fmt.Errorf("asked for routes and got %q", r.GetTypeUrl())
@@ -179,7 +174,7 @@ func decode(r *discoveryv3.DiscoveryResponse) (map[string]served, error) {
 	return out, nil
 }
 
-// connect makes a connection, lazily.
+// connect returns a connection that dials on first use.
 func (o Options) connect() (*grpc.ClientConn, error) {
 	transport := insecure.NewCredentials()
 	if o.CA != "" {
@@ -216,7 +211,7 @@ func (o Options) connect() (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// identify adds the token as it is now. It never goes out in plain text.
+// identify adds the current token to ctx. It refuses to do so without TLS.
 func (o Options) identify(ctx context.Context) (context.Context, error) {
 	if o.Token == "" {
 		return ctx, nil
@@ -231,8 +226,8 @@ func (o Options) identify(ctx context.Context) (context.Context, error) {
 	return metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+strings.TrimSpace(string(token))), nil
 }
 
-// node that asks: a sidecar of Weir's namespace, of which istiod knows no pod, so that
-// no labels change what it is served.
+// node returns the client's identity, a sidecar in Weir's namespace. It matches no pod, so labels do not
+// affect what istiod serves.
 func (o Options) node() *corev3.Node {
 	text := structpb.NewStringValue
 	return &corev3.Node{

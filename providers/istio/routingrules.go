@@ -12,12 +12,11 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// httpList is the field with the routes of requests; those of the others are of
-// connections.
+// httpList is the field that routes requests. The tls and tcp fields route connections.
 const httpList = "spec.http"
 
-// connections refuses what can be done to requests only.
-func connections(rule split.Rule) *split.Refusal {
+// requireHTTP refuses tls and tcp routes.
+func requireHTTP(rule split.Rule) *split.Refusal {
 	if rule.List == httpList {
 		return nil
 	}
@@ -28,14 +27,13 @@ func connections(rule split.Rule) *split.Refusal {
 	}
 }
 
-// Matched is a copy of a route for those of its requests that meet one of the matches.
-// It has to come before the one that it is made from.
-func (dialect) Matched(rule split.Rule, name string, copies []split.Copy, extras *v1alpha1.Extras) (map[string]any, *split.Refusal) {
-	if refusal := connections(rule); refusal != nil {
+// Matched implements split.Writer. The copy must be placed before the original route.
+func (dialect) Matched(rule split.Rule, name string, copies []split.Copy, routingRules *v1alpha1.Extras) (map[string]any, *split.Refusal) {
+	if refusal := requireHTTP(rule); refusal != nil {
 		return nil, refusal
 	}
-	matches, refusal := split.MatchBoth(rule, "match", extras, func(base map[string]any, m v1alpha1.Match) (map[string]any, *split.Refusal) {
-		return both(rule, base, m)
+	matches, refusal := split.MatchBoth(rule, "match", routingRules, func(base map[string]any, m v1alpha1.Match) (map[string]any, *split.Refusal) {
+		return combine(rule, base, m)
 	})
 	if refusal != nil {
 		return nil, refusal
@@ -54,20 +52,20 @@ func (dialect) Matched(rule split.Rule, name string, copies []split.Copy, extras
 		routes = append(routes, entry)
 	}
 	raw["route"] = routes
-	if extras.Fault != nil {
+	if routingRules.Fault != nil {
 		if raw["fault"] != nil {
 			return nil, &split.Refusal{
 				Field: split.RulePath(rule, "fault"), Problem: "is there already, and a step has a fault, too",
 				Remedy: "take one of them away",
 			}
 		}
-		raw["fault"] = fault(extras.Fault)
+		raw["fault"] = fault(routingRules.Fault)
 	}
 	return raw, nil
 }
 
-// setCookie has answers of an entry set a cookie, if there is one to set. The headers
-// that they get are a map, in which a name stands once.
+// setCookie makes a destination's responses set cookie, unless it is empty. The added headers are a map,
+// so there can be only one Set-Cookie.
 func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refusal {
 	if cookie == "" {
 		return nil
@@ -92,23 +90,23 @@ func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refu
 	return nil
 }
 
-// fault as a VirtualService has it.
+// fault converts f to the format of a VirtualService.
 func fault(f *v1alpha1.Fault) map[string]any {
 	share := map[string]any{"value": int64(f.Weight)}
 	if f.Type == v1alpha1.FaultDelay {
-		// Seconds are what every version of Istio reads.
+		// Every version of Istio can parse seconds.
 		wait := strconv.FormatFloat(f.Delay.Duration.Or(0).Seconds(), 'f', -1, 64) + "s"
 		return map[string]any{"delay": map[string]any{"fixedDelay": wait, "percentage": share}}
 	}
 	return map[string]any{"abort": map[string]any{"httpStatus": int64(f.Abort.HTTPStatus), "percentage": share}}
 }
 
-// both is met by requests that meet a match of the route and one of a step.
-func both(rule split.Rule, base map[string]any, m v1alpha1.Match) (map[string]any, *split.Refusal) {
+// combine returns a match that requires both the route's match base and the step's match m.
+func combine(rule split.Rule, base map[string]any, m v1alpha1.Match) (map[string]any, *split.Refusal) {
 	out := runtime.DeepCopyJSON(base)
 	headers := slices.Clone(split.Headers(m))
 	for j := range headers {
-		headers[j].Name = strings.ToLower(headers[j].Name) // Istio demands it.
+		headers[j].Name = strings.ToLower(headers[j].Name) // Istio requires lowercase.
 	}
 	if refusal := add(rule, out, "headers", headers); refusal != nil {
 		return nil, refusal
@@ -116,7 +114,7 @@ func both(rule split.Rule, base map[string]any, m v1alpha1.Match) (map[string]an
 	return out, add(rule, out, "queryParams", m.QueryParams)
 }
 
-// add matches of values to a map of them.
+// add inserts values into a field of match. It refuses duplicate names.
 func add(rule split.Rule, match map[string]any, field string, values []v1alpha1.ValueMatch) *split.Refusal {
 	fields, _ := match[field].(map[string]any)
 	if fields == nil {
@@ -138,7 +136,7 @@ func add(rule split.Rule, match map[string]any, field string, values []v1alpha1.
 	return nil
 }
 
-// stringMatch as a VirtualService has it.
+// stringMatch converts v to the format of a VirtualService.
 func stringMatch(v v1alpha1.ValueMatch) map[string]any {
 	if v.Type == v1alpha1.MatchRegularExpression {
 		return map[string]any{"regex": v.Value}
@@ -146,9 +144,9 @@ func stringMatch(v v1alpha1.ValueMatch) map[string]any {
 	return map[string]any{"exact": v.Value}
 }
 
-// Mirrored is an entry that mirrors a share of the requests.
+// Mirrored returns an entry that mirrors a share of the requests.
 func (dialect) Mirrored(rule split.Rule, copied split.Copy, weight int32) (map[string]any, *split.Refusal) {
-	if refusal := connections(rule); refusal != nil {
+	if refusal := requireHTTP(rule); refusal != nil {
 		return nil, refusal
 	}
 	if rule.Raw["mirror"] != nil {
@@ -161,8 +159,7 @@ func (dialect) Mirrored(rule split.Rule, copied split.Copy, weight int32) (map[s
 	return map[string]any{"destination": entry["destination"], "percentage": map[string]any{"value": int64(weight)}}, nil
 }
 
-// readMirrors finds the entries by which a route mirrors to Services of the
-// namespace.
+// readMirrors returns a route's mirrors to Services in the namespace.
 func readMirrors(rule map[string]any, namespace string) []split.Mirror {
 	list, _ := rule["mirrors"].([]any)
 	var out []split.Mirror
