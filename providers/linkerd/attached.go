@@ -16,22 +16,20 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// controllerName is how Linkerd's policy controller signs what it reports on routes.
+// controllerName identifies Linkerd's policy controller in the status of routes.
 const controllerName = "linkerd.io/policy-controller"
 
-// routes knows what Linkerd makes of routes of Gateway API, of which their status says
-// little or nothing: it accepts what it passes over.
+// routes checks Gateway API routes for settings that Linkerd accepts in the status but ignores.
 type routes struct{ live client.Reader }
 
-// attached finds what keeps Linkerd from following those of the target's routes that
-// are its own: on which it has reported.
+// attached returns an error if Linkerd has reported on one of the routes but would not follow it.
 func (r routes) attached(ctx context.Context, target providers.Target, objects []*unstructured.Unstructured) error {
 	for _, route := range objects {
 		services := slices.DeleteFunc(meshed(route), func(p parent) bool { return p.Namespace != route.GetNamespace() })
 		if len(services) == 0 {
 			continue
 		}
-		if err := unfollowed(route, target.Planned); err != nil {
+		if err := validateRules(route, target.Planned); err != nil {
 			return err
 		}
 		if err := r.parents(ctx, route, services); err != nil {
@@ -44,22 +42,19 @@ func (r routes) attached(ctx context.Context, target providers.Target, objects [
 	return nil
 }
 
-// nameOf a route is Kind/name.
 func nameOf(route *unstructured.Unstructured) string { return route.GetKind() + "/" + route.GetName() }
 
-// knows tells whether Linkerd knows a filter.
-func knows(filter string) bool {
+func supportsFilter(filter string) bool {
 	return slices.Contains([]gatewayv1.HTTPRouteFilterType{
 		gatewayv1.HTTPRouteFilterRequestHeaderModifier, gatewayv1.HTTPRouteFilterResponseHeaderModifier,
 		gatewayv1.HTTPRouteFilterRequestRedirect,
 	}, gatewayv1.HTTPRouteFilterType(filter))
 }
 
-// unfollowed finds what Linkerd accepts and does not follow: a filter that it does not
-// know, with which it passes over the whole change of the route and goes on with the
-// weights that it had, or a backend that gets no request because of what it lacks or
-// has too much.
-func unfollowed(route *unstructured.Unstructured, planned []*v1alpha1.Extras) error {
+// validateRules returns an error for rules that Linkerd accepts but does not follow. An unknown filter
+// on a rule makes it keep the old weights. An unknown filter or a missing port on a backend makes it
+// fail that backend's requests.
+func validateRules(route *unstructured.Unstructured, planned []*v1alpha1.Extras) error {
 	refuse := func(field, problem, remedy string) error {
 		return &providers.UnsupportedError{Object: nameOf(route), Field: field, Problem: problem, Remedy: remedy}
 	}
@@ -70,7 +65,7 @@ func unfollowed(route *unstructured.Unstructured, planned []*v1alpha1.Extras) er
 	for i, rule := range children(route.Object["spec"], "rules") {
 		at := fmt.Sprintf("spec.rules[%d]", i)
 		for j, filter := range children(rule, "filters") {
-			if kind, _ := filter["type"].(string); !knows(kind) {
+			if kind, _ := filter["type"].(string); !supportsFilter(kind) {
 				return refuse(fmt.Sprintf("%s.filters[%d]", at, j),
 					fmt.Sprintf("is a %s, which makes Linkerd accept the route but ignore new weights", kind), "take the filter out of the route")
 			}
@@ -81,7 +76,7 @@ func unfollowed(route *unstructured.Unstructured, planned []*v1alpha1.Extras) er
 				return refuse(to+".port", "is missing, so that Linkerd fails the requests to this backend", "write the port of the Service")
 			}
 			for k, filter := range children(backend, "filters") {
-				if kind, _ := filter["type"].(string); !knows(kind) {
+				if kind, _ := filter["type"].(string); !supportsFilter(kind) {
 					return refuse(fmt.Sprintf("%s.filters[%d]", to, k),
 						fmt.Sprintf("is a %s, with which Linkerd fails the requests to this backend", kind), "take the filter out of the route")
 				}
@@ -91,7 +86,7 @@ func unfollowed(route *unstructured.Unstructured, planned []*v1alpha1.Extras) er
 	return nil
 }
 
-// children of an object in one of its lists. What is not of the expected form is none.
+// children returns the objects in a list field. Items of another type become nil.
 func children(object any, field string) []map[string]any {
 	parent, _ := object.(map[string]any)
 	list, _ := parent[field].([]any)
@@ -102,8 +97,8 @@ func children(object any, field string) []map[string]any {
 	return out
 }
 
-// parents finds a Service whose requests Linkerd does not route. Of one without a cluster IP it
-// reports only that there is no matching parent, and of an opaque port nothing at all.
+// parents returns an error if Linkerd does not route the requests of a parent Service. Linkerd itself
+// reports only "no matching parent" for a missing cluster IP, and nothing for an opaque port.
 func (r routes) parents(ctx context.Context, route *unstructured.Unstructured, parents []parent) error {
 	for _, p := range parents {
 		service, err := readService(ctx, r.live, p.ObjectKey)
@@ -149,8 +144,7 @@ func warnOfImpliedBackends(_ context.Context, target providers.Target, route *un
 	}
 }
 
-// profiles finds a ServiceProfile for one of the Services, beside which proxies pass
-// over the route.
+// profiles returns an error if one of the Services has a ServiceProfile, which makes proxies ignore the route.
 func (r routes) profiles(ctx context.Context, route *unstructured.Unstructured, services []parent) error {
 	kind := profileKind()
 	list, err := split.Policies(ctx, r.live, route.GetNamespace(), kind.GroupKind(), kind.Version)

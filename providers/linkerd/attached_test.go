@@ -13,14 +13,14 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// The status of a route on which Linkerd has reported, as it writes that.
+// Route statuses as Linkerd writes them, for a parent in the same and in another namespace.
 const (
 	reported  = `{parents: [{controllerName: linkerd.io/policy-controller, parentRef: {group: core, kind: Service, name: web, namespace: shop}, conditions: []}]}`
 	elsewhere = `{parents: [{controllerName: linkerd.io/policy-controller, parentRef: {group: core, kind: Service, name: web, namespace: other}, conditions: []}]}`
 )
 
-// TestPassedOver: routes that Linkerd accepts, or says little of, and does not follow.
-func TestPassedOver(t *testing.T) {
+// TestIgnoredRoutes checks that Weir refuses routes that Linkerd would not follow.
+func TestIgnoredRoutes(t *testing.T) {
 	const backend = "{name: web, port: 80}"
 	route := func(rules, status string) *unstructured.Unstructured {
 		return object(t, `{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: web, namespace: shop}, spec: {rules: [`+rules+`]}, status: `+status+`}`)
@@ -40,7 +40,7 @@ func TestPassedOver(t *testing.T) {
 		route  *unstructured.Unstructured
 		others []*unstructured.Unstructured
 		plan   []*v1alpha1.Extras
-		want   string // object and field that are named, empty for none
+		want   string // object and field in the error, if any
 	}{
 		"Plain":   {"nothing is wrong", route(plain, reported), []*unstructured.Unstructured{service("{clusterIP: 10.96.0.9}")}, nil, ""},
 		"Profile": {"proxies follow the profile instead", route(plain, reported), []*unstructured.Unstructured{profileWith(t, "{}")}, nil, "ServiceProfile/" + name + " metadata.name"},
@@ -71,7 +71,7 @@ func TestPassedOver(t *testing.T) {
 		"MirrorOfGateway": {
 			"others mirror", route("{filters: [{type: RequestMirror}], backendRefs: ["+backend+"]}", "{parents: []}"), nil, mirror, "",
 		},
-		"OtherKind": {"what is no route of Gateway API is no matter", profileWith(t, "{}"), nil, mirror, ""},
+		"OtherKind": {"what is no route of Gateway API is irrelevant", profileWith(t, "{}"), nil, mirror, ""},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

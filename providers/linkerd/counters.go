@@ -5,18 +5,17 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// destinationController carries ServiceProfiles, of which nothing is reported.
+// destinationController names the controller that serves ServiceProfiles. It writes no status.
 const destinationController = "linkerd.io/destination"
 
-// counters of the callers' proxies, which split. The inbound ones name the pod and not
-// the Service, and see neither time-outs of the caller nor requests for which there
-// was no endpoint.
+// counters returns the series of the callers' proxies, which split the traffic. Inbound series name only
+// the pod, and miss caller timeouts and requests that found no endpoint.
 func counters() map[string]evidence.RequestCounters {
 	return map[string]evidence.RequestCounters{controllerName: RouteCounters(), destinationController: ProfileCounters()}
 }
 
-// RouteCounters are the series of routes of Gateway API, which count what became of a
-// request for a backend. A request that the caller itself cancelled did not fail.
+// RouteCounters returns the per-backend series of Gateway API routes. A request that the caller canceled
+// does not count as failed.
 func RouteCounters() evidence.RequestCounters {
 	const (
 		http = "outbound_http_route_backend_response_statuses_total"
@@ -27,23 +26,22 @@ func RouteCounters() evidence.RequestCounters {
 		Failed: []v1alpha1.Selector{
 			http + `{http_status=~"5.."}`,
 			http + `{error!~"|CANCEL"}`,
-			// The statuses that say that the server is at fault. Without an answer it is
-			// UNKNOWN, which the error explains.
+			// Server errors. A request without a response has status UNKNOWN, and the cause in the error label.
 			grpc + `{grpc_status=~"UNKNOWN|DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|UNIMPLEMENTED|INTERNAL|UNAVAILABLE|DATA_LOSS",error!="CANCEL"}`,
 			grpc + `{error!~"|CANCEL"}`,
 		},
-		// Not response_latency_ms, in which other labels name the Service.
+		// response_latency_ms is unsuitable, because it names the Service with different labels.
 		Durations: []v1alpha1.Selector{
 			"outbound_http_route_backend_response_duration_seconds", "outbound_grpc_route_backend_response_duration_seconds",
 		},
-		// The pods' own proxies know no routes, and count durations in other buckets.
+		// Inbound proxies have no route labels, and use different duration buckets.
 		PodTotal: podTotal(), PodFailed: podFailed(),
 		ServiceLabel: "backend_name", NamespaceLabel: "backend_namespace",
 	}
 }
 
-// ProfileCounters are the series of ServiceProfiles, for which proxies count by the
-// endpoint that they chose, and say themselves what a failure is.
+// ProfileCounters returns the series of ServiceProfiles. Proxies count by the chosen endpoint and
+// classify failures themselves.
 func ProfileCounters() evidence.RequestCounters {
 	return evidence.RequestCounters{
 		Total:        []v1alpha1.Selector{`response_total{direction="outbound"}`},
@@ -56,7 +54,7 @@ func ProfileCounters() evidence.RequestCounters {
 	}
 }
 
-// podTotal and podFailed are what the proxies of the pods count, which tells how pods differ.
+// podTotal and podFailed return the inbound series, which are used to compare pods.
 func podTotal() []v1alpha1.Selector {
 	return []v1alpha1.Selector{`response_total{direction="inbound"}`}
 }

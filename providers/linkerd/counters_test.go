@@ -6,7 +6,7 @@ import (
 	"github.com/weir-dev/weir/providers/internal/counterstest"
 )
 
-// TestCountersOfRoutes: which requests by routes of Gateway API failed.
+// TestCountersOfRoutes checks how the series of Gateway API routes are classified.
 func TestCountersOfRoutes(t *testing.T) {
 	counterstest.Run(t, counters()[controllerName], map[string]string{
 		"__name__": "outbound_http_route_backend_response_statuses_total", "http_status": "200",
@@ -21,14 +21,14 @@ func TestCountersOfRoutes(t *testing.T) {
 		"GRPCOK":      {Reason: "a call that went well", Labels: "__name__=outbound_grpc_route_backend_response_statuses_total grpc_status=OK", Counted: true},
 		"GRPCCaller":  {Reason: "NOT_FOUND is the caller's mistake", Labels: "__name__=outbound_grpc_route_backend_response_statuses_total grpc_status=NOT_FOUND", Counted: true},
 		"GRPCTimeout": {Reason: "what had no answer is UNKNOWN, with an error", Labels: "__name__=outbound_grpc_route_backend_response_statuses_total grpc_status=UNKNOWN error=REQUEST_TIMEOUT", Counted: true, Failed: true},
-		"GRPCLeft":    {Reason: "so is a call that the caller cancelled", Labels: "__name__=outbound_grpc_route_backend_response_statuses_total grpc_status=UNKNOWN error=CANCEL", Counted: true},
+		"GRPCLeft":    {Reason: "so is a call that the caller canceled", Labels: "__name__=outbound_grpc_route_backend_response_statuses_total grpc_status=UNKNOWN error=CANCEL", Counted: true},
 		"Duration":    {Reason: "how long requests took", Labels: "__name__=outbound_http_route_backend_response_duration_seconds", Timed: true},
 		"GRPCTime":    {Reason: "and calls", Labels: "__name__=outbound_grpc_route_backend_response_duration_seconds", Timed: true},
 		"Route":       {Reason: "series without a backend say nothing of versions", Labels: "__name__=outbound_http_route_request_statuses_total"},
 	})
 }
 
-// TestCountersOfProfiles: which requests by ServiceProfiles failed.
+// TestCountersOfProfiles checks how the series of ServiceProfiles are classified.
 func TestCountersOfProfiles(t *testing.T) {
 	counterstest.Run(t, counters()[destinationController], map[string]string{
 		"__name__": "response_total", "direction": "outbound", "classification": "success", "dst_service": "web-canary", "dst_namespace": "shop",

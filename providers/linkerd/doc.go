@@ -1,13 +1,11 @@
-// Package linkerd splits traffic by the dstOverrides of ServiceProfile, the way of
-// Linkerd before it took Gateway API, and knows what Linkerd makes of routes of
-// Gateway API with a Service as parent, which package gatewayapi writes. PolicyPart
-// confirms their weights with Linkerd's policy controller.
+// Package linkerd splits traffic with the dstOverrides of a ServiceProfile, which predate Linkerd's
+// support for Gateway API. It also checks that Linkerd will follow the routes that package gatewayapi
+// writes for a parent Service. PolicyPart confirms their weights with Linkerd's policy controller.
 //
 // # What is written
 //
-// A ServiceProfile is for all requests to the Service that it is named after. Without
-// dstOverrides they go to that Service; Weir adds two, and takes the field away at the
-// end:
+// A ServiceProfile applies to all requests for the Service that it is named after. Without dstOverrides
+// they go to that Service. Weir adds two overrides, and removes the field after the release:
 //
 //	spec:                           spec:
 //	  routes: [...]                   routes: [...]
@@ -17,10 +15,9 @@
 //	                                  - authority: web-canary.shop.svc.cluster.local
 //	                                    weight: 5m
 //
-// Weights are quantities, of which Linkerd takes thousandths. A user's own override
-// of the Service is split as any entry of a route is; it must be written as Weir
-// writes weights, or it could not be given back as it was.
+// Weights are quantities, which Linkerd reads in thousandths. A user's own override for the Service is
+// split like any backend. Its weight must be in canonical form, or Weir could not restore it exactly.
 //
-// Only meshed callers obey: the split is the caller's proxy's. While there is a
-// ServiceProfile, proxies pass over routes of Gateway API for the same Service.
+// The caller's proxy does the split, so it affects only meshed callers. While a ServiceProfile exists,
+// proxies ignore Gateway API routes for the same Service.
 package linkerd

@@ -13,8 +13,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// TestRendered: what Weir makes of each kind of route that Linkerd follows, in the life
-// of a release.
+// TestRendered compares each kind of Linkerd route with a golden file at every stage of a release.
 func TestRendered(t *testing.T) {
 	for _, name := range []string{"serviceprofile", "serviceprofile-written", "httproute", "grpcroute"} {
 		t.Run(name, func(t *testing.T) {
@@ -26,7 +25,7 @@ func TestRendered(t *testing.T) {
 				Routes: []v1alpha1.RouteReference{{Kind: start.GetKind(), Name: start.GetName()}},
 				Pairs:  []providers.Pair{{Stable: "web", Canary: "web-canary"}},
 			}
-			routetest.Life(t, name, start, c, router, target, 100, 1000, 5000, 10000)
+			routetest.Lifecycle(t, name, start, c, router, target, 100, 1000, 5000, 10000)
 		})
 	}
 }

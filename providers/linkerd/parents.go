@@ -38,8 +38,8 @@ func meshed(route *unstructured.Unstructured) []parent {
 	return parents
 }
 
-// used returns a parent at the ports that matter. For one without a port, those are the ports at
-// which the route's backends name the same Service, if they do.
+// used returns p once for each relevant port. If p has no port, it takes the ports from the route's
+// backends for the same Service, if there are any.
 func (p parent) used(route *unstructured.Unstructured) []parent {
 	if p.port != 0 {
 		return []parent{p}
@@ -87,7 +87,7 @@ func readService(ctx context.Context, live client.Reader, key client.ObjectKey) 
 	return service, nil
 }
 
-// tcpPorts returns the TCP port of a Service that has a number, or all of them for 0.
+// tcpPorts returns the Service's TCP port with the given number, or all TCP ports if number is 0.
 func tcpPorts(service *corev1.Service, number int32) []corev1.ServicePort {
 	return slices.DeleteFunc(slices.Clone(service.Spec.Ports), func(p corev1.ServicePort) bool {
 		return p.Protocol != "" && p.Protocol != corev1.ProtocolTCP || number != 0 && p.Port != number

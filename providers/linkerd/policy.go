@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// Policies tells what Linkerd's policy controller serves to proxies.
+// Policies reports what Linkerd's policy controller serves to proxies.
 type Policies interface {
 	// Rules returns the rules of a route that callers in the route's namespace get for an authority
 	// with a port. It returns none if the route is not served there, and an error if the controller
@@ -43,14 +43,14 @@ type policy struct {
 	domain   string
 }
 
-// confirm implements split.Part.Amend. A route at rest is asked about only by those who read live.
+// confirm implements split.Part.Amend. It checks a route without a fencing token only on live reads.
 func (p policy) confirm(ctx context.Context, _ providers.Target, route *unstructured.Unstructured, live bool, status *split.Status) {
 	parents := meshed(route)
 	if _, unconfirmed := status.Unconfirmed[controllerName]; !unconfirmed || len(parents) == 0 {
 		return
 	}
 	delete(status.Unconfirmed, controllerName)
-	if !live && !split.Stamped(route) {
+	if !live && !split.HasToken(route) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
@@ -70,8 +70,8 @@ func (p policy) confirm(ctx context.Context, _ providers.Target, route *unstruct
 	}
 }
 
-// compare returns what keeps proxies from following a route for one parent, or "". processed is
-// false if they may have other weights than those that are written.
+// compare returns why proxies do not follow a route for one parent, or "". processed is false if their
+// weights may differ from the route's.
 func (p policy) compare(ctx context.Context, route *unstructured.Unstructured, parent parent) (problem string, processed bool) {
 	ports := []int32{parent.port}
 	if parent.port == 0 {

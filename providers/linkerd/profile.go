@@ -20,27 +20,26 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// overrides is where a profile has its weights.
+// overrides is the JSON pointer to a profile's weights.
 const overrides = "/spec/dstOverrides"
 
-// Streams tells what Linkerd's destination controller streams to proxies.
+// Streams reports what Linkerd's destination controller streams to proxies.
 type Streams interface {
-	// Weights of an authority, by the authorities without port that its requests go to
-	// instead, in ten-thousandths of a quantity; empty for none. The authority may have a
-	// port, which defaults to 80. An error means that the controller cannot be asked.
+	// Weights returns the overrides for authority in ten-thousandths, keyed by destination without port.
+	// The port of authority defaults to 80. An error means that the controller cannot be queried.
 	Weights(ctx context.Context, authority string) (map[string]uint32, error)
 }
 
 // profile is the dialect of ServiceProfile: one rule for all requests.
 type profile struct {
-	// streams are asked what is in force; nil where nobody can be.
+	// streams is nil if Weir does not query the destination controller.
 	streams Streams
 	live    client.Reader
 }
 
 var _ split.Dialect = profile{}
 
-// Kind of the routes.
+// Kind implements split.Dialect.
 func (profile) Kind() split.Kind {
 	return split.Kind{
 		GroupVersionKind: profileKind(),
@@ -50,8 +49,7 @@ func (profile) Kind() split.Kind {
 	}
 }
 
-// Rules of a profile: the one that it is. Without overrides the Service that it is
-// named after stands for an entry that is not written.
+// Rules returns the profile as a single rule. Without overrides, its Service is the implicit backend.
 func (profile) Rules(object *unstructured.Unstructured) []split.Rule {
 	rule := split.Rule{List: "spec", Entries: "dstOverrides"}
 	rule.Raw, _ = object.Object["spec"].(map[string]any)
@@ -73,8 +71,7 @@ func (profile) Rules(object *unstructured.Unstructured) []split.Rule {
 	return []split.Rule{rule}
 }
 
-// decode a profile. One that cannot be read has no overrides: the API server's
-// schema admits none that cannot.
+// decode parses a profile. It returns an empty one for invalid input, which the CRD's schema rules out.
 func decode(object *unstructured.Unstructured) v1alpha2.ServiceProfile {
 	var p v1alpha2.ServiceProfile
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &p); err != nil {
@@ -83,8 +80,8 @@ func decode(object *unstructured.Unstructured) v1alpha2.ServiceProfile {
 	return p
 }
 
-// serviceOf is the Service of a namespace that an authority names, empty where it
-// names something else. Linkerd knows full names only, with a port or without.
+// serviceOf returns the Service in namespace that authority names, or "". Linkerd accepts only fully
+// qualified names, with an optional port.
 func serviceOf(authority, namespace string) string {
 	host, _, _ := strings.Cut(authority, ":")
 	name, rest, _ := strings.Cut(host, ".")
@@ -94,19 +91,19 @@ func serviceOf(authority, namespace string) string {
 	return ""
 }
 
-// authorityOf is that of another Service of the same namespace.
+// authorityOf replaces the Service name in the authority like with service.
 func authorityOf(like any, service string) string {
 	text, _ := like.(string)
 	_, rest, _ := strings.Cut(text, ".")
 	return service + "." + rest
 }
 
-// written is how a weight is written: as a quantity, in thousandths.
+// written formats a weight in thousandths as a quantity.
 func written(weight int64) string {
 	return resource.NewMilliQuantity(weight, resource.DecimalSI).String()
 }
 
-// Operations that make a change. The rule is one field, which is written as a whole.
+// Operations implements split.Writer. It rewrites the whole list of overrides.
 func (profile) Operations(rule split.Rule, change split.Change) []jsonpatch.Operation {
 	entries := make([]map[string]any, len(rule.Backends))
 	for i, b := range rule.Backends {
@@ -136,11 +133,11 @@ func (profile) Operations(rule split.Rule, change split.Change) []jsonpatch.Oper
 	if none {
 		list = nil
 	}
-	return replaced(rule.Raw, list, len(change.Edits) > 0)
+	return setOverrides(rule.Raw, list, len(change.Edits) > 0)
 }
 
-// replaced are operations after which a profile has a list of overrides, or none.
-func replaced(spec map[string]any, list []any, asked bool) []jsonpatch.Operation {
+// setOverrides returns the operations that set the overrides to list, or remove them if list is nil.
+func setOverrides(spec map[string]any, list []any, asked bool) []jsonpatch.Operation {
 	have, there := spec["dstOverrides"]
 	switch {
 	case !asked, !there && list == nil, reflect.DeepEqual(have, any(list)):
@@ -156,25 +153,24 @@ func replaced(spec map[string]any, list []any, asked bool) []jsonpatch.Operation
 	}
 }
 
-// Matched is refused: a profile is for all requests alike.
+// Matched always refuses, because overrides apply to all requests.
 func (profile) Matched(rule split.Rule, _ string, _ []split.Copy, _ *v1alpha1.Extras) (map[string]any, *split.Refusal) {
-	return nil, refuseExtras(rule, "matches")
+	return nil, refuseRoutingRules(rule, "matches")
 }
 
-// Mirrored is refused: Linkerd mirrors nothing.
+// Mirrored always refuses, because Linkerd cannot mirror.
 func (profile) Mirrored(rule split.Rule, _ split.Copy, _ int32) (map[string]any, *split.Refusal) {
-	return nil, refuseExtras(rule, "mirror")
+	return nil, refuseRoutingRules(rule, "mirror")
 }
 
-// refuseExtras says that a profile cannot do what a step asks for.
-func refuseExtras(rule split.Rule, what string) *split.Refusal {
+func refuseRoutingRules(rule split.Rule, what string) *split.Refusal {
 	return &split.Refusal{
 		Field: rule.List + "." + rule.Entries, Problem: "has weights and nothing else, and a step has " + what,
 		Remedy: "take " + what + " out of the steps" + map[string]string{"matches": ", or use an HTTPRoute with the Service as its parent"}[what],
 	}
 }
 
-// Refuse what proxies would not follow, or what could not be given back as it was.
+// Refuse rejects a profile that proxies would ignore or that Weir could not restore exactly.
 func (profile) Refuse(object *unstructured.Unstructured, rules []split.Rule) *split.Refusal {
 	spec, _ := object.Object["spec"].(map[string]any)
 	if list, there := spec["dstOverrides"].([]any); there && len(list) == 0 {
@@ -199,18 +195,18 @@ func (profile) Refuse(object *unstructured.Unstructured, rules []split.Rule) *sp
 	return nil
 }
 
-// streamTimeout bounds a question to the control plane. A pass waits for it.
+// streamTimeout bounds a query to the control plane, which blocks a reconcile.
 const streamTimeout = 2 * time.Second
 
-// Status of a profile is what the destination controller streams to proxies. A profile at
-// rest is asked about only by those who read live, since they are about to act on it.
+// Status compares the profile with what the destination controller streams. It checks a profile without
+// a fencing token only on live reads, which precede an action.
 func (p profile) Status(ctx context.Context, object *unstructured.Unstructured, live bool) split.Status {
 	if p.streams == nil {
 		return split.Status{Accepted: true, Processed: true, Unconfirmed: map[string]string{
 			destinationController: "Weir does not ask Linkerd's destination controller (chart value linkerd.destination)",
 		}}
 	}
-	if !live && !split.Stamped(object) {
+	if !live && !split.HasToken(object) {
 		return split.Status{Accepted: true, Processed: true}
 	}
 	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
@@ -222,10 +218,10 @@ func (p profile) Status(ctx context.Context, object *unstructured.Unstructured, 
 	if err != nil {
 		return pending(err.Error())
 	}
-	switch said, err := p.streams.Weights(ctx, authority); {
+	switch served, err := p.streams.Weights(ctx, authority); {
 	case err != nil:
 		return pending(fmt.Sprintf("Linkerd's destination controller cannot be asked: %v", err))
-	case !maps.Equal(said, streamed(object)):
+	case !maps.Equal(served, streamed(object)):
 		return pending("Linkerd's destination controller streams other weights yet")
 	default:
 		return split.Status{Accepted: true, Processed: true}
@@ -246,8 +242,7 @@ func (p profile) authority(ctx context.Context, object *unstructured.Unstructure
 	return object.GetName(), err
 }
 
-// streamed is what the destination controller ought to stream for a profile: each
-// authority with a port, weights in ten-thousandths, as its profile translator has it.
+// streamed returns the weights that Streams.Weights should report for a profile.
 func streamed(object *unstructured.Unstructured) map[string]uint32 {
 	out := map[string]uint32{}
 	for _, o := range decode(object).Spec.DstOverrides {
@@ -256,7 +251,7 @@ func streamed(object *unstructured.Unstructured) map[string]uint32 {
 	return out
 }
 
-// withoutPort is an authority without its port, which the controller fills in.
+// withoutPort strips the port, which the controller adds to every authority.
 func withoutPort(authority string) string {
 	host, _, _ := strings.Cut(authority, ":")
 	return strings.TrimSuffix(host, ".")

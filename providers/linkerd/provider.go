@@ -8,17 +8,15 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// Group of Linkerd's ServiceProfile.
+// Group is the API group of ServiceProfile.
 const Group = serviceprofile.GroupName
 
-// profileKind is ServiceProfile in the version that Linkerd serves.
 func profileKind() schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: Group, Version: "v1alpha2", Kind: "ServiceProfile"}
 }
 
-// Part of a splitter that splits ServiceProfiles beside others, and
-// that says where Linkerd would pass over those. What the destination controller
-// streams is evidence that weights are in force; streams may be nil.
+// Part returns the split.Part for ServiceProfiles. It also detects Gateway API routes that Linkerd would
+// ignore. streams confirms that weights are applied, and may be nil.
 func Part(live client.Reader, streams Streams) split.Part {
 	return split.Part{
 		Dialects: []split.Dialect{profile{streams: streams, live: live}},

@@ -16,8 +16,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// alone is a splitter of ServiceProfiles and nothing else.
-func alone(c client.Client) *split.Splitter { return split.New(c, c, Part(c, nil)) }
+func newSplitter(c client.Client) *split.Splitter { return split.New(c, c, Part(c, nil)) }
 
 // name of the profile in the tests.
 const name = "web.shop.svc.cluster.local"
@@ -25,7 +24,7 @@ const name = "web.shop.svc.cluster.local"
 // oneRoute makes proxies use a profile.
 const oneRoute = "routes: [{name: buy, condition: {pathRegex: /buy}, timeout: 2s}]"
 
-// target is the workload web, split in its profile.
+// target returns the workload "web" with its ServiceProfile.
 func target() providers.Target {
 	return providers.Target{
 		Namespace: "shop", Owner: "web",
@@ -34,7 +33,7 @@ func target() providers.Target {
 	}
 }
 
-// object from YAML, as a client reads it.
+// object parses YAML as a client would.
 func object(t *testing.T, text string) *unstructured.Unstructured {
 	t.Helper()
 	raw, err := yaml.YAMLToJSON([]byte(text))
@@ -48,13 +47,12 @@ func object(t *testing.T, text string) *unstructured.Unstructured {
 	return u
 }
 
-// profileWith a spec.
 func profileWith(t *testing.T, spec string) *unstructured.Unstructured {
 	t.Helper()
 	return object(t, "{apiVersion: linkerd.io/v1alpha2, kind: ServiceProfile, metadata: {name: "+name+", namespace: shop}, spec: "+spec+"}")
 }
 
-// spec of the profile as it is now.
+// spec reads the profile's current spec.
 func spec(t *testing.T, c client.Client) any {
 	t.Helper()
 	u := &unstructured.Unstructured{}
@@ -65,9 +63,8 @@ func spec(t *testing.T, c client.Client) any {
 	return u.Object["spec"]
 }
 
-// TestLife: what a profile says in the life of a split, and that it is given back as
-// it was.
-func TestLife(t *testing.T) {
+// TestLifecycle checks a profile's overrides at each weight, and that it is restored exactly.
+func TestLifecycle(t *testing.T) {
 	const stable, canary = "{authority: " + name + ", weight: ", "{authority: web-canary.shop.svc.cluster.local, weight: "
 	cases := map[string]struct {
 		reason, spec string
@@ -93,7 +90,7 @@ func TestLife(t *testing.T) {
 		t.Run(reason, func(t *testing.T) {
 			start := profileWith(t, tc.spec)
 			c := fake.NewClientBuilder().WithObjects(start.DeepCopy()).Build()
-			p := alone(c)
+			p := newSplitter(c)
 			step := func(call string, err error, overrides string) {
 				t.Helper()
 				if err != nil {
@@ -110,9 +107,9 @@ func TestLife(t *testing.T) {
 					t.Errorf("%s: %s (-want +got):\n%s", tc.reason, call, diff)
 				}
 			}
-			step("raise to 5 %", p.Raise(t.Context(), target(), 500, 1, nil), tc.five)
-			step("raise to 100 %", p.Raise(t.Context(), target(), 10000, 2, nil), tc.all)
-			step("lower to 5 %", p.Lower(t.Context(), target(), 500, 3), tc.five)
+			step("increase to 5 %", p.Raise(t.Context(), target(), 500, 1, nil), tc.five)
+			step("increase to 100 %", p.Raise(t.Context(), target(), 10000, 2, nil), tc.all)
+			step("decrease to 5 %", p.Lower(t.Context(), target(), 500, 3), tc.five)
 			seen, err := p.Observe(t.Context(), target(), true)
 			if err != nil || seen.Weight != 500 || seen.LowestWeight != 500 || !seen.Split || seen.Stamp != 3 {
 				t.Errorf("observation: %+v, error %v", seen, err)
@@ -122,7 +119,7 @@ func TestLife(t *testing.T) {
 	}
 }
 
-// TestRefused: profiles that cannot carry a split, or could not be given back.
+// TestRefused checks that a profile is refused if it cannot be split or restored.
 func TestRefused(t *testing.T) {
 	mirrored, matched := &v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: 10}},
 		&v1alpha1.Extras{Matches: []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Name: "x", Value: "b"}}}}}
@@ -146,7 +143,7 @@ func TestRefused(t *testing.T) {
 			if tc.planned != nil {
 				to.Planned = []*v1alpha1.Extras{tc.planned}
 			}
-			_, err := alone(c).Observe(t.Context(), to, true)
+			_, err := newSplitter(c).Observe(t.Context(), to, true)
 			var unsupported *providers.UnsupportedError
 			if !errors.As(err, &unsupported) || unsupported.Field != tc.want || unsupported.Remedy == "" {
 				t.Errorf("%s: error is %v, want one about %s", tc.reason, err, tc.want)
@@ -176,7 +173,8 @@ func (p onPort) Weights(_ context.Context, authority string) (map[string]uint32,
 	return map[string]uint32{name: 10000}, nil
 }
 
-// A profile is asked for at a TCP port of its Service, and is unconfirmed if nobody is asked.
+// TestProfileStatus checks that the query uses a TCP port of the Service, and that weights are
+// unconfirmed without a controller.
 func TestProfileStatus(t *testing.T) {
 	c := fake.NewClientBuilder().WithObjects(
 		profileWith(t, "{dstOverrides: [{authority: "+name+", weight: '1'}]}"),
@@ -186,7 +184,7 @@ func TestProfileStatus(t *testing.T) {
 	if err != nil || !seen.Accepted || seen.Unconfirmed != "" {
 		t.Errorf("with a controller: %+v, error %v", seen, err)
 	}
-	if seen, err = alone(c).Observe(t.Context(), target(), true); err != nil || seen.Unconfirmed == "" {
+	if seen, err = newSplitter(c).Observe(t.Context(), target(), true); err != nil || seen.Unconfirmed == "" {
 		t.Errorf("without a controller: %+v, error %v", seen, err)
 	}
 }

@@ -1,29 +1,23 @@
 // Package served asks Linkerd's destination controller and policy controller what they
 // serve to proxies.
 //
-// A question is what a proxy asks at the first request to a Service: its outbound policy, or
-// GetProfile of its authority, of which the first message is the profile as it is now. Nothing is
-// kept open between questions. A stream for each ServiceProfile would make both sides
-// hold thousands for objects that change for minutes of a month, and one question
-// takes both together less than a tenth of a millisecond (BenchmarkWeights). Of the
-// Rollouts at rest nobody asks: their profiles are as their users wrote them.
+// Each query is the call that a proxy makes on its first request to a Service. It gets the outbound
+// policy, or the first message of GetProfile. No stream stays open, because that would take thousands of
+// streams for objects that rarely change, while a query costs under 0.1 ms (BenchmarkWeights). Idle
+// Rollouts cause no queries.
 //
-// # How long a pass waits
+// # How long a reconcile waits
 //
-// All questions go over one connection, made with the first of them. Of a controller
-// that is gone they are told so at once, without a wait; of one that is silent, after
-// the deadline of the caller. From then on one question at a time goes through, and
-// all others fail with what it last found, so that a silent controller costs one
-// worker and not all of them. The first answer opens the way to all again. How many
-// are asked at once is bounded by how many passes there are (--concurrency).
+// All queries share one connection, opened on first use. They fail immediately if the controller is
+// gone, and at the caller's deadline if it hangs. Until it answers again, only one query runs at a time
+// and the others fail with the last error, so a hung controller blocks only one worker. Otherwise
+// --concurrency limits the number of parallel queries.
 //
-// # What the answer is worth
+// # Limits
 //
-// It is that of one replica of the controller, in plain text, unless Weir's pods are
-// in the mesh themselves; others may be behind it by as much as their watches are.
-// What proxies do in the time that a message takes to them is not known. After an outage
-// they come back to the controller later than Weir may: until they are back questions
-// fail.
+// The answer comes from one replica, and other replicas and the proxies may lag behind it. It travels in
+// plain text unless Weir's pods are meshed. After an outage, queries keep failing until the proxies have
+// had time to reconnect.
 package served
 
 import (
@@ -47,30 +41,27 @@ import (
 )
 
 const (
-	// defaultPort is asked for where an authority has none.
 	defaultPort = "80"
-	// Pauses between attempts to connect. Weir asks each second.
+	// These bound the delay between connection attempts. Weir polls once a second.
 	firstPause, maxPause = 100 * time.Millisecond, time.Second
 	// connectTimeout bounds one attempt.
 	connectTimeout = 5 * time.Second
-	// maxBackoff is the longest time that Linkerd's proxy waits between two attempts to
-	// connect to its control plane: from 0.1 s, doubled each time, to 10 s, and a tenth
-	// of it more by chance. That is never longer than it was away before, but for the
-	// pace at which Weir asks.
+	// maxBackoff is the longest delay between a Linkerd proxy's attempts to reconnect. The delay doubles
+	// from 0.1 s to 10 s, plus 10% jitter, so it never exceeds the length of the outage. backoffFactor
+	// adds a margin for Weir's polling interval.
 	maxBackoff, backoffFactor = 11 * time.Second, 3
-	// maxProfile is the largest profile that is taken. One has routes, too, and
-	// cannot be larger than what the API server stores.
+	// maxProfile is the size limit of a response. It fits any profile that the API server can store.
 	maxProfile = 8 << 20
 )
 
-// errClosed says that the process ends.
+// errClosed is returned after shutdown.
 var errClosed = errors.New("the client is closed")
 
-// Options of a client.
+// Options configures a client.
 type Options struct {
 	// Address of the controller, HOST:PORT.
 	Address string
-	// Dial opens connections; nil for the network.
+	// Dial, if not nil, replaces the default dialer.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
@@ -81,8 +72,7 @@ type Client struct {
 	mu     sync.Mutex
 	conn   *grpc.ClientConn
 	closed bool
-	// problem is why the last question had no answer, nil when it had one, and
-	// probing is true while one question finds out whether it is still so.
+	// problem is the last query's error if it got no answer. probing is true while a query tests for recovery.
 	problem error
 	probing bool
 	outage  outage.Outage
@@ -90,10 +80,10 @@ type Client struct {
 
 var _ linkerd.Streams = &Client{}
 
-// New makes a client of the destination controller, which connects when it is first asked.
+// New returns a client of the destination controller that connects on first use.
 func New(options Options) *Client { return named("Linkerd's destination controller", options) }
 
-// named returns a client of the controller that messages call name.
+// named returns a client that uses name for the controller in messages.
 func named(name string, options Options) *Client {
 	return &Client{options: options, outage: outage.Outage{Name: name, Factor: backoffFactor, Max: maxBackoff}}
 }
@@ -108,7 +98,7 @@ func (c *Client) Start(ctx context.Context) error {
 	return nil
 }
 
-// Weights of an authority, as package linkerd wants them.
+// Weights implements linkerd.Streams.
 func (c *Client) Weights(ctx context.Context, authority string) (map[string]uint32, error) {
 	if !strings.Contains(authority, ":") {
 		authority += ":" + defaultPort
@@ -121,13 +111,13 @@ func (c *Client) Weights(ctx context.Context, authority string) (map[string]uint
 	return weights, err
 }
 
-// call asks one question. It fails while proxies may be without the controller.
-func (c *Client) call(question func(*grpc.ClientConn) error) error {
+// call runs one query. It fails while proxies may still be disconnected after an outage.
+func (c *Client) call(query func(*grpc.ClientConn) error) error {
 	conn, err := c.admit()
 	if err != nil {
 		return err
 	}
-	err = question(conn)
+	err = query(conn)
 	c.note(conn, err)
 	if err != nil {
 		return err
@@ -135,8 +125,7 @@ func (c *Client) call(question func(*grpc.ClientConn) error) error {
 	return c.settling()
 }
 
-// admit lets a question through, unless another one is finding out whether there is
-// an answer.
+// admit returns the connection for a query. It fails while another query is testing for recovery.
 func (c *Client) admit() (*grpc.ClientConn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,7 +146,7 @@ func (c *Client) admit() (*grpc.ClientConn, error) {
 	return c.conn, nil
 }
 
-// note what became of a question.
+// note records the result of a query.
 func (c *Client) note(conn *grpc.ClientConn, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -165,13 +154,12 @@ func (c *Client) note(conn *grpc.ClientConn, err error) {
 	switch status.Code(err) {
 	case codes.Canceled: // By the caller.
 	case codes.DeadlineExceeded:
-		// The other end may be gone without a word. The system would find out in a
-		// quarter of an hour.
+		// The peer may have vanished, which TCP would take 15 minutes to detect.
 		c.failed(err)
 		c.drop(conn)
 	case codes.Unavailable:
 		c.failed(err)
-	default: // Whatever it is, it is an answer.
+	default: // Any other code is an answer from the controller.
 		c.problem = nil
 		c.outage.Answered(time.Now())
 	}
@@ -183,7 +171,7 @@ func (c *Client) failed(err error) {
 	c.outage.Failed(time.Now())
 }
 
-// settling is an error while proxies may still be without the controller.
+// settling returns an error while proxies may still be disconnected.
 func (c *Client) settling() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -193,15 +181,15 @@ func (c *Client) settling() error {
 	return nil
 }
 
-// drop a connection, unless there is another one already.
+// drop closes conn, unless it has already been replaced.
 func (c *Client) drop(conn *grpc.ClientConn) {
 	if conn != nil && conn == c.conn {
-		_ = conn.Close() // It says only that it is closed.
+		_ = conn.Close() // Close fails only if already closed.
 		c.conn = nil
 	}
 }
 
-// connect makes a connection, lazily.
+// connect returns a connection that dials on first use.
 func (o Options) connect() (*grpc.ClientConn, error) {
 	options := []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -224,7 +212,7 @@ func (o Options) connect() (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// ask opens a stream for its first message.
+// ask returns the weights in the first message of a GetProfile stream.
 func ask(ctx context.Context, conn *grpc.ClientConn, authority string) (map[string]uint32, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -18,10 +18,9 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 )
 
-// authority that the tests ask for.
 const authority = "web.shop.svc.cluster.local"
 
-// controller is a destination controller of which the tests say what it does.
+// controller is a fake destination controller.
 type controller struct {
 	pb.UnimplementedDestinationServer
 	answer func(*pb.GetDestination, pb.Destination_GetProfileServer) error
@@ -31,7 +30,7 @@ func (c *controller) GetProfile(r *pb.GetDestination, s pb.Destination_GetProfil
 	return c.answer(r, s)
 }
 
-// network leads to a controller, or to none.
+// network connects clients to a fake controller in memory, and refuses connections while it is stopped.
 type network struct {
 	mu       sync.Mutex
 	listener *bufconn.Listener
@@ -39,7 +38,6 @@ type network struct {
 	dials    int
 }
 
-// start a controller with what it answers.
 func (n *network) start(t testing.TB, answer func(*pb.GetDestination, pb.Destination_GetProfileServer) error) {
 	t.Helper()
 	listener, server := bufconn.Listen(1<<20), grpc.NewServer()
@@ -51,7 +49,6 @@ func (n *network) start(t testing.TB, answer func(*pb.GetDestination, pb.Destina
 	t.Cleanup(server.Stop)
 }
 
-// stop the controller.
 func (n *network) stop() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -70,7 +67,7 @@ func (n *network) dial(ctx context.Context, _ string) (net.Conn, error) {
 	return listener.DialContext(ctx)
 }
 
-// newClient of whatever is on the network.
+// newClient returns a client on n that is closed when the test ends.
 func newClient(t testing.TB, n *network) *Client {
 	t.Helper()
 	c := New(Options{Address: "controller:8086", Dial: n.dial})
@@ -84,7 +81,7 @@ func newClient(t testing.TB, n *network) *Client {
 	return c
 }
 
-// streams of weights, one message each.
+// streams returns a handler that sends the messages and keeps the stream open.
 func streams(messages ...[]*pb.WeightedDst) func(*pb.GetDestination, pb.Destination_GetProfileServer) error {
 	return func(_ *pb.GetDestination, s pb.Destination_GetProfileServer) error {
 		for _, m := range messages {
@@ -97,7 +94,6 @@ func streams(messages ...[]*pb.WeightedDst) func(*pb.GetDestination, pb.Destinat
 	}
 }
 
-// dst is a weighted authority.
 func dst(authority string, weight uint32) *pb.WeightedDst {
 	return &pb.WeightedDst{Authority: authority, Weight: weight}
 }
@@ -171,7 +167,7 @@ func TestPort(t *testing.T) {
 	}
 }
 
-// A controller that is gone is said so at once, and asked again when it is back.
+// TestReconnect checks that queries fail while the controller is down, and succeed once it is back.
 func TestReconnect(t *testing.T) {
 	n := &network{}
 	c := newClient(t, n)
@@ -196,7 +192,7 @@ func TestReconnect(t *testing.T) {
 	}
 }
 
-// Of a controller that is silent one question at a time waits.
+// TestSilent checks that only one query at a time waits for a hung controller.
 func TestSilent(t *testing.T) {
 	n, silent := &network{}, make(chan struct{})
 	var asked sync.WaitGroup
@@ -231,11 +227,11 @@ func TestSilent(t *testing.T) {
 	began := time.Now()
 	for range 1000 {
 		if err := ask(time.Minute); status.Code(err) != codes.DeadlineExceeded {
-			t.Fatalf("others are told what the last one found: got error %v", err)
+			t.Fatalf("other queries must get the last error: got error %v", err)
 		}
 	}
 	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("1000 questions beside the one that waits took %s", took)
+		t.Errorf("1000 queries during the probe took %s", took)
 	}
 	close(silent)
 	asked.Wait()
@@ -254,11 +250,11 @@ func TestSilent(t *testing.T) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.dials != 2 {
-		t.Errorf("a silent connection is replaced once: dialled %d times", n.dials)
+		t.Errorf("a silent connection is replaced once: dialed %d times", n.dials)
 	}
 }
 
-// The connection ends with the process.
+// TestClosed checks that queries fail after shutdown.
 func TestClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(Options{Address: "controller:8086"})
@@ -275,7 +271,7 @@ func TestClosed(t *testing.T) {
 	})
 }
 
-// BenchmarkWeights is what a question costs both sides, without a network.
+// BenchmarkWeights measures a query on both client and server, without a network.
 func BenchmarkWeights(b *testing.B) {
 	n := &network{}
 	n.start(b, streams([]*pb.WeightedDst{dst(authority, 9000), dst("web-canary.shop.svc.cluster.local", 1000)}))

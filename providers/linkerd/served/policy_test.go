@@ -64,14 +64,14 @@ func opaque() *outbound.ProxyProtocol {
 	return &outbound.ProxyProtocol{Kind: &outbound.ProxyProtocol_Opaque_{Opaque: &outbound.ProxyProtocol_Opaque{}}}
 }
 
-// backend is a Service in a rule. One that is missing keeps its weight, and fails its requests.
+// backend is a Service in a rule. A missing Service keeps its weight, and its requests fail.
 type backend struct {
 	name    string
 	weight  uint32
 	missing bool
 }
 
-// httpRoutes returns the route web, after another one. Its second rule has no backendRefs.
+// httpRoutes returns an unrelated route followed by the route "web", whose second rule has no backendRefs.
 func httpRoutes(backends []backend) []*outbound.HttpRoute {
 	random := &outbound.HttpRoute_Distribution_RandomAvailable{}
 	for _, b := range backends {
@@ -157,7 +157,7 @@ status:
 	return route
 }
 
-// A weight counts only while the policy controller serves it.
+// TestPolicies checks that a weight is confirmed only while the policy controller serves it.
 func TestPolicies(t *testing.T) {
 	for name, tc := range map[string]struct {
 		kind, port string
