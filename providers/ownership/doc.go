@@ -1,18 +1,13 @@
-// Package ownership leaves the fields of users' objects to those who manage them.
+// Package ownership returns the fields that Weir writes to their previous field managers.
 //
-// The API server makes whoever changes a field its owner, and refuses a server-side
-// apply that has another value for a field of somebody else's, unless it forces. Weir
-// changes a few such fields for the length of a release: the rules of routes, which are
-// one field as a whole, the selector of a Service, and spec.paused and the template of a
-// Deployment. If it went on owning them, a tool that does not force, such as Helm, could
-// not write these objects any more.
+// The API server makes the writer of a field its owner, and rejects a conflicting server-side apply
+// unless it is forced. During a release Weir changes a few fields of users' objects: the rules of a
+// route (one atomic field), a Service's selector, and a Deployment's spec.paused and template. If Weir
+// kept owning them, tools that do not force, such as Helm, could no longer apply these objects.
 //
-// So such a write returns the fields to whoever had them before. Where the cluster has
-// MutatingAdmissionPolicy, the chart's policies do that in the write itself. Elsewhere a
-// second write does, GiveBack, some milliseconds later. A tool that applies without force
-// just in between is refused and changes nothing of that object; its next try succeeds.
-// Weir may keep its own labels and annotations.
+// In clusters with MutatingAdmissionPolicy, the chart's policies return the fields within the same write.
+// Elsewhere [GiveBack] does so in a second write, milliseconds later. An unforced apply between the two writes
+// fails without changing the object, and succeeds on retry. Weir may keep its own labels and annotations.
 //
-// What a process leaves undone, because it ended between the two writes, the next
-// Sweeper finds.
+// A [Sweeper] cleans up after a process that exited between the two writes.
 package ownership

@@ -13,22 +13,21 @@ import (
 const (
 	// Controller is the field manager of the controller's writes.
 	Controller = "weir"
-	// Direct is that of the controller's writes which no admission policy is to look at.
+	// Direct is the field manager of the controller's writes that admission policies skip.
 	Direct = "weir-direct"
-	// CommandLine is the field manager of what the command line writes for a person.
+	// CommandLine is the field manager of the command line's writes.
 	CommandLine = "weir-cli"
-	// ownPrefix begins the labels and annotations that are Weir's.
+	// ownPrefix is the prefix of Weir's labels and annotations.
 	ownPrefix = "weir.dev/"
 )
 
-// managed is what one manager owns of an object.
+// managed is a decoded managedFields entry.
 type managed struct {
 	metav1.ManagedFieldsEntry
 	fields *fieldpath.Set
 }
 
-// decode the entries that are about the object itself. Those about its status or scale
-// are left as they are.
+// decode parses managedFields. Entries for subresources are kept but not parsed.
 func decode(entries []metav1.ManagedFieldsEntry) ([]managed, error) {
 	out := make([]managed, 0, len(entries))
 	for _, e := range entries {
@@ -43,7 +42,7 @@ func decode(entries []metav1.ManagedFieldsEntry) ([]managed, error) {
 	return out, nil
 }
 
-// entry of managedFields with the fields that the manager has now.
+// entry encodes m with its current fields.
 func (m managed) entry() (metav1.ManagedFieldsEntry, error) {
 	text, err := m.fields.ToJSON()
 	if err != nil {
@@ -53,20 +52,18 @@ func (m managed) entry() (metav1.ManagedFieldsEntry, error) {
 	return m.ManagedFieldsEntry, nil
 }
 
-// ByWeir says whether the entry is of one of Weir's managers.
+// ByWeir reports whether the entry belongs to one of Weir's field managers.
 func ByWeir(e metav1.ManagedFieldsEntry) bool {
 	return e.Subresource == "" && (e.Manager == Controller || e.Manager == Direct || e.Manager == CommandLine)
 }
 
-// same says whether two entries are of one manager: the API server tells them apart by
-// all of this.
+// same reports whether the API server treats a and b as the same manager.
 func same(a, b metav1.ManagedFieldsEntry) bool {
 	return a.Manager == b.Manager && a.Operation == b.Operation && a.APIVersion == b.APIVersion && a.Subresource == b.Subresource
 }
 
-// divide a set into Weir's own labels and annotations, and the fields of users. The maps
-// of labels and annotations themselves are neither: they come and go with what is in
-// them.
+// divide separates Weir's labels and annotations from the user's fields. The label and annotation maps
+// themselves go in neither set, because they exist only through their keys.
 func divide(fields *fieldpath.Set) (own, users *fieldpath.Set) {
 	own, users = fieldpath.NewSet(), fieldpath.NewSet()
 	fields.Iterate(func(path fieldpath.Path) {
@@ -83,15 +80,14 @@ func divide(fields *fieldpath.Set) (own, users *fieldpath.Set) {
 	return own, users
 }
 
-// inMetadata says whether a path is that of a map in metadata, or in it.
+// inMetadata reports whether path is at or below the given field of metadata.
 func inMetadata(path fieldpath.Path, field string) bool {
 	return len(path) >= 2 && path[0].FieldName != nil && *path[0].FieldName == "metadata" &&
 		path[1].FieldName != nil && *path[1].FieldName == field
 }
 
-// returned gives managedFields in which Weir has no field of users any more. Those who
-// had such a field before get it back; before is empty where nobody knows. It gives nil
-// if Weir has none.
+// returned computes managedFields with the user's fields moved from Weir to their owners in before,
+// which is empty if they are unknown. It returns nil if Weir owns no such field.
 func returned(before, now []metav1.ManagedFieldsEntry) ([]metav1.ManagedFieldsEntry, error) {
 	if !slices.ContainsFunc(now, ByWeir) {
 		return nil, nil
@@ -120,8 +116,8 @@ func returned(before, now []metav1.ManagedFieldsEntry) ([]metav1.ManagedFieldsEn
 			managers, rest = give(managers, m.ManagedFieldsEntry, had), rest.Difference(had)
 		}
 	}
-	// An older template may bring back what the one before it did not have, such as a container.
-	// That goes to whoever applies the template, so that their next apply takes it away.
+	// Restoring an older template may add fields that had no owner, such as a container. Assign them to
+	// the manager that applies the template, so that its next apply removes them.
 	if brought := inTemplate(rest); !brought.Empty() {
 		for _, m := range former {
 			if m.Operation == metav1.ManagedFieldsOperationApply && !ByWeir(m.ManagedFieldsEntry) && !inTemplate(m.fields).Empty() {
@@ -133,7 +129,7 @@ func returned(before, now []metav1.ManagedFieldsEntry) ([]metav1.ManagedFieldsEn
 	return encode(managers)
 }
 
-// inTemplate are the fields of a workload's template.
+// inTemplate returns the fields below spec.template.
 func inTemplate(fields *fieldpath.Set) *fieldpath.Set {
 	out, template := fieldpath.NewSet(), fieldpath.MakePathOrDie("spec", "template")
 	fields.Iterate(func(path fieldpath.Path) {
@@ -144,7 +140,7 @@ func inTemplate(fields *fieldpath.Set) *fieldpath.Set {
 	return out
 }
 
-// give fields to a manager, which may have lost all that it had.
+// give adds fields to a manager, recreating its entry if necessary.
 func give(managers []managed, to metav1.ManagedFieldsEntry, fields *fieldpath.Set) []managed {
 	i := slices.IndexFunc(managers, func(m managed) bool { return same(m.ManagedFieldsEntry, to) })
 	if i < 0 {
@@ -154,10 +150,9 @@ func give(managers []managed, to metav1.ManagedFieldsEntry, fields *fieldpath.Se
 	return managers
 }
 
-// encode the entries, without those that have become empty. An object without any entry
-// is one that was never applied for the API server, which would make a manager of its
-// own the owner of all that is there. So one entry stays, of the map of annotations
-// alone, which is no conflict for anybody.
+// encode serializes the non-empty entries. If an object has no entries, the next apply assigns all its
+// fields to a synthetic manager. To prevent that, encode keeps one entry that owns only the annotation
+// map, which causes no conflicts.
 func encode(managers []managed) ([]metav1.ManagedFieldsEntry, error) {
 	var out []metav1.ManagedFieldsEntry
 	for i, m := range managers {

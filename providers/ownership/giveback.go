@@ -16,30 +16,29 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
 
-// tries are for conflicts, which are common: whoever carries a route writes its status
-// as soon as its rules have changed. All together they take some seconds.
-func tries() wait.Backoff {
+// retryBackoff allows a few seconds of retries. Conflicts are common, because a gateway updates a
+// route's status as soon as its rules change.
+func retryBackoff() wait.Backoff {
 	return wait.Backoff{Duration: 5 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 10}
 }
 
-// GiveBack returns what Weir owns of an object's fields that are users' to whoever had
-// them before a write. before is managedFields as they were read for that write, written
-// the object as it came back, which is not changed: it is no longer the newest version.
-// Nothing is written if Weir owns no such field.
+// GiveBack returns the user's fields that Weir owns to their previous managers. before holds
+// managedFields from before Weir's write, and written is the result of that write. GiveBack does not
+// update written, which becomes stale. It writes nothing if Weir owns no such field.
 func GiveBack(ctx context.Context, live client.Reader, writer client.Writer, before []metav1.ManagedFieldsEntry, written client.Object) error {
 	object, err := metadataOf(written)
 	if err != nil {
 		return err
 	}
 	var last error
-	err = wait.ExponentialBackoffWithContext(ctx, tries(), func(ctx context.Context) (bool, error) {
+	err = wait.ExponentialBackoffWithContext(ctx, retryBackoff(), func(ctx context.Context) (bool, error) {
 		if last != nil {
 			if object, last = reread(ctx, live, object); last != nil || object == nil {
 				return last == nil, nil
 			}
 		}
-		if last = client.IgnoreNotFound(giveBack(ctx, writer, before, object)); last != nil && !passes(last) {
-			return false, last //nolint:wrapcheck // what was attempted is said below
+		if last = client.IgnoreNotFound(giveBack(ctx, writer, before, object)); last != nil && !isTransient(last) {
+			return false, last //nolint:wrapcheck // wrapped below
 		}
 		return last == nil, nil
 	})
@@ -52,15 +51,14 @@ func GiveBack(ctx context.Context, live client.Reader, writer client.Writer, bef
 	return nil
 }
 
-// passes is true for errors that another try in a moment may not meet: somebody else has
-// written, or the API server did not answer.
-func passes(err error) bool {
+// isTransient reports whether err is a conflict or a temporary failure of the API server.
+func isTransient(err error) bool {
 	_, later := apierrors.SuggestsClientDelay(err)
 	return later || apierrors.IsConflict(err) || apierrors.IsInternalError(err) || apierrors.IsServiceUnavailable(err) ||
 		utilnet.IsConnectionRefused(err) || utilnet.IsConnectionReset(err) || utilnet.IsProbableEOF(err)
 }
 
-// Taken says whether Weir owns fields of an object that are users'.
+// Taken reports whether Weir owns any of the user's fields in object.
 func Taken(object client.Object) bool {
 	entries, err := returned(nil, object.GetManagedFields())
 	return err == nil && entries != nil
@@ -78,11 +76,11 @@ func giveBack(ctx context.Context, writer client.Writer, before []metav1.Managed
 	if err != nil {
 		return fmt.Errorf("cannot render the patch: %w", err)
 	}
-	// The answer goes into a copy: a conflict must leave the kind for the next try.
+	// Patch a copy, so that object keeps its kind for a retry.
 	return writer.Patch(ctx, object.DeepCopy(), client.RawPatch(types.MergePatchType, patch), client.FieldOwner(Direct)) //nolint:wrapcheck // GiveBack says what was attempted
 }
 
-// metadataOf an object. Objects of Go types do not say of which kind they are.
+// metadataOf returns the metadata of object. It looks up the kind, which typed objects leave empty.
 func metadataOf(object client.Object) (*metav1.PartialObjectMetadata, error) {
 	kind, err := apiutil.GVKForObject(object, clientgoscheme.Scheme)
 	if err != nil {
@@ -96,7 +94,7 @@ func metadataOf(object client.Object) (*metav1.PartialObjectMetadata, error) {
 	return out, nil
 }
 
-// reread an object. It is nil if it is gone, or another one has its name.
+// reread reads object again. It returns nil if the object was deleted or recreated.
 func reread(ctx context.Context, live client.Reader, object *metav1.PartialObjectMetadata) (*metav1.PartialObjectMetadata, error) {
 	out := &metav1.PartialObjectMetadata{TypeMeta: object.TypeMeta}
 	err := live.Get(ctx, client.ObjectKeyFromObject(object), out)

@@ -24,7 +24,7 @@ import (
 // helm is a field manager that applies without force.
 const helm = "helm"
 
-// newAPI is an API server that keeps managedFields as the real one does.
+// newAPI returns a fake client that tracks managedFields.
 func newAPI(t *testing.T) client.WithWatch {
 	t.Helper()
 	scheme := runtime.NewScheme()
@@ -40,7 +40,6 @@ func newAPI(t *testing.T) client.WithWatch {
 	return fake.NewClientBuilder().WithScheme(scheme).WithRESTMapper(mapper).WithReturnManagedFields().Build()
 }
 
-// object as a user has it in a manifest.
 func object(apiVersion, kind string, spec map[string]any) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": apiVersion, "kind": kind,
@@ -49,7 +48,7 @@ func object(apiVersion, kind string, spec map[string]any) *unstructured.Unstruct
 	}}
 }
 
-// service, deployment and route are the user's objects, and what Weir changes in each.
+// cases holds a user's manifest of each kind, and the patch that Weir applies to it.
 var cases = map[string]struct {
 	manifest *unstructured.Unstructured
 	change   string
@@ -77,12 +76,11 @@ var cases = map[string]struct {
 	},
 }
 
-// apply the manifest as Helm does: on the server, without force.
+// apply uses server-side apply without force, as Helm does.
 func apply(ctx context.Context, c client.Client, manifest *unstructured.Unstructured) error {
 	return c.Apply(ctx, client.ApplyConfigurationFromUnstructured(manifest.DeepCopy()), client.FieldOwner(helm))
 }
 
-// read an object live.
 func read(t *testing.T, c client.Client, manifest *unstructured.Unstructured) *unstructured.Unstructured {
 	t.Helper()
 	u := &unstructured.Unstructured{}
@@ -93,7 +91,7 @@ func read(t *testing.T, c client.Client, manifest *unstructured.Unstructured) *u
 	return u
 }
 
-// write as Weir does. Gives managedFields before it, and the object after it.
+// write patches the object as Weir. It returns the previous managedFields and the patched object.
 func write(t *testing.T, c client.Client, manifest *unstructured.Unstructured, change string) ([]metav1.ManagedFieldsEntry, *unstructured.Unstructured) {
 	t.Helper()
 	u := read(t, c, manifest)
@@ -104,7 +102,7 @@ func write(t *testing.T, c client.Client, manifest *unstructured.Unstructured, c
 	return before, u
 }
 
-// managers of the object but for Weir, without times.
+// managers returns the managedFields of other managers than Weir, without timestamps.
 func managers(u client.Object) []metav1.ManagedFieldsEntry {
 	var out []metav1.ManagedFieldsEntry
 	for _, e := range u.GetManagedFields() {
@@ -116,8 +114,8 @@ func managers(u client.Object) []metav1.ManagedFieldsEntry {
 	return out
 }
 
-// TestGiveBack: Weir's write makes an apply without force fail, and the second write
-// makes it succeed, with all fields owned by those who had them.
+// TestGiveBack checks that an unforced apply conflicts after Weir's write, and succeeds once GiveBack
+// has restored the previous owners.
 func TestGiveBack(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -149,15 +147,13 @@ func TestGiveBack(t *testing.T) {
 	}
 }
 
-// withoutTimes are the entries without their times.
 func withoutTimes(entries []metav1.ManagedFieldsEntry) []metav1.ManagedFieldsEntry {
 	u := &unstructured.Unstructured{}
 	u.SetManagedFields(entries)
 	return managers(u)
 }
 
-// TestGiveBackOvertaken: what others write between the two writes stays theirs, and Weir's
-// fields are returned all the same.
+// TestGiveBackOvertaken checks that GiveBack preserves a concurrent edit and its field manager.
 func TestGiveBackOvertaken(t *testing.T) {
 	tc := cases["HTTPRoute"]
 	byOthers := map[string]struct {
@@ -201,8 +197,7 @@ func TestGiveBackOvertaken(t *testing.T) {
 	}
 }
 
-// TestSweep: what a process left with Weir is returned, whatever version it was and in
-// whatever namespace the object is, and nothing else is written.
+// TestSweep checks that Sweep releases the fields that Weir still owns, and writes nothing else.
 func TestSweep(t *testing.T) {
 	writes := 0
 	c := interceptor.NewClient(newAPI(t), interceptor.Funcs{
@@ -239,9 +234,8 @@ func TestSweep(t *testing.T) {
 	}
 }
 
-// TestSweepWithTrouble: a kind that the cluster does not know, or that cannot be listed,
-// keeps no other from being looked at.
-func TestSweepWithTrouble(t *testing.T) {
+// TestSweepContinuesAfterErrors checks that an unknown or unavailable kind does not stop the sweep.
+func TestSweepContinuesAfterErrors(t *testing.T) {
 	unknown := schema.GroupKind{Group: "linkerd.io", Kind: "ServiceProfile"}
 	broken, sound := cases["HTTPRoute"], cases["Service"]
 	c := interceptor.NewClient(newAPI(t), interceptor.Funcs{
@@ -263,12 +257,11 @@ func TestSweepWithTrouble(t *testing.T) {
 		t.Errorf("error is %v, want that of the kind that cannot be listed", err)
 	}
 	if Taken(read(t, c, sound.manifest)) {
-		t.Error("the Service was not looked at")
+		t.Error("the Service was not swept")
 	}
 }
 
-// TestLastEntry: an object without any entry would be taken for one that was never
-// applied, and the API server would make itself the owner of all that is there.
+// TestLastEntry checks that GiveBack never empties managedFields, which would make the next apply conflict.
 func TestLastEntry(t *testing.T) {
 	c := newAPI(t)
 	manifest := object("linkerd.io/v1alpha2", "ServiceProfile", map[string]any{"dstOverrides": []any{}})
@@ -285,9 +278,9 @@ func TestLastEntry(t *testing.T) {
 	}
 }
 
-// TestBroughtBack: a container that only an older template had, which Weir has written back,
-// goes with the next apply of a template without it.
-func TestBroughtBack(t *testing.T) {
+// TestRestoredContainer checks that the next apply removes a container that Weir restored from an older
+// template.
+func TestRestoredContainer(t *testing.T) {
 	c, manifest := newAPI(t), cases["Deployment"].manifest
 	if err := apply(t.Context(), c, manifest); err != nil {
 		t.Fatal(err)

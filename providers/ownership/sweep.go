@@ -17,32 +17,29 @@ import (
 const (
 	// page is how many objects are in memory at a time.
 	page = 500
-	// sweepPace is how often a Sweeper looks at all objects, retryPace how soon it does
-	// after it could not.
-	sweepPace, retryPace = time.Hour, time.Minute
+	// sweepInterval is the time between sweeps, and retryInterval applies after a failed sweep.
+	sweepInterval, retryInterval = time.Hour, time.Minute
 )
 
-// Sweeper returns the fields of users that a process has left with Weir, because it ended
-// between its two writes, lost its API server there, or was of a version that made no
-// second write. Nobody knows any more who had them, so they go to the next who applies
-// them. The Rollouts may be gone; every object of the kinds is looked at, by its metadata
-// alone.
+// Sweeper releases the user's fields that Weir still owns. They remain if a process exits or loses the API
+// server between its two writes, or if an older version made no second write. The previous owners are unknown,
+// so the next apply takes the fields. The Rollout may be gone, so Sweeper scans the metadata of all objects.
 type Sweeper struct {
 	Live   client.Reader
 	Client client.Client
-	// Kinds of the objects. Those that the cluster does not know are passed over.
+	// Kinds lists the kinds to scan. Kinds that the cluster does not serve are skipped.
 	Kinds []schema.GroupKind
-	// Namespaces to look in, none for all.
+	// Namespaces limits the scan. If it is empty, all namespaces are scanned.
 	Namespaces []string
 }
 
-// Start sweeps at once, and from then on at a slow pace until the context ends.
+// Start sweeps immediately, and then periodically until ctx ends.
 func (s *Sweeper) Start(ctx context.Context) error {
 	for {
-		next := sweepPace
+		next := sweepInterval
 		if err := s.Sweep(ctx); err != nil && ctx.Err() == nil {
-			log.FromContext(ctx).Error(err, "Cannot return all fields to their managers, trying again", "after", retryPace.String())
-			next = retryPace
+			log.FromContext(ctx).Error(err, "Cannot return all fields to their managers, trying again", "after", retryInterval.String())
+			next = retryInterval
 		}
 		select {
 		case <-ctx.Done():
@@ -52,8 +49,7 @@ func (s *Sweeper) Start(ctx context.Context) error {
 	}
 }
 
-// Sweep looks at all objects once. What is wrong with one keeps no other from being
-// looked at.
+// Sweep scans all objects once, continuing after errors.
 func (s *Sweeper) Sweep(ctx context.Context) error {
 	namespaces := s.Namespaces
 	if len(namespaces) == 0 {
@@ -68,7 +64,7 @@ func (s *Sweeper) Sweep(ctx context.Context) error {
 	return errors.Join(problems...)
 }
 
-// sweep the objects of one kind, page by page.
+// sweep scans the objects of one kind, page by page.
 func (s *Sweeper) sweep(ctx context.Context, of schema.GroupKind, namespace string) error {
 	mapping, err := s.Client.RESTMapper().RESTMapping(of)
 	switch {
