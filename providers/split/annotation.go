@@ -17,17 +17,16 @@ import (
 const (
 	// originalAnnotation holds the user's weights of the rules that are split.
 	originalAnnotation = v1alpha1.SplitAnnotation + "-original"
-	// splitLabel selects the routes that the split policy looks at. It is a
-	// label because admission can select by nothing else.
+	// splitLabel selects routes for the split policy. Admission selectors support only labels.
 	splitLabel = v1alpha1.SplitAnnotation
-	// splitActive is the label's value on a route that is split. splitOff is what an
-	// operator sets, to take a route out of the split policy's hands.
+	// splitActive is the label's value on a split route. An operator sets splitOff to exempt a route
+	// from the split policy.
 	splitActive, splitOff = "active", "off"
 	// allRules stands for every rule with a backend of the workload.
 	allRules = "*"
 )
 
-// split is what one Rollout asks for one pair of Services on a route.
+// split is the weight that one Rollout requests for one pair of Services on a route.
 type split struct {
 	Owner string
 	providers.Pair
@@ -37,13 +36,12 @@ type split struct {
 	Rules []string
 }
 
-// covers is true when the split is meant for a rule of this name.
+// covers reports whether the split applies to the named rule.
 func (s split) covers(rule string) bool {
 	return len(s.Rules) == 0 || rule != "" && slices.Contains(s.Rules, rule)
 }
 
-// parseSplits reads the split annotation. Pieces that cannot be read are left
-// out: someone edited them, and the next write puts them right.
+// parseSplits parses the split annotation. It skips malformed items, which the next write repairs.
 func parseSplits(value string) []split {
 	var out []split
 	for piece := range strings.SplitSeq(value, ";") {
@@ -64,8 +62,7 @@ func parseSplits(value string) []split {
 	return out
 }
 
-// Owners are the Rollouts for which a route is split, sorted. One of them may not
-// exist any more.
+// Owners returns the sorted names of the Rollouts that split a route. They may no longer exist.
 func Owners(route client.Object) []string {
 	var owners []string
 	for _, s := range parseSplits(route.GetAnnotations()[v1alpha1.SplitAnnotation]) {
@@ -75,7 +72,7 @@ func Owners(route client.Object) []string {
 	return slices.Compact(owners)
 }
 
-// formatSplits writes the split annotation, in one order whatever the input's.
+// formatSplits formats the split annotation in a canonical order.
 func formatSplits(splits []split) string {
 	splits = slices.SortedFunc(slices.Values(splits), func(a, b split) int {
 		return cmp.Or(strings.Compare(a.Owner, b.Owner), strings.Compare(a.Stable, b.Stable))
@@ -91,49 +88,47 @@ func formatSplits(splits []split) string {
 	return strings.Join(pieces, ";")
 }
 
-// stampOf is the owner's stamp in the seq annotation, 0 where there is none.
-func stampOf(value, owner string) int64 {
+// tokenOf returns the owner's fencing token from the seq annotation, or 0.
+func tokenOf(value, owner string) int64 {
 	for piece := range strings.SplitSeq(value, ";") {
 		if name, number, ok := strings.Cut(piece, "="); ok && name == owner {
-			stamp, err := strconv.ParseInt(number, 10, 64)
+			token, err := strconv.ParseInt(number, 10, 64)
 			if err == nil {
-				return stamp
+				return token
 			}
 		}
 	}
 	return 0
 }
 
-// withStamp is the seq annotation with the owner's stamp set, or taken out
-// where it is 0.
-func withStamp(value, owner string, stamp int64) string {
+// withToken returns the seq annotation with the owner's token set, or removed if token is 0.
+func withToken(value, owner string, token int64) string {
 	var pieces []string
 	for piece := range strings.SplitSeq(value, ";") {
 		if name, _, ok := strings.Cut(piece, "="); ok && name != owner {
 			pieces = append(pieces, piece)
 		}
 	}
-	if stamp != 0 {
-		pieces = append(pieces, owner+"="+strconv.FormatInt(stamp, 10))
+	if token != 0 {
+		pieces = append(pieces, owner+"="+strconv.FormatInt(token, 10))
 	}
 	slices.Sort(pieces)
 	return strings.Join(pieces, ";")
 }
 
-// original is what the user wrote in one rule that is split.
+// original holds the weights that the user wrote in a rule before it was split.
 type original struct {
-	// Rule is the rule's place when it was recorded, Name its name, if any.
+	// Rule is the rule's index when it was recorded. Name is its name, if any.
 	Rule int    `json:"rule"`
 	Name string `json:"name,omitempty"`
-	// Weights of the user's backends, in their order, and the places of those that
-	// are not written, or written as 0 though they count.
+	// Weights holds the user's weights in order. Unset and Zero list the indexes of the backends that
+	// had Backend.Unset and Backend.Zero.
 	Weights []int64 `json:"weights"`
 	Unset   []int   `json:"unset,omitempty"`
 	Zero    []int   `json:"zero,omitempty"`
 }
 
-// parseOriginals reads the annotation of originals. One that cannot be read is
-// as none: the weights are then inferred.
+// parseOriginals parses originalAnnotation. It treats a malformed value as empty, so the weights are inferred.
 func parseOriginals(value string) map[string][]original {
 	var out map[string][]original
 	if value == "" || json.Unmarshal([]byte(value), &out) != nil || out == nil {
@@ -142,7 +137,7 @@ func parseOriginals(value string) map[string][]original {
 	return out
 }
 
-// formatOriginals writes the annotation of originals.
+// formatOriginals is the inverse of parseOriginals.
 func formatOriginals(originals map[string][]original) (string, error) {
 	for owner, list := range originals {
 		if len(list) == 0 {

@@ -10,43 +10,41 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// Edit is one entry of a rule as it shall be.
+// Edit is the desired state of an existing backend.
 type Edit struct {
 	// Index in Rule.Backends.
 	Index int
-	// Weight of the entry; none is written with Unset, and 0 with Zero.
+	// Weight is the new weight. Unset omits the field instead, and Zero writes 0.
 	Weight      int64
 	Unset, Zero bool
-	// Service that it shall name, empty to keep what it names.
+	// Service, if not empty, replaces the backend's Service.
 	Service string
-	// Remove takes the entry out.
+	// Remove deletes the backend.
 	Remove bool
 }
 
-// differs is true when an entry is not as it shall be.
+// differs reports whether the edit would change have.
 func (e Edit) differs(have Backend) bool {
 	return e.Service != "" || e.Weight != have.Weight || e.Unset != have.Unset || e.Zero != have.Zero
 }
 
-// Copy is an entry that shall be added: a copy of entry From for another Service.
+// Copy describes a new backend, copied from the backend at index From.
 type Copy struct {
 	From int
-	// Service that it names, empty for what From names.
+	// Service, if not empty, replaces the Service in the copy.
 	Service string
 	Weight  int64
-	// Cookie is the Set-Cookie header that its answers get, empty for none. Only
-	// entries of rules that Weir makes have one.
+	// Cookie is an optional Set-Cookie header for the backend's responses. Only generated rules use it.
 	Cookie string
 }
 
-// Change is how a rule gets from what it is to what it shall be.
+// Change lists the backends to edit and add in one rule.
 type Change struct {
 	Edits  []Edit
 	Copies []Copy
 }
 
-// at gives the change after which the canary has the given share of every entry
-// of the pairs, in a rule whose weights the user wrote as base.
+// at returns the change that gives the canary weight of each stable backend. base holds the user's weights.
 func (v view) at(base []int64, weight int32) Change {
 	_, owned := v.totals()
 	f := factor(base, pick(base, owned), int64(weight))
@@ -56,7 +54,7 @@ func (v view) at(base []int64, weight int32) Change {
 		switch {
 		case s.pair == nil:
 			c.Edits = append(c.Edits, Edit{Index: s.user, Weight: total})
-		case s.orphan: // traffic goes home first; a later change splits it again
+		case s.orphan: // Send the traffic back to stable first. A later change splits it again.
 			c.Edits = append(c.Edits, Edit{Index: s.user, Weight: total, Service: s.pair.Stable})
 		default:
 			canary := part(total, int64(weight))
@@ -71,7 +69,7 @@ func (v view) at(base []int64, weight int32) Change {
 	return c
 }
 
-// restored gives the change after which the rule is as the user wrote it.
+// restored returns the change that reverts the rule to what the user wrote.
 func (v view) restored(base original) Change {
 	var c Change
 	for i, s := range v.shares {
@@ -87,18 +85,18 @@ func (v view) restored(base original) Change {
 	return c
 }
 
-// Entries says how the entries of a list are written.
+// Entries describes the format of a list of backends.
 type Entries struct {
-	// Service is where an entry names its Service, as a JSON pointer in it, and
-	// Name gives what is written there for a Service.
+	// Service is the JSON pointer to the field that names an entry's Service. Name returns that field's
+	// value for another Service.
 	Service string
 	Name    func(entry map[string]any, service string) string
-	// Adapt changes the copy that becomes the canary's entry; nil for nothing.
+	// Adapt, if not nil, modifies the copy that becomes the canary's entry.
 	Adapt func(copied map[string]any)
 }
 
-// ListOperations of a JSON patch that make the change in a rule whose entries are
-// a list, none if there is nothing to change.
+// ListOperations returns the JSON patch that applies c to the rule's list of backends. It is empty if
+// nothing changes.
 func (e Entries) ListOperations(r Rule, c Change) []jsonpatch.Operation {
 	slices.SortFunc(c.Edits, func(a, b Edit) int { return a.Index - b.Index })
 	var ops, removals []jsonpatch.Operation
@@ -109,14 +107,14 @@ func (e Entries) ListOperations(r Rule, c Change) []jsonpatch.Operation {
 		have := r.Backends[edit.Index]
 		test := jsonpatch.NewOperation("test", path+e.Service, lookup(have.Raw, e.Service))
 		switch {
-		case edit.Remove: // from the end, so that the places before it stay
+		case edit.Remove: // Remove from the end, so that earlier indexes stay valid.
 			removals = append([]jsonpatch.Operation{test, jsonpatch.NewOperation("remove", path, nil)}, removals...)
 		case edit.differs(have):
 			ops = append(ops, test)
 			if edit.Service != "" {
 				ops = append(ops, jsonpatch.NewOperation("replace", path+e.Service, e.Name(have.Raw, edit.Service)))
 			}
-			ops = append(ops, weigh(path+"/weight", edit, have)...)
+			ops = append(ops, setWeight(path+"/weight", edit, have)...)
 		}
 	}
 	for _, t := range c.Copies {
@@ -129,8 +127,8 @@ func (e Entries) ListOperations(r Rule, c Change) []jsonpatch.Operation {
 	return ops
 }
 
-// weigh sets the weight of an entry, or takes it out.
-func weigh(path string, edit Edit, have Backend) []jsonpatch.Operation {
+// setWeight returns the operations that set or remove a backend's weight.
+func setWeight(path string, edit Edit, have Backend) []jsonpatch.Operation {
 	switch {
 	case edit.Zero:
 		return []jsonpatch.Operation{jsonpatch.NewOperation("add", path, int64(0))}
@@ -143,7 +141,7 @@ func weigh(path string, edit Edit, have Backend) []jsonpatch.Operation {
 	}
 }
 
-// Copy is the copy of an entry for another Service.
+// Copy builds the new entry that t describes.
 func (e Entries) Copy(r Rule, t Copy) map[string]any {
 	entry := r.Backends[t.From].Raw
 	copied := runtime.DeepCopyJSON(entry)
@@ -163,7 +161,7 @@ func (e Entries) Copy(r Rule, t Copy) map[string]any {
 	return copied
 }
 
-// lookup a value by its JSON pointer.
+// lookup returns the value at a JSON pointer.
 func lookup(object map[string]any, pointer string) any {
 	var at any = object
 	for key := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
@@ -173,8 +171,8 @@ func lookup(object map[string]any, pointer string) any {
 	return at
 }
 
-// metadataOperations set the values of a map in metadata (annotations, labels),
-// and take out those that are empty. have is what is there.
+// metadataOperations returns the operations that apply want to the labels or annotations in have. An
+// empty value removes the key.
 func metadataOperations(field string, have, want map[string]string) []jsonpatch.Operation {
 	var ops []jsonpatch.Operation
 	path := "/metadata/" + field

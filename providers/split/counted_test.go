@@ -11,8 +11,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// carried is a dialect whose objects say who carries them; of kind GRPCRoute all are
-// carried by mesh.
+// carried is a dialect that reads controller names from the status. All its GRPCRoutes are served by "mesh".
 type carried struct{ plain }
 
 func (c carried) Kind() Kind {
@@ -28,8 +27,7 @@ func (carried) Status(_ context.Context, object *unstructured.Unstructured, _ bo
 	return Status{Accepted: true, Processed: true, Carriers: names}
 }
 
-// TestCounted: requests are counted where all carriers of all routes count them in
-// the same series.
+// TestCounted checks that Requests is set only if all controllers of all routes use the same series.
 func TestCounted(t *testing.T) {
 	of := func(metric v1alpha1.Selector) evidence.RequestCounters {
 		return evidence.RequestCounters{Total: []v1alpha1.Selector{metric}, ServiceLabel: "service"}
@@ -51,7 +49,7 @@ func TestCounted(t *testing.T) {
 		"Same":    {reason: "several carriers may count alike", http: []any{"same", "mesh"}, want: &mesh},
 		"NotYet":  {reason: "nobody has taken one of the routes yet", http: []any{}, grpc: true},
 		"Unknown": {reason: "a carrier whose series are not known is named", http: []any{"mesh", "nginx"}, uncounted: "HTTPRoute/ledger-http is carried by nginx, of which no series are known"},
-		"Differ":  {reason: "one question cannot ask for two kinds of series", http: []any{"other"}, grpc: true, uncounted: "GRPCRoute/ledger-grpc is carried by another mesh, or in another way, than the routes before it"},
+		"Differ":  {reason: "one query cannot ask for two kinds of series", http: []any{"other"}, grpc: true, uncounted: "GRPCRoute/ledger-grpc is carried by another mesh, or in another way, than the routes before it"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -9,8 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// defaulted is a route as an API server stores it: matches that Weir made have what it
-// adds to any.
+// defaulted adds the default path to all matches, as an API server would.
 func defaulted(u *unstructured.Unstructured) {
 	for _, item := range u.Object["spec"].(map[string]any)["rules"].([]any) {
 		matches, _ := item.(map[string]any)["matches"].([]any)
@@ -22,9 +21,9 @@ func defaulted(u *unstructured.Unstructured) {
 	}
 }
 
-// TestTakenOut: what the user takes out of a rule during a release goes from the rules
-// that were made of it, too, in one raise that has an end.
-func TestTakenOut(t *testing.T) {
+// TestRemovedFields checks that a field removed from a user's rule is also removed from its generated
+// rules, in a bounded number of writes.
+func TestRemovedFields(t *testing.T) {
 	field := func(key string, value any) func(map[string]any) {
 		return func(rule map[string]any) { rule[key] = value }
 	}
@@ -69,9 +68,9 @@ func TestTakenOut(t *testing.T) {
 				t.Fatal("the rule is gone")
 				return nil
 			}
-			raise := func(u *unstructured.Unstructured) *unstructured.Unstructured {
+			increase := func(u *unstructured.Unstructured) *unstructured.Unstructured {
 				for range minWrites {
-					ops, err := newRoute(plain("HTTPRoute"), u, target.Routes[0], target).raise(2500, 7)
+					ops, err := newRoute(plain("HTTPRoute"), u, target.Routes[0], target).increase(2500, 7)
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -81,28 +80,28 @@ func TestTakenOut(t *testing.T) {
 					u = patched(t, u, ops)
 					defaulted(u)
 				}
-				t.Fatal("the raise does not come to an end")
+				t.Fatal("the increase does not come to an end")
 				return nil
 			}
-			seen := func(u *unstructured.Unstructured) carrying {
-				return newRoute(plain("HTTPRoute"), u, target.Routes[0], target).carriesExtras()
+			seen := func(u *unstructured.Unstructured) ruleState {
+				return newRoute(plain("HTTPRoute"), u, target.Routes[0], target).appliedRules()
 			}
 			u := shop(t)
 			tc.start(rule(u))
-			u = raise(u)
-			whole := carrying{some: true, whole: true}
-			if diff := cmp.Diff(whole, seen(u), cmp.AllowUnexported(carrying{})); diff != "" {
+			u = increase(u)
+			allApplied := ruleState{some: true, allApplied: true}
+			if diff := cmp.Diff(allApplied, seen(u), cmp.AllowUnexported(ruleState{})); diff != "" {
 				t.Fatalf("%s: before the edit (-want +got):\n%s", tc.reason, diff)
 			}
 			u = u.DeepCopy()
 			tc.after(rule(u))
-			if got := seen(u); got.loose == tc.current || got.whole != tc.current {
+			if got := seen(u); got.affinityMissing == tc.current || got.allApplied != tc.current {
 				t.Errorf("%s: after the edit the route carries %+v", tc.reason, got)
 			}
-			_, versions := run(t, u, target, func(r *route) ([]jsonpatch.Operation, error) { return r.lower(2500, atMost(2500), 8) })
-			u = raise(last(versions))
-			if diff := cmp.Diff(whole, seen(u), cmp.AllowUnexported(carrying{})); diff != "" {
-				t.Errorf("%s: after a raise (-want +got):\n%s", tc.reason, diff)
+			_, versions := run(t, u, target, func(r *route) ([]jsonpatch.Operation, error) { return r.decrease(2500, atMost(2500), 8) })
+			u = increase(last(versions))
+			if diff := cmp.Diff(allApplied, seen(u), cmp.AllowUnexported(ruleState{})); diff != "" {
+				t.Errorf("%s: after an increase (-want +got):\n%s", tc.reason, diff)
 			}
 			fields := func(rule map[string]any) []string {
 				var keys []string
@@ -112,10 +111,10 @@ func TestTakenOut(t *testing.T) {
 				slices.Sort(keys)
 				return keys
 			}
-			for _, made := range newRoute(plain("HTTPRoute"), u, target.Routes[0], target).made {
-				if made.Name == draw.name(0, "cart") || made.Name == matched.name(0, "cart") {
-					if diff := cmp.Diff(fields(rule(u)), fields(made.Raw)); diff != "" {
-						t.Errorf("%s: fields of %s (-user's +made):\n%s", tc.reason, made.Name, diff)
+			for _, generated := range newRoute(plain("HTTPRoute"), u, target.Routes[0], target).generated {
+				if generated.Name == assign.name(0, "cart") || generated.Name == matched.name(0, "cart") {
+					if diff := cmp.Diff(fields(rule(u)), fields(generated.Raw)); diff != "" {
+						t.Errorf("%s: fields of %s (-user's +made):\n%s", tc.reason, generated.Name, diff)
 					}
 				}
 			}

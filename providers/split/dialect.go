@@ -11,97 +11,85 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// Dialect is how one kind of route writes rules, and what its data plane says of
-// them. Its methods are pure, but for Status; they may be called from several
-// goroutines.
+// Dialect reads and writes one kind of route. Its methods may be called concurrently, and all except
+// Status are pure.
 type Dialect interface {
-	// Kind under which objects are read and written.
+	// Kind describes the kind of route.
 	Kind() Kind
-	// Rules of an object, in one order. What is not of the expected form is passed
-	// over: the API server's schema admits none of it.
+	// Rules returns the object's rules in a stable order. It ignores malformed fields, which the CRD's
+	// schema rules out.
 	Rules(object *unstructured.Unstructured) []Rule
-	// Refuse says what keeps an object from carrying any split, or the rules of
-	// it that are to be split, nil for nothing.
+	// Refuse returns why the object or the given rules cannot be split, or nil.
 	Refuse(object *unstructured.Unstructured, rules []Rule) *Refusal
-	// Status tells whether the data plane has taken an object as it is now. With
-	// live it asks the API server what else it has to know.
+	// Status reports whether the data plane has applied the current object. If live is true, it may read
+	// other objects from the API server.
 	Status(ctx context.Context, object *unstructured.Unstructured, live bool) Status
 	Writer
 }
 
-// Writer is how a dialect writes.
+// Writer builds the patches and rules of a dialect.
 type Writer interface {
-	// Operations of a JSON patch that make a change in a rule of an object. Each
-	// entry that is touched is tested first. Made by ListOperations, where entries
-	// are a list.
+	// Operations returns the JSON patch that applies change to rule. The patch must test each entry
+	// before changing it. See [Entries.ListOperations].
 	Operations(rule Rule, change Change) []jsonpatch.Operation
-	// Matched gives a copy of a rule under another name with other entries, for those
-	// of its requests that meet one of extras' matches, with extras' fault. Without
-	// matches it is for all of them. Or it says why the API cannot do that.
-	Matched(rule Rule, name string, entries []Copy, extras *v1alpha1.Extras) (map[string]any, *Refusal)
-	// Mirrored gives the entry by which a rule mirrors a share of its requests, in
-	// percent, to what a copy of one of its entries is for. Or it says why the API
-	// cannot do that.
+	// Matched returns a copy of rule with the given name and entries, plus any matches and fault of the
+	// routing rules. It returns a Refusal if the API cannot express them.
+	Matched(rule Rule, name string, entries []Copy, routingRules *v1alpha1.Extras) (map[string]any, *Refusal)
+	// Mirrored returns an entry that mirrors weight percent of the rule's requests to the backend
+	// copied. It returns a Refusal if the API cannot express that.
 	Mirrored(rule Rule, copied Copy, weight int32) (map[string]any, *Refusal)
 }
 
-// Kind of a route.
+// Kind describes a kind of route and its limits.
 type Kind struct {
-	// GroupVersionKind of the objects.
 	schema.GroupVersionKind
-	// Older versions in which clusters may serve the kind instead, the newest first. What
-	// Weir reads and writes is the same in them, or unknown there and then refused.
+	// Older lists fallback API versions, newest first. Each field that Weir uses is either the same in
+	// them, or unknown and rejected.
 	Older []string
-	// FirstWins says that of two rules which a request meets the first counts, rather
-	// than the one that says more.
+	// FirstWins is true if the first matching rule wins, rather than the most specific.
 	FirstWins bool
-	// Matches is the field of a rule with what its requests must meet.
+	// Matches names the field of a rule that holds its match conditions.
 	Matches string
-	// Cookies says that clients of such routes keep cookies, so that they have sessions.
+	// Cookies is true if clients of this kind of route store cookies, which sessions require.
 	Cookies bool
-	// MaxRules is the most rules that the API admits, 0 for any number.
+	// MaxRules limits the rules per route. Zero means no limit.
 	MaxRules int
-	// MaxMatches is the most matches that the API admits in all rules together, 0 for
-	// any number.
+	// MaxMatches limits the matches per route. Zero means no limit.
 	MaxMatches int
-	// MaxBackends is the most entries that the API admits in a rule, 0 for any
-	// number.
+	// MaxBackends limits the backends per rule. Zero means no limit.
 	MaxBackends int
-	// MaxWeight gives the largest weight that the data plane of an object takes, and whether
-	// it has such a limit beside that of the API. It may be nil.
+	// MaxWeight, if not nil, returns the data plane's own limit on weights, and whether it has one.
 	MaxWeight func(object *unstructured.Unstructured) (int64, bool)
-	// Install says how a cluster gets the kind.
+	// Install tells users how to install the kind.
 	Install string
-	// NotFound says what else there is to know when an object is not there; it may
-	// be empty.
+	// NotFound is an optional hint for the error about a missing object.
 	NotFound string
-	// Carrier is who carries all objects of the kind; empty where each object's status
-	// says so. See Part.Counters.
+	// Carrier names the controller that serves all objects of the kind. If it is empty, each object's
+	// status names the controller. See Part.Counters.
 	Carrier string
 }
 
-// Rule of a route, as it is: a list of weighted backends.
+// Rule is one rule of a route, with its weighted backends.
 type Rule struct {
 	// Name of the rule, empty where it has none.
 	Name string
-	// List is the field of the object that holds the rule, such as spec.rules, and
-	// Place the rule's place in it. Where the object is the rule, List is spec.
+	// List is the field that holds the rule, such as spec.rules, and Place is its index there. List is
+	// "spec" if the whole object is one rule.
 	List  string
 	Place int
 	// Entries is the field of the rule with the backends, such as backendRefs.
 	Entries  string
 	Backends []Backend
-	// Mirroring is the field of the rule with entries by which it mirrors, Mirrors
-	// are those of them that mirror to a Service, by their place in it.
+	// Mirroring names the rule's field for mirrors. Mirrors lists its entries that mirror to a Service.
 	Mirroring string
 	Mirrors   []Mirror
 	// Raw is the rule as it is written.
 	Raw map[string]any
 }
 
-// Mirror is one entry by which a rule mirrors requests.
+// Mirror is an entry of a rule that mirrors requests.
 type Mirror struct {
-	// Place of the entry in the field, of Length entries.
+	// Place is the entry's index, and Length is the length of its list.
 	Place, Length int
 	Service       string
 	Raw           map[string]any
@@ -112,26 +100,24 @@ type Backend struct {
 	// Service is the name of a Service in the route's namespace, empty for any
 	// other kind of backend.
 	Service string
-	// Weight relative to the other entries, with the API's defaults. Unset says
-	// that the weight is not written, Zero that it is written as 0 and counts
-	// nevertheless, as the only one of its rule may.
+	// Weight is relative to the other backends, after defaulting. Unset is true if the field is omitted.
+	// Zero is true if it is 0 but the backend still gets traffic, as a rule's only backend may.
 	Weight      int64
 	Unset, Zero bool
 	// Raw is the entry as it is written.
 	Raw map[string]any
 }
 
-// Refusal says why a route cannot carry the split: the path of a field, what is
-// wrong with it, and what to do.
+// Refusal explains why a route cannot be split. Field is a path in the route.
 type Refusal struct{ Field, Problem, Remedy string }
 
-// Status is what the data plane says of one route; see providers.Observation.
+// Status is the data plane's state for one route; see providers.Observation.
 type Status struct {
 	Accepted, Processed, Rejected, Unannounced, NodePorts bool
-	// Message says who has not accepted it and why, where that is so.
+	// Message explains which controller has not accepted the route, and why.
 	Message string
-	// Carriers are who carries the object; none while not all are known, or where the
-	// kind says it.
+	// Carriers names the controllers that serve the route. It is empty until all are known, or if
+	// Kind.Carrier is set.
 	Carriers []string
 	// Unconfirmed maps each controller that does not report which weights it has to an explanation.
 	Unconfirmed map[string]string
@@ -139,15 +125,15 @@ type Status struct {
 	Warnings []string
 }
 
-// Stamped tells whether Weir has written an object and not given it back. One that is
-// as its user wrote it sends the canary nothing, so that what carries it need not be
-// asked on every pass: with thousands of Rollouts, nearly all are at rest.
-func Stamped(object *unstructured.Unstructured) bool {
-	_, stamped := object.GetAnnotations()[v1alpha1.SeqAnnotation]
-	return stamped
+// HasToken reports whether object has a fencing token, which means that Weir has written it and not
+// restored it. Other routes send the canary nothing, so a reconcile need not query their data plane.
+// That saves most queries, because nearly all Rollouts are idle.
+func HasToken(object *unstructured.Unstructured) bool {
+	_, found := object.GetAnnotations()[v1alpha1.SeqAnnotation]
+	return found
 }
 
-// of makes the error about an object.
+// of converts r to an error about object.
 func (r Refusal) of(object string) error {
 	return &providers.UnsupportedError{Object: object, Field: r.Field, Problem: r.Problem, Remedy: r.Remedy}
 }

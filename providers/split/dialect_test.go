@@ -12,13 +12,11 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// plain is a kind of route of which nothing is special, in the form of HTTPRoute.
-// What it sends its traffic to is accepted at once.
+// plain is a minimal dialect shaped like HTTPRoute. Its routes are always accepted.
 type plain string
 
 var _ Dialect = plain("")
 
-// entriesOf the rules.
 var entriesOf = Entries{Service: "/name", Name: func(_ map[string]any, service string) string { return service }}
 
 func (k plain) Kind() Kind {
@@ -78,18 +76,17 @@ func (plain) Status(context.Context, *unstructured.Unstructured, bool) Status {
 	return Status{Accepted: true, Processed: true}
 }
 
-// newSplitter of the two kinds that the tests have.
 func newSplitter(c client.Client, live client.Reader) *Splitter {
 	return New(c, live, Part{Dialects: []Dialect{plain("HTTPRoute"), plain("GRPCRoute")}})
 }
 
-func (plain) Matched(rule Rule, name string, entries []Copy, extras *v1alpha1.Extras) (map[string]any, *Refusal) {
-	if extras.Fault != nil {
+func (plain) Matched(rule Rule, name string, entries []Copy, routingRules *v1alpha1.Extras) (map[string]any, *Refusal) {
+	if routingRules.Fault != nil {
 		return nil, &Refusal{Field: RulePath(rule, "fault"), Problem: "is no field", Remedy: "take the fault out of the step"}
 	}
 	raw := runtime.DeepCopyJSON(rule.Raw)
 	raw["name"] = name
-	matches, _ := MatchBoth(rule, "matches", extras, func(base map[string]any, m v1alpha1.Match) (map[string]any, *Refusal) {
+	matches, _ := MatchBoth(rule, "matches", routingRules, func(base map[string]any, m v1alpha1.Match) (map[string]any, *Refusal) {
 		out := runtime.DeepCopyJSON(base)
 		var headers []any
 		for _, h := range Headers(m) {

@@ -1,7 +1,5 @@
-// Package split is what providers share that split traffic by the weights of a
-// route's backends, as most do: the writing of weights, whatever kind of route
-// they stand in. What a kind looks like, and what its data plane says of it, each
-// provider tells by a Dialect.
+// Package split splits traffic by writing the weights of a route's backends. Most providers build on it,
+// and describe their kinds of route with a [Dialect].
 //
 // # What is written
 //
@@ -17,46 +15,39 @@
 //	                                  port: 80
 //	                                  weight: 5
 //
-// Lists in routes are atomic, so server-side apply cannot own one entry of
-// them. Hence JSON patches, each of one rule, with `test` operations on the
-// entries it touches and the resourceVersion it rests on.
+// Lists in routes are atomic, so server-side apply cannot own a single entry. Weir uses one JSON patch
+// per rule instead, which tests the entries it changes and the resourceVersion.
 //
 // Any entry that names the canary Service counts as Weir's, whoever wrote it.
 //
-// # Extras
+// # Routing rules
 //
-// What a step does beside the weight is told by its form alone, so that nothing has to
-// be recorded. For requests that match, each rule gets another one beside it, named
-// weir-<place>-<owner>: a copy with more conditions and with entries for the canary
-// alone. A mirror is an entry in the rule itself that names the canary's Service.
-// Where the first rule that is met counts, the copy stands right before its rule. With
-// extras the canary's entries are there at weight 0, too.
+// Weir recognizes a step's routing rules by their form, so it records nothing about them. For matches, it
+// generates a copy of each rule, named weir-<index>-<owner>, with added conditions and only canary backends. If
+// the first matching rule wins, the copy goes directly before the original. A mirror is an entry in the user's
+// rule that names the canary Service. With routing rules, the canary backends are written even at weight 0.
 //
 // # The split policy
 //
-// The chart's admission policies put what Weir wrote into the writes of others. Weights
-// and entries of the canary go into every rule. Rules that Weir made, and mirrors, come
-// back as they were beside the user's rule in the same place, if it has the same name,
-// the same matches and the same backends as before. Beside any other they are left out,
-// and the controller makes them anew. A test on the real API server holds both to the
-// same result: no tool that compares sees a difference. Without the policy, all is gone
-// until the controller puts it back.
+// The chart's admission policies add Weir's changes to other clients' writes. They add the weights and
+// canary backends to every rule. They keep generated rules and mirrors if the user's rule still has the
+// same index, name, matches and backends; otherwise the controller regenerates them. A test on a real
+// API server checks that policy and controller agree, so tools see no drift. Without the policy, such a
+// write removes the split until the controller restores it.
 //
 // # Sessions
 //
-// Users are kept with their version by rules of Weir's, too, for the user's rule 0:
+// Generated rules also keep users on their version. For the user's rule 0 they are:
 //
 //	weir-0c-<owner>  has the cookie canary-<release>: all to the canary
 //	weir-0s-<owner>  stable-<release>-<weight>, of this weight: all to stable
-//	weir-0r-<owner>  stable-<release>-<any other>: drawn again, see Session.Again
-//	weir-0d-<owner>  all others: drawn at the weight
+//	weir-0r-<owner>  stable-<release>-<any other>: reassigned, see Session.Again
+//	weir-0d-<owner>  all others: assigned at the weight
 //
-// The release is the canary's revision and the release's number, so that another try of
-// the same template begins with nobody.
-// The two that draw have answers set the cookie. They are changed in the write that
-// changes the weight of the user's rule, so that nobody's session is lost on the way.
-// The last one asks for no more than the user's rule and stands right before it; that
-// rule is split as ever, and serves where somebody takes Weir's rules away.
+// <release> combines the canary revision and the release number, so a retry of the same template starts without
+// sessions. The last two rules set the cookie. They change in the same write as the weight of the user's rule,
+// so no session is lost. The last rule has the same matches as the user's rule and directly precedes it. The
+// user's rule is still split, in case another writer removes the generated rules.
 //
 // # Numbers
 //
@@ -73,11 +64,10 @@
 //	weir.dev/split           "<owner> <stable> <canary> <weight> <rules>", joined by ";":
 //	                         weight in parts per 10,000; rules are names joined
 //	                         by ",", or * for all. The split policy reads it.
-//	weir.dev/seq             "<owner>=<stamp>", joined by ";"
+//	weir.dev/seq             "<owner>=<token>", joined by ";"
 //	weir.dev/split-original  JSON: the user's weights of each split rule, so that
 //	                         they come back as they were written
 //
-// A route with a split also has the label weir.dev/split=active, by which the
-// policy selects it. An operator may set it to off, and the policy leaves the
-// route alone; what the route carries then is what its rules say.
+// A split route also has the label weir.dev/split=active, which the policy selects. If an operator sets
+// it to off, the policy ignores the route, and only its rules determine whether it is split.
 package split

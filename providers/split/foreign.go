@@ -11,10 +11,8 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
-// foreignWriter names the field manager that was the last to write rules which do not
-// carry what the owner's annotation asks for, if there are any. Before there is one, that
-// is whoever wrote the route. Without managedFields, as in a cache that leaves them out,
-// nobody can be named.
+// foreignWriter returns the field manager that last wrote rules lacking the annotated split. Without an
+// annotation, that is the last writer of any rule. It returns "" if managedFields is missing, as in some caches.
 func (r *route) foreignWriter() string {
 	lists := listsOf(r.undone())
 	var name string
@@ -33,9 +31,8 @@ func (r *route) foreignWriter() string {
 	return name
 }
 
-// undone are the rules which do not carry the split that the owner's annotation asks
-// for, or all of them when that is gone, too, as after a replace, or when of the extras
-// there is nothing.
+// undone returns the rules that lack the annotated split. It returns all rules if the annotation is
+// gone, as after a replace, or if all routing rules are gone.
 func (r *route) undone() []view {
 	asked := r.hint()
 	if asked < 0 {
@@ -43,20 +40,20 @@ func (r *route) undone() []view {
 	}
 	var out []view
 	for _, v := range r.views {
-		if !r.selected(v) || !v.weighs() {
+		if !r.selected(v) || !v.hasWeight() {
 			continue
 		}
 		if lowest, highest := v.exposure(asked); lowest != asked || highest != asked {
 			out = append(out, v)
 		}
 	}
-	if len(out) == 0 && r.extras.ID() != "" && !r.carriesExtras().some {
+	if len(out) == 0 && r.routingRules.ID() != "" && !r.appliedRules().some {
 		return r.views
 	}
 	return out
 }
 
-// listsOf are the fields of spec that hold rules, or the one that is the rule.
+// listsOf returns the names of the spec fields that hold the given rules.
 func listsOf(views []view) []string {
 	var lists []string
 	for _, v := range views {
@@ -70,7 +67,7 @@ func listsOf(views []view) []string {
 	return slices.Compact(lists)
 }
 
-// ownsAny is true when one of the fields of spec is among a manager's.
+// ownsAny reports whether m owns any of the given spec fields.
 func ownsAny(m metav1.ManagedFieldsEntry, fields []string) bool {
 	if m.Subresource != "" || m.FieldsV1 == nil {
 		return false

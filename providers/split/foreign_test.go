@@ -17,7 +17,7 @@ func TestForeignWriter(t *testing.T) {
 	}
 	target := ledger()
 	target.Routes = target.Routes[:1]
-	_, versions := run(t, simpleRoute("HTTPRoute", "ledger-http", "ledger"), target, raising(500, 1))
+	_, versions := run(t, simpleRoute("HTTPRoute", "ledger-http", "ledger"), target, increasing(500, 1))
 	kept := last(versions)
 	kept.SetManagedFields(rules)
 	undone := kept.DeepCopy()

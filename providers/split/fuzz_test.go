@@ -7,9 +7,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// FuzzAnnotations edits the annotations of a split route, as anybody may who can write the route.
-// Whatever they say, a rollback ends and takes all traffic from the canary. The user's backends keep their
-// shares, unless the annotations claim that the user wrote something else.
+// FuzzAnnotations checks that a rollback finishes and removes all canary traffic, however a route's annotations
+// were edited. The user's backends must keep their shares, unless the annotations record different ones.
 func FuzzAnnotations(f *testing.F) {
 	f.Add("cart cart cart-canary 500 *", "cart=1;web=7", `{"cart":[{"rule":0,"weights":[1]}]}`)
 	f.Add("web web web-canary 10 a,b;cart cart cart-canary 10001 *", "cart=x;=;cart=2", `{"cart":[{"rule":-1,"weights":[],"unset":[9]}]}`)
@@ -19,18 +18,18 @@ func FuzzAnnotations(f *testing.F) {
 	f.Add("cart cart cart 500 *;cart legacy cart-canary 0 *", "", "")
 	f.Add("cart legacy web 500 *;cart web legacy 0 *", "", "")
 	f.Add("cart cart cart-canary 500 *", "", `{"cart":[{"rule":0,"weights":[1],"zero":[0]}]}`)
-	f.Fuzz(func(t *testing.T, splits, stamps, originals string) {
+	f.Fuzz(func(t *testing.T, splits, tokens, originals string) {
 		if text := formatSplits(parseSplits(splits)); len(parseSplits(text)) != len(parseSplits(splits)) {
 			t.Errorf("%q is written as %q, which has other splits", splits, text)
 		}
-		if text := withStamp(stamps, "cart", 3); stampOf(text, "cart") != 3 || stampOf(withStamp(text, "cart", 0), "cart") != 0 {
-			t.Errorf("%q with cart=3 is %q", stamps, text)
+		if text := withToken(tokens, "cart", 3); tokenOf(text, "cart") != 3 || tokenOf(withToken(text, "cart", 0), "cart") != 0 {
+			t.Errorf("%q with cart=3 is %q", tokens, text)
 		}
 		start := shop(t)
-		_, versions := run(t, start, cart, raising(500, 1))
+		_, versions := run(t, start, cart, increasing(500, 1))
 		u := last(versions)
-		u.SetAnnotations(map[string]string{v1alpha1.SplitAnnotation: splits, v1alpha1.SeqAnnotation: stamps, originalAnnotation: originals})
-		_, versions = run(t, u, cart, lowering(0, 2))
+		u.SetAnnotations(map[string]string{v1alpha1.SplitAnnotation: splits, v1alpha1.SeqAnnotation: tokens, originalAnnotation: originals})
+		_, versions = run(t, u, cart, decreasing(0, 2))
 		checkReached(t, last(versions), 0, true)
 		_, versions = run(t, last(versions), cart, restoring(3))
 		edited := newRoute(plain("HTTPRoute"), u, cart.Routes[0], cart)

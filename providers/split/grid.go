@@ -7,30 +7,27 @@ import (
 )
 
 const (
-	// maxWeight is the largest weight that Gateway API admits, and the largest that is
-	// made from smaller ones. Others admit more.
+	// maxWeight is Gateway API's largest weight. Other APIs allow more, but Weir never scales beyond it.
 	maxWeight = 1_000_000
-	// minShare, in parts per 10,000, is the finest share that every entry must be
-	// able to give, and minParts the number of parts that this takes.
+	// minShare is the smallest share that every backend must support, in parts per 10,000. It requires a
+	// scaled weight of at least minParts.
 	minShare = int32(10)
 	minParts = int64(1000)
-	// full is the whole, in parts per 10,000.
+	// full is 100% in parts per 10,000.
 	full = int64(v1alpha1.FullWeight)
 )
 
-// factors by which a rule's weights may be multiplied. Few and round, so that
-// people read 95/5 and 999/1 rather than 19/1.
+// factors are the multipliers for a rule's weights. They are round, so that users see 95/5 rather than 19/1.
 var factors = [...]int64{1, 100, 1000, 10000}
 
-// limit is the largest factor that keeps every weight within maxWeight. Weights
-// that a user wrote larger stay as they are: no factor may make nothing of them.
+// limit returns the largest factor that keeps every weight within maxWeight. It is at least 1, so larger
+// weights of the user's stay unchanged.
 func limit(weights []int64) int64 {
 	return max(1, maxWeight/max(1, slices.Max(weights)))
 }
 
-// factor by which all weights of a rule are multiplied so that share (parts per
-// 10,000) of each of the split ones is a whole number. Where none does within
-// the limit, the largest possible: the parts are then rounded.
+// factor returns the first multiplier at which share (in parts per 10,000) of each weight in split is a
+// whole number. If none is within the limit, it returns the limit, and the parts are rounded.
 //
 // The split policy computes the same in CEL; conformance compares the two.
 func factor(weights, split []int64, share int64) int64 {
@@ -43,7 +40,7 @@ func factor(weights, split []int64, share int64) int64 {
 	return most
 }
 
-// exact is true when the factor splits every weight without rounding.
+// exact reports whether factor splits every weight without rounding.
 func exact(split []int64, factor, share int64) bool {
 	for _, w := range split {
 		if w*factor*share%full != 0 {
@@ -53,17 +50,13 @@ func exact(split []int64, factor, share int64) bool {
 	return true
 }
 
-// part is the canary's part of total at the given share, rounded by largest
-// remainder: of the two parts, the one with the larger fraction gets the odd
-// one, and on a tie stable does.
+// part returns the canary's part of total at share, rounded to the nearest integer. Ties favor stable.
 func part(total, share int64) int64 {
 	return (total*share + full/2 - 1) / full
 }
 
-// shareOf is the share that the canary's part of total is. hint is the share
-// that was meant: where part gives the same number for it, that is the answer,
-// since a coarse total cannot tell neighbouring shares apart. Otherwise the
-// share is rounded up, so that exposure is never reported too small.
+// shareOf is the inverse of part. It returns hint, the requested share, if that yields canary, because a small
+// total cannot distinguish neighboring shares. Otherwise it rounds up, so that exposure is never underreported.
 func shareOf(canary, total int64, hint int32) int32 {
 	if canary <= 0 || total <= 0 {
 		return 0
@@ -74,9 +67,8 @@ func shareOf(canary, total int64, hint int32) int32 {
 	return int32((canary*full + total - 1) / total)
 }
 
-// unscale finds the weights that a user most likely wrote, from the totals of a
-// rule in a grid that nothing recorded: the smallest numbers that give this
-// very grid at this share. Otherwise the totals themselves, which mean the same.
+// unscale infers the user's weights if they were not recorded. It returns the smallest weights that
+// scale to totals at share, or else totals, which have the same ratio.
 func unscale(totals []int64, split []bool, share int64) []int64 {
 	for _, f := range slices.Backward(factors[:]) {
 		weights, ok := divide(totals, f)
@@ -87,7 +79,7 @@ func unscale(totals []int64, split []bool, share int64) []int64 {
 	return totals
 }
 
-// divide gives the totals divided by f, if all are divisible.
+// divide returns the totals divided by f, and whether all are divisible.
 func divide(totals []int64, f int64) ([]int64, bool) {
 	out := make([]int64, len(totals))
 	for i, t := range totals {
@@ -99,7 +91,7 @@ func divide(totals []int64, f int64) ([]int64, bool) {
 	return out, true
 }
 
-// pick gives the weights whose flag is set.
+// pick returns the weights whose flag is set.
 func pick(weights []int64, flags []bool) []int64 {
 	var out []int64
 	for i, w := range weights {

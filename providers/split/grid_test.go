@@ -102,7 +102,7 @@ func TestUnscale(t *testing.T) {
 	}
 }
 
-// TestGrid checks what every split must keep, over random weights and shares.
+// TestGrid checks the weight limit, the rounding error and the round trip for random weights and shares.
 func TestGrid(t *testing.T) {
 	random := newRandom(t)
 	for range 20000 {

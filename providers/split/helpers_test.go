@@ -17,7 +17,7 @@ import (
 
 var seed = flag.Uint64("seed", 0, "repeat the random tests of this seed; 0: a new one")
 
-// newRandom gives the numbers of a random test, and says how to repeat it.
+// newRandom returns a random source and logs its seed.
 func newRandom(t *testing.T) *rand.Rand {
 	t.Helper()
 	if *seed == 0 {
@@ -41,13 +41,13 @@ var (
 	}
 )
 
-// shop is the route of testdata/shop.yaml.
+// shop loads testdata/shop.yaml.
 func shop(t *testing.T) *unstructured.Unstructured {
 	t.Helper()
 	return routetest.Object(t, "shop")
 }
 
-// patched is the object after the patch, with the next resourceVersion.
+// patched returns a copy of u with ops applied.
 func patched(t *testing.T, u *unstructured.Unstructured, ops []jsonpatch.Operation) *unstructured.Unstructured {
 	t.Helper()
 	body, err := json.Marshal(ops)
@@ -80,29 +80,29 @@ func patched(t *testing.T, u *unstructured.Unstructured, ops []jsonpatch.Operati
 	return out
 }
 
-// object of a kind, empty.
+// object returns an empty object of the dialect's kind.
 func object(d Dialect) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(d.Kind().GroupVersionKind)
 	return u
 }
 
-// plan is what a call does to one route: one patch at a time until none is left.
+// plan returns the next patch for a route, or nil when it is done.
 type plan func(*route) ([]jsonpatch.Operation, error)
 
-func lowering(weight int32, stamp int64) plan {
-	return func(r *route) ([]jsonpatch.Operation, error) { return r.lower(weight, atMost(weight), stamp) }
+func decreasing(weight int32, token int64) plan {
+	return func(r *route) ([]jsonpatch.Operation, error) { return r.decrease(weight, atMost(weight), token) }
 }
 
-func raising(weight int32, stamp int64) plan {
-	return func(r *route) ([]jsonpatch.Operation, error) { return r.raise(weight, stamp) }
+func increasing(weight int32, token int64) plan {
+	return func(r *route) ([]jsonpatch.Operation, error) { return r.increase(weight, token) }
 }
 
-func restoring(stamp int64) plan {
-	return func(r *route) ([]jsonpatch.Operation, error) { return r.restore(stamp) }
+func restoring(token int64) plan {
+	return func(r *route) ([]jsonpatch.Operation, error) { return r.restore(token) }
 }
 
-// run the plan to its end. Gives the patches and every version of the object.
+// run applies p until it is done, and returns the patches and every version of the object.
 func run(t *testing.T, u *unstructured.Unstructured, target providers.Target, p plan) ([][]jsonpatch.Operation, []*unstructured.Unstructured) {
 	t.Helper()
 	var patches [][]jsonpatch.Operation
@@ -123,7 +123,6 @@ func run(t *testing.T, u *unstructured.Unstructured, target providers.Target, p 
 	return nil, nil
 }
 
-// last of the versions.
 func last(versions []*unstructured.Unstructured) *unstructured.Unstructured {
 	return versions[len(versions)-1]
 }

@@ -13,8 +13,7 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
-// TestApplyWithoutForce: whoever applies a route on the server and does not force, as
-// Helm, can do so after each write of Weir's, and nobody else manages its rules then.
+// TestApplyWithoutForce checks that an unforced server-side apply, as Helm uses, succeeds after every call.
 func TestApplyWithoutForce(t *testing.T) {
 	api := fake.NewClientBuilder().WithReturnManagedFields().Build()
 	manifest := simpleRoute("HTTPRoute", "ledger-http", "ledger")
@@ -29,18 +28,18 @@ func TestApplyWithoutForce(t *testing.T) {
 	apply("before Weir came")
 	p, target := newSplitter(api, api), ledger()
 	target.Routes = target.Routes[:1]
-	stamp := int64(0)
+	token := int64(0)
 	calls := []struct {
 		name string
 		call func() error
 	}{
-		{"Raise", func() error { return p.Raise(t.Context(), target, 2500, stamp, nil) }},
-		{"Lower", func() error { return p.Lower(t.Context(), target, 100, stamp) }},
-		{"Restore", func() error { return p.Restore(t.Context(), target, stamp, nil) }},
+		{"Raise", func() error { return p.Raise(t.Context(), target, 2500, token, nil) }},
+		{"Lower", func() error { return p.Lower(t.Context(), target, 100, token) }},
+		{"Restore", func() error { return p.Restore(t.Context(), target, token, nil) }},
 	}
 	for _, c := range calls {
-		stamp++
-		if err := p.Raise(t.Context(), target, 1000, stamp, nil); err != nil { // What was applied undid the split.
+		token++
+		if err := p.Raise(t.Context(), target, 1000, token, nil); err != nil { // The apply undid the split.
 			t.Fatal(err)
 		}
 		if err := c.call(); err != nil {
@@ -57,8 +56,8 @@ func TestApplyWithoutForce(t *testing.T) {
 	}
 }
 
-// TestCrashBetweenWrites: where a process ends before it has returned the rules to their
-// manager, the same call of the next one does so, though the route is as it shall be.
+// TestCrashBetweenWrites checks that a retry after a crash returns field ownership, even though the
+// weights are already correct.
 func TestCrashBetweenWrites(t *testing.T) {
 	api := fake.NewClientBuilder().WithReturnManagedFields().Build()
 	manifest := simpleRoute("HTTPRoute", "ledger-http", "ledger")
@@ -94,8 +93,7 @@ func TestCrashBetweenWrites(t *testing.T) {
 	}
 }
 
-// TestAfterStart: an API server that refuses for a while what policies are to look at does
-// not keep a canary its traffic.
+// TestAfterStart checks that Lower works while a starting API server rejects writes that match a policy.
 func TestAfterStart(t *testing.T) {
 	api := fake.NewClientBuilder().WithReturnManagedFields().Build()
 	manifest := simpleRoute("HTTPRoute", "ledger-http", "ledger")

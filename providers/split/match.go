@@ -6,12 +6,11 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// MatchBoth gives a list of matches which requests meet that meet one of a rule's,
-// in a field of it, and one of the extras': both makes one of two, or says why the API
-// cannot. Any request meets a rule without matches, and extras without.
-func MatchBoth(rule Rule, field string, extras *v1alpha1.Extras, both func(base map[string]any, m v1alpha1.Match) (map[string]any, *Refusal)) ([]any, *Refusal) {
+// MatchBoth combines each match in the rule's field with each match of the routing rules. It calls both
+// for every pair and stops at the first Refusal. An empty list of matches accepts every request.
+func MatchBoth(rule Rule, field string, routingRules *v1alpha1.Extras, both func(base map[string]any, m v1alpha1.Match) (map[string]any, *Refusal)) ([]any, *Refusal) {
 	list, _ := rule.Raw[field].([]any)
-	if len(extras.Matches) == 0 {
+	if len(routingRules.Matches) == 0 {
 		return list, nil
 	}
 	if len(list) == 0 {
@@ -20,7 +19,7 @@ func MatchBoth(rule Rule, field string, extras *v1alpha1.Extras, both func(base 
 	var out []any
 	for _, item := range list {
 		base, _ := item.(map[string]any)
-		for _, m := range extras.Matches {
+		for _, m := range routingRules.Matches {
 			match, refusal := both(base, m)
 			if refusal != nil {
 				return nil, refusal
@@ -31,7 +30,7 @@ func MatchBoth(rule Rule, field string, extras *v1alpha1.Extras, both func(base 
 	return out, nil
 }
 
-// Headers that a request must have to meet a match, its cookie among them.
+// Headers returns the header matches of m, with its cookies converted to matches of the Cookie header.
 func Headers(m v1alpha1.Match) []v1alpha1.ValueMatch {
 	headers := m.Headers
 	for _, c := range m.Cookies {
@@ -42,8 +41,7 @@ func Headers(m v1alpha1.Match) []v1alpha1.ValueMatch {
 	return headers
 }
 
-// CookiePattern is a regular expression (RE2) for a Cookie header with a cookie of
-// this name and value among others.
+// CookiePattern returns an RE2 expression for a Cookie header that contains the cookie m.
 func CookiePattern(m v1alpha1.ValueMatch) string {
 	value := regexp.QuoteMeta(m.Value)
 	if m.Type == v1alpha1.MatchRegularExpression {

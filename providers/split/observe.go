@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// status returns what the data plane says of a route.
+// status returns the dialect's status of a route, amended by all providers.
 func (p *Splitter) status(ctx context.Context, target providers.Target, r *route, live bool) Status {
 	status := r.dialect.Status(ctx, r.object, live)
 	for _, part := range p.parts {
@@ -22,16 +22,16 @@ func (p *Splitter) status(ctx context.Context, target providers.Target, r *route
 	return status
 }
 
-// summary gathers an observation over several routes: of everything the worst.
+// summary accumulates the worst case over several routes.
 type summary struct {
 	providers.Observation
 	routes, rules int
-	// counters by carrier, and whether it is not known of a route who carries it.
+	// counters is keyed by controller name. unknown is true if the controller of any route is unknown.
 	counters map[string]evidence.RequestCounters
 	unknown  bool
 }
 
-// add a route that was read, and what its data plane says of it.
+// add includes a route and its status in the summary.
 func (s *summary) add(r *route, status Status) {
 	s.accept(status.Accepted, status.Message)
 	if status.Rejected && !s.Rejected {
@@ -44,18 +44,18 @@ func (s *summary) add(r *route, status Status) {
 	s.Unannounced = s.Unannounced || status.Unannounced
 	s.NodePorts = s.NodePorts || status.NodePorts
 	s.Processed = status.Processed && (s.routes == 0 || s.Processed)
-	s.stampOf(r.stamp())
+	s.addToken(r.token())
 	s.routes++
 	for _, v := range r.views {
 		lowest, highest := v.exposure(r.hint())
 		s.Weight = max(s.Weight, highest)
-		if r.selected(v) && v.weighs() {
+		if r.selected(v) && v.hasWeight() {
 			s.lowest(lowest)
 		}
 	}
-	s.carries(r.carriesExtras())
-	// Rules that someone has put back are the user's only until the next write
-	// of anybody, in which the policy splits them again.
+	s.addRuleState(r.appliedRules())
+	// A reverted route that still has the annotation counts as split, because the policy splits it again
+	// on the next write.
 	s.Split = s.Split || r.split() || r.hint() >= 0
 	if s.ForeignWriter == "" {
 		s.ForeignWriter = r.foreignWriter()
@@ -67,8 +67,8 @@ func (s *summary) add(r *route, status Status) {
 	s.Services = slices.Compact(s.Services)
 }
 
-// counted notes the series in which the carriers of one more route count requests.
-// What no carrier of all routes counts would be missing from any sum.
+// counted records the request series of a route's controllers. All routes must use the same series, or
+// sums would miss requests.
 func (s *summary) counted(r *route, carriers []string) {
 	if carrier := r.dialect.Kind().Carrier; carrier != "" {
 		carriers = []string{carrier}
@@ -87,14 +87,13 @@ func (s *summary) counted(r *route, carriers []string) {
 	}
 }
 
-// uncounted notes why requests are not counted. The first reason speaks.
+// uncounted records why requests are not counted. The first reason wins.
 func (s *summary) uncounted(why string) {
 	if s.Uncounted == "" {
 		s.Uncounted = why
 	}
 }
 
-// observation of all routes.
 func (s *summary) observation() providers.Observation {
 	if s.unknown || s.Uncounted != "" {
 		s.Requests = nil
@@ -102,23 +101,21 @@ func (s *summary) observation() providers.Observation {
 	return s.Observation
 }
 
-// carries notes what one more route carries beside weights.
-func (s *summary) carries(c carrying) {
-	s.Extras, s.Stray, s.Loose = s.Extras || c.some, s.Stray || c.stray, s.Loose || c.loose
-	s.Whole = c.whole && (s.routes == 1 || s.Whole)
+func (s *summary) addRuleState(c ruleState) {
+	s.Extras, s.Stray, s.Loose = s.Extras || c.some, s.Stray || c.unexpected, s.Loose || c.affinityMissing
+	s.Whole = c.allApplied && (s.routes == 1 || s.Whole)
 }
 
-// missing counts a route that is not there, or of a kind that is not: it carries
-// nothing and has accepted nothing.
+// missing adds a route that could not be read. It has no weight and is not accepted.
 func (s *summary) missing(err error) {
 	s.accept(false, err.Error())
 	s.Processed = s.routes == 0 || s.Processed
-	s.stampOf(0)
+	s.addToken(0)
 	s.routes++
 	s.lowest(0)
 }
 
-// accept notes whether one more route is accepted. The first that is not speaks.
+// accept records whether a route is accepted, and keeps the first failure message.
 func (s *summary) accept(ok bool, message string) {
 	s.Accepted = ok && (s.routes == 0 || s.Accepted)
 	if !ok && s.Message == "" {
@@ -126,15 +123,15 @@ func (s *summary) accept(ok bool, message string) {
 	}
 }
 
-// stampOf one more route.
-func (s *summary) stampOf(stamp int64) {
-	if s.routes == 0 || stamp < s.Stamp {
-		s.Stamp = stamp
+// addToken includes a route's fencing token in the lowest and highest token.
+func (s *summary) addToken(token int64) {
+	if s.routes == 0 || token < s.Stamp {
+		s.Stamp = token
 	}
-	s.HighestStamp = max(s.HighestStamp, stamp)
+	s.HighestStamp = max(s.HighestStamp, token)
 }
 
-// lowest weight of one more rule.
+// lowest includes a rule's weight in LowestWeight.
 func (s *summary) lowest(weight int32) {
 	if s.rules == 0 || weight < s.LowestWeight {
 		s.LowestWeight = weight

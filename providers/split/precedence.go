@@ -8,14 +8,12 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Where the first rule that is met does not count, the one that says more does. In
-// Gateway API that goes by the path and the method, then by the number of headers, then
-// by that of parameters of the query, then by the place. A rule that Weir makes asks
-// for more than the user's, and so may count before rules that count before that one.
+// In Gateway API the most specific rule wins. Rules are ranked by path, method, number of headers,
+// number of query parameters, and finally position. A generated rule is more specific than its original,
+// so it may take requests from other rules that outrank the original.
 
-// overruled is a rule of the user's that is not split and that requests meet rather than
-// v, but not rather than a rule made of v and one of the matches, which stands at the
-// end; nil for none.
+// overruled returns an unsplit rule that outranks v but would lose requests to a rule generated from v
+// and matches, or nil.
 func (r *route) overruled(v *view, matches []v1alpha1.Match) *view {
 	if r.dialect.Kind().FirstWins {
 		return nil
@@ -37,41 +35,40 @@ func (r *route) overruled(v *view, matches []v1alpha1.Match) *view {
 	return nil
 }
 
-// overrules says whether requests that meet match a rather than b, of rules of which a's
-// is the earlier or not, would meet b with one of the matches rather than a.
+// overrules reports whether match a outranks b, but no longer does once one of matches is added to b.
+// earlier is true if the rule of a comes first.
 func overrules(a, b map[string]any, earlier bool, matches []v1alpha1.Match) bool {
 	if !reflect.DeepEqual(a["path"], b["path"]) || !reflect.DeepEqual(a["method"], b["method"]) || disjoint(a, b) {
 		return false
 	}
-	before := byNumbers(a, b, v1alpha1.Match{})
+	before := compareSpecificity(a, b, v1alpha1.Match{})
 	if before < 0 || before == 0 && !earlier {
 		return false
 	}
 	for _, m := range matches {
-		if byNumbers(a, b, m) < 0 {
+		if compareSpecificity(a, b, m) < 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// byNumbers is positive where match a counts before b with what m asks for as well,
-// negative where it counts after it, and 0 where their places decide.
-func byNumbers(a, b map[string]any, m v1alpha1.Match) int {
+// compareSpecificity compares a with the combination of b and m. The result is positive if a wins,
+// negative if it loses, and 0 if position decides.
+func compareSpecificity(a, b map[string]any, m v1alpha1.Match) int {
 	return cmp.Or(
 		cmp.Compare(length(a, "headers"), length(b, "headers")+len(Headers(m))),
 		cmp.Compare(length(a, "queryParams"), length(b, "queryParams")+len(m.QueryParams)),
 	)
 }
 
-// disjoint says whether no request meets both matches, since they ask for two values of
-// one header or parameter.
+// disjoint reports whether a and b require different values for the same header or query parameter.
 func disjoint(a, b map[string]any) bool {
 	same := func(a, b string) bool { return a == b }
 	return differ(a, b, "headers", strings.EqualFold) || differ(a, b, "queryParams", same)
 }
 
-// differ says whether two matches ask for exact and different values of one name.
+// differ is like disjoint for a single field. same compares names.
 func differ(a, b map[string]any, field string, same func(a, b string) bool) bool {
 	for _, one := range exactValues(a, field) {
 		for _, two := range exactValues(b, field) {
@@ -83,7 +80,7 @@ func differ(a, b map[string]any, field string, same func(a, b string) bool) bool
 	return false
 }
 
-// exactValues are the values in a field of a match that are not expressions.
+// exactValues returns the conditions of type Exact in a field of match.
 func exactValues(match map[string]any, field string) []v1alpha1.ValueMatch {
 	list, _ := match[field].([]any)
 	var out []v1alpha1.ValueMatch
@@ -99,7 +96,7 @@ func exactValues(match map[string]any, field string) []v1alpha1.ValueMatch {
 	return out
 }
 
-// matchesOf are the matches of a rule, one without conditions where there are none.
+// matchesOf returns a rule's matches, or a single empty match if it has none.
 func matchesOf(v *view, field string) []map[string]any {
 	list, _ := v.Raw[field].([]any)
 	out := make([]map[string]any, 0, len(list)+1)
@@ -114,7 +111,6 @@ func matchesOf(v *view, field string) []map[string]any {
 	return out
 }
 
-// length of a list in a match.
 func length(match map[string]any, field string) int {
 	list, _ := match[field].([]any)
 	return len(list)

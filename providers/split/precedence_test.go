@@ -8,8 +8,8 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// TestOverruled: rules of Weir's that would count before one of the user's which counts
-// before the rule that they are made of are refused, and no others.
+// TestOverruled checks that a route is refused exactly if a generated rule would take requests from an
+// unsplit rule.
 func TestOverruled(t *testing.T) {
 	condition := func(name, value string) any { return map[string]any{"name": name, "value": value} }
 	match := func(path string, more map[string]any) map[string]any {
@@ -74,7 +74,7 @@ func TestOverruled(t *testing.T) {
 	}
 }
 
-// TestOverruledByMatches: a step's matches count by what each of them asks for.
+// TestOverruledByMatches checks how a step's headers, cookies and query parameters affect precedence.
 func TestOverruledByMatches(t *testing.T) {
 	two := []v1alpha1.ValueMatch{{Name: "a", Value: "1"}, {Name: "b", Value: "1"}}
 	a := map[string]any{"headers": []any{map[string]any{"name": "x", "value": "1"}}}

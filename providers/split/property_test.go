@@ -12,41 +12,39 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// TestLives runs random lives of random routes and checks, after every patch,
-// what the contract promises of every version of the object: each patch changes
-// one rule at most, the shares between the user's backends never move, no
-// lowering raises, and what is not Weir's stays as it is.
-func TestLives(t *testing.T) {
+// TestRandomCalls runs random calls on random routes. Each patch must change at most one rule, keep the ratio of
+// the user's backends, and leave other workloads' rules alone. A decrease must never add weight.
+func TestRandomCalls(t *testing.T) {
 	random := newRandom(t)
 	for life := range 100 {
 		start := randomRoute(random)
 		u := start
-		stamp := int64(0)
+		token := int64(0)
 		for range 1 + random.IntN(8) {
-			stamp++
+			token++
 			weight := []int32{0, 1, 10, 500, 3333, 5000, 10000}[random.IntN(7)]
-			p, lowers := raising(weight, stamp), random.IntN(3) == 0
-			if lowers {
-				p = lowering(weight, stamp)
+			p, decreases := increasing(weight, token), random.IntN(3) == 0
+			if decreases {
+				p = decreasing(weight, token)
 			}
 			_, versions := run(t, u, cart, p)
 			for i, next := range versions[1:] {
-				if problem := broken(start, versions[i], next, lowers); problem != "" {
+				if problem := broken(start, versions[i], next, decreases); problem != "" {
 					t.Fatalf("life %d: %s\nbefore: %v\nafter: %v", life, problem, versions[i].Object, next.Object)
 				}
 			}
 			u = last(versions)
-			checkReached(t, u, weight, lowers)
+			checkReached(t, u, weight, decreases)
 		}
-		_, versions := run(t, u, cart, restoring(stamp))
+		_, versions := run(t, u, cart, restoring(token))
 		if diff := cmp.Diff(start.Object, last(versions).Object); diff != "" {
-			t.Fatalf("life %d: not given back (-want +got):\n%s", life, diff)
+			t.Fatalf("life %d: not restored (-want +got):\n%s", life, diff)
 		}
 	}
 }
 
-// checkReached checks what a call leaves behind.
-func checkReached(t *testing.T, u *unstructured.Unstructured, weight int32, lowers bool) {
+// checkReached checks that every selected rule has weight, or at most weight after a decrease.
+func checkReached(t *testing.T, u *unstructured.Unstructured, weight int32, decreases bool) {
 	t.Helper()
 	r := newRoute(plain("HTTPRoute"), u, cart.Routes[0], cart)
 	for _, v := range r.views {
@@ -54,15 +52,14 @@ func checkReached(t *testing.T, u *unstructured.Unstructured, weight int32, lowe
 		switch {
 		case highest > weight:
 			t.Fatalf("rule %d has %d, more than %d: %v", v.index, highest, weight, v.Raw)
-		case !lowers && r.selected(v) && lowest != weight && v.weighs():
+		case !decreases && r.selected(v) && lowest != weight && v.hasWeight():
 			t.Fatalf("rule %d has %d, not %d: %v", v.index, lowest, weight, v.Raw)
 		}
 	}
 }
 
-// broken says what the step from before to after breaks; start is the route
-// before Weir came.
-func broken(start, before, after *unstructured.Unstructured, lowers bool) string {
+// broken describes how the change from before to after violates the contract. start is the original route.
+func broken(start, before, after *unstructured.Unstructured, decreases bool) string {
 	old, next, origin := newRoute(plain("HTTPRoute"), before, cart.Routes[0], cart), newRoute(plain("HTTPRoute"), after, cart.Routes[0], cart), newRoute(plain("HTTPRoute"), start, cart.Routes[0], cart)
 	changed := 0
 	for i, v := range next.views {
@@ -75,8 +72,8 @@ func broken(start, before, after *unstructured.Unstructured, lowers bool) string
 			return fmt.Sprintf("rule %d: %v is not in the ratio of %v", i, totals, base)
 		}
 		_, had := old.views[i].exposure(old.hint())
-		if _, has := v.exposure(next.hint()); lowers && has > had {
-			return fmt.Sprintf("rule %d: lowering raised %d to %d", i, had, has)
+		if _, has := v.exposure(next.hint()); decreases && has > had {
+			return fmt.Sprintf("rule %d: decreasing increased %d to %d", i, had, has)
 		}
 		if !v.ours() && !cmp.Equal(v.Raw, origin.views[i].Raw) {
 			return fmt.Sprintf("rule %d is not ours and was changed", i)
@@ -88,7 +85,7 @@ func broken(start, before, after *unstructured.Unstructured, lowers bool) string
 	return ""
 }
 
-// randomRoute as the API server would store it.
+// randomRoute returns a random route with the API's defaults set.
 func randomRoute(random *rand.Rand) *unstructured.Unstructured {
 	var rules []any
 	for i := range 1 + random.IntN(4) {
@@ -117,8 +114,7 @@ func randomRoute(random *rand.Rand) *unstructured.Unstructured {
 	return u
 }
 
-// TestUserEdits: whatever users do to the route between two calls, the rest of
-// the route is theirs, and Weir takes back only what it gave.
+// TestUserEdits checks that Restore removes only Weir's changes and keeps the user's edits.
 func TestUserEdits(t *testing.T) {
 	rules := func(u *unstructured.Unstructured) []any {
 		return u.Object["spec"].(map[string]any)["rules"].([]any)
@@ -142,7 +138,7 @@ func TestUserEdits(t *testing.T) {
 			want:   func(u *unstructured.Unstructured) { rules(u)[0].(map[string]any)["timeouts"] = "3s" },
 		},
 		"RuleInFront": {
-			reason: "a rule put in front moves the places, and the record is found by name or by fit",
+			reason: "a rule put in front moves the places, and the recorded weights are found by name or by fit",
 			edit: func(u *unstructured.Unstructured) {
 				spec := u.Object["spec"].(map[string]any)
 				spec["rules"] = append([]any{map[string]any{"name": "new"}}, rules(u)...)
@@ -177,14 +173,14 @@ func TestUserEdits(t *testing.T) {
 			},
 		},
 		"RecordGone": {
-			reason: "without a record the weights are inferred",
+			reason: "without the annotation the weights are inferred",
 			edit:   func(u *unstructured.Unstructured) { u.SetAnnotations(nil) },
 			want:   func(*unstructured.Unstructured) {},
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			_, versions := run(t, shop(t), cart, raising(500, 1))
+			_, versions := run(t, shop(t), cart, increasing(500, 1))
 			u := last(versions).DeepCopy()
 			tc.edit(u)
 			_, versions = run(t, u, cart, restoring(2))
@@ -197,13 +193,13 @@ func TestUserEdits(t *testing.T) {
 	}
 }
 
-// TestTwoPairs: two Services of one workload in one rule are split alike.
+// TestTwoPairs checks that two Services of one workload in the same rule get the same share.
 func TestTwoPairs(t *testing.T) {
 	both := providers.Target{
 		Namespace: "shop", Owner: "cart", Routes: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "shop"}},
 		Pairs: []providers.Pair{{Stable: "cart", Canary: "cart-canary"}, {Stable: "legacy", Canary: "legacy-canary"}},
 	}
-	_, versions := run(t, shop(t), both, raising(500, 1))
+	_, versions := run(t, shop(t), both, increasing(500, 1))
 	r := newRoute(plain("HTTPRoute"), last(versions), both.Routes[0], both)
 	got := map[string]int64{}
 	for _, b := range r.views[1].Backends {
@@ -215,14 +211,13 @@ func TestTwoPairs(t *testing.T) {
 	}
 }
 
-// TestCoarseRule: of a rule whose numbers are small, no share is taken for another
-// that rounds to the same number.
+// TestCoarseRule checks that small weights such as 1/1 are not mistaken for a nearby share that rounds to them.
 func TestCoarseRule(t *testing.T) {
 	u := simpleRoute("HTTPRoute", "shop", "cart")
 	rules := u.Object["spec"].(map[string]any)["rules"].([]any)
 	rules[0].(map[string]any)["backendRefs"].([]any)[0].(map[string]any)["weight"] = int64(2)
-	_, versions := run(t, u, cart, raising(5000, 1))
-	_, versions = run(t, last(versions), cart, lowering(3333, 2))
+	_, versions := run(t, u, cart, increasing(5000, 1))
+	_, versions = run(t, last(versions), cart, decreasing(3333, 2))
 	if diff := cmp.Diff("13334/6666", weights(last(versions))); diff != "" {
 		t.Errorf("one of two is a half, whatever was asked for (-want +got):\n%s", diff)
 	}

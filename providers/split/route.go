@@ -22,13 +22,12 @@ type route struct {
 	splits  []split // of all owners
 	pairs   []providers.Pair
 	views   []view // of the user's rules
-	// made are the rules that Weir has made for the owner.
-	made []Rule
-	// extras are what the rules are to do beside the weight, planned those that they
-	// may have to do later.
-	extras  *v1alpha1.Extras
-	planned []*v1alpha1.Extras
-	// weights are those of all steps.
+	// generated holds the rules that Weir has added for the owner.
+	generated []Rule
+	// routingRules belong to the current step, and planned to all steps.
+	routingRules *v1alpha1.Extras
+	planned      []*v1alpha1.Extras
+	// weights holds the weights of all steps.
 	weights []int32
 	// session keeps users with one version, nil for none.
 	session *providers.Session
@@ -36,11 +35,10 @@ type route struct {
 	patched bool
 }
 
-// newRoute reads the object. The pairs are the target's, and those that an
-// earlier release of the same owner left in the annotation: what is there must
-// be found even when discovery has nothing to say.
+// newRoute parses object. It adds the owner's pairs from the annotation to the target's, so that an
+// earlier split is found even if discovery returns no Services.
 func newRoute(dialect Dialect, object *unstructured.Unstructured, ref v1alpha1.RouteReference, target providers.Target) *route {
-	r := &route{dialect: dialect, object: object, ref: ref, owner: target.Owner, extras: target.Extras, planned: target.Planned, weights: target.PlannedWeights}
+	r := &route{dialect: dialect, object: object, ref: ref, owner: target.Owner, routingRules: target.Extras, planned: target.Planned, weights: target.PlannedWeights}
 	if dialect.Kind().Cookies {
 		r.session = target.Session
 	}
@@ -52,12 +50,12 @@ func newRoute(dialect Dialect, object *unstructured.Unstructured, ref v1alpha1.R
 		}
 	}
 	for _, rule := range dialect.Rules(object) {
-		switch madeFor(rule.Name) {
+		switch generatedFor(rule.Name) {
 		case "":
 			r.views = append(r.views, viewOf(rule, len(r.views), r.pairs))
 		case r.owner:
-			r.made = append(r.made, rule)
-		default: // Another owner's, which comes and goes without this one's doing.
+			r.generated = append(r.generated, rule)
+		default: // Ignore rules generated for other owners.
 		}
 	}
 	return r
@@ -69,25 +67,25 @@ func contradicts(pairs []providers.Pair, p providers.Pair) bool {
 	return p.Stable == p.Canary || canaryOf(pairs, p.Stable) != nil || stableOf(pairs, p.Canary) != nil
 }
 
-// String is Kind/name.
+// String returns Kind/name.
 func (r *route) String() string { return r.ref.Kind + "/" + r.ref.Name }
 
-// split is true when the route carries anything of Weir's for the owner.
+// split reports whether the route has a canary backend, mirror or generated rule of the owner.
 func (r *route) split() bool {
-	return len(r.made) > 0 || slices.ContainsFunc(r.views, func(v view) bool { return v.split() || v.mirrored() })
+	return len(r.generated) > 0 || slices.ContainsFunc(r.views, func(v view) bool { return v.split() || v.mirrored() })
 }
 
-// selected is true for a rule that the owner asked to split.
+// selected reports whether the owner wants to split v.
 func (r *route) selected(v view) bool {
 	return v.ours() && (len(r.ref.RuleNames) == 0 || v.Name != "" && slices.Contains(r.ref.RuleNames, v.Name))
 }
 
-// stamp is the owner's stamp, 0 where there is none.
-func (r *route) stamp() int64 {
-	return stampOf(r.object.GetAnnotations()[v1alpha1.SeqAnnotation], r.owner)
+// token returns the owner's fencing token, or 0.
+func (r *route) token() int64 {
+	return tokenOf(r.object.GetAnnotations()[v1alpha1.SeqAnnotation], r.owner)
 }
 
-// hint is the weight that the owner's annotation asks for, -1 without one.
+// hint returns the weight in the owner's annotation, or -1 if there is none.
 func (r *route) hint() int32 {
 	hint := int32(-1)
 	for _, s := range r.splits {
@@ -98,23 +96,22 @@ func (r *route) hint() int32 {
 	return hint
 }
 
-// originals recorded for the owner.
+// originals returns the user's weights as recorded for the owner.
 func (r *route) originals() []original {
 	return parseOriginals(r.object.GetAnnotations()[originalAnnotation])[r.owner]
 }
 
-// base is the user's weights of a rule.
+// base returns the weights that the user wrote in v.
 func (r *route) base(v view) original { return v.base(r.originals(), r.hint()) }
 
-// bound is the most that the canary may have of a rule.
+// bound returns the highest weight that the canary may have in a rule.
 type bound func(view) int32
 
-// atMost is one bound for all rules.
+// atMost returns the same bound for all rules.
 func atMost(weight int32) bound { return func(view) int32 { return weight } }
 
-// beforeRaise bounds the rules that are to be raised by the weight, and those
-// that are not to be split any more by nothing.
-func (r *route) beforeRaise(weight int32) bound {
+// beforeIncrease bounds the selected rules by weight, and all others by 0.
+func (r *route) beforeIncrease(weight int32) bound {
 	return func(v view) int32 {
 		if r.selected(v) {
 			return weight
@@ -123,7 +120,7 @@ func (r *route) beforeRaise(weight int32) bound {
 	}
 }
 
-// exceeding is the first rule with more than its bound, or nil.
+// exceeding returns the first rule above its bound, or nil.
 func (r *route) exceeding(limit bound) *view {
 	for i, v := range r.views {
 		if _, highest := v.exposure(r.hint()); highest > limit(v) {
@@ -133,13 +130,11 @@ func (r *route) exceeding(limit bound) *view {
 	return nil
 }
 
-// lower gives the patch that brings the first rule above its bound down to it,
-// and takes away the rules that neither the extras nor the session say, or one mirror,
-// or that only stamps. It gives nil when there is nothing to do. A rule whose entries
-// differ is brought to the lowest of them, so that none rises. The split policy is
-// told of weight.
-func (r *route) lower(weight int32, limit bound, stamp int64) ([]jsonpatch.Operation, error) {
-	m := r.metadata(stamp)
+// decrease returns the next patch for Lower, or nil if none is needed. The patch brings one rule down to
+// its bound, removes unexpected rules or one mirror, writes the token, and caps the annotation at
+// weight. If a rule's backends have different shares, it uses the lowest, so that none increases.
+func (r *route) decrease(weight int32, limit bound, token int64) ([]jsonpatch.Operation, error) {
+	m := r.metadata(token)
 	v := r.exceeding(limit)
 	for i, s := range m.splits {
 		if s.Owner == r.owner {
@@ -148,47 +143,45 @@ func (r *route) lower(weight int32, limit bound, stamp int64) ([]jsonpatch.Opera
 	}
 	if v == nil {
 		m.record(r, nil)
-		return r.patch(r.takeExtras(), m)
+		return r.patch(r.removeUnexpected(), m)
 	}
 	lowest, _ := v.exposure(r.hint())
 	m.record(r, v)
 	ops := r.dialect.Operations(v.Rule, v.at(r.base(*v).Weights, min(lowest, limit(*v))))
-	return r.patch(append(ops, r.takeRules()...), m)
+	return r.patch(append(ops, r.removeUnexpectedRules()...), m)
 }
 
-// raise gives the patch that brings one rule to exactly weight, with the rules that
-// are made for it, or gives one the mirrors that it lacks, or nil. With extras a weight
-// of nothing is written, too: the split policy is told of it, and so would write it.
-// Rules that are not to be split any more are given back.
-func (r *route) raise(weight int32, stamp int64) ([]jsonpatch.Operation, error) {
-	m := r.metadata(stamp)
+// increase returns the next patch for Raise, or nil if none is needed. The patch sets one rule to weight
+// and updates its generated rules, restores a rule that is no longer selected, or adds missing mirrors.
+// With routing rules it writes even weight 0, as the split policy would.
+func (r *route) increase(weight int32, token int64) ([]jsonpatch.Operation, error) {
+	m := r.metadata(token)
 	m.setSplits(r, weight)
 	for i, v := range r.views {
 		var c Change
 		switch {
-		case r.selected(v) && (weight > 0 || v.split() || r.extras.ID() != ""):
+		case r.selected(v) && (weight > 0 || v.split() || r.routingRules.ID() != ""):
 			c = v.at(r.base(v).Weights, weight)
 		case v.split():
 			c = v.restored(r.base(v))
 		}
-		// Rules are made after the weights: what is put before a rule moves it.
-		if ops := append(r.dialect.Operations(v.Rule, c), r.giveRules(&r.views[i])...); len(ops) > 0 {
+		// Write the weights first, because inserting rules shifts the index.
+		if ops := append(r.dialect.Operations(v.Rule, c), r.syncRules(&r.views[i])...); len(ops) > 0 {
 			m.record(r, &r.views[i])
 			return r.patch(ops, m)
 		}
 	}
 	m.record(r, nil)
-	return r.patch(r.giveMirrors(), m)
+	return r.patch(r.addMirrors(), m)
 }
 
-// restore gives the patch that gives one rule back, or nil. The first one takes
-// the split out of the annotation, so that the policy does not put back what is
-// being taken away; the last one takes out the record and the stamp.
-func (r *route) restore(stamp int64) ([]jsonpatch.Operation, error) {
-	m := r.metadata(stamp)
+// restore returns the next patch for Restore, or nil if none is needed. The first patch removes the split from
+// the annotation, so that the policy does not reapply it. The last removes the original weights and the token.
+func (r *route) restore(token int64) ([]jsonpatch.Operation, error) {
+	m := r.metadata(token)
 	m.splits = slices.DeleteFunc(m.splits, func(s split) bool { return s.Owner == r.owner })
-	r.extras, r.session = nil, nil
-	if ops := r.takeExtras(); len(ops) > 0 {
+	r.routingRules, r.session = nil, nil
+	if ops := r.removeUnexpected(); len(ops) > 0 {
 		return r.patch(ops, m)
 	}
 	first := slices.IndexFunc(r.views, view.split)
@@ -200,32 +193,31 @@ func (r *route) restore(stamp int64) ([]jsonpatch.Operation, error) {
 			return r.patch(ops, m)
 		}
 	}
-	m.stamp = 0
+	m.token = 0
 	delete(m.originals, r.owner)
 	return r.patch(ops, m)
 }
 
-// metadata of a route that is Weir's.
+// metadata is the content of Weir's annotations on a route.
 type metadata struct {
-	stamp     int64
+	token     int64
 	splits    []split
 	originals map[string][]original
 }
 
-// metadata as it is, a copy with a new stamp.
-func (r *route) metadata(stamp int64) *metadata {
+// metadata returns a copy of the route's metadata with a new token.
+func (r *route) metadata(token int64) *metadata {
 	return &metadata{
-		stamp:     stamp,
+		token:     token,
 		splits:    slices.Clone(r.splits),
 		originals: parseOriginals(r.object.GetAnnotations()[originalAnnotation]),
 	}
 }
 
-// setSplits puts the owner's splits at the weight. Raising to 0 splits nothing
-// that is not split.
+// setSplits sets the owner's splits to weight. Weight 0 alone does not start a split.
 func (m *metadata) setSplits(r *route, weight int32) {
 	m.splits = slices.DeleteFunc(m.splits, func(s split) bool { return s.Owner == r.owner })
-	if weight == 0 && r.extras.ID() == "" && !r.split() {
+	if weight == 0 && r.routingRules.ID() == "" && !r.split() {
 		return
 	}
 	for _, p := range r.pairs {
@@ -233,9 +225,8 @@ func (m *metadata) setSplits(r *route, weight int32) {
 	}
 }
 
-// record the user's weights of every rule that is split, of the one that is about to
-// be, and of those that the split policy may split with anybody's next write. It is
-// made anew each time: rules come, go and change places.
+// record saves the user's weights of next, of every split rule, and of every rule that the policy may
+// split. It rebuilds the list each time, because rules may be added, removed or reordered.
 func (m *metadata) record(r *route, next *view) {
 	var list []original
 	asked := slices.ContainsFunc(m.splits, func(s split) bool { return s.Owner == r.owner })
@@ -247,8 +238,8 @@ func (m *metadata) record(r *route, next *view) {
 	m.originals[r.owner] = list
 }
 
-// patch makes the whole patch from the operations on a rule and the metadata,
-// resting on the version that was read. It gives nil when nothing changes.
+// patch combines ops with the metadata changes and a resourceVersion precondition. It returns nil if
+// nothing changes.
 func (r *route) patch(ops []jsonpatch.Operation, m *metadata) ([]jsonpatch.Operation, error) {
 	have := r.object.GetAnnotations()
 	originals, err := formatOriginals(m.originals)
@@ -261,7 +252,7 @@ func (r *route) patch(ops []jsonpatch.Operation, m *metadata) ([]jsonpatch.Opera
 	}
 	all := metadataOperations("annotations", have, map[string]string{
 		v1alpha1.SplitAnnotation: formatSplits(m.splits),
-		v1alpha1.SeqAnnotation:   withStamp(have[v1alpha1.SeqAnnotation], r.owner, m.stamp),
+		v1alpha1.SeqAnnotation:   withToken(have[v1alpha1.SeqAnnotation], r.owner, m.token),
 		originalAnnotation:       originals,
 	})
 	all = append(all, metadataOperations("labels", r.object.GetLabels(), map[string]string{splitLabel: label})...)
@@ -273,8 +264,7 @@ func (r *route) patch(ops []jsonpatch.Operation, m *metadata) ([]jsonpatch.Opera
 	return append([]jsonpatch.Operation{version}, all...), nil
 }
 
-// services behind the rules that the owner may split, in the order of their
-// names, without those that Weir made.
+// services returns the sorted Services behind the rules that the owner may split, excluding canary Services.
 func (r *route) services() []string {
 	found := map[string]bool{}
 	for _, v := range r.views {
@@ -292,8 +282,7 @@ func (r *route) services() []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// RulePath is the path of a field of a rule in messages: by name where the rule
-// has one.
+// RulePath returns the path of a rule's field for messages. It uses the rule's name if there is one.
 func RulePath(r Rule, field string) string {
 	if r.List == "spec" {
 		return r.List + "." + field

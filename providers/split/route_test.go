@@ -10,14 +10,14 @@ import (
 	"github.com/weir-dev/weir/providers/internal/routetest"
 )
 
-// TestPatches shows, in golden files, every patch of the life of a split.
+// TestPatches compares the patches for each stage of a split with golden files.
 func TestPatches(t *testing.T) {
 	named := cart
 	named.Routes = append(named.Routes[:0:0], cart.Routes...)
 	named.Routes[0].RuleNames = []string{"mixed"}
 	at := func(target providers.Target, weight int32) func(*testing.T) *unstructured.Unstructured {
 		return func(t *testing.T) *unstructured.Unstructured {
-			_, versions := run(t, shop(t), target, raising(weight, 7))
+			_, versions := run(t, shop(t), target, increasing(weight, 7))
 			return last(versions)
 		}
 	}
@@ -27,41 +27,41 @@ func TestPatches(t *testing.T) {
 		target providers.Target
 		plan   plan
 	}{
-		"first-raise": {
+		"first-increase": {
 			reason: "each rule with the Service is split by a patch of its own; other rules and namespaces are not touched",
-			start:  shop, target: cart, plan: raising(500, 7),
+			start:  shop, target: cart, plan: increasing(500, 7),
 		},
-		"raise-named-rule": {
+		"increase-named-rule": {
 			reason: "only the rule that was named is split",
-			start:  shop, target: named, plan: raising(500, 7),
+			start:  shop, target: named, plan: increasing(500, 7),
 		},
-		"raise-again": {
+		"increase-again": {
 			reason: "the entries are there: only weights change",
-			start:  at(cart, 500), target: cart, plan: raising(2500, 8),
+			start:  at(cart, 500), target: cart, plan: increasing(2500, 8),
 		},
-		"raise-tenth-of-a-percent": {
+		"increase-tenth-of-a-percent": {
 			reason: "0.1 % is possible at any weights of the user's",
-			start:  shop, target: cart, plan: raising(10, 7),
+			start:  shop, target: cart, plan: increasing(10, 7),
 		},
-		"raise-all": {
+		"increase-all": {
 			reason: "at 100 % the numbers are the user's own",
-			start:  at(cart, 2500), target: cart, plan: raising(10000, 9),
+			start:  at(cart, 2500), target: cart, plan: increasing(10000, 9),
 		},
-		"lower": {
+		"decrease": {
 			reason: "weights go down, the entries stay",
-			start:  at(cart, 2500), target: cart, plan: lowering(0, 9),
+			start:  at(cart, 2500), target: cart, plan: decreasing(0, 9),
 		},
-		"lower-user-route": {
-			reason: "on a route that is as the user wrote it, lowering only stamps",
-			start:  shop, target: cart, plan: lowering(0, 9),
+		"decrease-user-route": {
+			reason: "on a route that is as the user wrote it, decreasing writes only the token",
+			start:  shop, target: cart, plan: decreasing(0, 9),
 		},
 		"restore": {
-			reason: "the annotation goes first, the stamp last",
+			reason: "the annotation goes first, the token last",
 			start:  at(cart, 2500), target: cart, plan: restoring(9),
 		},
 		"second-owner": {
 			reason: "another Rollout's rules and annotations stay",
-			start:  at(cart, 500), target: web, plan: raising(100, 3),
+			start:  at(cart, 500), target: web, plan: increasing(100, 3),
 		},
 	}
 	for name, tc := range cases {
@@ -75,15 +75,15 @@ func TestPatches(t *testing.T) {
 	}
 }
 
-// TestRestoreGivesBack: whatever was asked for between, the end is the start.
-func TestRestoreGivesBack(t *testing.T) {
+// TestRestore checks that the route is unchanged after two overlapping releases.
+func TestRestore(t *testing.T) {
 	start := shop(t)
 	u := start
-	for i, p := range []plan{raising(10, 1), raising(3333, 2), lowering(1, 3), raising(10000, 4), lowering(5000, 5), restoring(6)} {
+	for i, p := range []plan{increasing(10, 1), increasing(3333, 2), decreasing(1, 3), increasing(10000, 4), decreasing(5000, 5), restoring(6)} {
 		_, versions := run(t, u, cart, p)
 		u = last(versions)
-		if i == 3 { // another Rollout comes, and goes later
-			_, versions = run(t, u, web, raising(777, 1))
+		if i == 3 { // Start a second Rollout's release.
+			_, versions = run(t, u, web, increasing(777, 1))
 			u = last(versions)
 		}
 	}

@@ -16,9 +16,8 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// Served is the kind in that version of those which Weir knows that a cluster serves:
-// the kind's own, or else the first of the older ones. A cluster that serves none gives
-// an error for which meta.IsNoMatchError is true.
+// Served returns the newest known version of k that the cluster serves. If there is none, the error
+// satisfies meta.IsNoMatchError.
 func (k Kind) Served(mapper meta.RESTMapper) (schema.GroupVersionKind, error) {
 	mappings, err := mapper.RESTMappings(k.GroupKind())
 	if err != nil && !meta.IsNoMatchError(err) {
@@ -34,11 +33,11 @@ func (k Kind) Served(mapper meta.RESTMapper) (schema.GroupVersionKind, error) {
 	return schema.GroupVersionKind{}, &meta.NoKindMatchError{GroupKind: k.GroupKind(), SearchedVersions: k.versions()}
 }
 
-// versions in which the kind is known, the one that is preferred first.
+// versions returns the known API versions in order of preference.
 func (k Kind) versions() []string { return append([]string{k.Version}, k.Older...) }
 
-// served is a dialect's kind in the version that the cluster serves. Where it serves
-// none it is the dialect's own: whoever asks for that is told.
+// served returns the version of d's kind that the cluster serves. If there is none, it returns the
+// preferred version, so that reading it reports the error.
 func (p *Splitter) served(d Dialect) (schema.GroupVersionKind, error) {
 	kind := d.Kind()
 	if len(kind.Older) == 0 {
@@ -51,9 +50,8 @@ func (p *Splitter) served(d Dialect) (schema.GroupVersionKind, error) {
 	return gvk, err
 }
 
-// inServed reads a dialect's kind in the version that the cluster serves. A mapper
-// remembers versions that were served once, so that the others are tried where that
-// one turns out not to be.
+// inServed calls read with the served version of d's kind. The REST mapper may be stale, so it tries the
+// other versions if that one is gone.
 func (p *Splitter) inServed(d Dialect, read func(schema.GroupVersionKind) error) error {
 	first, err := p.served(d)
 	if err != nil {
@@ -74,16 +72,14 @@ func (p *Splitter) inServed(d Dialect, read func(schema.GroupVersionKind) error)
 	return err
 }
 
-// unserved tells of a "not found" that it is about the version of the kind and not
-// about the object, which may be there: the API server has no answer of its own for a
-// path that it does not serve.
+// unserved reports whether a 404 means that the API version is not served, so the object may still
+// exist. In that case the response is not a Status object.
 func unserved(err error) bool {
 	return apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse)
 }
 
-// Policies of a kind in a namespace, in the first of the versions that the cluster
-// serves: those of another version are the same objects. Clusters without the kind
-// have none; without the right to list it, none is known.
+// Policies lists the objects of a kind in namespace, using the first of versions that the cluster
+// serves. It returns nil if the kind is not installed or Weir may not list it.
 func Policies(ctx context.Context, live client.Reader, namespace string, kind schema.GroupKind, versions ...string) ([]unstructured.Unstructured, error) {
 	for _, version := range versions {
 		list := &unstructured.UnstructuredList{}
@@ -102,10 +98,9 @@ func Policies(ctx context.Context, live client.Reader, namespace string, kind sc
 	return nil, nil
 }
 
-// validation has the API server refuse fields that its schema does not know, rather
-// than drop them: a rule without the name by which Weir knows it would stay for good,
-// and a mirror without its share would mirror everything. What adds nothing, as every
-// lowering, is not to wait for that.
+// validation returns Strict if ops write an object, so that the API server rejects unknown fields
+// instead of dropping them. A rule without its name would never be removed, and a mirror without its
+// share would mirror everything. Other patches, such as decreases, must not be blocked by validation.
 func validation(ops []jsonpatch.Operation) client.FieldValidation {
 	for _, op := range ops {
 		if _, entry := op.Value.(map[string]any); entry && op.Operation != "test" {
@@ -115,8 +110,7 @@ func validation(ops []jsonpatch.Operation) client.FieldValidation {
 	return "Warn"
 }
 
-// unknownField makes the error about a field that the API server's schema does not
-// know, nil when err is about something else.
+// unknownField converts a strict decoding error to an *UnsupportedError. It returns nil for other errors.
 func (r *route) unknownField(err error) error {
 	if err == nil {
 		return nil

@@ -17,7 +17,7 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// TestServed: of the versions that a cluster serves the one that is preferred.
+// TestServed checks that Served picks the newest known version that the cluster serves.
 func TestServed(t *testing.T) {
 	kind := Kind{GroupVersionKind: schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Route"}, Older: []string{"v1beta1", "v1alpha2"}}
 	cases := map[string]struct {
@@ -48,12 +48,11 @@ func TestServed(t *testing.T) {
 	}
 	broken := errors.New("no route to host")
 	if _, err := kind.Served(faulty{err: broken}); !errors.Is(err, broken) {
-		t.Errorf("not to know is not to be without: error is %v", err)
+		t.Errorf("a failed lookup must not count as an empty result: error is %v", err)
 	}
 }
 
-// TestNoLongerServed: a version that is not served any more says nothing of the route,
-// which is there in another one.
+// TestNoLongerServed checks that a read tries other versions if the preferred one is no longer served.
 func TestNoLongerServed(t *testing.T) {
 	gone := map[string]bool{"v1": true}
 	asked := []string{}
@@ -84,7 +83,7 @@ func TestNoLongerServed(t *testing.T) {
 	}
 }
 
-// kindOnly is a dialect of which the kind alone is asked.
+// kindOnly is a dialect that implements only Kind.
 type kindOnly struct {
 	Dialect
 	kind Kind
@@ -92,7 +91,7 @@ type kindOnly struct {
 
 func (k kindOnly) Kind() Kind { return k.kind }
 
-// mapped is a client of which the mapper alone is asked.
+// mapped is a client that implements only RESTMapper.
 type mapped struct {
 	client.Client
 	mapper meta.RESTMapper
@@ -100,7 +99,7 @@ type mapped struct {
 
 func (m mapped) RESTMapper() meta.RESTMapper { return m.mapper }
 
-// faulty is a mapper that cannot ask the cluster.
+// faulty is a REST mapper that always fails.
 type faulty struct {
 	meta.RESTMapper
 	err error
@@ -110,8 +109,8 @@ func (f faulty) RESTMappings(schema.GroupKind, ...string) ([]*meta.RESTMapping, 
 	return nil, f.err
 }
 
-// TestUnknownField: what the API server's schema does not know is refused, and said to
-// be no conflict. The conformance suite has a real API server say it.
+// TestUnknownField checks that a strict decoding error becomes an *UnsupportedError and is not retried.
+// The conformance suite covers the same case on a real API server.
 func TestUnknownField(t *testing.T) {
 	target := ledger()
 	target.Routes = target.Routes[:1]
@@ -132,7 +131,7 @@ func TestUnknownField(t *testing.T) {
 	}
 }
 
-// TestValidation: only what adds an entry waits for the API server to know its fields.
+// TestValidation checks that only patches that write an object use strict validation.
 func TestValidation(t *testing.T) {
 	entry := map[string]any{"name": "web"}
 	cases := map[string]struct {

@@ -8,15 +8,11 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// Sessions are carried by rules that Weir makes: two keep those who have a cookie
-// with their version, one draws those again that stable has left from the weight
-// before, and one draws all others. Answers of those that draw set the cookie.
+// Sessions use up to four generated rules; see the package documentation.
 //
-// The user's own rule is split as it is without sessions. It is met by nobody, unless
-// somebody takes Weir's rules away: then requests are dealt out at the same weight.
+// The user's rule is split as usual. It gets requests only if another writer removes the generated rules.
 
-// sessionRules are the rules for the session of one rule of the user's, or why the
-// API cannot do that.
+// sessionRules generates the session rules for v, or returns why the API cannot express them.
 func (r *route) sessionRules(v *view, s *providers.Session) (map[kind]map[string]any, *Refusal) {
 	old := fmt.Sprintf("stable-%s-[0-9]+", regexp.QuoteMeta(s.Release))
 	rules := []struct {
@@ -27,12 +23,12 @@ func (r *route) sessionRules(v *view, s *providers.Session) (map[kind]map[string
 	}{
 		{kind: keepCanary, matches: cookie(s, v1alpha1.MatchExact, s.Canary()), share: v1alpha1.FullWeight},
 		{kind: keepStable, matches: cookie(s, v1alpha1.MatchExact, s.Stable(s.Weight))},
-		{kind: drawAgain, matches: cookie(s, v1alpha1.MatchRegularExpression, old), share: s.Again(), cookies: true},
-		{kind: draw, share: s.Weight, cookies: true},
+		{kind: reassign, matches: cookie(s, v1alpha1.MatchRegularExpression, old), share: s.Again(), cookies: true},
+		{kind: assign, share: s.Weight, cookies: true},
 	}
 	out := map[kind]map[string]any{}
 	for _, rule := range rules {
-		if rule.kind == drawAgain && s.Before == 0 {
+		if rule.kind == reassign && s.Before == 0 {
 			continue
 		}
 		entries := r.shared(v, int64(rule.share))
@@ -48,13 +44,13 @@ func (r *route) sessionRules(v *view, s *providers.Session) (map[kind]map[string
 	return out, nil
 }
 
-// cookie is met by requests with a session's cookie.
+// cookie returns a match for the session cookie.
 func cookie(s *providers.Session, t v1alpha1.MatchType, value string) []v1alpha1.Match {
 	return []v1alpha1.Match{{Cookies: []v1alpha1.ValueMatch{{Type: t, Name: s.Cookie, Value: value}}}}
 }
 
-// shared are copies of the rule's entries of which the canary has a share, in the
-// ratio in which the user wrote them. Those of other Services are as they are.
+// shared returns copies of the rule's backends in the user's ratio, with share of each stable backend
+// moved to the canary.
 func (r *route) shared(v *view, share int64) []Copy {
 	base := r.base(*v).Weights
 	_, owned := v.totals()
@@ -82,7 +78,7 @@ func (r *route) shared(v *view, share int64) []Copy {
 	return out
 }
 
-// setCookies has answers of entries tell their users which version they met.
+// setCookies makes the stable and canary entries set the cookie of their version.
 func setCookies(v *view, entries []Copy, s *providers.Session) {
 	for i, t := range entries {
 		switch {
@@ -94,14 +90,13 @@ func setCookies(v *view, entries []Copy, s *providers.Session) {
 	}
 }
 
-// straySession says whether a rule of a session sends the canary more than any is to.
-// Of those that draw, the share may be lower than it is to be; and at the full weight
-// all of them are superfluous, but none sends too much.
-func (r *route) straySession(v *view, k kind, made *Rule, want map[string]any) bool {
-	if r.session == nil || r.session.Weight == 0 || !r.placed(v, made) {
+// unexpectedSessionRule reports whether a session rule may send the canary more than the target allows.
+// A share that is too low does not count. At the full weight session rules are unnecessary but harmless.
+func (r *route) unexpectedSessionRule(v *view, k kind, generated *Rule, want map[string]any) bool {
+	if r.session == nil || r.session.Weight == 0 || !r.placed(v, generated) {
 		return true
 	}
-	seen := viewOf(*made, v.index, r.pairs)
+	seen := viewOf(*generated, v.index, r.pairs)
 	if _, highest := seen.exposure(r.session.Weight); k != keepCanary && highest > r.session.Weight {
 		return true
 	}
@@ -109,11 +104,11 @@ func (r *route) straySession(v *view, k kind, made *Rule, want map[string]any) b
 		return r.session.Keeps()
 	}
 	field := r.dialect.Kind().Matches
-	return k != keepStable && !within(want[field], made.Raw[field])
+	return k != keepStable && !within(want[field], generated.Raw[field])
 }
 
-// loose says whether a rule of the user's does not keep sessions as it should.
-func (r *route) loose(v *view) bool {
+// affinityMissing reports whether the session rules of v differ from the wanted ones.
+func (r *route) affinityMissing(v *view) bool {
 	if r.session == nil || r.session.Weight == 0 {
 		return false
 	}
@@ -122,7 +117,7 @@ func (r *route) loose(v *view) bool {
 		if k == matched {
 			continue
 		}
-		have := r.madeRule(v, k)
+		have := r.generatedRule(v, k)
 		if (have == nil) != (want[k] == nil) || have != nil && !r.current(v, have, want[k]) {
 			return true
 		}
@@ -130,7 +125,7 @@ func (r *route) loose(v *view) bool {
 	return false
 }
 
-// refuseSession says what keeps a rule from having sessions.
+// refuseSession returns why v cannot support sessions, or nil.
 func (r *route) refuseSession(v *view) *Refusal {
 	if r.session == nil {
 		return nil

@@ -19,26 +19,25 @@ import (
 	"github.com/weir-dev/weir/providers/internal/routetest"
 )
 
-// sticky is a target whose users are kept with their version at a weight.
+// sticky returns target with session affinity.
 func sticky(target providers.Target, weight, before int32) providers.Target {
 	target.Session = &providers.Session{Cookie: "weir-cart", MaxAge: 24 * time.Hour, Release: "5d8f-3", Weight: weight, Before: before}
 	return target
 }
 
-// raised is the route at a weight with sessions.
-func raised(t *testing.T, u *unstructured.Unstructured, target providers.Target) *unstructured.Unstructured {
+// increased returns u with the target's session and its weight applied.
+func increased(t *testing.T, u *unstructured.Unstructured, target providers.Target) *unstructured.Unstructured {
 	t.Helper()
-	_, versions := run(t, u, target, raising(target.Session.Weight, 7))
+	_, versions := run(t, u, target, increasing(target.Session.Weight, 7))
 	return last(versions)
 }
 
-// TestSessionPatches shows, in golden files, how sessions come with the weight, follow
-// it and go with it.
+// TestSessionPatches compares the patches that add, update and remove session rules with golden files.
 func TestSessionPatches(t *testing.T) {
 	first, next := sticky(cart, 500, 0), sticky(cart, 2500, 500)
 	both := with(next, header("x-cohort", "b"))
 	at := func(target providers.Target) func(*testing.T) *unstructured.Unstructured {
-		return func(t *testing.T) *unstructured.Unstructured { return raised(t, shop(t), target) }
+		return func(t *testing.T) *unstructured.Unstructured { return increased(t, shop(t), target) }
 	}
 	cases := map[string]struct {
 		reason string
@@ -46,12 +45,12 @@ func TestSessionPatches(t *testing.T) {
 		target providers.Target
 		plan   plan
 	}{
-		"first":   {"each rule gets those that keep and draw users in the write that raises it", shop, first, raising(500, 7)},
-		"next":    {"the draw changes in the write that raises the rule, and the canary's users stay", at(first), next, raising(2500, 8)},
-		"matches": {"matches come before what keeps users", at(next), both, raising(2500, 8)},
-		"full":    {"at the full weight nothing is left to keep, and nobody met stable meanwhile", at(next), sticky(cart, 10000, 2500), raising(10000, 8)},
-		"lower":   {"the first write of a lowering takes all sessions", at(next), sticky(cart, 0, 0), lowering(0, 8)},
-		"restore": {"what Weir added goes, then the weights come back", at(next), next, restoring(9)},
+		"first":    {"each rule gets those that keep and assign users in the write that increases it", shop, first, increasing(500, 7)},
+		"next":     {"the assignment changes in the write that increases the rule, and the canary's users stay", at(first), next, increasing(2500, 8)},
+		"matches":  {"matches come before what keeps users", at(next), both, increasing(2500, 8)},
+		"full":     {"at the full weight nothing is left to keep, and nobody met stable meanwhile", at(next), sticky(cart, 10000, 2500), increasing(10000, 8)},
+		"decrease": {"the first write of a decrease takes all sessions", at(next), sticky(cart, 0, 0), decreasing(0, 8)},
+		"restore":  {"what Weir added goes, then the weights come back", at(next), next, restoring(9)},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -64,8 +63,8 @@ func TestSessionPatches(t *testing.T) {
 	}
 }
 
-// madeNames are the names of the route's rules, in their order.
-func madeNames(u *unstructured.Unstructured) string {
+// allRuleNames returns the names of the route's rules in order.
+func allRuleNames(u *unstructured.Unstructured) string {
 	var names []string
 	for _, r := range plain("HTTPRoute").Rules(u) {
 		names = append(names, r.Name)
@@ -73,8 +72,7 @@ func madeNames(u *unstructured.Unstructured) string {
 	return strings.Join(names, " ")
 }
 
-// TestSessionObserved: what a route carries of the sessions that are asked for, and
-// that a lowering and a raise bring it to that.
+// TestSessionObserved checks that missing and unexpected session rules are detected and repaired.
 func TestSessionObserved(t *testing.T) {
 	first, next := sticky(cart, 500, 0), sticky(cart, 2500, 500)
 	other := sticky(cart, 500, 0)
@@ -95,95 +93,95 @@ func TestSessionObserved(t *testing.T) {
 		}
 	}
 	cases := map[string]struct {
-		reason string
-		raised providers.Target
-		edit   func(*unstructured.Unstructured)
-		asked  providers.Target
-		want   carrying
+		reason    string
+		increased providers.Target
+		edit      func(*unstructured.Unstructured)
+		asked     providers.Target
+		want      ruleState
 	}{
-		"Whole":     {reason: "all is there", raised: next, asked: next},
-		"Idle":      {reason: "nothing is asked for yet", raised: sticky(cart, 0, 0), asked: sticky(cart, 0, 0)},
-		"NextStep":  {reason: "the next step's draw is not there yet, and nobody's session is taken meanwhile", raised: first, asked: next, want: carrying{loose: true}},
-		"Promotion": {reason: "at the full weight the rules are superfluous, and go with the raise", raised: next, asked: sticky(cart, 10000, 2500), want: carrying{loose: true}},
-		"Rollback":  {reason: "at no weight they have to go at once", raised: next, asked: sticky(cart, 0, 0), want: carrying{stray: true}},
-		"StepBack":  {reason: "a draw at more than the weight has to go at once", raised: next, asked: first, want: carrying{stray: true, loose: true}},
-		"Release":   {reason: "what an older release left has to go at once", raised: first, asked: other, want: carrying{stray: true, loose: true}},
-		"NoDraw":    {reason: "somebody has taken the draw away", raised: next, asked: next, edit: remove("weir-0d-cart"), want: carrying{loose: true}},
-		"NoCanary":  {reason: "or the rule of the canary's users", raised: next, asked: next, edit: remove("weir-1c-cart"), want: carrying{loose: true}},
-		"NoStable":  {reason: "or that of stable's, which comes before the one that draws again", raised: next, asked: next, edit: remove("weir-0s-cart"), want: carrying{loose: true}},
+		"AllApplied": {reason: "all is there", increased: next, asked: next},
+		"Idle":       {reason: "nothing is asked for yet", increased: sticky(cart, 0, 0), asked: sticky(cart, 0, 0)},
+		"NextStep":   {reason: "the next step's assignment is not there yet, and nobody's session is taken meanwhile", increased: first, asked: next, want: ruleState{affinityMissing: true}},
+		"Promotion":  {reason: "at the full weight the rules are superfluous, and go with the increase", increased: next, asked: sticky(cart, 10000, 2500), want: ruleState{affinityMissing: true}},
+		"Rollback":   {reason: "at no weight they have to go at once", increased: next, asked: sticky(cart, 0, 0), want: ruleState{unexpected: true}},
+		"StepBack":   {reason: "an assignment at more than the weight has to go at once", increased: next, asked: first, want: ruleState{unexpected: true, affinityMissing: true}},
+		"Release":    {reason: "what an older release left has to go at once", increased: first, asked: other, want: ruleState{unexpected: true, affinityMissing: true}},
+		"NoAssign":   {reason: "somebody has taken the assignment away", increased: next, asked: next, edit: remove("weir-0d-cart"), want: ruleState{affinityMissing: true}},
+		"NoCanary":   {reason: "or the rule of the canary's users", increased: next, asked: next, edit: remove("weir-1c-cart"), want: ruleState{affinityMissing: true}},
+		"NoStable":   {reason: "or that of stable's, which comes before the one that draws again", increased: next, asked: next, edit: remove("weir-0s-cart"), want: ruleState{affinityMissing: true}},
 		"NoRule": {
-			reason: "a rule that the user has taken away leaves rules of Weir's that nobody wants", raised: next, asked: next,
-			edit: remove("mixed"), want: carrying{stray: true, loose: true},
+			reason: "a rule that the user has taken away leaves rules of Weir's that nobody wants", increased: next, asked: next,
+			edit: remove("mixed"), want: ruleState{unexpected: true, affinityMissing: true},
 		},
-		"Widened": {
-			reason: "somebody lets more requests meet the canary's rule", raised: next, asked: next,
+		"BroaderMatch": {
+			reason: "somebody lets more requests meet the canary's rule", increased: next, asked: next,
 			edit: change("weir-0c-cart", func(r map[string]any) { r["matches"] = []any{map[string]any{}} }),
-			want: carrying{stray: true, loose: true},
+			want: ruleState{unexpected: true, affinityMissing: true},
 		},
 		"StableMoved": {
-			reason: "somebody sends stable's users to the canary", raised: next, asked: next,
+			reason: "somebody sends stable's users to the canary", increased: next, asked: next,
 			edit: change("weir-0s-cart", func(r map[string]any) { r["backendRefs"].([]any)[0].(map[string]any)["name"] = "cart-canary" }),
-			want: carrying{stray: true, loose: true},
+			want: ruleState{unexpected: true, affinityMissing: true},
 		},
 		"NoCookie": {
-			reason: "somebody has taken the cookie out of an answer", raised: next, asked: next,
+			reason: "somebody has taken the cookie out of an answer", increased: next, asked: next,
 			edit: change("weir-0d-cart", func(r map[string]any) { delete(r["backendRefs"].([]any)[0].(map[string]any), "cookie") }),
-			want: carrying{loose: true},
+			want: ruleState{affinityMissing: true},
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			u := raised(t, shop(t), tc.raised)
+			u := increased(t, shop(t), tc.increased)
 			if tc.edit != nil {
 				tc.edit(u)
 			}
-			seen := func(u *unstructured.Unstructured) carrying {
-				return newRoute(plain("HTTPRoute"), u, tc.asked.Routes[0], tc.asked).carriesExtras()
+			seen := func(u *unstructured.Unstructured) ruleState {
+				return newRoute(plain("HTTPRoute"), u, tc.asked.Routes[0], tc.asked).appliedRules()
 			}
-			if diff := cmp.Diff(tc.want, seen(u), cmp.AllowUnexported(carrying{})); diff != "" {
+			if diff := cmp.Diff(tc.want, seen(u), cmp.AllowUnexported(ruleState{})); diff != "" {
 				t.Errorf("\n%s\n-want +got:\n%s", tc.reason, diff)
 			}
 			weight := tc.asked.Session.Weight
 			_, versions := run(t, u, tc.asked, func(r *route) ([]jsonpatch.Operation, error) {
-				if ops, err := r.lower(weight, atMost(weight), 8); len(ops) > 0 || err != nil {
+				if ops, err := r.decrease(weight, atMost(weight), 8); len(ops) > 0 || err != nil {
 					return ops, err
 				}
-				return r.raise(weight, 8)
+				return r.increase(weight, 8)
 			})
-			if got := seen(last(versions)); got != (carrying{}) {
-				t.Errorf("\n%s\nafter a lowering and a raise the route carries %+v", tc.reason, got)
+			if got := seen(last(versions)); got != (ruleState{}) {
+				t.Errorf("\n%s\nafter a decrease and an increase the route carries %+v", tc.reason, got)
 			}
 			if tc.edit == nil || name == "NoRule" {
 				return
 			}
-			if want, got := madeNames(raised(t, shop(t), tc.raised)), madeNames(last(versions)); got != want {
+			if want, got := allRuleNames(increased(t, shop(t), tc.increased)), allRuleNames(last(versions)); got != want {
 				t.Errorf("\n%s\nthe rules are %s, not %s", tc.reason, got, want)
 			}
 		})
 	}
 }
 
-// TestSessionOfOtherKinds: where clients keep no cookies, only the weight counts.
+// TestSessionOfOtherKinds checks that kinds without cookies get no session rules.
 func TestSessionOfOtherKinds(t *testing.T) {
 	target := sticky(cart, 500, 0)
 	r := newRoute(plain("GRPCRoute"), shop(t), target.Routes[0], target)
-	if ops := r.giveRules(&r.views[0]); len(ops) > 0 {
+	if ops := r.syncRules(&r.views[0]); len(ops) > 0 {
 		t.Errorf("rules for sessions: %v", ops)
 	}
-	if got := r.carriesExtras(); got.loose {
+	if got := r.appliedRules(); got.affinityMissing {
 		t.Errorf("the route lacks something: %+v", got)
 	}
 }
 
-// shopper are rules as a gateway has them.
-type shopper struct {
+// fakeGateway routes simulated requests by a list of rules.
+type fakeGateway struct {
 	rules    []Rule
 	patterns map[string]*regexp.Regexp
 }
 
-// visit is a request with the value of a session's cookie, empty for none: the
-// version that it meets, and the value that its browser has afterwards.
-func (s *shopper) visit(rng *rand.Rand, cookie string) (version, value string) {
+// visit sends a request with an optional session cookie. It returns the Service that answers and the
+// cookie's new value.
+func (s *fakeGateway) visit(rng *rand.Rand, cookie string) (version, value string) {
 	rule := s.chosen(cookie)
 	total := int64(0)
 	for _, b := range rule.Backends {
@@ -202,9 +200,9 @@ func (s *shopper) visit(rng *rand.Rand, cookie string) (version, value string) {
 	return "", cookie
 }
 
-// chosen is the rule that a request of /cart meets: of those that ask for a cookie
-// the first that is met, or else the first of the others.
-func (s *shopper) chosen(cookie string) Rule {
+// chosen returns the rule for a request to /cart: the first that matches the cookie, or else the first
+// without a cookie match.
+func (s *fakeGateway) chosen(cookie string) Rule {
 	var plainest *Rule
 	for i, r := range s.rules {
 		match := r.Raw["matches"].([]any)[0].(map[string]any)
@@ -223,17 +221,16 @@ func (s *shopper) chosen(cookie string) Rule {
 	return *plainest
 }
 
-// pattern of a header.
-func (s *shopper) pattern(text string) *regexp.Regexp {
+// pattern compiles and caches a regular expression.
+func (s *fakeGateway) pattern(text string) *regexp.Regexp {
 	if s.patterns[text] == nil {
 		s.patterns[text] = regexp.MustCompile(text)
 	}
 	return s.patterns[text]
 }
 
-// TestShareOfUsers: with every step the weight is the share of the users with the
-// canary, of those who come back and of those who are new; and within a step nobody
-// meets two versions.
+// TestShareOfUsers checks that the canary's share of both new and returning users equals each step's
+// weight, and that no user switches versions within a step.
 func TestShareOfUsers(t *testing.T) {
 	const some = 5000
 	rng := newRandom(t)
@@ -241,9 +238,9 @@ func TestShareOfUsers(t *testing.T) {
 	var cookies []string
 	before := int32(0)
 	for _, weight := range []int32{100, 500, 2500, 5000, 9000} {
-		u = raised(t, u, sticky(cart, weight, before))
+		u = increased(t, u, sticky(cart, weight, before))
 		before = weight
-		shop := shopper{plain("HTTPRoute").Rules(u), map[string]*regexp.Regexp{}}
+		shop := fakeGateway{plain("HTTPRoute").Rules(u), map[string]*regexp.Regexp{}}
 		cookies = append(cookies, make([]string, some)...)
 		counts := map[bool]int{}
 		for i := range cookies {
@@ -266,14 +263,13 @@ func TestShareOfUsers(t *testing.T) {
 			}
 		}
 	}
-	lowered, _ := run(t, u, sticky(cart, 0, 0), lowering(0, 8))
-	if len(lowered) == 0 {
+	decreased, _ := run(t, u, sticky(cart, 0, 0), decreasing(0, 8))
+	if len(decreased) == 0 {
 		t.Error("a rollback wrote nothing")
 	}
 }
 
-// TestAgain: whoever was left with stable is drawn again with the share that brings
-// all to the weight.
+// TestAgain checks the share of stable's users that moves to the canary between two weights.
 func TestAgain(t *testing.T) {
 	for _, tc := range []struct{ weight, before, want int32 }{
 		{500, 0, 500}, {2500, 500, 2105}, {5000, 2500, 3333}, {9000, 5000, 8000}, {9999, 9998, 5000},

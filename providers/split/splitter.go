@@ -25,31 +25,27 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
-// maxConflicts is how many times in a row one write may lose to another writer
-// before the call gives up. Each time all is decided anew from a live read.
+// maxConflicts limits the consecutive conflicts of one write. Each retry plans again from a live read.
 const maxConflicts = 10
 
-// minWrites is how many writes one call to one route has at least, and writesPerRule
-// how many for each rule of a large one. Whoever needs more is being undone as fast
-// as it writes.
+// A call may write a route writesPerRule times per rule, or minWrites times if that is more. Exceeding
+// the limit means that its writes are being undone.
 const minWrites, writesPerRule = 32, 4
 
-// Part is what one provider brings to a splitter.
+// Part is one provider's contribution to a Splitter.
 type Part struct {
 	// Dialects of the provider's kinds of route.
 	Dialects []Dialect
-	// Attached is asked about routes of every kind; it may be nil.
+	// Attached, if not nil, is called for routes of every kind.
 	Attached Attached
 	// Amend corrects the status of a route of any kind with what the provider knows. It may be nil.
 	Amend func(ctx context.Context, target providers.Target, route *unstructured.Unstructured, live bool, status *Status)
-	// Counters are the series in which a carrier of routes counts requests, by its name:
-	// that of a controller, as in the status of routes.
+	// Counters maps a controller name, as in the status of routes, to its request series.
 	Counters map[string]evidence.RequestCounters
 }
 
-// Attached finds what beside a target's routes, which were read live, keeps the twin of
-// a user's Service from serving as the Service does, such as a policy that applies to
-// the Service alone: an *UnsupportedError names it.
+// Attached returns an *UnsupportedError if the canary Service would be treated differently from the
+// user's, for example because a policy applies to only one of them. routes come from live reads.
 type Attached func(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error
 
 // Splitter reads and writes routes of the kinds of one provider or of several. It
@@ -62,8 +58,8 @@ type Splitter struct {
 	counters map[string]evidence.RequestCounters
 }
 
-// New makes a splitter of the parts of providers, that reads from the cache of c,
-// or from live where it must know, and writes through c.
+// New returns a Splitter for the given providers. It uses c for writes and cached reads, and live for
+// reads that must be current.
 func New(c client.Client, live client.Reader, parts ...Part) *Splitter {
 	p := &Splitter{cached: c, live: live, parts: parts, counters: map[string]evidence.RequestCounters{}}
 	for _, part := range parts {
@@ -73,7 +69,7 @@ func New(c client.Client, live client.Reader, parts ...Part) *Splitter {
 	return p
 }
 
-// attached asks all who know policies, until one finds one or cannot tell.
+// attached runs each provider's Attached check and returns the first error.
 func (p *Splitter) attached(ctx context.Context, target providers.Target, routes []*unstructured.Unstructured) error {
 	for _, part := range p.parts {
 		if part.Attached == nil {
@@ -86,9 +82,8 @@ func (p *Splitter) attached(ctx context.Context, target providers.Target, routes
 	return nil
 }
 
-// Kinds that the splitter reads, for whoever sets up watches: of unstructured objects,
-// so that fields which no Go type knows are seen and copied, in the version in which the
-// kind is served. One cache then serves both.
+// Kinds returns the kinds that the Splitter reads. Watch them as unstructured objects in the served
+// version to share its cache. It uses unstructured objects to preserve unknown fields.
 func (p *Splitter) Kinds() []Kind {
 	out := make([]Kind, 0, len(p.dialects))
 	for _, d := range p.dialects {
@@ -97,7 +92,7 @@ func (p *Splitter) Kinds() []Kind {
 	return out
 }
 
-// dialect of a kind of route, nil where there is none.
+// dialect returns the dialect for kind, or nil.
 func (p *Splitter) dialect(kind string) Dialect {
 	for _, d := range p.dialects {
 		if d.Kind().Kind == kind {
@@ -107,9 +102,8 @@ func (p *Splitter) dialect(kind string) Dialect {
 	return nil
 }
 
-// Observe reads the routes. With a *NotFoundError or an *UnsupportedError the
-// observation still says what was found in the routes that are there. Policies
-// on the Services are looked at live only: nothing is raised on less.
+// Observe implements providers.Router. It checks policies on the Services only on live reads, which
+// precede every increase.
 func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bool) (providers.Observation, error) {
 	reader := client.Reader(p.cached)
 	if live {
@@ -127,14 +121,14 @@ func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bo
 		} else {
 			s.missing(err)
 		}
-		if err != nil && !isAbout(err) {
+		if err != nil && !isRouteProblem(err) {
 			return providers.Observation{}, err
 		}
 		problems = append(problems, err)
 	}
 	if live {
 		err := p.attached(ctx, target, routes)
-		if err != nil && !isAbout(err) {
+		if err != nil && !isRouteProblem(err) {
 			return providers.Observation{}, err
 		}
 		problems = append(problems, err)
@@ -142,35 +136,31 @@ func (p *Splitter) Observe(ctx context.Context, target providers.Target, live bo
 	return s.observation(), errors.Join(problems...)
 }
 
-// isAbout is true for errors that say something of the routes, rather than that
-// they could not be read.
-func isAbout(err error) bool {
+// isRouteProblem reports whether err describes a missing or unsupported route, rather than a failed read.
+func isRouteProblem(err error) bool {
 	var missing *providers.NotFoundError
 	var unsupported *providers.UnsupportedError
 	return errors.As(err, &missing) || errors.As(err, &unsupported)
 }
 
-// Lower makes the canary's weight at most weight in every rule, and stamps. A
-// route that cannot be lowered keeps no other from being lowered.
-func (p *Splitter) Lower(ctx context.Context, target providers.Target, weight int32, stamp int64) error {
+// Lower implements providers.Router.
+func (p *Splitter) Lower(ctx context.Context, target providers.Target, weight int32, token int64) error {
 	var problems []error
 	var written []*writing
 	for _, ref := range target.Routes {
-		w, err := p.change(ctx, target, ref, stamp, nil, func(r *route) ([]jsonpatch.Operation, error) {
-			return r.lower(weight, atMost(weight), stamp)
+		w, err := p.change(ctx, target, ref, token, nil, func(r *route) ([]jsonpatch.Operation, error) {
+			return r.decrease(weight, atMost(weight), token)
 		})
 		written, problems = append(written, w), append(problems, err)
 	}
-	for _, w := range written { // No route waits for this to be lowered.
+	for _, w := range written { // Return ownership last, so that it delays no decrease.
 		problems = append(problems, p.giveBack(ctx, w))
 	}
 	return errors.Join(problems...)
 }
 
-// Raise makes the canary's weight exactly weight in every rule. Nothing is
-// written unless every route can carry it, and nothing raised before all that
-// have more are lowered.
-func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight int32, stamp int64, confirm providers.Confirm) error {
+// Raise implements providers.Router. It writes nothing unless every route supports the weight.
+func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight int32, token int64, confirm providers.Confirm) error {
 	var problems []error
 	var objects []*unstructured.Unstructured
 	routes := make([]*route, len(target.Routes))
@@ -187,12 +177,12 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 		return err
 	}
 	for i, r := range routes {
-		wrote, err := p.rewrite(ctx, target, r, stamp, confirm, func(r *route) ([]jsonpatch.Operation, error) {
-			limit := r.beforeRaise(weight)
-			if r.exceeding(limit) == nil && len(r.takeExtras()) == 0 {
+		wrote, err := p.rewrite(ctx, target, r, token, confirm, func(r *route) ([]jsonpatch.Operation, error) {
+			limit := r.beforeIncrease(weight)
+			if r.exceeding(limit) == nil && len(r.removeUnexpected()) == 0 {
 				return nil, nil
 			}
-			return r.lower(weight, limit, stamp)
+			return r.decrease(weight, limit, token)
 		})
 		if err != nil {
 			return err
@@ -203,7 +193,7 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 	}
 	for i, ref := range target.Routes {
 		begun := false
-		raise := func(r *route) ([]jsonpatch.Operation, error) {
+		increase := func(r *route) ([]jsonpatch.Operation, error) {
 			if r.patched {
 				begun = r.split()
 			} else if begun && !r.split() {
@@ -211,16 +201,16 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 				// the caller, for as long as that writer is faster.
 				return nil, nil
 			}
-			if err := r.unsupported(weight); err != nil { // since the first look
+			if err := r.unsupported(weight); err != nil { // The route may have changed since the first read.
 				return nil, err
 			}
-			return r.raise(weight, stamp)
+			return r.increase(weight, token)
 		}
 		var err error
 		if routes[i] == nil {
-			err = p.write(ctx, target, ref, stamp, confirm, raise)
-		} else { // What was read is still good: the write is on condition that it is.
-			_, err = p.rewrite(ctx, target, routes[i], stamp, confirm, raise)
+			err = p.write(ctx, target, ref, token, confirm, increase)
+		} else { // Reuse the first read. The write conflicts if it is stale.
+			_, err = p.rewrite(ctx, target, routes[i], token, confirm, increase)
 		}
 		if err != nil {
 			return err
@@ -229,13 +219,12 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 	return nil
 }
 
-// Restore gives every rule back as the user wrote it, and removes stamps. A
-// route that is gone needs nothing.
-func (p *Splitter) Restore(ctx context.Context, target providers.Target, stamp int64, confirm providers.Confirm) error {
+// Restore implements providers.Router.
+func (p *Splitter) Restore(ctx context.Context, target providers.Target, token int64, confirm providers.Confirm) error {
 	var problems []error
 	for _, ref := range target.Routes {
-		err := p.write(ctx, target, ref, stamp, confirm, func(r *route) ([]jsonpatch.Operation, error) {
-			return r.restore(stamp)
+		err := p.write(ctx, target, ref, token, confirm, func(r *route) ([]jsonpatch.Operation, error) {
+			return r.restore(token)
 		})
 		var missing *providers.NotFoundError
 		if !errors.As(err, &missing) {
@@ -245,9 +234,8 @@ func (p *Splitter) Restore(ctx context.Context, target providers.Target, stamp i
 	return errors.Join(problems...)
 }
 
-// Splits tells, live, whether any route of a namespace is split for an owner,
-// which may not exist any more. The label only finds the routes: with another
-// value than Weir's a route may carry the canary's backend as before.
+// Splits reports whether any route in namespace is split for owner, which may no longer exist. It reads live. It
+// accepts any value of the split label, because a route labeled off may still have a canary backend.
 func (p *Splitter) Splits(ctx context.Context, namespace, owner string) (bool, error) {
 	for _, d := range p.dialects {
 		list := &unstructured.UnstructuredList{}
@@ -270,11 +258,9 @@ func (p *Splitter) Splits(ctx context.Context, namespace, owner string) (bool, e
 	return false, nil
 }
 
-// splitFor tells whether a route is split for an owner: its annotation says so.
-// Rules that are as the user wrote them do not gainsay it, since the split policy
-// splits them again with the next write; but on a route that was taken out of the
-// policy's hands they do: whoever did that writes the rules, and need not know of
-// the annotation.
+// splitFor reports whether a route is split for owner. Normally the annotation decides, because the
+// policy splits reverted rules again on the next write. If the policy is off for the route, the rules
+// decide, because the operator who edits them may not know about the annotation.
 func splitFor(d Dialect, object *unstructured.Unstructured, owner string) bool {
 	ref := v1alpha1.RouteReference{Kind: object.GetKind(), Name: object.GetName()}
 	r := newRoute(d, object, ref, providers.Target{Namespace: object.GetNamespace(), Owner: owner})
@@ -284,7 +270,7 @@ func splitFor(d Dialect, object *unstructured.Unstructured, owner string) bool {
 	return slices.ContainsFunc(r.splits, func(s split) bool { return s.Owner == owner })
 }
 
-// read one route, and see it as the target's owner does.
+// read fetches a route and parses it for the target's owner.
 func (p *Splitter) read(ctx context.Context, reader client.Reader, target providers.Target, ref v1alpha1.RouteReference) (*route, error) {
 	d := p.dialect(ref.Kind)
 	if d == nil {
@@ -306,7 +292,7 @@ func (p *Splitter) read(ctx context.Context, reader client.Reader, target provid
 	return newRoute(d, u, ref, target), nil
 }
 
-// kinds that the splitter knows, for messages.
+// kinds lists the supported kinds for messages.
 func (p *Splitter) kinds() string {
 	var kinds []string
 	for _, d := range p.dialects {
@@ -315,43 +301,42 @@ func (p *Splitter) kinds() string {
 	return strings.Join(kinds, " or ")
 }
 
-// unknownKind makes the error about a kind.
 func unknownKind(ref v1alpha1.RouteReference, problem, remedy string) error {
 	return &providers.UnsupportedError{Object: ref.Kind + "/" + ref.Name, Field: "kind", Problem: problem, Remedy: remedy}
 }
 
-// write makes a route what plan says, and leaves its rules to those who manage them.
-func (p *Splitter) write(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference, stamp int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) error {
+// write reads a route, applies plan, and returns field ownership to the previous managers.
+func (p *Splitter) write(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference, token int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) error {
 	r, err := p.read(ctx, p.live, target, ref)
 	if err != nil {
 		return err
 	}
-	_, err = p.rewrite(ctx, target, r, stamp, confirm, plan)
+	_, err = p.rewrite(ctx, target, r, token, confirm, plan)
 	return err
 }
 
-// rewrite is write for a route that was read live. It reports whether anything was written.
-func (p *Splitter) rewrite(ctx context.Context, target providers.Target, r *route, stamp int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) (bool, error) {
+// rewrite is like write for a route that was already read live. It reports whether the route changed.
+func (p *Splitter) rewrite(ctx context.Context, target providers.Target, r *route, token int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) (bool, error) {
 	w := &writing{route: r, managed: r.object.GetManagedFields()}
-	err := p.writeRules(ctx, target, w, stamp, confirm, plan)
+	err := p.writeRules(ctx, target, w, token, confirm, plan)
 	if returned := p.giveBack(ctx, w); returned != nil {
 		err = errors.Join(err, returned)
 	}
 	return w.route != r, err
 }
 
-// change is write without leaving the rules to anybody: giveBack has to follow, whatever
-// became of the change. It gives nil for a route that cannot be read.
-func (p *Splitter) change(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference, stamp int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) (*writing, error) {
+// change is like write, but the caller must call giveBack, even after an error. The result is nil if the
+// route cannot be read.
+func (p *Splitter) change(ctx context.Context, target providers.Target, ref v1alpha1.RouteReference, token int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) (*writing, error) {
 	r, err := p.read(ctx, p.live, target, ref)
 	if err != nil {
 		return nil, err
 	}
 	w := &writing{route: r, managed: r.object.GetManagedFields()}
-	return w, p.writeRules(ctx, target, w, stamp, confirm, plan)
+	return w, p.writeRules(ctx, target, w, token, confirm, plan)
 }
 
-// giveBack leaves the rules of a route to those who manage them.
+// giveBack returns ownership of the route's rules to their previous managers.
 func (p *Splitter) giveBack(ctx context.Context, w *writing) error {
 	if w == nil {
 		return nil
@@ -359,30 +344,27 @@ func (p *Splitter) giveBack(ctx context.Context, w *writing) error {
 	return ownership.GiveBack(ctx, p.live, p.cached, w.managed, w.object) //nolint:wrapcheck // it says what could not be done
 }
 
-// writing is a route that is being written: as it is now, and who managed its fields
-// when they were the users' last.
+// writing holds the latest version of a route, and its managedFields from before Weir took ownership.
 type writing struct {
 	*route
 	managed []metav1.ManagedFieldsEntry
 }
 
-// became notes what the route is after others have written it.
-func (w *writing) became(r *route) {
+// refresh replaces the route after another writer has changed it.
+func (w *writing) refresh(r *route) {
 	w.route = r
 	if !ownership.Taken(r.object) {
 		w.managed = r.object.GetManagedFields()
 	}
 }
 
-// writeRules patches a route, one rule at a time, until plan has nothing to do. After
-// a conflict the route is read and decided on again: plan never rests on more
-// than the object it is given, the stamp is looked at each time, and so is the
-// decision, by confirm.
-func (p *Splitter) writeRules(ctx context.Context, target providers.Target, w *writing, stamp int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) error {
+// writeRules patches a route, one rule at a time, until plan returns nothing. It checks the fencing token and
+// calls confirm before each patch. After a conflict it rereads the route, so plan must decide from its argument.
+func (p *Splitter) writeRules(ctx context.Context, target providers.Target, w *writing, token int64, confirm providers.Confirm, plan func(*route) ([]jsonpatch.Operation, error)) error {
 	conflicts := 0
 	for n := 0; n < max(minWrites, writesPerRule*len(w.views))+maxConflicts; n++ {
-		if w.stamp() > stamp {
-			return fmt.Errorf("cannot write %s: %w: %d, not %d", w, providers.ErrFenced, w.stamp(), stamp)
+		if w.token() > token {
+			return fmt.Errorf("cannot write %s: %w: %d, not %d", w, providers.ErrFenced, w.token(), token)
 		}
 		ops, err := plan(w.route)
 		if err != nil || len(ops) == 0 {
@@ -400,16 +382,16 @@ func (p *Splitter) writeRules(ctx context.Context, target providers.Target, w *w
 		if conflicts++; conflicts == maxConflicts || !mayBeConflict(err) {
 			return fmt.Errorf("cannot write %s: %w", w, err)
 		}
-		r, err := p.after(ctx, target, w.route, err)
+		r, err := p.reread(ctx, target, w.route, err)
 		if err != nil {
 			return err
 		}
-		w.became(r)
+		w.refresh(r)
 	}
 	return fmt.Errorf("cannot write %s: every write is undone at once: does an admission policy take Weir for someone else", w)
 }
 
-// confirmed asks confirm, if there is one.
+// confirmed calls confirm unless it is nil.
 func confirmed(ctx context.Context, confirm providers.Confirm) error {
 	if confirm == nil {
 		return nil
@@ -417,9 +399,9 @@ func confirmed(ctx context.Context, confirm providers.Confirm) error {
 	return confirm(ctx)
 }
 
-// after reads the route anew once a write of it has failed with cause. If it is
-// still the same version, the cause was no conflict.
-func (p *Splitter) after(ctx context.Context, target providers.Target, failed *route, cause error) (*route, error) {
+// reread reads the route again after a failed write. If the route is unchanged and cause is not a
+// conflict, it returns cause.
+func (p *Splitter) reread(ctx context.Context, target providers.Target, failed *route, cause error) (*route, error) {
 	r, err := p.read(ctx, p.live, target, failed.ref)
 	if err != nil {
 		return nil, err
@@ -430,14 +412,14 @@ func (p *Splitter) after(ctx context.Context, target providers.Target, failed *r
 	return r, nil
 }
 
-// mayBeConflict is true for a lost compare-and-swap. A patch whose tests fail,
-// or whose paths are gone, is answered with 422, as is an invalid object.
+// mayBeConflict reports whether err may be a lost compare-and-swap. The API server answers a failed test
+// or a missing path with 422, the same as an invalid object.
 func mayBeConflict(err error) bool {
 	var status apierrors.APIStatus
 	return apierrors.IsConflict(err) || errors.As(err, &status) && status.Status().Code == http.StatusUnprocessableEntity
 }
 
-// patch sends the operations and gives the object as it is then.
+// patch sends ops and returns the updated object.
 func (p *Splitter) patch(ctx context.Context, r *route, ops []jsonpatch.Operation) (*unstructured.Unstructured, error) {
 	body, err := json.Marshal(ops)
 	if err != nil {
@@ -449,8 +431,8 @@ func (p *Splitter) patch(ctx context.Context, r *route, ops []jsonpatch.Operatio
 	next.SetName(r.object.GetName())
 	err = p.cached.Patch(ctx, next, client.RawPatch(types.JSONPatchType, body), client.FieldOwner(ownership.Controller), validation(ops))
 	if apierrors.IsServiceUnavailable(err) {
-		// For some seconds after its start an API server refuses what a policy is to look
-		// at. What takes traffic from a canary does not wait for that.
+		// For a few seconds after starting, an API server rejects writes that match a policy. A rollback
+		// must not wait for that, so retry as the manager that the policies skip.
 		err = p.cached.Patch(ctx, next, client.RawPatch(types.JSONPatchType, body), client.FieldOwner(ownership.Direct), validation(ops))
 	}
 	if unknown := r.unknownField(err); unknown != nil {

@@ -23,7 +23,7 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// ledger is a target over two routes, as in a service with HTTP and gRPC.
+// ledger returns a target with an HTTPRoute and a GRPCRoute.
 func ledger() providers.Target {
 	return providers.Target{
 		Namespace: "shop", Owner: "ledger",
@@ -32,7 +32,7 @@ func ledger() providers.Target {
 	}
 }
 
-// simpleRoute with one rule to the Service.
+// simpleRoute returns a route with one rule for service.
 func simpleRoute(kind, name, service string) *unstructured.Unstructured {
 	u := object(plain(kind))
 	u.SetName(name)
@@ -48,11 +48,11 @@ func simpleRoute(kind, name, service string) *unstructured.Unstructured {
 	return u
 }
 
-// cluster is a fake API server that notes every patch as "Kind/name weights".
+// cluster is a fake client that records every patch as "name weights".
 type cluster struct {
 	client.WithWatch
 	writes []string
-	// before runs ahead of each patch, to stand for other writers.
+	// before runs ahead of each patch to simulate other writers.
 	before func(c client.Client, name string)
 }
 
@@ -78,7 +78,7 @@ func newCluster(t *testing.T, objects ...*unstructured.Unstructured) *cluster {
 	return c
 }
 
-// weights of the first rule, as text.
+// weights formats the weights of the first rule, such as "95/5".
 func weights(u *unstructured.Unstructured) string {
 	var out []string
 	for _, b := range plain(u.GetKind()).Rules(u)[0].Backends {
@@ -87,7 +87,7 @@ func weights(u *unstructured.Unstructured) string {
 	return strings.Join(out, "/")
 }
 
-func TestRaiseLowersFirst(t *testing.T) {
+func TestRaiseDecreasesFirst(t *testing.T) {
 	target := ledger()
 	c := newCluster(t, simpleRoute("HTTPRoute", "ledger-http", "ledger"), simpleRoute("GRPCRoute", "ledger-grpc", "ledger"))
 	p := newSplitter(c, c)
@@ -107,12 +107,11 @@ func TestRaiseLowersFirst(t *testing.T) {
 	}
 	want := []string{"ledger-grpc 50/50", "ledger-grpc 75/25", "ledger-http 75/25", "ledger-http 99/1", "ledger-grpc 99/1", "ledger-http 1", "ledger-grpc 1"}
 	if diff := cmp.Diff(want, c.writes); diff != "" {
-		t.Errorf("all are lowered before any is raised (-want +got):\n%s", diff)
+		t.Errorf("all are decreased before any is increased (-want +got):\n%s", diff)
 	}
 }
 
-// TestRaiseReadsOnce: a write is on condition that the route is as it was read, so that one
-// look at each does for a raise.
+// TestRaiseReadsOnce checks that Raise reads each route only once, since its writes are conditional.
 func TestRaiseReadsOnce(t *testing.T) {
 	c := newCluster(t, simpleRoute("HTTPRoute", "ledger-http", "ledger"), simpleRoute("GRPCRoute", "ledger-grpc", "ledger"))
 	var reads []string
@@ -145,20 +144,20 @@ func TestFenced(t *testing.T) {
 	}
 	for name, call := range calls {
 		if err := call(); !errors.Is(err, providers.ErrFenced) {
-			t.Errorf("%s with an older stamp: error is %v, want ErrFenced", name, err)
+			t.Errorf("%s with an older token: error is %v, want ErrFenced", name, err)
 		}
 	}
 	other := target
 	other.Owner, other.Pairs = "someone", []providers.Pair{{Stable: "else", Canary: "else-canary"}}
 	if err := p.Lower(t.Context(), other, 0, 1); err != nil {
-		t.Errorf("stamps are each owner's own: %v", err)
+		t.Errorf("tokens are each owner's own: %v", err)
 	}
 	if diff := cmp.Diff([]string{"ledger-http 95/5", "ledger-http 95/5"}, c.writes); diff != "" {
 		t.Errorf("writes (-want +got):\n%s", diff)
 	}
 }
 
-// TestConflicts: a write that loses to another is decided anew, on what is there.
+// TestConflicts checks that a conflicting write is retried a limited number of times.
 func TestConflicts(t *testing.T) {
 	target := ledger()
 	target.Routes = target.Routes[:1]
@@ -179,7 +178,7 @@ func TestConflicts(t *testing.T) {
 		fails  bool
 	}{
 		"Once":   {"the second try succeeds", 1, []string{"ledger-http 95/5"}, false},
-		"Always": {"in the end the caller is told", maxConflicts, nil, true},
+		"Always": {"the caller eventually gets the conflict", maxConflicts, nil, true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -201,7 +200,7 @@ func TestConflicts(t *testing.T) {
 	}
 }
 
-// TestUndone: a write that something undoes at once does not go on for ever.
+// TestUndone checks that Raise fails instead of looping if its writes have no effect.
 func TestUndone(t *testing.T) {
 	target := ledger()
 	target.Routes = target.Routes[:1]
@@ -212,12 +211,12 @@ func TestUndone(t *testing.T) {
 		},
 	})
 	if err := newSplitter(undo, c).Raise(t.Context(), target, 500, 1, nil); err == nil {
-		t.Error("no write ever took, and nobody was told")
+		t.Error("no write ever took, and Raise returned no error")
 	}
 }
 
-// TestRaiseOverwritten has a tool put the route back between the two writes that a mirror needs, each
-// time. Raise must end as if the tool had come after the last write, so that the caller counts it.
+// TestRaiseOverwritten reverts the route between the two writes that a mirror needs. Raise must return
+// as if the revert had come afterward, so that the caller sees and counts it.
 func TestRaiseOverwritten(t *testing.T) {
 	target := ledger()
 	target.Routes, target.Extras = target.Routes[:1], &v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: 50}}
@@ -246,7 +245,7 @@ func TestRaiseOverwritten(t *testing.T) {
 	}
 }
 
-// TestLowerGoesOn: one route that cannot be written keeps no other exposed.
+// TestLowerGoesOn checks that a missing route does not keep Lower from changing the others.
 func TestLowerGoesOn(t *testing.T) {
 	target := ledger()
 	c := newCluster(t, simpleRoute("HTTPRoute", "ledger-http", "ledger"), simpleRoute("GRPCRoute", "ledger-grpc", "ledger"))
@@ -271,9 +270,9 @@ func TestLowerGoesOn(t *testing.T) {
 	}
 }
 
-// TestPatchIsFieldsOnly: a patch names single fields, never a whole rule.
+// TestPatchIsFieldsOnly checks that a patch of weights never replaces a whole rule.
 func TestPatchIsFieldsOnly(t *testing.T) {
-	patches, _ := run(t, shop(t), cart, raising(500, 1))
+	patches, _ := run(t, shop(t), cart, increasing(500, 1))
 	for _, ops := range patches {
 		for _, op := range ops {
 			if strings.HasPrefix(op.Path, "/spec") && strings.Count(op.Path, "/") < 4 {
@@ -292,7 +291,7 @@ func text(t *testing.T, op jsonpatch.Operation) string {
 	return string(b)
 }
 
-// TestErrors: what the API server answers becomes what the contract says.
+// TestErrors checks that API errors map to the errors of the provider contract.
 func TestErrors(t *testing.T) {
 	target := ledger()
 	target.Routes = target.Routes[:1]
@@ -307,7 +306,7 @@ func TestErrors(t *testing.T) {
 		is     func(error) bool
 	}{
 		"NoKind": {
-			reason: "a cluster without the CRDs is told apart from a missing route",
+			reason: "a cluster without the CRDs is reported apart from a missing route",
 			target: target, get: &meta.NoKindMatchError{GroupKind: schema.GroupKind{Group: gatewayv1.GroupName, Kind: "HTTPRoute"}},
 			is: func(err error) bool { var u *providers.UnsupportedError; return errors.As(err, &u) },
 		},
@@ -319,7 +318,7 @@ func TestErrors(t *testing.T) {
 		"Unreachable": {
 			reason: "an API server that cannot be asked says nothing of the route",
 			target: target, get: broken,
-			is: func(err error) bool { return errors.Is(err, broken) && !isAbout(err) },
+			is: func(err error) bool { return errors.Is(err, broken) && !isRouteProblem(err) },
 		},
 		"Invalid": {
 			reason: "a write that the API server finds invalid is no conflict, and is not repeated",

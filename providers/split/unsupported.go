@@ -10,9 +10,8 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// unsupported finds what keeps the route from carrying a split at weight, in
-// every rule that the owner asked for. Before the pairs are discovered only
-// what does not depend on them is looked at.
+// unsupported returns an error if the selected rules cannot be split at weight. Until the pairs are
+// discovered, it skips the checks that need them.
 func (r *route) unsupported(weight int32) error {
 	var rules []Rule
 	for _, v := range r.views {
@@ -47,8 +46,7 @@ func (r *route) unsupported(weight int32) error {
 	return r.tooManyMatches()
 }
 
-// tooManyRules says that there is no room for rules of Weir's own, where sessions or
-// a step need some for each that is split.
+// tooManyRules returns an error if the generated rules would exceed the limit on rules.
 func (r *route) tooManyRules(split int) error {
 	most, each, what := r.dialect.Kind().MaxRules, 0, "matches out of the steps"
 	if slices.ContainsFunc(r.planned, func(e *v1alpha1.Extras) bool { return len(e.Matches) > 0 }) {
@@ -65,8 +63,7 @@ func (r *route) tooManyRules(split int) error {
 		"take "+what+", divide the route, or name fewer rules in ruleNames of the Rollout")
 }
 
-// tooManyMatches says that rules of Weir's own would have more matches with the user's
-// than a route may have.
+// tooManyMatches returns an error if the generated rules would exceed the limit on matches.
 func (r *route) tooManyMatches() error {
 	most, all := r.dialect.Kind().MaxMatches, 0
 	for i := range r.views {
@@ -87,8 +84,7 @@ func (r *route) tooManyMatches() error {
 		"take matches out of the steps, or sessionAffinity out of spec.traffic, or divide the route")
 }
 
-// mostMatched is the most matches that the rule for a planned step has beside one of
-// the user's.
+// mostMatched returns the largest number of matches that any planned step generates for v.
 func (r *route) mostMatched(v *view) int {
 	most := 0
 	for _, e := range r.planned {
@@ -102,8 +98,7 @@ func (r *route) mostMatched(v *view) int {
 	return most
 }
 
-// namedRules checks that every rule that was asked for by name is there and, as
-// soon as the pairs are known, is the workload's.
+// namedRules checks that every rule in ruleNames exists and, once the pairs are known, leads to the workload.
 func (r *route) namedRules() error {
 	for _, name := range r.ref.RuleNames {
 		i := slices.IndexFunc(r.views, func(v view) bool { return v.Name == name })
@@ -119,13 +114,13 @@ func (r *route) namedRules() error {
 	return nil
 }
 
-// unsupportedRule finds what keeps one rule from carrying the split.
+// unsupportedRule returns an error if v cannot be split at weight.
 func (r *route) unsupportedRule(v view, weight int32) error {
 	if other := r.otherOwner(v); other != "" {
 		return r.refuse(RulePath(v.Rule, v.Entries), fmt.Sprintf("is split by Rollout %q already", other),
 			"give each Rollout a rule of its own")
 	}
-	if refusal := r.refuseExtras(&v); refusal != nil {
+	if refusal := r.refuseRoutingRules(&v); refusal != nil {
 		return refusal.of(r.String())
 	}
 	if refusal := r.refuseSession(&v); refusal != nil {
@@ -144,12 +139,12 @@ func (r *route) unsupportedRule(v view, weight int32) error {
 	return r.unsupportedWeights(v, weight)
 }
 
-// unsupportedWeights finds weights that cannot be split finely enough.
+// unsupportedWeights returns an error if the user's weights cannot be split finely enough.
 func (r *route) unsupportedWeights(v view, weight int32) error {
 	base := r.base(v).Weights
 	_, owned := v.totals()
 	mine := pick(base, owned)
-	if !v.weighs() {
+	if !v.hasWeight() {
 		return r.refuse(RulePath(v.Rule, v.Entries+"[].weight"), "is 0 for "+r.stableNames()+", so that no traffic can be split",
 			"give the backend a weight, or leave the rule out of ruleNames of the Rollout")
 	}
@@ -171,7 +166,7 @@ func (r *route) unsupportedWeights(v view, weight int32) error {
 	return r.tooHeavy(v, base, weight)
 }
 
-// tooHeavy says that a split needs a larger weight than the data plane takes.
+// tooHeavy returns an error if the split needs a larger weight than the data plane allows.
 func (r *route) tooHeavy(v view, base []int64, weight int32) error {
 	limitOf := r.dialect.Kind().MaxWeight
 	if limitOf == nil {
@@ -196,9 +191,8 @@ func (r *route) tooHeavy(v view, base []int64, weight int32) error {
 		"write smaller weights in the same ratio, or give the step a rounder weight")
 }
 
-// tooFine is the share that an entry of weight w cannot give, 0 if it can give
-// what is asked for: weight itself, if factor f would round it to nothing or to
-// everything, or else the finest that every entry must be able to give.
+// tooFine returns a share that a backend of weight w cannot express, or 0. That is weight if factor f
+// rounds it to 0% or 100%, or minShare if even the largest factor, most, is too coarse.
 func tooFine(w, most, f int64, weight int32) int32 {
 	c := part(w*f, int64(weight))
 	switch {
@@ -210,7 +204,7 @@ func tooFine(w, most, f int64, weight int32) int32 {
 	return 0
 }
 
-// otherOwner is another Rollout that splits this rule, if there is one.
+// otherOwner returns the name of another Rollout that splits v, or "".
 func (r *route) otherOwner(v view) string {
 	for _, s := range r.splits {
 		if s.Owner == r.owner || !s.covers(v.Name) {
@@ -223,12 +217,12 @@ func (r *route) otherOwner(v view) string {
 	return ""
 }
 
-// refuse makes the error about this route.
+// refuse returns an *UnsupportedError for this route.
 func (r *route) refuse(field, problem, remedy string) error {
 	return &providers.UnsupportedError{Object: r.String(), Field: field, Problem: problem, Remedy: remedy}
 }
 
-// stableNames of the pairs, for messages.
+// stableNames lists the stable Services for messages.
 func (r *route) stableNames() string {
 	var names []string
 	for _, p := range r.pairs {
@@ -237,7 +231,7 @@ func (r *route) stableNames() string {
 	return strings.Join(names, ", ")
 }
 
-// ruleNames of the route, for messages.
+// ruleNames lists the route's named rules for messages.
 func (r *route) ruleNames() string {
 	var names []string
 	for _, v := range r.views {
@@ -251,7 +245,7 @@ func (r *route) ruleNames() string {
 	return strings.Join(names, ", ")
 }
 
-// where are the fields that hold the route's rules, for messages.
+// where lists the fields that hold the route's rules, for messages.
 func (r *route) where() string {
 	lists := listsOf(r.views)
 	for i, list := range lists {

@@ -27,7 +27,7 @@ func TestUnsupported(t *testing.T) {
 	}{
 		"Plain": {reason: "nothing is wrong", pairs: cart.Pairs, weight: 500},
 		"Undiscovered": {
-			reason: "before the Services are known only what does not depend on them is looked at",
+			reason: "before the Services are known only what does not depend on them is checked",
 			weight: 500,
 		},
 		"Refused": {
@@ -37,7 +37,7 @@ func TestUnsupported(t *testing.T) {
 			want:   `HTTPRoute/shop: spec.rules[name="cart"].refused: is there: take it out`,
 		},
 		"RefusedElsewhere": {
-			reason: "another rule is no matter",
+			reason: "another rule is irrelevant",
 			edit:   func(u *unstructured.Unstructured) { rule(u, 2)["refused"] = true },
 			pairs:  cart.Pairs,
 		},

@@ -6,27 +6,24 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// share of a rule's traffic: one entry of the user's, and the canary's entry
-// that was split off it, if any. Indexes point into Rule.Backends.
+// share is a user's backend and the canary backend split off from it, as indexes into Rule.Backends.
 type share struct {
 	user, canary int // canary is -1 where there is none
 	pair         *providers.Pair
-	// orphan: the entry names the canary Service and has no partner, because
-	// someone took the user's entry away.
+	// orphan is true for a canary backend whose stable backend was removed.
 	orphan bool
 }
 
 // view is a rule as one owner sees it.
 type view struct {
 	Rule
-	// index of the rule among all of the object.
+	// index is the rule's position among the user's rules.
 	index  int
 	shares []share // one for each entry of the user's, in order
 	pairs  []providers.Pair
 }
 
-// viewOf pairs the entries of a rule: of each pair of Services, the first
-// entry of stable with the first of canary, and so on.
+// viewOf pairs the nth backend of each stable Service with the nth backend of its canary Service.
 func viewOf(r Rule, index int, pairs []providers.Pair) view {
 	v := view{Rule: r, index: index, pairs: pairs}
 	waiting := map[string][]int{} // entries of each canary Service, in order
@@ -55,7 +52,7 @@ func viewOf(r Rule, index int, pairs []providers.Pair) view {
 	return v
 }
 
-// stableOf is the pair whose stable Service this is, or nil.
+// stableOf returns the pair whose stable Service is service, or nil.
 func stableOf(pairs []providers.Pair, service string) *providers.Pair {
 	i := slices.IndexFunc(pairs, func(p providers.Pair) bool { return service != "" && p.Stable == service })
 	if i < 0 {
@@ -64,7 +61,7 @@ func stableOf(pairs []providers.Pair, service string) *providers.Pair {
 	return &pairs[i]
 }
 
-// canaryOf is the pair whose canary Service this is, or nil.
+// canaryOf returns the pair whose canary Service is service, or nil.
 func canaryOf(pairs []providers.Pair, service string) *providers.Pair {
 	i := slices.IndexFunc(pairs, func(p providers.Pair) bool { return service != "" && p.Canary == service })
 	if i < 0 {
@@ -73,22 +70,22 @@ func canaryOf(pairs []providers.Pair, service string) *providers.Pair {
 	return &pairs[i]
 }
 
-// ours is true when the rule has a backend of the pairs.
+// ours reports whether the rule has a backend of the workload.
 func (v view) ours() bool {
 	return slices.ContainsFunc(v.shares, func(s share) bool { return s.pair != nil })
 }
 
-// split is true when the rule carries a backend of Weir's.
+// split reports whether the rule has a canary backend.
 func (v view) split() bool {
 	return slices.ContainsFunc(v.shares, func(s share) bool { return s.canary >= 0 || s.orphan })
 }
 
-// mirrored is true when the rule mirrors to a canary of the pairs.
+// mirrored reports whether the rule mirrors to a canary Service.
 func (v view) mirrored() bool {
 	return slices.ContainsFunc(v.Mirrors, func(m Mirror) bool { return canaryOf(v.pairs, m.Service) != nil })
 }
 
-// total is what an entry of the user's and its canary weigh together.
+// total returns the combined weight of a user's backend and its canary backend.
 func (v view) total(s share) int64 {
 	w := v.Backends[s.user].Weight
 	if s.canary >= 0 {
@@ -97,7 +94,7 @@ func (v view) total(s share) int64 {
 	return w
 }
 
-// totals of all shares, and which of them are split.
+// totals returns the total of each share, and whether it belongs to the workload.
 func (v view) totals() (totals []int64, owned []bool) {
 	for _, s := range v.shares {
 		totals = append(totals, v.total(s))
@@ -106,14 +103,13 @@ func (v view) totals() (totals []int64, owned []bool) {
 	return totals, owned
 }
 
-// weighs is true when an entry of the pairs carries traffic.
-func (v view) weighs() bool {
+// hasWeight reports whether any backend of the workload gets traffic.
+func (v view) hasWeight() bool {
 	return slices.ContainsFunc(v.shares, func(s share) bool { return s.pair != nil && v.total(s) > 0 })
 }
 
-// exposure is the lowest and the highest share of the canary in the rule's
-// entries of the pairs. Entries that carry no traffic at all do not count. hint
-// is the share that was asked for, -1 for none.
+// exposure returns the canary's lowest and highest share over the workload's backends that get traffic.
+// hint is the requested share, or -1.
 func (v view) exposure(hint int32) (lowest, highest int32) {
 	lowest = -1
 	if !v.coarse() {
@@ -140,17 +136,15 @@ func (v view) exposure(hint int32) (lowest, highest int32) {
 	return max(lowest, 0), highest
 }
 
-// coarse is true when the rule's weights are as large as they may be, so that not
-// every share of them is a whole number. In a rule that Weir wrote, all other
-// shares are exact, and one that is not is not what was asked for.
+// coarse reports whether the weights are too large to scale further, so that shares may be rounded. In
+// all other rules Weir writes exact shares.
 func (v view) coarse() bool {
 	totals, _ := v.totals()
 	return 2*slices.Max(append(totals, 0)) > maxWeight
 }
 
-// base is the user's weights of the rule. Of a rule with a split they are those
-// of the record that fits it best: same name, same place, any other. Without
-// one they are inferred.
+// base returns the weights that the user wrote. For a split rule it uses recorded weights with the right
+// ratio, preferring the same name and then the same index. If none fit, it infers them.
 func (v view) base(records []original, hint int32) original {
 	if !v.split() {
 		return v.asWritten()
@@ -180,7 +174,7 @@ func (v view) base(records []original, hint int32) original {
 	return as
 }
 
-// asWritten is the user's weights of a rule without a split.
+// asWritten returns the weights of a rule that is not split.
 func (v view) asWritten() original {
 	as := original{Rule: v.index, Name: v.Name}
 	for i, s := range v.shares {
@@ -196,7 +190,7 @@ func (v view) asWritten() original {
 	return as
 }
 
-// fits is true when totals are the weights times one factor.
+// fits reports whether totals is a multiple of weights.
 func fits(weights, totals []int64) bool {
 	if len(weights) != len(totals) {
 		return false

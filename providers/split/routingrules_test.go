@@ -14,30 +14,30 @@ import (
 	"github.com/weir-dev/weir/providers/internal/routetest"
 )
 
-// header is a match of one header.
+// header returns routing rules that match one header.
 func header(name, value string) *v1alpha1.Extras {
 	return &v1alpha1.Extras{Matches: []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Name: name, Value: value}}}}}
 }
 
-// mirror is a mirror of a share.
+// mirror returns routing rules that mirror weight percent of the requests.
 func mirror(weight int32) *v1alpha1.Extras {
 	return &v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: weight}}
 }
 
-// with gives the target extras.
-func with(target providers.Target, extras *v1alpha1.Extras) providers.Target {
-	target.Extras = extras
-	if extras != nil {
-		target.Planned = []*v1alpha1.Extras{extras}
+// with returns target with the given routing rules.
+func with(target providers.Target, routingRules *v1alpha1.Extras) providers.Target {
+	target.Extras = routingRules
+	if routingRules != nil {
+		target.Planned = []*v1alpha1.Extras{routingRules}
 	}
 	return target
 }
 
-// TestExtrasPatches shows, in golden files, how extras come and go.
-func TestExtrasPatches(t *testing.T) {
+// TestRoutingRulesPatches compares the patches that add and remove routing rules with golden files.
+func TestRoutingRulesPatches(t *testing.T) {
 	at := func(target providers.Target, weight int32) func(*testing.T) *unstructured.Unstructured {
 		return func(t *testing.T) *unstructured.Unstructured {
-			_, versions := run(t, shop(t), target, raising(weight, 7))
+			_, versions := run(t, shop(t), target, increasing(weight, 7))
 			return last(versions)
 		}
 	}
@@ -48,21 +48,21 @@ func TestExtrasPatches(t *testing.T) {
 		target providers.Target
 		plan   plan
 	}{
-		"matches": {"each rule gets one of Weir's beside it, for requests that match", shop, b, raising(0, 7)},
+		"matches": {"each rule gets a generated rule, for requests that match", shop, b, increasing(0, 7)},
 		"matches-other": {"other matches take the place of the old ones, which go first", at(b, 0), c, func(r *route) ([]jsonpatch.Operation, error) {
-			if ops, err := r.lower(0, atMost(0), 8); len(ops) > 0 || err != nil {
+			if ops, err := r.decrease(0, atMost(0), 8); len(ops) > 0 || err != nil {
 				return ops, err
 			}
-			return r.raise(0, 8)
+			return r.increase(0, 8)
 		}},
-		"matches-lower": {"lowering takes them away, and leaves those that are asked for", at(b, 500), cart, lowering(500, 8)},
-		"mirror":        {"each rule mirrors to the canary", shop, with(cart, mirror(20)), raising(0, 7)},
-		"restore-all":   {"what Weir added goes, then the weights come back", at(b, 2500), cart, restoring(9)},
+		"matches-decrease": {"decreasing takes them away, and leaves those that are asked for", at(b, 500), cart, decreasing(500, 8)},
+		"mirror":           {"each rule mirrors to the canary", shop, with(cart, mirror(20)), increasing(0, 7)},
+		"restore-all":      {"what Weir added goes, then the weights come back", at(b, 2500), cart, restoring(9)},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			patches, versions := run(t, tc.start(t), tc.target, tc.plan)
-			routetest.Golden(t, "extras-"+name, tc.reason, patches)
+			routetest.Golden(t, "rules-"+name, tc.reason, patches)
 			if more, _ := run(t, last(versions), tc.target, tc.plan); len(more) > 0 {
 				t.Errorf("\n%s\nthe same call again wrote:\n%s", tc.reason, routetest.Render(t, more))
 			}
@@ -70,77 +70,77 @@ func TestExtrasPatches(t *testing.T) {
 	}
 }
 
-// TestExtrasObserved: what a route carries of what is asked for.
-func TestExtrasObserved(t *testing.T) {
+// TestRoutingRulesObserved checks that missing and unexpected routing rules are detected and repaired.
+func TestRoutingRulesObserved(t *testing.T) {
 	b := with(cart, header("x-cohort", "b"))
 	rules := func(u *unstructured.Unstructured) []any { return u.Object["spec"].(map[string]any)["rules"].([]any) }
 	set := func(u *unstructured.Unstructured, list []any) { u.Object["spec"].(map[string]any)["rules"] = list }
 	cases := map[string]struct {
-		reason string
-		raised providers.Target
-		edit   func(*unstructured.Unstructured)
-		asked  providers.Target
-		want   carrying
+		reason    string
+		increased providers.Target
+		edit      func(*unstructured.Unstructured)
+		asked     providers.Target
+		want      ruleState
 	}{
-		"None":    {reason: "a route as the user wrote it", raised: cart, asked: cart},
-		"Missing": {reason: "what is asked for is not there yet", raised: cart, asked: b},
-		"Whole":   {reason: "all is there", raised: b, asked: b, want: carrying{some: true, whole: true}},
-		"Stray":   {reason: "nothing is asked for any more", raised: b, asked: cart, want: carrying{stray: true}},
-		"Other":   {reason: "something else is asked for", raised: b, asked: with(cart, header("x-cohort", "c")), want: carrying{stray: true}},
+		"None":       {reason: "a route as the user wrote it", increased: cart, asked: cart},
+		"Missing":    {reason: "what is asked for is not there yet", increased: cart, asked: b},
+		"AllApplied": {reason: "all is there", increased: b, asked: b, want: ruleState{some: true, allApplied: true}},
+		"Unexpected": {reason: "nothing is asked for any more", increased: b, asked: cart, want: ruleState{unexpected: true}},
+		"Other":      {reason: "something else is asked for", increased: b, asked: with(cart, header("x-cohort", "c")), want: ruleState{unexpected: true}},
 		"OneGone": {
-			reason: "somebody has taken one of two rules away", raised: b, asked: b,
+			reason: "somebody has taken one of two rules away", increased: b, asked: b,
 			edit: func(u *unstructured.Unstructured) { set(u, rules(u)[:4]) },
-			want: carrying{some: true},
+			want: ruleState{some: true},
 		},
 		"Outdated": {
-			reason: "the user's rule has changed in what does not tell requests apart", raised: b, asked: b,
+			reason: "the user's rule has changed in what does not tell requests apart", increased: b, asked: b,
 			edit: func(u *unstructured.Unstructured) {
 				rules(u)[0].(map[string]any)["timeouts"] = map[string]any{"request": "9s"}
 			},
-			want: carrying{some: true},
+			want: ruleState{some: true},
 		},
-		"Widened": {
-			reason: "somebody lets more requests match", raised: b, asked: b,
+		"BroaderMatch": {
+			reason: "somebody lets more requests match", increased: b, asked: b,
 			edit: func(u *unstructured.Unstructured) {
 				rules(u)[3].(map[string]any)["matches"] = []any{map[string]any{"name": "x-cohort", "value": "all"}}
 			},
-			want: carrying{some: true, stray: true},
+			want: ruleState{some: true, unexpected: true},
 		},
-		"Mirror":      {reason: "all rules mirror", raised: with(cart, mirror(20)), asked: with(cart, mirror(20)), want: carrying{some: true, whole: true}},
-		"OtherMirror": {reason: "the share is another", raised: with(cart, mirror(20)), asked: with(cart, mirror(50)), want: carrying{stray: true}},
+		"Mirror":      {reason: "all rules mirror", increased: with(cart, mirror(20)), asked: with(cart, mirror(20)), want: ruleState{some: true, allApplied: true}},
+		"OtherMirror": {reason: "the share is another", increased: with(cart, mirror(20)), asked: with(cart, mirror(50)), want: ruleState{unexpected: true}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			_, versions := run(t, shop(t), tc.raised, raising(500, 1))
+			_, versions := run(t, shop(t), tc.increased, increasing(500, 1))
 			u := last(versions).DeepCopy()
 			if tc.edit != nil {
 				tc.edit(u)
 			}
 			r := newRoute(plain("HTTPRoute"), u, tc.asked.Routes[0], tc.asked)
-			if diff := cmp.Diff(tc.want, r.carriesExtras(), cmp.AllowUnexported(carrying{})); diff != "" {
+			if diff := cmp.Diff(tc.want, r.appliedRules(), cmp.AllowUnexported(ruleState{})); diff != "" {
 				t.Errorf("\n%s\n-want +got:\n%s", tc.reason, diff)
 			}
 			_, versions = run(t, u, tc.asked, func(r *route) ([]jsonpatch.Operation, error) {
-				if ops, err := r.lower(500, atMost(500), 2); len(ops) > 0 || err != nil {
+				if ops, err := r.decrease(500, atMost(500), 2); len(ops) > 0 || err != nil {
 					return ops, err
 				}
-				return r.raise(500, 2)
+				return r.increase(500, 2)
 			})
-			got := newRoute(plain("HTTPRoute"), last(versions), tc.asked.Routes[0], tc.asked).carriesExtras()
-			if asked := tc.asked.Extras != nil; got.whole != asked || got.some != asked || got.stray {
-				t.Errorf("\n%s\nafter a raise the route carries %+v", tc.reason, got)
+			got := newRoute(plain("HTTPRoute"), last(versions), tc.asked.Routes[0], tc.asked).appliedRules()
+			if asked := tc.asked.Extras != nil; got.allApplied != asked || got.some != asked || got.unexpected {
+				t.Errorf("\n%s\nafter an increase the route carries %+v", tc.reason, got)
 			}
 		})
 	}
 }
 
-// TestOwnersOfMade: rules are told apart by the whole name of their owner.
-func TestOwnersOfMade(t *testing.T) {
+// TestGeneratedFor checks that the owner is parsed from the name of a generated rule.
+func TestGeneratedFor(t *testing.T) {
 	for name, want := range map[string]string{
 		matched.name(0, "web"): "web", matched.name(12, "web"): "web", matched.name(0, "web-2"): "web-2",
-		keepCanary.name(3, "web"): "web", draw.name(0, "web"): "web", "weir-0x-web": "", "weir-web": "", "weir--web": "", "weir-x-web": "", "web": "", "": "",
+		keepCanary.name(3, "web"): "web", assign.name(0, "web"): "web", "weir-0x-web": "", "weir-web": "", "weir--web": "", "weir-x-web": "", "web": "", "": "",
 	} {
-		if got := madeFor(name); got != want {
+		if got := generatedFor(name); got != want {
 			t.Errorf("%q: got %q, want %q", name, got, want)
 		}
 	}
@@ -178,8 +178,8 @@ func TestCookiePattern(t *testing.T) {
 	}
 }
 
-// TestExtrasRefused: what a kind of route cannot do is said before a release begins.
-func TestExtrasRefused(t *testing.T) {
+// TestRoutingRulesRefused checks that unsupported routing rules are refused before a release starts.
+func TestRoutingRulesRefused(t *testing.T) {
 	target := cart
 	faulty := header("x-cohort", "b")
 	faulty.Fault = &v1alpha1.Fault{Type: v1alpha1.FaultAbort, Abort: &v1alpha1.FaultAborted{HTTPStatus: 503}, Weight: 10}

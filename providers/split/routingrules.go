@@ -10,35 +10,28 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// Extras are carried by what Weir adds to a route beside weights: rules of its own
-// for requests that match, and entries that mirror to the canary's Services. They are
-// told apart from what the user wrote by their names and by their Services alone, so
-// that nothing has to be recorded.
+// ruleState summarizes which of the target's routing and session rules are applied to a route.
+type ruleState struct{ some, allApplied, unexpected, affinityMissing bool }
 
-// carrying is how much of the extras a route carries, and whether it lacks anything
-// of the session.
-type carrying struct{ some, whole, stray, loose bool }
-
-// carriesExtras tells how much of the target's extras and session the route carries.
-func (r *route) carriesExtras() carrying {
-	c := carrying{whole: r.extras.ID() != "", stray: len(r.strayRules()) > 0}
+// appliedRules compares the route with the target's routing rules and session.
+func (r *route) appliedRules() ruleState {
+	c := ruleState{allApplied: r.routingRules.ID() != "", unexpected: len(r.unexpectedRules()) > 0}
 	for i := range r.views {
 		v := &r.views[i]
-		c.loose = c.loose || r.loose(v)
-		if want, have := r.wanted(v)[matched], r.madeRule(v, matched); want != nil {
-			c.some = c.some || have != nil && r.keeps(v, have, want)
-			c.whole = c.whole && r.exact(v, have, want)
+		c.affinityMissing = c.affinityMissing || r.affinityMissing(v)
+		if want, have := r.wanted(v)[matched], r.generatedRule(v, matched); want != nil {
+			c.some = c.some || have != nil && r.sameRouting(v, have, want)
+			c.allApplied = c.allApplied && r.exact(v, have, want)
 		}
-		missing, stray := r.mirrors(v)
-		c.stray = c.stray || len(stray) > 0
+		missing, unexpected := r.mirrors(v)
+		c.unexpected = c.unexpected || len(unexpected) > 0
 		c.some = c.some || len(r.wantedMirrors(v)) > len(missing)
-		c.whole = c.whole && len(missing) == 0
+		c.allApplied = c.allApplied && len(missing) == 0
 	}
 	return c
 }
 
-// copies of the rule's entries of the pairs, for the canary alone, in the ratio in
-// which the user wrote them.
+// copies returns a canary backend for each stable backend that has weight, in the user's ratio.
 func (r *route) copies(v *view) []Copy {
 	var out []Copy
 	base := r.base(*v).Weights
@@ -50,23 +43,22 @@ func (r *route) copies(v *view) []Copy {
 	return out
 }
 
-// wantedMirrors are the entries by which a rule ought to mirror to the canary.
+// wantedMirrors returns the mirror entries that the rule should have.
 func (r *route) wantedMirrors(v *view) []map[string]any {
-	if r.extras == nil || r.extras.Mirror == nil || !r.selected(*v) {
+	if r.routingRules == nil || r.routingRules.Mirror == nil || !r.selected(*v) {
 		return nil
 	}
 	var out []map[string]any
 	for _, t := range r.copies(v) {
-		if raw, refusal := r.dialect.Mirrored(v.Rule, t, r.extras.Mirror.Weight); refusal == nil {
+		if raw, refusal := r.dialect.Mirrored(v.Rule, t, r.routingRules.Mirror.Weight); refusal == nil {
 			out = append(out, raw)
 		}
 	}
 	return out
 }
 
-// mirrors tells which entries that mirror to the canary a rule lacks, and which it
-// has and ought not to.
-func (r *route) mirrors(v *view) (missing []map[string]any, stray []Mirror) {
+// mirrors returns the rule's missing and unexpected mirrors to the canary.
+func (r *route) mirrors(v *view) (missing []map[string]any, unexpected []Mirror) {
 	missing = r.wantedMirrors(v)
 	for _, m := range v.Mirrors {
 		if canaryOf(r.pairs, m.Service) == nil {
@@ -80,29 +72,29 @@ func (r *route) mirrors(v *view) (missing []map[string]any, stray []Mirror) {
 			}
 		}
 		if !found {
-			stray = append(stray, m)
+			unexpected = append(unexpected, m)
 		}
 	}
-	return missing, stray
+	return missing, unexpected
 }
 
-// takeExtras gives operations that take away what the extras and the session do not
-// say: all rules, or else one mirror. None where there is nothing.
-func (r *route) takeExtras() []jsonpatch.Operation {
-	if ops := r.takeRules(); len(ops) > 0 {
+// removeUnexpected returns the operations that remove all unexpected generated rules or, if there are
+// none, one unexpected mirror.
+func (r *route) removeUnexpected() []jsonpatch.Operation {
+	if ops := r.removeUnexpectedRules(); len(ops) > 0 {
 		return ops
 	}
 	for i := range r.views {
 		v := &r.views[i]
-		_, stray := r.mirrors(v)
-		if len(stray) == 0 {
+		_, unexpected := r.mirrors(v)
+		if len(unexpected) == 0 {
 			continue
 		}
-		m := stray[0]
+		m := unexpected[0]
 		list := rulePointer(v.Rule) + "/" + v.Mirroring
 		entry := fmt.Sprintf("%s/%d", list, m.Place)
 		ops := []jsonpatch.Operation{jsonpatch.NewOperation("test", entry, m.Raw)}
-		if m.Length == 1 { // The user wrote none.
+		if m.Length == 1 { // The list has no entries of the user's.
 			return append(ops, jsonpatch.NewOperation("remove", list, nil))
 		}
 		return append(ops, jsonpatch.NewOperation("remove", entry, nil))
@@ -110,9 +102,8 @@ func (r *route) takeExtras() []jsonpatch.Operation {
 	return nil
 }
 
-// giveMirrors gives operations that add the mirrors to one rule that lacks some, none
-// where nothing is missing.
-func (r *route) giveMirrors() []jsonpatch.Operation {
+// addMirrors returns the operations that add mirrors to the first rule that lacks any.
+func (r *route) addMirrors() []jsonpatch.Operation {
 	for i := range r.views {
 		v := &r.views[i]
 		missing, _ := r.mirrors(v)
@@ -132,7 +123,7 @@ func (r *route) giveMirrors() []jsonpatch.Operation {
 	return nil
 }
 
-// tested puts a test of the rule's name, where it has one, before operations.
+// tested prepends a test of the rule's name, if it has one, to ops.
 func (v *view) tested(ops []jsonpatch.Operation) []jsonpatch.Operation {
 	if v.Name == "" {
 		return ops
@@ -140,13 +131,13 @@ func (v *view) tested(ops []jsonpatch.Operation) []jsonpatch.Operation {
 	return append([]jsonpatch.Operation{jsonpatch.NewOperation("test", rulePointer(v.Rule)+"/name", v.Name)}, ops...)
 }
 
-// rulePointer is the JSON pointer of a rule.
+// rulePointer returns the JSON pointer of a rule.
 func rulePointer(r Rule) string {
 	return fmt.Sprintf("/%s/%d", strings.ReplaceAll(r.List, ".", "/"), r.Place)
 }
 
-// within says whether everything that is wanted is there. API servers add defaults,
-// and turn numbers into others of the same value.
+// within reports whether have contains everything in want. It tolerates added defaults and changed
+// number types, which come from the API server.
 func within(want, have any) bool {
 	switch want := want.(type) {
 	case map[string]any:
@@ -176,22 +167,20 @@ func within(want, have any) bool {
 	}
 }
 
-// matchedRule is the rule for requests that meet a match of extras, or why the API
-// cannot have it.
-func (r *route) matchedRule(v *view, extras *v1alpha1.Extras) (map[string]any, *Refusal) {
-	extras = withSession(extras, r.session)
-	return r.dialect.Matched(v.Rule, matched.name(v.index, r.owner), r.copies(v), extras)
+// matchedRule generates the rule for a step's matches, or returns why the API cannot express it.
+func (r *route) matchedRule(v *view, routingRules *v1alpha1.Extras) (map[string]any, *Refusal) {
+	routingRules = withSession(routingRules, r.session)
+	return r.dialect.Matched(v.Rule, matched.name(v.index, r.owner), r.copies(v), routingRules)
 }
 
-// withSession adds to matches of the query alone the same ones with the cookie of a
-// session: rules for sessions have a header more, which elsewhere counts before the
-// query.
-func withSession(extras *v1alpha1.Extras, s *providers.Session) *v1alpha1.Extras {
+// withSession duplicates each query-only match with the session cookie added. Header matches outrank
+// query matches, so the session rules would otherwise take those requests.
+func withSession(routingRules *v1alpha1.Extras, s *providers.Session) *v1alpha1.Extras {
 	if s == nil {
-		return extras
+		return routingRules
 	}
-	out := *extras
-	for _, m := range extras.Matches {
+	out := *routingRules
+	for _, m := range routingRules.Matches {
 		if len(m.Headers) == 0 && len(m.Cookies) == 0 {
 			m.Cookies = []v1alpha1.ValueMatch{{Type: v1alpha1.MatchRegularExpression, Name: s.Cookie, Value: ".*"}}
 			out.Matches = append(out.Matches[:len(out.Matches):len(out.Matches)], m)
@@ -200,8 +189,8 @@ func withSession(extras *v1alpha1.Extras, s *providers.Session) *v1alpha1.Extras
 	return &out
 }
 
-// refuseExtras says what keeps a rule from carrying extras that are planned.
-func (r *route) refuseExtras(v *view) *Refusal {
+// refuseRoutingRules returns why a rule cannot support the planned routing rules, or nil.
+func (r *route) refuseRoutingRules(v *view) *Refusal {
 	for _, e := range r.planned {
 		for _, t := range r.copies(v) {
 			if e.Mirror == nil {
