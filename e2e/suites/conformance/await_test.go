@@ -17,12 +17,12 @@ import (
 	"github.com/weir-dev/weir/providers/istio"
 )
 
-// awaitRights waits until the GitOps tool's rights in the namespace are in force.
+// awaitRights waits until the GitOps user's RBAC permissions in namespace take effect.
 func awaitRights(t *testing.T, s *framework.Sandbox, namespace string) {
 	t.Helper()
 	c, err := s.Client(framework.GitOps, client.Options{Scheme: scheme})
 	framework.Must(t, err)
-	framework.Eventually(t, patience, "the rights of "+string(framework.GitOps), func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the rights of "+string(framework.GitOps), func(ctx context.Context) error {
 		review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
 			ResourceAttributes: &authorizationv1.ResourceAttributes{
 				Namespace: namespace, Verb: "watch", Group: istio.Group, Resource: "virtualservices",
@@ -32,14 +32,13 @@ func awaitRights(t *testing.T, s *framework.Sandbox, namespace string) {
 			return err
 		}
 		if !review.Status.Allowed {
-			return errors.New("not in force")
+			return errors.New("not applied")
 		}
 		return nil
 	})
 }
 
-// awaitSplit waits until the split policy is in force for kinds of routes. An API
-// server takes some seconds to apply policies to kinds that come from CRDs.
+// awaitSplit waits until the split policy applies to the given kinds. That takes a few seconds for CRDs.
 func awaitSplit(ctx context.Context, s *framework.Sandbox, d conformance.Dialect, kinds ...string) error {
 	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
@@ -55,15 +54,15 @@ func awaitSplit(ctx context.Context, s *framework.Sandbox, d conformance.Dialect
 		if err := admin.Create(ctx, u); err != nil {
 			return err
 		}
-		err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {
+		err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
 			written := u.DeepCopy()
 			if err := admin.Update(ctx, written, client.DryRunAll); err != nil {
-				return false, nil //nolint:nilerr // Refusals are what is waited out.
+				return false, nil //nolint:nilerr // Errors are expected until the policy is ready.
 			}
 			return len(d.Rules(written)[0].Backends) == 2, nil
 		})
 		if err != nil {
-			return fmt.Errorf("the split policy is not in force for %s: %w", kind, err)
+			return fmt.Errorf("the split policy is not applied for %s: %w", kind, err)
 		}
 		if err := admin.Delete(ctx, u); err != nil {
 			return err

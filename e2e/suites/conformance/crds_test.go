@@ -21,8 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// installIstio makes the kinds of Istio that its provider reads, as Istio ships them
-// beside the types that the provider is compiled with, and returns when they are served.
+// installIstio installs the CRDs that the provider reads from the istio.io/api module.
 func installIstio(ctx context.Context, admin client.Client) error {
 	dir, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "istio.io/api").Output()
 	if err != nil {
@@ -32,14 +31,13 @@ func installIstio(ctx context.Context, admin client.Client) error {
 	return installCRDs(ctx, admin, file, istioKind(virtualServiceKind), istioKind("DestinationRule"))
 }
 
-// installLinkerd makes the kind of Linkerd that its provider reads, as the sandbox has
-// it for Linkerd's own controller, and returns when it is served.
+// installLinkerd installs the ServiceProfile CRD from the sandbox's manifests.
 func installLinkerd(ctx context.Context, admin client.Client) error {
 	file := filepath.Join("..", "..", "sandbox", "cluster", "manifests", "linkerd.yaml")
 	return installCRDs(ctx, admin, file, serviceProfileKind())
 }
 
-// installCRDs of kinds that are in a file, and wait until they are served.
+// installCRDs creates the CRDs for kinds from file, and waits until they are served.
 func installCRDs(ctx context.Context, admin client.Client, file string, kinds ...schema.GroupVersionKind) error {
 	crds, err := readCRDs(file)
 	if err != nil {
@@ -66,7 +64,7 @@ func installCRDs(ctx context.Context, admin client.Client, file string, kinds ..
 func awaitKind(ctx context.Context, admin client.Client, kind schema.GroupVersionKind) error {
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
-	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
 		err := admin.List(ctx, list)
 		if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
 			return false, nil
@@ -79,7 +77,7 @@ func awaitKind(ctx context.Context, admin client.Client, kind schema.GroupVersio
 	return nil
 }
 
-// readCRDs of a file, by their kinds. Other objects in it are left out.
+// readCRDs returns the CRDs in file by kind, ignoring other objects.
 func readCRDs(file string) (map[schema.GroupKind]*unstructured.Unstructured, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {

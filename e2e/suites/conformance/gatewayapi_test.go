@@ -19,25 +19,22 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// gatewayName is the parent of every route. There is no such Gateway: the suite
-// stands in for it.
+// gatewayName is the routes' parent. It does not exist, so the suite writes their status itself.
 const gatewayName = "edge"
 
-// gatewayRouteKinds are the kinds of provider gatewayapi.
 func gatewayRouteKinds() []string { return []string{"HTTPRoute", "GRPCRoute"} }
 
-// TestGatewayAPI is the suite with the split policy.
+// TestGatewayAPI runs the suite with the split policy.
 func TestGatewayAPI(t *testing.T) {
 	conformance.Run(t, gatewayAPI(t, sandbox, true))
 }
 
-// TestGatewayAPIWithoutPolicy is the suite on a cluster that has no
-// MutatingAdmissionPolicy, so that GitOps tools undo every split.
+// TestGatewayAPIWithoutPolicy runs the suite without the split policy, so GitOps tools undo every split.
 func TestGatewayAPIWithoutPolicy(t *testing.T) {
 	conformance.Run(t, gatewayAPI(t, withoutPolicies(t), false))
 }
 
-// gatewayAPI is the harness of provider gatewayapi.
+// gatewayAPI returns the harness of the Gateway API provider, with its declared capabilities.
 func gatewayAPI(t *testing.T, s *framework.Sandbox, policy bool) conformance.Harness {
 	t.Helper()
 	h := newHarness(t, s)
@@ -58,12 +55,11 @@ func gatewayAPI(t *testing.T, s *framework.Sandbox, policy bool) conformance.Har
 	return h
 }
 
-// TestServiceRoutes is the suite for routes with the Service as their parent, on which
-// Linkerd has reported, and with Linkerd's knowledge of such routes. It never says of
-// which generation it speaks, so that acceptance tells nothing of weights.
+// TestServiceRoutes runs the suite for Linkerd routes whose parent is a Service. Linkerd reports no
+// observedGeneration, so their status cannot confirm weights.
 func TestServiceRoutes(t *testing.T) { runServiceRoutes(t, sandbox, true) }
 
-// TestServiceRoutesWithoutPolicy is that suite where GitOps tools undo every split.
+// TestServiceRoutesWithoutPolicy is like TestServiceRoutes without the split policy.
 func TestServiceRoutesWithoutPolicy(t *testing.T) { runServiceRoutes(t, withoutPolicies(t), false) }
 
 func runServiceRoutes(t *testing.T, s *framework.Sandbox, policy bool) {
@@ -77,15 +73,13 @@ func runServiceRoutes(t *testing.T, s *framework.Sandbox, policy bool) {
 	conformance.Run(t, h)
 }
 
-// gatewayRoutes is the dialect of HTTPRoute and GRPCRoute. Their parent is a Gateway,
-// or the workload's Service in a mesh of Linkerd. Older clusters serve them in the
-// versions before v1.
+// gatewayRoutes is the dialect of HTTPRoute and GRPCRoute. If mesh is true, the parent is a Service in
+// Linkerd instead of a Gateway. older selects the API versions before v1.
 type gatewayRoutes struct{ mesh, older bool }
 
 var _ conformance.Dialect = gatewayRoutes{}
 
-// Manifest with a filter on every backend, so that it can be seen whether the
-// canary's entry has it, too.
+// Manifest puts a filter on every backend, to test that the canary backend gets a copy.
 func (d gatewayRoutes) Manifest(r conformance.Route) *unstructured.Unstructured {
 	rules := []any{}
 	for i, rule := range r.Rules {
@@ -103,7 +97,7 @@ func (d gatewayRoutes) Manifest(r conformance.Route) *unstructured.Unstructured 
 		})
 	}
 	spec := map[string]any{"parentRefs": []any{map[string]any{"name": gatewayName}}, "hostnames": []any{"shop.example.com"}, "rules": rules}
-	if d.mesh { // Where hostnames count for nothing.
+	if d.mesh { // A mesh ignores hostnames.
 		spec = map[string]any{"parentRefs": []any{map[string]any{"group": "", "kind": "Service", "name": "web", "port": int64(80)}}, "rules": rules}
 	}
 	u := &unstructured.Unstructured{Object: map[string]any{"spec": spec}}
@@ -113,7 +107,6 @@ func (d gatewayRoutes) Manifest(r conformance.Route) *unstructured.Unstructured 
 	return u
 }
 
-// groupVersionKind of a kind of Gateway API.
 func (d gatewayRoutes) groupVersionKind(kind string) schema.GroupVersionKind {
 	version := "v1"
 	if d.older {
@@ -122,7 +115,7 @@ func (d gatewayRoutes) groupVersionKind(kind string) schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: gatewayv1.GroupName, Version: version, Kind: kind}
 }
 
-// header is a filter that sets one.
+// header returns a filter that sets a request header.
 func header(name, value string) map[string]any {
 	return map[string]any{
 		"type":                  "RequestHeaderModifier",
@@ -130,7 +123,6 @@ func header(name, value string) map[string]any {
 	}
 }
 
-// Rules of a route as the API server stored it.
 func (gatewayRoutes) Rules(u *unstructured.Unstructured) []conformance.Rule {
 	var out []conformance.Rule
 	for _, rule := range rulesOf(u) {
@@ -148,7 +140,6 @@ func (gatewayRoutes) Rules(u *unstructured.Unstructured) []conformance.Rule {
 	return out
 }
 
-// TwinRest is all.
 func (gatewayRoutes) TwinRest(rest string) string { return rest }
 
 // Annotate sets a header in the rule.
@@ -160,8 +151,7 @@ func (gatewayRoutes) Annotate(u *unstructured.Unstructured, name string, n int) 
 	}
 }
 
-// Accept by the one parent, as it signs and writes that. Linkerd names the group of
-// Services, the namespace, and no generation.
+// Accept writes the parent's status. Linkerd's format has the group "core", a namespace and no generation.
 func (d gatewayRoutes) Accept(u *unstructured.Unstructured) {
 	condition := func(kind gatewayv1.RouteConditionType) any {
 		c := map[string]any{
@@ -185,7 +175,7 @@ func (d gatewayRoutes) Accept(u *unstructured.Unstructured) {
 	u.Object["status"] = map[string]any{"parents": []any{parent}}
 }
 
-// rulesOf an object, not copied.
+// rulesOf returns the rules of u without copying them.
 func rulesOf(u *unstructured.Unstructured) []map[string]any {
 	spec, _ := u.Object["spec"].(map[string]any)
 	list, _ := spec["rules"].([]any)
@@ -198,7 +188,7 @@ func rulesOf(u *unstructured.Unstructured) []map[string]any {
 	return out
 }
 
-// without some keys, as canonical text.
+// without returns m as JSON, omitting keys.
 func without(m map[string]any, keys ...string) string {
 	rest := maps.Clone(m)
 	for _, k := range keys {

@@ -17,18 +17,15 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// virtualServiceKind is the kind of provider istio.
 const virtualServiceKind = "VirtualService"
 
-// TestIstio is the suite with the split policy.
+// TestIstio runs the suite with the split policy.
 func TestIstio(t *testing.T) { runIstio(t, sandbox, true) }
 
-// TestIstioWithoutPolicy is the suite on a cluster that has no
-// MutatingAdmissionPolicy, so that GitOps tools undo every split.
+// TestIstioWithoutPolicy runs the suite without the split policy, so GitOps tools undo every split.
 func TestIstioWithoutPolicy(t *testing.T) { runIstio(t, withoutPolicies(t), false) }
 
-// runIstio runs the suite for rules of HTTP, which may have names, and for rules
-// of all protocols in one VirtualService.
+// runIstio runs the suite once with only HTTP rules, which have names, and once with mixed protocols.
 func runIstio(t *testing.T, s *framework.Sandbox, policy bool) {
 	t.Helper()
 	cases := map[string]virtualServices{
@@ -59,14 +56,12 @@ func runIstio(t *testing.T, s *framework.Sandbox, policy bool) {
 	}
 }
 
-// virtualServices is the dialect of VirtualService. The rules of a route are dealt
-// out to lists in their order: one to each, and all others to the last.
+// virtualServices is the dialect of VirtualService. It puts one rule in each of lists, and the rest in the last.
 type virtualServices struct{ lists []string }
 
 var _ conformance.Dialect = virtualServices{}
 
-// Manifest in which every second host is a full name, some destinations have a
-// subset, and some weights that need not be written are not.
+// Manifest mixes short and fully qualified hosts, subsets, and omitted weights.
 func (d virtualServices) Manifest(r conformance.Route) *unstructured.Unstructured {
 	spec := map[string]any{"hosts": []any{"shop.example.com"}, "gateways": []any{gatewayName}}
 	for i, rule := range r.Rules {
@@ -81,13 +76,11 @@ func (d virtualServices) Manifest(r conformance.Route) *unstructured.Unstructure
 	return u
 }
 
-// istioKind is a kind of Istio's traffic API.
 func istioKind(kind string) schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: istio.Group, Version: "v1", Kind: kind}
 }
 
-// virtualRule is rule i of a route. Rules of TLS and TCP have no name: a label
-// that their clients must have tells them apart.
+// virtualRule builds rule i. TLS and TCP rules have no name, so a source label identifies them.
 func virtualRule(namespace, list string, i int, rule conformance.Rule) map[string]any {
 	match := map[string]any{"sourceLabels": map[string]any{"rule": rule.Name}}
 	out := map[string]any{"match": []any{match}}
@@ -119,7 +112,6 @@ func virtualRule(namespace, list string, i int, rule conformance.Rule) map[strin
 	return out
 }
 
-// Rules of a VirtualService as the API server stored it.
 func (virtualServices) Rules(u *unstructured.Unstructured) []conformance.Rule {
 	var out []conformance.Rule
 	for _, rule := range virtualRules(u) {
@@ -141,8 +133,7 @@ func (virtualServices) Rules(u *unstructured.Unstructured) []conformance.Rule {
 	return out
 }
 
-// virtualBackend is the Service of a destination, and all else but its weight: the
-// rest of the host, too.
+// virtualBackend returns a destination's Service, and its domain and other fields except the weight.
 func virtualBackend(entry map[string]any) (service, rest string) {
 	destination, _ := entry["destination"].(map[string]any)
 	host, _ := destination["host"].(string)
@@ -150,7 +141,7 @@ func virtualBackend(entry map[string]any) (service, rest string) {
 	return service, fmt.Sprintf("%s %s %s", domain, without(destination, "host"), without(entry, "destination", "weight"))
 }
 
-// TwinRest is all but the subset: the canary's Service selects nothing else.
+// TwinRest drops the subset, which the canary Service does not need.
 func (virtualServices) TwinRest(rest string) string {
 	parts := strings.SplitN(rest, " ", 3)
 	var destination map[string]any
@@ -160,7 +151,7 @@ func (virtualServices) TwinRest(rest string) string {
 	return fmt.Sprintf("%s %s %s", parts[0], without(destination, "subset"), parts[2])
 }
 
-// Annotate changes the timeout of a rule of HTTP; any other asks for one more label.
+// Annotate changes the timeout of an HTTP rule, or adds a source label to any other rule.
 func (virtualServices) Annotate(u *unstructured.Unstructured, name string, n int) {
 	for _, rule := range virtualRules(u) {
 		switch {
@@ -173,10 +164,10 @@ func (virtualServices) Annotate(u *unstructured.Unstructured, name string, n int
 	}
 }
 
-// Accept is not possible: Istio says nothing.
+// Accept does nothing, because Istio writes no status.
 func (virtualServices) Accept(*unstructured.Unstructured) {}
 
-// virtualRules of an object, not copied.
+// virtualRules returns the rules of all protocols without copying them.
 func virtualRules(u *unstructured.Unstructured) []map[string]any {
 	spec, _ := u.Object["spec"].(map[string]any)
 	var out []map[string]any
@@ -191,7 +182,7 @@ func virtualRules(u *unstructured.Unstructured) []map[string]any {
 	return out
 }
 
-// virtualRuleName is what tells a rule apart, of any protocol.
+// virtualRuleName returns the rule's name, or the source label that replaces it.
 func virtualRuleName(rule map[string]any) string {
 	if name, ok := rule["name"].(string); ok {
 		return name
@@ -200,7 +191,7 @@ func virtualRuleName(rule map[string]any) string {
 	return name
 }
 
-// sourceLabels that a rule's first match asks for, not copied.
+// sourceLabels returns the source labels of the rule's first match without copying them.
 func sourceLabels(rule map[string]any) map[string]any {
 	matches, _ := rule["match"].([]any)
 	if len(matches) == 0 {

@@ -61,7 +61,6 @@ tcp:
   - {destination: {host: legacy}, weight: 1}
 `
 
-// virtualService is a manifest with a spec.
 func virtualService(t *testing.T, namespace, spec string) *unstructured.Unstructured {
 	t.Helper()
 	raw, err := yaml.ToJSON([]byte(spec))
@@ -73,7 +72,7 @@ func virtualService(t *testing.T, namespace, spec string) *unstructured.Unstruct
 	return u
 }
 
-// webOn is a target of Rollout web on VirtualService shop.
+// webOn returns the target of the Rollout "web" on the VirtualService "shop".
 func webOn(namespace string, rules ...string) providers.Target {
 	return providers.Target{
 		Namespace: namespace, Owner: "web",
@@ -82,7 +81,7 @@ func webOn(namespace string, rules ...string) providers.Target {
 	}
 }
 
-// destinations of a VirtualService by their rule, as "host/subset weight".
+// destinations returns each rule's destinations as "host/subset weight".
 func destinations(u *unstructured.Unstructured) map[string][]string {
 	out := map[string][]string{}
 	spec, _ := u.Object["spec"].(map[string]any)
@@ -109,8 +108,8 @@ func destinations(u *unstructured.Unstructured) map[string][]string {
 	return out
 }
 
-// TestVirtualServiceByHand: every form of destination is split, by Weir and by the
-// policy alike, so that no tool sees a drift, and comes back as it was written.
+// TestVirtualServiceByHand checks that Weir and the policy split every form of destination identically,
+// and that each is restored exactly.
 func TestVirtualServiceByHand(t *testing.T) {
 	ns := newNamespace(t, sandbox)
 	manifest := virtualService(t, ns, fmt.Sprintf(handwritten, ns))
@@ -136,7 +135,7 @@ func TestVirtualServiceByHand(t *testing.T) {
 	framework.Must(t, users.Get(t.Context(), client.ObjectKeyFromObject(live), live))
 	for what, u := range map[string]*unstructured.Unstructured{"stored": start, "manifest": manifest} {
 		if diff := cmp.Diff(u.Object["spec"], live.Object["spec"]); diff != "" {
-			t.Errorf("not given back as %s (-want +got):\n%s", what, diff)
+			t.Errorf("not restored as %s (-want +got):\n%s", what, diff)
 		}
 	}
 	if len(live.GetAnnotations()) > 0 || len(live.GetLabels()) > 0 {
@@ -144,7 +143,7 @@ func TestVirtualServiceByHand(t *testing.T) {
 	}
 }
 
-// byHandAtFivePercent are the destinations of the handwritten VirtualService then.
+// byHandAtFivePercent returns the expected destinations of handwritten at a weight of 5%.
 func byHandAtFivePercent(ns string) map[string][]string {
 	return map[string][]string{
 		"http[0]": {"web/v1 95", "web-canary 5"},
@@ -161,8 +160,7 @@ func byHandAtFivePercent(ns string) map[string][]string {
 	}
 }
 
-// mustNotDrift checks that what tools would write, in a version of the API, is what
-// is there.
+// mustNotDrift checks that applying or replacing the manifest in an API version would not change live.
 func mustNotDrift(t *testing.T, c client.Client, manifest, live *unstructured.Unstructured, version string, weight int32) {
 	t.Helper()
 	applied := manifest.DeepCopy()
@@ -179,7 +177,7 @@ func mustNotDrift(t *testing.T, c client.Client, manifest, live *unstructured.Un
 	}
 }
 
-// TestSplitPolicyOfVirtualService is what the policy makes of single writes.
+// TestSplitPolicyOfVirtualService checks how the policy mutates individual edits.
 func TestSplitPolicyOfVirtualService(t *testing.T) {
 	const written = `
 http:
@@ -274,12 +272,10 @@ tcp:
 	}
 }
 
-// manyRules of a VirtualService, half of which are split, and have one of Weir's beside
-// them.
+// manyRules is the size of a large VirtualService. Half of its rules are split and get a generated rule.
 const manyRules = 120
 
-// TestSplitPolicyOfManyRules: the policy's cost leaves room for VirtualServices as
-// large as an edge of many teams has them.
+// TestSplitPolicyOfManyRules checks that the policy stays within its CEL cost limit on a large VirtualService.
 func TestSplitPolicyOfManyRules(t *testing.T) {
 	ns := newNamespace(t, sandbox)
 	rules := []any{}

@@ -20,20 +20,17 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// serviceProfileKind is the kind of provider linkerd.
 func serviceProfileKind() schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: linkerd.Group, Version: "v1alpha2", Kind: "ServiceProfile"}
 }
 
-// TestLinkerd is the suite with the chart's policies.
+// TestLinkerd runs the suite with the chart's policies.
 func TestLinkerd(t *testing.T) { runLinkerd(t, sandbox) }
 
-// TestLinkerdWithoutPolicy is the suite on a cluster that has no
-// MutatingAdmissionPolicy.
+// TestLinkerdWithoutPolicy runs the suite on a cluster without MutatingAdmissionPolicy.
 func TestLinkerdWithoutPolicy(t *testing.T) { runLinkerd(t, withoutPolicies(t)) }
 
-// runLinkerd runs the suite for profiles that say where requests go, and for those
-// that leave it at the Service that they are named after.
+// runLinkerd runs the suite for profiles with and without dstOverrides.
 func runLinkerd(t *testing.T, s *framework.Sandbox) {
 	t.Helper()
 	policy := hasPolicyFor(t, s, "serviceprofiles")
@@ -57,7 +54,7 @@ func runLinkerd(t *testing.T, s *framework.Sandbox) {
 	}
 }
 
-// hasPolicyFor tells whether a mutating policy of the chart looks at a resource.
+// hasPolicyFor reports whether a mutating policy matches resource.
 func hasPolicyFor(t *testing.T, s *framework.Sandbox, resource string) bool {
 	t.Helper()
 	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
@@ -78,20 +75,19 @@ func hasPolicyFor(t *testing.T, s *framework.Sandbox, resource string) bool {
 	return false
 }
 
-// profiles is the dialect of ServiceProfile. The profile of route NAME is that of a
-// Service of that name, whose requests go to the Services of the rule. Unwritten, the
-// route that most tests use is the profile of the workload's own Service, and has no
-// entries.
+// profiles is the dialect of ServiceProfile. A route becomes the profile of a Service with the same
+// name, and its backends become overrides. If unwritten is true, the route "shop" instead becomes the
+// profile of the workload's Service, without overrides.
 type profiles struct{ unwritten bool }
 
 var _ conformance.Dialect = profiles{}
 
-// Manifest in which some entries have a port.
+// Manifest gives every second override a port.
 func (d profiles) Manifest(r conformance.Route) *unstructured.Unstructured {
 	spec := map[string]any{"routes": []any{map[string]any{"name": "buy", "condition": map[string]any{"method": "POST", "pathRegex": "/buy"}}}}
 	name := r.Name
 	switch {
-	case strings.Contains(name, "."): // It is made already.
+	case strings.Contains(name, "."): // The name is already an authority.
 	case d.unwritten && name == "shop":
 		name = authority("web", r.Namespace)
 	default:
@@ -116,13 +112,11 @@ func (d profiles) Manifest(r conformance.Route) *unstructured.Unstructured {
 	return u
 }
 
-// authority of a Service.
 func authority(service, namespace string) string {
 	return service + "." + namespace + ".svc.cluster.local"
 }
 
-// Rules of a profile as the API server stored it. The one rule is the workload's, and
-// has the name that the suite gives to it.
+// Rules returns the profile as a single rule named "web".
 func (profiles) Rules(u *unstructured.Unstructured) []conformance.Rule {
 	spec, _ := u.Object["spec"].(map[string]any)
 	r := conformance.Rule{Name: "web", Rest: without(spec, "dstOverrides")}
@@ -142,7 +136,6 @@ func (profiles) Rules(u *unstructured.Unstructured) []conformance.Rule {
 	return []conformance.Rule{r}
 }
 
-// TwinRest is all.
 func (profiles) TwinRest(rest string) string { return rest }
 
 // Annotate sets the timeout of a route, which is what a profile calls a class of
@@ -157,5 +150,5 @@ func (profiles) Annotate(u *unstructured.Unstructured, rule string, n int) {
 	buy["timeout"] = fmt.Sprintf("%ds", n)
 }
 
-// Accept is not possible: a profile has no status.
+// Accept does nothing, because a profile has no status.
 func (profiles) Accept(*unstructured.Unstructured) {}

@@ -17,7 +17,6 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// admin gives a client that may write routes and is not Weir.
 func admin(t *testing.T) client.Client {
 	t.Helper()
 	c, err := sandbox.Client(framework.Admin, client.Options{Scheme: scheme})
@@ -25,7 +24,7 @@ func admin(t *testing.T) client.Client {
 	return c
 }
 
-// profileOf Service web, with a spec.
+// profileOf returns the ServiceProfile of the Service "web". spec is a format string that takes the namespace.
 func profileOf(t *testing.T, namespace, spec string) *unstructured.Unstructured {
 	t.Helper()
 	u := &unstructured.Unstructured{Object: map[string]any{}}
@@ -36,7 +35,7 @@ func profileOf(t *testing.T, namespace, spec string) *unstructured.Unstructured 
 	return u
 }
 
-// overrides of a profile as "authority weight", less the namespace.
+// overrides returns a profile's overrides as "service weight".
 func overrides(u *unstructured.Unstructured) []string {
 	list, _, _ := unstructured.NestedSlice(u.Object, "spec", "dstOverrides")
 	var out []string
@@ -47,14 +46,14 @@ func overrides(u *unstructured.Unstructured) []string {
 	return out
 }
 
-// awaitProfilePolicy waits until the split policy is in force for profiles.
+// awaitProfilePolicy waits until the split policy applies to ServiceProfiles.
 func awaitProfilePolicy(t *testing.T, c client.Client) {
 	t.Helper()
 	u := profileOf(t, newNamespace(t, sandbox), "{routes: [{name: '%s', condition: {pathRegex: /}}]}")
 	u.SetLabels(map[string]string{v1alpha1.SplitAnnotation: "active"})
 	u.SetAnnotations(map[string]string{v1alpha1.SplitAnnotation: "web web web-canary 500 *"})
-	framework.Eventually(t, patience, "the kind of profiles", func(ctx context.Context) error { return c.Create(ctx, u) })
-	framework.Eventually(t, patience, "the split policy of profiles", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the kind of profiles", func(ctx context.Context) error { return c.Create(ctx, u) })
+	framework.Eventually(t, timeout, "the split policy of profiles", func(ctx context.Context) error {
 		written := u.DeepCopy()
 		if err := c.Update(ctx, written, client.DryRunAll); err != nil {
 			return err
@@ -66,8 +65,7 @@ func awaitProfilePolicy(t *testing.T, c client.Client) {
 	})
 }
 
-// TestSplitPolicyOfServiceProfile: what the policy makes of a manifest is what Weir
-// wrote, at every weight, and whoever changes weights by hand changes none.
+// TestSplitPolicyOfServiceProfile checks that the policy and Weir write the same overrides at every weight.
 func TestSplitPolicyOfServiceProfile(t *testing.T) {
 	c := admin(t)
 	awaitProfilePolicy(t, c)
@@ -97,14 +95,13 @@ func TestSplitPolicyOfServiceProfile(t *testing.T) {
 			framework.Must(t, split.New(w, w, linkerd.Part(w, nil)).Restore(t.Context(), target, 9, nil))
 			framework.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(live), live))
 			if diff := cmp.Diff(manifest.Object["spec"], live.Object["spec"]); diff != "" {
-				t.Errorf("%s: not given back (-want +got):\n%s", tc.reason, diff)
+				t.Errorf("%s: not restored (-want +got):\n%s", tc.reason, diff)
 			}
 		})
 	}
 }
 
-// profileStays checks that tools leave a split as it is, and that the label's value off
-// lets a write through.
+// profileStays checks that apply and replace keep the split, unless the split label is set to off.
 func profileStays(t *testing.T, c client.Client, manifest *unstructured.Unstructured, weight int32) {
 	t.Helper()
 	live := manifest.DeepCopy()
@@ -127,7 +124,7 @@ func profileStays(t *testing.T, c client.Client, manifest *unstructured.Unstruct
 	}
 }
 
-// TestSplitPolicyOfServiceProfileByHand is what the policy makes of single writes.
+// TestSplitPolicyOfServiceProfileByHand checks how the policy mutates individual edits.
 func TestSplitPolicyOfServiceProfileByHand(t *testing.T) {
 	c := admin(t)
 	awaitProfilePolicy(t, c)

@@ -22,19 +22,18 @@ import (
 
 const (
 	canaryName = framework.Name + "-canary"
-	// loadRate in requests a second, and how long each weight is measured.
+	// loadRate is in requests per second. Each weight is measured for measureTime.
 	loadRate    = 200
 	measureTime = 5 * time.Second
-	// deviations by which a measured share may differ from its weight: 1 run in
-	// some 10,000 fails for no reason.
+	// deviations is the tolerance of a measured share in standard deviations. About 1 run in 10,000
+	// exceeds it by chance.
 	deviations = 4.5
 )
 
-// errNotYet is the answer of what is waited for.
 var errNotYet = errors.New("not yet")
 
-// TestWeightsUnderLoad: through the sandbox's gateway, with three GitOps tools at
-// work, no change of weight loses a request, and each weight is what users get.
+// TestWeightsUnderLoad checks that traffic through the sandbox's gateway follows each weight and loses
+// no request, while three GitOps tools reapply the route.
 func TestWeightsUnderLoad(t *testing.T) {
 	s, err := framework.Up(t.Context(), "conformance-load", "--no-prometheus", "--nodes=1")
 	framework.Must(t, err)
@@ -61,7 +60,7 @@ func TestWeightsUnderLoad(t *testing.T) {
 		Pairs: []providers.Pair{{Stable: framework.Name, Canary: canaryName}},
 	}
 	for i, weight := range []int32{100, 1000, 5000, 10000, 0} {
-		insist(t, func(ctx context.Context) error {
+		retry(t, func(ctx context.Context) error {
 			if weight == 0 {
 				return p.Lower(ctx, target, 0, int64(i+1))
 			}
@@ -70,7 +69,7 @@ func TestWeightsUnderLoad(t *testing.T) {
 		awaitAccepted(t, p, target, weight)
 		measure(t, run, weight)
 	}
-	insist(t, func(ctx context.Context) error { return p.Restore(ctx, target, 9, nil) })
+	retry(t, func(ctx context.Context) error { return p.Restore(ctx, target, 9, nil) })
 	git.Round(t)
 	log, err := run.Stop(t.Context())
 	framework.Must(t, err)
@@ -93,12 +92,12 @@ func openCanary(t *testing.T, shop *framework.Shop) {
 	d.Namespace, d.Name = shop.Namespace, canaryName
 	d.Spec.Selector.MatchLabels, d.Spec.Template.Labels = labels, labels
 	d.Spec.Template.Spec.Containers[0].Env[0].Value = "v2"
-	twin := &corev1.Service{Spec: corev1.ServiceSpec{Selector: labels, Ports: service.Spec.Ports}}
-	twin.Namespace, twin.Name = shop.Namespace, canaryName
-	for _, o := range []client.Object{d, twin} {
+	canaryService := &corev1.Service{Spec: corev1.ServiceSpec{Selector: labels, Ports: service.Spec.Ports}}
+	canaryService.Namespace, canaryService.Name = shop.Namespace, canaryName
+	for _, o := range []client.Object{d, canaryService} {
 		framework.Must(t, shop.Admin.Create(t.Context(), o))
 	}
-	framework.Eventually(t, patience, "the canary to serve", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the canary to serve", func(ctx context.Context) error {
 		pods, err := shop.ReadyEndpoints(ctx, d.Name)
 		if err == nil && len(pods) < int(*d.Spec.Replicas) {
 			err = errNotYet
@@ -107,7 +106,7 @@ func openCanary(t *testing.T, shop *framework.Shop) {
 	})
 }
 
-// manifestOf the shop's route, as a user keeps it in Git.
+// manifestOf returns the shop's route as a user keeps it in Git.
 func manifestOf(t *testing.T, shop *framework.Shop) *unstructured.Unstructured {
 	t.Helper()
 	live := &unstructured.Unstructured{}
@@ -120,16 +119,16 @@ func manifestOf(t *testing.T, shop *framework.Shop) *unstructured.Unstructured {
 	return out
 }
 
-// insist repeats what may lose races.
-func insist(t *testing.T, call func(context.Context) error) {
+// retry repeats call until it succeeds.
+func retry(t *testing.T, call func(context.Context) error) {
 	t.Helper()
-	framework.Eventually(t, patience, "the provider's write", call)
+	framework.Eventually(t, timeout, "the provider's write", call)
 }
 
 // awaitAccepted waits until the gateway has accepted exactly this weight.
 func awaitAccepted(t *testing.T, p providers.Router, target providers.Target, weight int32) {
 	t.Helper()
-	framework.Eventually(t, patience, "the gateway to accept "+v1alpha1.FormatWeight(weight), func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the gateway to accept "+v1alpha1.FormatWeight(weight), func(ctx context.Context) error {
 		o, err := p.Observe(ctx, target, true)
 		if err != nil {
 			return err
@@ -141,12 +140,12 @@ func awaitAccepted(t *testing.T, p providers.Router, target providers.Target, we
 	})
 }
 
-// measure what users get for a while.
+// measure checks that the canary's share of requests matches weight for measureTime.
 func measure(t *testing.T, run *framework.Load, weight int32) {
 	t.Helper()
 	from := time.Now()
 	var to time.Time
-	framework.Eventually(t, patience, "the time of measuring", func(context.Context) error {
+	framework.Eventually(t, timeout, "the time of measuring", func(context.Context) error {
 		if to = time.Now(); to.Sub(from) < measureTime {
 			return errNotYet
 		}

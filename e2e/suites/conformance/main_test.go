@@ -30,15 +30,14 @@ import (
 )
 
 var (
-	// noTraffic leaves out what the suite has no use for: it stands in for the
-	// data plane itself.
+	// noTraffic starts a sandbox without a data plane, which the suite simulates.
 	noTraffic = []string{"--no-prometheus", "--no-gateway", "--nodes=1"}
 	scheme    = runtime.NewScheme()
 	sandbox   *framework.Sandbox
 )
 
-// patience bounds every wait for the control plane.
-const patience = 30 * time.Second
+// timeout bounds every wait for the control plane.
+const timeout = 30 * time.Second
 
 func init() {
 	utilruntime.Must(clientgoscheme.AddToScheme(scheme))
@@ -64,8 +63,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// install Weir's chart without its controller, with the mutating policies or not,
-// and then the CRDs of meshes: the policies must do for a cluster that knows them later.
+// install installs the chart without the controller, and then the mesh CRDs. The order tests that the
+// policies work for CRDs that are added later.
 func install(ctx context.Context, s *framework.Sandbox, policies bool) error {
 	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})
 	if err != nil {
@@ -81,14 +80,14 @@ func install(ctx context.Context, s *framework.Sandbox, policies bool) error {
 	return errors.Join(installIstio(ctx, admin), installLinkerd(ctx, admin))
 }
 
-// plain is a sandbox without MutatingAdmissionPolicy, once a test has asked for it.
+// plain holds the sandbox without MutatingAdmissionPolicy, which starts on first use.
 var plain struct {
 	once    sync.Once
 	sandbox *framework.Sandbox
 	err     error
 }
 
-// withoutPolicies is a sandbox without MutatingAdmissionPolicy. All tests share it.
+// withoutPolicies returns the shared sandbox without MutatingAdmissionPolicy.
 func withoutPolicies(t *testing.T) *framework.Sandbox {
 	t.Helper()
 	plain.once.Do(func() {
@@ -104,7 +103,7 @@ func withoutPolicies(t *testing.T) *framework.Sandbox {
 	return plain.sandbox
 }
 
-// newHarness with what all providers need.
+// newHarness returns a harness with the fields that all providers share.
 func newHarness(t *testing.T, s *framework.Sandbox) conformance.Harness {
 	t.Helper()
 	return conformance.Harness{
@@ -117,7 +116,7 @@ func newHarness(t *testing.T, s *framework.Sandbox) conformance.Harness {
 	}
 }
 
-// weir is a client with the name and the rights of the controller.
+// weir returns a client that impersonates the controller.
 func weir(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	t.Helper()
 	config, err := s.Config(framework.Admin)
@@ -126,7 +125,7 @@ func weir(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	return watching(t, config)
 }
 
-// user is a client of a GitOps tool.
+// user returns a client for the GitOps user.
 func user(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	t.Helper()
 	config, err := s.Config(framework.GitOps)
@@ -134,7 +133,6 @@ func user(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	return watching(t, config)
 }
 
-// watching is a client that can watch.
 func watching(t *testing.T, config *rest.Config) client.WithWatch {
 	t.Helper()
 	c, err := client.NewWithWatch(config, client.Options{Scheme: scheme})
@@ -142,7 +140,7 @@ func watching(t *testing.T, config *rest.Config) client.WithWatch {
 	return c
 }
 
-// newNamespace in which the GitOps tool may write routes and their status.
+// newNamespace creates a namespace in which the GitOps user may write routes and their status.
 func newNamespace(t *testing.T, s *framework.Sandbox) string {
 	t.Helper()
 	admin, err := s.Client(framework.Admin, client.Options{Scheme: scheme})

@@ -13,8 +13,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// TestOneWrite: with the policy there is no moment in which Weir manages the rules of a
-// route, since the write that changes them returns them, too.
+// TestOneWrite checks that, with the policy, one write both changes the rules and returns their ownership.
 func TestOneWrite(t *testing.T) {
 	_, _, target := shop(t, newNamespace(t, sandbox))
 	writes := 0
@@ -24,19 +23,19 @@ func TestOneWrite(t *testing.T) {
 			return inner.Patch(ctx, o, p, opts...)
 		},
 	})
-	p, stamp := split.New(c, c, gatewayapi.Part(c)), int64(1)
-	framework.Eventually(t, patience, "the policy to be in force", func(ctx context.Context) error {
-		writes, stamp = 0, stamp+1
-		if err := p.Raise(ctx, target, int32(500+stamp), stamp, nil); err != nil {
+	p, token := split.New(c, c, gatewayapi.Part(c)), int64(1)
+	framework.Eventually(t, timeout, "the policy to be applied", func(ctx context.Context) error {
+		writes, token = 0, token+1
+		if err := p.Raise(ctx, target, int32(500+token), token, nil); err != nil {
 			return err
 		}
 		if writes != 1 {
-			return errors.New("a raise takes more than one write")
+			return errors.New("an increase takes more than one write")
 		}
 		return nil
 	})
 	writes = 0
-	if err := p.Restore(t.Context(), target, stamp, nil); err != nil || writes != 1 {
+	if err := p.Restore(t.Context(), target, token, nil); err != nil || writes != 1 {
 		t.Errorf("a route is given back in %d writes, error %v", writes, err)
 	}
 }

@@ -18,11 +18,10 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// TestOlderGatewayAPI is the suite with the split policy on a cluster as Linkerd before
-// 2.18 sets one up: HTTPRoutes are served as v1beta1 and GRPCRoutes as v1alpha2 alone.
-// Then their schemas become those of that time, too.
+// TestOlderGatewayAPI runs the suite with the versions that Linkerd installs before 2.18: v1beta1 of
+// HTTPRoute and v1alpha2 of GRPCRoute. It then tests their older schemas, which lack rule names.
 func TestOlderGatewayAPI(t *testing.T) {
-	ctx := context.Background() // Its end comes after that of the test.
+	ctx := context.Background() // The cleanup runs after t.Context is canceled.
 	s, err := framework.Up(ctx, "conformance-older", noTraffic...)
 	framework.Must(t, err)
 	t.Cleanup(func() {
@@ -47,7 +46,7 @@ func TestOlderGatewayAPI(t *testing.T) {
 	}
 }
 
-// crdOf a kind of Gateway API, as it is.
+// crdOf reads the CRD of a Gateway API kind.
 func crdOf(t *testing.T, admin client.Client, kind schema.GroupVersionKind) *unstructured.Unstructured {
 	t.Helper()
 	crd := &unstructured.Unstructured{}
@@ -57,8 +56,7 @@ func crdOf(t *testing.T, admin client.Client, kind schema.GroupVersionKind) *uns
 	return crd
 }
 
-// serveAs has the cluster serve a kind in one version alone, with the schema that it
-// has for the newest one.
+// serveAs recreates a CRD with only the given version, using the newest schema.
 func serveAs(t *testing.T, admin client.Client, kind schema.GroupVersionKind) {
 	t.Helper()
 	crd := crdOf(t, admin, kind)
@@ -69,12 +67,12 @@ func serveAs(t *testing.T, admin client.Client, kind schema.GroupVersionKind) {
 	fresh := &unstructured.Unstructured{Object: map[string]any{"spec": crd.Object["spec"]}}
 	fresh.SetGroupVersionKind(crd.GroupVersionKind())
 	fresh.SetName(crd.GetName())
-	fresh.SetAnnotations(crd.GetAnnotations()) // The API approves of the group by one.
+	fresh.SetAnnotations(crd.GetAnnotations()) // The group requires the api-approved annotation.
 	framework.Must(t, unstructured.SetNestedSlice(fresh.Object, []any{only}, "spec", "versions"))
 	framework.Must(t, admin.Delete(t.Context(), crd))
-	framework.Eventually(t, patience, "the CRD to go and come", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the CRD to go and come", func(ctx context.Context) error {
 		err := admin.Create(ctx, fresh.DeepCopy())
-		if apierrors.IsAlreadyExists(err) { // The former one is on its way out.
+		if apierrors.IsAlreadyExists(err) { // The old CRD is still being deleted.
 			return err
 		}
 		framework.Must(t, err)
@@ -83,9 +81,8 @@ func serveAs(t *testing.T, admin client.Client, kind schema.GroupVersionKind) {
 	framework.Must(t, awaitKind(t.Context(), admin, kind))
 }
 
-// testNameless: where the schema of a kind does not know names of rules, by which Weir
-// knows those of its own, a step with matches is refused by name rather than leave a
-// rule that nobody would take away; weights go on.
+// testNameless checks that a schema without rule names supports weights but refuses matches. Weir could
+// never find and remove a generated rule that has no name.
 func testNameless(t *testing.T, s *framework.Sandbox, admin client.Client, kind schema.GroupVersionKind) {
 	crd := crdOf(t, admin, kind)
 	dropName(t, crd)
@@ -95,7 +92,7 @@ func testNameless(t *testing.T, s *framework.Sandbox, admin client.Client, kind 
 		Kind: kind.Kind, Namespace: ns, Name: "shop",
 		Rules: []conformance.Rule{{Backends: []conformance.Backend{{Service: "web", Weight: 1}}}},
 	})
-	framework.Eventually(t, patience, "the schema without names", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "the schema without names", func(ctx context.Context) error {
 		probe := manifest.DeepCopy()
 		rulesOf(probe)[0]["name"] = "probe"
 		if err := admin.Create(ctx, probe, client.DryRunAll); err != nil {
@@ -133,8 +130,7 @@ func testNameless(t *testing.T, s *framework.Sandbox, admin client.Client, kind 
 	}
 }
 
-// dropName takes the names of rules, and what the schema says about them, out of the
-// one version of a CRD.
+// dropName removes rule names and their validations from a CRD with a single version.
 func dropName(t *testing.T, crd *unstructured.Unstructured) {
 	t.Helper()
 	versions, _, err := unstructured.NestedSlice(crd.Object, "spec", "versions")

@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// shop is a route of namespace ns with one rule to web, split at 5 %.
+// shop creates a route with one rule for "web" and splits it at 5%.
 func shop(t *testing.T, ns string) (*unstructured.Unstructured, *split.Splitter, providers.Target) {
 	t.Helper()
 	route := gatewayRoutes{}.Manifest(conformance.Route{
@@ -37,7 +37,7 @@ func shop(t *testing.T, ns string) (*unstructured.Unstructured, *split.Splitter,
 	return route, p, target
 }
 
-// backends of a rule as "service weight".
+// backends returns a rule's backends as "service weight".
 func backends(u *unstructured.Unstructured, rule int) []string {
 	var out []string
 	for _, b := range (gatewayRoutes{}).Rules(u)[rule].Backends {
@@ -46,8 +46,7 @@ func backends(u *unstructured.Unstructured, rule int) []string {
 	return out
 }
 
-// TestSplitPolicy is what the policy makes of single writes; the suite has it
-// work all the time.
+// TestSplitPolicy checks how the policy mutates individual edits of an HTTPRoute.
 func TestSplitPolicy(t *testing.T) {
 	refs := func(u *unstructured.Unstructured) []any {
 		spec, _ := u.Object["spec"].(map[string]any)
@@ -123,9 +122,8 @@ func TestSplitPolicy(t *testing.T) {
 	}
 }
 
-// TestPolicySparesWeir: right after the start of an API server, when it cannot
-// apply policies to kinds from CRDs yet and refuses the writes of others, Weir
-// can lower. The suite's API server is restarted, so nothing else may run.
+// TestPolicySparesWeir checks that Lower works right after an API server starts, while it cannot yet apply
+// policies to CRDs and rejects other writers. It restarts the shared API server, so it must run alone.
 func TestPolicySparesWeir(t *testing.T) {
 	route, p, target := shop(t, newNamespace(t, sandbox))
 	if _, err := sandbox.Run(t.Context(), "restart", "kube-apiserver"); err != nil {
@@ -134,7 +132,7 @@ func TestPolicySparesWeir(t *testing.T) {
 	refused := func(err error) bool { return err != nil && strings.Contains(err.Error(), "CustomResourceDefinitions") }
 	c := user(t, sandbox)
 	others := false
-	framework.Eventually(t, patience, "lower to 0", func(ctx context.Context) error {
+	framework.Eventually(t, timeout, "decrease to 0", func(ctx context.Context) error {
 		edit := route.DeepCopy()
 		if err := c.Get(ctx, client.ObjectKeyFromObject(edit), edit); err != nil {
 			return err
@@ -142,10 +140,10 @@ func TestPolicySparesWeir(t *testing.T) {
 		others = others || refused(c.Update(ctx, edit, client.DryRunAll))
 		err := p.Lower(ctx, target, 0, 2)
 		if refused(err) {
-			t.Fatalf("Weir's lowering was refused: %v", err)
+			t.Fatalf("Weir's decrease was refused: %v", err)
 		}
 		return err
 	})
 	t.Logf("writes of others were refused meanwhile: %t", others)
-	framework.Eventually(t, patience, "the API server, which the next test shares", sandbox.AwaitAPIServer)
+	framework.Eventually(t, timeout, "the API server, which the next test shares", sandbox.AwaitAPIServer)
 }

@@ -17,8 +17,7 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
-// leftovers are objects of users, each with what a version of Weir that returned nothing
-// to anybody has left on it.
+// leftovers are users' objects, each with a patch by an older Weir that did not return field ownership.
 var leftovers = []struct{ manifest, manager, change string }{
 	{`{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}`,
 		ownership.Controller, `{"spec":{"selector":{"pod-template-hash":"abc"}}}`},
@@ -29,8 +28,7 @@ var leftovers = []struct{ manifest, manager, change string }{
 		ownership.Controller, `{"spec":{"rules":[{"backendRefs":[{"name":"web","port":80,"weight":100}]}]}}`},
 }
 
-// TestSweep: tools that do not force can write objects again that they could not since
-// their first release, though no Rollout knows of them.
+// TestSweep checks that a sweep lets unforced applies succeed again, even on objects without a Rollout.
 func TestSweep(t *testing.T) {
 	admin, err := sandbox.Client(framework.Admin, client.Options{Scheme: scheme})
 	framework.Must(t, err)

@@ -19,23 +19,22 @@ import (
 	"github.com/weir-dev/weir/providers/split"
 )
 
-// extrasRoute is a route of one kind with three rules, two of them web's, of which
-// every write is what the policy makes of a manifest.
-type extrasRoute struct {
+// routeFormat describes one kind of route for the tests of the split policy.
+type routeFormat struct {
 	kind    string
 	dialect conformance.Dialect
 	list    string
 	// matches, backends and mirrors are fields of a rule.
 	matches, backends, mirrors string
 	provider                   func(client.Client) providers.Router
-	// rule of a user's, to a Service, for requests with a header of this value.
+	// rule returns a rule that sends requests with the header value to service.
 	rule func(name, value, service string) map[string]any
-	// mirror to a Service.
+	// mirror returns an entry that mirrors to service.
 	mirror func(service string) map[string]any
 }
 
-func extrasRoutes() []extrasRoute {
-	return []extrasRoute{{
+func routeFormats() []routeFormat {
+	return []routeFormat{{
 		kind: "HTTPRoute", dialect: gatewayRoutes{}, list: "rules", matches: "matches", backends: "backendRefs", mirrors: "filters",
 		provider: func(c client.Client) providers.Router { return split.New(c, c, gatewayapi.Part(c)) },
 		rule: func(name, value, service string) map[string]any {
@@ -64,28 +63,26 @@ func extrasRoutes() []extrasRoute {
 	}}
 }
 
-// rules of an object, not copied.
-func (s extrasRoute) rules(u *unstructured.Unstructured) []any {
+// rules returns the rules of u without copying them.
+func (s routeFormat) rules(u *unstructured.Unstructured) []any {
 	spec, _ := u.Object["spec"].(map[string]any)
 	list, _ := spec[s.list].([]any)
 	return list
 }
 
-// set the rules of an object.
-func (s extrasRoute) set(u *unstructured.Unstructured, rules ...any) {
+func (s routeFormat) set(u *unstructured.Unstructured, rules ...any) {
 	u.Object["spec"].(map[string]any)[s.list] = rules
 }
 
-// manifest of a route of three rules.
-func (s extrasRoute) manifest(namespace string) *unstructured.Unstructured {
+// manifest returns a route with three rules, two of them for the workload "web".
+func (s routeFormat) manifest(namespace string) *unstructured.Unstructured {
 	u := s.dialect.Manifest(conformance.Route{Kind: s.kind, Namespace: namespace, Name: "shop"})
 	s.set(u, s.rule("web", "0", "web"), s.rule("pay", "1", "pay"), s.rule("web-too", "2", "web"))
 	return u
 }
 
-// outline of an object's rules: their names, in their order, with the Services that
-// they mirror to.
-func (s extrasRoute) outline(u *unstructured.Unstructured) string {
+// outline lists the rule names in order, each followed by ">SERVICE" for its mirrors.
+func (s routeFormat) outline(u *unstructured.Unstructured) string {
 	var out []string
 	for _, item := range s.rules(u) {
 		rule, _ := item.(map[string]any)
@@ -104,41 +101,40 @@ func (s extrasRoute) outline(u *unstructured.Unstructured) string {
 	return strings.Join(out, " ")
 }
 
-// extrasCase is one write of a manifest that has changed.
-type extrasCase struct {
+// policyCase is a change to a manifest and the expected result of writing it.
+type policyCase struct {
 	reason string
-	change func(s extrasRoute, u *unstructured.Unstructured)
-	// matched and mirrored are the outlines with a step that has matches, and one that
-	// has a mirror, by the kind of the route.
+	change func(s routeFormat, u *unstructured.Unstructured)
+	// matched and mirrored are the expected outlines by kind, for a step with matches and with a mirror.
 	matched, mirrored map[string]string
-	// refused says that such a route cannot be split.
+	// refused is true if the changed route cannot be split.
 	refused bool
 }
 
-// placed gives the outlines where rules are in order, and where they are not.
+// placed returns separate outlines for VirtualService, where order matters, and HTTPRoute.
 func placed(ordered, plain string) map[string]string {
 	return map[string]string{virtualServiceKind: ordered, "HTTPRoute": plain}
 }
 
-// alike is one outline for all kinds.
+// alike returns the same outline for all kinds.
 func alike(outline string) map[string]string { return placed(outline, outline) }
 
-func extrasCases() map[string]extrasCase {
+func policyCases() map[string]policyCase {
 	all := placed("weir-0-web web pay weir-2-web web-too", "web pay web-too weir-0-web weir-2-web")
 	mirrored := alike("web>web-canary pay web-too>web-canary")
-	rule := func(s extrasRoute, u *unstructured.Unstructured, i int) map[string]any {
+	rule := func(s routeFormat, u *unstructured.Unstructured, i int) map[string]any {
 		return s.rules(u)[i].(map[string]any)
 	}
-	return map[string]extrasCase{
+	return map[string]policyCase{
 		"Again": {reason: "the same manifest takes nothing away", matched: all, mirrored: mirrored},
 		"OtherEdit": {
 			reason:  "an edit that does not tell requests apart leaves what was made for the rule",
-			change:  func(s extrasRoute, u *unstructured.Unstructured) { s.dialect.Annotate(u, "web", 1) },
+			change:  func(s routeFormat, u *unstructured.Unstructured) { s.dialect.Annotate(u, "web", 1) },
 			matched: all, mirrored: mirrored,
 		},
 		"OtherMatch": {
 			reason: "what was made for a rule with other requests is out of date",
-			change: func(s extrasRoute, u *unstructured.Unstructured) {
+			change: func(s routeFormat, u *unstructured.Unstructured) {
 				rule(s, u, 0)[s.matches] = s.rule("", "9", "web")[s.matches]
 			},
 			matched:  placed("web pay weir-2-web web-too", "web pay web-too weir-2-web"),
@@ -146,7 +142,7 @@ func extrasCases() map[string]extrasCase {
 		},
 		"OtherBackend": {
 			reason: "a rule that does not go to the workload any more has nothing of its canary",
-			change: func(s extrasRoute, u *unstructured.Unstructured) {
+			change: func(s routeFormat, u *unstructured.Unstructured) {
 				rule(s, u, 2)[s.backends] = s.rule("", "", "pay")[s.backends]
 			},
 			matched:  placed("weir-0-web web pay web-too", "web pay web-too weir-0-web"),
@@ -154,13 +150,13 @@ func extrasCases() map[string]extrasCase {
 		},
 		"Renamed": {
 			reason:   "a name says which rules are split",
-			change:   func(s extrasRoute, u *unstructured.Unstructured) { rule(s, u, 0)["name"] = "front" },
+			change:   func(s routeFormat, u *unstructured.Unstructured) { rule(s, u, 0)["name"] = "front" },
 			matched:  placed("front pay weir-2-web web-too", "front pay web-too weir-2-web"),
 			mirrored: alike("front pay web-too>web-canary"),
 		},
 		"Inserted": {
 			reason: "rules that have moved are others, and those before them are not",
-			change: func(s extrasRoute, u *unstructured.Unstructured) {
+			change: func(s routeFormat, u *unstructured.Unstructured) {
 				s.set(u, slices.Insert(s.rules(u), 1, any(s.rule("new", "7", "pay")))...)
 			},
 			matched:  placed("weir-0-web web new pay web-too", "web new pay web-too weir-0-web"),
@@ -168,13 +164,13 @@ func extrasCases() map[string]extrasCase {
 		},
 		"Removed": {
 			reason:   "nothing comes back for a rule that is gone",
-			change:   func(s extrasRoute, u *unstructured.Unstructured) { s.set(u, s.rules(u)[:2]...) },
+			change:   func(s routeFormat, u *unstructured.Unstructured) { s.set(u, s.rules(u)[:2]...) },
 			matched:  placed("weir-0-web web pay", "web pay weir-0-web"),
 			mirrored: alike("web>web-canary pay"),
 		},
 		"OwnMirror": {
 			reason: "a mirror of the user's is the user's",
-			change: func(s extrasRoute, u *unstructured.Unstructured) {
+			change: func(s routeFormat, u *unstructured.Unstructured) {
 				rule(s, u, 0)[s.mirrors] = []any{s.mirror("audit")}
 			},
 			matched:  placed("weir-0-web web>audit pay weir-2-web web-too", "web>audit pay web-too weir-0-web weir-2-web"),
@@ -182,7 +178,7 @@ func extrasCases() map[string]extrasCase {
 		},
 		"Off": {
 			reason: "the label set to off lets every write through",
-			change: func(_ extrasRoute, u *unstructured.Unstructured) {
+			change: func(_ routeFormat, u *unstructured.Unstructured) {
 				u.SetLabels(map[string]string{v1alpha1.SplitAnnotation: "off"})
 			},
 			matched:  alike("web pay web-too"),
@@ -190,21 +186,21 @@ func extrasCases() map[string]extrasCase {
 		},
 		"NoRules": {
 			reason:   "a route may lose its rules",
-			change:   func(s extrasRoute, u *unstructured.Unstructured) { delete(u.Object["spec"].(map[string]any), s.list) },
-			matched:  placed("", "<nil>"), // the API has a rule of its own
+			change:   func(s routeFormat, u *unstructured.Unstructured) { delete(u.Object["spec"].(map[string]any), s.list) },
+			matched:  placed("", "<nil>"), // Gateway API adds a default rule
 			mirrored: placed("", "<nil>"),
 			refused:  true,
 		},
 	}
 }
 
-// TestSplitPolicyOfExtras is what the policy makes of manifests that know of no rule
-// and no mirror of Weir's.
-func TestSplitPolicyOfExtras(t *testing.T) {
+// TestSplitPolicyOfRoutingRules checks which generated rules and mirrors the policy keeps when a
+// manifest replaces the route.
+func TestSplitPolicyOfRoutingRules(t *testing.T) {
 	experiment := &v1alpha1.Extras{Matches: []v1alpha1.Match{{Headers: []v1alpha1.ValueMatch{{Name: "x-cohort", Value: "b"}}}}}
 	shadow := &v1alpha1.Extras{Mirror: &v1alpha1.Mirror{Weight: 20}}
-	for _, s := range extrasRoutes() {
-		for name, tc := range extrasCases() {
+	for _, s := range routeFormats() {
+		for name, tc := range policyCases() {
 			t.Run(s.kind+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				s.replaced(t, tc, experiment, tc.matched[s.kind])
@@ -214,8 +210,8 @@ func TestSplitPolicyOfExtras(t *testing.T) {
 	}
 }
 
-// replaced checks what a manifest becomes that replaces a route with extras.
-func (s extrasRoute) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extras, want string) {
+// replaced applies the routing rules, replaces the route with the changed manifest, and checks its outline.
+func (s routeFormat) replaced(t *testing.T, tc policyCase, routingRules *v1alpha1.Extras, want string) {
 	t.Helper()
 	written := s.manifest(newNamespace(t, sandbox))
 	users, c := user(t, sandbox), weir(t, sandbox)
@@ -223,7 +219,7 @@ func (s extrasRoute) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extr
 	framework.Must(t, users.Create(t.Context(), live))
 	target := webOn(live.GetNamespace())
 	target.Routes[0].Kind = s.kind
-	target.Extras, target.Planned = extras, []*v1alpha1.Extras{extras}
+	target.Extras, target.Planned = routingRules, []*v1alpha1.Extras{routingRules}
 	framework.Must(t, s.provider(c).Raise(t.Context(), target, 0, 1, nil))
 	if tc.change != nil {
 		tc.change(s, written)
@@ -235,7 +231,7 @@ func (s extrasRoute) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extr
 	})
 	framework.Must(t, err)
 	if diff := cmp.Diff(want, s.outline(live)); diff != "" {
-		t.Errorf("%s\nwith extras %+v (-want +got):\n%s", tc.reason, extras, diff)
+		t.Errorf("%s\nwith routing rules %+v (-want +got):\n%s", tc.reason, routingRules, diff)
 	}
 	switch o, err := s.provider(c).Observe(t.Context(), target, true); {
 	case (err != nil) != tc.refused:
@@ -245,10 +241,10 @@ func (s extrasRoute) replaced(t *testing.T, tc extrasCase, extras *v1alpha1.Extr
 	}
 }
 
-// TestSplitPolicyHasNoRoomForRules: a route is not made larger than its API admits, so
-// that the edit which fills it is not refused.
+// TestSplitPolicyHasNoRoomForRules checks that the policy drops generated rules that would exceed the
+// API's limits, so that the user's edit succeeds.
 func TestSplitPolicyHasNoRoomForRules(t *testing.T) {
-	s := extrasRoutes()[0]
+	s := routeFormats()[0]
 	cases := map[string]struct {
 		reason        string
 		rules, values int // rules that are added, and matches of each
@@ -289,13 +285,13 @@ func TestSplitPolicyHasNoRoomForRules(t *testing.T) {
 	}
 }
 
-// TestSplitPolicyBesideMirror: an older field, beside which Istio admits no list of
-// mirrors, keeps the policy from giving the rule one.
-func TestSplitPolicyBesideMirror(t *testing.T) {
-	s := extrasRoutes()[1]
-	s.replaced(t, extrasCase{
+// TestSplitPolicyWithLegacyMirror checks that the policy does not add "mirrors" to a rule that has
+// "mirror". Istio rejects a rule with both.
+func TestSplitPolicyWithLegacyMirror(t *testing.T) {
+	s := routeFormats()[1]
+	s.replaced(t, policyCase{
 		reason: "a VirtualService with both would be refused",
-		change: func(s extrasRoute, u *unstructured.Unstructured) {
+		change: func(s routeFormat, u *unstructured.Unstructured) {
 			s.rules(u)[0].(map[string]any)["mirror"] = map[string]any{"host": "audit"}
 		},
 		refused: true,
