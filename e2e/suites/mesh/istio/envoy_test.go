@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// routeDump is what an Envoy says of the routes that it has from istiod.
+// routeDump is the part of Envoy's config dump that holds the routes from istiod.
 type routeDump struct {
 	Configs []struct {
 		RouteConfig struct {
@@ -37,7 +37,7 @@ type routeAction struct {
 	} `json:"weighted_clusters"`
 }
 
-// share of a route's requests that goes to a cluster.
+// share returns the fraction of the route's requests that go to cluster.
 func (a routeAction) share(cluster string) float64 {
 	if a.Cluster == cluster {
 		return 1
@@ -52,7 +52,7 @@ func (a routeAction) share(cluster string) float64 {
 	return part / max(sum, 1)
 }
 
-// shares that routes give the canary at a port. The host of the canary's own Service is left out.
+// shares returns the canary's nonzero shares at port, ignoring the canary Service's own virtual host.
 func (d routeDump) shares(namespace string, port int) (shares []float64) {
 	canary := framework.Name + "-canary." + namespace + ".svc.cluster.local"
 	for _, config := range d.Configs {

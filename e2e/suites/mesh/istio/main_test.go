@@ -17,8 +17,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// environment is shared by all tests; each has a namespace of its own. Tests that disturb
-// what all share are not parallel, and so run alone.
+// environment is shared by all tests, each in its own namespace. Tests that disrupt it are not parallel.
 var environment *framework.Environment
 
 func TestMain(m *testing.M) {
@@ -40,12 +39,11 @@ const (
 // mesh is a shop in the mesh, with a caller that has a sidecar.
 type mesh struct {
 	*framework.Fixture
-	// sidecar is the address of the caller's.
+	// sidecar is the address of the caller's sidecar.
 	sidecar string
 }
 
-// open opens a shop that speaks HTTP and gRPC, with objects of the mesh, and starts a
-// caller's sidecar.
+// open deploys a shop that serves HTTP and gRPC, creates the objects, and starts a caller's sidecar.
 func open(t *testing.T, namespace string, objects ...string) *mesh {
 	t.Helper()
 	m := &mesh{Fixture: environment.NewFixture(t, namespace)}
@@ -61,7 +59,7 @@ func open(t *testing.T, namespace string, objects ...string) *mesh {
 	return m
 }
 
-// object of the shop's namespace, from YAML.
+// object parses YAML into an object in the shop's namespace.
 func (m *mesh) object(text string) *unstructured.Unstructured {
 	m.T.Helper()
 	u, err := m.Object(text)
@@ -69,20 +67,19 @@ func (m *mesh) object(text string) *unstructured.Unstructured {
 	return u
 }
 
-// call starts a load of HTTP requests by way of the sidecar, with headers.
+// call starts an HTTP load through the sidecar.
 func (m *mesh) call(name string, headers ...string) {
 	m.T.Helper()
 	m.LoadProxy(name, m.sidecar+":"+framework.SidecarHTTP, framework.Name, load.HTTP, rate, headers...)
 }
 
-// callGRPC starts a load of gRPC calls on connections that stay, by way of the
-// sidecar.
+// callGRPC starts a gRPC load through the sidecar, on long-lived connections.
 func (m *mesh) callGRPC(name string) {
 	m.T.Helper()
 	m.LoadProxy(name, m.sidecar+":"+grpcPort, framework.Name+":9000", load.GRPC, rate)
 }
 
-// virtualService is a shop's, without retries that would hide failures.
+// virtualService routes to the shop. It disables retries, which would hide failures.
 const virtualService = `
 apiVersion: networking.istio.io/v1
 kind: VirtualService
@@ -101,7 +98,6 @@ spec:
     - destination: {host: shop}
 `
 
-// byVirtualService refers to it.
 func byVirtualService() *v1alpha1.Traffic {
 	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "VirtualService", Name: framework.Name}}}
 }

@@ -36,7 +36,7 @@ func TestVirtualService(t *testing.T) {
 	m.NoneFailed()
 }
 
-// measure checks a version's share of the loads http and grpc at a held step.
+// measure checks a version's share of the HTTP and gRPC loads during a step.
 func (m *mesh) measure(step int32, version string, weight float64) {
 	m.T.Helper()
 	m.awaitWeight(m.sidecar, step, weight, 80, 9000)
@@ -45,7 +45,7 @@ func (m *mesh) measure(step int32, version string, weight float64) {
 	m.ShareIs("grpc", version, weight, from, to)
 }
 
-// cohort are matches of a header or a cookie.
+// cohort returns matches for a header or a cookie.
 func cohort() []v1alpha1.Match {
 	return []v1alpha1.Match{
 		{Headers: []v1alpha1.ValueMatch{{Name: "X-Cohort", Value: "b"}}},
@@ -53,8 +53,8 @@ func cohort() []v1alpha1.Match {
 	}
 }
 
-// TestExperiment: who matches by header or by cookie meets the new version, then with
-// a fault, and nobody else does.
+// TestExperiment checks that only requests with a matching header or cookie reach the canary and, in the
+// next step, get the injected fault.
 func TestExperiment(t *testing.T) {
 	t.Parallel()
 	m := open(t, "experiment", virtualService)
@@ -99,7 +99,7 @@ func TestExperiment(t *testing.T) {
 	m.NoneFailed()
 }
 
-// TestShadow: copies of requests find a bad version, and no user gets an answer of it.
+// TestShadow checks that mirrored requests detect a bad version before it answers any user.
 func TestShadow(t *testing.T) {
 	t.Parallel()
 	m := open(t, "shadow", virtualService)
@@ -146,13 +146,12 @@ spec:
 `
 )
 
-// byRoutesOfService refers to them.
 func byRoutesOfService() *v1alpha1.Traffic {
 	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "shop-http"}, {Kind: "GRPCRoute", Name: "shop-grpc"}}}
 }
 
-// TestRoutesOfAService: an HTTPRoute and a GRPCRoute whose parent is the Service move
-// together, in a mesh that istiod serves.
+// TestRoutesOfAService checks that Istio follows the weights of an HTTPRoute and a GRPCRoute whose
+// parent is the Service.
 func TestRoutesOfAService(t *testing.T) {
 	t.Parallel()
 	m := open(t, "gamma", httpRoute, grpcRoute)

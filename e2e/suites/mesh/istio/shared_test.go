@@ -19,9 +19,8 @@ import (
 // example of a Rollout that shares a VirtualService.
 const example = "../../../../docs/examples/02-shared-virtualservice.yaml"
 
-// sharedService is a VirtualService of several teams: cart and cart-admin are rules of
-// one workload, shop is of another, and legacy and search are of people who have
-// nothing to do with Weir. Its loads say by a header which rule they mean.
+// sharedService is a VirtualService that several teams share. The rules cart and cart-admin belong to one
+// workload, and shop to another. Weir does not manage legacy and search. Loads select a rule by header.
 const sharedService = `
 apiVersion: networking.istio.io/v1
 kind: VirtualService
@@ -53,15 +52,13 @@ spec:
     route: [{destination: {host: shop}}]
 `
 
-// rules of the teams.
 var (
 	cartRules = []string{"cart-admin", "cart"}
 	shopRules = []string{"shop"}
 )
 
-// TestSharedVirtualService: two workloads are released at the same time by rules of one
-// VirtualService, one of them by the example in the docs. Each moves its own rules and no
-// other: what others wrote stays as it is, byte for byte, in every version of the object.
+// TestSharedVirtualService releases two workloads through one VirtualService at the same time, one with
+// the example from the docs. The other teams' rules must be identical in every version of the object.
 func TestSharedVirtualService(t *testing.T) {
 	t.Parallel()
 	m := open(t, "shared", sharedService)
@@ -103,7 +100,7 @@ func TestSharedVirtualService(t *testing.T) {
 	}
 }
 
-// keptOthers checks every version of the VirtualService.
+// keptOthers checks that only the backends of managed rules ever changed, and that the releases overlapped.
 func (m *mesh) keptOthers(written *unstructured.Unstructured, versions []*unstructured.Unstructured) {
 	m.T.Helper()
 	before := rulesByName(m.T, written)
@@ -131,7 +128,7 @@ func (m *mesh) keptOthers(written *unstructured.Unstructured, versions []*unstru
 	m.T.Logf("%d versions of the VirtualService, in %d of them both releases were under way", len(versions), both)
 }
 
-// rulesByName are the http rules of a VirtualService as JSON.
+// rulesByName returns the http rules of a VirtualService as JSON.
 func rulesByName(t testing.TB, of *unstructured.Unstructured) map[string]string {
 	t.Helper()
 	rules, _, err := unstructured.NestedSlice(of.Object, "spec", "http")
@@ -154,7 +151,7 @@ func rulesByName(t testing.TB, of *unstructured.Unstructured) map[string]string 
 	return out
 }
 
-// withoutBackends is the spec of a VirtualService, its rules without their backends.
+// withoutBackends returns the spec of a VirtualService with the backends removed.
 func withoutBackends(t testing.TB, of *unstructured.Unstructured) any {
 	t.Helper()
 	of = of.DeepCopy()
@@ -173,7 +170,7 @@ func withoutBackends(t testing.TB, of *unstructured.Unstructured) any {
 	return of.Object["spec"]
 }
 
-// cart is a second workload beside the shop, of the same program, at a version.
+// cart returns the manifests of a second workload that runs the shop's program.
 func (m *mesh) cart(version string) string {
 	m.T.Helper()
 	text, err := m.Manifests(version, false)

@@ -17,8 +17,8 @@ import (
 	"github.com/weir-dev/weir/metrics/prometheus"
 )
 
-// TestGoldenSignals: by the example, a version with errors is rolled back for what the
-// mesh has counted, and one without is promoted and watched.
+// TestGoldenSignals checks, with the example from the docs, that Istio's metrics roll back a bad
+// version, and that a good version is promoted and then watched.
 func TestGoldenSignals(t *testing.T) {
 	t.Parallel()
 	m := open(t, "signals", virtualService)
@@ -39,11 +39,11 @@ func TestGoldenSignals(t *testing.T) {
 	m.PromoteAndBreak("v3", 2)
 }
 
-// steps that take as long as their analysis.
+// steps returns steps that end when their analysis does.
 func steps() []v1alpha1.Step { return []v1alpha1.Step{framework.Weight(20), framework.Weight(100)} }
 
-// TestSignalOfCalls: the HTTP code of a gRPC call that failed is 200; its status is
-// what tells. Routes of Gateway API are the mesh's by what istiod reports on them.
+// TestSignalOfCalls checks that failed gRPC calls count as errors despite HTTP status 200. It uses
+// Gateway API routes, so Weir must identify Istio from their status.
 func TestSignalOfCalls(t *testing.T) {
 	t.Parallel()
 	m := open(t, "calls", httpRoute, grpcRoute)
@@ -61,8 +61,8 @@ func TestSignalOfCalls(t *testing.T) {
 	m.Await("the promotion", framework.Promoted(2))
 }
 
-// TestSignalOfUnconnected: a version that is ready and listens on a port that its
-// Service does not name has no request to count. Those who cannot connect count.
+// TestSignalOfUnconnected checks that connection failures count as errors. The canary is ready but
+// listens on the wrong port, so only its callers see them.
 func TestSignalOfUnconnected(t *testing.T) {
 	t.Parallel()
 	m := open(t, "unconnected", virtualService)
@@ -81,7 +81,7 @@ func TestSignalOfUnconnected(t *testing.T) {
 	}
 }
 
-// counted is how many requests to the canary a selector counts until now.
+// counted returns the number of requests to the canary that match selector.
 func (m *mesh) counted(selector v1alpha1.Selector) float64 {
 	m.T.Helper()
 	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: framework.PrometheusURL}, nil, prometheus.Options{Dial: control.NewClient(environment.Dir).DialContext})
@@ -99,8 +99,7 @@ func (m *mesh) counted(selector v1alpha1.Selector) float64 {
 	return sum
 }
 
-// TestSignalIsRefused: where no mesh carries the traffic the Rollout says so, before
-// any release.
+// TestSignalIsRefused checks that a Rollout with mesh signals but no mesh is refused before any release.
 func TestSignalIsRefused(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {

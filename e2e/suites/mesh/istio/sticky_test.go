@@ -9,13 +9,11 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// users who keep cookies, and the rate of their requests: each has a turn every three
-// seconds.
+// Each simulated user keeps cookies and sends a request every three seconds.
 const users, usersRate = 300, 100
 
-// TestSticky: Envoy keeps users with the version that they met first, by the rules of
-// a VirtualService; with each step the weight is the share of the users, and nobody
-// returns to the old version before an abort takes all back.
+// TestSticky checks session affinity through Envoy. The canary's share of users must equal each step's
+// weight, and no user may return to stable before the abort.
 func TestSticky(t *testing.T) {
 	t.Parallel()
 	m := open(t, "sticky", virtualService)

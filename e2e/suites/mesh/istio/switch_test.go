@@ -14,7 +14,6 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// byHTTPRoute refers to the route of Gateway API whose parent is the Service.
 func byHTTPRoute() *v1alpha1.Traffic {
 	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "shop-http"}}}
 }
@@ -33,10 +32,8 @@ func (m *mesh) refusesSwitch(traffic *v1alpha1.Traffic) {
 	}
 }
 
-// TestSwitchProvider: from an HTTPRoute to a VirtualService, and back. In the middle of
-// a release that is refused; once it is aborted, or has ended, the routes that are left
-// behind are what the user wrote, and those that take over carry the next release. No
-// request is lost at any time.
+// TestSwitchProvider switches from an HTTPRoute to a VirtualService and back without losing a request. A switch
+// is refused during a release. Afterward the old route is restored and the next release uses the new one.
 func TestSwitchProvider(t *testing.T) {
 	t.Parallel()
 	m := open(t, "switch", httpRoute)
@@ -50,7 +47,7 @@ func TestSwitchProvider(t *testing.T) {
 	m.refusesSwitch(byVirtualService())
 	m.Abort()
 	m.RouteRestored(route)
-	// One of the two at a time: a mesh follows only one of them for a host.
+	// Keep only one route, because Istio follows only one per host.
 	m.Create(m.object(virtualService))
 	written := m.Live(m.object(virtualService))
 	m.Must(m.switchTo(byVirtualService()))
@@ -95,7 +92,8 @@ func (m *mesh) deleteRollout(propagation metav1.DeletionPropagation) {
 	m.AwaitGone(r)
 }
 
-// runs waits until the Deployment runs a version alone, of the template of another.
+// runs waits until only version serves traffic, and the unmanaged Deployment has the given template and
+// pause state.
 func (m *mesh) runs(version, template string, paused bool) {
 	m.T.Helper()
 	m.Must(m.AwaitDeployment(m.T.Context(), version+" alone", func(d *appsv1.Deployment) bool {
@@ -110,9 +108,8 @@ func (m *mesh) runs(version, template string, paused bool) {
 	})
 }
 
-// TestDeletedMidRelease: a Rollout that is deleted in the middle of a release leaves the
-// VirtualService as the user wrote it, and the Deployment as the deletionPolicy says, and
-// no request is lost, whoever waits for the deletion.
+// TestDeletedMidRelease checks that deleting a Rollout during a release restores the VirtualService,
+// follows the deletionPolicy and loses no request, with foreground and background deletion.
 func TestDeletedMidRelease(t *testing.T) {
 	t.Parallel()
 	m := open(t, "deleted", virtualService)

@@ -1,5 +1,4 @@
-// Package linkerd runs whole releases through Linkerd's own destination controller,
-// by ServiceProfile, with a proxy that obeys what it streams.
+// Package linkerd runs releases through ServiceProfiles, with Linkerd's destination controller and a test proxy.
 package linkerd
 
 import (
@@ -29,7 +28,7 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// oneRoute is the spec of the least profile that proxies follow.
+// oneRoute is the smallest profile spec that proxies follow.
 const oneRoute = `{"routes": [{"name": "buy", "condition": {"pathRegex": "/buy"}}]}`
 
 // mesh is a shop whose callers have a proxy.
@@ -39,7 +38,7 @@ type mesh struct {
 	authority, proxy string
 }
 
-// open opens a shop with a profile and a load by way of the proxy.
+// open deploys a shop with a profile, and starts a load through the proxy.
 func open(t *testing.T, namespace, profile string) *mesh {
 	t.Helper()
 	m := &mesh{Fixture: environment.NewFixture(t, namespace), authority: framework.Name + "." + namespace + ".svc.cluster.local"}
@@ -55,7 +54,7 @@ func (m *mesh) byProfile() *v1alpha1.Traffic {
 	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "ServiceProfile", Name: m.authority}}}
 }
 
-// profile of the shop, with a spec in JSON.
+// profile returns the shop's ServiceProfile with the given JSON spec.
 func (m *mesh) profile(spec string) *unstructured.Unstructured {
 	m.T.Helper()
 	u := &unstructured.Unstructured{}
@@ -65,7 +64,7 @@ func (m *mesh) profile(spec string) *unstructured.Unstructured {
 	return u
 }
 
-// awaitWeight waits until Linkerd has told the proxy to send the canary a share of the requests.
+// awaitWeight waits until the proxy has received the canary's share from Linkerd.
 func (m *mesh) awaitWeight(share float64) {
 	m.T.Helper()
 	m.Eventually(fmt.Sprintf("the proxy to have the weight %v", share), func(ctx context.Context) error {

@@ -40,8 +40,7 @@ func TestRelease(t *testing.T) {
 	m.NoneFailed()
 }
 
-// TestControllerKilled: without Linkerd's destination controller the release holds, and
-// goes on when it is back.
+// TestControllerKilled checks that a release waits while the destination controller is down, and then resumes.
 func TestControllerKilled(t *testing.T) {
 	m := open(t, "outage", oneRoute)
 	written := m.Live(m.profile(oneRoute))

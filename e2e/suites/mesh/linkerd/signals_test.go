@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestGoldenSignals: a version with errors is rolled back for what the callers' proxies
-// have counted, and one without is promoted and watched.
+// TestGoldenSignals checks that the proxies' metrics roll back a bad version, and that a good version is
+// promoted and then watched.
 func TestGoldenSignals(t *testing.T) {
 	t.Parallel()
 	m := open(t, "signals", oneRoute)

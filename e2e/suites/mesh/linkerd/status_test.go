@@ -14,8 +14,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// openByRoute manages a shop through an HTTPRoute whose conditions edit writes. It also returns the
-// route as it was written.
+// openByRoute manages a shop through an HTTPRoute, and also returns the original route. edit may change
+// each status condition.
 func openByRoute(t *testing.T, namespace string, edit func(*gatewayv1.HTTPRoute, *metav1.Condition)) (*mesh, *unstructured.Unstructured) {
 	t.Helper()
 	m := &mesh{Fixture: environment.NewFixture(t, namespace)}
@@ -33,16 +33,16 @@ func openByRoute(t *testing.T, namespace string, edit func(*gatewayv1.HTTPRoute,
 	return m, written
 }
 
-// TestUnconfirmed: the status has no generation and nobody is asked, so after a rollback and after
-// a promotion the canary's Service stays and selects the stable pods.
+// TestUnconfirmed checks that, if weights cannot be confirmed, the canary Service outlives a rollback or
+// promotion and selects the stable pods.
 func TestUnconfirmed(t *testing.T) {
 	t.Parallel()
 	m, written := openByRoute(t, "unconfirmed", func(_ *gatewayv1.HTTPRoute, c *metav1.Condition) { c.ObservedGeneration = 0 })
 	isKept := func(r *v1alpha1.Rollout) {
 		t.Helper()
-		twin := &corev1.Service{}
-		m.Get(framework.Name+"-canary", twin)
-		if got := twin.Spec.Selector["pod-template-hash"]; got != r.Status.Stable.Revision {
+		canaryService := &corev1.Service{}
+		m.Get(framework.Name+"-canary", canaryService)
+		if got := canaryService.Spec.Selector["pod-template-hash"]; got != r.Status.Stable.Revision {
 			t.Errorf("the canary's Service selects revision %q, want %q", got, r.Status.Stable.Revision)
 		}
 		m.RouteRestored(written)
@@ -57,7 +57,7 @@ func TestUnconfirmed(t *testing.T) {
 	isKept(m.Await("the promotion", framework.Promoted(2)))
 }
 
-// TestRejected: a route that is rejected for the canary's backend is restored, and the release is held.
+// TestRejected checks that Weir restores the route and blocks the release if the canary backend is rejected.
 func TestRejected(t *testing.T) {
 	t.Parallel()
 	const message = "this gateway takes only one backend"
@@ -67,7 +67,7 @@ func TestRejected(t *testing.T) {
 		}
 	})
 	m.Push("v2", nil)
-	r := m.Await("the hold with an accepted route", func(r *v1alpha1.Rollout) bool {
+	r := m.Await("the blocked release with an accepted route", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Exposure.Rejection != "" && r.Status.Exposure.Accepted == "0%"
 	})
 	m.RouteRestored(written)

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// meshRoute is an HTTPRoute whose parent is the Service.
+// meshRoute returns an HTTPRoute whose parent is the Service.
 func (m *mesh) meshRoute() *gatewayv1.HTTPRoute {
 	return &gatewayv1.HTTPRoute{
 		ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: "shop-http"},
@@ -74,10 +74,8 @@ func (m *mesh) reportOn(route *gatewayv1.HTTPRoute, edit func(*gatewayv1.HTTPRou
 	})
 }
 
-// TestSwitchToHTTPRoute: a user moves from a ServiceProfile to an HTTPRoute. In the middle
-// of a release Weir lets nobody; once it is aborted, the profile is what the user wrote,
-// and the HTTPRoute carries the weights. When the Rollout is deleted in the middle of
-// that, the HTTPRoute is what the user wrote, too.
+// TestSwitchToHTTPRoute checks that a switch from a ServiceProfile to an HTTPRoute is refused during a release
+// and works after an abort. The abort must restore the profile, and deleting the Rollout the HTTPRoute.
 func TestSwitchToHTTPRoute(t *testing.T) {
 	t.Parallel()
 	m := open(t, "switch", oneRoute)

@@ -1,5 +1,5 @@
-// Package served checks that what Linkerd's and Istio's own control planes serve is
-// what decides whether a route counts as accepted.
+// Package served checks that a route counts as accepted only once the real Linkerd or Istio control
+// plane serves it.
 package served
 
 import (
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// dial inside the sandbox.
+// dial connects to an address inside the sandbox.
 func dial(ctx context.Context, address string) (net.Conn, error) {
 	return control.NewClient(box.Dir).DialContext(ctx, "tcp", address)
 }
@@ -79,9 +79,9 @@ func TestServed(t *testing.T) {
 				Pairs:  []providers.Pair{{Stable: "web", Canary: "web-canary"}},
 			}}
 			c.create(tc.object)
-			c.raise(1000, 1)
+			c.increase(1000, 1)
 			c.accepted("10 percent")
-			c.raise(3000, 2)
+			c.increase(3000, 2)
 			c.accepted("30 percent")
 
 			planes := control.NewClient(box.Dir)
@@ -97,14 +97,14 @@ func TestServed(t *testing.T) {
 	}
 }
 
-// route that is split.
+// route is the route under test.
 type route struct {
 	t        *testing.T
 	splitter *split.Splitter
 	target   providers.Target
 }
 
-// create the Services and the route.
+// create creates the namespace, the Services and the route.
 func (r *route) create(text string) {
 	r.t.Helper()
 	object := &unstructured.Unstructured{}
@@ -124,15 +124,14 @@ func (r *route) create(text string) {
 	}
 }
 
-// raise the weight, and say what is seen right after.
-func (r *route) raise(weight int32, stamp int64) {
+// increase calls Raise and logs the observation that follows.
+func (r *route) increase(weight int32, token int64) {
 	r.t.Helper()
-	framework.Must(r.t, r.splitter.Raise(r.t.Context(), r.target, weight, stamp, nil))
+	framework.Must(r.t, r.splitter.Raise(r.t.Context(), r.target, weight, token, nil))
 	seen := r.observe()
 	r.t.Logf("right after the write: accepted %t, %s", seen.Accepted, seen.Message)
 }
 
-// observe the route, live.
 func (r *route) observe() providers.Observation {
 	r.t.Helper()
 	seen, err := r.splitter.Observe(r.t.Context(), r.target, true)
@@ -151,7 +150,7 @@ func (r *route) accepted(what string) {
 	})
 }
 
-// refused waits until the control plane is known to be gone: then nothing is accepted.
+// refused waits until Observe reports the route as pending, as it must without a control plane.
 func (r *route) refused() {
 	r.t.Helper()
 	framework.Eventually(r.t, timeout, "a control plane that is gone", func(context.Context) error {

@@ -13,8 +13,8 @@ import (
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
-// TestGitOpsWriters: three tools put the VirtualService and the Service back, each about once
-// a second and in a way of its own. The weights hold, and nothing fails.
+// TestGitOpsWriters checks that the weights persist and no request fails while three tools keep
+// reapplying the VirtualService and the Service.
 func TestGitOpsWriters(t *testing.T) {
 	t.Parallel()
 	m := open(t, "gitops", virtualService)
@@ -42,7 +42,7 @@ func TestGitOpsWriters(t *testing.T) {
 	m.NoneFailed()
 }
 
-// service of the shop as it is in Git.
+// service returns the shop's Service as a user keeps it in Git.
 func (m *mesh) service() *unstructured.Unstructured {
 	m.T.Helper()
 	live := &unstructured.Unstructured{}
@@ -59,8 +59,8 @@ func (m *mesh) service() *unstructured.Unstructured {
 	return manifest
 }
 
-// TestUndone: a tool takes the split away where nothing keeps it from that, once. An
-// event names the tool and the route, the step starts anew, and the release goes on.
+// TestUndone checks that, if a tool removes the split once, an event names the tool and the route, the
+// step restarts, and the release completes.
 func TestUndone(t *testing.T) {
 	t.Parallel()
 	m := open(t, "undone", virtualService)
@@ -71,7 +71,7 @@ func TestUndone(t *testing.T) {
 	m.Await("the step", framework.AtStep(0))
 
 	manifest := m.object(virtualService)
-	manifest.SetLabels(map[string]string{"weir.dev/split": "off"}) // Lets the write through as it is.
+	manifest.SetLabels(map[string]string{"weir.dev/split": "off"}) // Exempt the write from the split policy.
 	manifest.SetResourceVersion(m.Live(manifest).GetResourceVersion())
 	m.Must(m.Admin.Update(t.Context(), manifest, client.FieldOwner("argocd-controller")))
 	m.Await("the loss to be seen", func(r *v1alpha1.Rollout) bool { return r.Status.Record.Lowerings == 1 })
@@ -85,7 +85,7 @@ func TestUndone(t *testing.T) {
 	m.NoneFailed()
 }
 
-// gateway is Istio's at the edge, with a VirtualService that is bound to it alone.
+// An Istio ingress gateway, and a VirtualService that is bound only to it.
 const (
 	gateway = `
 apiVersion: networking.istio.io/v1
@@ -110,7 +110,7 @@ spec:
 `
 )
 
-// TestGateway: the split is the gateway's, where the VirtualService is bound to one.
+// TestGateway checks that a gateway follows the weights of a VirtualService bound to it.
 func TestGateway(t *testing.T) {
 	t.Parallel()
 	m := open(t, "edge", gateway, edgeService)
@@ -136,7 +136,7 @@ func TestGateway(t *testing.T) {
 	m.NoneFailed()
 }
 
-// destinationRule is a policy for the Service alone.
+// destinationRule applies only to the user's Service.
 const destinationRule = `
 apiVersion: networking.istio.io/v1
 kind: DestinationRule
@@ -146,8 +146,7 @@ spec:
   trafficPolicy: {connectionPool: {http: {http1MaxPendingRequests: 100}}}
 `
 
-// TestDestinationRule: a release that would lose a policy for the canary does not
-// begin, and says what is missing; with it, it goes on.
+// TestDestinationRule checks that a Rollout is refused until the canary has its own DestinationRule.
 func TestDestinationRule(t *testing.T) {
 	t.Parallel()
 	m := open(t, "policy", virtualService, destinationRule)
@@ -170,7 +169,7 @@ func TestDestinationRule(t *testing.T) {
 	m.NoneFailed()
 }
 
-// TestIstiodKilled: without istiod the release holds, and goes on when it is back.
+// TestIstiodKilled checks that a release waits while istiod is down, and then resumes.
 func TestIstiodKilled(t *testing.T) {
 	m := open(t, "outage", virtualService)
 	written := m.Live(m.object(virtualService))
