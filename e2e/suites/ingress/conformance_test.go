@@ -37,7 +37,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// The chart's policy limits Weir to canary Ingresses of its own.
+// TestPolicy checks that the chart's policy limits Weir to its own canary Ingresses.
 func TestPolicy(t *testing.T) {
 	type object = networkingv1.Ingress
 	weir, namespace := client.NewDryRunClient(asWeir(t)), newNamespace(t)
@@ -85,7 +85,7 @@ func asWeir(t *testing.T) client.WithWatch {
 	return c
 }
 
-// newNamespace makes a namespace whose Ingresses go with the test, so that Traefik has fewer to read.
+// newNamespace creates a namespace and deletes its Ingresses after the test, to reduce Traefik's load.
 func newNamespace(t *testing.T) string {
 	t.Helper()
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
@@ -96,7 +96,7 @@ func newNamespace(t *testing.T) string {
 	return namespace.Name
 }
 
-// passed stands in for the check. Conformance is about objects, and sends no requests.
+// passed is a Checker that always succeeds. The conformance suite sends no requests.
 type passed struct{}
 
 func (passed) Knows(string) bool { return true }
@@ -112,7 +112,7 @@ func untyped(typed *networkingv1.Ingress) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: content}
 }
 
-// dialect writes each rule as a path. The rest of a rule is an annotation with its name.
+// dialect writes each rule as a path, and keeps Rule.Rest in an annotation named after the rule.
 type dialect struct{}
 
 func (dialect) Manifest(r conformance.Route) *unstructured.Unstructured {
@@ -143,5 +143,5 @@ func (dialect) Annotate(u *unstructured.Unstructured, rule string, n int) {
 	utilruntime.Must(unstructured.SetNestedField(u.Object, strconv.Itoa(n), "metadata", "annotations", rule))
 }
 
-// Accept does nothing: the status of an Ingress does not say what is in force.
+// Accept does nothing, because the status of an Ingress does not report applied weights.
 func (dialect) Accept(*unstructured.Unstructured) {}

@@ -27,15 +27,15 @@ import (
 )
 
 const (
-	patience = 3 * time.Minute
+	timeout = 3 * time.Minute
 	// weirIP is where the controller under test listens in the sandbox.
 	weirIP = "10.0.0.4"
 	// Traefik obeys canary annotations since 3.7.
 	obeying, ignoring = "3.7.1", "3.6.12"
 )
 
-// addresses of the controllers in the sandbox, by class. Traefik 3.7 serves nginx, nothing
-// serves silent, and the others belong to one test each.
+// addresses maps each class to its controller. Traefik 3.7 serves "nginx", nothing serves "silent", and
+// the other classes belong to one test each.
 var addresses = map[string]string{"nginx": "10.0.0.20", "changing": "10.0.0.21", "silent": "10.0.0.22", "undisturbed": "10.0.0.23"}
 
 var environment *framework.Environment
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	os.Exit(framework.Main(m, "ingress", []string{"--scrape-interval=1s"}, prepare))
 }
 
-// values of the chart.
+// values returns the chart's values.
 func values() map[string]any {
 	classes := map[string]any{}
 	for class, address := range addresses {

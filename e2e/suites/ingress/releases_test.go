@@ -31,8 +31,8 @@ func TestReleases(t *testing.T) {
 	}
 }
 
-// Each step has its share from the moment that Weir says so, while three tools write the
-// Ingress every second, one of them with a forced apply.
+// testWeights checks that each step has its share as soon as Weir reports it, while three GitOps tools
+// reapply the Ingress every second.
 func testWeights(t *testing.T) {
 	s := open(t, "weights", "undisturbed")
 	s.rate, s.tolerance = 50, 1
@@ -42,7 +42,7 @@ func testWeights(t *testing.T) {
 	s.begin(s.ingress(), spec(weights...))
 	tools := conformance.StartGitOps(t, s.GitOps, untyped(s.ingress()))
 	for i, weight := range weights {
-		s.wantShare(users, float64(weight), s.inForce(int32(i)))
+		s.wantShare(users, float64(weight), s.appliedAt(int32(i)))
 		s.wantOutput(fmt.Sprintf("Ingress/shop %d%%, in force", weight), "why", framework.Name)
 		tools.Round(t)
 		s.EndStep(i)
@@ -53,7 +53,7 @@ func testWeights(t *testing.T) {
 	s.NoneFailed()
 }
 
-// Traefik's metrics fail a bad version, pass a good one, and give the measured share.
+// testExample checks that Traefik's metrics fail a bad version, pass a good one, and give the measured share.
 func testExample(t *testing.T) {
 	s := open(t, "shop", "nginx")
 	example, err := os.ReadFile("../../../docs/examples/18-ingress.yaml")
@@ -71,7 +71,7 @@ func testExample(t *testing.T) {
 	s.Push("v3", nil)
 	r := s.Await("the first step to pass", framework.AtStep(1))
 	t.Logf("%+v", r.Status.Analysis.Metrics)
-	// Weir writes what it has measured together with other news, such as a new generation.
+	// Weir writes the measured share only along with another status change, such as a new generation.
 	s.logUntil(users, time.Now().Add(window))
 	s.Eventually("the measured share", func(ctx context.Context) error {
 		time.Sleep(time.Second)
@@ -86,7 +86,7 @@ func testExample(t *testing.T) {
 	})
 }
 
-// Traefik's metrics are still read after the promotion, when the canary Ingress is gone.
+// testWatch checks that Traefik's metrics are still read after the promotion removes the canary Ingress.
 func testWatch(t *testing.T) {
 	s := open(t, "watch", "nginx")
 	s.Create(s.ingress())
@@ -95,7 +95,7 @@ func testWatch(t *testing.T) {
 	s.PromoteAndBreak("v2", 1)
 }
 
-// Two workloads behind one Ingress have their own weights, and one ends without the other noticing.
+// testTwoServices checks that two workloads behind one Ingress have independent weights and releases.
 func testTwoServices(t *testing.T) {
 	s := open(t, "two", "nginx")
 	applyPay := func(version string) {
@@ -112,7 +112,7 @@ func testTwoServices(t *testing.T) {
 	s.AwaitNamed(pay.Name, "pay to be stable", framework.InState(v1alpha1.ReasonStable))
 	s.send("payers", "/pay")
 	applyPay("v2")
-	s.inForce(0)
+	s.appliedAt(0)
 	s.AwaitNamed(pay.Name, "the step of pay", framework.AtStep(0))
 	both := time.Now()
 	s.wantShare(users, 20, both)
@@ -127,7 +127,7 @@ func testTwoServices(t *testing.T) {
 	s.NoneFailed()
 }
 
-// awaitCanaryPaths waits until the paths of all canary Ingresses are these.
+// awaitCanaryPaths waits until the canary Ingresses have exactly the paths in want.
 func (s *site) awaitCanaryPaths(want string) {
 	s.T.Helper()
 	s.Eventually("the paths "+want, func(ctx context.Context) error {
@@ -146,7 +146,7 @@ func (s *site) awaitCanaryPaths(want string) {
 	})
 }
 
-// A step matches a header, and the canary Ingress follows what users do during the release.
+// testEdits checks a header match, and that the canary Ingress follows edits during the release.
 func testEdits(t *testing.T) {
 	s := open(t, "edits", "nginx")
 	s.Create(newIngress(s.Namespace, "partners", s.class, "partners.example.com", "/=shop"))
@@ -155,7 +155,7 @@ func testEdits(t *testing.T) {
 	s.Create(s.ingress())
 	s.Manage(steps)
 	s.Push("v2", nil)
-	s.inForce(0)
+	s.appliedAt(0)
 	for team, share := range map[string]float64{"qa": 100, "qatar": 0} {
 		s.send(team, "", "x-team="+team)
 		s.wantShare(team, share, time.Now())

@@ -26,7 +26,7 @@ const (
 	canaryAnnotation = "nginx.ingress.kubernetes.io/canary"
 	// window is the shortest time over which a share is counted.
 	window = 5 * time.Second
-	// users is the load that most tests have.
+	// users is the name of the default load.
 	users = "users"
 )
 
@@ -34,8 +34,8 @@ const (
 type site struct {
 	*framework.Fixture
 	class string
-	// rate of each load, and the tolerance of a share in percentage points. Traefik takes turns
-	// between the versions, and starts over whenever another test makes it reload.
+	// rate is the requests per second of each load, and tolerance is in percentage points. Traefik's
+	// round robin restarts whenever another test makes it reload.
 	rate      int
 	tolerance float64
 }
@@ -49,12 +49,12 @@ func open(t *testing.T, namespace, class string) *site {
 		pod.Spec.Containers[0].Env = append(pod.Spec.Containers[0].Env, corev1.EnvVar{Name: "DRAIN", Value: "60s"})
 	}}
 	s := &site{Fixture: environment.NewFixture(t, namespace), class: class, rate: 15, tolerance: 8}
-	s.Timeout = patience
+	s.Timeout = timeout
 	s.Deploy(options)
 	return s
 }
 
-// newIngress has one host. Its paths are given as PATH=SERVICE.
+// newIngress returns an Ingress with one host. Each path has the form PATH=SERVICE.
 func newIngress(namespace, name, class, host string, paths ...string) *networkingv1.Ingress {
 	rule := &networkingv1.HTTPIngressRuleValue{}
 	for _, p := range paths {
@@ -74,12 +74,12 @@ func newIngress(namespace, name, class, host string, paths ...string) *networkin
 	}
 }
 
-// ingress is the site's Ingress, with the path / for the shop and further paths.
+// ingress returns the site's Ingress with the given paths, plus / for the shop.
 func (s *site) ingress(paths ...string) *networkingv1.Ingress {
 	return newIngress(s.Namespace, framework.Name, s.class, s.Host(), append(paths, "/=shop")...)
 }
 
-// spec returns a Rollout's spec with held steps.
+// spec returns a Rollout spec whose steps last until the test ends them.
 func spec(weights ...int) v1alpha1.RolloutSpec {
 	return v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "Ingress", Name: framework.Name}}},
@@ -123,15 +123,15 @@ func (s *site) send(name, path string, headers ...string) {
 	s.LoadProxy(name, addresses[s.class]+path, s.Host(), load.HTTP, s.rate, headers...)
 }
 
-// logUntil waits for a time, and returns the log of a load.
+// logUntil waits until the given time and returns the named load's log.
 func (s *site) logUntil(name string, until time.Time) *load.Log {
 	s.T.Helper()
 	s.Must(s.Loads[name].Until(s.T.Context(), until))
 	return s.Log(name)
 }
 
-// inForce waits for a step, and returns the time since which Weir says that its weight is in force.
-func (s *site) inForce(step int32) time.Time {
+// appliedAt waits for a step and returns when Weir confirmed its weight.
+func (s *site) appliedAt(step int32) time.Time {
 	s.T.Helper()
 	return s.Await("the step", framework.AtStep(step)).Status.Release.VerifiedAt.Time
 }
@@ -160,14 +160,14 @@ func (s *site) awaitEnd() {
 	})
 }
 
-// count is the number of objects that Weir has made for the shop, of the kind of a list.
+// count returns how many objects of the list's kind Weir has created for the shop.
 func (s *site) count(list client.ObjectList) int {
 	s.T.Helper()
 	s.Must(s.Admin.List(s.T.Context(), list, client.InNamespace(s.Namespace), client.MatchingLabels{v1alpha1.ManagedLabel: framework.Name}))
 	return meta.LenList(list)
 }
 
-// awaitNone waits until there are no such objects.
+// awaitNone waits until Weir's objects of the list's kind are gone.
 func (s *site) awaitNone(list client.ObjectList) {
 	s.T.Helper()
 	s.Eventually("Weir's objects to go", func(context.Context) error {

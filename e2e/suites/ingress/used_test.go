@@ -17,13 +17,13 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// TestUsedRights has the controller use exactly the rights that the value ingress adds, and checks that
-// it never tried to write a user's Ingress. As the only parallel test it runs last, after all others.
+// TestUsedRights checks that the controller uses exactly the permissions that the chart value "ingress"
+// adds, and never tries to write a user's Ingress. As the only parallel test, it runs last.
 func TestUsedRights(t *testing.T) {
 	t.Parallel()
 	s := open(t, "rights", "nginx")
 	s.begin(s.ingress(), spec(25, 100))
-	s.inForce(0)
+	s.appliedAt(0)
 	s.Abort()
 	s.awaitNone(&networkingv1.IngressList{})
 

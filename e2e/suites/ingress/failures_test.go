@@ -13,15 +13,15 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// Each setup that cannot work is explained before a release starts. A controller that fails the
-// check is in testWrongController.
+// testRefusals checks that each unsupported setup is explained before a release starts.
+// testWrongController covers a controller that fails the check.
 func testRefusals(t *testing.T) {
 	type ingress = networkingv1.Ingress
 	for _, tc := range []struct {
 		name, class, want string
 		// change edits the user's Ingress. other edits a copy, which is created too.
 		change, other func(*ingress)
-		// hasQuota allows the namespace no second Ingress.
+		// hasQuota limits the namespace to one Ingress.
 		hasQuota bool
 	}{
 		{name: "quota", class: "nginx", want: "is forbidden: exceeded quota: ingresses", hasQuota: true},
@@ -65,8 +65,8 @@ func testRefusals(t *testing.T) {
 	}
 }
 
-// With Traefik 3.6 no release starts. It starts after an upgrade to 3.7, loses its traffic after
-// a downgrade, and can then still be aborted.
+// testWrongController checks that no release starts with Traefik 3.6. The release must start after an
+// upgrade to 3.7, lose its traffic after a downgrade, and still allow an abort.
 func testWrongController(t *testing.T) {
 	const advice = "use ingress-nginx, or Traefik 3.7 or newer with the provider kubernetesIngressNGINX"
 	s := open(t, "wrong", "changing")
@@ -85,7 +85,7 @@ func testWrongController(t *testing.T) {
 	}
 
 	replace(obeying)
-	s.wantShare(users, 25, s.inForce(0))
+	s.wantShare(users, 25, s.appliedAt(0))
 
 	replace(ignoring)
 	s.awaitUnsupported(advice)
@@ -94,25 +94,25 @@ func testWrongController(t *testing.T) {
 	s.Abort()
 }
 
-// Without Weir, one command or letgo ends a split. If the Rollout is removed by force instead,
-// Kubernetes ends it.
+// TestWeirIsGone checks three ways to end a split while the controller is down: kubectl delete, the
+// letgo command, and garbage collection after the Rollout is deleted by force.
 func TestWeirIsGone(t *testing.T) {
-	glass, letgo, forced := open(t, "glass", "nginx"), open(t, "letgo", "nginx"), open(t, "forced", "nginx")
-	sites := []*site{glass, letgo, forced}
+	manual, letgo, forced := open(t, "glass", "nginx"), open(t, "letgo", "nginx"), open(t, "forced", "nginx")
+	sites := []*site{manual, letgo, forced}
 	for _, s := range sites {
 		s.Create(s.ingress())
 		s.Manage(spec(25, 100))
 		s.Push("v2", nil)
 	}
-	glass.send(users, "")
+	manual.send(users, "")
 	for _, s := range sites {
-		s.inForce(0)
+		s.appliedAt(0)
 	}
-	restart := glass.KillLeader(framework.ControllerName)
-	glass.wantShare(users, 25, time.Now())
-	glass.MustKubectl(framework.Admin, "", "delete", "ingress", "-l", "weir.dev/rollout=shop")
-	glass.awaitEnd()
-	glass.NoneFailed()
+	restart := manual.KillLeader(framework.ControllerName)
+	manual.wantShare(users, 25, time.Now())
+	manual.MustKubectl(framework.Admin, "", "delete", "ingress", "-l", "weir.dev/rollout=shop")
+	manual.awaitEnd()
+	manual.NoneFailed()
 
 	letgo.wantOutput("kubectl delete ingress/weir-shop-shop", "letgo", framework.Name, "--dry-run")
 	letgo.awaitCanaryPaths("weir-shop-shop / shop-canary")
@@ -123,10 +123,10 @@ func TestWeirIsGone(t *testing.T) {
 	forced.MustKubectl(framework.Admin, "", "delete", "rollout", framework.Name)
 	forced.awaitNone(&networkingv1.IngressList{})
 
-	// When Weir is back, it resumes the one Rollout and cleans up after the other. It did not see
-	// that one go, so it first waits whether a restore brings it.
+	// After the restart, Weir resumes the first Rollout and cleans up after the deleted one. It missed
+	// the deletion, so it first waits in case a backup is being restored.
 	restart()
-	glass.awaitCanaryPaths("weir-shop-shop / shop-canary")
+	manual.awaitCanaryPaths("weir-shop-shop / shop-canary")
 	forced.Timeout += decide.RestoreTime
 	forced.awaitNone(&corev1.ServiceList{})
 }
