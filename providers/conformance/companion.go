@@ -27,7 +27,7 @@ func (f *fixture) noteCompanions(t *testing.T, route *unstructured.Unstructured)
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(route.GroupVersionKind())
 	if err := f.User.List(t.Context(), list, client.InNamespace(f.namespace), client.HasLabels{v1alpha1.ManagedLabel}); err != nil {
-		t.Fatalf("cannot list the objects beside %s: %v", route.GetName(), err)
+		t.Fatalf("cannot list the companions of %s: %v", route.GetName(), err)
 	}
 	for i := range list.Items {
 		if own := &list.Items[i]; belongsTo(own.GetName(), route.GetName()) {

@@ -72,7 +72,7 @@ func isFor(rule *networkingv1.DestinationRule, service string) bool {
 	return serviceOf(rule.Spec.GetHost(), rule.Namespace) == service
 }
 
-// hasPolicy tells whether a DestinationRule has a traffic policy, for the host or
+// hasPolicy reports whether a DestinationRule has a traffic policy, for the host or
 // for a subset.
 func hasPolicy(rule *networkingv1.DestinationRule) bool {
 	if rule.Spec.GetTrafficPolicy() != nil {
