@@ -44,10 +44,11 @@ func TestRules(t *testing.T) {
 func refusal(t *testing.T, err error) string {
 	t.Helper()
 	var unsupported *providers.UnsupportedError
+	refused := errors.As(err, &unsupported)
 	switch {
 	case err == nil:
 		return ""
-	case !errors.As(err, &unsupported):
+	case !refused:
 		t.Fatalf("error is %v, want an *UnsupportedError", err)
 	}
 	return unsupported.Error()

@@ -214,8 +214,10 @@ func (s *fakeGateway) chosen(cookie string) Rule {
 		case len(headers) == 0 && plainest == nil:
 			plainest = &s.rules[i]
 		case len(headers) == 0 || cookie == "":
-		case s.pattern(headers[0].(map[string]any)["value"].(string)).MatchString("weir-cart=" + cookie):
-			return r
+		default:
+			if s.pattern(headers[0].(map[string]any)["value"].(string)).MatchString("weir-cart=" + cookie) {
+				return r
+			}
 		}
 	}
 	return *plainest

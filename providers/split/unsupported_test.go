@@ -113,10 +113,11 @@ func TestUnsupported(t *testing.T) {
 			ref.RuleNames = tc.rules
 			err := newRoute(plain("HTTPRoute"), u, ref, target).unsupported(tc.weight)
 			var unsupported *providers.UnsupportedError
+			refused := errors.As(err, &unsupported)
 			switch {
 			case tc.want == "" && err != nil:
 				t.Errorf("\n%s\nerror is %v", tc.reason, err)
-			case tc.want != "" && !errors.As(err, &unsupported):
+			case tc.want != "" && !refused:
 				t.Errorf("\n%s\nerror is %v, want an *UnsupportedError", tc.reason, err)
 			case tc.want != "" && strings.TrimSpace(err.Error()) != tc.want:
 				t.Errorf("\n%s\ngot:  %s\nwant: %s", tc.reason, err, tc.want)
