@@ -1,10 +1,6 @@
 package decide
 
-import (
-	"slices"
-
-	"github.com/weir-dev/weir/rollout/words"
-)
+import "github.com/weir-dev/weir/rollout/words"
 
 // ensureClear takes away what a release leaves behind, in such an order that no
 // request meets a backend that is not there: traffic, pods, routes, Services. It
@@ -12,13 +8,11 @@ import (
 func (d *decider) ensureClear() bool {
 	r := d.in.Route
 	routes := r != nil && (r.Split || r.HighestStamp > 0)
-	sets := slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir || s.Vetoed })
-	if !routes && !sets && !d.in.Target.Vetoed && !d.hasServices() {
+	if !routes && !d.needsCleanup && !d.hasServices() {
 		return true
 	}
 	if !d.in.Fresh {
-		d.needLive = true
-		return d.await(WaitLiveRead, "live reads")
+		return d.awaitLiveRead()
 	}
 	if r != nil && r.Split {
 		if r.exposes() {
@@ -29,7 +23,7 @@ func (d *decider) ensureClear() bool {
 			return false
 		}
 	}
-	return d.clearPods() && d.clearRoutes() && d.clearHandover()
+	return d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover)
 }
 
 // What the data plane is waited for.
@@ -71,22 +65,6 @@ func (d *decider) awaitProcessed(what string) bool {
 	return d.await(WaitExposure, what+words.Because(r.Message))
 }
 
-// clearPods deletes the sets that Weir made.
-func (d *decider) clearPods() bool {
-	if slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir }) && !d.ensureKeptTwins() {
-		return false
-	}
-	gone := true
-	for i := range d.in.Sets {
-		s := &d.in.Sets[i]
-		gone = gone && s.Owner != OwnerWeir
-		if s.Owner == OwnerWeir && (!d.switched || d.ensureDeselected(s)) {
-			d.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "its release is over"})
-		}
-	}
-	return gone || d.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
-}
-
 // clearRoutes gives the routes back as the user wrote them, then the user's
 // Services, and deletes the canary's.
 func (d *decider) clearRoutes() bool {
@@ -109,30 +87,6 @@ func (d *decider) clearRoutes() bool {
 		}
 	}
 	return d.await(WaitRemoval, "the Services to be restored")
-}
-
-// clearHandover takes the veto off the workload, and then off its sets: its
-// controller copies it from the one to the others.
-func (d *decider) clearHandover() bool {
-	if t := &d.in.Target; t.Vetoed {
-		if !t.Paused && t.Revision != d.st.Stable.Revision {
-			// Without the veto its controller would roll to the template at once.
-			d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the template was not promoted"})
-		}
-		d.do(Effect{Kind: EffectEndHandOver, Why: "no handover is under way"})
-		return d.await(WaitHandOver, "the veto on new ReplicaSets to be lifted")
-	}
-	d.unveto()
-	return true
-}
-
-// unveto takes the annotation off every set of the workload that carries it.
-func (d *decider) unveto() {
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; s.Vetoed {
-			d.do(Effect{Kind: EffectUnveto, Name: s.Name, Revision: s.Hash, Why: "a later undo would bring the veto back"})
-		}
-	}
 }
 
 // The preview Service shows the new version to those who ask for it by name. It is

@@ -79,7 +79,7 @@ func (d *decider) assessIdle() conditions.State {
 		switch t := &d.in.Target; {
 		case !d.isLabelled():
 			s.Message = "The workload is being labelled, so that its new templates are held"
-		case t.Hold == v1alpha1.HoldPaused && !t.Paused:
+		case t.Hold == v1alpha1.HoldPaused && !d.held:
 			s.Message = "The workload is being paused, so that its new templates are held"
 		case d.st.Stable.FailedBefore:
 			s.Progress, s.Reason, s.Message = conditions.Failed, v1alpha1.ReasonKnownBad, d.knownBadText()
@@ -135,7 +135,7 @@ func (d *decider) state() string {
 		return v1alpha1.ReasonPromoting
 	default:
 	}
-	if d.down && d.st.Record.StandIn == "" && !d.mayStandIn() && !d.awaitsStart() && d.st.Record.DesiredWeight < v1alpha1.FullWeight {
+	if d.down && !d.fallback().isActive() && !d.mayStandIn() && !d.awaitsStart() && d.st.Record.DesiredWeight < v1alpha1.FullWeight {
 		return v1alpha1.ReasonServiceDown
 	}
 	if d.isHeldByCluster() {
@@ -297,10 +297,10 @@ func (d *decider) exposureText() string {
 		return d.switchedText()
 	}
 	if !d.routed {
-		return fmt.Sprintf("%s beside %d", words.Count(d.size(), "pod"), d.in.Target.Replicas)
+		return fmt.Sprintf("%s beside %d", words.Count(d.desiredSize(), "pod"), d.in.Target.Replicas)
 	}
 	weight := AllowedWeight(d.st)
-	share := d.effectiveWeight(weight, d.size())
+	share := d.effectiveWeight(weight, d.desiredSize())
 	text := v1alpha1.FormatWeight(share) + " of the traffic"
 	if share != weight {
 		text += " (a weight of " + v1alpha1.FormatWeight(weight) + " plus its share of the pods, because otherCallers is Shared)"

@@ -39,7 +39,9 @@ func Decide(in Input) Decision {
 
 // decider is one decision in the making.
 type decider struct {
-	in *Input
+	in       *Input
+	strategy strategy
+	groups   []podGroup
 	// old is the status as it was read; st is the one to be recorded. They are
 	// the same object until the first change.
 	old, st *v1alpha1.RolloutStatus
@@ -73,23 +75,7 @@ type decider struct {
 	plan plan
 	// narrows: the release narrows all Services of the workload.
 	narrows bool
-	// stable is the workload's set of the stable revision, and canary the set of the canary's
-	// hash, nil when there is none. rolled is a set with the canary's template that the workload
-	// has made itself.
-	stable, canary, rolled *Set
-	// available is the number of available pods of the canary. handedOver: its pods have become
-	// the workload's, or are about to, since its labels match.
-	available  int32
-	handedOver bool
-	// active is the number of sets of the workload with a size; lone is the one, when it is one.
-	active int
-	lone   *Set
-	// stableAvailable is the number of available pods of stable. If stable has no size, replacement
-	// is the workload's set with the most available pods; otherwise it is nil.
-	stableAvailable int32
-	replacement     *Set
-	// outage: stable has no available pod, or the record says so. Only then does standin.go matter.
-	outage bool
+	workload
 	// verdict of the analysis, if it is about this release.
 	verdict *gate.Verdict
 
@@ -128,7 +114,7 @@ func newDecider(in *Input) *decider {
 		approvals: gate.ApprovalsOf(r, in.Approvals),
 		patience:  r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
 	}
-	d.heard = d.approvals
+	d.heard, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
 	d.deadline = micro(in.Now.Add(d.patience))
 	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
 	if canary < 0 {
@@ -153,51 +139,7 @@ func (d *decider) findSets() {
 	}
 	d.plan = planOf(&d.in.Rollout.Spec, provider).in(&d.st.Release)
 	d.sharing, d.narrows = d.plan.sharing, d.plan.shielded && !d.sharedCallers
-	d.stable, d.canary, d.rolled, d.lone, d.active = nil, nil, nil, nil, 0
-	canary, adopting := d.st.Canary.Revision, d.stage == v1alpha1.StageAdopting
-	var idle *Set
-	for i := range d.in.Sets {
-		s := &d.in.Sets[i]
-		if s.active() {
-			d.active++
-			d.lone = s
-		}
-		if s.Owner == OwnerTarget && s.Hash == d.st.Stable.Revision && d.stable == nil {
-			d.stable = s
-		}
-		switch {
-		case canary == "" || s.Revision != canary:
-		case s.Hash != canary && s.active():
-			d.rolled = s
-		case s.Hash != canary:
-			if s.Owner == OwnerTarget && idle == nil {
-				idle = s
-			}
-		case s.Owner == OwnerTarget && s.Size == 0 && !adopting:
-			// It stands in the history, from an earlier release of this template.
-		default:
-			d.canary = s
-		}
-	}
-	if d.active != 1 {
-		d.lone = nil
-	}
-	if adopting && d.canary == nil && d.rolled == nil {
-		// The workload has rolled to the template by itself, and was scaled to zero since.
-		d.rolled = idle
-	}
-	d.available, d.handedOver = 0, d.rolled != nil
-	if c := d.canary; c != nil {
-		d.available, d.handedOver = c.Available, d.handedOver || c.Owner == OwnerTarget || c.Labelled
-	}
-	d.stableAvailable, d.replacement = 0, nil
-	if d.stable != nil {
-		d.stableAvailable = d.stable.Available
-	}
-	if d.stable == nil || d.stable.Size == 0 {
-		d.replacement = busiest(d.in.Sets)
-	}
-	d.outage = d.stableAvailable == 0 || d.st.Record.StandIn != "" || d.st.Release.StableDownSince != nil
+	d.workload = d.strategy.observe()
 	d.verdict = verdictOn(d.st, d.in.Verdict)
 }
 
@@ -208,20 +150,6 @@ func verdictOn(st *v1alpha1.RolloutStatus, v *gate.Verdict) *gate.Verdict {
 	}
 	return v
 }
-
-// busiest is the workload's set with the most available pods; nil if none has any.
-func busiest(sets []Set) *Set {
-	var most *Set
-	for i := range sets {
-		if s := &sets[i]; s.active() && s.Available > 0 && (most == nil || s.Available > most.Available) {
-			most = s
-		}
-	}
-	return most
-}
-
-// active reports whether a set is one that the workload runs.
-func (s *Set) active() bool { return s.Owner == OwnerTarget && s.Size > 0 }
 
 // run is one pass: guard, stages, display.
 func (d *decider) run() {
@@ -278,7 +206,7 @@ func (d *decider) run() {
 		d.watch()
 	}
 	if d.st.Release.RestartAt != nil {
-		d.ensureRestarted()
+		d.strategy.restart()
 	}
 	if s := d.stable; s != nil && (s.Available < s.Size || d.st.Stable.Trouble != "") {
 		d.lookAtStable()
@@ -297,8 +225,8 @@ const maxStamp = 1 << 53
 // else has recorded since the Rollout was read, the record fails.
 func (d *decider) outrunStamps() {
 	newest := int64(0)
-	for i := range d.in.Sets {
-		newest = max(newest, d.in.Sets[i].Stamp)
+	for i := range d.groups {
+		newest = max(newest, d.groups[i].Stamp)
 	}
 	for i := range d.in.Backends {
 		newest = max(newest, d.in.Backends[i].Stamp)
@@ -339,12 +267,6 @@ func (d *decider) ensureTerm() {
 		st := d.edit()
 		st.Record.Term, st.Record.TermSeq = d.in.Term, st.Record.Seq
 	}
-}
-
-// lowers reports whether an effect may rest on caches: it takes exposure away from
-// whatever is there, or only stamps.
-func (e *Effect) lowers() bool {
-	return e.Kind == EffectSetWeight && !e.Raise || e.Kind == EffectSealCanary
 }
 
 const (
@@ -435,6 +357,12 @@ func (d *decider) do(e Effect) {
 func (d *decider) await(reason WaitReason, message string) bool {
 	d.waiting = Waiting{Reason: reason, Message: message}
 	return false
+}
+
+// awaitLiveRead asks for the decision to be repeated on live reads. It returns false.
+func (d *decider) awaitLiveRead() bool {
+	d.needLive = true
+	return d.await(WaitLiveRead, "live reads")
 }
 
 // wake asks for another pass at t; the earliest wins.

@@ -28,7 +28,7 @@ func (d *decider) display() {
 	if d.deleting && d.st == d.old {
 		return
 	}
-	d.down = d.outage && d.isStableDown()
+	d.down = d.isStableDown()
 	if d.st.ObservedGeneration != d.in.Rollout.Generation {
 		d.edit()
 	}

@@ -41,7 +41,7 @@ func (d *decider) isInForce() bool {
 	case d.switched && !verified && !d.isSwitched():
 		return false
 	case !d.routed:
-		size := d.size()
+		size := d.desiredSize()
 		return size == 0 || c != nil && c.Stamp >= d.st.Record.ExposureSeq && (verified || c.Size == size && c.Available >= size)
 	case !r.carries(weight, extras):
 		return false
@@ -81,7 +81,7 @@ func (d *decider) expose() {
 	switch {
 	case d.routed:
 		d.weigh()
-	case d.available < d.size():
+	case d.available < d.desiredSize():
 		d.awaitPods()
 	case d.switched:
 		d.ensureSwitched()
@@ -90,7 +90,7 @@ func (d *decider) expose() {
 
 // ensureSize brings the canary's set to its size. It is true when it has that size.
 func (d *decider) ensureSize() bool {
-	size, c, rec := d.size(), d.canary, &d.st.Record
+	size, c, rec := d.desiredSize(), d.canary, &d.st.Record
 	newest := max(rec.TermSeq, rec.ReleaseSeq)
 	if !d.routed {
 		newest = max(newest, rec.ExposureSeq)
@@ -98,15 +98,12 @@ func (d *decider) ensureSize() bool {
 	switch {
 	case c == nil && size == 0:
 		return true
-	case c == nil:
-		d.do(Effect{Kind: EffectCreateCanary, Revision: d.st.Canary.Revision, Size: size, Raise: true, Why: d.stepText()})
+	case c == nil, c.Size < size && c.Stamp >= rec.TermSeq:
+		d.strategy.size(size, d.stepText())
 		return d.awaitPods()
 	case c.Size > size:
 		d.shrink(size)
 		return d.routed
-	case c.Size < size && c.Stamp >= rec.TermSeq:
-		d.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: size, Raise: true, Why: d.stepText()})
-		return d.awaitPods()
 	case c.Stamp < newest:
 		d.sealCanary()
 		return c.Size == size
@@ -115,18 +112,19 @@ func (d *decider) ensureSize() bool {
 	}
 }
 
+// writeCanaryToken updates the canary's fencing token without changing its size.
+func (d *decider) writeCanaryToken(why string) { d.strategy.size(d.canary.Size, why) }
+
 // sealCanary keeps older writes from the canary's set.
 func (d *decider) sealCanary() {
-	c := d.canary
-	d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "outdated writes must not reach it"})
+	d.writeCanaryToken("outdated writes must not reach it")
 	d.await(WaitExposure, "the canary's ReplicaSet to be updated")
 }
 
 // shrink takes pods of the canary away: without routes always, else when the data plane sends
 // the canary no more than is allowed, and no older write can make it send more.
 func (d *decider) shrink(size int32) {
-	c, r := d.canary, d.in.Route
-	if d.routed {
+	if r := d.in.Route; d.routed {
 		if weight, extras := d.allowed(); r == nil || !r.Processed || r.exceeds(weight, extras) || size == 0 && d.stableAvailable == 0 && d.in.Target.Replicas > 0 {
 			return // While stable has no pod these may be all that serves.
 		}
@@ -135,7 +133,7 @@ func (d *decider) shrink(size int32) {
 			return
 		}
 	}
-	d.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: size, Why: "fewer pods are needed"})
+	d.strategy.size(size, "fewer pods are needed")
 }
 
 // stampRoutes leaves the routes what is allowed, and keeps older writes from them.
@@ -146,7 +144,7 @@ func (d *decider) stampRoutes(why string) {
 
 // ensurePods brings the canary to exactly its pods. It is true when they are available.
 func (d *decider) ensurePods() bool {
-	size, has := d.size(), int32(0)
+	size, has := d.desiredSize(), int32(0)
 	if d.canary != nil {
 		has = d.canary.Size
 	}
@@ -171,14 +169,14 @@ func (d *decider) awaitPods() bool {
 	case d.canary != nil && d.canary.Stuck != "":
 		return d.await(WaitStuck, "canary pods to be available: "+d.canary.Stuck)
 	default:
-		return d.await(WaitPods, fmt.Sprintf("canary pods to be available, %d of %d so far", d.available, d.size()))
+		return d.await(WaitPods, fmt.Sprintf("canary pods to be available, %d of %d so far", d.available, d.desiredSize()))
 	}
 }
 
 // awaitPreview waits for an endpoint of the preview Service, once the canary
 // has its pods: only then has a step something to show.
 func (d *decider) awaitPreview() bool {
-	if v := d.in.Preview; v == nil || v.ReadyCanary > 0 || d.size() == 0 {
+	if v := d.in.Preview; v == nil || v.ReadyCanary > 0 || d.desiredSize() == 0 {
 		return true
 	}
 	return d.await(WaitEndpoints, "the preview Service to have ready endpoints")
@@ -215,7 +213,7 @@ func (d *decider) restore() bool {
 // needed is the number of available pods that a weight and extras need.
 func (d *decider) needed(weight int32, extras string) int32 {
 	if !d.routed {
-		return d.size() // A step that names a number of pods has no more, however large the workload has grown.
+		return d.desiredSize() // A step that names a number of pods has no more, however large the workload has grown.
 	}
 	n := d.in.Target.Replicas
 	need := sizeFor(weight, n, true)
@@ -269,7 +267,7 @@ func (d *decider) restoreSessions() {
 	if d.ensureSealed() {
 		d.expose()
 	}
-	if d.available >= d.size() {
+	if d.available >= d.desiredSize() {
 		d.await(WaitExposure, "the session rules to be restored in the routes")
 	}
 }
@@ -279,8 +277,8 @@ func (d *decider) restoreSessions() {
 // release goes on. It is true when all are stamped.
 func (d *decider) ensureSealed() bool {
 	sealed := true
-	if c := d.canary; c != nil && c.Owner == OwnerWeir && c.Stamp < d.st.Record.TermSeq {
-		d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "a new process has taken over"})
+	if c := d.canary; c != nil && c.ByWeir && c.Stamp < d.st.Record.TermSeq {
+		d.writeCanaryToken("a new process has taken over")
 		sealed = false
 	}
 	if r := d.in.Route; r != nil && r.Split && r.Stamp < d.st.Record.TermSeq {
@@ -319,7 +317,7 @@ func (d *decider) shareOff(m *Measured) string {
 // empty if nothing does.
 func (d *decider) obstacle() string {
 	switch c := d.canary; {
-	case c == nil || c.Available >= d.size():
+	case c == nil || c.Available >= d.desiredSize():
 		return ""
 	case c.Obstacle == "" && c.Faltering && d.isStableWorse():
 		return "pods to be ready again; most stable pods are down too, so the new version is not at fault"

@@ -103,20 +103,9 @@ func (d *decider) holdFailed() bool {
 	return true
 }
 
-// ensureMarked marks the workload's template as rolled back, and reports whether it is. Only the mark
-// outlasts a Rollout that is deleted by force or restored without its status.
-func (d *decider) ensureMarked() bool {
-	t := &d.in.Target
-	if t.PausedBy == v1alpha1.PausedByRollback || d.isPausedByOthers() {
-		return true
-	}
-	d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "it was rolled back"})
-	return false
-}
-
 // isDownAfterRollback reports whether the workload wants pods and no version has an available one.
 func (d *decider) isDownAfterRollback() bool {
-	return d.in.Target.Replicas > 0 && !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Available > 0 })
+	return d.in.Target.Replicas > 0 && !slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.Available > 0 })
 }
 
 // rolledBackText says what a rollback has left, and what to do about it.

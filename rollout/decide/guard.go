@@ -57,7 +57,7 @@ func (d *decider) guard() {
 // younger than the step get the rest of their own time, and no more.
 func (d *decider) extendDeadline() {
 	until := d.deadline
-	if c := d.canary; d.in.Fresh && c != nil && d.available < d.size() {
+	if c := d.canary; d.in.Fresh && c != nil && d.available < d.desiredSize() {
 		if own := micro(c.Stalled.Add(d.patience)); own.After(d.in.Now) && own.Before(until) {
 			until = own
 		}
@@ -155,7 +155,7 @@ func (d *decider) isLate() bool {
 	if deadline == nil || d.in.Now.Before(deadline.Time) || d.in.Target.Replicas == 0 || d.in.Rollout.Spec.Paused || d.obstacle() != "" || len(d.in.Problems) > 0 {
 		return false
 	}
-	return !d.in.Fresh || !d.isInForce() || d.available < d.size()
+	return !d.in.Fresh || !d.isInForce() || d.available < d.desiredSize()
 }
 
 // overdue reports whether it speaks against the version that the release is late: pods that its
@@ -169,7 +169,7 @@ func (d *decider) overdue() bool {
 		return false
 	case !d.in.Fresh:
 		return true
-	case c == nil || c.Available >= min(c.Size, d.size()):
+	case c == nil || c.Available >= min(c.Size, d.desiredSize()):
 		return false
 	default:
 		return c.Stalled.IsZero() || !d.in.Now.Before(c.Stalled.Add(d.patience))
@@ -178,7 +178,7 @@ func (d *decider) overdue() bool {
 
 // overdueText says what the version has failed to do in time, and how to give it longer.
 func (d *decider) overdueText() string {
-	text := fmt.Sprintf("%s was not ready within progressDeadline %s, with %d of %s available", d.stepText(), d.patience, d.available, words.Count(d.size(), "pod"))
+	text := fmt.Sprintf("%s was not ready within progressDeadline %s, with %d of %s available", d.stepText(), d.patience, d.available, words.Count(d.desiredSize(), "pod"))
 	if d.canary != nil {
 		text += words.Because(d.canary.Stuck)
 	}

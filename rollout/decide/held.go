@@ -29,7 +29,7 @@ func awaitsController(stage v1alpha1.Stage, reason WaitReason, in *Input) bool {
 	case !stage.GoesUp() && stage != v1alpha1.StageAdopting:
 		return false
 	case reason == WaitPods:
-		return slices.ContainsFunc(in.Sets, func(s Set) bool { return s.Owner == OwnerWeir && s.Pods < s.Size && !s.Refused })
+		return slices.ContainsFunc(podGroups(in), func(s podGroup) bool { return s.ByWeir && s.Pods < s.Size && !s.Refused })
 	default:
 		return reason == WaitExposure || reason == WaitPin || reason == WaitEndpoints || reason == WaitWorkload
 	}
@@ -97,7 +97,7 @@ func (d *decider) heldNote() string {
 // and has a new template, or "".
 func (d *decider) heldVersionNote(p *Problem) string {
 	t, stable := &d.in.Target, d.st.Stable.Revision
-	if p.Field != workloadField || !t.Paused || d.isPausedByOthers() || stable == "" || t.Revision == stable {
+	if p.Field != workloadField || !d.held || d.pausedByOthers || stable == "" || t.Revision == stable {
 		return ""
 	}
 	return ". The new version is held. " + d.letGoText() + ", or delete the Rollout"

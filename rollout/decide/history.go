@@ -50,7 +50,7 @@ func (d *decider) number() {
 }
 
 // rememberUnreleased records a set that has become stable without a release.
-func (d *decider) rememberUnreleased(s *Set, bypassed bool, message string) {
+func (d *decider) rememberUnreleased(s *podGroup, bypassed bool, message string) {
 	d.number()
 	d.st.Canary.Revision, d.st.Record.Core = s.Hash, s.Core
 	d.remember(v1alpha1.ResultPromoted, message)

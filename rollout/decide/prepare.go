@@ -2,7 +2,6 @@ package decide
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -17,14 +16,8 @@ func (d *decider) ensurePrepared() bool {
 		}
 	}
 	d.ensureFinalizer()
-	if !d.ensurePaused() {
+	if !d.strategy.hold(holdForRelease) {
 		return false
-	}
-	if t := &d.in.Target; t.PausedBy == v1alpha1.PausedByRollback && t.Paused {
-		d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the mark of a rollback is not about this release"})
-	}
-	if d.removeOthers() {
-		return d.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
 	}
 	if d.routed && d.in.Route == nil {
 		return d.await(WaitExposure, "the routes to exist")
@@ -32,7 +25,7 @@ func (d *decider) ensurePrepared() bool {
 	// Before the endpoint controller has acted on the pins no canary pod may exist: the
 	// user's Services select it too.
 	made := !d.shielded || d.ensureBackends()
-	return d.awaitPinned() && (made || d.standsIn() || d.await(WaitPin, "the canary's Services to be created"))
+	return d.awaitPinned() && (made || d.fallback() == fallbackCanary || d.await(WaitPin, "the canary's Services to be created"))
 }
 
 // ensureFinalizer keeps the Rollout from vanishing while something of the release
@@ -41,67 +34,6 @@ func (d *decider) ensureFinalizer() {
 	if !d.deleting && !d.finalizer {
 		d.do(Effect{Kind: EffectAddFinalizer, Why: "a release is under way"})
 	}
-}
-
-// ensurePaused pauses the workload, where somebody has resumed it, so that it does not
-// roll to a template that is on its way. The veto of a handover does the same.
-func (d *decider) ensurePaused() bool {
-	t := &d.in.Target
-	if t.Paused || t.Vetoed {
-		return true
-	}
-	d.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a release is under way"})
-	return d.await(WaitWorkload, "the workload to be paused, since a release is under way")
-}
-
-// isServing reports whether a version of an earlier release still serves: it stands in for stable,
-// or may soon, as it is the only one with pods; or a Service of the user's has yet to turn from it.
-func (d *decider) isServing(s *Set) bool {
-	return s.Hash == d.st.Record.StandIn || s.Available > 0 && d.available == 0 && d.isStableDown() ||
-		slices.ContainsFunc(d.users, func(b Backend) bool { return b.Revision == s.Hash || b.Seen == s.Hash })
-}
-
-// removeEqualSets deletes empty sets of the workload's history that its controller
-// would prefer to the canary (an older one with an equal template) or to the
-// stable set (the newest one, when a paused workload is scaled up from zero).
-func (d *decider) removeEqualSets() bool {
-	found := false
-	for i := range d.in.Sets {
-		s := &d.in.Sets[i]
-		if s.Owner != OwnerTarget || s.Size > 0 || s.Pods > 0 || s == d.stable || s == d.canary {
-			continue
-		}
-		if s.Revision == d.in.Target.Revision || d.stable != nil && !s.Created.Before(d.stable.Created) {
-			d.do(Effect{Kind: EffectDeleteTwin, Name: s.Name, Revision: s.Hash, Why: "the workload's controller would prefer it"})
-			found = true
-		}
-	}
-	return found
-}
-
-// removeOthers takes away whatever is neither the stable version nor the canary. It is true
-// when there was something.
-func (d *decider) removeOthers() bool {
-	// A create of an older process may land late, and nothing can fence it.
-	found := d.removeStrays()
-	if found || d.removeEqualSets() {
-		return true
-	}
-	if d.stable == nil || d.stable.Size == 0 {
-		return false
-	}
-	if d.stable.Available == 0 && d.available == 0 && busiest(d.in.Sets) != nil {
-		return false // Another one is all that serves.
-	}
-	for i := range d.in.Sets {
-		// The workload's controller may have scaled up a set of its history by an old view, and a
-		// paused one then spreads its pods over both.
-		if s := &d.in.Sets[i]; s.active() && s != d.stable && s != d.canary && s != d.rolled {
-			d.do(Effect{Kind: EffectExpelSet, Name: s.Name, Revision: d.stable.Hash, Why: "only stable runs beside a canary"})
-			found = true
-		}
-	}
-	return found
 }
 
 // ensureBackends makes the canary's Services, stamps those that an earlier release has
@@ -134,17 +66,4 @@ func (d *decider) takenOutText() string {
 	}
 	return fmt.Sprintf("the workload has the label %s=%s, so this Rollout does not manage it: %s to hand it back to Weir",
 		v1alpha1.RolloutLabel, d.in.Target.Label, how)
-}
-
-// removeStrays deletes the sets that Weir made for other releases: one of them may have stood in
-// for stable. It is true when there was one.
-func (d *decider) removeStrays() bool {
-	found := false
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; s.Owner == OwnerWeir && !s.Labelled && s != d.canary && !d.isServing(s) {
-			d.do(Effect{Kind: EffectDeleteCanary, Name: s.Name, Revision: s.Hash, Why: "it belongs to no release"})
-			found = true
-		}
-	}
-	return found
 }

@@ -50,9 +50,9 @@ func (d *decider) whyNotQueue() string {
 		return "the cluster refuses the canary's pods" // The newer template may be the remedy.
 	case slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == workloadField || p.Reason == v1alpha1.ReasonHeld }):
 		return "the release cannot go on: " + d.in.Problems[0].Message
-	case d.outage:
+	case d.fallback() != fallbackNone:
 		return "the stable version has no available pod"
-	case !t.Paused && !t.Vetoed, d.lone != d.stable:
+	case d.mayRoll, d.lone != d.stable:
 		return "the workload has begun to roll out another version"
 	case unfit >= 0:
 		return fmt.Sprintf("Service %s no longer fits the canary", d.users[unfit].Name)
@@ -90,7 +90,7 @@ func (d *decider) endsWithCanary() bool {
 		return d.in.Target.Revision == d.st.Canary.Revision
 	}
 	c := d.canary
-	return c != nil && (!d.handedOver || !slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.active() && s.Size > c.Size }))
+	return c != nil && (!d.handedOver || !slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.active() && s.Size > c.Size }))
 }
 
 // warnBehind warns if release after release is superseded.

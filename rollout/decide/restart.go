@@ -34,7 +34,7 @@ const restartInterval = 2 * time.Second
 func (d *decider) isRestart() bool {
 	t := &d.in.Target
 	return d.hasFailed() && t.Revision != d.st.Release.FailedRevision && t.Revision != d.st.Stable.Revision &&
-		t.Core == d.st.Record.Core && t.Paused && t.UID == d.st.Workload.UID
+		t.Core == d.st.Record.Core && d.held && t.UID == d.st.Workload.UID
 }
 
 // restartStable records a restart of the stable pods. The version that failed stays held.
@@ -68,51 +68,5 @@ func (d *decider) resumeRestart() {
 		st.Record.RestartDeferred = false
 		d.event(EventNormal, "Restarting", "Restart", fmt.Sprintf(
 			"The restart mark was removed before its release ended, so Weir restarts the pods of stable revision %s itself", st.Stable.Revision))
-	}
-}
-
-// ensureRestarted replaces the stable pods that are older than a requested restart. It replaces one
-// that serves only while all others are available, and an additional one unless the workload can spare it.
-func (d *decider) ensureRestarted() {
-	r, s, at := &d.in.Restart, d.stable, d.st.Release.RestartAt
-	held := d.takenOut || d.deleting || d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting
-	deferred := held || d.st.Record.RestartDeferred
-	if !d.in.Fresh {
-		if !deferred || s == nil || s.Available < s.Size {
-			d.needLive = d.needLive || d.st == d.old && len(d.effects) == 0
-		}
-		return
-	}
-	if !deferred {
-		d.wake(d.in.Now.Add(min(max(restartInterval, d.in.Now.Sub(at.Time)/20), problemInterval)))
-	}
-	if !at.Equal(d.old.Release.RestartAt) || d.st.Stable.Revision != d.old.Stable.Revision {
-		return // The pods were read for another record.
-	}
-	full := s != nil && min(s.Available, r.Ready) >= s.Size
-	switch {
-	case r.Surge != "" && (deferred || s == nil || r.Surge != s.Hash || r.Pod == "" && full):
-		d.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
-	case s == nil || r.Pod == "":
-		if r.Surge == "" {
-			st := d.edit()
-			st.Release.RestartAt, st.Record.RestartDeferred = nil, false
-		}
-	case !held:
-		d.replacePod(full, deferred)
-	}
-}
-
-// replacePod takes the next step toward replacing an old stable pod. full is true if all stable pods
-// are available. If deferred is true, pods that serve stay.
-func (d *decider) replacePod(full, deferred bool) {
-	r, s, spare := &d.in.Restart, d.stable, d.in.Target.MaxUnavailable > 0
-	switch at := d.st.Release.RestartAt; {
-	case s.Available == 0 && s.Restarted.Before(at.Time):
-		d.do(Effect{Kind: EffectRestart, Name: s.Name, Revision: s.Hash, Why: "no stable pod serves"})
-	case !r.PodReady || full && !deferred && (r.SurgeAvailable || spare):
-		d.do(Effect{Kind: EffectEvict, Name: r.Pod, Revision: s.Hash, Why: "it is older than the restart"})
-	case !deferred && !spare && r.Surge == "":
-		d.do(Effect{Kind: EffectCreateSurge, Name: s.Name, Revision: s.Hash, Why: "the restart must not take capacity away"})
 	}
 }

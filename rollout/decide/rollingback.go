@@ -11,7 +11,7 @@ import (
 
 // planRollingBack takes the canary's traffic and then its pods away.
 func (d *decider) planRollingBack() {
-	if d.outage && !d.awaitStable() || !d.closeTraffic() {
+	if d.fallback() != fallbackNone && !d.awaitStable() || !d.closeTraffic() {
 		return
 	}
 	if !d.in.Fresh {
@@ -20,23 +20,30 @@ func (d *decider) planRollingBack() {
 		d.await(WaitLiveRead, "live reads")
 		return
 	}
-	if d.expelIntruder() {
+	if !d.strategy.discard(discardBypass) {
 		return
 	}
 	t := &d.in.Target
-	if t.Paused && t.UID == d.st.Workload.UID && !d.takenOut && IsRolledBack(d.st, t.Revision) {
-		d.ensureMarked()
+	if d.held && t.UID == d.st.Workload.UID && !d.takenOut && IsRolledBack(d.st, t.Revision) {
+		d.strategy.hold(holdAsFailed)
 	}
-	if t.UID == d.st.Workload.UID && (d.rolled != nil || d.canary != nil && d.canary.Owner == OwnerTarget) {
+	if t.UID == d.st.Workload.UID && (d.bypass != nil || d.canary != nil && d.canary.ByWorkload) {
 		// A handover in flight has landed after all. The pods are the workload's
 		// now, and only it can take them away.
-		d.edit().Record.Bypassed = d.rolled != nil
+		d.edit().Record.Bypassed = d.bypass != nil
 		d.goToAll(v1alpha1.StageAdopting)
 		d.event(EventWarning, "AlreadyAdopted", "Follow", "The workload already has the canary's template and pods, so Weir completes the release")
 		return
 	}
-	if d.st.Record.StandIn == "" && d.keepsPods() || d.awaitDrain() && d.awaitStandIn() && d.clearPods() && d.clearRoutes() && d.clearHandover() && d.awaitFinalizer() {
-		d.end()
+	switch d.fallback() {
+	case fallbackCanary, fallbackEarlier: // The fallback's pods stay until stable recovers or a fix arrives.
+		if d.awaitDrain() && d.strategy.discard(discardCanary) {
+			d.awaitFix()
+		}
+	case fallbackNone, fallbackPending:
+		if d.keepsPods() || d.awaitDrain() && d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover) && d.awaitFinalizer() {
+			d.end()
+		}
 	}
 }
 
@@ -44,7 +51,7 @@ func (d *decider) planRollingBack() {
 // nothing to lower, so that raises in flight fail.
 func (d *decider) closeTraffic() bool {
 	t, r, c, seq := &d.in.Target, d.in.Route, d.canary, d.st.Record.ExposureSeq
-	ownsCanary := c != nil && c.Owner == OwnerWeir
+	ownsCanary := c != nil && c.ByWeir
 	if r != nil {
 		// The user's own routes are stamped, too, so that no older write can raise them: there can
 		// be such a write only if the finalizer is there, which comes before anything else. Once
@@ -56,7 +63,7 @@ func (d *decider) closeTraffic() bool {
 	}
 	// Without spec.traffic the pods go at once, and nothing can reach a set that is gone.
 	if d.shielded && ownsCanary && c.Stamp < seq {
-		d.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: "outdated writes must not reach it"})
+		d.writeCanaryToken("outdated writes must not reach it")
 	}
 	if d.lowered && !d.in.Fresh && len(d.effects) > 0 {
 		return d.await(WaitExposure, awaitsNoTraffic) // The rest needs live reads.
@@ -70,7 +77,7 @@ func (d *decider) closeTraffic() bool {
 	}
 	d.turnPreview()
 	if t.Revision == d.st.Canary.Revision && t.UID == d.st.Workload.UID && !d.takenOut {
-		d.ensurePaused()
+		d.strategy.hold(holdForRollback)
 	}
 	if len(d.effects) > 0 {
 		return d.await(WaitExposure, awaitsNoTraffic)
@@ -85,7 +92,7 @@ func (d *decider) turnPreview() {
 	if v == nil || !v.Exists || v.Revision == stable {
 		return
 	}
-	if v.Revision == d.st.Canary.Revision || c != nil && c.Owner == OwnerWeir {
+	if v.Revision == d.st.Canary.Revision || c != nil && c.ByWeir {
 		d.do(Effect{Kind: EffectShowPreview, Name: v.Name, Revision: stable, Why: "the release is rolled back"})
 	}
 }
@@ -120,7 +127,7 @@ func (d *decider) awaitDrain() bool {
 		if capacity := d.in.Rollout.Spec.Capacity; capacity != nil {
 			delay = capacity.ScaleDownDelay.Or(defaultScaleDownDelay)
 		}
-		if c == nil || c.Owner != OwnerWeir || c.Size == 0 || c.Available == 0 && d.crash() != nil {
+		if c == nil || !c.ByWeir || c.Size == 0 || c.Available == 0 && d.crash() != nil {
 			// Pods that do not stay up have no requests; the sooner those go, the better for
 			// disruption budgets.
 			delay = 0
@@ -199,20 +206,24 @@ func (d *decider) forgetCanary() {
 // planAborted waits, held, for a template other than the one that failed.
 func (d *decider) planAborted() {
 	t := &d.in.Target
+	if d.keepsPods() && !d.awaitStable() {
+		return // Pods that are kept for debugging serve while stable has none.
+	}
 	switch {
-	case d.keepsPods() && !d.awaitStable(): // Pods that are kept for study serve while stable has none.
 	case d.deleting:
 		d.leave()
 	case len(d.in.Problems) > 0 && t.UID != "":
 		d.holdServices()
 		d.await(WaitProblem, d.in.Problems[0].Message)
-	case t.Revision == d.st.Release.FailedRevision && t.Paused && t.UID == d.st.Workload.UID:
+	case t.Revision == d.st.Release.FailedRevision && d.held && t.UID == d.st.Workload.UID:
 		d.stayAborted()
 	case d.isRestart():
 		d.restartStable()
 		d.stayAborted()
-	case d.ensureClear():
-		d.leaveAborted()
+	default:
+		if d.ensureClear() {
+			d.leaveAborted()
+		}
 	}
 }
 
@@ -223,24 +234,30 @@ func (d *decider) stayAborted() {
 	if a := d.approvals.Command(v1alpha1.ActionRetry); a != nil {
 		command, retries = gate.CommandOf(a), true
 	}
-	switch {
-	case d.expelIntruder():
-	case !retries && d.keepsPods():
+	if !d.strategy.discard(discardBypass) {
+		return
+	}
+	if !retries && d.keepsPods() {
 		d.ensurePinned()
 		d.turnPreview()
 		d.await(WaitRevert, d.rolledBackText())
-	case !d.ensureClear() || !d.ensurePreview() || !d.holdServices():
+		return
+	}
+	if !d.ensureClear() || !d.ensurePreview() || !d.holdServices() {
+		return
+	}
+	switch {
 	case d.active > 1:
-		d.shrinkSmallest()
+		d.strategy.discard(discardInterruptedUpdate)
 		d.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
 	case d.replacement != nil:
 		d.leaveAborted()
-	case !d.ensureMarked():
-		d.await(WaitRevert, d.rolledBackText())
-	case retries && len(d.in.Problems) == 0 && !d.in.Rollout.Spec.Paused && d.in.Target.Replicas > 0 && d.observed:
-		d.start(command)
 	default:
-		d.await(WaitRevert, d.rolledBackText())
+		if d.strategy.hold(holdAsFailed) && retries && len(d.in.Problems) == 0 && !d.in.Rollout.Spec.Paused && d.in.Target.Replicas > 0 && d.observed {
+			d.start(command)
+		} else {
+			d.await(WaitRevert, d.rolledBackText())
+		}
 	}
 }
 
@@ -255,36 +272,4 @@ func (d *decider) leaveAborted() {
 	default:
 		d.forgetCanary()
 	}
-}
-
-// expelIntruder ends a roll of the workload's own to the version that is rolled back:
-// somebody has resumed the workload for a while. Stable gets the pods, if it has
-// some, or if those that it would take the place of are of no use. Else there is
-// nothing to go back to.
-func (d *decider) expelIntruder() bool {
-	runs := d.stable != nil && d.stable.Size > 0
-	intruded := d.rolled != nil || !runs && d.in.Target.Revision == d.st.Canary.Revision
-	switch {
-	case !intruded || d.takenOut:
-		return false // One that has been taken out of Weir's hands is left alone.
-	case !d.in.Fresh:
-		d.needLive = true
-		return true
-	case d.stable == nil || d.replacement != nil:
-		return false
-	}
-	if runs && d.stableAvailable == 0 && d.rolled != nil && d.rolled.Available > 0 {
-		return !d.await(WaitStable, d.standInText()) // Its pods are all that serves.
-	}
-	if d.ensurePaused() {
-		if !runs {
-			// The workload's controller would prefer these, now or when it is scaled up
-			// from zero.
-			d.removeEqualSets()
-		}
-		if d.rolled != nil {
-			d.do(Effect{Kind: EffectExpelSet, Name: d.rolled.Name, Revision: d.stable.Hash, Why: "its version was rolled back"})
-		}
-	}
-	return len(d.effects) > 0 && !d.await(WaitRemoval, "the pods of the rolled-back version to terminate")
 }

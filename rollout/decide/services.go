@@ -29,7 +29,7 @@ func (d *decider) base() string {
 	if s == nil && d.stage.GoesUp() && (d.stable == nil || d.stable.Size == 0) {
 		s = d.lone // It has no available pod, but a fix cannot start before the Services are narrowed.
 	}
-	if d.st.Record.StandIn == "" && s != nil {
+	if !d.fallback().isActive() && s != nil {
 		return s.Hash // The workload has gone to another version by itself.
 	}
 	return cmp.Or(d.st.Record.StandIn, d.st.Stable.Revision)
@@ -37,7 +37,7 @@ func (d *decider) base() string {
 
 // baseText names it.
 func (d *decider) baseText() string {
-	if d.st.Record.StandIn == "" {
+	if !d.fallback().isActive() {
 		return "the stable version"
 	}
 	return "revision " + d.st.Record.StandIn
@@ -48,7 +48,7 @@ func (d *decider) baseText() string {
 // all versions have: else it would stay at one whose pods are about to go.
 // While something stands in for stable that has lost its pods, too, Services stay as they are.
 func (d *decider) isNarrowed(b *Backend) bool {
-	if d.st.Record.StandIn != "" {
+	if d.fallback().isActive() {
 		if s := d.standIn(); s == nil || s.Available == 0 {
 			return false
 		}
@@ -101,14 +101,14 @@ func (d *decider) lookAgain(b *Backend) {
 func (d *decider) pinToStable(b *Backend) {
 	// What a rollback is to take away is worse than any other, also while the workload rolls to a third version.
 	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both || d.isOfWeir(b.Revision)) && (d.stableAvailable > 0 || d.replacement != nil)
-	if stable := d.base(); !b.Mixed && (d.st.Record.StandIn != "" || d.active == 0 || d.lone != nil && d.lone.Hash == stable || goes) {
+	if stable := d.base(); !b.Mixed && (d.fallback().isActive() || d.active == 0 || d.lone != nil && d.lone.Hash == stable || goes) {
 		d.pin(b, Effect{Revision: stable, Why: "its callers get " + d.baseText()})
 	}
 }
 
 // isOfWeir reports whether Weir has made the set of a revision, and the workload has not adopted it.
 func (d *decider) isOfWeir(revision string) bool {
-	return slices.ContainsFunc(d.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir && s.Hash == revision })
+	return slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.ByWeir && s.Hash == revision })
 }
 
 // pin moves the selector of a Service toward the revision of an effect.
@@ -178,14 +178,14 @@ func (d *decider) home(b *Backend) string {
 // it what was pushed beside it.
 func (d *decider) isHolding() bool {
 	t, stable := &d.in.Target, d.st.Stable.Revision
-	return d.stage != v1alpha1.StageAdopting && !d.deleting && !d.takenOut && t.Paused &&
+	return d.stage != v1alpha1.StageAdopting && !d.deleting && !d.takenOut && d.held &&
 		t.Revision != stable && d.lone != nil && d.lone.Hash == stable
 }
 
 // isWaiting reports whether something keeps a release from its start. What is pushed until
 // then is seen only on Services that are marked.
 func (d *decider) isWaiting() bool {
-	return d.stage == v1alpha1.StageIdle && (d.in.Rollout.Spec.Paused || len(d.in.Problems) > 0 || d.isPausedByOthers())
+	return d.stage == v1alpha1.StageIdle && (d.in.Rollout.Spec.Paused || len(d.in.Problems) > 0 || d.pausedByOthers)
 }
 
 // runsAlone reports whether the workload has adopted the canary, or gone to another template,
@@ -194,8 +194,8 @@ func (d *decider) runsAlone() bool {
 	if !d.handedOver || d.lone == nil || d.lone.Revision != d.in.Target.Revision {
 		return false
 	}
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; s != d.lone && s.Available > 0 {
+	for i := range d.groups {
+		if s := &d.groups[i]; s != d.lone && s.Available > 0 {
 			return false
 		}
 	}
@@ -206,10 +206,10 @@ func (d *decider) runsAlone() bool {
 // if none has any.
 func (d *decider) mostAvailable() string {
 	best, available := "", int32(0)
-	if d.available > 0 && d.rolled == nil { // Else the canary is about to go.
+	if d.available > 0 && d.bypass == nil { // Else the canary is about to go.
 		best, available = d.canary.Hash, d.available
 	}
-	if s := busiest(d.in.Sets); s != nil && s.Available > available {
+	if s := d.busiest; s != nil && s.Available > available {
 		return s.Hash
 	}
 	return best
@@ -243,27 +243,13 @@ func (d *decider) isAnothers() bool {
 	return d.takenOut || slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == "spec.workloadRef.name" })
 }
 
-// holdAtZero deletes the sets that a held workload without replicas would start instead of the stable
-// one. It returns false if that needs live reads.
-func (d *decider) holdAtZero() bool {
-	if t := &d.in.Target; t.Replicas > 0 || !t.Paused || d.st.Stable.Revision == "" || t.Revision == d.st.Stable.Revision {
-		return true
-	}
-	if !d.in.Fresh {
-		d.needLive = true // Caches have no empty sets.
-		return false
-	}
-	d.removeEqualSets()
-	return true
-}
-
 // holdServices has the user's Services fit the stable version while a new template is held
 // and no release of it is under way. It is true when nothing is left to do.
 func (d *decider) holdServices() bool {
 	if d.isAnothers() {
 		return true
 	}
-	if !d.holdAtZero() {
+	if !d.strategy.hold(holdWhileWaiting) {
 		return false
 	}
 	if !d.isHolding() {
@@ -310,11 +296,11 @@ const maxPorts = 64
 // the workload's template, unless Weir lets go of the workload at its stable version.
 func (d *decider) remaining() string {
 	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.in.Rollout.Spec.DeletionPolicy
-	if !d.deleting || !t.Paused || d.lone == nil || d.lone.Hash != stable {
+	if !d.deleting || !d.held || d.lone == nil || d.lone.Hash != stable {
 		return t.Revision
 	}
 	// As giveBackWorkload does.
-	if d.isPausedByOthers() || policy == v1alpha1.DeletionKeepPaused || d.hasFailed() && policy != v1alpha1.DeletionRelease {
+	if d.pausedByOthers || policy == v1alpha1.DeletionKeepPaused || d.hasFailed() && policy != v1alpha1.DeletionRelease {
 		return stable
 	}
 	return t.Revision

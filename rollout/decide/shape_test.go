@@ -39,19 +39,48 @@ func TestShape(t *testing.T) {
 			t.Errorf("%s comes back to itself by what it calls: let the stage return, and the loop in run go on", name)
 		}
 	}
+	inspectSource(t, func(path string, n ast.Node) {
+		if clause, ok := n.(*ast.CaseClause); ok {
+			for _, condition := range clause.List {
+				for _, name := range calledBy(condition) {
+					if writers[name] {
+						t.Errorf("%s: a case condition calls %s, which has side effects", path, name)
+					}
+				}
+			}
+		}
+	})
 	if len(writers) < 20 {
 		t.Errorf("only %d functions write: are the calls found?", len(writers))
 	}
 }
 
-// callsWithin are the functions of the package, each with those of the package that it calls.
-func callsWithin(t *testing.T) map[string][]string {
+// TestStrategySeam checks that the stages, the steps and the guard do not refer to ReplicaSets or to
+// the Deployment's pause.
+func TestStrategySeam(t *testing.T) {
+	exempt := regexp.MustCompile(`^(replicaset.*|strategy|types|deprecated)\.go$`)
+	banned := regexp.MustCompile(`^(replicaSets|Sets?|Owner.*|Vetoed|ActsPaused|isHeld|` +
+		`Effect(.*(Canary|Set|Surge|HandOver)|Pause|Unpause|RevertTemplate|Adopt|Restart|DeleteDuplicate|DeleteTwin|Unlock|Unveto))$`)
+	inspectSource(t, func(path string, n ast.Node) {
+		if exempt.MatchString(path) {
+			return
+		}
+		if id, ok := n.(*ast.Ident); ok && banned.MatchString(id.Name) {
+			t.Errorf("%s refers to %s: use the strategy", path, id.Name)
+		}
+		if s, ok := n.(*ast.SelectorExpr); ok && s.Sel.Name == "Paused" && lastName(s.X) != "Spec" {
+			t.Errorf("%s reads Target.Paused: use workload.held", path)
+		}
+	})
+}
+
+// inspectSource visits every syntax node of the package's non-test files.
+func inspectSource(t *testing.T, visit func(path string, n ast.Node)) {
 	t.Helper()
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	calls := map[string][]string{}
 	for _, path := range files {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
@@ -60,17 +89,37 @@ func callsWithin(t *testing.T) map[string][]string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, d := range file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok {
-				calls[f.Name.Name] = calledBy(f)
-			}
+		for n := range ast.Preorder(file) {
+			visit(path, n)
 		}
 	}
+}
+
+// lastName returns the last identifier of an expression such as a.b.c, or "".
+func lastName(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	}
+	return ""
+}
+
+// callsWithin maps the name of each function of the package to the names that it calls.
+func callsWithin(t *testing.T) map[string][]string {
+	t.Helper()
+	calls := map[string][]string{}
+	inspectSource(t, func(_ string, n ast.Node) {
+		if f, ok := n.(*ast.FuncDecl); ok {
+			calls[f.Name.Name] = append(calls[f.Name.Name], calledBy(f)...)
+		}
+	})
 	return calls
 }
 
 // calledBy are the names of what a function calls: functions, and methods of the decider.
-func calledBy(f *ast.FuncDecl) []string {
+func calledBy(f ast.Node) []string {
 	var called []string
 	ast.Inspect(f, func(n ast.Node) bool {
 		call, ok := n.(*ast.CallExpr)
@@ -81,7 +130,7 @@ func calledBy(f *ast.FuncDecl) []string {
 		case *ast.Ident:
 			called = append(called, target.Name)
 		case *ast.SelectorExpr:
-			if on, ok := target.X.(*ast.Ident); ok && on.Name == "d" {
+			if on := lastName(target.X); on == "d" || on == "rs" || on == "strategy" {
 				called = append(called, target.Sel.Name)
 			}
 		}

@@ -17,8 +17,8 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 	switch {
 	case r == nil && !d.routed:
 		all := int64(0)
-		for i := range d.in.Sets {
-			all += int64(d.in.Sets[i].Available)
+		for i := range d.groups {
+			all += int64(d.groups[i].Available)
 		}
 		share := int32(int64(d.available) * int64(v1alpha1.FullWeight) / max(all, 1))
 		if d.switched {
@@ -46,7 +46,7 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 			x.Accepted = x.Configured
 		}
 	}
-	if d.outage && d.standsIn() && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
+	if d.fallback() == fallbackCanary && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
 		x.Accepted = v1alpha1.FormatWeight(v1alpha1.FullWeight) // Whatever the route says, both its ways lead there.
 	}
 	x.Message = words.Clip(x.Message, maxMessage)

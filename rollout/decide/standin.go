@@ -23,9 +23,31 @@ const (
 	downFor = 2 * time.Minute
 )
 
-// standsIn reports whether the canary serves in place of stable.
-func (d *decider) standsIn() bool {
-	return d.st.Record.StandIn != "" && d.st.Record.StandIn == d.st.Canary.Revision
+// fallbackState describes which revision serves in place of stable.
+type fallbackState int
+
+const (
+	fallbackNone    fallbackState = iota // Stable has an available pod.
+	fallbackPending                      // Stable has no pod, now or in the recorded status, and no fallback is chosen.
+	fallbackCanary                       // The canary is the fallback.
+	fallbackEarlier                      // The canary of an earlier release is the fallback.
+)
+
+// isActive reports whether a fallback is chosen.
+func (f fallbackState) isActive() bool { return f == fallbackCanary || f == fallbackEarlier }
+
+// fallback derives the state from the status that is being built.
+func (d *decider) fallback() fallbackState {
+	switch revision := d.st.Record.StandIn; {
+	case revision != "" && revision == d.st.Canary.Revision:
+		return fallbackCanary
+	case revision != "":
+		return fallbackEarlier
+	case d.stableAvailable == 0 || d.st.Release.StableDownSince != nil:
+		return fallbackPending
+	default:
+		return fallbackNone
+	}
 }
 
 // isStableDown reports whether stable, which serves what the canary does not, has no available pod.
@@ -35,7 +57,7 @@ func (d *decider) isStableDown() bool {
 	if d.in.Target.Replicas == 0 || d.stableAvailable > 0 {
 		return false
 	}
-	return d.stable != nil && d.stable.Size > 0 || (d.stage == v1alpha1.StageRollingBack || d.st.Record.StandIn != "") && d.replacement == nil
+	return d.stable != nil && d.stable.Size > 0 || (d.stage == v1alpha1.StageRollingBack || d.fallback().isActive()) && d.replacement == nil
 }
 
 // watchStable notes since when stable has had no pod, and which version stands in for it.
@@ -46,7 +68,7 @@ func (d *decider) watchStable() {
 			d.st.Release.StableDownSince = micro(d.in.Now)
 		}
 	}
-	if s, did := d.findStandIn(), d.standsIn(); s != d.st.Record.StandIn {
+	if s, did := d.findStandIn(), d.fallback() == fallbackCanary; s != d.st.Record.StandIn {
 		st := d.edit()
 		if st.Record.StandIn = s; did && !d.routed {
 			st.Record.ExposureSeq = st.Record.Seq // Fewer pods are allowed again, and older writes must bring no more.
@@ -93,7 +115,7 @@ func (d *decider) isAwaited() bool {
 }
 
 // nextStandIn is a set with pods that may stand in for stable from now on; nil if there is none.
-func (d *decider) nextStandIn() *Set {
+func (d *decider) nextStandIn() *podGroup {
 	// A version that is pushed while stable is down may be the fix, and takes a moment to start itself.
 	if until := d.st.Release.StableDownSince.Add(standInAfter); !d.beganDown() && d.in.Now.Before(until) {
 		d.wake(until)
@@ -103,10 +125,10 @@ func (d *decider) nextStandIn() *Set {
 }
 
 // serving is a set of Weir's that has pods and may stand in for stable; nil if there is none.
-func (d *decider) serving() *Set {
-	for i := range d.in.Sets {
-		s := &d.in.Sets[i]
-		if s.Owner == OwnerWeir && s.Size > 0 && s.Available > 0 && (s != d.canary || d.mayStandIn()) {
+func (d *decider) serving() *podGroup {
+	for i := range d.groups {
+		s := &d.groups[i]
+		if s.ByWeir && s.Size > 0 && s.Available > 0 && (s != d.canary || d.mayStandIn()) {
 			return s
 		}
 	}
@@ -114,9 +136,9 @@ func (d *decider) serving() *Set {
 }
 
 // standIn is the set of what stands in for stable; nil if that is gone.
-func (d *decider) standIn() *Set {
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; s.Hash == d.st.Record.StandIn && s.Owner == OwnerWeir && s.Size > 0 {
+func (d *decider) standIn() *podGroup {
+	for i := range d.groups {
+		if s := &d.groups[i]; s.Hash == d.st.Record.StandIn && s.ByWeir && s.Size > 0 {
 			return s
 		}
 	}
@@ -177,39 +199,42 @@ func (d *decider) awaitsStart() bool {
 func (d *decider) awaitStable() bool {
 	switch {
 	case d.takenOut || d.in.Target.UID != d.st.Workload.UID:
-		if d.st.Record.StandIn != "" {
+		if d.fallback().isActive() {
 			d.edit().Record.StandIn = ""
 		}
 		return true
-	case !d.in.Fresh && (d.isStableDown() || d.st.Record.StandIn != ""):
+	case !d.in.Fresh && (d.isStableDown() || d.fallback().isActive()):
 		// The caches may lack the very pods that serve.
 		d.needLive = !d.lowered
 		return d.await(WaitLiveRead, "live reads")
-	default:
-		d.watchStable()
-		if d.standsIn() {
-			break
-		}
-		if s := d.standIn(); d.isStableDown() && (s == nil || s.Available == 0) && d.serving() != nil {
-			// Until it is known whether that is an outage nobody gets more or less.
-			return d.await(WaitWorkload, "pods of "+d.baseText()+", which had some a moment ago")
-		}
-		return true
 	}
+	d.watchStable()
+	if d.fallback() == fallbackCanary {
+		return d.serveFromCanary()
+	}
+	if s := d.standIn(); d.isStableDown() && (s == nil || s.Available == 0) && d.serving() != nil {
+		// Until it is known whether that is an outage nobody gets more or less.
+		return d.await(WaitWorkload, "pods of "+d.baseText()+", which had some a moment ago")
+	}
+	return true
+}
+
+// serveFromCanary keeps a rolled-back canary serving all traffic as the fallback. It returns false.
+func (d *decider) serveFromCanary() bool {
 	if d.st.Release.DrainUntil != nil {
 		d.edit().Release.DrainUntil = nil // It has requests again.
 	}
-	if !d.awaitPinned() || !d.closeTraffic() || !d.clearHandover() {
+	if !d.awaitPinned() || !d.closeTraffic() || !d.strategy.discard(discardHandover) {
 		return false
 	}
-	if d.rolled != nil && d.rolled.Available == 0 && d.expelIntruder() {
+	if d.bypass != nil && d.bypass.Available == 0 && !d.strategy.discard(discardBypass) {
 		return false
 	}
 	if c, t := d.canary, &d.in.Target; c != nil && c.Size < t.Replicas && t.Revision == d.st.Canary.Revision && !d.deleting {
 		if !d.ensureSealed() {
 			return false
 		}
-		d.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: t.Replicas, Raise: true, Why: "it serves everybody while stable has no pod"})
+		d.strategy.size(t.Replicas, "it serves everybody while stable has no pod")
 	}
 	return d.awaitFix()
 }
@@ -222,7 +247,7 @@ func (d *decider) awaitFix() bool {
 	switch t := &d.in.Target; {
 	case !d.isNews() || d.newsWaitFor() != "":
 	case d.deleting:
-		d.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "the Rollout is being deleted, and stable has no pod"})
+		d.strategy.resume(t.Revision, anyReplicas, "the Rollout is being deleted, and stable has no pod")
 	case d.observed:
 		if d.awaitProcessed(awaitsNoTraffic) {
 			d.succeed()
@@ -235,7 +260,7 @@ func (d *decider) awaitFix() bool {
 // isNews reports whether a template is held that is neither stable's nor the one that is rolled back.
 func (d *decider) isNews() bool {
 	t := &d.in.Target
-	return t.Paused && t.Revision != d.st.Stable.Revision && t.Revision != d.st.Canary.Revision && !d.hasFailed()
+	return d.held && t.Revision != d.st.Stable.Revision && t.Revision != d.st.Canary.Revision && !d.hasFailed()
 }
 
 // newsWaitFor says what keeps a new template from being released; empty if nothing does.
@@ -245,8 +270,8 @@ func (d *decider) newsWaitFor() string {
 		return d.in.Problems[0].Message
 	case d.in.Rollout.Spec.Paused && !d.deleting:
 		return "spec.paused to be false"
-	case d.isPausedByOthers():
-		return d.resumeText()
+	case d.pausedByOthers:
+		return d.resumeHint
 	default:
 		return ""
 	}
@@ -290,28 +315,14 @@ func (d *decider) standInText() string {
 // outageText says that stable has no pod, and who serves instead.
 func (d *decider) outageText() string {
 	text := "stable revision " + d.st.Stable.Revision + " has no available pod"
-	switch {
-	case d.st.Record.StandIn != "" && !d.standsIn():
+	switch state := d.fallback(); {
+	case state == fallbackEarlier:
 		return text + ", and revision " + d.st.Record.StandIn + " serves in its place"
-	case d.standsIn() && d.available > 0:
+	case state == fallbackCanary && d.available > 0:
 		return text + ", so revision " + d.st.Canary.Revision + " gets all of the traffic"
-	case d.standsIn() || d.mayStandIn():
+	case state == fallbackCanary || d.mayStandIn():
 		return text + ", so revision " + d.st.Canary.Revision + " gets all of the traffic as soon as it has pods"
 	default:
 		return "the service is down: " + text + "; " + d.promoteText()
-	}
-}
-
-// awaitStandIn keeps what stands in for stable when the release after it is rolled back, too. It is
-// true when there is none.
-func (d *decider) awaitStandIn() bool {
-	switch c := d.canary; {
-	case d.st.Record.StandIn == "":
-		return true
-	case c != nil && c.Owner == OwnerWeir:
-		d.do(Effect{Kind: EffectDeleteCanary, Name: c.Name, Revision: c.Hash, Why: "its release is over"})
-		return d.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
-	default:
-		return d.awaitFix()
 	}
 }

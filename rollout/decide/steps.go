@@ -99,9 +99,9 @@ func (p plan) position(index int32) string {
 func (d *decider) step() step { return d.plan.at(d.st.Release.StepIndex) }
 
 // size is the size that the canary ought to have now.
-func (d *decider) size() int32 {
+func (d *decider) desiredSize() int32 {
 	n := d.in.Target.Replicas
-	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.outage && d.standsIn() {
+	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.fallback() == fallbackCanary {
 		return n
 	}
 	size := d.step().size(d.st.Record.DesiredWeight, n, d.sharing)

@@ -21,7 +21,7 @@ const both = v1alpha1.PinBoth
 // allowedPin is the highest position that the record allows for a Service.
 func (d *decider) allowedPin(b *Backend) string {
 	switch weight := AllowedWeight(d.st); {
-	case weight == 0 || !d.stage.GoesUp() || b.Beside || d.standsIn():
+	case weight == 0 || !d.stage.GoesUp() || b.Beside || d.fallback() == fallbackCanary:
 		return d.base()
 	case weight == v1alpha1.FullWeight:
 		return d.st.Canary.Revision
@@ -36,7 +36,7 @@ func (d *decider) allowedPin(b *Backend) string {
 func (d *decider) loweredPin(b *Backend) string {
 	allowed := d.allowedPin(b)
 	// A Service that has lost its pin selects both versions already.
-	stripped := b.Revision == "" && d.available > 0 && d.canary.Size <= d.size()
+	stripped := b.Revision == "" && d.available > 0 && d.canary.Size <= d.desiredSize()
 	switch {
 	case allowed == b.Revision || allowed == d.base():
 		return allowed
@@ -81,7 +81,7 @@ func (d *decider) ensureSwitched() bool {
 		return true
 	}
 	// Surplus pods would get more than the allowed share, and too few would be overloaded.
-	size := d.size()
+	size := d.desiredSize()
 	if !d.ensureSize() || size == 0 || d.available < size || d.canary.Pods > size {
 		return d.awaitPods()
 	}
@@ -96,7 +96,7 @@ func (d *decider) ensureSwitched() bool {
 
 // ensureDeselected widens the Services that select only a set whose pods are about to go. It is
 // true when no Service depends on that set.
-func (d *decider) ensureDeselected(s *Set) bool {
+func (d *decider) ensureDeselected(s *podGroup) bool {
 	done := true
 	for i := range d.users {
 		b := &d.users[i]
@@ -126,7 +126,7 @@ func (d *decider) switchedWeight(ofPods int32) int32 {
 
 // switchedText says what the current step exposes, and what the idle pods are for.
 func (d *decider) switchedText() string {
-	n, size := d.in.Target.Replicas, d.size()
+	n, size := d.in.Target.Replicas, d.desiredSize()
 	switch weight, preview := AllowedWeight(d.st), d.st.Traffic.PreviewService; {
 	case weight == v1alpha1.FullWeight:
 		return "100% of the traffic (keeping " + words.Count(n, "old pod") + " for a rollback)"

@@ -413,3 +413,11 @@ type Event struct {
 	// OnWorkload says that it is about the workload, rather than the Rollout.
 	OnWorkload bool
 }
+
+// lowers reports whether an effect may rest on caches: it takes exposure away from
+// whatever is there, or only stamps.
+func (e *Effect) lowers() bool {
+	return e.Kind == EffectSetWeight && !e.Raise || e.Kind == EffectSealCanary
+}
+
+func (e *Effect) shrinksCanary() bool { return e.Kind == EffectScaleCanary && !e.Raise }

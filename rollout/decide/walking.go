@@ -24,14 +24,14 @@ func (d *decider) planWalking() {
 		d.awaitResume()
 		return
 	}
-	if d.outage {
+	if d.fallback() != fallbackNone {
 		d.watchStable()
 	}
 	if !d.ensurePrepared() {
 		return
 	}
 	if a := d.approvals.Command(v1alpha1.ActionPromote); a != nil && d.mayPromote() && d.stage == v1alpha1.StageProgressing {
-		d.promote("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
+		d.startPromotion("promoted by "+a.Spec.Approver.Username, gate.CommandOf(a))
 		return
 	}
 	for d.stage.GoesUp() {
@@ -42,44 +42,52 @@ func (d *decider) planWalking() {
 		case d.stage == v1alpha1.StagePromoting:
 			d.adoptWhenFull()
 			return
-		case d.switched && !d.ensureSwitched():
-			return
-		case d.routed && d.in.Route.Loose:
-			d.restoreSessions()
-			return
-		// Before the exposure is verified all pods must be there. Afterwards too few
-		// of them, for instance after a scale-up, only keep the step from ending.
-		case d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview() || !d.awaitQuiet()):
-			return
-		case (!d.outage || !d.passesForOutage()) && !d.awaitGates(), d.deferred:
-			if !d.stage.GoesUp() {
-				return // A gate has failed, and the rollback takes the traffic before anything else.
-			}
-			if d.deferred {
-				d.awaitSecondPod()
-			}
-			d.keepUp()
-			d.startJobs() // The API server may refuse them, and then the pass ends.
-			return
-		case d.st.Release.SecondPodAt != nil && !d.awaitVerdictOnPods(), !d.ensurePods() || !d.ensureSealed():
+		}
+		if !d.runStep() {
 			return
 		}
 		d.advance()
 	}
 }
 
+// runStep runs a step whose exposure is applied, and reports whether the step is complete.
+func (d *decider) runStep() bool {
+	if d.switched && !d.ensureSwitched() {
+		return false
+	}
+	if d.routed && d.in.Route.Loose {
+		d.restoreSessions()
+		return false
+	}
+	// The step's clock starts only with all pods. Later, missing pods only keep the step from ending.
+	if d.st.Release.VerifiedAt == nil && (!d.ensurePods() || !d.awaitPreview() || !d.awaitQuiet()) {
+		return false
+	}
+	if passed := d.passesForOutage() || d.awaitGates(); passed && !d.deferred {
+		return d.awaitVerdictOnPods() && d.ensurePods() && d.ensureSealed()
+	}
+	if d.stage.GoesUp() { // Otherwise a gate has failed, and the rollback comes first.
+		if d.deferred {
+			d.awaitSecondPod()
+		}
+		d.keepUp()
+		d.startJobs() // Last, because a refused Job ends the reconcile.
+	}
+	return false
+}
+
 // awaitResume keeps a release where it is while it is paused or has a problem.
 func (d *decider) awaitResume() {
 	// Somebody may turn a Service or make it anew, whatever the release waits for, and stable
 	// may have its pods again.
-	if d.st.Record.StandIn != "" {
+	if d.fallback().isActive() {
 		d.watchStable()
 	}
-	if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.size() {
-		d.shrink(d.size()) // The step was edited to a lower weight, which the pods carry.
+	if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.desiredSize() {
+		d.shrink(d.desiredSize()) // The step was edited to a lower weight, which the pods carry.
 	}
 	if !d.isAnothers() {
-		d.holdAtZero()
+		d.strategy.hold(holdWhileWaiting)
 	}
 	d.await(WaitPaused, "spec.paused to be false")
 	if len(d.in.Problems) > 0 {
@@ -161,7 +169,7 @@ func (d *decider) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
 	}
-	idle := d.in.Target.Replicas == 0 || d.obstacle() != "" || d.outage && d.awaitsStart() || d.isRejected() && d.available >= d.size()
+	idle := d.in.Target.Replicas == 0 || d.obstacle() != "" || d.awaitsStart() || d.isRejected() && d.available >= d.desiredSize()
 	switch {
 	case idle && d.st.Release.Deadline != nil:
 		d.edit().Release.Deadline = nil
@@ -220,9 +228,9 @@ func (d *decider) keepUp() {
 	if c == nil || d.stage != v1alpha1.StageProgressing {
 		return
 	}
-	switch size := d.size(); {
+	switch size := d.desiredSize(); {
 	case c.Size < size && c.Stamp >= d.st.Record.TermSeq:
-		d.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: size, Raise: true, Why: "the step needs more pods"})
+		d.strategy.size(size, "the step needs more pods")
 	case c.Size > size:
 		d.shrink(size)
 	}
@@ -238,7 +246,7 @@ func (d *decider) advance() {
 	d.gates = nil
 	d.passApprovals()
 	// The next step sizes the canary anew, and counts on the pods that it has now.
-	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.Kind == EffectScaleCanary && !e.Raise })
+	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.shrinksCanary() })
 	index, weight := d.st.Release.StepIndex, now.exposure(n, d.shielded)
 	edited := weight > allowed.DesiredWeight && d.grows(now, weight) || now.extras.ID() != "" && now.extras.ID() != allowed.DesiredExtras
 	if !edited { // Else it is the same step that goes on, at what it says by now.
@@ -280,11 +288,11 @@ func (d *decider) finishSteps() {
 		d.goToAll(v1alpha1.StageAdopting)
 		return
 	}
-	d.promote("its last step has passed", v1alpha1.CommandStatus{})
+	d.startPromotion("its last step has passed", v1alpha1.CommandStatus{})
 }
 
 // promote leaves the steps behind.
-func (d *decider) promote(why string, command v1alpha1.CommandStatus) {
+func (d *decider) startPromotion(why string, command v1alpha1.CommandStatus) {
 	d.goToAll(v1alpha1.StagePromoting)
 	d.st.Release.Command = cmp.Or(command, d.st.Release.Command)
 	d.event(EventNormal, "Promoting", "RaiseExposure",
@@ -312,11 +320,12 @@ func (d *decider) goToAll(stage v1alpha1.Stage) {
 // adoptWhenFull goes on to the adoption once all of the canary's pods are there
 // and the workload's controller has seen its newest generation.
 func (d *decider) adoptWhenFull() {
-	switch {
-	case !d.ensurePods():
-	case !d.observed:
+	if !d.ensurePods() {
+		return
+	}
+	if !d.observed {
 		d.await(WaitWorkload, awaitsObservation)
-	case d.ensureSealed():
+	} else if d.ensureSealed() {
 		d.goToAll(v1alpha1.StageAdopting)
 	}
 }

@@ -1,0 +1,127 @@
+package decide
+
+import (
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+// replicaSets is the strategy that runs the canary in its own ReplicaSet next to a paused Deployment,
+// and promotes it by handing that ReplicaSet over to the Deployment.
+type replicaSets struct {
+	*decider
+	// The ReplicaSets behind the pod groups stable, canary and bypass. Each may be nil.
+	stableSet, canarySet, bypassSet *Set
+}
+
+func (rs *replicaSets) observe() workload {
+	rs.classifySets()
+	t := &rs.in.Target
+	w := newWorkload(rs.groups, rs.group(rs.stableSet), rs.group(rs.canarySet), rs.group(rs.bypassSet))
+	w.handedOver = w.bypass != nil || w.canary != nil && (w.canary.ByWorkload || rs.canarySet.Labelled)
+	w.held, w.mayRoll = t.Paused, !t.Paused && !t.Vetoed
+	w.needsCleanup = t.Vetoed || slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir || s.Vetoed })
+	if rs.isPausedByOthers() {
+		w.pausedByOthers, w.resumeHint = true, rs.resumeText()
+	}
+	return w
+}
+
+func (rs *replicaSets) classifySets() {
+	rs.stableSet, rs.canarySet, rs.bypassSet = nil, nil, nil
+	canary, adopting := rs.st.Canary.Revision, rs.stage == v1alpha1.StageAdopting
+	var idle *Set
+	for i := range rs.in.Sets {
+		s := &rs.in.Sets[i]
+		if s.Owner == OwnerTarget && s.Hash == rs.st.Stable.Revision && rs.stableSet == nil {
+			rs.stableSet = s
+		}
+		switch {
+		case canary == "" || s.Revision != canary:
+		case s.Hash != canary && s.active():
+			rs.bypassSet = s
+		case s.Hash != canary:
+			if s.Owner == OwnerTarget && idle == nil {
+				idle = s
+			}
+		case s.Owner == OwnerTarget && s.Size == 0 && !adopting:
+			// It stands in the history, from an earlier release of this template.
+		default:
+			rs.canarySet = s
+		}
+	}
+	if adopting && rs.canarySet == nil && rs.bypassSet == nil {
+		// The workload has rolled to the template by itself, and was scaled to zero since.
+		rs.bypassSet = idle
+	}
+}
+
+// group returns the pod group of a ReplicaSet of the input, or nil if s is nil.
+func (rs *replicaSets) group(s *Set) *podGroup {
+	for i := range rs.in.Sets {
+		if s == &rs.in.Sets[i] {
+			return &rs.groups[i]
+		}
+	}
+	return nil
+}
+
+// active reports whether a set is one that the workload runs.
+func (s *Set) active() bool { return s.Owner == OwnerTarget && s.Size > 0 }
+
+func (rs *replicaSets) size(pods int32, why string) {
+	switch c := rs.canarySet; {
+	case c == nil:
+		rs.do(Effect{Kind: EffectCreateCanary, Revision: rs.st.Canary.Revision, Size: pods, Raise: true, Why: why})
+	case c.Size == pods:
+		rs.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: why})
+	default:
+		rs.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: pods, Raise: pods > c.Size, Why: why})
+	}
+}
+
+// ensureRestarted replaces the stable pods that are older than a requested restart. It replaces one
+// that serves only while all others are available, and an additional one unless the workload can spare it.
+func (rs *replicaSets) restart() {
+	r, s, at := &rs.in.Restart, rs.stableSet, rs.st.Release.RestartAt
+	held := rs.takenOut || rs.deleting || rs.stage == v1alpha1.StagePromoting || rs.stage == v1alpha1.StageAdopting
+	deferred := held || rs.st.Record.RestartDeferred
+	if !rs.in.Fresh {
+		if !deferred || s == nil || s.Available < s.Size {
+			rs.needLive = rs.needLive || rs.st == rs.old && len(rs.effects) == 0
+		}
+		return
+	}
+	if !deferred {
+		rs.wake(rs.in.Now.Add(min(max(restartInterval, rs.in.Now.Sub(at.Time)/20), problemInterval)))
+	}
+	if !at.Equal(rs.old.Release.RestartAt) || rs.st.Stable.Revision != rs.old.Stable.Revision {
+		return // The pods were read for another record.
+	}
+	full := s != nil && min(s.Available, r.Ready) >= s.Size
+	switch {
+	case r.Surge != "" && (deferred || s == nil || r.Surge != s.Hash || r.Pod == "" && full):
+		rs.do(Effect{Kind: EffectDeleteSurge, Why: "the restart needs no additional pod"})
+	case s == nil || r.Pod == "":
+		if r.Surge == "" {
+			st := rs.edit()
+			st.Release.RestartAt, st.Record.RestartDeferred = nil, false
+		}
+	case !held:
+		rs.replacePod(full, deferred)
+	}
+}
+
+// replacePod takes the next step toward replacing an old stable pod. full is true if all stable pods
+// are available. If deferred is true, pods that serve stay.
+func (rs *replicaSets) replacePod(full, deferred bool) {
+	r, s, spare := &rs.in.Restart, rs.stableSet, rs.in.Target.MaxUnavailable > 0
+	switch at := rs.st.Release.RestartAt; {
+	case s.Available == 0 && s.Restarted.Before(at.Time):
+		rs.do(Effect{Kind: EffectRestart, Name: s.Name, Revision: s.Hash, Why: "no stable pod serves"})
+	case !r.PodReady || full && !deferred && (r.SurgeAvailable || spare):
+		rs.do(Effect{Kind: EffectEvict, Name: r.Pod, Revision: s.Hash, Why: "it is older than the restart"})
+	case !deferred && !spare && r.Surge == "":
+		rs.do(Effect{Kind: EffectCreateSurge, Name: s.Name, Revision: s.Hash, Why: "the restart must not take capacity away"})
+	}
+}

@@ -1,0 +1,349 @@
+package decide
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
+
+func (rs *replicaSets) hold(purpose holdPurpose) bool {
+	switch purpose {
+	case holdForRelease:
+		return rs.prepareDeployment()
+	case holdForRollback:
+		return rs.ensurePaused()
+	case holdAsFailed:
+		return rs.ensureMarked()
+	case holdWhileWaiting:
+		return rs.holdAtZero()
+	case holdDespiteProblem:
+		rs.holdOnly()
+	}
+	return true
+}
+
+func (rs *replicaSets) resume(revision string, replicas int32, why string) {
+	if revision == rs.in.Target.Revision {
+		rs.do(Effect{Kind: EffectUnpause, Revision: revision, Size: replicas, Why: why})
+	} else {
+		rs.do(Effect{Kind: EffectRevertTemplate, Revision: revision, Why: why})
+	}
+}
+
+// prepareDeployment pauses the Deployment and removes other ReplicaSets. It reports whether that is done.
+func (rs *replicaSets) prepareDeployment() bool {
+	if !rs.ensurePaused() {
+		return false
+	}
+	if t := &rs.in.Target; t.PausedBy == v1alpha1.PausedByRollback && t.Paused {
+		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the mark of a rollback is not about this release"})
+	}
+	if rs.removeOthers() {
+		return rs.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
+	}
+	return true
+}
+
+// ensurePaused pauses the workload, where somebody has resumed it, so that it does not
+// roll to a template that is on its way. The veto of a handover does the same.
+func (rs *replicaSets) ensurePaused() bool {
+	t := &rs.in.Target
+	if t.Paused || t.Vetoed {
+		return true
+	}
+	rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a release is under way"})
+	return rs.await(WaitWorkload, "the workload to be paused, since a release is under way")
+}
+
+// ensureMarked marks the workload's template as rolled back, and reports whether it is. Only the mark
+// outlasts a Rollout that is deleted by force or restored without its status.
+func (rs *replicaSets) ensureMarked() bool {
+	t := &rs.in.Target
+	if t.PausedBy == v1alpha1.PausedByRollback || rs.pausedByOthers {
+		return true
+	}
+	rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "it was rolled back"})
+	return false
+}
+
+// holdAtZero deletes the sets that a held workload without replicas would start instead of the stable
+// one. It returns false if that needs live reads.
+func (rs *replicaSets) holdAtZero() bool {
+	if t := &rs.in.Target; t.Replicas > 0 || !t.Paused || rs.st.Stable.Revision == "" || t.Revision == rs.st.Stable.Revision {
+		return true
+	}
+	if !rs.in.Fresh {
+		rs.needLive = true // Caches have no empty sets.
+		return false
+	}
+	rs.removeEqualSets()
+	return true
+}
+
+// isHeld reports whether Weir has paused the workload.
+func (t *Target) isHeld() bool {
+	return t.Paused && (t.PausedBy == v1alpha1.PausedByWeir || t.PausedBy == v1alpha1.PausedByRollback)
+}
+
+// holdOnly sees that new templates are held while a problem keeps the Rollout from anything else,
+// but not the first version, nor the one that is to mend it: as long as none has been up, there is
+// nothing to hold another one for.
+func (rs *replicaSets) holdOnly() {
+	t, s := &rs.in.Target, rs.running()
+	if t.UID == "" || rs.st.Workload.UID == "" && !rs.pausedByOthers && !rs.ensureKnown() {
+		return
+	}
+	up := s != nil && rs.isComplete(s)
+	if up && rs.st.Stable.Revision == "" {
+		rs.edit().Workload.UID = t.UID
+		rs.follow(s) // Later it may be down, and is what others are held for all the same.
+	}
+	switch {
+	case !rs.observed:
+	case !up && t.Paused && rs.st.Stable.Revision == "" && !rs.pausedByOthers:
+		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "there is no stable version"})
+	case up && !t.Paused && t.Hold == v1alpha1.HoldPaused && s.Revision == t.Revision:
+		rs.ensureFinalizer()
+		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
+	}
+}
+
+// isPausedByOthers reports whether somebody else than Weir has paused the workload. The label
+// comes with the annotation, so that one without it was paused by an older version; and where no
+// policy keeps the two, somebody may have dropped both.
+func (rs *replicaSets) isPausedByOthers() bool {
+	t := &rs.in.Target
+	switch t.PausedBy {
+	case v1alpha1.PausedByWeir, v1alpha1.PausedByRollback:
+		return false
+	case "":
+		return t.Paused && t.Label == "" && (t.Hold == v1alpha1.HoldAdmissionPolicy || t.UID != rs.st.Workload.UID && rs.hasRun())
+	default:
+		return t.Paused
+	}
+}
+
+// hasRun reports whether the workload has ever made pods. Where no policy holds templates, it is
+// written as paused in Git, and one that has yet to start is not meant to wait.
+func (rs *replicaSets) hasRun() bool {
+	return slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerTarget })
+}
+
+// resumeText says what ends somebody else's pause. Without a mutating policy Weir cannot hold
+// a workload that somebody resumes, so there the pause is handed over.
+func (rs *replicaSets) resumeText() string {
+	t, name := &rs.in.Target, rs.in.Rollout.Spec.WorkloadRef.Name
+	who, how := cmp.Or(t.PausedBy, "somebody"), "kubectl rollout resume deployment/"+name
+	if t.Hold == v1alpha1.HoldPaused {
+		how = fmt.Sprintf("kubectl annotate deployment/%s %s=%s --overwrite", name, v1alpha1.PausedByAnnotation, v1alpha1.PausedByWeir)
+	}
+	return fmt.Sprintf("'%s', since %s has paused the workload", how, who)
+}
+
+// withoutPolicies is why a workload is paused at its stable template.
+const withoutPolicies = "without admission policies a new template is held by the pause"
+
+func (rs *replicaSets) settle() bool {
+	t := &rs.in.Target
+	if t.isHeld() && rs.heldStable() != nil && !rs.ensureKnown() {
+		return false // Services that fit only stable must stay pinned until stable is known.
+	}
+	if !rs.ensureClear() || !rs.ensurePreview() {
+		return false
+	}
+	if t.UID != rs.st.Workload.UID && t.Label == "" && rs.pausedByOthers {
+		return rs.await(WaitWorkload, "Weir to label the workload and record who paused it")
+	}
+	if !rs.ensureKnown() {
+		return false
+	}
+	if t.Generation > rs.st.Workload.ObservedGeneration && rs.observed && t.Revision == rs.st.Stable.Revision {
+		rs.edit() // People and pipelines compare the generation on record.
+		rs.sawTarget()
+	}
+	if s := rs.running(); s != nil && s.Hash != rs.st.Stable.Revision && (rs.st.Stable.Revision != "" || rs.isComplete(s)) {
+		rs.follow(s)
+	}
+	return rs.planTemplate()
+}
+
+// planTemplate decides what becomes of the workload's template, once the stable version is up to date.
+func (rs *replicaSets) planTemplate() bool {
+	t := &rs.in.Target
+	switch stable := rs.st.Stable.Revision; {
+	case stable == "":
+		rs.awaitFirst()
+	case t.Revision == stable:
+		rs.restAtStable()
+	case !t.Paused && t.Replicas > 0:
+		rs.await(WaitHoldBypassed, "the workload to finish a rolling update that was not held")
+	case !t.Paused:
+		// Caches have no empty sets, so only live reads show that it is done.
+		rs.needLive = !rs.in.Fresh
+		rs.await(WaitWorkload, "the workload to take its new template: it is scaled to zero")
+	case rs.active > 1 && rs.stable != nil && rs.stable.Size > 0:
+		rs.returnToStable()
+	case rs.active > 1:
+		rs.follow(rs.heldStable()) // Two rolls without Weir have overlapped.
+	case rs.active == 0 && t.Replicas > 0 && rs.observed && rs.stable == nil:
+		// The stable set is gone. What is stable will be known when it runs alone.
+		rs.edit()
+		rs.callStable(v1alpha1.RevisionStatus{})
+		rs.awaitFirst()
+	default:
+		return true
+	}
+	return false
+}
+
+// running is the set that the workload runs alone, once its controller has seen
+// its newest generation; nil if there is none. Scaled to zero, it is the set of
+// its template.
+func (rs *replicaSets) running() *podGroup {
+	t := &rs.in.Target
+	switch {
+	case !rs.observed:
+		return nil
+	case rs.active > 0 || t.Replicas > 0 || t.Paused:
+		return rs.lone
+	case rs.stable != nil && rs.stable.Revision == t.Revision:
+		return rs.stable
+	}
+	for i := range rs.in.Sets {
+		if s := &rs.in.Sets[i]; s.Owner == OwnerTarget && s.Revision == t.Revision {
+			return rs.group(s)
+		}
+	}
+	return nil
+}
+
+// isComplete reports whether a set may be taken for what is stable: it has all the pods of the
+// workload's template, or it serves while another template is held.
+func (rs *replicaSets) isComplete(s *podGroup) bool {
+	t := &rs.in.Target
+	if s.Revision != t.Revision {
+		return t.Paused && s.Available > 0
+	}
+	return s.Size == t.Replicas && s.Available >= t.Replicas
+}
+
+// awaitFirst waits for the first version, which has nothing to be compared with and
+// is rolled out by the workload itself.
+func (rs *replicaSets) awaitFirst() {
+	switch t, s := &rs.in.Target, rs.heldStable(); {
+	case rs.pausedByOthers:
+		rs.await(WaitPaused, rs.resumeHint)
+		return
+	case !t.Paused:
+	case s != nil && s.Revision != t.Revision && s.Available > 0:
+		rs.follow(s) // The template came while the workload was still rolling by itself.
+		rs.await(WaitWorkload, awaitsNewStable)
+		return
+	default:
+		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "there is no stable version"})
+	}
+	rs.await(WaitFirst, "the first version to be up: there is no stable version to compare it with")
+}
+
+// restAtStable is where a Rollout spends its life. The workload is not paused
+// then, except in the mode for clusters that cannot hold it otherwise.
+func (rs *replicaSets) restAtStable() {
+	t := &rs.in.Target
+	rests := rs.active == 0 && t.Replicas == 0 || rs.lone != nil && rs.lone.Hash == rs.st.Stable.Revision
+	switch pauses := t.Hold == v1alpha1.HoldPaused; {
+	case t.Paused && pauses && rests:
+		rs.await(WaitNothing, "")
+	case rs.pausedByOthers && !rests:
+		rs.await(WaitPaused, rs.resumeHint)
+	case t.Paused && !rs.pausedByOthers:
+		rs.do(Effect{Kind: EffectUnpause, Revision: t.Revision, Size: -1, Why: "its template is the stable one"})
+		rs.await(WaitWorkload, "the workload to be resumed at its stable template")
+	case !rests:
+		rs.await(WaitWorkload, "the workload to run only its stable template")
+	case pauses && !rs.observed:
+		rs.await(WaitWorkload, awaitsObservation)
+	case pauses:
+		rs.ensureFinalizer() // Deleting the Rollout must resume the workload.
+		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
+		rs.await(WaitNothing, "")
+	default:
+		if rs.finalizer {
+			rs.do(Effect{Kind: EffectRemoveFinalizer, Why: "nothing of a release is left"})
+		}
+		rs.await(WaitNothing, "")
+	}
+}
+
+// ensureKnown records a workload that the status does not know yet, and reports whether the pass may go on.
+// If Weir has paused it before, it comes from a backup or from an earlier Rollout. It then stays held
+// for the version that it runs, whether or not the pods of that one are ready.
+func (rs *replicaSets) ensureKnown() bool {
+	t := &rs.in.Target
+	if t.UID == rs.st.Workload.UID {
+		return true
+	}
+	held, s := t.isHeld(), rs.heldStable()
+	if held && !rs.in.Fresh {
+		return rs.awaitLiveRead()
+	}
+	// If all its sets are empty, the Deployment controller has yet to scale one up.
+	if held && s == nil && (!rs.observed || slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerTarget })) {
+		return rs.await(WaitWorkload, awaitsObservation)
+	}
+	if until := t.Created.Add(RestoreTime); held && s == nil && rs.in.Now.Before(until) {
+		rs.wake(until)
+		return rs.await(WaitFirst, "the ReplicaSets of the workload, which was created with a pause of Weir's, to be restored")
+	}
+	// What was known is of another object of the same name.
+	rs.edit().Workload = v1alpha1.WorkloadStatus{UID: t.UID}
+	rs.callStable(v1alpha1.RevisionStatus{})
+	if held && s != nil {
+		rs.follow(s)
+		rs.st.Record.Asleep = s.Available == 0
+		return rs.await(WaitWorkload, awaitsNewStable)
+	}
+	return true
+}
+
+// heldStable returns the set that a held workload ran before its template changed, or nil. It prefers
+// one of another template, then one that serves, and then the oldest; at zero replicas the newest.
+func (rs *replicaSets) heldStable() *podGroup {
+	t := &rs.in.Target
+	rank := func(s *Set) int {
+		rank := min(int(s.Available), 1)
+		if s.Revision != t.Revision {
+			rank += 2
+		}
+		return rank
+	}
+	var found *Set
+	for i := range rs.in.Sets {
+		s := &rs.in.Sets[i]
+		if s.Owner != OwnerTarget || s.Size == 0 && (rs.active > 0 || t.Replicas > 0) {
+			continue
+		}
+		if found == nil || rank(s) > rank(found) || rank(s) == rank(found) && s.Created.Before(found.Created) == (rs.active > 0) {
+			found = s
+		}
+	}
+	return rs.group(found)
+}
+
+// returnToStable ends a rolling update that the workload began without Weir and that was held midway.
+// The stable version gets the pods back, and the template is released afterwards.
+func (rs *replicaSets) returnToStable() {
+	switch {
+	case !rs.in.Fresh:
+		rs.needLive = true
+	case rs.pausedByOthers:
+		rs.await(WaitPaused, rs.resumeHint)
+		return
+	case rs.stable.Available == 0 && rs.busiest != nil:
+		rs.follow(rs.busiest) // Its pods are all that serves.
+	default:
+		rs.shrinkSmallest()
+	}
+	rs.await(WaitWorkload, "the workload to return to one version after an interrupted rolling update")
+}

@@ -1,0 +1,126 @@
+package decide
+
+import "time"
+
+// A strategy manages the pods of a workload. The stages decide what happens and when; the strategy
+// turns that into effects. Its methods may be repeated, and may set what the decision waits for.
+type strategy interface {
+	// observe returns the role of each pod group under the current status. It adds no effects.
+	observe() workload
+	// settle runs between releases. It keeps the stable revision up to date, and reports whether a new
+	// template is held and ready to be released.
+	settle() bool
+	// hold keeps the workload from rolling out its template, and reports whether the stage may continue.
+	hold(purpose holdPurpose) bool
+	// resume ends the hold, so that the workload rolls out a revision by itself: that of its template, or
+	// stable. The former happens only if the workload still has the given number of replicas.
+	resume(revision string, replicas int32, why string)
+	// size sets the number of canary pods. It writes the fencing token even if the number is unchanged.
+	size(pods int32, why string)
+	// promote makes the workload run the canary's revision, and calls finishAdopting when that is done.
+	promote()
+	// discard removes part of a release, and reports whether the stage may continue.
+	discard(scope discardScope) bool
+	// restart replaces the stable pods that are older than status.release.restartAt.
+	restart()
+}
+
+func newStrategy(d *decider) strategy { return &replicaSets{decider: d} }
+
+// anyReplicas makes resume ignore the number of replicas.
+const anyReplicas = -1
+
+type holdPurpose int
+
+const (
+	holdForRelease     holdPurpose = iota // Also remove all revisions but stable, the canary and a fallback.
+	holdForRollback                       // Only hold the template.
+	holdAsFailed                          // Also mark the template as rolled back.
+	holdWhileWaiting                      // Make sure that a scale-up from zero starts stable.
+	holdDespiteProblem                    // Hold future templates, although no release can start.
+)
+
+type discardScope int
+
+const (
+	discardCanary            discardScope = iota // The canary of this release.
+	discardAllCanaries                           // The canaries of this and earlier releases.
+	discardBypass                                // Pods of a rolled-back revision that the workload started itself.
+	discardInterruptedUpdate                     // The next pods of a rolling update that was held midway.
+	discardHandover                              // The marks that promote has left on the workload.
+)
+
+// podGroup describes the pods of one revision. Undocumented fields are as in [Set].
+type podGroup struct {
+	Revision, Hash, Core  string
+	Size, Pods, Available int32
+	// ByWeir is true if Weir controls the number of pods, and ByWorkload if the workload does.
+	ByWeir, ByWorkload                      bool
+	Stamp                                   int64
+	Crash                                   *Crash
+	Obstacle, Stuck                         string
+	Stalled, LookedAt                       time.Time
+	Faltering, LacksRoom, Refused, Starting bool
+}
+
+// active reports whether the workload wants pods in the group.
+func (g *podGroup) active() bool { return g.ByWorkload && g.Size > 0 }
+
+// podGroups returns the pod groups of an input, in the input's order.
+func podGroups(in *Input) []podGroup {
+	groups := make([]podGroup, len(in.Sets))
+	for i := range in.Sets {
+		s := &in.Sets[i]
+		groups[i] = podGroup{
+			Revision: s.Revision, Hash: s.Hash, Core: s.Core, Size: s.Size, Pods: s.Pods, Available: s.Available,
+			ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Stamp: s.Stamp,
+			Crash: s.Crash, Obstacle: s.Obstacle, Stuck: s.Stuck, Stalled: s.Stalled, LookedAt: s.LookedAt,
+			Faltering: s.Faltering, LacksRoom: s.LacksRoom, Refused: s.Refused, Starting: s.Starting,
+		}
+	}
+	return groups
+}
+
+// workload is a strategy's report to the stages. Each pointer is nil or points into decider.groups.
+type workload struct {
+	stable, canary  *podGroup
+	bypass          *podGroup // pods of the canary's template that the workload started itself
+	lone            *podGroup // the active group, if there is exactly one
+	busiest         *podGroup // the active group with the most available pods, if it has any
+	replacement     *podGroup // busiest, if stable is gone or scaled to zero
+	active          int       // number of active groups
+	available       int32     // available canary pods
+	stableAvailable int32
+	handedOver      bool   // the workload controls the canary's pods, or is about to
+	held            bool   // the template is held, by Weir or by a user
+	mayRoll         bool   // neither a hold nor a handover keeps the workload from rolling out its template
+	needsCleanup    bool   // pods or marks of a release remain
+	pausedByOthers  bool   // a user or another tool has paused the workload
+	resumeHint      string // how to end that pause
+}
+
+// newWorkload fills in the fields that follow from pod counts alone.
+func newWorkload(groups []podGroup, stable, canary, bypass *podGroup) workload {
+	w := workload{stable: stable, canary: canary, bypass: bypass}
+	for i := range groups {
+		if g := &groups[i]; g.active() {
+			w.active, w.lone = w.active+1, g
+			if g.Available > 0 && (w.busiest == nil || g.Available > w.busiest.Available) {
+				w.busiest = g
+			}
+		}
+	}
+	if w.active != 1 {
+		w.lone = nil
+	}
+	if canary != nil {
+		w.available = canary.Available
+	}
+	if stable != nil {
+		w.stableAvailable = stable.Available
+	}
+	if stable == nil || stable.Size == 0 {
+		w.replacement = w.busiest
+	}
+	return w
+}
