@@ -11,22 +11,19 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Verdict is what the analysis says of one revision in one release.
+// Verdict is the result of the analysis of one revision in one release.
 type Verdict = evidence.Verdict
 
 const (
-	// estimateInterval is how often a step looks again when it can expect its verdict: the
-	// runner tells of other verdicts, not of each estimate.
+	// estimateInterval is how often to poll the estimate. Only a changed verdict triggers a reconcile.
 	estimateInterval = time.Minute
-	// shareInterval is how often a measured share is looked at that is not yet the allowed
-	// one.
+	// shareInterval is how often to poll a measured share that does not match the weight.
 	shareInterval = 5 * time.Second
-	// farOff is too far for an estimate: the canary gets next to no requests.
-	farOff = 365 * 24 * time.Hour
+	// maxEstimate is the limit beyond which no estimate is shown: the canary gets almost no requests.
+	maxEstimate = 365 * 24 * time.Hour
 )
 
-// analysis passes when the verdict on the step is what it needs, or when the canary gets too
-// few requests or pods for one.
+// analysis evaluates the analysis gate, which passes on the required verdict or on low traffic.
 func (s *Step) analysis(out *Standing) Gate {
 	value, v := v1alpha1.VerdictValue(""), s.Verdict
 	if v != nil {
@@ -38,32 +35,31 @@ func (s *Step) analysis(out *Standing) Gate {
 	until := s.begin(&v1alpha1.GateStatus{AskedAt: asked}).Add(s.Terms.AwaitPass)
 	switch {
 	case before != nil && before.State == v1alpha1.GatePassed && !v.IsDeclining():
-		if value != v1alpha1.VerdictPass { // While people are asked, the verdict may come after all.
+		if value != v1alpha1.VerdictPass { // A Pass may still arrive while the step waits for approval.
 			g.GateStatus = *before
 		}
 	case !meets(value, s.Terms.Require) || v.IsIdle() || v.IsDeclining():
 		switch {
 		case before == nil:
 			before = &v1alpha1.GateStatus{}
-		case before.State == v1alpha1.GatePassed: // Its time begins anew.
+		case before.State == v1alpha1.GatePassed: // The timeout restarts.
 			before = &v1alpha1.GateStatus{AskedAt: Second(s.Now)}
 		}
 		s.awaitVerdict(out, &g, before)
 	case value != v1alpha1.VerdictPass && !v.NoControl && s.Terms.AwaitPass > 0 && s.Now.Before(until):
 		g.AskedAt = asked
-		out.lookAt(until)
+		out.wakeAt(until)
 		g.State, g.Message = v1alpha1.GateWaiting, "waits for the verdict Pass until "+words.Clock(until)+words.Because(words.Headline(v.Message))
 		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass)}
 	case s.ShareOff != "":
-		out.lookAt(s.Now.Add(shareInterval)) // The runner tells of other verdicts, not of each count.
+		out.wakeAt(s.Now.Add(shareInterval)) // A new measurement triggers no reconcile.
 		g.State, g.Message = v1alpha1.GateWaiting, "has passed, but waits for "+s.ShareOff
 		g.Wait = Wait{Reason: WaitShare, Message: s.ShareOff}
 	}
 	return g
 }
 
-// meets reports whether a verdict is what a step needs. Too few data for a verdict are no
-// evidence that the version is bad; missing data are neither.
+// meets reports whether a verdict is sufficient. Too little data counts as NoFailure; NoData does not.
 func meets(v v1alpha1.VerdictValue, need v1alpha1.RequiredVerdict) bool {
 	switch v {
 	case v1alpha1.VerdictPass:
@@ -75,19 +71,17 @@ func meets(v v1alpha1.VerdictValue, need v1alpha1.RequiredVerdict) bool {
 	}
 }
 
-// awaitVerdict decides about a step that does not have the verdict that it needs; before is
-// the gate as it was recorded.
+// awaitVerdict handles a step that lacks its required verdict. before is the recorded gate.
 func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus) {
 	s.describe(g, before)
-	// What the metrics have missed is no lack of requests, and no fault of the canary: the time
-	// of the step begins as much later.
+	// Time without metrics does not count toward the timeout, because the canary is not at fault.
 	begin := s.begin(&g.GateStatus)
 	due, v := begin.Add(s.Terms.Timeout), s.Verdict
-	out.lookAt(due)
+	out.wakeAt(due)
 	if v == nil {
-		return // This process has begun just now, and is still to look.
+		return // This process has not evaluated the metrics yet.
 	}
-	if v.PassAt.After(s.Now) && v.PassAt.Sub(s.Now) <= farOff {
+	if v.PassAt.After(s.Now) && v.PassAt.Sub(s.Now) <= maxEstimate {
 		g.Expected = Second(v.PassAt)
 	}
 	low := s.hasLowTraffic(before.Reason, due)
@@ -96,7 +90,7 @@ func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus)
 		s.passUnproven(out, g, begin)
 	case s.Now.Before(due):
 		if s.Terms.Require == v1alpha1.RequirePass {
-			out.lookAt(s.Now.Add(estimateInterval))
+			out.wakeAt(s.Now.Add(estimateInterval))
 		}
 		if low {
 			g.Expected = nil
@@ -104,7 +98,7 @@ func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus)
 				words.Clock(due), s.Terms.OnLowTraffic)
 		}
 	case v.Step == v1alpha1.VerdictNoData:
-		s.missData(out, g)
+		s.handleMissingData(out, g)
 	default:
 		s.timeOut(g, low)
 	}
@@ -113,8 +107,7 @@ func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus)
 	}
 }
 
-// describe says what an analysis has said instead of what the gate needs. As long as it says
-// nothing new, the reason on record stays.
+// describe fills in a waiting analysis gate. Without new data, the recorded reason stays.
 func (s *Step) describe(g *Gate, before *v1alpha1.GateStatus) {
 	g.AskedAt, g.Deadline = before.AskedAt, before.Deadline
 	g.State, g.Message = v1alpha1.GateWaiting, "needs the verdict "+string(s.Terms.Require)
@@ -138,8 +131,7 @@ func (s *Step) describe(g *Gate, before *v1alpha1.GateStatus) {
 	}
 }
 
-// begin of an analysis is when its time began: when the exposure was verified, or as much
-// later as its metrics have been missing since.
+// begin returns when the analysis timeout started: at Since, plus any time without metrics.
 func (s *Step) begin(g *v1alpha1.GateStatus) time.Time {
 	if g.AskedAt != nil {
 		return g.AskedAt.Time
@@ -147,8 +139,7 @@ func (s *Step) begin(g *v1alpha1.GateStatus) time.Time {
 	return s.Since
 }
 
-// askedAt is when the time of an analysis begins that has metrics now, nil for the beginning of the
-// step. before is the gate as it was recorded, if it was.
+// askedAt returns the start of the timeout now that metrics are present, or nil for Since. before may be nil.
 func (s *Step) askedAt(before *v1alpha1.GateStatus) *metav1.Time {
 	switch {
 	case before == nil:
@@ -164,7 +155,6 @@ func (s *Step) askedAt(before *v1alpha1.GateStatus) *metav1.Time {
 	return Second(begin.Add(max(0, lost)))
 }
 
-// missingSince is since when the step has had no metrics.
 func (s *Step) missingSince() time.Time {
 	if s.Verdict.MissingSince.IsZero() {
 		return s.Since
@@ -172,59 +162,52 @@ func (s *Step) missingSince() time.Time {
 	return s.Verdict.MissingSince
 }
 
-// hasLowTraffic reports whether the data of the step are sound, yet the canary gets too few
-// requests for a Pass until it is due, however good it is. As long as one metric may still
-// pass, the step waits for it. When that time is over, a canary that has failed some requests
-// by chance, and is on its way to a Pass, has had too few, too. One that does not get its
-// share of them has another trouble.
+// hasLowTraffic reports whether the metrics are healthy, but even a flawless canary could not pass any
+// of them by due. After due, it is also true for a canary that is still heading for a Pass. It is false
+// if the canary does not get its share of the requests, which is a different problem.
 func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, due time.Time) bool {
 	v := s.Verdict
 	if s.Terms.Require != v1alpha1.RequirePass || !meets(v.Step, v1alpha1.RequireNoFailure) || v.IsIdle() || v.IsDeclining() || s.ShareOff != "" {
 		return false
 	}
 	if lacked == v1alpha1.GateNoVerdict || lacked == v1alpha1.GateFewRequests {
-		// What was so when the time was over stays so: every later Pass is too late.
+		// Keep the reason recorded at the timeout, because every later estimate is past due.
 		return lacked == v1alpha1.GateFewRequests
 	}
 	return v.SoonestPass.After(due) || !s.Now.Before(due) && v.PassAt.After(due)
 }
 
-// passUnproven lets the step go on without its verdict, once it has been exposed since the
-// metrics were there for as long as a step without an analysis.
+// passUnproven passes the gate without a verdict after a soak time with metrics of at least ImpliedHold.
 func (s *Step) passUnproven(out *Standing, g *Gate, begin time.Time) {
 	why := fmt.Sprintf(": too few requests or pods for one within %s%s",
 		words.Span(s.Terms.Timeout), words.Because(words.Headline(s.Verdict.Message)))
 	until := begin.Add(max(ImpliedHold, s.Terms.Hold))
 	if s.Now.Before(until) {
-		out.lookAt(until)
+		out.wakeAt(until)
 		g.Message, g.Expected = "goes on without a verdict at "+words.Clock(until)+why, Second(until)
 		return
 	}
 	g.State, g.Reason, g.Message = v1alpha1.GatePassed, v1alpha1.GateFewRequests, "went on without a verdict"+why
 }
 
-// IsUnproven reports whether the analysis has let its step go on without a verdict, for want
-// of requests.
+// IsUnproven reports whether the analysis gate passed without a verdict because of low traffic.
 func (g *Gate) IsUnproven() bool {
 	return g != nil && g.State == v1alpha1.GatePassed && g.Reason == v1alpha1.GateFewRequests
 }
 
-// missData decides about metrics that are missing when the step's time is over. Without data
-// nothing advances; what ends the release is that they have been missing for all that time,
-// and not that the newest look at them failed.
-func (s *Step) missData(out *Standing, g *Gate) {
+// handleMissingData applies onMissingData. The gate fails only if metrics were missing for the whole timeout.
+func (s *Step) handleMissingData(out *Standing, g *Gate) {
 	if s.Terms.OnMissingData != v1alpha1.HoldActionRollback {
 		return
 	}
 	if until := s.missingSince().Add(s.Terms.Timeout); s.Now.Before(until) {
-		out.lookAt(until)
+		out.wakeAt(until)
 		return
 	}
 	g.State, g.Message = v1alpha1.GateFailed, "the analysis has had no data for "+words.Span(s.Terms.Timeout)
 }
 
-// timeOut decides about an analysis that has not said what the step needs in time, low for
-// want of requests.
+// timeOut applies onTimeout, or onLowTraffic if low is true.
 func (s *Step) timeOut(g *Gate, low bool) {
 	action, missed := s.Terms.OnTimeout, "no verdict "+string(s.Terms.Require)
 	g.Reason = v1alpha1.GateNoVerdict
@@ -233,7 +216,7 @@ func (s *Step) timeOut(g *Gate, low bool) {
 	}
 	missed += " within " + words.Span(s.Terms.Timeout)
 	if s.Verdict.IsIdle() {
-		missed += words.Because(words.Headline(s.Verdict.Message)) // It has no numbers that grow, and would be written again.
+		missed += words.Because(words.Headline(s.Verdict.Message)) // This text is constant, so it causes no further status updates.
 	}
 	g.Message = "has had " + missed
 	switch action {
@@ -242,6 +225,6 @@ func (s *Step) timeOut(g *Gate, low bool) {
 	case v1alpha1.OnTimeoutRollback:
 		g.State, g.Message = v1alpha1.GateFailed, "the analysis "+g.Message
 	default:
-		g.Wait = Wait{Reason: WaitTimedOut, Message: "a verdict, " + s.toPeople(missed)}
+		g.Wait = Wait{Reason: WaitTimedOut, Message: "a verdict, " + s.manualActionText(missed)}
 	}
 }

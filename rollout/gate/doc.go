@@ -1,12 +1,10 @@
-// Package gate says where the gates of a step stand: how long the step is held, what its
-// analysis and its smoke tests say, who has approved, and when to look again.
+// Package gate evaluates the gates of a step: soak time, analysis, smoke tests and approvals.
 //
-// It is pure, and knows neither routes nor pods. A Step is what there is to know, Weigh
-// gives the gates:
+// It is pure, and knows neither routes nor pods. Fill in a [Step] and call [Step.Evaluate]:
 //
 //	terms := gate.TermsOf(step.Gates, spec.Analysis, gate.Partial)
-//	standing := (&gate.Step{Terms: terms, Now: now, Since: verified, ...}).Weigh()
+//	standing := (&gate.Step{Terms: terms, Now: now, Since: verified, ...}).Evaluate()
 //
-// A step ends when every gate has passed, and the release fails when one has failed. People
-// are asked last, when the others have passed.
+// A step ends when all gates have passed, and the release fails if any gate fails. By default, approvals
+// are requested after the other gates have passed.
 package gate

@@ -10,31 +10,29 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Step is a step whose exposure is in force, as its gates see it.
+// Step is the input for evaluating the gates of a step whose exposure is applied.
 type Step struct {
 	Terms Terms
-	// Now is the only clock, Since when the exposure was verified.
+	// Now is the current time, and Since is when the exposure was verified.
 	Now, Since time.Time
-	// Recorded are the gates as they were recorded last.
+	// Recorded are the gates from the last status update.
 	Recorded []v1alpha1.GateStatus
-	// Verdict of the analysis on this step, nil before its first look.
+	// Verdict is the analysis result for this step, or nil before the first evaluation.
 	Verdict *Verdict
-	// ShareOff says in words that the canary does not get its share of the requests, and
-	// Unmet that it gets none of them. Empty and false where it does, or nobody knows.
+	// ShareOff is a message if the canary's measured share is wrong. Unmet is true if that share is zero.
 	ShareOff string
 	Unmet    bool
-	// Rollout as the commands in messages take it, and its Namespace.
+	// Rollout and Namespace are arguments for the commands that messages suggest.
 	Rollout, Namespace string
-	// Jobs of the terms' gates, in the order of those.
-	Jobs []Job
-	// Approvals that there are.
+	// Jobs has one entry for each of Terms.Jobs, in the same order.
+	Jobs      []Job
 	Approvals Approvals
 }
 
-// Reason of a wait.
+// Reason identifies what a gate waits for.
 type Reason string
 
-// The reasons.
+// Reasons for a gate to wait.
 const (
 	WaitHold        Reason = "Hold"
 	WaitAnalysis    Reason = "Analysis"
@@ -49,33 +47,33 @@ const (
 // Wait is why a gate has not passed.
 type Wait struct {
 	Reason Reason
-	// Message for people, one sentence.
+	// Message is one sentence for users.
 	Message string
 }
 
-// Gate is one gate, as it stands.
+// Gate is the current state of one gate.
 type Gate struct {
 	v1alpha1.GateStatus
 	Wait Wait
-	// Expected is when the wait can be expected to end, nil where that cannot be said.
+	// Expected is the estimated end of the wait, or nil if unknown.
 	Expected *metav1.Time
 }
 
-// Standing is where all gates of a step stand.
+// Standing is the state of all gates of a step.
 type Standing struct {
 	Gates []Gate
-	// LookAgain is when a gate may change by time alone, zero when none will.
+	// LookAgain is when time alone can change a gate, or zero for never.
 	LookAgain time.Time
 
 	now time.Time
 }
 
-// Weigh looks at every gate, at people last.
-func (s *Step) Weigh() Standing {
+// Evaluate returns the state of every gate, with approvals last.
+func (s *Step) Evaluate() Standing {
 	out := Standing{now: s.Now}
 	passed := true
 	if s.Terms.Hold > 0 {
-		out.Gates = append(out.Gates, s.hold(&out))
+		out.Gates = append(out.Gates, s.soak(&out))
 		passed = out.Gates[0].State == v1alpha1.GatePassed
 	}
 	if s.Terms.Require != "" {
@@ -94,14 +92,14 @@ func (s *Step) Weigh() Standing {
 	return out
 }
 
-// lookAt asks for another look at t; the earliest wins.
-func (o *Standing) lookAt(t time.Time) {
+// wakeAt requests another evaluation at t. The earliest request wins.
+func (o *Standing) wakeAt(t time.Time) {
 	if t.After(o.now) && (o.LookAgain.IsZero() || t.Before(o.LookAgain)) {
 		o.LookAgain = t
 	}
 }
 
-// Analysis is the gate of the analysis, nil if there is none.
+// Analysis returns the analysis gate, or nil.
 func Analysis(gates []Gate) *Gate {
 	for i := range gates {
 		if gates[i].Type == v1alpha1.GateAnalysis {
@@ -111,7 +109,7 @@ func Analysis(gates []Gate) *Gate {
 	return nil
 }
 
-// Awaited is the gate of the analysis while that keeps the step from ending, else nil.
+// Awaited returns the analysis gate if it is waiting, or nil.
 func Awaited(gates []Gate) *Gate {
 	if g := Analysis(gates); g != nil && g.State == v1alpha1.GateWaiting {
 		return g
@@ -119,7 +117,7 @@ func Awaited(gates []Gate) *Gate {
 	return nil
 }
 
-// Statuses are the gates for the record.
+// Statuses converts gates to their form in the status.
 func Statuses(gates []Gate) []v1alpha1.GateStatus {
 	out := make([]v1alpha1.GateStatus, len(gates))
 	for i := range gates {
@@ -129,7 +127,7 @@ func Statuses(gates []Gate) []v1alpha1.GateStatus {
 	return out
 }
 
-// recorded is a gate as it was recorded, nil if it was not.
+// recorded returns the status of a gate, or nil.
 func recorded(gates []v1alpha1.GateStatus, kind v1alpha1.GateType, name string) *v1alpha1.GateStatus {
 	for i := range gates {
 		if g := &gates[i]; g.Type == kind && g.Name == name {
@@ -139,12 +137,12 @@ func recorded(gates []v1alpha1.GateStatus, kind v1alpha1.GateType, name string) 
 	return nil
 }
 
-// hold passes when the exposure has lasted long enough.
-func (s *Step) hold(out *Standing) Gate {
+// soak evaluates gates.hold, which passes when the exposure has lasted for the soak time.
+func (s *Step) soak(out *Standing) Gate {
 	until := s.Since.Add(s.Terms.Hold)
 	g := Gate{GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateHold, State: v1alpha1.GatePassed, Deadline: Second(until)}}
 	if s.Now.Before(until) {
-		out.lookAt(until)
+		out.wakeAt(until)
 		g.State, g.Message = v1alpha1.GateWaiting, "until "+words.Clock(until)
 		if s.Terms.Ungated != "" {
 			g.Message += ", since " + s.Terms.Ungated
@@ -154,16 +152,15 @@ func (s *Step) hold(out *Standing) Gate {
 	return g
 }
 
-// approval passes when enough people have approved. They are asked when the other gates
-// have passed, unless the gate says at once.
+// approval evaluates an approval gate. It requests approval once othersPassed, or with AskImmediately.
 func (s *Step) approval(out *Standing, a *v1alpha1.ApprovalGate, othersPassed bool) Gate {
 	asked := recorded(s.Recorded, v1alpha1.GateApproval, a.Name)
-	people, need := s.Approvals.by(a, asked), needed(a)
-	g := Gate{GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateApproval, Name: a.Name, State: v1alpha1.GatePassed, Approvers: people}}
+	approvers, need := s.Approvals.approversOf(a, asked), needed(a)
+	g := Gate{GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateApproval, Name: a.Name, State: v1alpha1.GatePassed, Approvers: approvers}}
 	if asked != nil {
 		g.AskedAt, g.Deadline = asked.AskedAt, asked.Deadline
 	}
-	if len(people) >= need {
+	if len(approvers) >= need {
 		return g
 	}
 	if g.AskedAt == nil && (othersPassed || a.Ask == v1alpha1.AskImmediately) {
@@ -172,29 +169,29 @@ func (s *Step) approval(out *Standing, a *v1alpha1.ApprovalGate, othersPassed bo
 			g.Deadline = Second(g.AskedAt.Add(timeout))
 		}
 	}
-	g.State, g.Message = v1alpha1.GateWaiting, fmt.Sprintf("approved by %d of %d", len(people), need)
-	g.Wait = Wait{Reason: WaitApproval, Message: fmt.Sprintf("approval %s %d/%d", a.Name, len(people), need)}
+	g.State, g.Message = v1alpha1.GateWaiting, fmt.Sprintf("approved by %d of %d", len(approvers), need)
+	g.Wait = Wait{Reason: WaitApproval, Message: fmt.Sprintf("approval %s %d/%d", a.Name, len(approvers), need)}
 	switch {
 	case g.AskedAt == nil:
 		g.State = v1alpha1.GatePending
 	case g.Deadline == nil:
 	case s.Now.Before(g.Deadline.Time):
-		out.lookAt(g.Deadline.Time)
+		out.wakeAt(g.Deadline.Time)
 	case a.OnTimeout == v1alpha1.HoldActionRollback:
 		g.State, g.Message = v1alpha1.GateFailed, fmt.Sprintf("gate %s was not approved within %s", a.Name, a.Timeout)
 	default:
 		g.Message = "not approved within " + string(a.Timeout)
-		g.Wait = Wait{Reason: WaitTimedOut, Message: s.toPeople(fmt.Sprintf("gate %s was %s", a.Name, g.Message))}
+		g.Wait = Wait{Reason: WaitTimedOut, Message: s.manualActionText(fmt.Sprintf("gate %s was %s", a.Name, g.Message))}
 	}
 	return g
 }
 
-// toPeople leaves a step whose time is over to people, and says why.
-func (s *Step) toPeople(why string) string {
+// manualActionText returns the wait message of a timed-out step, which a user must promote or abort.
+func (s *Step) manualActionText(why string) string {
 	return words.Command("promote", s.Rollout) + " or " + words.Command("abort", s.Rollout) + ": " + why
 }
 
-// Second is a time as it can be recorded and read again without loss.
+// Second truncates t to the precision that the API server stores.
 func Second(t time.Time) *metav1.Time {
 	m := metav1.NewTime(t.Truncate(time.Second))
 	return &m

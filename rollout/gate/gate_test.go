@@ -12,7 +12,7 @@ import (
 
 var now = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// rollout has a release that waits for two of gate sre, and not for the author of the change.
+// rollout returns a Rollout whose gate sre needs two approvers other than the change's author.
 func rollout() *v1alpha1.Rollout {
 	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Name: "web", UID: "u1"}}
 	r.Spec.Steps = []v1alpha1.Step{{Gates: &v1alpha1.Gates{
@@ -23,8 +23,8 @@ func rollout() *v1alpha1.Rollout {
 	return r
 }
 
-// says is an Approval of gate sre by somebody, as many seconds after the release began.
-func says(who string, after int, change func(*v1alpha1.ApprovalSpec)) v1alpha1.Approval {
+// approvalBy returns a user's Approval of gate sre, created the given seconds into the release.
+func approvalBy(who string, after int, change func(*v1alpha1.ApprovalSpec)) v1alpha1.Approval {
 	a := v1alpha1.Approval{
 		ObjectMeta: metav1.ObjectMeta{Name: who, CreationTimestamp: metav1.NewTime(now.Add(time.Duration(after) * time.Second))},
 		Spec: v1alpha1.ApprovalSpec{
@@ -38,7 +38,7 @@ func says(who string, after int, change func(*v1alpha1.ApprovalSpec)) v1alpha1.A
 	return a
 }
 
-// TestChannelAnswers: the system of a Channel answers for the gate that names it now, and for no other.
+// TestChannelAnswers checks that a Channel can answer only a gate that currently names it.
 func TestChannelAnswers(t *testing.T) {
 	for name, tc := range map[string]struct {
 		named string
@@ -55,9 +55,9 @@ func TestChannelAnswers(t *testing.T) {
 			onRecord := []v1alpha1.GateStatus{{Type: v1alpha1.GateApproval, Name: g.Name, Approvers: []string{"channel:board"}}}
 			step := Step{
 				Terms: TermsOf(r.Spec.Steps[0].Gates, nil, Partial), Now: now, Since: now, Rollout: r.Name, Recorded: onRecord,
-				Approvals: ApprovalsOf(r, []v1alpha1.Approval{says("channel:board", 1, nil)}),
+				Approvals: ApprovalsOf(r, []v1alpha1.Approval{approvalBy("channel:board", 1, nil)}),
 			}
-			if got := step.Weigh().Gates[0].State; got != tc.want {
+			if got := step.Evaluate().Gates[0].State; got != tc.want {
 				t.Errorf("the gate is %s, want %s", got, tc.want)
 			}
 		})
@@ -70,18 +70,18 @@ func TestWhoApproved(t *testing.T) {
 		list   []v1alpha1.Approval
 		want   []string
 	}{
-		"Two":            {reason: "two people count", list: []v1alpha1.Approval{says("alice", 1, nil), says("bob", 2, nil)}, want: []string{"alice", "bob"}},
-		"Twice":          {reason: "one person counts once", list: []v1alpha1.Approval{says("alice", 1, nil), says("alice", 2, nil)}, want: []string{"alice"}},
-		"Author":         {reason: "nobody approves their own change", list: []v1alpha1.Approval{says("carol", 1, nil)}},
-		"AnotherRelease": {reason: "the number tells attempts at one revision apart", list: []v1alpha1.Approval{says("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.Release = 2 })}},
-		"AnotherRollout": {reason: "a Rollout that was made anew has another UID", list: []v1alpha1.Approval{says("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.TargetRef.UID = "u0" })}},
-		"AnotherGate":    {reason: "a gate is answered by its name", list: []v1alpha1.Approval{says("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.Gate = "qa" })}},
+		"Two":            {reason: "two approvers count", list: []v1alpha1.Approval{approvalBy("alice", 1, nil), approvalBy("bob", 2, nil)}, want: []string{"alice", "bob"}},
+		"Twice":          {reason: "one person counts once", list: []v1alpha1.Approval{approvalBy("alice", 1, nil), approvalBy("alice", 2, nil)}, want: []string{"alice"}},
+		"Author":         {reason: "nobody approves their own change", list: []v1alpha1.Approval{approvalBy("carol", 1, nil)}},
+		"AnotherRelease": {reason: "the number tells attempts at one revision apart", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.Release = 2 })}},
+		"AnotherRollout": {reason: "a Rollout that was made anew has another UID", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.TargetRef.UID = "u0" })}},
+		"AnotherGate":    {reason: "a gate is answered by its name", list: []v1alpha1.Approval{approvalBy("alice", 1, func(s *v1alpha1.ApprovalSpec) { s.Gate = "qa" })}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			r := rollout()
 			step := Step{Terms: TermsOf(r.Spec.Steps[0].Gates, nil, Partial), Now: now, Since: now, Rollout: r.Name, Approvals: ApprovalsOf(r, tc.list)}
-			g := step.Weigh().Gates[0]
+			g := step.Evaluate().Gates[0]
 			if diff := cmp.Diff(tc.want, g.Approvers); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
@@ -92,8 +92,7 @@ func TestWhoApproved(t *testing.T) {
 	}
 }
 
-// TestOrder: people are asked when the hold is over, and not before. Until then time alone
-// changes the gates.
+// TestOrder checks that approval is requested only after the soak time.
 func TestOrder(t *testing.T) {
 	r := rollout()
 	r.Spec.Steps[0].Gates.Hold = "10m"
@@ -102,19 +101,18 @@ func TestOrder(t *testing.T) {
 		10 * time.Minute: {v1alpha1.GatePassed, v1alpha1.GateWaiting},
 	} {
 		step := Step{Terms: TermsOf(r.Spec.Steps[0].Gates, nil, Partial), Now: now.Add(age), Since: now, Approvals: ApprovalsOf(r, nil)}
-		standing := step.Weigh()
+		standing := step.Evaluate()
 		got := []v1alpha1.GateState{standing.Gates[0].State, standing.Gates[1].State}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("after %s: -want, +got:\n%s", age, diff)
 		}
 		if waits := age < 10*time.Minute; waits != standing.LookAgain.Equal(now.Add(10*time.Minute)) {
-			t.Errorf("after %s: it looks again at %s", age, standing.LookAgain)
+			t.Errorf("after %s: it is evaluated again at %s", age, standing.LookAgain)
 		}
 	}
 }
 
-// TestSubject: other kinds than Rollouts may have more authors, and pass over what was said too
-// early. Whoever said it hears so, once.
+// TestSubject checks that other kinds can add authors and ignore early Approvals, which are answered once.
 func TestSubject(t *testing.T) {
 	r := rollout()
 	gates := r.Spec.Steps[0].Gates
@@ -123,11 +121,11 @@ func TestSubject(t *testing.T) {
 		Gates: func(int) *v1alpha1.Gates { return gates }, Steps: 1,
 		Passes: func(a *v1alpha1.Approval) bool { return a.CreationTimestamp.Time.Before(now) },
 	}
-	early, answered := says("erin", -5, nil), says("frank", -5, nil)
+	early, answered := approvalBy("erin", -5, nil), approvalBy("frank", -5, nil)
 	answered.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionAccepted, Status: metav1.ConditionFalse}}
-	a := ApprovalsFor(subject, []v1alpha1.Approval{early, answered, says("dave", 1, nil), says("alice", 2, nil)})
+	a := ApprovalsFor(subject, []v1alpha1.Approval{early, answered, approvalBy("dave", 1, nil), approvalBy("alice", 2, nil)})
 	step := Step{Terms: Terms{Approvals: gates.Approvals}, Now: now, Since: now, Approvals: a}
-	if diff := cmp.Diff([]string{"alice"}, step.Weigh().Gates[0].Approvers); diff != "" {
+	if diff := cmp.Diff([]string{"alice"}, step.Evaluate().Gates[0].Approvers); diff != "" {
 		t.Errorf("who approved: -want, +got:\n%s", diff)
 	}
 	got := map[string]string{}

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// TestJobGate: where the gate of a smoke test stands, and whether people are asked beside it.
+// TestJobGate checks the state of a Job gate, and whether approval is requested in that state.
 func TestJobGate(t *testing.T) {
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	job := func(state gate.JobState, age time.Duration, why string) gate.Job {
@@ -30,7 +30,7 @@ func TestJobGate(t *testing.T) {
 	}{
 		"Missing": {reason: "A Job that is not there is about to be made.", job: job("", 0, ""),
 			want: v1alpha1.GateStatus{State: v1alpha1.GateWaiting, Message: "is about to begin"}},
-		"Barred": {reason: "Nobody tells that its CronJob may be run by now.", job: job(gate.JobBarred, 0, `CronJob "x" to exist`),
+		"Barred": {reason: "A barred Job is polled, because CronJobs are not watched.", job: job(gate.JobBarred, 0, `CronJob "x" to exist`),
 			want:  v1alpha1.GateStatus{State: v1alpha1.GateWaiting, Reason: v1alpha1.GateCannotRun, Message: `waits for CronJob "x" to exist`},
 			again: now.Add(15 * time.Second)},
 		"Running": {reason: "It has the time that the gate gives it.", job: job(gate.JobRunning, time.Minute, ""),
@@ -55,11 +55,11 @@ func TestJobGate(t *testing.T) {
 			again: now.Add(14 * time.Minute)},
 		"FailedWithoutLog": {reason: "No command is suggested that cannot work.", job: job(gate.JobFailed, time.Minute, "BackoffLimitExceeded"),
 			want: v1alpha1.GateStatus{State: v1alpha1.GateFailed, Message: "job smoke has failed: BackoffLimitExceeded; 'kubectl describe job/web-smoke-1 -n shop' shows its events"}},
-		"Failed": {reason: "People get the command that shows its log.", job: gate.Job{Name: "web-smoke-1", State: gate.JobFailed, Why: "BackoffLimitExceeded", Log: "job/web-smoke-1"},
+		"Failed": {reason: "Users get the command that shows its log.", job: gate.Job{Name: "web-smoke-1", State: gate.JobFailed, Why: "BackoffLimitExceeded", Log: "job/web-smoke-1"},
 			want: v1alpha1.GateStatus{State: v1alpha1.GateFailed, Message: "job smoke has failed: BackoffLimitExceeded; 'kubectl logs job/web-smoke-1 -n shop' shows its log"}},
-		"Complete": {reason: "People are asked when it has passed.", job: job(gate.JobComplete, time.Hour, ""),
+		"Complete": {reason: "Approval is requested after the Job has passed.", job: job(gate.JobComplete, time.Hour, ""),
 			want: v1alpha1.GateStatus{State: v1alpha1.GatePassed}, asked: true},
-		"PassedAndGone": {reason: "What has passed need not run again.", job: job("", 0, ""), recorded: passed,
+		"PassedAndGone": {reason: "A Job that has passed need not run again.", job: job("", 0, ""), recorded: passed,
 			want: v1alpha1.GateStatus{State: v1alpha1.GatePassed}, asked: true},
 	}
 	for name, tc := range cases {
@@ -69,22 +69,22 @@ func TestJobGate(t *testing.T) {
 				Approvals: []v1alpha1.ApprovalGate{{Name: "qa"}},
 			}, nil, gate.Partial)
 			step := gate.Step{Terms: terms, Now: now, Since: now.Add(-time.Hour), Recorded: tc.recorded, Namespace: "shop", Jobs: []gate.Job{tc.job}}
-			standing := step.Weigh()
+			standing := step.Evaluate()
 			tc.want.Type, tc.want.Name, tc.want.Job = v1alpha1.GateJob, "smoke", "web-smoke-1"
 			if diff := cmp.Diff(tc.want, standing.Gates[0].GateStatus); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}
 			if asked := standing.Gates[1].AskedAt != nil; asked != tc.asked {
-				t.Errorf("%s people are asked: %t", tc.reason, asked)
+				t.Errorf("%s approval is requested: %t", tc.reason, asked)
 			}
 			if !standing.LookAgain.Equal(tc.again) {
-				t.Errorf("%s looks again at %s, not %s", tc.reason, standing.LookAgain, tc.again)
+				t.Errorf("%s is evaluated again at %s, not %s", tc.reason, standing.LookAgain, tc.again)
 			}
 		})
 	}
 }
 
-// TestJobName: each release and gate has a name of its own, which any pod can have as a label.
+// TestJobName checks that Job names are unique per release and gate, and are valid label values.
 func TestJobName(t *testing.T) {
 	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Name: "web", UID: "u1"}}
 	name := func(release int64, revision, of string) string {

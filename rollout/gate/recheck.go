@@ -10,20 +10,18 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// RecheckTime is how long after a rollback the stable version may show that it fails as much.
+// RecheckTime is how long after a rollback stable is checked for the same failure.
 const RecheckTime = 5 * time.Minute
 
-// LongestOutage is how long after a rollback a version is still released again without a person.
+// LongestOutage is how long after a rollback a revision may still be retried automatically.
 const LongestOutage = 4 * time.Hour
 
-// outageTimes is how many times as much one version may suffer from an outage as the other.
-const outageTimes = 3
+// outageFactor is the factor by which a shared outage may hit the canary harder than stable.
+const outageFactor = 3
 
-// millionths is an excess as it is recorded.
 func millionths(excess float64) int64 { return int64(min(math.Ceil(excess*1e6), 1<<53)) }
 
-// RecheckOf returns the test of the stable version after a failure. It is empty unless the canary
-// has failed with no stable version beside it.
+// RecheckOf returns the test of stable after a failure. It is empty unless the canary had all traffic.
 func RecheckOf(failure *Verdict, now time.Time) v1alpha1.RecheckStatus {
 	d := failure.FailedDecline()
 	if d == nil {
@@ -32,14 +30,14 @@ func RecheckOf(failure *Verdict, now time.Time) v1alpha1.RecheckStatus {
 	return v1alpha1.RecheckStatus{StartTime: new(metav1.NewMicroTime(now.Truncate(time.Microsecond))), Metric: d.Metric, Excess: millionths(d.Excess)}
 }
 
-// Outage describes how the stable version fails about as much as the canary did, and is empty if
-// it does not. stable is the verdict on it since the rollback, and may be nil.
+// Outage describes how stable fails about as much as the canary did, or returns "" if it does not.
+// stable is the verdict since the rollback, and may be nil.
 func Outage(r v1alpha1.RecheckStatus, stable *Verdict) string {
 	if stable == nil {
 		return ""
 	}
 	for _, d := range stable.Declines {
-		if d.Metric == r.Metric && d.IsProven && outageTimes*millionths(d.Excess) >= r.Excess {
+		if d.Metric == r.Metric && d.IsProven && outageFactor*millionths(d.Excess) >= r.Excess {
 			return d.String()
 		}
 	}
@@ -51,7 +49,7 @@ func HasRecovered(v *Verdict) bool {
 	return v != nil && !v.IsDeclining() && v.MissingSince.IsZero() && !IsInconclusive(v)
 }
 
-// IsInconclusive reports whether no metric of a verdict has seen enough to say anything.
+// IsInconclusive reports whether all metrics of a verdict have too little data.
 func IsInconclusive(v *Verdict) bool {
 	return v.Value == v1alpha1.VerdictInconclusive &&
 		!slices.ContainsFunc(v.Metrics, func(m v1alpha1.MetricStatus) bool { return m.Verdict != v1alpha1.VerdictInconclusive })

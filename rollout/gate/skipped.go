@@ -6,11 +6,11 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// The reasons of the Events about a release that goes on without an approval.
+// Event reasons for a release that continues without an approval.
 const (
 	// ReasonApprovalRemoved means that a change of the spec has removed the gate.
 	ReasonApprovalRemoved = "ApprovalRemoved"
-	// ReasonApprovalSkipped means that a promotion has skipped it.
+	// ReasonApprovalSkipped means that a promotion has skipped the gate.
 	ReasonApprovalSkipped = "ApprovalSkipped"
 )
 
@@ -21,15 +21,14 @@ const maxNames = 120
 func (a *Approvals) Lacking(gates []v1alpha1.ApprovalGate, onRecord []v1alpha1.GateStatus) []string {
 	var names []string
 	for i := range gates {
-		if len(a.by(&gates[i], recorded(onRecord, v1alpha1.GateApproval, gates[i].Name))) < needed(&gates[i]) {
+		if len(a.approversOf(&gates[i], recorded(onRecord, v1alpha1.GateApproval, gates[i].Name))) < needed(&gates[i]) {
 			names = append(names, gates[i].Name)
 		}
 	}
 	return names
 }
 
-// AddNames returns a new list of gate names that also has more, without repeats and as far as a
-// status has room for them.
+// AddNames returns a copy of names with more appended, without duplicates and up to the status limit.
 func AddNames(names []string, more ...string) []string {
 	names = slices.Clone(names)
 	for _, name := range more {

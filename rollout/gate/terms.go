@@ -7,35 +7,32 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Values of fields that may be absent.
 const (
-	// ImpliedHold is how long a step without any gate is held when there is no analysis
-	// either: an empty step must not be a step that does nothing.
+	// ImpliedHold is the soak time of a step without gates or analysis, which would otherwise end at once.
 	ImpliedHold = 5 * time.Minute
 	// DefaultTimeout is how long a step waits for its analysis.
 	DefaultTimeout = 30 * time.Minute
 )
 
-// Exposure is whom a step lets the new version meet.
+// Exposure is how much traffic a step sends to the canary.
 type Exposure int
 
-// The exposures.
 const (
-	// Nobody: there is nothing to analyse, unless a step asks for it.
+	// Nobody means no traffic. The analysis is required only if the step asks for it.
 	Nobody Exposure = iota
-	// Partial: some requests, so there is a stable version to compare with.
+	// Partial means some traffic, so the canary can be compared with stable.
 	Partial
-	// Everybody: only the past is left to compare with.
+	// Everybody means all traffic, so the canary can be compared only with the past.
 	Everybody
 )
 
-// Terms are what a step waits for, with what the spec leaves out filled in.
+// Terms are the gates of a step with defaults applied.
 type Terms struct {
 	Hold time.Duration
-	// Ungated says why the step is held though nobody wrote that; empty where somebody did.
+	// Ungated explains an implied soak time. It is empty if the spec sets the soak time.
 	Ungated string
 
-	// Require is the verdict that the step needs, empty where it needs none.
+	// Require is the verdict that the step needs, or empty for none.
 	Require v1alpha1.RequiredVerdict
 	// AwaitPass is how long a step that needs no Pass waits for one.
 	AwaitPass time.Duration
@@ -49,8 +46,7 @@ type Terms struct {
 	Approvals []v1alpha1.ApprovalGate
 }
 
-// TermsOf are the terms of a step with gates, which may be nil, in a Rollout with an
-// analysis, which may be nil, too.
+// TermsOf returns the terms of a step. Both gates and analysis may be nil.
 func TermsOf(gates *v1alpha1.Gates, analysis *v1alpha1.Analysis, exposure Exposure) Terms {
 	var t Terms
 	var written *v1alpha1.AnalysisGate
@@ -59,16 +55,16 @@ func TermsOf(gates *v1alpha1.Gates, analysis *v1alpha1.Analysis, exposure Exposu
 	}
 	enforced := analysis != nil && !analysis.Reports()
 	if enforced && (written != nil || exposure != Nobody) {
-		implied, one := v1alpha1.RequireNoFailure, cmp.Or(written, &v1alpha1.AnalysisGate{})
+		implied, item := v1alpha1.RequireNoFailure, cmp.Or(written, &v1alpha1.AnalysisGate{})
 		if exposure == Partial {
 			implied = v1alpha1.RequirePass
 		}
-		t.Require = cmp.Or(one.Require, implied)
-		t.Timeout = one.Timeout.Or(analysis.Timeout.Or(DefaultTimeout))
-		t.OnTimeout = cmp.Or(one.OnTimeout, analysis.OnTimeout, v1alpha1.OnTimeoutHold)
-		t.OnLowTraffic = cmp.Or(one.OnLowTraffic, analysis.OnLowTraffic, v1alpha1.OnTimeoutAdvance)
+		t.Require = cmp.Or(item.Require, implied)
+		t.Timeout = item.Timeout.Or(analysis.Timeout.Or(DefaultTimeout))
+		t.OnTimeout = cmp.Or(item.OnTimeout, analysis.OnTimeout, v1alpha1.OnTimeoutHold)
+		t.OnLowTraffic = cmp.Or(item.OnLowTraffic, analysis.OnLowTraffic, v1alpha1.OnTimeoutAdvance)
 		t.OnMissingData = analysis.OnMissingData
-		if exposure == Everybody && one.Require == "" {
+		if exposure == Everybody && item.Require == "" {
 			t.AwaitPass = min(ImpliedHold, t.Timeout)
 		}
 	}

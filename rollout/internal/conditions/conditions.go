@@ -1,5 +1,4 @@
-// Package conditions derives the conditions of Rollouts and CassandraRollouts from their state.
-// It is pure.
+// Package conditions derives the conditions of Rollouts and CassandraRollouts. It is pure.
 package conditions
 
 import (
@@ -11,10 +10,10 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Progress is how far the desired version has come, in the terms of kstatus.
+// Progress is the kstatus state of the desired version.
 type Progress int
 
-// How far the desired version has come.
+// Values of Progress.
 const (
 	InProgress Progress = iota
 	Current
@@ -27,8 +26,7 @@ type State struct {
 	Progress Progress
 	// NotReady and Stalled decide Ready and Stalled with readyWhen Started.
 	NotReady, Stalled bool
-	// Reason and Message are those of all conditions, except that ReleasedReason, if set, is the
-	// reason of Released.
+	// Reason and Message apply to all conditions. ReleasedReason, if set, overrides Reason for Released.
 	Reason, ReleasedReason, Message string
 }
 
@@ -65,13 +63,12 @@ func Find(list []metav1.Condition, kind string) metav1.Condition {
 	return metav1.Condition{}
 }
 
-// HasTransition reports whether a condition of next has another status than in old.
+// HasTransition reports whether any condition's status differs between old and next.
 func HasTransition(old, next []metav1.Condition) bool {
 	return slices.ContainsFunc(next, func(c metav1.Condition) bool { return Find(old, c.Type).Status != c.Status })
 }
 
-// Date sets the generation and the transition time of each condition of next. The time moves only
-// if the status differs from that in old.
+// Date sets the generation and transition time in next. The time changes only if the status has.
 func Date(old, next []metav1.Condition, generation int64, now metav1.Time) {
 	for i := range next {
 		n := &next[i]
