@@ -8,10 +8,9 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// planAdopting makes the canary's pods the workload's own. First the user's Services turn to
-// them, then the routes are the user's again, and only then the workload adopts. From 100 percent
-// on nobody meets the older version, so the Services take all pods of the workload when the older
-// ones have ended; or at once, if the workload goes to another template: traffic follows pods then.
+// planAdopting makes the canary's pods the workload's own: it pins the user's Services to them, restores
+// the routes, and then lets the workload adopt them. To keep requests from the old revision, the
+// Services stay pinned until the old pods are gone, unless the workload moves to another template.
 func (d *decider) planAdopting() {
 	t, canary := &d.in.Target, d.st.Canary.Revision
 	if t.UID != d.st.Workload.UID {
@@ -19,26 +18,25 @@ func (d *decider) planAdopting() {
 		return
 	}
 	if d.canary == nil && d.bypass == nil && !d.in.Fresh {
-		d.awaitLiveRead() // Caches have no empty sets.
+		d.awaitLiveRead() // The caches omit empty ReplicaSets.
 		return
 	}
 	d.ensureFinalizer()
 	if v := d.in.Preview; v != nil && v.Revision != "" && (v.Revision != canary || d.handedOver && (d.bypass != nil || !d.endsWithCanary())) {
-		// A promotion that does not take its way may leave other pods than the canary's.
-		d.widenPreview()
+		// A disrupted promotion may end with pods other than the canary's.
+		d.unpinPreview()
 	}
 	d.strategy.promote()
 }
 
-// successor is the revision that the user's Services are for in the adoption; empty for all pods of
-// the workload.
+// successor returns the revision that the user's Services select during adoption, or "" for all pods.
 func (d *decider) successor() string {
 	c := d.canary
 	if c == nil || c.Available == 0 || d.bypass != nil || !d.endsWithCanary() {
 		return ""
 	}
 	if d.stable != nil && !d.handedOver {
-		return c.Hash // It may get pods at any moment.
+		return c.Hash // Stable may get pods at any moment.
 	}
 	for i := range d.groups {
 		if s := &d.groups[i]; s != c && (s.Size > 0 || s.Pods > 0) {
@@ -48,14 +46,12 @@ func (d *decider) successor() string {
 	return ""
 }
 
-// giveBackTraffic turns the user's Services to the canary and gives the routes back. It is true when
-// the data plane has taken it.
-func (d *decider) giveBackTraffic() bool {
-	turned := d.ensureHome() && d.awaitSeen()
-	for i := range d.twins {
-		// The user's Services take the canary's pods as well now. By both, monitoring would scrape
-		// them twice, so the canary's loses what it is found by.
-		if b := &d.twins[i]; b.Exists && b.Outdated && b.Revision == d.st.Canary.Revision {
+// restoreTraffic pins the user's Services to the canary, restores the routes, and waits for both.
+func (d *decider) restoreTraffic() bool {
+	turned := d.ensureRestingPins() && d.awaitSeen()
+	for i := range d.canaryServices {
+		// Hide the canary Service from monitoring, which would now scrape the pods through two Services.
+		if b := &d.canaryServices[i]; b.Exists && b.Outdated && b.Revision == d.st.Canary.Revision {
 			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: b.Revision, Why: "its pods are behind the user's Services, too"})
 		}
 	}
@@ -69,12 +65,11 @@ func (d *decider) giveBackTraffic() bool {
 	return d.awaitProcessed(awaitsRouteAsItWas)
 }
 
-// survivor is the set that the workload runs alone; scaled to zero, the set of
-// its template, else the canary's.
+// survivor returns the group that the workload runs after the handover, even at zero replicas.
 func (d *decider) survivor() *podGroup {
 	switch {
-	case d.lone != nil:
-		return d.lone
+	case d.sole != nil:
+		return d.sole
 	case d.stable != nil && d.stable.Revision == d.in.Target.Revision:
 		return d.stable
 	case d.canary != nil:
@@ -84,7 +79,7 @@ func (d *decider) survivor() *podGroup {
 	}
 }
 
-// finishAdopting records the end of the release: what runs is stable.
+// finishAdopting ends the release and records s as stable. s is nil if the workload is gone.
 func (d *decider) finishAdopting(s *podGroup) {
 	st := d.edit()
 	result, message, canary := v1alpha1.ResultPromoted, "", st.Canary.Revision
@@ -94,11 +89,11 @@ func (d *decider) finishAdopting(s *podGroup) {
 	case s.Revision != canary:
 		result, message = v1alpha1.ResultSuperseded, "the workload switched to another template during the handover"
 	case s.Hash != canary:
-		// The workload's own hash of the template is another than Weir's.
+		// The workload's controller hashes the template differently than Weir.
 		message = fmt.Sprintf("rolled out without Weir, as revision %s", s.Hash)
 	}
 	st.Release.Deadline = nil
-	d.remember(result, d.howPromoted(message))
+	d.addHistory(result, d.howPromoted(message))
 	st.History[0].Bypassed = result == v1alpha1.ResultPromoted && st.Record.Bypassed
 	switch {
 	case result != v1alpha1.ResultPromoted:
@@ -125,12 +120,11 @@ func (d *decider) finishAdopting(s *podGroup) {
 	}
 	st.Release.Gates = nil
 	st.Record.DesiredWeight, st.Record.DesiredExtras = 0, ""
-	d.sawTarget()
+	d.recordGeneration()
 	d.forgetCanary()
 }
 
-// howPromoted says what the history has to say of a promotion, besides a message: who
-// ended the steps, and what was not proven.
+// howPromoted returns the history message of a promotion, with notes on everything that was skipped.
 func (d *decider) howPromoted(message string) string {
 	r := &d.st.Release
 	if message == "" && r.Command.Action == v1alpha1.ActionPromote {

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// onStable is a verdict on the stable version since a time, whose errors are higher by an excess.
+// onStable returns a verdict in which stable's error rate has risen by excess since the given time.
 func onStable(since *metav1.MicroTime, excess float64) *gate.Verdict {
 	v := &gate.Verdict{Release: 3, Revision: "s1", StepStart: since.Time, Value: v1alpha1.VerdictNoFailure}
 	if excess > 0 {
@@ -29,9 +29,9 @@ func TestRecheckBegins(t *testing.T) {
 		history  []v1alpha1.HistoryEntry
 		want     v1alpha1.RecheckStatus
 	}{
-		"after a failure with all traffic": {declines: declined, want: v1alpha1.RecheckStatus{StartTime: micro(now), Metric: "errors", Excess: 250000}},
-		"not after one beside stable":      {},
-		"not a second time":                {declines: declined, history: []v1alpha1.HistoryEntry{{Number: 2, Revision: "other"}, {Number: 1, Revision: "wc", Outage: true}}},
+		"after a failure with all traffic":   {declines: declined, want: v1alpha1.RecheckStatus{StartTime: micro(now), Metric: "errors", Excess: 250000}},
+		"not after a comparison with stable": {},
+		"not a second time":                  {declines: declined, history: []v1alpha1.HistoryEntry{{Number: 2, Revision: "other"}, {Number: 1, Revision: "wc", Outage: true}}},
 	} {
 		st := settled(release(func(in *Input) {
 			in.Verdict = &gate.Verdict{Release: 3, Revision: "wc", Value: v1alpha1.VerdictFail, Declines: tc.declines}
@@ -93,7 +93,7 @@ func TestRecheck(t *testing.T) {
 	}
 }
 
-// A version that an outage has ended starts like any other when it is pushed again.
+// TestOutageBlamesNoVersion checks that a version rolled back in a shared outage can be pushed again.
 func TestOutageBlamesNoVersion(t *testing.T) {
 	st := settled(atRest("wc", "cc", func(in *Input) {
 		in.Rollout.Status.History = atRest("wc", "cc", rolledBack).Rollout.Status.History
@@ -112,12 +112,12 @@ func TestWatch(t *testing.T) {
 		isRevert    bool
 		tool        v1alpha1.Tool
 		want        metav1.ConditionStatus
-		says        string
+		message     string
 	}{
-		"all is well":            {age: time.Minute, want: metav1.ConditionFalse, says: "until 2026-01-01T12:29:00Z"},
-		"it gets worse":          {age: time.Minute, excess: 0.1, want: metav1.ConditionTrue, says: "errors: many bad. If the version is the cause, run 'kubectl weir undo web"},
-		"under Git":              {age: time.Minute, excess: 0.1, tool: v1alpha1.ToolFlux, want: metav1.ConditionTrue, says: "in Git"},
-		"after a revert":         {age: time.Minute, excess: 0.1, isRevert: true, want: metav1.ConditionTrue, says: "errors: many bad"},
+		"all is well":            {age: time.Minute, want: metav1.ConditionFalse, message: "until 2026-01-01T12:29:00Z"},
+		"it gets worse":          {age: time.Minute, excess: 0.1, want: metav1.ConditionTrue, message: "errors: many bad. If the version is the cause, run 'kubectl weir undo web"},
+		"under Git":              {age: time.Minute, excess: 0.1, tool: v1alpha1.ToolFlux, want: metav1.ConditionTrue, message: "in Git"},
+		"after a revert":         {age: time.Minute, excess: 0.1, isRevert: true, want: metav1.ConditionTrue, message: "errors: many bad"},
 		"the time is over":       {age: 30 * time.Minute, excess: 0.1},
 		"but not while it's bad": {age: time.Hour, excess: 0.1, wasDegraded: true, want: metav1.ConditionTrue},
 		"it recovers":            {age: 9 * time.Minute, wasDegraded: true, want: metav1.ConditionFalse},
@@ -134,13 +134,13 @@ func TestWatch(t *testing.T) {
 		if tc.isRevert && strings.Contains(got.Message, "undo") {
 			t.Errorf("%s: it offers the version that the revert took away: %s", name, got.Message)
 		}
-		if got.Status != tc.want || !strings.Contains(got.Message, tc.says) || len(d.Effects) > 0 || d.Status.Conditions[0].Reason != v1alpha1.ReasonStable {
-			t.Errorf("%s: got %+v with effects %v, want %q, %q and no effect", name, got, d.Effects, tc.want, tc.says)
+		if got.Status != tc.want || !strings.Contains(got.Message, tc.message) || len(d.Effects) > 0 || d.Status.Conditions[0].Reason != v1alpha1.ReasonStable {
+			t.Errorf("%s: got %+v with effects %v, want %q, %q and no effect", name, got, d.Effects, tc.want, tc.message)
 		}
 	}
 }
 
-// The watch says for as long as it cannot see, and writes nothing else.
+// TestWatchWithoutData checks that the watch reports missing metrics and writes nothing else.
 func TestWatchWithoutData(t *testing.T) {
 	in := atRest("s1", "cs", func(in *Input) {
 		in.Rollout.Spec.Analysis, in.Rollout.Finalizers, in.Rollout.Status.Release.Watch.StartTime = &v1alpha1.Analysis{}, nil, micro(now)
@@ -165,7 +165,7 @@ func TestWatchWithoutData(t *testing.T) {
 }
 
 func TestRevert(t *testing.T) {
-	// replaced is a promotion of a core in the place of another one, some time ago.
+	// replaced returns the history entry of a past promotion of one core hash over another.
 	replaced := func(old, core string, ago time.Duration, revert bool) v1alpha1.HistoryEntry {
 		return v1alpha1.HistoryEntry{Result: v1alpha1.ResultPromoted, Core: core, ReplacedCore: old, Revert: revert, EndTime: gate.Second(now.Add(-ago))}
 	}
@@ -195,8 +195,8 @@ func TestRevert(t *testing.T) {
 	}
 }
 
-// The numbers of a step stay current while it waits for its hold.
-func TestNumbersDuringHold(t *testing.T) {
+// TestNumbersDuringSoak checks that analysis results stay current during the soak time.
+func TestNumbersDuringSoak(t *testing.T) {
 	for age, want := range map[time.Duration]bool{30 * time.Second: false, time.Minute: true} {
 		in := release(func(in *Input) {
 			st := &in.Rollout.Status
@@ -205,7 +205,7 @@ func TestNumbersDuringHold(t *testing.T) {
 			st.Analysis = v1alpha1.AnalysisStatus{Verdict: v1alpha1.VerdictPass, WindowEnd: gate.Second(now.Add(-age))}
 		})
 		if d := Decide(in); (d.Status != nil) != want || !want && d.WakeAt.After(now.Add(time.Minute)) {
-			t.Errorf("numbers that are %s old: written anew %t, want %t; next pass at %s", age, d.Status != nil, want, d.WakeAt)
+			t.Errorf("numbers that are %s old: written anew %t, want %t; next reconcile at %s", age, d.Status != nil, want, d.WakeAt)
 		}
 	}
 }

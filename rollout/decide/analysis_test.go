@@ -14,8 +14,8 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// analysed is a release whose step waits for its analysis alone, verified some time ago.
-func analysed(age time.Duration, analysis v1alpha1.Analysis, v gate.Verdict) Input {
+// analyzed returns a release whose step was verified age ago and waits only for its analysis.
+func analyzed(age time.Duration, analysis v1alpha1.Analysis, v gate.Verdict) Input {
 	verified := metav1.NewMicroTime(now.Add(-age))
 	return release(func(in *Input) {
 		in.Rollout.Spec.Steps[0].Gates = nil
@@ -29,8 +29,8 @@ func analysed(age time.Duration, analysis v1alpha1.Analysis, v gate.Verdict) Inp
 	})
 }
 
-// TestLowTraffic: a canary that gets too few requests for a verdict holds no release for
-// long, unless somebody wants that. What is missing is never taken for few.
+// TestLowTraffic checks that low traffic does not block a release unless the spec asks for that, and
+// that missing metrics never count as low traffic.
 func TestLowTraffic(t *testing.T) {
 	const (
 		few     = v1alpha1.VerdictInconclusive
@@ -50,7 +50,7 @@ func TestLowTraffic(t *testing.T) {
 		age    time.Duration
 		spec   v1alpha1.Analysis
 		step   v1alpha1.VerdictValue
-		// passIn is when a Pass can be expected, from now on.
+		// passIn is the expected time until a Pass.
 		passIn time.Duration
 		change func(*Input)
 		want   want
@@ -97,7 +97,7 @@ func TestLowTraffic(t *testing.T) {
 			if tc.passIn > 0 {
 				v.PassAt, v.SoonestPass = now.Add(tc.passIn), now.Add(tc.passIn)
 			}
-			in := analysed(tc.age, tc.spec, v)
+			in := analyzed(tc.age, tc.spec, v)
 			if tc.change != nil {
 				tc.change(&in)
 			}
@@ -117,14 +117,14 @@ func TestLowTraffic(t *testing.T) {
 	}
 }
 
-// TestNoWork: a canary that has had nothing to do, while stable pods had, proves nothing,
-// whatever a step needs. It is held at its timeout, and that says why.
+// TestNoWork checks that a canary that is idle while stable is busy never passes. The release halts at
+// the timeout and reports why.
 func TestNoWork(t *testing.T) {
 	for _, need := range []v1alpha1.RequiredVerdict{v1alpha1.RequirePass, v1alpha1.RequireNoFailure} {
 		for age, want := range map[time.Duration]WaitReason{6 * time.Minute: WaitAnalysis, 30 * time.Minute: WaitTimedOut} {
-			in := analysed(age, v1alpha1.Analysis{}, gate.Verdict{
+			in := analyzed(age, v1alpha1.Analysis{}, gate.Verdict{
 				Step: v1alpha1.VerdictInconclusive, Reason: evidence.ReasonNoWork, Message: "errors: the canary gets no work",
-				SoonestPass: now.Add(3 * time.Hour), // Of another metric.
+				SoonestPass: now.Add(3 * time.Hour), // This estimate is for another metric.
 			})
 			in.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Analysis: &v1alpha1.AnalysisGate{Require: need}}
 			d := Decide(in)
@@ -138,7 +138,7 @@ func TestNoWork(t *testing.T) {
 	}
 }
 
-// soonest is when a better canary could have passed.
+// soonest sets the earliest time at which a flawless canary could pass.
 func soonest(in time.Duration) func(*Input) {
 	return func(i *Input) { i.Verdict.SoonestPass = now.Add(in) }
 }
@@ -147,21 +147,21 @@ func holds(d v1alpha1.Duration) func(*Input) {
 	return func(in *Input) { in.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Hold: d} }
 }
 
-// lacked is a step that had no verdict for a reason when that was last recorded.
+// lacked records why the step had no verdict at the last status update.
 func lacked(reason v1alpha1.GateReason) func(*Input) {
 	return func(in *Input) {
 		in.Rollout.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, Reason: reason}}
 	}
 }
 
-// dataSince is a step whose metrics had been missing until some time ago.
+// dataSince records that missing metrics came back the given time ago.
 func dataSince(ago time.Duration) func(*Input) {
 	return func(in *Input) {
 		in.Rollout.Status.Release.Gates = []v1alpha1.GateStatus{{Type: v1alpha1.GateAnalysis, State: v1alpha1.GateWaiting, AskedAt: gate.Second(now.Add(-ago))}}
 	}
 }
 
-// missingFor is a step whose metrics have been missing until now.
+// missingFor records that metrics were missing for gap, until now.
 func missingFor(gap time.Duration) func(*Input) {
 	return func(in *Input) {
 		in.Rollout.Status.Release.Gates = []v1alpha1.GateStatus{{
@@ -170,14 +170,14 @@ func missingFor(gap time.Duration) func(*Input) {
 	}
 }
 
-// TestReasonStays: why there was no verdict is not forgotten by a process that has yet to
-// look, nor by a look that fails.
+// TestReasonStays checks that the reason for a missing verdict survives a controller restart and a
+// failed evaluation.
 func TestReasonStays(t *testing.T) {
 	for name, interrupt := range map[string]func(*Input){
 		"Restart": func(in *Input) { in.Verdict = nil },
 		"Outage":  func(in *Input) { in.Verdict.Value, in.Verdict.Step = v1alpha1.VerdictNoData, v1alpha1.VerdictNoData },
 	} {
-		in := analysed(time.Hour, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictInconclusive, SoonestPass: now.Add(3 * time.Hour)})
+		in := analyzed(time.Hour, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictInconclusive, SoonestPass: now.Add(3 * time.Hour)})
 		lacked(v1alpha1.GateNoVerdict)(&in)
 		few := *in.Verdict
 		interrupt(&in)
@@ -189,32 +189,32 @@ func TestReasonStays(t *testing.T) {
 	}
 }
 
-// TestUnprovenIsRemembered: that a step has no verdict is on record while people are asked
-// about it, and in the end in the history, whoever leads then.
+// TestUnprovenIsRemembered checks that a step without a verdict shows in the status during approval and
+// later in the history, even after a change of leader.
 func TestUnprovenIsRemembered(t *testing.T) {
 	few := gate.Verdict{Step: v1alpha1.VerdictInconclusive, SoonestPass: now.Add(3 * time.Hour), Message: "errors: 0 bad of 3 requests"}
-	in := analysed(5*time.Minute, v1alpha1.Analysis{}, few)
+	in := analyzed(5*time.Minute, v1alpha1.Analysis{}, few)
 	in.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "qa", MinApprovals: 1}}}
 	asked := Decide(in).Status
 	if asked == nil || asked.WaitingFor != "approval qa 0/1" || asked.Analysis.Verdict != v1alpha1.VerdictUnproven {
-		t.Fatalf("people are not asked, or not told that nothing is proven: %+v", asked)
+		t.Fatalf("approval is not requested, or the step is not shown as unproven: %+v", asked)
 	}
 	message := "went on without a verdict: too few requests or pods for one within 30m: errors: 0 bad of 3 requests"
 	if diff := cmp.Diff(message, asked.Release.Gates[0].Message); diff != "" {
 		t.Errorf("the gate says why it has passed: -want, +got:\n%s", diff)
 	}
 	in.Rollout.Status = *asked
-	in.Rollout.Spec.Steps[0].Gates = nil // Somebody takes the approval away.
+	in.Rollout.Spec.Steps[0].Gates = nil // A user removes the approval gate.
 
 	proven := in
 	pass := *in.Verdict
 	pass.Step, pass.Value = v1alpha1.VerdictPass, v1alpha1.VerdictPass
 	proven.Verdict = &pass
 	if st := Decide(proven).Status; st == nil || st.Release.StepIndex != 1 || st.Release.UnprovenSteps != 0 {
-		t.Errorf("a verdict that comes while people are asked counts: %+v", st)
+		t.Errorf("a verdict that comes while approval is requested counts: %+v", st)
 	}
 
-	in.Verdict = nil // Another process has taken over, and has not looked yet.
+	in.Verdict = nil // A new process has not evaluated the metrics yet.
 	left := Decide(in)
 	if left.Status == nil || left.Status.Release.UnprovenSteps != 1 || left.Events[0].Reason != "Unproven" {
 		t.Fatalf("the next process does not know that the step has no verdict: %+v", left)
@@ -229,11 +229,10 @@ func TestUnprovenIsRemembered(t *testing.T) {
 	}
 }
 
-// TestEstimate: people read when the verdict can be expected. It is written once, and not
-// at each look.
+// TestEstimate checks that the expected time of the verdict is written once, not on every evaluation.
 func TestEstimate(t *testing.T) {
 	few := gate.Verdict{Step: v1alpha1.VerdictInconclusive, Reason: "FewRequests", PassAt: now.Add(4*time.Minute + 10*time.Second)}
-	in := analysed(time.Minute, v1alpha1.Analysis{}, few)
+	in := analyzed(time.Minute, v1alpha1.Analysis{}, few)
 	unknown := in
 	none := few
 	none.Release, none.Revision, none.StepStart, none.Value, none.PassAt = 3, "wc", in.Verdict.StepStart, few.Step, time.Time{}
@@ -257,22 +256,22 @@ func TestEstimate(t *testing.T) {
 	}
 	in.Rollout = in.Rollout.DeepCopy()
 	in.Rollout.Status = *d.Status
-	for _, passAt := range []time.Time{now.Add(9 * time.Minute), {}, now.Add(20 * time.Minute)} {
+	for _, reconcileAt := range []time.Time{now.Add(9 * time.Minute), {}, now.Add(20 * time.Minute)} {
 		later := *in.Verdict
-		later.PassAt = passAt
+		later.PassAt = reconcileAt
 		in.Verdict = &later
 		if d := Decide(in); d.Status != nil || d.WakeAt.After(now.Add(time.Minute)) {
-			t.Errorf("another estimate, %s, is recorded by itself, or looked at only at %s", passAt, d.WakeAt)
+			t.Errorf("another estimate, %s, is recorded by itself, or looked at only at %s", reconcileAt, d.WakeAt)
 		}
 	}
 }
 
-// TestReport: an analysis that only reports ends nothing and holds nothing. What it would
-// have done is said once.
+// TestReport checks that an analysis in Report mode neither fails nor blocks a release, and reports its
+// failure once.
 func TestReport(t *testing.T) {
 	report := v1alpha1.Analysis{Enforcement: v1alpha1.EnforcementReport, OnTimeout: v1alpha1.OnTimeoutRollback, OnLowTraffic: v1alpha1.OnTimeoutRollback, OnMissingData: v1alpha1.HoldActionRollback}
 	bad := gate.Verdict{Step: v1alpha1.VerdictFail, Reason: "Worse", Message: "errors 8/742 against 7/6690 of stable. Both canary pods."}
-	in := analysed(time.Minute, report, bad)
+	in := analyzed(time.Minute, report, bad)
 	d := Decide(in)
 	if d.Status == nil || d.Status.Release.Stage != v1alpha1.StageProgressing || d.Status.Analysis.Verdict != v1alpha1.VerdictFail {
 		t.Fatalf("a failure ends the release, or is not shown: %+v", d.Status)
@@ -302,13 +301,13 @@ func TestReport(t *testing.T) {
 	}
 
 	for name, v := range map[string]v1alpha1.VerdictValue{"Bad": v1alpha1.VerdictFail, "Missing": v1alpha1.VerdictNoData, "Few": v1alpha1.VerdictInconclusive} {
-		late := analysed(time.Hour, report, gate.Verdict{Step: v, SoonestPass: now.Add(time.Hour)})
+		late := analyzed(time.Hour, report, gate.Verdict{Step: v, SoonestPass: now.Add(time.Hour)})
 		if st := Decide(late).Status; st == nil || st.Release.StepIndex != 1 || st.Release.Stage != v1alpha1.StageProgressing {
 			t.Errorf("%s: the step does not end with its hold: %+v", name, st)
 		}
 	}
 
-	alone := analysed(4*time.Minute, report, gate.Verdict{Step: v1alpha1.VerdictPass})
+	alone := analyzed(4*time.Minute, report, gate.Verdict{Step: v1alpha1.VerdictPass})
 	alone.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Analysis: &v1alpha1.AnalysisGate{Require: v1alpha1.RequirePass}}
 	if d := Decide(alone); d.Waiting.Reason != WaitHold {
 		t.Errorf("a step whose only gate is the analysis waits for %s, want the hold of a step without gates", d.Waiting.Reason)
@@ -320,11 +319,11 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// TestWholeMessage: the paragraph of a failed analysis reaches people whole, and events no
-// longer than the API server takes them.
+// TestWholeMessage checks that the status has the full message of a failed analysis, and that events
+// stay within the API server's limit.
 func TestWholeMessage(t *testing.T) {
 	paragraph := "errors 8/742. " + strings.Repeat("x", 1008) + "."
-	d := Decide(analysed(time.Minute, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictFail, Message: paragraph}))
+	d := Decide(analyzed(time.Minute, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictFail, Message: paragraph}))
 	for where, text := range map[string]string{"release": d.Status.Release.Message, "analysis": d.Status.Analysis.Message, "Ready": d.Status.Conditions[0].Message} {
 		if !strings.Contains(text, paragraph) {
 			t.Errorf("the message of %s is cut: %d characters", where, len(text))

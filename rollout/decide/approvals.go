@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// openApprovals returns the approval gates, from the step at an index on, that lack approvals.
+// openApprovals returns the names of the unapproved gates in step from and later steps.
 func (d *decider) openApprovals(from int32) []string {
 	var names []string
 	for i := from; i < d.plan.count(); i++ {
@@ -20,8 +20,7 @@ func (d *decider) openApprovals(from int32) []string {
 	return names
 }
 
-// followApprovals records the approval gates that are ahead after an edit of the steps, and those
-// that the edit has removed.
+// followApprovals updates the pending and skipped approvals after an edit of the steps.
 func (d *decider) followApprovals() {
 	r := &d.st.Release
 	open := d.openApprovals(r.StepIndex)
@@ -49,7 +48,7 @@ func (d *decider) skipApprovals() {
 	}
 }
 
-// approvedGates returns the gates that have their approvals, also if the spec lacks them by now.
+// approvedGates returns the names of the approved gates, including gates since removed from the spec.
 func (d *decider) approvedGates() []string {
 	var names []string
 	for _, g := range d.st.Release.Gates {
@@ -76,7 +75,6 @@ func (d *decider) noteSkipped(names []string, reason, how string) {
 	d.event(EventWarning, reason, "Observe", fmt.Sprintf("Release %d: %s %s", r.Number, how, approvalsText(names)))
 }
 
-// approvalsText names approval gates.
 func approvalsText(names []string) string {
 	if len(names) == 1 {
 		return "approval " + names[0]

@@ -5,13 +5,13 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// How long the fields of status.release that say what it changes may be.
+// Length limits of the change description in status.release.
 const (
 	maxChange    = 512
 	maxChangeRef = 256
 )
 
-// changeOf is what a release of the workload's template changes, as it is recorded.
+// changeOf returns the workload's change description, clipped to fit the status.
 func changeOf(t *Target) v1alpha1.ReleaseChange {
 	return v1alpha1.ReleaseChange{
 		Change:       words.Clip(words.Line(t.Change.Change), maxChange),

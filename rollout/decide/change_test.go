@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// A release records what it changes, as much of it as its fields may hold.
+// TestChangeIsRecorded checks that a release records its change description, clipped to fit.
 func TestChangeIsRecorded(t *testing.T) {
 	d := Decide(release(func(in *Input) {
 		st := &in.Rollout.Status

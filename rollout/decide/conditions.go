@@ -13,11 +13,10 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// maxCondition is how long the message of a condition may be: that of the release, with what
-// to do about it.
+// maxCondition is the maximum length of a condition's message: the release message plus advice.
 const maxCondition = maxMessage + 1024
 
-// readyWhen returns the setting of the Rollout, or else that of the controller.
+// readyWhen returns the Rollout's setting, or else the controller's default.
 func (d *decider) readyWhen() v1alpha1.ReadyWhen {
 	return cmp.Or(d.in.Rollout.Spec.ReadyWhen, d.in.DefaultReadyWhen)
 }
@@ -29,7 +28,7 @@ func (d *decider) conditions() []metav1.Condition {
 	return s.List(d.readyWhen())
 }
 
-// assess derives the state from the stage and the wait. It is NotReady if somebody has to act.
+// assess derives the state from the stage and the wait. The state is NotReady if a user must act.
 func (d *decider) assess() conditions.State {
 	switch {
 	case len(d.in.Problems) > 0 && d.stage != v1alpha1.StageRollingBack:
@@ -39,7 +38,7 @@ func (d *decider) assess() conditions.State {
 	case d.stage == v1alpha1.StageIdle:
 		return d.assessIdle()
 	}
-	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.queuedNote() + d.routeNote() + d.heldNote()}
+	s := conditions.State{Reason: d.state(), Message: d.releaseText() + d.queuedNote() + d.routeNote() + d.blockedNote()}
 	s.NotReady = s.Reason == v1alpha1.ReasonServiceDown || d.waiting.Reason == WaitStable || d.waiting.Reason == WaitRejected ||
 		d.stage == v1alpha1.StageRollingBack && d.waiting.Reason == WaitWrite
 	// Only a rollback continues in spite of a problem.
@@ -51,11 +50,10 @@ func (d *decider) assess() conditions.State {
 	return s
 }
 
-// assessAborted derives the state after a rollback. It is not Stalled: that would fail the apply
-// that brings the fix, before Weir has seen the fix.
+// assessAborted derives the state after a rollback. Stalled would fail the apply that brings the fix.
 func (d *decider) assessAborted() conditions.State {
 	s := conditions.State{NotReady: true, Reason: v1alpha1.ReasonRolledBack, Message: d.rolledBackText() + d.keptText()}
-	// The stage lasts a moment longer than the failed template. The next one has not failed.
+	// The stage briefly outlasts the failed template, and the next template has not failed.
 	if t := &d.in.Target; t.UID == "" || t.Revision == d.st.Release.FailedRevision {
 		s.Progress = conditions.Failed
 	}
@@ -68,16 +66,14 @@ func (d *decider) assessAborted() conditions.State {
 	return s
 }
 
-// assessIdle derives the state between releases.
 func (d *decider) assessIdle() conditions.State {
 	s := conditions.State{Reason: v1alpha1.ReasonReleasing, Message: "Waiting for " + d.waiting.Message}
 	switch d.waiting.Reason {
 	case WaitNothing:
 		s.NotReady = d.st.Stable.FailedBefore
-		// Stable is said only at rest: whoever waits for it may then rely on the hold, and finds
-		// nothing of the last release left.
+		// Report Stable only once the hold is in place, because clients that wait for it rely on the hold.
 		switch t := &d.in.Target; {
-		case !d.isLabelled():
+		case !d.isLabeled():
 			s.Message = "The workload is being labelled, so that its new templates are held"
 		case t.Hold == v1alpha1.HoldPaused && !d.held:
 			s.Message = "The workload is being paused, so that its new templates are held"
@@ -91,7 +87,7 @@ func (d *decider) assessIdle() conditions.State {
 	case WaitPaused:
 		s.Reason, s.Message = v1alpha1.ReasonPaused, "A new template waits for "+d.waiting.Message
 	case WaitWrite:
-		s.Reason, s.Message = v1alpha1.ReasonHeld, s.Message+d.heldNote()
+		s.Reason, s.Message = v1alpha1.ReasonHeld, s.Message+d.blockedNote()
 	case WaitFirst:
 	default:
 		if d.st.Release.Cause != "" && d.in.Target.Revision == d.st.Stable.Revision {
@@ -101,10 +97,8 @@ func (d *decider) assessIdle() conditions.State {
 	return s
 }
 
-// assessProblem derives the state if Weir cannot do its work. Stalled is for what
-// only another spec of this Rollout can mend: that has a new generation, by which everybody
-// sees that the condition is of the old one. What another object is to blame for may be
-// mended by the same apply that reads the condition.
+// assessProblem derives the state for a problem. Only an invalid spec is Stalled, because its fix
+// changes the generation. If the fix is in another object, clients could not tell that Stalled is stale.
 func (d *decider) assessProblem() conditions.State {
 	first := d.in.Problems[0]
 	s := conditions.State{Progress: conditions.Failed, NotReady: true, Reason: first.Reason, Message: words.Clip(first.Message, 1024) + d.heldVersionNote(&first)}
@@ -114,13 +108,13 @@ func (d *decider) assessProblem() conditions.State {
 	case first.Reason == v1alpha1.ReasonHeld:
 		s.Progress = conditions.InProgress
 	case d.in.Target.Label == v1alpha1.RolloutOff:
-		// Somebody wants it so, and may be in a hurry to apply a fix.
+		// The user has opted out, and may be in a hurry to apply a fix.
 		s.NotReady, s.ReleasedReason = false, v1alpha1.ReasonNotManaged
 	}
 	return s
 }
 
-// state of a release under way, as people read it.
+// state returns the condition reason of a running release.
 func (d *decider) state() string {
 	switch d.stage {
 	case v1alpha1.StageRollingBack:
@@ -129,16 +123,16 @@ func (d *decider) state() string {
 		}
 		return v1alpha1.ReasonRollingBack
 	case v1alpha1.StageAdopting:
-		if d.isHeldByCluster() {
+		if d.isBlockedByCluster() {
 			return v1alpha1.ReasonHeld
 		}
 		return v1alpha1.ReasonPromoting
 	default:
 	}
-	if d.down && !d.fallback().isActive() && !d.mayStandIn() && !d.awaitsStart() && d.st.Record.DesiredWeight < v1alpha1.FullWeight {
+	if d.down && !d.fallback().isActive() && !d.mayBeFallback() && !d.awaitsStart() && d.st.Record.DesiredWeight < v1alpha1.FullWeight {
 		return v1alpha1.ReasonServiceDown
 	}
-	if d.isHeldByCluster() {
+	if d.isBlockedByCluster() {
 		return v1alpha1.ReasonHeld
 	}
 	switch d.waiting.Reason {
@@ -158,7 +152,6 @@ func (d *decider) state() string {
 	return v1alpha1.ReasonReleasing
 }
 
-// setConditions writes the conditions.
 func (d *decider) setConditions() {
 	next := d.conditions()
 	if d.st.Release.Watch.StartTime != nil {
@@ -168,36 +161,33 @@ func (d *decider) setConditions() {
 	d.st.Conditions = next
 }
 
-// conditionOf is the condition of a type, empty if it is not there.
 func conditionOf(status *v1alpha1.RolloutStatus, kind string) metav1.Condition {
 	return conditions.Find(status.Conditions, kind)
 }
 
-// hasNewConditions reports whether the conditions would say something else.
+// hasNewConditions reports whether the conditions differ from the recorded ones.
 func (d *decider) hasNewConditions() bool {
 	ready, next := conditionOf(d.old, v1alpha1.ConditionReady), d.conditions()
 	switch {
 	case ready.Reason != next[0].Reason || conditions.HasTransition(d.old.Conditions, next):
 		return true
 	case d.stage.GoesUp() && len(d.in.Problems) == 0 && d.waiting.Reason != WaitWrite:
-		return false // What else the message says changes only with a record.
+		return false // A new message alone does not justify a status update.
 	case d.st.Release.Watch.StartTime != nil && conditionOf(d.old, v1alpha1.ConditionDegraded).Status != d.degradedCondition().Status:
 		return true
 	}
 	return ready.Message != next[0].Message
 }
 
-// hasOutdatedResult reports whether tools that wait for the promotion would still read the result
-// of an earlier template. If none is expected to wait, that is worth a write only when it lasts.
+// hasOutdatedResult reports whether the conditions still show the result of an earlier template. Unless
+// readyWhen is Promoted, that justifies a status update only after a long wait.
 func (d *decider) hasOutdatedResult() bool {
 	return (d.readyWhen() == v1alpha1.ReadyWhenPromoted || d.isUnanswered) && d.in.Target.Revision != d.st.Stable.Revision &&
 		conditions.HasTransition(d.old.Conditions, d.conditions())
 }
 
-// waitingFor is the wait as it is recorded: without numbers that change by
-// themselves, since it is written once. So is a handover on its ordinary way,
-// whose waits follow each other within seconds: it is one wait, and not a write
-// for each of them where the workload's controller has much to do.
+// waitingFor returns status.waitingFor. To save status updates, it omits numbers that keep changing, and
+// shows the many short waits of a handover as one.
 func (d *decider) waitingFor() string {
 	switch r := d.waiting.Reason; {
 	case d.stage == v1alpha1.StageAdopting && (r == WaitHandOver || r == WaitWorkload):
@@ -213,7 +203,7 @@ func (d *decider) waitingFor() string {
 	}
 }
 
-// releaseText is the message of the Ready condition while a release is under way.
+// releaseText returns the message of the Ready condition during a release.
 func (d *decider) releaseText() string {
 	number, canary, waiting := d.st.Release.Number, d.st.Canary.Revision, d.waitingFor()
 	if r := d.waiting.Reason; r == WaitObstacle || r == WaitStuck || r == WaitJobBarred {
@@ -226,7 +216,7 @@ func (d *decider) releaseText() string {
 	switch d.stage {
 	case v1alpha1.StageProgressing:
 		where := "is at"
-		if d.isHeldByCluster() && d.st.Release.VerifiedAt == nil {
+		if d.isBlockedByCluster() && d.st.Release.VerifiedAt == nil {
 			where = "has not reached"
 		}
 		text = fmt.Sprintf("Release %d of revision %s %s %s with %s", number, canary, where, d.stepText(), d.exposureText())
@@ -265,17 +255,15 @@ func (d *decider) releaseText() string {
 	return text
 }
 
-// reference is the Rollout as commands take it.
+// reference returns the Rollout as a command-line argument.
 func (d *decider) reference() string {
 	return words.Reference(d.in.Rollout.Namespace, d.in.Rollout.Name)
 }
 
-// promoteText says what a promotion does.
 func (d *decider) promoteText() string {
 	return words.Command("promote", d.reference()) + " skips the remaining steps"
 }
 
-// stepText names the current step.
 func (d *decider) stepText() string {
 	switch d.stage {
 	case v1alpha1.StagePromoting:
@@ -291,7 +279,6 @@ func (d *decider) stepText() string {
 	return text
 }
 
-// exposureText says what the current step exposes.
 func (d *decider) exposureText() string {
 	if d.switched {
 		return d.switchedText()
@@ -305,10 +292,10 @@ func (d *decider) exposureText() string {
 	if share != weight {
 		text += " (a weight of " + v1alpha1.FormatWeight(weight) + " plus its share of the pods, because otherCallers is Shared)"
 	}
-	if r := &d.st.Record; r.Lowered || r.DesiredExtras == "" || r.DesiredExtras != d.step().extras.ID() {
+	if r := &d.st.Record; r.Lowered || r.DesiredExtras == "" || r.DesiredExtras != d.step().rules.ID() {
 		return text
 	}
-	e := d.step().extras
+	e := d.step().rules
 	if e.Mirror != nil {
 		text += fmt.Sprintf(" and copies of %d%% of the requests", e.Mirror.Weight)
 	}
@@ -321,5 +308,4 @@ func (d *decider) exposureText() string {
 	return text
 }
 
-// cannotStart introduces the trouble of the stable version in a message.
 const cannotStart = "; stable cannot start pods: "

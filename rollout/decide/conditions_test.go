@@ -11,8 +11,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestConditions: tools that apply manifests wait until Ready is true, and give up at
-// once when Stalled is.
+// TestConditions checks Ready and Stalled. Deployment tools wait for Ready and give up on Stalled.
 func TestConditions(t *testing.T) {
 	const healthy, unhealthy, hopeless = "True False False", "False False False", "False False True"
 	missing := []Problem{{Reason: v1alpha1.ReasonInvalidSpec, Message: `HTTPRoute "web" does not exist`}}
@@ -30,7 +29,7 @@ func TestConditions(t *testing.T) {
 	}{
 		"Releasing": {"a release may take days", nil, "Releasing " + healthy},
 		"Paused":    {"so may a pause", func(in *Input) { in.Rollout.Spec.Paused = true }, "Paused " + healthy},
-		"Aborted":   {"somebody must act, and does so by an apply, which may not fail by this", rolledBack, "RolledBack " + unhealthy},
+		"Aborted":   {"a user must apply a fix, and that apply must not fail", rolledBack, "RolledBack " + unhealthy},
 		"OldAborted": {
 			"a Stalled that an older version has recorded would fail that apply",
 			func(in *Input) {
@@ -69,7 +68,7 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-// toStable changes release to a Rollout whose workload runs its stable version.
+// toStable modifies the input so that the workload runs its stable revision.
 func toStable(in *Input) {
 	st := &in.Rollout.Status
 	st.Release, st.Canary, st.Record.DesiredWeight = v1alpha1.ReleaseStatus{Number: 3, Stage: v1alpha1.StageIdle}, v1alpha1.RevisionStatus{}, 0
@@ -77,8 +76,8 @@ func toStable(in *Input) {
 	in.Target.Revision, in.Target.Paused, in.Target.ActsPaused = "s1", false, false
 }
 
-// TestReadyWhen: with Promoted, tools wait until the promotion and give up after a rollback.
-// Released says the same with either setting.
+// TestReadyWhen checks that, with Promoted, tools wait for the promotion and give up after a rollback.
+// Released is the same with either setting.
 func TestReadyWhen(t *testing.T) {
 	// The statuses of Ready, Reconciling, Stalled and Released.
 	const waiting, done, failed = "Unknown True False Unknown", "True False False True", "False False True False"
@@ -133,7 +132,7 @@ func TestReadyWhen(t *testing.T) {
 	}
 }
 
-// TestReadyWhenLabel: the workload's label follows the setting, and the Rollout is not Stable before it does.
+// TestReadyWhenLabel checks that the workload's label follows readyWhen before the Rollout is Stable.
 func TestReadyWhenLabel(t *testing.T) {
 	for when, want := range map[v1alpha1.ReadyWhen]bool{v1alpha1.ReadyWhenPromoted: true, v1alpha1.ReadyWhenStarted: false} {
 		in := release(toStable)

@@ -20,34 +20,34 @@ func decideAndRecord(in *Input) Decision {
 	return d
 }
 
-// expectPass checks the wait and the effects of the next pass.
-func expectPass(t *testing.T, in *Input, when string, wait WaitReason, effects ...EffectKind) Decision {
+// expectReconcile checks the wait and the effects of the next reconcile.
+func expectReconcile(t *testing.T, in *Input, when string, wait WaitReason, effects ...EffectKind) Decision {
 	t.Helper()
 	d := decideAndRecord(in)
-	if got := summarise(d).Effects; d.Waiting.Reason != wait || !slices.Equal(got, effects) {
+	if got := summarize(d).Effects; d.Waiting.Reason != wait || !slices.Equal(got, effects) {
 		t.Fatalf("%s: waits for %+v with effects %v, want %s and %v", when, d.Waiting, got, wait, effects)
 	}
 	return d
 }
 
-func TestRejectedRaise(t *testing.T) {
+func TestRejectedIncrease(t *testing.T) {
 	message := "Accepted is False: UnsupportedValue: " + strings.Repeat("because ", 50) + "of the expression"
 	in := release(func(in *Input) {
 		in.Rollout.Status.Release.VerifiedAt, in.Rollout.Status.Release.Deadline = nil, micro(now.Add(time.Minute))
 		in.Route.Accepted, in.Route.Processed, in.Route.Rejected, in.Route.Message = false, true, true, message
 	})
 	status := &in.Rollout.Status
-	if d := expectPass(t, &in, "after the raise", WaitRejected, EffectSetWeight); d.Effects[0].Weight != 0 || d.Effects[0].Raise {
-		t.Errorf("the raise is not undone: %+v", d.Effects)
+	if d := expectReconcile(t, &in, "after the increase", WaitRejected, EffectSetWeight); d.Effects[0].Weight != 0 || d.Effects[0].Raise {
+		t.Errorf("the increase is not undone: %+v", d.Effects)
 	}
 	in.Route.Weight, in.Route.LowestWeight, in.Route.Rejected, in.Route.Processed = 0, 0, false, false
-	expectPass(t, &in, "before the next report", WaitRejected)
+	expectReconcile(t, &in, "before the next report", WaitRejected)
 	in.Route.Rejected, in.Route.Processed = true, true
-	expectPass(t, &in, "still rejected without weight", WaitRejected, EffectRestoreRoute)
+	expectReconcile(t, &in, "still rejected without weight", WaitRejected, EffectRestoreRoute)
 
 	in.Route = &Route{Accepted: true, Processed: true}
 	in.Now = now.Add(time.Minute)
-	expectPass(t, &in, "at the former deadline", WaitRejected)
+	expectReconcile(t, &in, "at the former deadline", WaitRejected)
 	ready := conditionOf(status, v1alpha1.ConditionReady)
 	if ready.Status != "False" || ready.Reason != v1alpha1.ReasonHeld || !strings.Contains(ready.Message, message) {
 		t.Errorf("Ready is %+v, want Held with the whole message", ready)
@@ -60,65 +60,69 @@ func TestRejectedRaise(t *testing.T) {
 	}
 
 	in.Rollout.Generation++
-	if d := expectPass(t, &in, "after an edit", WaitExposure, EffectSetWeight); d.Effects[0].Weight != 2000 {
+	if d := expectReconcile(t, &in, "after an edit", WaitExposure, EffectSetWeight); d.Effects[0].Weight != 2000 {
 		t.Errorf("the step is not tried again: %+v", d.Effects)
 	}
 }
 
-// A route that others break during a step stops its clock, and the step restarts once they repair it.
+// TestRejectedLater checks that a route broken by another writer stops the step, which restarts after
+// the repair.
 func TestRejectedLater(t *testing.T) {
 	in := release(func(in *Input) { in.Route.Accepted, in.Route.Processed, in.Route.Rejected = false, true, true })
 	for range 2 {
-		expectPass(t, &in, "while it is rejected", WaitRejected)
+		expectReconcile(t, &in, "while it is rejected", WaitRejected)
 	}
 	if r := in.Rollout.Status.Release; r.VerifiedAt != nil || r.Deadline != nil {
 		t.Errorf("a clock runs: %+v", r)
 	}
 	in.Route.Accepted, in.Route.Rejected = true, false
-	expectPass(t, &in, "after the repair", WaitExposure, EffectSetWeight)
+	expectReconcile(t, &in, "after the repair", WaitExposure, EffectSetWeight)
 	in.Route.Stamp = in.Rollout.Status.Record.Seq
-	expectPass(t, &in, "once it is stamped", WaitHold)
+	expectReconcile(t, &in, "once it is fenced", WaitHold)
 }
 
-// The step has begun on the strength of a status that was about the route before the raise.
+// TestRejectedWithoutConfirmation checks a rejection that arrives after the step has begun, because the
+// route's status predated the increase.
 func TestRejectedWithoutConfirmation(t *testing.T) {
 	in := release(func(in *Input) {
 		in.Route.Accepted, in.Route.Processed, in.Route.Rejected, in.Route.Unconfirmed = false, true, true, "no observedGeneration"
 	})
-	expectPass(t, &in, "during the step", WaitRejected, EffectSetWeight)
+	expectReconcile(t, &in, "during the step", WaitRejected, EffectSetWeight)
 	in.Route.Weight, in.Route.LowestWeight = 0, 0
-	expectPass(t, &in, "still rejected without weight", WaitRejected, EffectRestoreRoute)
+	expectReconcile(t, &in, "still rejected without weight", WaitRejected, EffectRestoreRoute)
 }
 
-// Without a confirmation, a rollback turns the canary's Service to stable and keeps it.
+// TestUnconfirmedRollback checks that a rollback keeps the canary Service and points it at stable if the
+// data plane confirms nothing.
 func TestUnconfirmedRollback(t *testing.T) {
 	in := release(rollingBack(0, func(in *Input) {
 		in.Route.Accepted, in.Route.Processed, in.Route.Unconfirmed = true, true, "no observedGeneration"
 		in.Target.PausedBy = v1alpha1.PausedByRollback
 	}))
-	if d := expectPass(t, &in, "at weight 0", WaitPin, EffectEnsureBackend); d.Effects[0].Revision != "s1" {
+	if d := expectReconcile(t, &in, "at weight 0", WaitPin, EffectEnsureBackend); d.Effects[0].Revision != "s1" {
 		t.Errorf("the Service does not turn to stable: %+v", d.Effects)
 	}
 	in.Backends[1].Revision = "s1"
-	expectPass(t, &in, "before the endpoints follow", WaitPin)
+	expectReconcile(t, &in, "before the endpoints follow", WaitPin)
 	in.Backends[1].Seen = "s1"
-	expectPass(t, &in, "when they have", WaitDrain)
+	expectReconcile(t, &in, "when they have", WaitDrain)
 	in.Now = now.Add(time.Minute)
-	expectPass(t, &in, "after the drain", WaitRemoval, EffectDeleteCanary)
+	expectReconcile(t, &in, "after the drain", WaitRemoval, EffectDeleteCanary)
 	in.Sets = in.Sets[:1]
-	expectPass(t, &in, "without pods", WaitExposure, EffectRestoreRoute)
+	expectReconcile(t, &in, "without pods", WaitExposure, EffectRestoreRoute)
 	in.Route = &Route{Accepted: true, Processed: true, Unconfirmed: in.Route.Unconfirmed}
-	expectPass(t, &in, "with the route restored", WaitRemoval, EffectWiden)
+	expectReconcile(t, &in, "with the route restored", WaitRemoval, EffectUnpin)
 	in.Backends[0].Revision, in.Backends[0].Seen = "", ""
-	expectPass(t, &in, "at the end", WaitRevert)
+	expectReconcile(t, &in, "at the end", WaitRevert)
 	if got := conditionOf(&in.Rollout.Status, v1alpha1.ConditionReady).Message; !strings.Contains(got, "keeps Service web-canary") {
 		t.Errorf("the message is %q", got)
 	}
 	in.Route.Unconfirmed = ""
-	expectPass(t, &in, "once the data plane confirms", WaitRemoval, EffectDeleteBackend)
+	expectReconcile(t, &in, "once the data plane confirms", WaitRemoval, EffectDeleteBackend)
 }
 
-// Without a confirmation, the canary's Service outlasts the promotion, but not the Rollout.
+// TestUnconfirmedPromotion checks that the canary Service is kept until the Rollout is deleted if the
+// data plane confirms nothing.
 func TestUnconfirmedPromotion(t *testing.T) {
 	in := release(func(in *Input) {
 		in.Rollout.Status.Release.Stage, in.Rollout.Status.Release.VerifiedAt = v1alpha1.StageAdopting, nil
@@ -127,7 +131,7 @@ func TestUnconfirmedPromotion(t *testing.T) {
 		in.Route = &Route{Accepted: true, Processed: true, Unconfirmed: "no observedGeneration"}
 		in.Backends[0].Revision, in.Backends[0].Seen = "", ""
 	})
-	if got := summarise(decideAndRecord(&in)); got.Stage != v1alpha1.StageIdle || slices.Contains(got.Effects, EffectDeleteBackend) {
+	if got := summarize(decideAndRecord(&in)); got.Stage != v1alpha1.StageIdle || slices.Contains(got.Effects, EffectDeleteBackend) {
 		t.Fatalf("the promotion ends with %+v", got)
 	}
 	cached := in
@@ -135,10 +139,10 @@ func TestUnconfirmedPromotion(t *testing.T) {
 	cached.Rollout = in.Rollout.DeepCopy()
 	cached.Rollout.Finalizers = nil
 	if d := Decide(cached); d.ReadLive || d.Status != nil || len(d.Effects) > 0 {
-		t.Errorf("at rest, a pass on caches decides %+v", d)
+		t.Errorf("at rest, a reconcile on caches decides %+v", d)
 	}
 	in.Rollout.DeletionTimestamp = in.Rollout.Status.Release.StartTime
-	expectPass(t, &in, "when the Rollout is deleted", WaitRemoval, EffectDeleteBackend)
+	expectReconcile(t, &in, "when the Rollout is deleted", WaitRemoval, EffectDeleteBackend)
 }
 
 func TestShares(t *testing.T) {
@@ -181,7 +185,8 @@ func TestShares(t *testing.T) {
 	}
 }
 
-// Behind a shared Service the failed version serves until its pods go, so nothing drains.
+// TestSharedRollback checks that a rollback skips the drain behind a shared Service, where pods get
+// requests until they stop.
 func TestSharedRollback(t *testing.T) {
 	for callers, want := range map[v1alpha1.OtherCallers]bool{"": true, v1alpha1.OtherCallersShared: false} {
 		in := release(rollingBack(0, func(in *Input) {

@@ -12,11 +12,10 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Decide says what to record and to do, given what was observed. It is pure:
-// equal inputs give equal decisions, and the input is not changed.
+// Decide returns the status update and the effects for an input. It is pure and does not modify in.
 func Decide(in Input) Decision {
 	if w := &in.Rollout.Status.Workload; in.Target.UID == w.UID && in.Target.Generation < w.ObservedGeneration {
-		// An observation that is older than what the record rests on may miss anything.
+		// The workload that was read is older than the one the status is based on.
 		return Decision{
 			ReadLive: !in.Fresh,
 			Waiting:  Waiting{Reason: WaitNewerRead, Message: "an up-to-date copy of the workload"},
@@ -25,9 +24,8 @@ func Decide(in Input) Decision {
 	seen := in
 	d := newDecider(&seen)
 	d.run()
-	// Before this process acts on a release for the first time it says so. What only lowers
-	// need not wait for that.
-	acts := d.st != d.old || slices.ContainsFunc(d.effects, func(e Effect) bool { return !e.lowers() })
+	// A process records its term before it first acts on a release, unless it only decreases exposure.
+	acts := d.st != d.old || slices.ContainsFunc(d.effects, func(e Effect) bool { return !e.decreases() })
 	if acts && d.st.Record.Term != d.in.Term && (d.stage.UnderWay() || d.st.Release.Stage != d.old.Release.Stage) {
 		seen = in
 		d = newDecider(&seen)
@@ -37,57 +35,49 @@ func Decide(in Input) Decision {
 	return d.decision()
 }
 
-// decider is one decision in the making.
+// decider holds the state of one call to Decide.
 type decider struct {
 	in       *Input
 	strategy strategy
 	groups   []podGroup
-	// old is the status as it was read; st is the one to be recorded. They are
-	// the same object until the first change.
+	// old is the status as read, and st the status to write. They are the same pointer until edit.
 	old, st *v1alpha1.RolloutStatus
-	// stage of the release, as st has it.
+	// stage is the release stage in st.
 	stage v1alpha1.Stage
 
-	// deleting: the Rollout is being deleted, and finalizer: it cannot vanish before Weir lets
-	// it go.
+	// deleting is true if the Rollout is being deleted, and finalizer if it has Weir's finalizer.
 	deleting, finalizer bool
-	// observed: the workload's controller has acted on its newest generation.
+	// observed is true if the workload's controller has seen the latest generation.
 	observed bool
-	// takenOut: somebody has taken the workload out of Weir's hands, or given it to another
-	// Rollout. Its label has another value.
-	takenOut bool
-	// sharedCallers: callers beside the routes may meet the canary. sessions: users are kept
-	// with the version that they met.
+	// unmanaged is true if the workload's weir.dev/rollout label is "off" or names another Rollout.
+	unmanaged bool
+	// sharedCallers is true if unrouted callers may reach the canary, and sessions if affinity is on.
 	sharedCallers, sessions bool
-	// approvals count for the release as st has it, and heard are those to answer. They differ once
-	// the pass has started another release.
-	approvals, heard gate.Approvals
-	// users are the user's Services behind the routes, and twins the canary's.
-	users, twins []Backend
-	// patience is how long the pods of a step may take, and deadline is that long from now. In
-	// Progressing and Promoting the release fails at its deadline. Adopting and RollingBack must
-	// finish whatever happens, so there it only dates the wait for display.
-	patience time.Duration
+	// approvals apply to the release in st. toAnswer keeps them if this decision starts a new release.
+	approvals, toAnswer gate.Approvals
+	// userServices are the user's Services, and canaryServices are Weir's copies for the canary.
+	userServices, canaryServices []Backend
+	// timeout is how long a step's pods may take to start, and deadline is now plus timeout. Adopting
+	// and RollingBack cannot fail, so they use the deadline only to show how long they have waited.
+	timeout  time.Duration
 	deadline *metav1.MicroTime
 
-	// What follows is found by findSets.
+	// refresh sets the following fields.
 	sharing
 	plan plan
-	// narrows: the release narrows all Services of the workload.
-	narrows bool
+	// pinsAll is true if the release pins all of the workload's Services.
+	pinsAll bool
 	workload
-	// verdict of the analysis, if it is about this release.
+	// verdict is nil unless the analysis is about this release.
 	verdict *gate.Verdict
 
-	// lowered says that the guard has changed the status, and needLive that it saw something
-	// that only live reads can show.
-	lowered, needLive bool
+	// decreased is true if the status now allows less exposure. needLive requests live reads.
+	decreased, needLive bool
 
-	// For display, once the stages have decided: trouble is what keeps stable from starting pods,
-	// and down says that it is needed and has none.
+	// For display: trouble is why stable cannot start pods, and down is the result of isStableDown.
 	trouble string
 	down    bool
-	// isUnanswered says that the data plane or a controller has kept the release waiting for long.
+	// isUnanswered is true if the data plane or a controller has not responded for unansweredFor.
 	isUnanswered bool
 
 	effects []Effect
@@ -96,12 +86,10 @@ type decider struct {
 	wakeAt  time.Time
 	pollAt  time.Time
 	gates   []gate.Gate
-	// deferred says that the analysis has failed, but a second pod may still clear the version. The
-	// step does not end meanwhile, even if its gates have passed.
+	// deferred is true while a second pod may overturn a failed analysis. The step cannot end meanwhile.
 	deferred bool
 }
 
-// newDecider derives what decisions need from the input.
 func newDecider(in *Input) *decider {
 	r, t := in.Rollout, &in.Target
 	st := &r.Status
@@ -110,40 +98,39 @@ func newDecider(in *Input) *decider {
 		deleting:  r.DeletionTimestamp != nil,
 		finalizer: slices.Contains(r.Finalizers, v1alpha1.Finalizer),
 		observed:  t.ObservedGeneration >= t.Generation,
-		takenOut:  t.UID != "" && t.Label != "" && t.Label != r.Name,
+		unmanaged: t.UID != "" && t.Label != "" && t.Label != r.Name,
 		approvals: gate.ApprovalsOf(r, in.Approvals),
-		patience:  r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
+		timeout:   r.Spec.ProgressDeadline.Or(max(defaultProgressDeadline, t.Deadline)) + t.MinReady,
 	}
-	d.heard, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
-	d.deadline = micro(in.Now.Add(d.patience))
+	d.toAnswer, d.groups, d.strategy = d.approvals, podGroups(in), newStrategy(d)
+	d.deadline = micro(in.Now.Add(d.timeout))
 	canary := slices.IndexFunc(in.Backends, func(b Backend) bool { return b.Canary })
 	if canary < 0 {
 		canary = len(in.Backends)
 	}
-	d.users, d.twins = in.Backends[:canary], in.Backends[canary:]
+	d.userServices, d.canaryServices = in.Backends[:canary], in.Backends[canary:]
 	if traffic := r.Spec.Traffic; traffic != nil {
 		d.sharedCallers = traffic.OtherCallers == v1alpha1.OtherCallersShared
 		d.sessions = traffic.SessionAffinity != nil || d.in.Route != nil && d.in.Route.Sticky
 	}
-	d.findSets()
+	d.refresh()
 	return d
 }
 
-// findSets finds the place of each set in the release; again after a change of provider or
-// revisions.
-func (d *decider) findSets() {
+// refresh derives the plan and the workload. Call it when the provider, a revision or the UID changes.
+func (d *decider) refresh() {
 	provider := d.in.Provider
 	if d.stage.UnderWay() {
 		// A release ends with the provider that it began with.
 		provider = cmp.Or(d.st.Traffic.Provider, provider)
 	}
 	d.plan = planOf(&d.in.Rollout.Spec, provider).in(&d.st.Release)
-	d.sharing, d.narrows = d.plan.sharing, d.plan.shielded && !d.sharedCallers
+	d.sharing, d.pinsAll = d.plan.sharing, d.plan.shielded && !d.sharedCallers
 	d.workload = d.strategy.observe()
 	d.verdict = verdictOn(d.st, d.in.Verdict)
 }
 
-// verdictOn is the verdict if it is about the recorded release and canary, and nil otherwise.
+// verdictOn returns v if it is about the recorded release and canary, and nil otherwise.
 func verdictOn(st *v1alpha1.RolloutStatus, v *gate.Verdict) *gate.Verdict {
 	if v == nil || v.Release != st.Release.Number || v.Revision != st.Canary.Revision {
 		return nil
@@ -151,23 +138,21 @@ func verdictOn(st *v1alpha1.RolloutStatus, v *gate.Verdict) *gate.Verdict {
 	return v
 }
 
-// run is one pass: guard, stages, display.
 func (d *decider) run() {
 	if d.in.Fresh {
-		d.outrunStamps()
+		d.advancePastTokens()
 	}
 	if d.stage != v1alpha1.StageIdle {
 		d.updateCores()
 	}
-	if d.takenOut && (len(d.in.Problems) == 0 || d.in.Target.Label == v1alpha1.RolloutOff) {
-		d.in.Problems = append([]Problem{{Reason: v1alpha1.ReasonUnsupported, Message: d.takenOutText()}}, d.in.Problems...)
+	if d.unmanaged && (len(d.in.Problems) == 0 || d.in.Target.Label == v1alpha1.RolloutOff) {
+		d.in.Problems = append([]Problem{{Reason: v1alpha1.ReasonUnsupported, Message: d.unmanagedText()}}, d.in.Problems...)
 	}
 	if d.stage.UnderWay() {
 		d.guard()
 	}
 	if !d.in.Fresh && d.st == d.old && len(d.effects) > 0 && !d.repeatsFailure() {
-		// Nothing but less weight, on what the caches say: the rest can wait for
-		// live reads.
+		// Decrease the weight now, based on the caches. Everything else can wait for live reads.
 		d.await(WaitExposure, "the data plane to accept the routes")
 		return
 	}
@@ -177,13 +162,12 @@ func (d *decider) run() {
 	if d.st.Release.Recheck.StartTime != nil {
 		d.recheck()
 	}
-	// A stage records where the release goes next, and returns: that one then goes on in the
-	// same pass.
+	// A stage that enters another stage returns, and this loop runs the new stage.
 	for decided := d.needLive; !decided; {
 		before := d.stage
 		switch d.stage {
 		case v1alpha1.StageProgressing, v1alpha1.StagePromoting:
-			d.planWalking()
+			d.planProgressing()
 		case v1alpha1.StageAdopting:
 			d.planAdopting()
 		case v1alpha1.StageRollingBack:
@@ -196,7 +180,7 @@ func (d *decider) run() {
 		decided = d.stage == before
 	}
 	d.recordQueued()
-	if d.in.Target.UID != "" && !d.isLabelled() && !d.deleting && d.mayHold() {
+	if d.in.Target.UID != "" && !d.isLabeled() && !d.deleting && d.mayHold() {
 		d.ensureLabel()
 	}
 	if len(d.in.Jobs) > 0 || d.st.Record.Jobs {
@@ -209,24 +193,22 @@ func (d *decider) run() {
 		d.strategy.restart()
 	}
 	if s := d.stable; s != nil && (s.Available < s.Size || d.st.Stable.Trouble != "") {
-		d.lookAtStable()
+		d.checkStablePods()
 	}
 	if d.explainWait(); !d.needLive {
 		d.display()
 	}
 }
 
-// maxStamp is beyond what any release comes to, and within what JSON can say.
-const maxStamp = 1 << 53
+// maxToken is the limit up to which JSON represents integers exactly. No release reaches it.
+const maxToken = 1 << 53
 
-// outrunStamps makes the record newer than the stamps that are found. Within the life
-// of a Rollout no stamp is newer; but one that was force-deleted and made again,
-// or restored from a backup, finds what it has stamped before. Where somebody
-// else has recorded since the Rollout was read, the record fails.
-func (d *decider) outrunStamps() {
+// advancePastTokens advances record.seq past all observed tokens. A Rollout that was recreated or restored
+// finds such tokens from its predecessor. If another process wrote them, the status update conflicts.
+func (d *decider) advancePastTokens() {
 	newest := int64(0)
 	for i := range d.groups {
-		newest = max(newest, d.groups[i].Stamp)
+		newest = max(newest, d.groups[i].Token)
 	}
 	for i := range d.in.Backends {
 		newest = max(newest, d.in.Backends[i].Stamp)
@@ -237,19 +219,18 @@ func (d *decider) outrunStamps() {
 	if v := d.in.Preview; v != nil {
 		newest = max(newest, v.Stamp)
 	}
-	if newest > d.st.Record.Seq && newest < maxStamp {
+	if newest > d.st.Record.Seq && newest < maxToken {
 		d.edit().Record.Seq = newest + 1
 	}
 }
 
-// isLabelled reports whether the workload has the labels that EffectLabel writes.
-func (d *decider) isLabelled() bool {
+// isLabeled reports whether the workload has the labels that EffectLabel writes.
+func (d *decider) isLabeled() bool {
 	t := &d.in.Target
 	return t.Label == d.in.Rollout.Name && t.ReadyWhenPromoted == (d.readyWhen() == v1alpha1.ReadyWhenPromoted)
 }
 
-// ensureLabel keeps the labels by which policies and health checks know the workload. It comes after
-// all that lowers, and before what raises.
+// ensureLabel labels the workload for policies and health checks, before any effect with Raise.
 func (d *decider) ensureLabel() {
 	at := slices.IndexFunc(d.effects, func(e Effect) bool { return e.Raise })
 	if at < 0 {
@@ -260,8 +241,7 @@ func (d *decider) ensureLabel() {
 	})
 }
 
-// ensureTerm records that this process has taken over. It must come before the
-// first effect of a process, so that older ones can be told by their stamps.
+// ensureTerm records that this process has taken over, so that older processes can be fenced.
 func (d *decider) ensureTerm() {
 	if d.st.Record.Term != d.in.Term {
 		st := d.edit()
@@ -270,16 +250,13 @@ func (d *decider) ensureTerm() {
 }
 
 const (
-	// problemInterval is how often a Rollout with a problem is looked at again: what
-	// repairs it may be an object that nobody watches.
+	// problemInterval is how often to recheck a problem, because its fix may cause no watch event.
 	problemInterval = time.Minute
-	// removalInterval is how often it is looked whether what was deleted is gone: of
-	// an empty set the cache does not know to whom it belongs.
+	// removalInterval is how often to check a deletion. The cache has no owners for empty ReplicaSets.
 	removalInterval = 2 * time.Second
 )
 
-// decision turns the pass into its result. What rests on caches may only lower;
-// everything else is decided again on live reads.
+// decision returns the result. On cached reads it allows only decreases, or else asks for live reads.
 func (d *decider) decision() Decision {
 	if len(d.in.Problems) > 0 {
 		d.wake(d.in.Now.Add(problemInterval))
@@ -291,17 +268,17 @@ func (d *decider) decision() Decision {
 		d.wake(deadline.Time)
 	}
 	recorded, effects := d.st != d.old, d.effects
-	answers := d.heard.Answers(&d.st.Release)
+	answers := d.toAnswer.Answers(&d.st.Release)
 	if !d.in.Fresh {
-		// Of the effects those stay that lower, which come first. Without a record a mere stamp is
-		// not worth an effect: the caches may be old, and the stamp may be there.
+		// Keep the leading decreases. Without a status update, drop an effect that only writes a token,
+		// because the cache may be stale and the token already there.
 		kept := 0
-		for kept < len(effects) && effects[kept].lowers() && (recorded || d.takesWeight(&effects[kept])) {
+		for kept < len(effects) && effects[kept].decreases() && (recorded || d.takesWeight(&effects[kept])) {
 			kept++
 		}
 		usable := kept == len(effects) && len(answers) == 0
 		if recorded || kept > 0 {
-			usable = !recorded || d.lowered
+			usable = !recorded || d.decreased
 		}
 		if d.needLive || !usable {
 			return Decision{ReadLive: true, Waiting: Waiting{Reason: WaitLiveRead, Message: d.waiting.Message}}
@@ -315,12 +292,12 @@ func (d *decider) decision() Decision {
 	return out
 }
 
-// takesWeight reports whether an effect takes something off routes that have more.
+// takesWeight reports whether an effect would reduce what the routes send to the canary.
 func (d *decider) takesWeight(e *Effect) bool {
 	return e.Kind == EffectSetWeight && d.in.Route.exceeds(e.Weight, e.Extras)
 }
 
-// edit gives the status to be changed: a copy, with the next number.
+// edit returns the status for modification. The first call copies it and increments record.seq.
 func (d *decider) edit() *v1alpha1.RolloutStatus {
 	if d.st == d.old {
 		st := *d.old
@@ -330,15 +307,14 @@ func (d *decider) edit() *v1alpha1.RolloutStatus {
 	return d.st
 }
 
-// enter records the stage to which the release goes.
 func (d *decider) enter(stage v1alpha1.Stage) *v1alpha1.RolloutStatus {
 	st := d.edit()
 	st.Release.Stage, d.stage = stage, stage
 	return st
 }
 
-// sawTarget records the generation of the workload that the record rests on.
-func (d *decider) sawTarget() {
+// recordGeneration records the workload generation that the status is based on.
+func (d *decider) recordGeneration() {
 	w := &d.st.Workload
 	if t := &d.in.Target; t.UID == w.UID && t.Generation > w.ObservedGeneration {
 		w.ObservedGeneration = t.Generation
@@ -352,8 +328,7 @@ func (d *decider) do(e Effect) {
 	}
 }
 
-// await says why the pass does no more. It gives false, so that callers can end
-// with it.
+// await sets what the decision waits for. It returns false, for use in return statements.
 func (d *decider) await(reason WaitReason, message string) bool {
 	d.waiting = Waiting{Reason: reason, Message: message}
 	return false
@@ -365,28 +340,27 @@ func (d *decider) awaitLiveRead() bool {
 	return d.await(WaitLiveRead, "live reads")
 }
 
-// wake asks for another pass at t; the earliest wins.
+// wake requests a reconcile at t. The earliest request wins.
 func (d *decider) wake(t time.Time) {
 	if t.After(d.in.Now) && (d.wakeAt.IsZero() || t.Before(d.wakeAt)) {
 		d.wakeAt = t
 	}
 }
 
-// event adds an event, which is sent only if the pass also records something.
+// event adds an event, which is sent only with a status update.
 func (d *decider) event(kind EventType, reason, action, message string) {
 	d.events = append(d.events, Event{Type: kind, Reason: reason, Action: action, Message: words.Clip(message, words.MaxNote)})
 }
 
-// tellWorkload adds an event about the workload, for those who do not know of a Rollout.
-func (d *decider) tellWorkload(kind EventType, reason, action, message string) {
+// workloadEvent adds an event on the workload, for users who do not watch the Rollout.
+func (d *decider) workloadEvent(kind EventType, reason, action, message string) {
 	d.event(kind, reason, action, message)
 	d.events[len(d.events)-1].OnWorkload = true
 }
 
-// defaultProgressDeadline is how long pods and exposure may take where the spec does not say.
 const defaultProgressDeadline = 10 * time.Minute
 
-// micro is a time as it can be recorded and read again without loss.
+// micro truncates t to the precision that the API server stores.
 func micro(t time.Time) *metav1.MicroTime {
 	m := metav1.NewMicroTime(t.Truncate(time.Microsecond))
 	return &m

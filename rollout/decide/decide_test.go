@@ -15,8 +15,7 @@ import (
 
 var now = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// release is an input in the middle of a release behind a route: step 1 of 2 at
-// 20 percent, verified a minute ago, waiting for its hold.
+// release returns the input of a routed release at step 1 of 2 and 20 percent, one minute into its soak time.
 func release(change func(*Input)) Input {
 	verified, start := metav1.NewMicroTime(now.Add(-time.Minute)), metav1.NewTime(now.Add(-2*time.Minute))
 	in := Input{
@@ -60,7 +59,7 @@ func release(change func(*Input)) Input {
 	return in
 }
 
-// settled is the status that the input would have once its display is recorded.
+// settled returns the input's status with its informational fields up to date.
 func settled(in Input) *v1alpha1.RolloutStatus {
 	if d := Decide(in); d.Status != nil {
 		return d.Status
@@ -70,7 +69,7 @@ func settled(in Input) *v1alpha1.RolloutStatus {
 
 func percent(n int32) *intstr.IntOrString { v := intstr.FromInt32(n); return &v }
 
-// summary is what the table below compares.
+// summary is the part of a Decision that tests compare.
 type summary struct {
 	ReadLive bool
 	Stage    v1alpha1.Stage
@@ -80,7 +79,7 @@ type summary struct {
 	Ready    string
 }
 
-func summarise(d Decision) summary {
+func summarize(d Decision) summary {
 	s := summary{ReadLive: d.ReadLive, Waits: d.Waiting.Reason}
 	if d.Status != nil {
 		s.Stage, s.Cause = d.Status.Release.Stage, d.Status.Release.Cause
@@ -92,8 +91,7 @@ func summarise(d Decision) summary {
 	return s
 }
 
-// rollingBack is a release that was rolled back some time ago. Its traffic was
-// taken away, and the data plane has not reported on that.
+// rollingBack starts a rollback age ago. The weight is 0, but the data plane has not confirmed that.
 func rollingBack(age time.Duration, change func(*Input)) func(*Input) {
 	return func(in *Input) {
 		r := &in.Rollout.Status.Release
@@ -114,16 +112,16 @@ func TestDecide(t *testing.T) {
 		want   summary
 	}{
 		"Rest": {
-			reason: "A hold that is not over is no reason to write anything.",
+			reason: "Nothing is written during the soak time.",
 			want:   summary{Waits: WaitHold},
 		},
 		"RestOnCaches": {
-			reason: "Nor is it a reason to read live.",
+			reason: "The soak time needs no live reads.",
 			change: func(in *Input) { in.Fresh = false },
 			want:   summary{Waits: WaitHold},
 		},
 		"HoldIsOverOnCaches": {
-			reason: "What raises is decided again on live reads.",
+			reason: "An increase is decided again on live reads.",
 			change: func(in *Input) { in.Fresh, in.Now = false, now.Add(10*time.Minute) },
 			want:   summary{ReadLive: true, Waits: WaitLiveRead},
 		},
@@ -134,10 +132,10 @@ func TestDecide(t *testing.T) {
 				Ready: v1alpha1.ReasonReleasing},
 		},
 		"Fail": {
-			reason: "A verdict may rest on caches, for it only lowers; the traffic goes in the same pass.",
+			reason: "A failed verdict stops the traffic in the same reconcile, even on cached reads.",
 			change: func(in *Input) { in.Fresh, in.Verdict = false, failed },
 			want: summary{Stage: v1alpha1.StageRollingBack, Cause: v1alpha1.CauseFailed,
-				Effects: []EffectKind{EffectSetWeight, EffectSealCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
+				Effects: []EffectKind{EffectSetWeight, EffectFenceCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
 		},
 		"FailOfAnotherRelease": {
 			reason: "A verdict about an earlier attempt of the same revision says nothing.",
@@ -145,7 +143,7 @@ func TestDecide(t *testing.T) {
 			want:   summary{Waits: WaitHold},
 		},
 		"OldObservation": {
-			reason: "A read that is older than what the record rests on is ignored whole.",
+			reason: "A read that is older than the recorded status is ignored.",
 			change: func(in *Input) { in.Target.Generation, in.Target.Revision = 4, "s1" },
 			want:   summary{Waits: WaitNewerRead},
 		},
@@ -158,10 +156,10 @@ func TestDecide(t *testing.T) {
 			reason: "Without its workload a release is over.",
 			change: func(in *Input) { in.Target = Target{} },
 			want: summary{Stage: v1alpha1.StageRollingBack, Cause: v1alpha1.CauseTargetGone,
-				Effects: []EffectKind{EffectSetWeight, EffectSealCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
+				Effects: []EffectKind{EffectSetWeight, EffectFenceCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
 		},
 		"Problem": {
-			reason: "Nothing is raised while something is wrong with the spec; the hold may be over.",
+			reason: "An invalid spec prevents an increase, even after the soak time.",
 			change: func(in *Input) {
 				in.Now = now.Add(10 * time.Minute)
 				in.Problems = []Problem{{Reason: v1alpha1.ReasonInvalidSpec, Message: "AnalysisTemplate x does not exist"}}
@@ -175,7 +173,7 @@ func TestDecide(t *testing.T) {
 				in.Problems = []Problem{{Reason: v1alpha1.ReasonInvalidSpec, Message: "AnalysisTemplate x does not exist"}}
 			},
 			want: summary{Stage: v1alpha1.StageRollingBack, Cause: v1alpha1.CauseFailed,
-				Effects: []EffectKind{EffectSetWeight, EffectSealCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
+				Effects: []EffectKind{EffectSetWeight, EffectFenceCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
 		},
 		"LabelDropped": {
 			reason: "The policies know the workload by its label, so it comes back at once.",
@@ -188,9 +186,9 @@ func TestDecide(t *testing.T) {
 			want:   summary{Waits: WaitHold},
 		},
 		"NewProcessRaises": {
-			reason: "Before it raises, it records its term and stamps the objects of the release.",
+			reason: "Before an increase, a new process records its term and fences the objects of the release.",
 			change: func(in *Input) { in.Term, in.Now = "t2", now.Add(10*time.Minute) },
-			want: summary{Stage: v1alpha1.StageProgressing, Effects: []EffectKind{EffectSealCanary, EffectSetWeight}, Waits: WaitExposure,
+			want: summary{Stage: v1alpha1.StageProgressing, Effects: []EffectKind{EffectFenceCanary, EffectSetWeight}, Waits: WaitExposure,
 				Ready: v1alpha1.ReasonReleasing},
 		},
 		"RouteCarriesMore": {
@@ -202,7 +200,7 @@ func TestDecide(t *testing.T) {
 			reason: "A canary that is killed for memory fails at once.",
 			change: func(in *Input) { in.Sets[1].Crash = &Crash{Pod: "p", Container: "c", Restarts: 1, Reason: "OOMKilled"} },
 			want: summary{Stage: v1alpha1.StageRollingBack, Cause: v1alpha1.CauseFailed,
-				Effects: []EffectKind{EffectSetWeight, EffectSealCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
+				Effects: []EffectKind{EffectSetWeight, EffectFenceCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
 		},
 		"OneRestart": {
 			reason: "One restart is no crash loop.",
@@ -215,12 +213,12 @@ func TestDecide(t *testing.T) {
 			want:   summary{Waits: WaitExposure},
 		},
 		"GatewaySilentForLong": {
-			reason: "Whether it is gone only live reads can show.",
+			reason: "Only live reads can show that the data plane is gone.",
 			change: rollingBack(time.Minute, func(in *Input) { in.Fresh = false }),
 			want:   summary{ReadLive: true, Waits: WaitLiveRead},
 		},
 		"GatewayGone": {
-			reason: "What is gone sends nobody anything: the pods need only drain.",
+			reason: "A data plane that is gone sends no traffic: the pods need only drain.",
 			change: rollingBack(time.Minute, func(in *Input) { in.Route.Processed, in.Target.PausedBy = true, v1alpha1.PausedByRollback }),
 			want:   summary{Stage: v1alpha1.StageRollingBack, Cause: v1alpha1.CauseFailed, Waits: WaitDrain, Ready: v1alpha1.ReasonRollingBack},
 		},
@@ -235,7 +233,7 @@ func TestDecide(t *testing.T) {
 			reason: "A release ends with the provider that it began with.",
 			change: func(in *Input) { in.Provider = v1alpha1.ProviderKubernetes },
 			want: summary{Stage: v1alpha1.StageRollingBack, Cause: v1alpha1.CauseSuperseded,
-				Effects: []EffectKind{EffectSetWeight, EffectSealCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
+				Effects: []EffectKind{EffectSetWeight, EffectFenceCanary}, Waits: WaitExposure, Ready: v1alpha1.ReasonRollingBack},
 		},
 	}
 	for name, c := range cases {
@@ -249,7 +247,7 @@ func TestDecide(t *testing.T) {
 			if diff := cmp.Diff(before, in.Rollout); diff != "" {
 				t.Errorf("the input was changed:\n%s", diff)
 			}
-			if diff := cmp.Diff(c.want, summarise(first)); diff != "" {
+			if diff := cmp.Diff(c.want, summarize(first)); diff != "" {
 				t.Errorf("%s\n-want +got:\n%s", c.reason, diff)
 			}
 			if first.Status != nil && first.Status.Record.Seq != before.Status.Record.Seq+1 {
@@ -259,7 +257,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// TestSameTextTwice shows that what was recorded is not recorded again.
+// TestSameTextTwice checks that an unchanged status is not written again.
 func TestSameTextTwice(t *testing.T) {
 	in := release(func(in *Input) {
 		in.Now = now.Add(10 * time.Minute)
@@ -267,7 +265,7 @@ func TestSameTextTwice(t *testing.T) {
 	})
 	d := Decide(in)
 	if d.Status == nil || d.Status.WaitingFor != "approval qa 0/1" {
-		t.Fatalf("people are not asked: %+v", d.Waiting)
+		t.Fatalf("approval is not requested: %+v", d.Waiting)
 	}
 	in.Rollout.Status = *d.Status
 	in.Now = in.Now.Add(time.Hour)
@@ -276,10 +274,9 @@ func TestSameTextTwice(t *testing.T) {
 	}
 }
 
-// TestEvidenceIsShown shows that what an analysis says is recorded while a step
-// waits for it: when it changes in kind at once, and when only its numbers do once a minute.
+// TestEvidenceIsShown checks that a changed verdict is recorded at once, and changed numbers once a minute.
 func TestEvidenceIsShown(t *testing.T) {
-	says := func(age time.Duration, reason, message string) func(*Input) {
+	withVerdict := func(age time.Duration, reason, message string) func(*Input) {
 		return func(in *Input) {
 			in.Rollout.Spec.Analysis = &v1alpha1.Analysis{}
 			in.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Hold: "0s"}
@@ -289,7 +286,7 @@ func TestEvidenceIsShown(t *testing.T) {
 				Value: v1alpha1.VerdictInconclusive, Step: v1alpha1.VerdictInconclusive}
 		}
 	}
-	shown := settled(release(says(time.Minute, "NoRequests", "requests: no request yet")))
+	shown := settled(release(withVerdict(time.Minute, "NoRequests", "requests: no request yet")))
 	cases := map[string]struct {
 		reason string
 		change func(*Input)
@@ -297,24 +294,24 @@ func TestEvidenceIsShown(t *testing.T) {
 		wakeAt time.Time
 	}{
 		"New": {
-			reason: "People see why a step does not go on.",
-			change: says(time.Minute, "FewRequests", "requests: 0 bad of 3"),
+			reason: "Users see why a step does not go on.",
+			change: withVerdict(time.Minute, "FewRequests", "requests: 0 bad of 3"),
 			want:   "needs the verdict Pass, it is Inconclusive: requests: 0 bad of 3",
 		},
 		"Early": {
 			reason: "At the beginning of a step there are never enough data.",
-			change: says(10*time.Second, "FewRequests", "requests: 0 bad of 3"),
+			change: withVerdict(10*time.Second, "FewRequests", "requests: 0 bad of 3"),
 			wakeAt: now.Add(20 * time.Second),
 		},
 		"Recorded": {
 			reason: "Other numbers of the same kind are no reason to write.",
-			change: says(time.Minute, "NoRequests", "requests: still no request"),
+			change: withVerdict(time.Minute, "NoRequests", "requests: still no request"),
 			wakeAt: now.Add(time.Minute),
 		},
 		"OfAnotherStep": {
 			reason: "A verdict about the step before says nothing of this one.",
 			change: func(in *Input) {
-				says(time.Minute, "FewRequests", "requests: 0 bad of 3")(in)
+				withVerdict(time.Minute, "FewRequests", "requests: 0 bad of 3")(in)
 				in.Verdict.StepStart = now.Add(-time.Hour)
 			},
 			wakeAt: now.Add(29 * time.Minute),
@@ -335,13 +332,13 @@ func TestEvidenceIsShown(t *testing.T) {
 				t.Errorf("%s (-want +got):\n%s", c.reason, diff)
 			}
 			if c.want == "" && !d.WakeAt.Equal(c.wakeAt) {
-				t.Errorf("%s\nit looks again at %s, want %s", c.reason, d.WakeAt, c.wakeAt)
+				t.Errorf("%s\nit is evaluated again at %s, want %s", c.reason, d.WakeAt, c.wakeAt)
 			}
 		})
 	}
 }
 
-// TestNumbersStayFresh: those of an analysis that a step waits for are at most a minute old.
+// TestNumbersStayFresh checks that the results of an awaited analysis are at most a minute old.
 func TestNumbersStayFresh(t *testing.T) {
 	t.Run("ForEvidence", func(t *testing.T) { numbersStayFresh(t, v1alpha1.VerdictNoFailure) })
 	t.Run("ForASecondPod", func(t *testing.T) { numbersStayFresh(t, v1alpha1.VerdictFail) })
@@ -376,7 +373,7 @@ func numbersStayFresh(t *testing.T, value v1alpha1.VerdictValue) {
 	}
 }
 
-// TestStableDown: that stable has no pod is said once, also while something else is wrong.
+// TestStableDown checks that an outage of stable is reported once, even during another problem.
 func TestStableDown(t *testing.T) {
 	in := release(func(in *Input) {
 		in.Sets[0].Available = 0
@@ -397,8 +394,7 @@ func TestStableDown(t *testing.T) {
 	}
 }
 
-// TestMeasuredIsOfItsStep shows that the measured share never stands beside a
-// weight at which it was not measured.
+// TestMeasuredIsOfItsStep checks that a measured share is shown only with the weight it was measured at.
 func TestMeasuredIsOfItsStep(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -411,7 +407,7 @@ func TestMeasuredIsOfItsStep(t *testing.T) {
 			want:   "21%",
 		},
 		"StepBefore": {
-			reason: "What was measured before is not, once the weight is another.",
+			reason: "A share measured at another weight is not shown.",
 			change: func(in *Input) {
 				in.Rollout.Status.Exposure = v1alpha1.ExposureStatus{Configured: "10%", Measured: "11%", MeasuredRequests: 50}
 				in.Measured = &Measured{Canary: 11, Total: 100, Start: now.Add(-time.Hour)}
@@ -427,7 +423,7 @@ func TestMeasuredIsOfItsStep(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			in := release(func(in *Input) { in.Now = now.Add(10 * time.Minute) }) // It leaves the step, and writes.
+			in := release(func(in *Input) { in.Now = now.Add(10 * time.Minute) }) // The step ends, which updates the status.
 			c.change(&in)
 			d := Decide(in)
 			if d.Status == nil {
@@ -440,7 +436,7 @@ func TestMeasuredIsOfItsStep(t *testing.T) {
 	}
 }
 
-// handover is a release whose pods the workload is about to adopt, since a while.
+// handover returns a release that has been in the Adopting stage for the given time.
 func handover(since time.Duration) Input {
 	return release(func(in *Input) {
 		in.Rollout.Status.Release.VerifiedAt = nil

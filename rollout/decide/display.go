@@ -9,21 +9,19 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// shortWait is how long a wait that ends by itself may last before it is
-// recorded for people to see.
+// shortWait is how long a transient wait may last before the status shows it.
 const shortWait = 30 * time.Second
 
-// freshFor is how old the numbers of an analysis may become while a step waits for it.
+// freshFor is the maximum age of the analysis results in the status while a step waits for them.
 const freshFor = time.Minute
 
-// maxTrouble is how long status.stable.trouble may be.
+// maxTrouble is the maximum length of status.stable.trouble.
 const maxTrouble = 256
 
-// maxReason is how long status.analysis.reason may be.
+// maxReason is the maximum length of status.analysis.reason.
 const maxReason = 64
 
-// display brings what people read up to date: always together with a decision,
-// and by itself only when a wait begins that people care about.
+// display updates the informational fields if the status changes anyway, or if users need to know.
 func (d *decider) display() {
 	if d.deleting && d.st == d.old {
 		return
@@ -32,20 +30,19 @@ func (d *decider) display() {
 	if d.st.ObservedGeneration != d.in.Rollout.Generation {
 		d.edit()
 	}
-	if d.st == d.old && !d.awaitNews() {
+	if d.st == d.old && !d.awaitDisplayChange() {
 		return
 	}
-	// Pods that have just been asked for, after the workload was scaled to zero, are no outage.
 	if d.in.Fresh && d.trouble != "" && d.old.Stable.Trouble == "" {
 		d.event(EventWarning, "StableInTrouble", "Observe", fmt.Sprintf("Stable revision %s cannot start pods: %s", d.st.Stable.Revision, d.trouble))
 	}
-	if d.stage.GoesUp() && d.down && !d.saidStableDown() && d.old.Stable.Replicas > 0 {
+	if d.stage.GoesUp() && d.down && !d.hasReportedStableDown() && d.old.Stable.Replicas > 0 {
 		d.event(EventWarning, "StableUnavailable", "Observe", d.outageText())
 	}
 	d.show()
 }
 
-// show writes what people read into the status.
+// show writes the informational fields of the status.
 func (d *decider) show() {
 	st, t := d.edit(), &d.in.Target
 	st.ObservedGeneration, st.WaitingFor, st.Workload.Hold = d.in.Rollout.Generation, d.waitingFor(), t.Hold
@@ -75,7 +72,7 @@ func (d *decider) show() {
 	case m != nil && m.Total > 0 && since != nil && !m.Start.Before(since.Time):
 		x.Measured, x.MeasuredRequests = v1alpha1.FormatWeight(int32(m.Canary*10000/m.Total)), m.Total
 	case d.stage.GoesUp() && x.Configured != before:
-		// What was measured at another weight says nothing about this one.
+		// The measurement belongs to the previous weight.
 		x.Measured, x.MeasuredRequests = "", 0
 	}
 	weight := AllowedWeight(st)
@@ -83,7 +80,7 @@ func (d *decider) show() {
 	case v1alpha1.StageIdle:
 		*x, st.Release.Position = v1alpha1.ExposureStatus{}, ""
 	case v1alpha1.StageRollingBack, v1alpha1.StageAborted:
-		x.Desired = v1alpha1.FormatWeight(0) // Whatever the step allowed that it was at.
+		x.Desired = v1alpha1.FormatWeight(0)
 		x.Rejection, x.RejectedGeneration = "", 0
 	case v1alpha1.StageProgressing:
 		x.Desired, st.Release.Position = v1alpha1.FormatWeight(weight), d.plan.position(d.st.Release.StepIndex)
@@ -104,9 +101,9 @@ func (d *decider) show() {
 	d.setConditions()
 }
 
-// extrasMark says beside a weight which extras the routes carry, if they are those of the step.
-func (d *decider) extrasMark() string {
-	switch e := d.step().extras; {
+// rulesSuffix returns the suffix for a displayed weight if the routes have the step's routing rules.
+func (d *decider) rulesSuffix() string {
+	switch e := d.step().rules; {
 	case d.in.Route.Extras != e.ID():
 		return ""
 	case e.Mirror != nil:
@@ -116,16 +113,15 @@ func (d *decider) extrasMark() string {
 	}
 }
 
-// awaitNews reports whether the display alone is worth a write; where it soon may be, another
-// pass comes then.
-func (d *decider) awaitNews() bool {
+// awaitDisplayChange reports whether the display alone justifies a status update. It may schedule a later check.
+func (d *decider) awaitDisplayChange() bool {
 	until := d.st.Release.DrainUntil
-	// A drain that is over is waited for no longer: a time that is past tells nobody what.
+	// Do not keep showing a drain time that has passed.
 	drained := d.waiting.Reason != WaitDrain && until != nil && d.st.WaitingFor == drainText(until.Time)
 	if d.in.Fresh && words.Clip(d.trouble, maxTrouble) != d.st.Stable.Trouble {
 		return true
 	}
-	if d.stage.GoesUp() && d.down != d.saidStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() {
+	if d.stage.GoesUp() && d.down != d.hasReportedStableDown() || d.awaitEvidence() || drained || d.hasStaleShares() {
 		return true
 	}
 	if d.stage.UnderWay() && len(d.in.Problems) == 0 && (d.state() == v1alpha1.ReasonHeld) != (conditionOf(d.old, v1alpha1.ConditionReady).Reason == v1alpha1.ReasonHeld) {
@@ -134,7 +130,7 @@ func (d *decider) awaitNews() bool {
 	switch d.waiting.Reason {
 	case WaitApproval, WaitHold, WaitAnalysis, WaitMissingData, WaitTimedOut, WaitShare, WaitJob, WaitJobBarred, WaitPaused,
 		WaitObstacle, WaitStuck, WaitScaledToZero, WaitProblem, WaitHoldBypassed, WaitFirst, WaitStable, WaitRejected, WaitWrite:
-		// These last until people or the evidence end them.
+		// These waits last until a user or the analysis ends them.
 		if d.waitingFor() != d.st.WaitingFor || d.hasNewAnswers() {
 			return true
 		}
@@ -143,7 +139,7 @@ func (d *decider) awaitNews() bool {
 		if d.hasOutdatedResult() {
 			return true
 		}
-		// These pass by themselves, and are shown only when they last.
+		// The other waits are transient, and are shown only if they last.
 		since := d.waitsSince()
 		if since.IsZero() || d.waitingFor() == d.st.WaitingFor {
 			return false
@@ -155,23 +151,21 @@ func (d *decider) awaitNews() bool {
 	return d.hasNewConditions()
 }
 
-// awaitEvidence reports whether the analysis of a step says something else than what is recorded.
-// What it says at the beginning of a step passes by itself, and is not worth a write. Its numbers
-// are once a minute, and ever more rarely while a long step waits for something else.
+// awaitEvidence reports whether the analysis justifies a status update. It ignores the start of a step.
+// Numbers are refreshed once a minute, or less often while a long step waits for another gate.
 func (d *decider) awaitEvidence() bool {
 	v, a, g := d.stepVerdict(), &d.st.Analysis, gate.Awaited(d.gates)
 	if v == nil {
 		return false
 	}
-	// For how long the step waits is recorded when it can be told for the first time. Later
-	// estimates come with what else is recorded.
+	// Only the first estimate causes a status update. Later ones are written with other changes.
 	first := g != nil && d.waiting.Reason == WaitAnalysis && a.EstimatedTime == nil && g.Expected != nil && g.Expected.Sub(d.in.Now) > shortWait
 	shown, age := d.st.Release.VerifiedAt.Add(shortWait), freshFor
 	if g == nil && !d.deferred {
 		age = max(age, d.in.Now.Sub(d.st.Release.VerifiedAt.Time)/10)
 	}
 	if d.shownVerdict(v) == a.Verdict && words.Clip(v.Reason, maxReason) == a.Reason && !first {
-		if a.WindowEnd == nil || !gate.Second(v.WindowEnd).After(a.WindowEnd.Time) { // As it is recorded, in whole seconds.
+		if a.WindowEnd == nil || !gate.Second(v.WindowEnd).After(a.WindowEnd.Time) { // The status has whole seconds.
 			return false
 		}
 		shown = a.WindowEnd.Add(age)
@@ -180,28 +174,25 @@ func (d *decider) awaitEvidence() bool {
 	return !d.in.Now.Before(shown)
 }
 
-// saidStableDown reports whether the release has stable without pods on record, and so has
-// warned of it.
-func (d *decider) saidStableDown() bool {
+// hasReportedStableDown reports whether the recorded status shows stable as down, so the warning was sent.
+func (d *decider) hasReportedStableDown() bool {
 	s := &d.old.Stable
 	return d.old.Release.Stage.GoesUp() && (s.Replicas > 0 || d.old.Record.StandIn != "") && s.AvailableReplicas == 0
 }
 
-// waitsSince is since when the release has been on the way to where it waits; it
-// is zero when that is not known.
+// waitsSince returns when the current wait began, or zero if that is unknown.
 func (d *decider) waitsSince() time.Time {
 	switch r := &d.st.Release; {
 	case r.DrainUntil != nil:
 		return r.DrainUntil.Time
 	case r.Deadline != nil:
-		return r.Deadline.Add(-d.patience)
+		return r.Deadline.Add(-d.timeout)
 	default:
 		return time.Time{}
 	}
 }
 
-// hasNewAnswers reports whether people have been asked or have answered since the last record,
-// or a smoke test has.
+// hasNewAnswers reports whether an approval gate or a Job gate has changed since the last status update.
 func (d *decider) hasNewAnswers() bool {
 	for i := range d.gates {
 		g := &d.gates[i]
@@ -217,8 +208,8 @@ func (d *decider) hasNewAnswers() bool {
 	return false
 }
 
-// shownVerdict is the verdict on the release for people. As long as nothing else is proven
-// it says that steps went on without a verdict.
+// shownVerdict returns the verdict to display. It is Unproven if a step has advanced without a verdict
+// and the analysis is still undecided.
 func (d *decider) shownVerdict(v *gate.Verdict) v1alpha1.VerdictValue {
 	sound := v.Value == v1alpha1.VerdictNoFailure || v.Value == v1alpha1.VerdictInconclusive
 	if sound && (d.st.Release.UnprovenSteps > 0 || gate.Analysis(d.gates).IsUnproven()) {

@@ -12,8 +12,8 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// TestMissingData: what ends a release is that data have been missing for as long
-// as the timeout, and neither a restart nor one look that failed.
+// TestMissingData checks that a release fails only if metrics are missing for the whole timeout, not
+// after a restart or one failed evaluation.
 func TestMissingData(t *testing.T) {
 	verified := metav1.NewMicroTime(now.Add(-time.Hour))
 	verdict := func(step v1alpha1.VerdictValue, since time.Time) *gate.Verdict {
@@ -28,7 +28,7 @@ func TestMissingData(t *testing.T) {
 		stage   v1alpha1.Stage
 	}{
 		"Restarted":  {reason: "a process that has begun just now has not looked yet", policy: v1alpha1.HoldActionRollback, waits: WaitAnalysis},
-		"OneLook":    {reason: "one look failed", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-time.Minute)), policy: v1alpha1.HoldActionRollback, waits: WaitMissingData, wake: now.Add(29 * time.Minute)},
+		"OneLook":    {reason: "one evaluation failed", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-time.Minute)), policy: v1alpha1.HoldActionRollback, waits: WaitMissingData, wake: now.Add(29 * time.Minute)},
 		"LongEnough": {reason: "data have been missing for half an hour", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-30*time.Minute)), policy: v1alpha1.HoldActionRollback, stage: v1alpha1.StageRollingBack},
 		"Hold":       {reason: "the release holds for however long", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-50*time.Minute)), waits: WaitMissingData},
 		"TooFew":     {reason: "too few data are not missing data", verdict: verdict(v1alpha1.VerdictInconclusive, time.Time{}), policy: v1alpha1.HoldActionRollback, waits: WaitTimedOut},
@@ -51,14 +51,14 @@ func TestMissingData(t *testing.T) {
 			case tc.stage == "" && (stage != v1alpha1.StageProgressing || d.Waiting.Reason != tc.waits):
 				t.Errorf("%s: the stage is %s, waiting for %s, want %s", tc.reason, stage, d.Waiting.Reason, tc.waits)
 			case !tc.wake.IsZero() && !d.WakeAt.Equal(tc.wake):
-				t.Errorf("%s: the next pass is at %s, want %s", tc.reason, d.WakeAt, tc.wake)
+				t.Errorf("%s: the next reconcile is at %s, want %s", tc.reason, d.WakeAt, tc.wake)
 			}
 		})
 	}
 }
 
-// TestShareIsLookedAtAgain: nobody calls when only the measured share changes.
-func TestShareIsLookedAtAgain(t *testing.T) {
+// TestShareIsPolled checks that the measured share is polled, because its changes trigger no reconcile.
+func TestShareIsPolled(t *testing.T) {
 	verified := now.Add(-time.Minute)
 	d := Decide(release(func(in *Input) {
 		in.Rollout.Spec.Steps[0].Gates = nil
@@ -71,8 +71,8 @@ func TestShareIsLookedAtAgain(t *testing.T) {
 	}
 }
 
-// TestSessionsAreNoShare: with sessions the weight is the share of the users. What
-// was measured of their requests keeps no step from ending.
+// TestSessionsAreNoShare checks that the measured share of requests does not block a step with session
+// affinity, where the weight is a share of users.
 func TestSessionsAreNoShare(t *testing.T) {
 	verified := now.Add(-time.Minute)
 	d := Decide(release(func(in *Input) {
@@ -87,17 +87,16 @@ func TestSessionsAreNoShare(t *testing.T) {
 	}
 }
 
-// TestLooseSessions: rules that lack something of the sessions are put right by a
-// raise to the weight that they have, and by no lowering; the clock of the step runs
-// on, and its gates are looked at afterwards.
-func TestLooseSessions(t *testing.T) {
+// TestMissingAffinity checks that missing session affinity is restored by applying the same weight with
+// Raise. The step's clock keeps running, and its gates are evaluated afterward.
+func TestMissingAffinity(t *testing.T) {
 	verified := metav1.NewMicroTime(now.Add(-time.Hour))
 	d := Decide(release(func(in *Input) {
 		in.Route.Loose = true
 		in.Rollout.Status.Release.VerifiedAt = &verified
 	}))
 	if len(d.Effects) != 1 || d.Effects[0].Kind != EffectSetWeight || !d.Effects[0].Raise || d.Effects[0].Weight != release(func(*Input) {}).Rollout.Status.Record.DesiredWeight {
-		t.Errorf("effects are %+v, want a raise to the same weight", d.Effects)
+		t.Errorf("effects are %+v, want the same weight with Raise", d.Effects)
 	}
 	if st := d.Status; st != nil && (st.Release.Stage != v1alpha1.StageProgressing || st.Record.Lowerings != 0 || !st.Release.VerifiedAt.Equal(&verified) || st.Release.StepIndex != 0) {
 		t.Errorf("the release is at %s after %d rewrites, step %d since %s", st.Release.Stage, st.Record.Lowerings, st.Release.StepIndex, st.Release.VerifiedAt)
@@ -108,7 +107,6 @@ func TestLooseSessions(t *testing.T) {
 	}
 }
 
-// TestWeightBefore: at which weight users were drawn before.
 func TestWeightBefore(t *testing.T) {
 	at := func(weights ...int) *v1alpha1.RolloutSpec {
 		spec := &v1alpha1.RolloutSpec{}
@@ -135,7 +133,6 @@ func TestWeightBefore(t *testing.T) {
 	}
 }
 
-// TestWeightAfter: what the canary gets when its step has passed.
 func TestWeightAfter(t *testing.T) {
 	for name, tc := range map[string]struct {
 		reason string
@@ -163,8 +160,8 @@ func TestWeightAfter(t *testing.T) {
 	}
 }
 
-// TestUnmet: an analysis that waits for requests says when none of them meet the canary.
-func TestUnmet(t *testing.T) {
+// TestNoRequestReachesCanary checks that a waiting analysis reports when no request reaches the canary.
+func TestNoRequestReachesCanary(t *testing.T) {
 	const unmet = "no request reaches the canary"
 	verified := now.Add(-time.Minute)
 	for name, tc := range map[string]struct {
@@ -195,9 +192,9 @@ func TestUnmet(t *testing.T) {
 	}
 }
 
-// TestLeaveTaken: a Rollout that goes leaves a workload alone that is not in its
-// hands: its template, its pause, and where another Rollout has it, its traffic.
-func TestLeaveTaken(t *testing.T) {
+// TestDeleteLeavesUnmanagedWorkload checks that a deleted Rollout leaves the template and pause of an unmanaged workload
+// alone, and also its traffic if another Rollout manages it.
+func TestDeleteLeavesUnmanagedWorkload(t *testing.T) {
 	for label, want := range map[string][]EffectKind{
 		v1alpha1.RolloutOff: {EffectSetWeight},
 		"other":             {EffectRemoveFinalizer},
@@ -220,7 +217,7 @@ func TestLeaveTaken(t *testing.T) {
 	}
 }
 
-// TestRewrites: what counts as a rewrite of the routes, in a step with a mirror.
+// TestRewrites checks which route changes count as a rewrite in a step with a mirror.
 func TestRewrites(t *testing.T) {
 	cases := map[string]struct {
 		change func(*Input)

@@ -10,8 +10,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// AllowedWeight is the weight that the canary may have by a Rollout's record, in parts
-// per 10,000.
+// AllowedWeight returns the canary weight that a status allows, in parts per 10,000.
 func AllowedWeight(status *v1alpha1.RolloutStatus) int32 {
 	if status.Record.Lowered {
 		return 0
@@ -19,22 +18,20 @@ func AllowedWeight(status *v1alpha1.RolloutStatus) int32 {
 	return status.Record.DesiredWeight
 }
 
-// allowed is the weight that the canary may have now, and the name of the extras beside it.
-func (d *decider) allowed() (weight int32, extras string) {
+// allowed returns the weight and the ID of the routing rules that the status allows.
+func (d *decider) allowed() (weight int32, rules string) {
 	if d.st.Record.Lowered {
 		return 0, ""
 	}
 	return d.st.Record.DesiredWeight, d.st.Record.DesiredExtras
 }
 
-// isInForce reports whether the exposure is exactly what is allowed. Before the
-// clock of the step runs it must also be accepted by the data plane, or without
-// routes the pods must be there. Later neither a new generation of the route
-// that keeps the weight, nor rules for sessions that are gone, nor missing pods
-// interrupt it, but a rejection does.
-func (d *decider) isInForce() bool {
+// isApplied reports whether the exposure is exactly what the status allows. Until the step is verified,
+// it also requires accepted routes with session affinity or, without routes, available pods. After that,
+// only a different exposure or a rejection interrupts the step.
+func (d *decider) isApplied() bool {
 	r, c, verified := d.in.Route, d.canary, d.st.Release.VerifiedAt != nil
-	weight, extras := d.allowed()
+	weight, rules := d.allowed()
 	switch {
 	case d.st.Record.Lowered:
 		return false
@@ -42,45 +39,42 @@ func (d *decider) isInForce() bool {
 		return false
 	case !d.routed:
 		size := d.desiredSize()
-		return size == 0 || c != nil && c.Stamp >= d.st.Record.ExposureSeq && (verified || c.Size == size && c.Available >= size)
-	case !r.carries(weight, extras):
+		return size == 0 || c != nil && c.Token >= d.st.Record.ExposureSeq && (verified || c.Size == size && c.Available >= size)
+	case !r.carries(weight, rules):
 		return false
-	case weight == 0 && extras == "":
-		return !d.isUnsealed() && (r.Processed || verified)
+	case weight == 0 && rules == "":
+		return !d.hasStaleRouteToken() && (r.Processed || verified)
 	default:
 		return r.Stamp >= d.st.Record.ExposureSeq && !r.Rejected && (r.Accepted && !r.Loose || verified)
 	}
 }
 
-// carries reports whether every rule sends the canary exactly a weight and extras.
-func (r *Route) carries(weight int32, extras string) bool {
+// carries reports whether every rule has exactly the given weight and routing rules.
+func (r *Route) carries(weight int32, rules string) bool {
 	return r != nil && r.Weight == weight && r.LowestWeight == weight &&
-		!r.Stray && r.Extras == extras && (extras == "" || r.Whole)
+		!r.Stray && r.Extras == rules && (rules == "" || r.Whole)
 }
 
-// isUnsealed reports whether a write of an older record may still raise the routes: the
-// exposure was changed since the release began, and they were not stamped since.
-func (d *decider) isUnsealed() bool {
+// hasStaleRouteToken reports whether the routes' token predates the last change of exposure in this release.
+func (d *decider) hasStaleRouteToken() bool {
 	r := &d.st.Record
 	return r.ExposureSeq > r.ReleaseSeq && d.in.Route.Stamp < r.ExposureSeq
 }
 
-// isOutdated reports whether a write of an older record or of an older process could
-// still reach the routes.
+// isOutdated reports whether a write from an older status or process could still change the routes.
 func (d *decider) isOutdated() bool {
 	r := d.in.Route
-	return d.isUnsealed() || r.Split && r.Stamp < max(d.st.Record.TermSeq, d.st.Record.ExposureSeq)
+	return d.hasStaleRouteToken() || r.Split && r.Stamp < max(d.st.Record.TermSeq, d.st.Record.ExposureSeq)
 }
 
-// expose brings the canary to its size and then to its weight, one raise at
-// most, and says what it waits for.
+// expose brings the canary to its size and then to its weight, with at most one increase.
 func (d *decider) expose() {
 	if !d.ensureSize() || d.st.Record.Lowered && !d.restore() {
 		return
 	}
 	switch {
 	case d.routed:
-		d.weigh()
+		d.applyWeight()
 	case d.available < d.desiredSize():
 		d.awaitPods()
 	case d.switched:
@@ -88,7 +82,7 @@ func (d *decider) expose() {
 	}
 }
 
-// ensureSize brings the canary's set to its size. It is true when it has that size.
+// ensureSize scales the canary, and reports whether the caller may go on to set the weight.
 func (d *decider) ensureSize() bool {
 	size, c, rec := d.desiredSize(), d.canary, &d.st.Record
 	newest := max(rec.TermSeq, rec.ReleaseSeq)
@@ -98,14 +92,14 @@ func (d *decider) ensureSize() bool {
 	switch {
 	case c == nil && size == 0:
 		return true
-	case c == nil, c.Size < size && c.Stamp >= rec.TermSeq:
+	case c == nil, c.Size < size && c.Token >= rec.TermSeq:
 		d.strategy.size(size, d.stepText())
 		return d.awaitPods()
 	case c.Size > size:
 		d.shrink(size)
 		return d.routed
-	case c.Stamp < newest:
-		d.sealCanary()
+	case c.Token < newest:
+		d.fenceCanary()
 		return c.Size == size
 	default:
 		return true
@@ -115,34 +109,32 @@ func (d *decider) ensureSize() bool {
 // writeCanaryToken updates the canary's fencing token without changing its size.
 func (d *decider) writeCanaryToken(why string) { d.strategy.size(d.canary.Size, why) }
 
-// sealCanary keeps older writes from the canary's set.
-func (d *decider) sealCanary() {
+func (d *decider) fenceCanary() {
 	d.writeCanaryToken("outdated writes must not reach it")
 	d.await(WaitExposure, "the canary's ReplicaSet to be updated")
 }
 
-// shrink takes pods of the canary away: without routes always, else when the data plane sends
-// the canary no more than is allowed, and no older write can make it send more.
+// shrink scales the canary down. With routes, it first waits until they are decreased and fenced.
 func (d *decider) shrink(size int32) {
 	if r := d.in.Route; d.routed {
-		if weight, extras := d.allowed(); r == nil || !r.Processed || r.exceeds(weight, extras) || size == 0 && d.stableAvailable == 0 && d.in.Target.Replicas > 0 {
-			return // While stable has no pod these may be all that serves.
+		if weight, rules := d.allowed(); r == nil || !r.Processed || r.exceeds(weight, rules) || size == 0 && d.stableAvailable == 0 && d.in.Target.Replicas > 0 {
+			return // While stable is down, these may be the only pods that serve.
 		}
 		if d.isOutdated() {
-			d.stampRoutes("outdated writes must not reach the routes")
+			d.fenceRoutes("outdated writes must not reach the routes")
 			return
 		}
 	}
 	d.strategy.size(size, "fewer pods are needed")
 }
 
-// stampRoutes leaves the routes what is allowed, and keeps older writes from them.
-func (d *decider) stampRoutes(why string) {
-	weight, extras := d.allowed()
-	d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: extras, Why: why})
+// fenceRoutes caps the routes at the allowed exposure and updates their fencing token.
+func (d *decider) fenceRoutes(why string) {
+	weight, rules := d.allowed()
+	d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Why: why})
 }
 
-// ensurePods brings the canary to exactly its pods. It is true when they are available.
+// ensurePods scales the canary, and reports whether all desired pods are available.
 func (d *decider) ensurePods() bool {
 	size, has := d.desiredSize(), int32(0)
 	if d.canary != nil {
@@ -160,7 +152,6 @@ func (d *decider) ensurePods() bool {
 	return true
 }
 
-// awaitPods waits for pods of the canary.
 func (d *decider) awaitPods() bool {
 	d.ensureDeadline()
 	switch obstacle := d.obstacle(); {
@@ -173,8 +164,7 @@ func (d *decider) awaitPods() bool {
 	}
 }
 
-// awaitPreview waits for an endpoint of the preview Service, once the canary
-// has its pods: only then has a step something to show.
+// awaitPreview waits until the preview Service has a ready canary endpoint.
 func (d *decider) awaitPreview() bool {
 	if v := d.in.Preview; v == nil || v.ReadyCanary > 0 || d.desiredSize() == 0 {
 		return true
@@ -182,7 +172,7 @@ func (d *decider) awaitPreview() bool {
 	return d.await(WaitEndpoints, "the preview Service to have ready endpoints")
 }
 
-// restore ends a lowering when the pods are back. It is true when it has ended.
+// restore allows the exposure again once the canary's pods are back, and reports whether it did.
 func (d *decider) restore() bool {
 	if d.st.Exposure.Rejection != "" {
 		return d.awaitRejection()
@@ -199,10 +189,10 @@ func (d *decider) restore() bool {
 	}
 	st := d.edit()
 	st.Record.Lowered, st.Record.Asleep = false, false
-	// The guard may have asked for the lowering again, if its first write did not land.
+	// Drop a decrease that the guard has repeated because its first write failed.
 	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.Kind == EffectSetWeight })
-	if weight, extras := d.allowed(); d.in.Route.exceeds(weight, extras) {
-		d.stampRoutes("the route carries more than is allowed")
+	if weight, rules := d.allowed(); d.in.Route.exceeds(weight, rules) {
+		d.fenceRoutes("the route carries more than is allowed")
 	}
 	st.Record.ExposureSeq = st.Record.Seq
 	d.ensureDeadline()
@@ -210,31 +200,30 @@ func (d *decider) restore() bool {
 	return true
 }
 
-// needed is the number of available pods that a weight and extras need.
-func (d *decider) needed(weight int32, extras string) int32 {
+// needed returns the number of available pods that a weight and routing rules require.
+func (d *decider) needed(weight int32, rules string) int32 {
 	if !d.routed {
-		return d.desiredSize() // A step that names a number of pods has no more, however large the workload has grown.
+		return d.desiredSize() // A fixed pod count does not grow with the workload.
 	}
 	n := d.in.Target.Replicas
 	need := sizeFor(weight, n, true)
-	if s := d.step(); extras != "" && extras == s.extras.ID() {
-		need = max(need, s.extrasSize(n))
+	if s := d.step(); rules != "" && rules == s.rules.ID() {
+		need = max(need, s.rulesSize(n))
 	}
 	return need
 }
 
-// acceptInterval is how often a data plane is asked that does not tell by itself what
-// it has accepted.
+// acceptInterval is how often to poll a data plane that sends no event when it accepts a route.
 const acceptInterval = time.Second
 
-// weigh brings the routes to the weight and the extras that are allowed.
-func (d *decider) weigh() {
+// applyWeight brings the routes to the allowed weight and routing rules.
+func (d *decider) applyWeight() {
 	r := d.in.Route
-	weight, extras := d.allowed()
-	exact := r.carries(weight, extras) && !r.Loose
+	weight, rules := d.allowed()
+	exact := r.carries(weight, rules) && !r.Loose
 	ready := true
-	for i := range d.twins {
-		ready = ready && (d.twins[i].Beside || d.twins[i].Exists && d.twins[i].ReadyCanary > 0)
+	for i := range d.canaryServices {
+		ready = ready && (d.canaryServices[i].Beside || d.canaryServices[i].Exists && d.canaryServices[i].ReadyCanary > 0)
 	}
 	switch {
 	case r.Rejected:
@@ -244,27 +233,27 @@ func (d *decider) weigh() {
 			d.wake(d.in.Now.Add(acceptInterval))
 		}
 		d.await(WaitExposure, "the data plane to accept the routes"+words.Because(r.Message))
-	case r.exceeds(weight, extras):
+	case r.exceeds(weight, rules):
 		d.await(WaitExposure, "the data plane to accept the routes")
 	case exact && d.isOutdated():
-		d.stampRoutes("outdated writes must not reach the routes")
+		d.fenceRoutes("outdated writes must not reach the routes")
 		d.await(WaitExposure, "the data plane to accept the routes")
 	case exact:
-	case d.available < d.needed(weight, extras):
+	case d.available < d.needed(weight, rules):
 		d.awaitPods()
-	case d.canary.Stamp < d.st.Record.TermSeq:
-		d.sealCanary() // One that is too large may have to stay so.
+	case d.canary.Token < d.st.Record.TermSeq:
+		d.fenceCanary() // ensureSize does not fence an oversized canary.
 	case !ready:
 		d.await(WaitEndpoints, "the canary's Services to have ready endpoints")
 	default:
-		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: extras, Size: d.needed(weight, extras), Raise: true, Why: d.stepText()})
+		d.do(Effect{Kind: EffectSetWeight, Weight: weight, Extras: rules, Size: d.needed(weight, rules), Raise: true, Why: d.stepText()})
 		d.await(WaitExposure, "the data plane to accept the routes")
 	}
 }
 
-// restoreSessions puts back the session rules that somebody has removed from a route.
+// restoreSessions restores session affinity rules that were removed from a route.
 func (d *decider) restoreSessions() {
-	if d.ensureSealed() {
+	if d.ensureFenced() {
 		d.expose()
 	}
 	if d.available >= d.desiredSize() {
@@ -272,33 +261,28 @@ func (d *decider) restoreSessions() {
 	}
 }
 
-// ensureSealed stamps the objects of the release that no write of this process has
-// touched yet, so that no write of an older process can reach them once the
-// release goes on. It is true when all are stamped.
-func (d *decider) ensureSealed() bool {
-	sealed := true
-	if c := d.canary; c != nil && c.ByWeir && c.Stamp < d.st.Record.TermSeq {
+// ensureFenced fences the canary and the routes against older processes, and reports whether that is done.
+func (d *decider) ensureFenced() bool {
+	fenced := true
+	if c := d.canary; c != nil && c.ByWeir && c.Token < d.st.Record.TermSeq {
 		d.writeCanaryToken("a new process has taken over")
-		sealed = false
+		fenced = false
 	}
 	if r := d.in.Route; r != nil && r.Split && r.Stamp < d.st.Record.TermSeq {
-		d.stampRoutes("a new process has taken over")
-		sealed = false
+		d.fenceRoutes("a new process has taken over")
+		fenced = false
 	}
-	return sealed || d.await(WaitExposure, "the new controller process to take over the release")
+	return fenced || d.await(WaitExposure, "the new controller process to take over the release")
 }
 
-// shareOff says in words that the measured share of this step is not the
-// allowed one, beyond chance and a tenth of it. Empty when it agrees or nobody
-// knows.
+// shareOff returns a message if the measured share misses the weight by more than noise plus a tenth.
 //
-// Who matches, and what is mirrored, comes on top of the weight. With sessions that is the
-// share of the users, each of whom sends requests of their own number: that the data plane has
-// accepted the weight has to do then, and the measured share is only shown.
+// It skips the check with matches or mirrors, which add to the weight, and with session affinity, where
+// the weight is a share of users instead of requests.
 func (d *decider) shareOff(m *Measured) string {
 	since := d.st.Release.VerifiedAt
-	weight, extras := d.allowed()
-	known := d.routed && weight > 0 && weight < v1alpha1.FullWeight && extras == "" && !d.sessions
+	weight, rules := d.allowed()
+	known := d.routed && weight > 0 && weight < v1alpha1.FullWeight && rules == "" && !d.sessions
 	if !known || m.Total < 100 || m.Start.Before(since.Time) {
 		return ""
 	}
@@ -313,8 +297,7 @@ func (d *decider) shareOff(m *Measured) string {
 	return fmt.Sprintf("the measured share to be %s, it is %s", v1alpha1.FormatWeight(int32(want*1e4)), v1alpha1.FormatWeight(int32(got*1e4)))
 }
 
-// obstacle says what keeps pods of the canary from running that is not the version's doing;
-// empty if nothing does.
+// obstacle returns the cluster fault that keeps canary pods from running, or "".
 func (d *decider) obstacle() string {
 	switch c := d.canary; {
 	case c == nil || c.Available >= d.desiredSize():

@@ -21,41 +21,40 @@ func IsRolledBack(status *v1alpha1.RolloutStatus, revision string) bool {
 	return r.Stage == v1alpha1.StageAborted || r.Stage == v1alpha1.StageRollingBack && isFailure(r.Cause) && revision == r.FailedRevision
 }
 
-// hasFailed reports whether the workload's template is, but for its restart marks, that of a version
-// that was rolled back.
+// hasFailed reports whether the workload's template was rolled back, ignoring restart annotations.
 func (d *decider) hasFailed() bool {
 	failed := d.st.Release.FailedRevision
 	return failed != "" && d.isTarget(failed, d.st.Record.Core) || d.pastFailure() != nil
 }
 
-// isTarget reports whether a revision with a core is the version of the workload's template. Restarts
-// of the stable version share its core, and each is a version of its own.
+// isTarget reports whether a revision or its core hash matches the workload's template. Restarts of
+// stable share its core hash, so they match only by revision.
 func (d *decider) isTarget(revision, core string) bool {
 	t := &d.in.Target
 	return t.Revision == revision || core != "" && core == t.Core && core != d.st.Record.StableCore
 }
 
-// pastFailure returns the latest verdict on the workload's template if that is a rollback, or else nil.
+// pastFailure returns the latest history entry of the workload's template if it is a rollback, or nil.
 func (d *decider) pastFailure() *v1alpha1.HistoryEntry {
 	if d.stage.UnderWay() && d.in.Target.Revision == d.st.Canary.Revision {
-		return nil // Somebody has asked for a retry.
+		return nil // This release is a retry.
 	}
 	return lastFailure(d.st.History, func(h *v1alpha1.HistoryEntry) bool { return d.isTarget(h.Revision, h.Core) })
 }
 
-// HasFailed reports whether the latest verdict on a version with a core is a rollback.
+// HasFailed reports whether the latest release with the given core hash was rolled back.
 func HasFailed(history []v1alpha1.HistoryEntry, core string) bool {
 	return core != "" && lastFailure(history, func(h *v1alpha1.HistoryEntry) bool { return h.Core == core }) != nil
 }
 
-// lastFailure returns the latest verdict on a version if that is a rollback, or else nil.
+// lastFailure returns the latest history entry of a version if it is a rollback, or nil.
 func lastFailure(history []v1alpha1.HistoryEntry, isOfVersion func(*v1alpha1.HistoryEntry) bool) *v1alpha1.HistoryEntry {
 	for i := range history {
 		h := &history[i]
 		switch {
 		case !isOfVersion(h), h.Bypassed:
 		case h.Result == v1alpha1.ResultPromoted, h.Result == v1alpha1.ResultSuperseded, h.Outage:
-			return nil // If it has failed earlier, somebody has asked for a retry since.
+			return nil // Any earlier failure has been retried since.
 		case isFailure(h.Cause), h.Cause == "":
 			return h
 		}
@@ -63,22 +62,21 @@ func lastFailure(history []v1alpha1.HistoryEntry, isOfVersion func(*v1alpha1.His
 	return nil
 }
 
-// updateCores records the cores of a release that an earlier Weir began, which computed them differently.
+// updateCores recomputes the core hashes of a release that an older version of Weir began.
 func (d *decider) updateCores() {
 	t, s := &d.in.Target, d.stable
 	if d.st.Record.StableCore != "" || s == nil || t.Revision != cmp.Or(d.st.Release.FailedRevision, d.st.Canary.Revision) {
 		return
 	}
 	if !d.in.Fresh {
-		d.needLive = d.needLive || d.stage == v1alpha1.StageAborted // No other live read may come before a restart.
+		d.needLive = d.needLive || d.stage == v1alpha1.StageAborted // A restart may come before the next live read.
 	} else if s.Core != "" {
 		st := d.edit()
 		st.Record.Core, st.Record.StableCore = t.Core, s.Core
 	}
 }
 
-// holdFailed ends the release of a version that has failed before, without starting it. It reports
-// whether the workload's template is such a version.
+// holdFailed refuses to release a template that has failed before, and reports whether it did so.
 func (d *decider) holdFailed() bool {
 	const stillFailed = "it has failed before and was not started again"
 	t, past := &d.in.Target, d.pastFailure()
@@ -93,7 +91,7 @@ func (d *decider) holdFailed() bool {
 	default:
 		return false
 	}
-	d.number()
+	d.newRelease()
 	r := &d.st.Release
 	r.Cause, r.Message, r.FailedRevision = cause, message, t.Revision
 	d.ensureFinalizer()
@@ -108,7 +106,7 @@ func (d *decider) isDownAfterRollback() bool {
 	return d.in.Target.Replicas > 0 && !slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.Available > 0 })
 }
 
-// rolledBackText says what a rollback has left, and what to do about it.
+// rolledBackText describes the state after a rollback and the user's options.
 func (d *decider) rolledBackText() string {
 	if d.st.Release.Recheck.Outage != "" {
 		return d.sharedOutageText()

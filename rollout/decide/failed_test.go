@@ -38,7 +38,7 @@ func TestUncheckedRoutes(t *testing.T) {
 	}
 }
 
-// The stable version has not failed if a restart of it has, so it can be released again later.
+// TestFailedRestartBlamesNoVersion checks that a failed restart does not mark the stable version as failed.
 func TestFailedRestartBlamesNoVersion(t *testing.T) {
 	st := settled(atRest("wsr", "cs", func(in *Input) {
 		st := &in.Rollout.Status
@@ -50,7 +50,7 @@ func TestFailedRestartBlamesNoVersion(t *testing.T) {
 	}
 }
 
-// An earlier Weir has left out all annotations from the core.
+// TestCoreOfEarlierWeir checks the upgrade from a Weir whose core hash left out all annotations.
 func TestCoreOfEarlierWeir(t *testing.T) {
 	in := atRest("wc", "cc", func(in *Input) {
 		rolledBack(in)
@@ -66,13 +66,13 @@ func TestCoreOfEarlierWeir(t *testing.T) {
 	}
 }
 
-// The backup was made just as the workload woke from zero replicas, so its stable set is empty.
+// TestRestoredWithEmptySet checks a backup taken during a scale-up from zero, with an empty stable ReplicaSet.
 func TestRestoredWithEmptySet(t *testing.T) {
 	d := Decide(atRest("wc", "cc", func(in *Input) {
 		in.Rollout.Status = v1alpha1.RolloutStatus{}
 		in.Target.Created, in.Sets[0].Size, in.Sets[0].Available = now.Add(-RestoreTime), 0, 0
 	}))
-	if got := summarise(d).Effects; len(got) > 0 || d.Waiting.Reason != WaitWorkload {
+	if got := summarize(d).Effects; len(got) > 0 || d.Waiting.Reason != WaitWorkload {
 		t.Errorf("waits for %+v with effects %v, want it to wait for the workload", d.Waiting, got)
 	}
 }

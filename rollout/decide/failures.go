@@ -8,12 +8,11 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// PodFailure is a restart, eviction or refusal of a canary pod. What the cluster is known to have
-// caused, such as a drain, is none.
+// PodFailure is a restart, eviction or refusal of a canary pod, excluding cluster causes such as drains.
 type PodFailure struct {
-	// Time is when it happened, by the node's clock.
+	// Time is when the pod failed, by the node's clock.
 	Time time.Time
-	// Counts is true if the version has caused it. Otherwise it only shows that the pod did not stay up.
+	// Counts is true if the revision caused the failure. Other failures only restart the step.
 	Counts bool
 	// Message names the pod and gives the kubelet's reason.
 	Message string
@@ -25,14 +24,14 @@ const (
 	// failureInterval is the period in which failures count as one. When a dependency goes down, the
 	// canary's pods may crash a moment before the stable pods show the same.
 	failureInterval = 10 * time.Second
-	// maxFailureMessage is how long status.release.podFailures.message may be.
+	// maxFailureMessage is the maximum length of status.release.podFailures.message.
 	maxFailureMessage = 512
 )
 
-// countFailures records the failures that are newer than the last recorded one, and restarts the
-// step if one happened during it. The record outlasts the pods and the controller.
+// countFailures adds new pod failures to the status, where they outlast the pods and the controller. A
+// failure during a step restarts the step.
 func (d *decider) countFailures() {
-	if d.canary == nil || d.canary.Stamp < d.st.Record.ReleaseSeq {
+	if d.canary == nil || d.canary.Token < d.st.Record.ReleaseSeq {
 		return
 	}
 	all, since, interrupted := d.st.Release.PodFailures, d.st.Release.VerifiedAt, false
@@ -52,7 +51,7 @@ func (d *decider) countFailures() {
 	}
 	d.edit().Release.PodFailures = all
 	if interrupted && all.Count < maxFailures {
-		d.forgetClock()
+		d.resetClock()
 		d.event(EventWarning, "PodFailed", "RestartStep", "The step restarts because "+all.Message)
 	}
 }
@@ -66,8 +65,7 @@ func (d *decider) failuresText() string {
 	return fmt.Sprintf("canary pods failed %d times, most recently because %s", f.Count, f.Message)
 }
 
-// awaitQuiet waits until the second of the last failure has passed, so that the step sees each later
-// one as new. It reports whether it has passed.
+// awaitQuiet waits out the second of the last failure, so that any later failure has a newer timestamp.
 func (d *decider) awaitQuiet() bool {
 	last := d.st.Release.PodFailures.LastTime
 	if last == nil || !d.in.Now.Before(last.Add(time.Second)) {
@@ -77,10 +75,9 @@ func (d *decider) awaitQuiet() bool {
 	return d.await(WaitPods, "canary pods to stay up")
 }
 
-// crash returns evidence that the canary's pods do not stay up, or nil. It counts only on a
-// set that this release has made.
+// crash returns a crash that ends the release, or nil. It ignores pods of earlier releases.
 func (d *decider) crash() *Crash {
-	if d.canary == nil || d.canary.Crash == nil || d.canary.Stamp < d.st.Record.ReleaseSeq {
+	if d.canary == nil || d.canary.Crash == nil || d.canary.Token < d.st.Record.ReleaseSeq {
 		return nil
 	}
 	if c := d.canary.Crash; c.Suffices() {
@@ -94,7 +91,6 @@ func (c *Crash) Suffices() bool {
 	return c.Restarts >= maxFailures || c.Reason == "CrashLoopBackOff" || c.Reason == "OOMKilled"
 }
 
-// text says what a crashing pod shows.
 func (c *Crash) text() string {
 	return fmt.Sprintf("container %s of canary pod %s does not stay up (%s, %s)%s",
 		c.Container, c.Pod, c.Reason, words.Count(c.Restarts, "restart"), words.Because(c.Message))

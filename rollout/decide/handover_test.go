@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// TestHandoverOnCaches shows that a handover waits on what the caches say, and does nothing
-// on it. Its events are many, and live reads cost.
+// TestHandoverOnCaches checks that a handover waits on cached reads but never acts on them. It causes
+// many watch events, and live reads are expensive.
 func TestHandoverOnCaches(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -18,7 +18,7 @@ func TestHandoverOnCaches(t *testing.T) {
 			change: func(*Input) {},
 		},
 		"Adopts": {
-			reason: "What adopts rests on live reads.",
+			reason: "Adoption needs live reads.",
 			change: func(in *Input) { in.Target.ActsPaused = false },
 			live:   true,
 		},
@@ -41,7 +41,7 @@ func TestHandoverOnCaches(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			in := handover(time.Second)
 			if shown := Decide(in).Status; shown != nil {
-				in.Rollout.Status = *shown // What people read is up to date.
+				in.Rollout.Status = *shown // The informational fields are up to date.
 			}
 			in.Fresh = false
 			c.change(&in)
@@ -53,8 +53,7 @@ func TestHandoverOnCaches(t *testing.T) {
 	}
 }
 
-// TestHandoverIsOneWait shows that a handover under way is recorded once, however
-// long each of its parts takes.
+// TestHandoverIsOneWait checks that a handover causes one status update, however long its parts take.
 func TestHandoverIsOneWait(t *testing.T) {
 	in := handover(time.Minute)
 	first := Decide(in)

@@ -6,8 +6,8 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// remember puts the end of the release on record, newest first.
-func (d *decider) remember(result v1alpha1.ReleaseResult, message string) {
+// addHistory adds the release's result to the front of the history.
+func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
 	st := d.edit()
 	entry := v1alpha1.HistoryEntry{
 		Number:    st.Release.Number,
@@ -24,15 +24,15 @@ func (d *decider) remember(result v1alpha1.ReleaseResult, message string) {
 		SkippedApprovals: st.Release.SkippedApprovals,
 	}
 	if result != v1alpha1.ResultPromoted && entry.Core == st.Record.StableCore {
-		entry.Core = "" // A restart of the stable version has failed, and not that version.
+		entry.Core = "" // Only the restart has failed, not the stable version.
 	}
-	d.excuse(&entry)
+	d.noteOutage(&entry)
 	kept := min(len(st.History), maxHistory-1)
 	st.History = append([]v1alpha1.HistoryEntry{entry}, st.History[:kept]...)
 }
 
-// number gives the workload's template the next release number.
-func (d *decider) number() {
+// newRelease resets the release status for the workload's template, with the next release number.
+func (d *decider) newRelease() {
 	t, st := &d.in.Target, d.edit()
 	st.Canary = v1alpha1.RevisionStatus{Revision: t.Revision}
 	st.Release = v1alpha1.ReleaseStatus{
@@ -46,19 +46,18 @@ func (d *decider) number() {
 	}
 	st.Record.Core, st.Workload.ManagedBy = t.Core, t.ManagedBy
 	st.Analysis, st.Exposure = v1alpha1.AnalysisStatus{}, v1alpha1.ExposureStatus{}
-	d.approvals = gate.Approvals{} // Those that were read are about an earlier release.
+	d.approvals = gate.Approvals{} // The Approvals in the input are for an earlier release.
 }
 
-// rememberUnreleased records a set that has become stable without a release.
-func (d *decider) rememberUnreleased(s *podGroup, bypassed bool, message string) {
-	d.number()
+// addUnreleasedHistory adds a history entry for a revision that became stable without a release.
+func (d *decider) addUnreleasedHistory(s *podGroup, bypassed bool, message string) {
+	d.newRelease()
 	d.st.Canary.Revision, d.st.Record.Core = s.Hash, s.Core
-	d.remember(v1alpha1.ResultPromoted, message)
+	d.addHistory(v1alpha1.ResultPromoted, message)
 	d.st.History[0].Bypassed, d.st.Canary = bypassed, v1alpha1.RevisionStatus{}
 }
 
-// maxHistory is the number of ends of releases that are kept, and maxMessage how long
-// the message of each may be, as that of the release.
+// Limits on the number of history entries and on the length of a release's message.
 const (
 	maxHistory = 10
 	maxMessage = 2048

@@ -9,8 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// planIdle keeps the workload as it should be between releases, learns what is
-// stable, and starts a release when there is a new template.
+// planIdle maintains the workload between releases, and starts a release for a new template.
 func (d *decider) planIdle() {
 	t := &d.in.Target
 	switch {
@@ -20,11 +19,10 @@ func (d *decider) planIdle() {
 		if d.mayHold() {
 			d.strategy.hold(holdDespiteProblem)
 		}
-		d.holdServices()
+		d.keepServicesOnStable()
 		d.await(WaitProblem, d.in.Problems[0].Message)
 	case t.UID == "" && !d.in.Fresh:
-		// A cache has only workloads with the label, and somebody may have taken
-		// that off.
+		// The cache has only labeled workloads, and the label may have been removed.
 		d.awaitLiveRead()
 	case t.UID == "":
 		d.await(WaitWorkload, "the workload to exist")
@@ -35,26 +33,22 @@ func (d *decider) planIdle() {
 	}
 }
 
-// mayHold reports whether new templates of the workload are to be held: also as long as an error
-// in the spec keeps them from being released. Else they would go to all users, past the gates that
-// the rest of the spec asks for. What is wrong with spec.workloadRef is that the workload is
-// another Rollout's, or one that cannot be released in steps at all.
+// mayHold reports whether Weir holds new templates. It does so even if the spec is invalid, or they
+// would skip all gates. It does not if the workload is another Rollout's or cannot be released in steps.
 func (d *decider) mayHold() bool {
-	return !d.takenOut && !slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, workloadField) })
+	return !d.unmanaged && !slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return strings.HasPrefix(p.Field, workloadField) })
 }
 
-// callStable records which version is the stable one.
-func (d *decider) callStable(r v1alpha1.RevisionStatus) {
+func (d *decider) setStable(r v1alpha1.RevisionStatus) {
 	d.st.Stable = r
-	d.findSets()
+	d.refresh()
 }
 
-// begin starts a release of a new template that is held.
+// begin starts the release of a held template, unless something blocks it.
 func (d *decider) begin() {
 	t := &d.in.Target
 	if d.st.Stable.Revision != d.old.Stable.Revision {
-		// What a template is called depends on what is stable, so its name has to
-		// be read again.
+		// Revision names depend on the stable revision, so they must be read again.
 		d.await(WaitWorkload, awaitsNewStable)
 		return
 	}
@@ -63,10 +57,10 @@ func (d *decider) begin() {
 	}
 	switch {
 	case d.in.Rollout.Spec.Paused:
-		d.holdServices()
+		d.keepServicesOnStable()
 		d.await(WaitPaused, "spec.paused to be false")
 	case d.pausedByOthers:
-		d.holdServices()
+		d.keepServicesOnStable()
 		d.await(WaitPaused, d.resumeHint)
 	case !d.observed:
 		d.await(WaitWorkload, awaitsObservation)
@@ -82,12 +76,11 @@ func (d *decider) begin() {
 	}
 }
 
-// mayPromoteAtZero says why a version that is pushed at zero replicas takes the place of the
-// stable one at once. Empty: it waits for pods, and is released like any other.
+// mayPromoteAtZero returns why a template pushed at zero replicas is promoted at once, or "" if it is not.
 func (d *decider) mayPromoteAtZero() string {
 	switch {
 	case d.stable == nil:
-		return "nothing is left of the stable version" // Its set is gone from the history.
+		return "nothing is left of the stable version"
 	case d.in.Rollout.Spec.OnScaledToZero == v1alpha1.ZeroPromote:
 		return "spec.onScaledToZero is Promote"
 	default:
@@ -103,9 +96,9 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 		if !switched {
 			st.Traffic.Routes = r.Routes
 		}
-		for i := range d.users {
-			if !d.users[i].Beside {
-				st.Traffic.Services = append(st.Traffic.Services, d.users[i].Name)
+		for i := range d.userServices {
+			if !d.userServices[i].Beside {
+				st.Traffic.Services = append(st.Traffic.Services, d.userServices[i].Name)
 			}
 		}
 	}
@@ -113,7 +106,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 		st.Record.StableCore = d.stable.Core
 	}
 	before, isRevert := *st, d.isRevert()
-	d.number()
+	d.newRelease()
 	st.Release.Revert = isRevert
 	d.noteRestart(&before)
 	st.Release.Command, st.Release.Deadline = command, d.deadline
@@ -122,16 +115,16 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	asleep := t.Replicas == 0
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings = asleep, asleep, 0
 	st.Record.Unmet, st.Record.Bypassed = false, false
-	if asleep { // The steps begin when there are pods of the stable version again.
+	if asleep { // The steps begin when stable has pods again.
 		st.Release.Deadline = nil
 	}
 	st.Record.StepsGeneration = d.in.Rollout.Generation
-	d.sawTarget()
-	d.findSets()
+	d.recordGeneration()
+	d.refresh()
 	st.Release.PendingApprovals = d.openApprovals(0)
 	first := d.plan.at(0)
 	st.Release.StepName = first.name
-	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.shielded), first.extras.ID()
+	st.Record.DesiredWeight, st.Record.DesiredExtras = first.exposure(t.Replicas, d.shielded), first.rules.ID()
 	how := "with " + words.Count(d.plan.count(), "step")
 	if isRevert {
 		how = "as a revert that skips the steps"
@@ -140,29 +133,26 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 		st.Release.Number, st.Canary.Revision, how, st.Stable.Revision))
 }
 
-// leave lets go of the workload, as the Rollout is being deleted and nothing of
-// a release is left. What was not promoted is not shipped, unless the user
-// wants it.
+// leave cleans up for a deleted Rollout and stops managing the workload.
 func (d *decider) leave() {
 	if !d.in.Fresh {
 		d.needLive = true
 		return
 	}
-	// Where the workload belongs to another Rollout by now, routes and Services may be split and
-	// narrowed for that one, and what was this one's went when the workload did.
-	another := d.takenOut && d.in.Target.Label != v1alpha1.RolloutOff
+	// If another Rollout manages the workload now, the splits and pins are that Rollout's.
+	another := d.unmanaged && d.in.Target.Label != v1alpha1.RolloutOff
 	if !d.finalizer || another && !d.strategy.discard(discardAllCanaries) || !another && !d.ensureClear() {
 		return
 	}
 	t := &d.in.Target
-	if t.UID != "" && !d.takenOut && !d.giveBackWorkload() {
+	if t.UID != "" && !d.unmanaged && !d.applyDeletionPolicy() {
 		return
 	}
 	if t.UID != "" && t.Label == d.in.Rollout.Name {
 		d.do(Effect{Kind: EffectUnlabel, Revision: t.Revision, Why: "the Rollout is being deleted"})
 		if d.held && t.Revision != d.st.Stable.Revision {
 			d.edit()
-			d.tellWorkload(EventWarning, "NotReleased", "LetGo", fmt.Sprintf("Rollout %s is deleted, and the newest template stays paused: 'kubectl rollout resume deployment/%s' rolls it out",
+			d.workloadEvent(EventWarning, "NotReleased", "LetGo", fmt.Sprintf("Rollout %s is deleted, and the newest template stays paused: 'kubectl rollout resume deployment/%s' rolls it out",
 				d.in.Rollout.Name, d.in.Rollout.Spec.WorkloadRef.Name))
 		}
 	}
@@ -170,20 +160,19 @@ func (d *decider) leave() {
 	d.await(WaitDeletion, "the Rollout to be gone")
 }
 
-// giveBackWorkload takes the workload out of the hold by the deletion policy. It is true
-// when the workload is as it should be left.
-func (d *decider) giveBackWorkload() bool {
+// applyDeletionPolicy applies the deletion policy, and reports whether that is done.
+func (d *decider) applyDeletionPolicy() bool {
 	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.in.Rollout.Spec.DeletionPolicy
 	switch {
 	case !d.held || d.pausedByOthers || t.Revision != stable && policy == v1alpha1.DeletionKeepPaused:
 		return true
 	case !d.hasFailed() || t.Revision == stable || d.stable == nil || policy == v1alpha1.DeletionRelease:
-		// A version that was never tried is let go with its Rollout: nobody else would release it.
+		// Roll out a template that was never tried, because nothing else would release it.
 		d.strategy.resume(t.Revision, anyReplicas, "the Rollout is being deleted")
 	default:
 		d.strategy.resume(stable, anyReplicas, "a template that was not promoted is not left behind")
 		d.edit()
-		d.tellWorkload(EventWarning, "Reverted", "LetGo", fmt.Sprintf("Rollout %s was deleted before it promoted revision %s, so the template was reverted to revision %s (spec.deletionPolicy)",
+		d.workloadEvent(EventWarning, "Reverted", "LetGo", fmt.Sprintf("Rollout %s was deleted before it promoted revision %s, so the template was reverted to revision %s (spec.deletionPolicy)",
 			d.in.Rollout.Name, t.Revision, stable))
 	}
 	return d.await(WaitDeletion, "the workload to be restored")

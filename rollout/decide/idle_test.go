@@ -8,7 +8,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestHoldsInSpiteOfProblems: an error in the spec is no way past the gates of the rest.
+// TestHoldsInSpiteOfProblems checks that an invalid spec does not let a template skip the gates.
 func TestHoldsInSpiteOfProblems(t *testing.T) {
 	typo := Problem{Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.traffic.routeRefs", Message: `HTTPRoute "pays" does not exist`}
 	others := Problem{Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.workloadRef.name", Message: "it has another Rollout"}
@@ -26,7 +26,7 @@ func TestHoldsInSpiteOfProblems(t *testing.T) {
 			want:   []EffectKind{EffectAddFinalizer, EffectPause, EffectLabel},
 		},
 		"FirstVersion": {
-			reason: "what mends a version that was never up is not held", problem: typo,
+			reason: "the fix for a version that was never up is not held", problem: typo,
 			change: func(in *Input) {
 				in.Target.Label, in.Target.Paused, in.Target.PausedBy, in.Target.Revision = "web", true, v1alpha1.PausedByWeir, "wb"
 				in.Sets[0].Available, in.Rollout.Status.Workload.UID = 0, in.Target.UID

@@ -5,11 +5,9 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// A smoke test is a Job that a gate runs while its step is exposed. It stays, with its log, until
-// the next release begins. Nobody needs one that still runs when its release does not walk its
-// steps any more: it is suspended.
+// A smoke test is a Job that a gate runs while its step is exposed. The Job and its log stay until the
+// next release. If it is still running when the release leaves its steps, it is suspended.
 
-// jobsOf are the Jobs of gates, in their order.
 func (d *decider) jobsOf(gates []v1alpha1.JobGate) []gate.Job {
 	jobs := make([]gate.Job, len(gates))
 	for i := range gates {
@@ -18,7 +16,7 @@ func (d *decider) jobsOf(gates []v1alpha1.JobGate) []gate.Job {
 	return jobs
 }
 
-// startJobs makes those that the gates of the step wait for and that are not there.
+// startJobs creates the missing Jobs of the step's gates.
 func (d *decider) startJobs() {
 	for i := range d.gates {
 		g := &d.gates[i]
@@ -32,8 +30,7 @@ func (d *decider) startJobs() {
 	}
 }
 
-// failedJob says which smoke test of the steps so far has failed, and why; empty if none has. At
-// zero replicas a test had nothing to talk to.
+// failedJob describes a failed smoke test of the steps so far, or returns "". None counts at zero replicas.
 func (d *decider) failedJob() string {
 	if d.stage != v1alpha1.StageProgressing || d.in.Target.Replicas == 0 || d.st.Record.Asleep {
 		return ""
@@ -52,17 +49,17 @@ func (d *decider) failedJob() string {
 	return ""
 }
 
-// tidyJobs ends what nobody needs any more.
+// tidyJobs suspends or deletes Jobs that are no longer needed.
 func (d *decider) tidyJobs() {
-	walks, starts := d.stage == v1alpha1.StageProgressing, false
+	progressing, starts := d.stage == v1alpha1.StageProgressing, false
 	for i := range d.in.Jobs {
 		switch j := &d.in.Jobs[i]; {
 		case j.State == gate.JobMissing || j.State == gate.JobBarred:
 		case j.Release != d.st.Release.Number:
 			d.do(Effect{Kind: EffectDeleteJob, Name: j.Name, Why: "another release has begun"})
-		case !walks && j.State == gate.JobRunning:
+		case !progressing && j.State == gate.JobRunning:
 			d.do(Effect{Kind: EffectSuspendJob, Name: j.Name, Why: "its release does not wait for it any more"})
-		case walks && d.st.Record.Asleep && j.State != gate.JobComplete:
+		case progressing && d.st.Record.Asleep && j.State != gate.JobComplete:
 			d.do(Effect{Kind: EffectDeleteJob, Name: j.Name, Why: "the workload is scaled to zero, so it has to start again"})
 		}
 	}

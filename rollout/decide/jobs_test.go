@@ -11,9 +11,9 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// TestSmokeTests: when Jobs begin and end, and what they end.
+// TestSmokeTests checks when Jobs start and stop, and when they fail a release.
 func TestSmokeTests(t *testing.T) {
-	// The release of the other tests, with a smoke test beside the hold.
+	// The usual release, with a smoke test in addition to the soak time.
 	tested := func(state gate.JobState, change func(*Input)) func(*Input) {
 		return func(in *Input) {
 			in.Rollout.Spec.Steps[0].Gates.Jobs = []v1alpha1.JobGate{{Name: "smoke"}}
@@ -38,18 +38,18 @@ func TestSmokeTests(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		change func(*Input)
-		// want are the effects on Jobs, ends says that the release is rolled back.
+		// want lists the effects on Jobs, and ends is true if the release is rolled back.
 		want []EffectKind
 		ends bool
 	}{
-		"Begins":        {reason: "A test begins beside the hold.", change: tested(gate.JobMissing, nil), want: []EffectKind{EffectStartJob}},
+		"Begins":        {reason: "A test begins during the soak time.", change: tested(gate.JobMissing, nil), want: []EffectKind{EffectStartJob}},
 		"Runs":          {reason: "It begins once.", change: tested(gate.JobRunning, nil)},
-		"NotAllowed":    {reason: "What is not allowed is not tried.", change: tested(gate.JobBarred, nil)},
+		"NotAllowed":    {reason: "A barred Job is not started.", change: tested(gate.JobBarred, nil)},
 		"Paused":        {reason: "None begins while the Rollout is paused.", change: tested(gate.JobMissing, func(in *Input) { in.Rollout.Spec.Paused = true })},
 		"FailsInPause":  {reason: "One that fails then ends the release.", change: tested(gate.JobFailed, func(in *Input) { in.Rollout.Spec.Paused = true }), ends: true},
 		"Asleep":        {reason: "Nor does one begin without pods to test.", change: tested(gate.JobMissing, func(in *Input) { in.Target.Replicas = 0 })},
-		"FellAsleep":    {reason: "What has failed without them says nothing, and has to run again.", change: tested(gate.JobFailed, func(in *Input) { in.Target.Replicas = 0 }), want: []EffectKind{EffectDeleteJob}},
-		"Fails":         {reason: "A failure does not wait for the end of the hold.", change: tested(gate.JobFailed, nil), ends: true},
+		"FellAsleep":    {reason: "A Job that failed without pods to test runs again.", change: tested(gate.JobFailed, func(in *Input) { in.Target.Replicas = 0 }), want: []EffectKind{EffectDeleteJob}},
+		"Fails":         {reason: "A failure does not wait for the end of the soak time.", change: tested(gate.JobFailed, nil), ends: true},
 		"Late":          {reason: "Nor does a test that takes too long.", change: tested(gate.JobRunning, func(in *Input) { in.Jobs[0].Created = now.Add(-time.Hour) }), want: []EffectKind{EffectSuspendJob}, ends: true},
 		"StableDown":    {reason: "Without a stable version nobody waits for a test.", change: tested(gate.JobMissing, down)},
 		"FailsInOutage": {reason: "But one that has failed counts.", change: tested(gate.JobFailed, down), ends: true},

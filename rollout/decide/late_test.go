@@ -7,7 +7,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestLateExposure: a version that has its pods is not rolled back at the deadline.
+// TestLateExposure checks that a canary with all its pods is not rolled back at the deadline.
 func TestLateExposure(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -18,13 +18,13 @@ func TestLateExposure(t *testing.T) {
 			reason: "The endpoint controller is late, which is no fault of the version.",
 			change: func(in *Input) { in.Backends[0].Seen = "" },
 		},
-		"Unwritten": {reason: "It was Weir that has not come to it.", change: func(*Input) {}},
+		"Unwritten": {reason: "Weir is late, not the version.", change: func(*Input) {}},
 		"Untouched": {
-			reason: "It was Weir that has not begun.",
+			reason: "Weir has not begun the step.",
 			change: func(in *Input) { in.Rollout.Finalizers, in.Sets = nil, in.Sets[:1] },
 		},
 		"NoPods": {
-			reason: "Pods that do not come are the version's.",
+			reason: "Pods that do not start count against the version.",
 			change: func(in *Input) { in.Sets[1].Available, in.Sets[1].Stalled = 0, now.Add(-time.Hour) },
 			want:   v1alpha1.CauseDeadlineExceeded,
 		},
@@ -63,7 +63,8 @@ func TestLateExposure(t *testing.T) {
 	}
 }
 
-// A pod that was created a second after its step began gets that second, and not a second deadline.
+// TestDeadlineFiresOnce checks that a pod created one second into its step extends the deadline by only
+// that second.
 func TestDeadlineFiresOnce(t *testing.T) {
 	in := release(func(in *Input) {
 		r := &in.Rollout.Status.Release
@@ -81,14 +82,14 @@ func TestDeadlineFiresOnce(t *testing.T) {
 	}
 }
 
-// TestLateAtZero: no version is rolled back for a deadline while the workload is scaled to zero, also
-// when no pass has seen that before it ran out.
+// TestLateAtZero checks that a deadline causes no rollback at zero replicas, even if the scale-down is
+// first seen after the deadline.
 func TestLateAtZero(t *testing.T) {
 	d := Decide(release(func(in *Input) {
 		r := &in.Rollout.Status.Release
 		r.VerifiedAt, r.Deadline = nil, micro(now.Add(-time.Second))
 		in.Target.Replicas, in.Sets[1].Available, in.Sets[1].Stalled = 0, 0, now
-		in.Route = &Route{} // Nobody has answered for it.
+		in.Route = &Route{} // The data plane has not reported on the route.
 	}))
 	if d.Status == nil || d.Status.Release.Cause != "" || d.Status.Release.Deadline != nil {
 		t.Errorf("it is recorded: %+v", d.Status)

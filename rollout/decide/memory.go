@@ -7,31 +7,29 @@ import (
 )
 
 const (
-	// failingFor is how long a write has to keep failing before the status says so.
+	// failingFor is how long a write must keep failing before the status shows it.
 	failingFor = 3 * time.Second
-	// rewordAfter is the least time between two changes of a failure's message. Some errors differ
-	// each time, and each change is a write of the status.
+	// rewordAfter limits the status updates caused by errors whose text differs on each attempt.
 	rewordAfter = 10 * time.Second
-	// maxFailure is how much of an error is quoted.
+	// maxFailure is the maximum length of a quoted error.
 	maxFailure = 768
 )
 
-// Memory is what a process remembers of its passes over a Rollout. It affects only what people are
-// told, and when pods are read again, so it may be lost at any time. The zero value is empty.
+// Memory is what a process remembers between reconciles of a Rollout. It affects only messages and when
+// pods are read again, so it may be lost at any time. The zero value is empty.
 type Memory struct {
-	// readAt is when the last live pass decided.
+	// readAt is the time of the last decision on live reads.
 	readAt time.Time
-	// waitingSince is since when the passes have waited for another controller, at exposureSeq.
+	// waitingSince is when the wait for another controller began. It applies to exposureSeq.
 	waitingSince time.Time
 	exposureSeq  int64
-	// failed is the effect that has failed in each pass since failingSince. message is its error, as
-	// of wordedAt.
+	// failed has failed in every reconcile since failingSince. message is its error as of wordedAt.
 	failed                 Effect
 	failingSince, wordedAt time.Time
 	message                string
 }
 
-// After returns the memory after a pass that has made a decision and has recorded it.
+// After returns the memory after a decision has been recorded.
 func (m Memory) After(in *Input, d *Decision) Memory {
 	if in.Fresh {
 		m.readAt = in.Now
@@ -60,14 +58,13 @@ func (m Memory) WithFailure(e Effect, err error, now time.Time) Memory {
 	return m
 }
 
-// WithoutFailure returns the memory after all effects of a pass have succeeded.
+// WithoutFailure returns the memory after all effects of a reconcile have succeeded.
 func (m Memory) WithoutFailure() Memory {
 	m.failed = Effect{}
 	return m
 }
 
-// HasFailure reports whether an effect of the last pass has failed.
+// HasFailure reports whether an effect of the last reconcile failed.
 func (m Memory) HasFailure() bool { return m.failed.Kind != "" }
 
-// isFailing reports whether an effect is the one that has failed.
 func (m Memory) isFailing(e Effect) bool { return e.Kind == m.failed.Kind && e.Name == m.failed.Name }

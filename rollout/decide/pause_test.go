@@ -8,7 +8,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestWhosePause: Weir ends its own pauses, and leaves those of others.
+// TestWhosePause checks that Weir ends only its own pauses.
 func TestWhosePause(t *testing.T) {
 	unmanaged := func(in *Input) {
 		in.Rollout.Status, in.Rollout.Finalizers = v1alpha1.RolloutStatus{}, nil

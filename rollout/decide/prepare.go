@@ -6,12 +6,11 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// ensurePrepared makes everything ready that a canary needs before it may have pods,
-// and keeps it so. It is true when nothing is left to do.
+// ensurePrepared sets up everything that must precede canary pods, and reports whether that is done.
 func (d *decider) ensurePrepared() bool {
-	// This comes first: a Service that a push has changed to fit the new version reaches no pod.
-	for i := range d.users {
-		if b := &d.users[i]; b.Apart && d.isNarrowed(b) && (b.Revision == "" || b.Outdated) && (!d.switched || d.loweredPin(b) == d.base()) {
+	// Pin incompatible Services first, because they reach no pod until then.
+	for i := range d.userServices {
+		if b := &d.userServices[i]; b.Apart && d.needsPin(b) && (b.Revision == "" || b.Outdated) && (!d.switched || d.cappedPin(b) == d.base()) {
 			d.pinToStable(b)
 		}
 	}
@@ -22,29 +21,24 @@ func (d *decider) ensurePrepared() bool {
 	if d.routed && d.in.Route == nil {
 		return d.await(WaitExposure, "the routes to exist")
 	}
-	// Before the endpoint controller has acted on the pins no canary pod may exist: the
-	// user's Services select it too.
+	// The user's Services would select canary pods until their endpoints reflect the pins.
 	made := !d.shielded || d.ensureBackends()
 	return d.awaitPinned() && (made || d.fallback() == fallbackCanary || d.await(WaitPin, "the canary's Services to be created"))
 }
 
-// ensureFinalizer keeps the Rollout from vanishing while something of the release
-// is there.
 func (d *decider) ensureFinalizer() {
 	if !d.deleting && !d.finalizer {
 		d.do(Effect{Kind: EffectAddFinalizer, Why: "a release is under way"})
 	}
 }
 
-// ensureBackends makes the canary's Services, stamps those that an earlier release has
-// left, has them follow the user's, and turns the preview to the canary. It is true when
-// all are as they should be.
+// ensureBackends creates or updates the canary and preview Services, and reports whether all are current.
 func (d *decider) ensureBackends() bool {
 	made, canary := true, d.st.Canary.Revision
-	for i := range d.twins {
-		b := &d.twins[i]
+	for i := range d.canaryServices {
+		b := &d.canaryServices[i]
 		if b.Orphan || !d.routed {
-			continue // It goes when the release ends.
+			continue // It is deleted when the release ends.
 		}
 		if !b.Exists || b.Revision != canary || b.Stamp < d.st.Record.ReleaseSeq || b.Outdated {
 			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: canary, Why: "the canary needs a Service of its own"})
@@ -58,8 +52,7 @@ func (d *decider) ensureBackends() bool {
 	return made
 }
 
-// takenOutText says that the workload is not in the hands of the Rollout.
-func (d *decider) takenOutText() string {
+func (d *decider) unmanagedText() string {
 	how := "remove the label"
 	if d.in.Target.Label != v1alpha1.RolloutOff {
 		how = "set the label to off and then remove it"

@@ -24,8 +24,8 @@ func (d *decider) queued() string {
 	return t.Revision
 }
 
-// superseded returns the ending for a newer template, which is empty if the release may finish first.
-// known is true if the record already rests on the workload's generation.
+// superseded returns the ending for a newer template, or the zero value if the template is queued. known
+// is true if the status already has the workload's generation.
 func (d *decider) superseded(known bool) ending {
 	const pushed = "a newer version was pushed"
 	if d.queued() == "" {
@@ -40,10 +40,10 @@ func (d *decider) superseded(known bool) ending {
 // whyNotQueue returns why the newer template does not wait for the release, or "" if it does.
 func (d *decider) whyNotQueue() string {
 	t, c := &d.in.Target, d.canary
-	unfit := slices.IndexFunc(d.users, func(b Backend) bool { return b.MissesCanary })
+	unfit := slices.IndexFunc(d.userServices, func(b Backend) bool { return b.MissesCanary })
 	switch {
 	case c == nil || c.Size == 0 || t.Replicas == 0:
-		return "the canary has no pods" // Only the workload's template can make its ReplicaSet.
+		return "the canary has no pods" // A canary can be created only from the current template.
 	case c.Available == 0 && c.Stuck != "":
 		return "the canary cannot start pods: " + c.Stuck
 	case c.Refused:
@@ -52,17 +52,17 @@ func (d *decider) whyNotQueue() string {
 		return "the release cannot go on: " + d.in.Problems[0].Message
 	case d.fallback() != fallbackNone:
 		return "the stable version has no available pod"
-	case d.mayRoll, d.lone != d.stable:
+	case d.mayRoll, d.sole != d.stable:
 		return "the workload has begun to roll out another version"
 	case unfit >= 0:
-		return fmt.Sprintf("Service %s no longer fits the canary", d.users[unfit].Name)
+		return fmt.Sprintf("Service %s no longer fits the canary", d.userServices[unfit].Name)
 	case d.isRevert():
 		return "it is a revert that skips the steps"
 	}
 	return ""
 }
 
-// recordQueued records the revision that waits. Effects that raise are confirmed against it.
+// recordQueued records the queued revision. The reconciler checks effects with Raise against it.
 func (d *decider) recordQueued() {
 	queued := d.queued()
 	if queued == d.st.Release.QueuedRevision {
@@ -70,12 +70,11 @@ func (d *decider) recordQueued() {
 	}
 	st := d.edit()
 	if st.Release.QueuedRevision = queued; queued != "" {
-		d.sawTarget()
+		d.recordGeneration()
 		d.event(EventNormal, "Queued", "Hold", fmt.Sprintf("Revision %s waits until release %d of revision %s has ended", queued, st.Release.Number, st.Canary.Revision))
 	}
 }
 
-// queuedNote names the revision that waits, for the message of the conditions.
 func (d *decider) queuedNote() string {
 	if queued := d.queued(); queued != "" {
 		return "; revision " + queued + " is queued"
@@ -83,8 +82,8 @@ func (d *decider) queuedNote() string {
 	return ""
 }
 
-// endsWithCanary reports whether the handover is to leave the workload with the canary's pods. A paused
-// workload ends with its largest set, and gets the canary only when no other is larger.
+// endsWithCanary reports whether the workload will keep the canary's pods after the handover. With a
+// queued revision it stays paused, and keeps only its largest group.
 func (d *decider) endsWithCanary() bool {
 	if d.queued() == "" {
 		return d.in.Target.Revision == d.st.Canary.Revision

@@ -7,7 +7,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestQueue: a newer template waits, unless the release cannot finish or should not.
+// TestQueue checks that a newer template waits, unless the release cannot or should not finish.
 func TestQueue(t *testing.T) {
 	cases := map[string]struct {
 		change func(*Input)
@@ -55,7 +55,7 @@ func TestQueue(t *testing.T) {
 	}
 }
 
-// The canary has followed a scale-down, and the stable ReplicaSet has not yet.
+// TestQueueKeepsServicesOnCanary checks the pins when the canary has followed a scale-down before stable.
 func TestQueueKeepsServicesOnCanary(t *testing.T) {
 	in := release(func(in *Input) {
 		in.Rollout.Spec.OnNewVersion, in.Rollout.Status.Release.Stage = v1alpha1.NewVersionQueue, v1alpha1.StageAdopting
@@ -63,5 +63,5 @@ func TestQueueKeepsServicesOnCanary(t *testing.T) {
 		in.Route = &Route{Accepted: true, Processed: true}
 		in.Backends[0].Revision, in.Backends[0].Seen = "wc", "wc"
 	})
-	expectPass(t, &in, "before the adoption", WaitWorkload)
+	expectReconcile(t, &in, "before the adoption", WaitWorkload)
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// TestLastDefaultStepIsHeld: an analysis does not shorten the time at full traffic in which a rollback is instant.
-func TestLastDefaultStepIsHeld(t *testing.T) {
+// TestLastDefaultStepSoaks checks that an analysis does not shorten the soak time at full weight,
+// during which a rollback is instant.
+func TestLastDefaultStepSoaks(t *testing.T) {
 	for _, analysis := range []*v1alpha1.Analysis{nil, {}} {
 		r := &v1alpha1.Rollout{Spec: v1alpha1.RolloutSpec{Analysis: analysis}}
 		r.Status.Release.StepIndex, r.Status.Record.DesiredWeight = rampLength-1, v1alpha1.FullWeight

@@ -13,16 +13,16 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// A version that fails with all traffic has no stable version beside it that would show an outage.
-// The rollback is the test: if stable then fails as much, the version is released once more.
+// At full weight, no stable traffic is left to reveal a shared outage. So the rollback is the test: if
+// stable then fails just as much, the rolled-back revision is released once more.
 
-// recheckInterval is how often stable's numbers are read. The runner tells of other verdicts, not of each count.
+// recheckInterval is how often to poll stable's metrics. Only a changed verdict triggers a reconcile.
 const recheckInterval = 5 * time.Second
 
-// maxFinding is how long the description of an outage or of a degraded service may be.
+// maxFinding is the maximum length of the description of an outage or a degradation.
 const maxFinding = 512
 
-// verdictOnStable is the verdict on the stable version since a time, nil while there is none.
+// verdictOnStable returns the verdict on stable for the window that starts at since, or nil.
 func (d *decider) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
 	v := d.in.Verdict
 	if v == nil || since == nil || v.Release != d.st.Release.Number || v.Revision != d.st.Stable.Revision || !v.StepStart.Equal(since.Time) {
@@ -31,10 +31,10 @@ func (d *decider) verdictOnStable(since *metav1.MicroTime) *gate.Verdict {
 	return v
 }
 
-// recheckOf is the test of the stable version that a failure calls for, if any.
+// recheckOf returns the test of the stable revision that a failure requires, if any.
 func (d *decider) recheckOf(failure *gate.Verdict) v1alpha1.RecheckStatus {
 	if slices.ContainsFunc(d.st.History, func(h v1alpha1.HistoryEntry) bool { return h.Outage && d.isTarget(h.Revision, h.Core) }) {
-		return v1alpha1.RecheckStatus{} // It has had its second release.
+		return v1alpha1.RecheckStatus{} // The revision has already been retried once.
 	}
 	return gate.RecheckOf(failure, d.in.Now)
 }
@@ -58,14 +58,14 @@ func (d *decider) recheck() {
 		st.Release.Recheck.Outage = words.Clip(outage, maxFinding)
 		if h := st.History; len(h) > 0 && h[0].Number == st.Release.Number {
 			st.History = slices.Clone(h)
-			d.excuse(&st.History[0])
+			d.noteOutage(&st.History[0])
 		}
 		d.event(EventWarning, "SharedOutage", "Observe", fmt.Sprintf("Release %d is not to blame: the stable version fails as much (%s)", st.Release.Number, outage))
 	}
 }
 
-// excuse notes in the history entry of the release that an outage has ended it, if one has.
-func (d *decider) excuse(h *v1alpha1.HistoryEntry) {
+// noteOutage marks a history entry if a shared outage ended its release.
+func (d *decider) noteOutage(h *v1alpha1.HistoryEntry) {
 	if outage := d.st.Release.Recheck.Outage; outage != "" {
 		h.Outage, h.Message = true, words.Clip("an outage hit both versions. The stable version had "+outage, maxMessage)
 	}
@@ -77,7 +77,6 @@ func (d *decider) isOutageOver() bool {
 	return r.Outage != "" && gate.HasRecovered(d.verdictOnStable(r.StartTime))
 }
 
-// sharedOutageText says why a version that was rolled back is not held for good.
 func (d *decider) sharedOutageText() string {
 	return fmt.Sprintf("Revision %s was rolled back, but stable revision %s fails as much: %s. Weir releases the version once more when this outage is over. To do that now, run %s",
 		d.st.Canary.Revision, d.st.Stable.Revision, strings.TrimSuffix(d.st.Release.Recheck.Outage, "."), words.Command("retry", d.reference()))

@@ -9,14 +9,13 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// undoRejected undoes a raise that the data plane has rejected, since a gateway may drop the whole
-// route for it. It first takes the canary's traffic away. If the routes are still rejected then, it
-// restores them as the user wrote them. A change of the spec allows another attempt.
+// undoRejected undoes an increase that the data plane has rejected, because a gateway may drop the whole
+// route. It sets the weight to 0 and, if that does not help, restores the routes. A spec change retries.
 func (d *decider) undoRejected() {
 	r, x := d.in.Route, &d.st.Exposure
 	switch {
 	case r == nil:
-	case x.Rejection == "" && d.isRaiseRejected():
+	case x.Rejection == "" && d.isIncreaseRejected():
 		if !d.in.Fresh {
 			d.needLive = true
 			return
@@ -36,25 +35,24 @@ func (d *decider) undoRejected() {
 	}
 }
 
-// isRaiseRejected reports whether the data plane has answered the step's raise with a rejection.
-// Only accepted routes are raised. What is rejected once the step is in force, others have changed.
-// A data plane that does not say which write it reports on may answer at any later time.
-func (d *decider) isRaiseRejected() bool {
+// isIncreaseRejected reports whether the data plane has rejected Weir's increase. Weir increases only
+// accepted routes, and a rejection after the step is verified comes from another writer. A data plane
+// without confirmations may answer at any time, so all its rejections count.
+func (d *decider) isIncreaseRejected() bool {
 	r := d.in.Route
 	if r.Unconfirmed != "" {
 		return r.Rejected && r.exposes()
 	}
-	weight, extras := d.allowed()
-	raised := r.exposes() && r.Weight == weight && r.Extras == extras && r.HighestStamp >= d.st.Record.ExposureSeq
-	return r.Rejected && raised && d.st.Release.VerifiedAt == nil
+	weight, rules := d.allowed()
+	increased := r.exposes() && r.Weight == weight && r.Extras == rules && r.HighestStamp >= d.st.Record.ExposureSeq
+	return r.Rejected && increased && d.st.Release.VerifiedAt == nil
 }
 
-// isRejected reports whether a rejection holds the release.
+// isRejected reports whether a rejected route blocks the release.
 func (d *decider) isRejected() bool {
 	return d.st.Exposure.Rejection != "" || d.in.Route != nil && d.in.Route.Rejected
 }
 
-// awaitRejection holds the release for a rejection. It returns false.
 func (d *decider) awaitRejection() bool {
 	if d.in.Route != nil && d.in.Route.Unannounced {
 		d.wake(d.in.Now.Add(acceptInterval))
@@ -65,7 +63,6 @@ func (d *decider) awaitRejection() bool {
 	return d.await(WaitRejected, "the routes to be corrected, because the data plane rejects them")
 }
 
-// rejectionText explains a recorded rejection.
 func (d *decider) rejectionText() string {
 	return fmt.Sprintf("Weir has undone its change, and the version is not at fault. Edit the step, or run %s and %s to try again. The data plane said: %s",
 		words.Command("pause", d.reference()), words.Command("resume", d.reference()), d.st.Exposure.Rejection)
@@ -78,7 +75,7 @@ func (d *decider) routeNote() string {
 		return ". " + d.rejectionText()
 	case r == nil, d.stage.GoesUp() && !r.Accepted && strings.Contains(d.waitingFor(), r.Message):
 		return ""
-	case !r.Accepted && (r.Rejected || r.Unannounced || d.stage == v1alpha1.StageRollingBack && !r.Processed && !d.lowered):
+	case !r.Accepted && (r.Rejected || r.Unannounced || d.stage == v1alpha1.StageRollingBack && !r.Processed && !d.decreased):
 		return "; the data plane has not confirmed the routes" + words.Because(r.Message)
 	case r.Unconfirmed != "":
 		return "; the weights are not confirmed: " + r.Unconfirmed

@@ -45,13 +45,13 @@ func (rs *replicaSets) classifySets() {
 				idle = s
 			}
 		case s.Owner == OwnerTarget && s.Size == 0 && !adopting:
-			// It stands in the history, from an earlier release of this template.
+			// This is an old ReplicaSet from an earlier release of the same template.
 		default:
 			rs.canarySet = s
 		}
 	}
 	if adopting && rs.canarySet == nil && rs.bypassSet == nil {
-		// The workload has rolled to the template by itself, and was scaled to zero since.
+		// The Deployment rolled out the template by itself and was then scaled to zero.
 		rs.bypassSet = idle
 	}
 }
@@ -66,7 +66,6 @@ func (rs *replicaSets) group(s *Set) *podGroup {
 	return nil
 }
 
-// active reports whether a set is one that the workload runs.
 func (s *Set) active() bool { return s.Owner == OwnerTarget && s.Size > 0 }
 
 func (rs *replicaSets) size(pods int32, why string) {
@@ -74,17 +73,16 @@ func (rs *replicaSets) size(pods int32, why string) {
 	case c == nil:
 		rs.do(Effect{Kind: EffectCreateCanary, Revision: rs.st.Canary.Revision, Size: pods, Raise: true, Why: why})
 	case c.Size == pods:
-		rs.do(Effect{Kind: EffectSealCanary, Name: c.Name, Revision: c.Hash, Why: why})
+		rs.do(Effect{Kind: EffectFenceCanary, Name: c.Name, Revision: c.Hash, Why: why})
 	default:
 		rs.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: pods, Raise: pods > c.Size, Why: why})
 	}
 }
 
-// ensureRestarted replaces the stable pods that are older than a requested restart. It replaces one
-// that serves only while all others are available, and an additional one unless the workload can spare it.
+// restart evicts a ready pod only while all others are available, plus a surge pod if maxUnavailable is 0.
 func (rs *replicaSets) restart() {
 	r, s, at := &rs.in.Restart, rs.stableSet, rs.st.Release.RestartAt
-	held := rs.takenOut || rs.deleting || rs.stage == v1alpha1.StagePromoting || rs.stage == v1alpha1.StageAdopting
+	held := rs.unmanaged || rs.deleting || rs.stage == v1alpha1.StagePromoting || rs.stage == v1alpha1.StageAdopting
 	deferred := held || rs.st.Record.RestartDeferred
 	if !rs.in.Fresh {
 		if !deferred || s == nil || s.Available < s.Size {
@@ -96,7 +94,7 @@ func (rs *replicaSets) restart() {
 		rs.wake(rs.in.Now.Add(min(max(restartInterval, rs.in.Now.Sub(at.Time)/20), problemInterval)))
 	}
 	if !at.Equal(rs.old.Release.RestartAt) || rs.st.Stable.Revision != rs.old.Stable.Revision {
-		return // The pods were read for another record.
+		return // The pods were read for an older status.
 	}
 	full := s != nil && min(s.Available, r.Ready) >= s.Size
 	switch {

@@ -18,7 +18,7 @@ func (rs *replicaSets) discard(scope discardScope) bool {
 	case discardAllCanaries:
 		return rs.clearPods()
 	case discardBypass:
-		return !rs.expelIntruder()
+		return !rs.undoBypass()
 	case discardInterruptedUpdate:
 		rs.shrinkSmallest()
 		return false
@@ -28,9 +28,9 @@ func (rs *replicaSets) discard(scope discardScope) bool {
 	return true
 }
 
-// clearPods deletes the sets that Weir made.
+// clearPods deletes the ReplicaSets that Weir owns, and reports whether they are gone.
 func (rs *replicaSets) clearPods() bool {
-	if slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir }) && !rs.ensureKeptTwins() {
+	if slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerWeir }) && !rs.ensureKeptServices() {
 		return false
 	}
 	gone := true
@@ -44,40 +44,36 @@ func (rs *replicaSets) clearPods() bool {
 	return gone || rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
 }
 
-// clearHandover takes the veto off the workload, and then off its sets: its
-// controller copies it from the one to the others.
+// clearHandover unlocks the Deployment first, because its controller copies the lock to the ReplicaSets.
 func (rs *replicaSets) clearHandover() bool {
 	if t := &rs.in.Target; t.Vetoed {
 		if !t.Paused && t.Revision != rs.st.Stable.Revision {
-			// Without the veto its controller would roll to the template at once.
+			// Without the lock, the Deployment would roll out the template at once.
 			rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the template was not promoted"})
 		}
 		rs.do(Effect{Kind: EffectEndHandOver, Why: "no handover is under way"})
-		return rs.await(WaitHandOver, "the veto on new ReplicaSets to be lifted")
+		return rs.await(WaitHandOver, "the handover lock to be removed")
 	}
-	rs.unveto()
+	rs.unlockSets()
 	return true
 }
 
-// unveto takes the annotation off every set of the workload that carries it.
-func (rs *replicaSets) unveto() {
+func (rs *replicaSets) unlockSets() {
 	for i := range rs.in.Sets {
 		if s := &rs.in.Sets[i]; s.Vetoed {
-			rs.do(Effect{Kind: EffectUnveto, Name: s.Name, Revision: s.Hash, Why: "a later undo would bring the veto back"})
+			rs.do(Effect{Kind: EffectUnlock, Name: s.Name, Revision: s.Hash, Why: "a later undo would bring the handover lock back"})
 		}
 	}
 }
 
-// expelIntruder ends a roll of the workload's own to the version that is rolled back:
-// somebody has resumed the workload for a while. Stable gets the pods, if it has
-// some, or if those that it would take the place of are of no use. Else there is
-// nothing to go back to.
-func (rs *replicaSets) expelIntruder() bool {
+// undoBypass undoes the Deployment's own update to a rolled-back revision after a user resumed it,
+// unless those pods are the only available ones. It reports whether the caller must wait.
+func (rs *replicaSets) undoBypass() bool {
 	runs := rs.stableSet != nil && rs.stableSet.Size > 0
-	intruded := rs.bypassSet != nil || !runs && rs.in.Target.Revision == rs.st.Canary.Revision
+	bypassed := rs.bypassSet != nil || !runs && rs.in.Target.Revision == rs.st.Canary.Revision
 	switch {
-	case !intruded || rs.takenOut:
-		return false // One that has been taken out of Weir's hands is left alone.
+	case !bypassed || rs.unmanaged:
+		return false
 	case !rs.in.Fresh:
 		rs.needLive = true
 		return true
@@ -85,13 +81,12 @@ func (rs *replicaSets) expelIntruder() bool {
 		return false
 	}
 	if runs && rs.stableAvailable == 0 && rs.bypassSet != nil && rs.bypassSet.Available > 0 {
-		return !rs.await(WaitStable, rs.standInText()) // Its pods are all that serves.
+		return !rs.await(WaitStable, rs.fallbackText()) // No other pods are available.
 	}
 	if rs.ensurePaused() {
 		if !runs {
-			// The workload's controller would prefer these, now or when it is scaled up
-			// from zero.
-			rs.removeEqualSets()
+			// The Deployment controller would scale these up instead of stable.
+			rs.removeDuplicates()
 		}
 		if rs.bypassSet != nil {
 			rs.do(Effect{Kind: EffectExpelSet, Name: rs.bypassSet.Name, Revision: rs.stableSet.Hash, Why: "its version was rolled back"})
@@ -100,12 +95,10 @@ func (rs *replicaSets) expelIntruder() bool {
 	return len(rs.effects) > 0 && !rs.await(WaitRemoval, "the pods of the rolled-back version to terminate")
 }
 
-// shrinkSmallest finishes a handover or a roll that a third template has paused
-// midway, with two versions running. It takes pods of the smallest set, as many as the
-// workload's own strategy would; the controller of a paused workload gives them
-// to the largest.
+// shrinkSmallest advances a rolling update or handover that a newer template paused midway. It shrinks
+// the smallest ReplicaSet within maxUnavailable, and the Deployment controller grows the largest.
 func (rs *replicaSets) shrinkSmallest() {
-	var smallest, largest *Set // The oldest and the newest among equals.
+	var smallest, largest *Set
 	available := int32(0)
 	for i := range rs.in.Sets {
 		s := &rs.in.Sets[i]
@@ -121,7 +114,7 @@ func (rs *replicaSets) shrinkSmallest() {
 		}
 	}
 	spare := max(0, available-(rs.in.Target.Replicas-rs.in.Target.MaxUnavailable))
-	// Pods that are not available cost nothing.
+	// Removing unavailable pods costs no capacity.
 	take := min(smallest.Size, spare+smallest.Size-min(smallest.Available, smallest.Size))
 	if take > 0 {
 		rs.do(Effect{Kind: EffectShrinkSet, Name: smallest.Name, Revision: largest.Hash, Size: smallest.Size - take,
@@ -129,7 +122,7 @@ func (rs *replicaSets) shrinkSmallest() {
 	}
 }
 
-// compare orders sets by size, then by which one is to stay: stable after a rollback, else the newest.
+// compare orders ReplicaSets by size. On a tie, stable is greater (except in Adopting), then the newer.
 func (rs *replicaSets) compare(s, other *Set) int {
 	stays := 0
 	if rs.stage != v1alpha1.StageAdopting && s != other {
@@ -143,23 +136,21 @@ func (rs *replicaSets) compare(s, other *Set) int {
 	return cmp.Or(cmp.Compare(s.Size, other.Size), stays, s.Created.Compare(other.Created), strings.Compare(s.Name, other.Name))
 }
 
-// removeOthers takes away whatever is neither the stable version nor the canary. It is true
-// when there was something.
+// removeOthers removes ReplicaSets other than stable and the canary, and reports whether it found any.
 func (rs *replicaSets) removeOthers() bool {
-	// A create of an older process may land late, and nothing can fence it.
-	found := rs.removeStrays()
-	if found || rs.removeEqualSets() {
+	// A create by an older process cannot be fenced and may land late.
+	found := rs.removeOldCanaries()
+	if found || rs.removeDuplicates() {
 		return true
 	}
 	if rs.stableSet == nil || rs.stableSet.Size == 0 {
 		return false
 	}
 	if rs.stableSet.Available == 0 && rs.available == 0 && rs.busiest != nil {
-		return false // Another one is all that serves.
+		return false // Another ReplicaSet has the only available pods.
 	}
 	for i := range rs.in.Sets {
-		// The workload's controller may have scaled up a set of its history by an old view, and a
-		// paused one then spreads its pods over both.
+		// The Deployment controller may have scaled up an old ReplicaSet based on a stale cache.
 		if s := &rs.in.Sets[i]; s.active() && s != rs.stableSet && s != rs.canarySet && s != rs.bypassSet {
 			rs.do(Effect{Kind: EffectExpelSet, Name: s.Name, Revision: rs.stableSet.Hash, Why: "only stable runs beside a canary"})
 			found = true
@@ -168,9 +159,8 @@ func (rs *replicaSets) removeOthers() bool {
 	return found
 }
 
-// removeStrays deletes the sets that Weir made for other releases: one of them may have stood in
-// for stable. It is true when there was one.
-func (rs *replicaSets) removeStrays() bool {
+// removeOldCanaries deletes unused canaries of earlier releases, and reports whether it found any.
+func (rs *replicaSets) removeOldCanaries() bool {
 	found := false
 	for i := range rs.in.Sets {
 		if s := &rs.in.Sets[i]; s.Owner == OwnerWeir && !s.Labelled && s != rs.canarySet && !rs.isServing(s) {
@@ -181,17 +171,15 @@ func (rs *replicaSets) removeStrays() bool {
 	return found
 }
 
-// isServing reports whether a version of an earlier release still serves: it stands in for stable,
-// or may soon, as it is the only one with pods; or a Service of the user's has yet to turn from it.
+// isServing reports whether an earlier canary is the fallback, may become it, or is behind a Service.
 func (rs *replicaSets) isServing(s *Set) bool {
 	return s.Hash == rs.st.Record.StandIn || s.Available > 0 && rs.available == 0 && rs.isStableDown() ||
-		slices.ContainsFunc(rs.users, func(b Backend) bool { return b.Revision == s.Hash || b.Seen == s.Hash })
+		slices.ContainsFunc(rs.userServices, func(b Backend) bool { return b.Revision == s.Hash || b.Seen == s.Hash })
 }
 
-// removeEqualSets deletes empty sets of the workload's history that its controller
-// would prefer to the canary (an older one with an equal template) or to the
-// stable set (the newest one, when a paused workload is scaled up from zero).
-func (rs *replicaSets) removeEqualSets() bool {
+// removeDuplicates deletes empty ReplicaSets that the Deployment controller would prefer to the canary
+// (same template) or, on a scale-up from zero, to stable (newer). It reports whether it found any.
+func (rs *replicaSets) removeDuplicates() bool {
 	found := false
 	for i := range rs.in.Sets {
 		s := &rs.in.Sets[i]
@@ -199,7 +187,7 @@ func (rs *replicaSets) removeEqualSets() bool {
 			continue
 		}
 		if s.Revision == rs.in.Target.Revision || rs.stableSet != nil && !s.Created.Before(rs.stableSet.Created) {
-			rs.do(Effect{Kind: EffectDeleteTwin, Name: s.Name, Revision: s.Hash, Why: "the workload's controller would prefer it"})
+			rs.do(Effect{Kind: EffectDeleteDuplicate, Name: s.Name, Revision: s.Hash, Why: "the workload's controller would prefer it"})
 			found = true
 		}
 	}

@@ -46,8 +46,7 @@ func (rs *replicaSets) prepareDeployment() bool {
 	return true
 }
 
-// ensurePaused pauses the workload, where somebody has resumed it, so that it does not
-// roll to a template that is on its way. The veto of a handover does the same.
+// ensurePaused reports whether the Deployment is paused or has the handover lock, and pauses it if not.
 func (rs *replicaSets) ensurePaused() bool {
 	t := &rs.in.Target
 	if t.Paused || t.Vetoed {
@@ -57,8 +56,8 @@ func (rs *replicaSets) ensurePaused() bool {
 	return rs.await(WaitWorkload, "the workload to be paused, since a release is under way")
 }
 
-// ensureMarked marks the workload's template as rolled back, and reports whether it is. Only the mark
-// outlasts a Rollout that is deleted by force or restored without its status.
+// ensureMarked marks the template as rolled back, and reports whether the mark is there. The mark
+// survives if the Rollout is force-deleted or restored without its status.
 func (rs *replicaSets) ensureMarked() bool {
 	t := &rs.in.Target
 	if t.PausedBy == v1alpha1.PausedByRollback || rs.pausedByOthers {
@@ -68,17 +67,17 @@ func (rs *replicaSets) ensureMarked() bool {
 	return false
 }
 
-// holdAtZero deletes the sets that a held workload without replicas would start instead of the stable
-// one. It returns false if that needs live reads.
+// holdAtZero deletes the ReplicaSets that a held Deployment would scale up from zero instead of stable.
+// It returns false if it needs live reads.
 func (rs *replicaSets) holdAtZero() bool {
 	if t := &rs.in.Target; t.Replicas > 0 || !t.Paused || rs.st.Stable.Revision == "" || t.Revision == rs.st.Stable.Revision {
 		return true
 	}
 	if !rs.in.Fresh {
-		rs.needLive = true // Caches have no empty sets.
+		rs.needLive = true // The caches omit empty ReplicaSets.
 		return false
 	}
-	rs.removeEqualSets()
+	rs.removeDuplicates()
 	return true
 }
 
@@ -87,9 +86,8 @@ func (t *Target) isHeld() bool {
 	return t.Paused && (t.PausedBy == v1alpha1.PausedByWeir || t.PausedBy == v1alpha1.PausedByRollback)
 }
 
-// holdOnly sees that new templates are held while a problem keeps the Rollout from anything else,
-// but not the first version, nor the one that is to mend it: as long as none has been up, there is
-// nothing to hold another one for.
+// holdOnly holds new templates while a problem blocks the Rollout. It holds nothing until a first
+// revision has been available, because there is no stable revision to protect.
 func (rs *replicaSets) holdOnly() {
 	t, s := &rs.in.Target, rs.running()
 	if t.UID == "" || rs.st.Workload.UID == "" && !rs.pausedByOthers && !rs.ensureKnown() {
@@ -98,7 +96,7 @@ func (rs *replicaSets) holdOnly() {
 	up := s != nil && rs.isComplete(s)
 	if up && rs.st.Stable.Revision == "" {
 		rs.edit().Workload.UID = t.UID
-		rs.follow(s) // Later it may be down, and is what others are held for all the same.
+		rs.acceptAsStable(s) // Record it now, because it may be down later.
 	}
 	switch {
 	case !rs.observed:
@@ -110,9 +108,8 @@ func (rs *replicaSets) holdOnly() {
 	}
 }
 
-// isPausedByOthers reports whether somebody else than Weir has paused the workload. The label
-// comes with the annotation, so that one without it was paused by an older version; and where no
-// policy keeps the two, somebody may have dropped both.
+// isPausedByOthers reports whether a user or tool has paused the Deployment. With Weir's label but no
+// paused-by annotation, the pause is an older Weir's. Without admission policies, both can get lost.
 func (rs *replicaSets) isPausedByOthers() bool {
 	t := &rs.in.Target
 	switch t.PausedBy {
@@ -125,14 +122,14 @@ func (rs *replicaSets) isPausedByOthers() bool {
 	}
 }
 
-// hasRun reports whether the workload has ever made pods. Where no policy holds templates, it is
-// written as paused in Git, and one that has yet to start is not meant to wait.
+// hasRun reports whether the Deployment has a ReplicaSet. Without admission policies, manifests set
+// spec.paused, and that pause must not block the first start.
 func (rs *replicaSets) hasRun() bool {
 	return slices.ContainsFunc(rs.in.Sets, func(s Set) bool { return s.Owner == OwnerTarget })
 }
 
-// resumeText says what ends somebody else's pause. Without a mutating policy Weir cannot hold
-// a workload that somebody resumes, so there the pause is handed over.
+// resumeText explains how to end a user's pause. Without a mutating policy, a resume would bypass the
+// hold, so the user must transfer the pause to Weir.
 func (rs *replicaSets) resumeText() string {
 	t, name := &rs.in.Target, rs.in.Rollout.Spec.WorkloadRef.Name
 	who, how := cmp.Or(t.PausedBy, "somebody"), "kubectl rollout resume deployment/"+name
@@ -142,7 +139,6 @@ func (rs *replicaSets) resumeText() string {
 	return fmt.Sprintf("'%s', since %s has paused the workload", how, who)
 }
 
-// withoutPolicies is why a workload is paused at its stable template.
 const withoutPolicies = "without admission policies a new template is held by the pause"
 
 func (rs *replicaSets) settle() bool {
@@ -160,16 +156,16 @@ func (rs *replicaSets) settle() bool {
 		return false
 	}
 	if t.Generation > rs.st.Workload.ObservedGeneration && rs.observed && t.Revision == rs.st.Stable.Revision {
-		rs.edit() // People and pipelines compare the generation on record.
-		rs.sawTarget()
+		rs.edit() // Users and pipelines compare the recorded generation.
+		rs.recordGeneration()
 	}
 	if s := rs.running(); s != nil && s.Hash != rs.st.Stable.Revision && (rs.st.Stable.Revision != "" || rs.isComplete(s)) {
-		rs.follow(s)
+		rs.acceptAsStable(s)
 	}
 	return rs.planTemplate()
 }
 
-// planTemplate decides what becomes of the workload's template, once the stable version is up to date.
+// planTemplate handles the Deployment's template, and reports whether it is ready to be released.
 func (rs *replicaSets) planTemplate() bool {
 	t := &rs.in.Target
 	switch stable := rs.st.Stable.Revision; {
@@ -180,17 +176,17 @@ func (rs *replicaSets) planTemplate() bool {
 	case !t.Paused && t.Replicas > 0:
 		rs.await(WaitHoldBypassed, "the workload to finish a rolling update that was not held")
 	case !t.Paused:
-		// Caches have no empty sets, so only live reads show that it is done.
+		// The caches omit empty ReplicaSets, so only live reads show the result.
 		rs.needLive = !rs.in.Fresh
 		rs.await(WaitWorkload, "the workload to take its new template: it is scaled to zero")
 	case rs.active > 1 && rs.stable != nil && rs.stable.Size > 0:
 		rs.returnToStable()
 	case rs.active > 1:
-		rs.follow(rs.heldStable()) // Two rolls without Weir have overlapped.
+		rs.acceptAsStable(rs.heldStable()) // Two rolling updates that bypassed Weir have overlapped.
 	case rs.active == 0 && t.Replicas > 0 && rs.observed && rs.stable == nil:
-		// The stable set is gone. What is stable will be known when it runs alone.
+		// The stable ReplicaSet is gone. The next one that runs alone becomes stable.
 		rs.edit()
-		rs.callStable(v1alpha1.RevisionStatus{})
+		rs.setStable(v1alpha1.RevisionStatus{})
 		rs.awaitFirst()
 	default:
 		return true
@@ -198,16 +194,15 @@ func (rs *replicaSets) planTemplate() bool {
 	return false
 }
 
-// running is the set that the workload runs alone, once its controller has seen
-// its newest generation; nil if there is none. Scaled to zero, it is the set of
-// its template.
+// running returns the only group that the Deployment runs, or at zero replicas the group of its
+// template. It returns nil if there is none, or if the latest generation is not observed yet.
 func (rs *replicaSets) running() *podGroup {
 	t := &rs.in.Target
 	switch {
 	case !rs.observed:
 		return nil
 	case rs.active > 0 || t.Replicas > 0 || t.Paused:
-		return rs.lone
+		return rs.sole
 	case rs.stable != nil && rs.stable.Revision == t.Revision:
 		return rs.stable
 	}
@@ -219,8 +214,7 @@ func (rs *replicaSets) running() *podGroup {
 	return nil
 }
 
-// isComplete reports whether a set may be taken for what is stable: it has all the pods of the
-// workload's template, or it serves while another template is held.
+// isComplete reports whether s can become stable: it is fully rolled out, or serves during a hold.
 func (rs *replicaSets) isComplete(s *podGroup) bool {
 	t := &rs.in.Target
 	if s.Revision != t.Revision {
@@ -229,8 +223,7 @@ func (rs *replicaSets) isComplete(s *podGroup) bool {
 	return s.Size == t.Replicas && s.Available >= t.Replicas
 }
 
-// awaitFirst waits for the first version, which has nothing to be compared with and
-// is rolled out by the workload itself.
+// awaitFirst lets the Deployment roll out its first revision, which has nothing to be compared with.
 func (rs *replicaSets) awaitFirst() {
 	switch t, s := &rs.in.Target, rs.heldStable(); {
 	case rs.pausedByOthers:
@@ -238,7 +231,7 @@ func (rs *replicaSets) awaitFirst() {
 		return
 	case !t.Paused:
 	case s != nil && s.Revision != t.Revision && s.Available > 0:
-		rs.follow(s) // The template came while the workload was still rolling by itself.
+		rs.acceptAsStable(s) // The template changed during the first rolling update.
 		rs.await(WaitWorkload, awaitsNewStable)
 		return
 	default:
@@ -247,11 +240,10 @@ func (rs *replicaSets) awaitFirst() {
 	rs.await(WaitFirst, "the first version to be up: there is no stable version to compare it with")
 }
 
-// restAtStable is where a Rollout spends its life. The workload is not paused
-// then, except in the mode for clusters that cannot hold it otherwise.
+// restAtStable keeps the Deployment at its stable template, paused only in the HoldPaused mode.
 func (rs *replicaSets) restAtStable() {
 	t := &rs.in.Target
-	rests := rs.active == 0 && t.Replicas == 0 || rs.lone != nil && rs.lone.Hash == rs.st.Stable.Revision
+	rests := rs.active == 0 && t.Replicas == 0 || rs.sole != nil && rs.sole.Hash == rs.st.Stable.Revision
 	switch pauses := t.Hold == v1alpha1.HoldPaused; {
 	case t.Paused && pauses && rests:
 		rs.await(WaitNothing, "")
@@ -276,9 +268,8 @@ func (rs *replicaSets) restAtStable() {
 	}
 }
 
-// ensureKnown records a workload that the status does not know yet, and reports whether the pass may go on.
-// If Weir has paused it before, it comes from a backup or from an earlier Rollout. It then stays held
-// for the version that it runs, whether or not the pods of that one are ready.
+// ensureKnown records a new Deployment, and reports whether the stage may continue. One that Weir has
+// already paused comes from a backup or an earlier Rollout. It stays held, even without ready pods.
 func (rs *replicaSets) ensureKnown() bool {
 	t := &rs.in.Target
 	if t.UID == rs.st.Workload.UID {
@@ -296,19 +287,19 @@ func (rs *replicaSets) ensureKnown() bool {
 		rs.wake(until)
 		return rs.await(WaitFirst, "the ReplicaSets of the workload, which was created with a pause of Weir's, to be restored")
 	}
-	// What was known is of another object of the same name.
+	// The status describes an earlier object of the same name.
 	rs.edit().Workload = v1alpha1.WorkloadStatus{UID: t.UID}
-	rs.callStable(v1alpha1.RevisionStatus{})
+	rs.setStable(v1alpha1.RevisionStatus{})
 	if held && s != nil {
-		rs.follow(s)
+		rs.acceptAsStable(s)
 		rs.st.Record.Asleep = s.Available == 0
 		return rs.await(WaitWorkload, awaitsNewStable)
 	}
 	return true
 }
 
-// heldStable returns the set that a held workload ran before its template changed, or nil. It prefers
-// one of another template, then one that serves, and then the oldest; at zero replicas the newest.
+// heldStable returns the group that a held Deployment ran before its template changed, or nil. It
+// prefers a different template, then available pods, then the oldest (at zero replicas, the newest).
 func (rs *replicaSets) heldStable() *podGroup {
 	t := &rs.in.Target
 	rank := func(s *Set) int {
@@ -331,8 +322,7 @@ func (rs *replicaSets) heldStable() *podGroup {
 	return rs.group(found)
 }
 
-// returnToStable ends a rolling update that the workload began without Weir and that was held midway.
-// The stable version gets the pods back, and the template is released afterwards.
+// returnToStable undoes a rolling update that bypassed Weir and was held midway. The release follows.
 func (rs *replicaSets) returnToStable() {
 	switch {
 	case !rs.in.Fresh:
@@ -341,7 +331,7 @@ func (rs *replicaSets) returnToStable() {
 		rs.await(WaitPaused, rs.resumeHint)
 		return
 	case rs.stable.Available == 0 && rs.busiest != nil:
-		rs.follow(rs.busiest) // Its pods are all that serves.
+		rs.acceptAsStable(rs.busiest) // No other pods are available.
 	default:
 		rs.shrinkSmallest()
 	}

@@ -15,34 +15,33 @@ func (rs *replicaSets) promote() {
 	}
 }
 
-// handOver brings the canary and the traffic to where the workload can adopt,
-// and hands over.
+// handOver prepares the canary and the traffic, and then has the Deployment adopt the canary.
 func (rs *replicaSets) handOver() {
 	if t := &rs.in.Target; rs.queued() != "" && !t.Paused {
 		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a new template came during the handover"})
 		rs.await(WaitHandOver, "the newest template to be held")
 		return
 	}
-	if c := rs.canarySet; c != nil && c.Available == 0 && rs.in.Target.Replicas > 0 && rs.stableAvailable > 0 && !rs.giveBackTraffic() {
-		return // Until its pods are back, those of stable serve.
+	if c := rs.canarySet; c != nil && c.Available == 0 && rs.in.Target.Replicas > 0 && rs.stableAvailable > 0 && !rs.restoreTraffic() {
+		return // Stable serves until the canary has pods again.
 	}
 	if len(rs.in.Problems) > 0 {
 		rs.await(WaitProblem, rs.in.Problems[0].Message)
 		return
 	}
-	if !rs.ensureSealed() || !rs.ensurePaused() || rs.removeEqualSets() {
+	if !rs.ensureFenced() || !rs.ensurePaused() || rs.removeDuplicates() {
 		return
 	}
 	t, c := &rs.in.Target, rs.canarySet
 	n := t.Replicas
-	if c.Size < n { // It may have been scaled since. More pods than that are taken away later.
+	if c.Size < n { // awaitEvenSizes handles a scale-down.
 		rs.do(Effect{Kind: EffectScaleCanary, Name: c.Name, Revision: c.Hash, Size: n, Raise: true, Why: "the workload was scaled up"})
 	}
 	if c.Size < n || c.Available < n {
 		rs.awaitPods()
 		return
 	}
-	if !rs.giveBackTraffic() || rs.removeStrays() && !rs.await(WaitRemoval, "the pods of an earlier release to terminate") || !rs.awaitEvenSizes() {
+	if !rs.restoreTraffic() || rs.removeOldCanaries() && !rs.await(WaitRemoval, "the pods of an earlier release to terminate") || !rs.awaitEvenSizes() {
 		return
 	}
 	switch {
@@ -61,16 +60,13 @@ func (rs *replicaSets) handOver() {
 	}
 }
 
-// awaitsAdoption is the wait for the workload's controller to take the canary's set.
 const awaitsAdoption = "the workload to adopt the canary's pods"
 
-// resumeInterval is how often it is looked whether the workload's controller has
-// seen that it may adopt. In most clusters its word comes first.
+// resumeInterval is how often to check that the Deployment controller has seen the resume.
 const resumeInterval = time.Second
 
-// awaitEvenSizes waits until both versions have exactly the size of the workload, and
-// its controller knows. A scaling that it has not acted on would be spread over
-// both sets, and take the pods of the larger one.
+// awaitEvenSizes waits until both ReplicaSets have the Deployment's size and its controller is up to
+// date. The controller would spread a pending scale over both, and take pods from the larger one.
 func (rs *replicaSets) awaitEvenSizes() bool {
 	t, c := &rs.in.Target, rs.canarySet
 	n := t.Replicas
@@ -80,13 +76,12 @@ func (rs *replicaSets) awaitEvenSizes() bool {
 	if c.Pods > n || c.Size > n {
 		return rs.await(WaitHandOver, "the canary to have the size of the workload")
 	}
-	uneven := rs.lone != nil && rs.lone.Size != n
+	uneven := rs.sole != nil && rs.sole.Size != n
 	if begun := t.Vetoed && !t.Paused; !begun {
 		uneven = uneven || !rs.observed
 	} else if uneven {
-		// The workload's controller does not get on with a generation before it has
-		// adopted: it wants to make a set, which the veto refuses.
-		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the workload was scaled, and the veto may block its controller"})
+		// The Deployment controller is stuck: it tries to create a ReplicaSet, which the lock refuses.
+		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the workload was scaled, and the handover lock may block its controller"})
 	}
 	switch {
 	case !uneven && rs.active <= 1:
@@ -98,15 +93,15 @@ func (rs *replicaSets) awaitEvenSizes() bool {
 	}
 }
 
-// completeHandover follows the workload until it runs one version alone.
+// completeHandover waits until the Deployment runs a single revision, and then ends the release.
 func (rs *replicaSets) completeHandover() {
-	astray := rs.bypassSet != nil || rs.in.Target.Revision != rs.st.Canary.Revision
-	if astray && !rs.in.Fresh && slices.ContainsFunc(rs.users, func(b Backend) bool { return !b.Exists }) {
-		// What was pushed since may have turned a Service, and the caches have only those that are marked.
+	diverged := rs.bypassSet != nil || rs.in.Target.Revision != rs.st.Canary.Revision
+	if diverged && !rs.in.Fresh && slices.ContainsFunc(rs.userServices, func(b Backend) bool { return !b.Exists }) {
+		// A later push may have changed a Service, and the caches have only Services that Weir marked.
 		rs.awaitLiveRead()
 		return
 	}
-	if !rs.giveBackTraffic() || !rs.awaitAdoption() || !rs.ensureTemplate() {
+	if !rs.restoreTraffic() || !rs.awaitAdoption() || !rs.ensureTemplate() {
 		return
 	}
 	if rs.takesRoom() && !rs.clearPods() {
@@ -120,19 +115,18 @@ func (rs *replicaSets) completeHandover() {
 		rs.await(WaitHandOver, "the older pods to terminate before the newest template is released")
 	case rs.active != 1 && (rs.active != 0 || t.Replicas > 0):
 		rs.await(WaitHandOver, "the workload to scale the older pods down")
-	case rs.narrows && rs.successor() != "":
-		rs.removeStrays() // The workload may have gone on without a handover.
+	case rs.pinsAll && rs.successor() != "":
+		rs.removeOldCanaries() // The Deployment may have moved on without a handover.
 		rs.await(WaitHandOver, "the older pods to terminate")
 	case t.Vetoed:
 		if t.Hold == v1alpha1.HoldPaused && !t.Paused {
-			// Where only the pause holds templates it comes before the end of the veto, so that
-			// there is no moment without a hold.
+			// Pause before unlocking, so that new templates are held at all times.
 			rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: withoutPolicies})
 		}
 		rs.do(Effect{Kind: EffectEndHandOver, Why: "the workload has adopted the canary's pods"})
-		rs.unveto()
-		rs.await(WaitHandOver, "the veto on new ReplicaSets to be lifted")
-	case rs.lone != nil && rs.lone.Available == 0 && (rs.available > 0 || rs.serving() != nil) && t.Replicas > 0:
+		rs.unlockSets()
+		rs.await(WaitHandOver, "the handover lock to be removed")
+	case rs.sole != nil && rs.sole.Available == 0 && (rs.available > 0 || rs.fallbackCandidate() != nil) && t.Replicas > 0:
 		rs.await(WaitHandOver, "the workload's own pods to be ready; an earlier version serves until then")
 	default:
 		if rs.ensureClear() { // The revision becomes stable only after the cleanup.
@@ -141,15 +135,14 @@ func (rs *replicaSets) completeHandover() {
 	}
 }
 
-// takesRoom reports whether the canary is to go before the workload has finished a rolling update of
-// its own. Under a quota or on full nodes, the canary would take the room that this update frees.
+// takesRoom reports whether the canary must go before the Deployment finishes its own rolling update.
+// Under a quota or on full nodes, the canary would take the room that the update frees.
 func (rs *replicaSets) takesRoom() bool {
 	c := rs.canarySet
-	return c != nil && rs.bypassSet != nil && rs.busiest != nil && (rs.takenOut || c.Refused || c.LacksRoom || rs.bypassSet.Refused)
+	return c != nil && rs.bypassSet != nil && rs.busiest != nil && (rs.unmanaged || c.Refused || c.LacksRoom || rs.bypassSet.Refused)
 }
 
-// awaitAdoption waits until the workload has adopted the canary, now that its
-// labels ask for it.
+// awaitAdoption waits until the Deployment has adopted a canary that matches its selector.
 func (rs *replicaSets) awaitAdoption() bool {
 	t, c := &rs.in.Target, rs.canarySet
 	if c == nil || !c.Labelled || c.Owner == OwnerTarget {
@@ -161,15 +154,14 @@ func (rs *replicaSets) awaitAdoption() bool {
 	return rs.await(WaitHandOver, awaitsAdoption)
 }
 
-// ensureTemplate lets the workload run the canary's template, or stable's again
-// if that is what people want now. A third one waits, held.
+// ensureTemplate lets the Deployment run the canary's or the stable template, and holds any other.
 func (rs *replicaSets) ensureTemplate() bool {
 	t := &rs.in.Target
 	stable := t.Revision == rs.st.Stable.Revision
 	third := !stable && t.Revision != rs.st.Canary.Revision
 	switch {
 	case third && !t.Paused && t.Vetoed:
-		// Nothing else has held this template, and the veto keeps it only so long.
+		// Only the handover lock holds this template, and the lock is temporary.
 		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "a new template came during the handover"})
 		return rs.await(WaitHandOver, "the newest template to be held")
 	case !t.Paused || third || !stable && rs.active <= 1:

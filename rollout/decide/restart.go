@@ -9,28 +9,26 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// A restart is a change of the template that only sets a restart mark. It usually brings new
-// configuration, so it is released in steps like any version. If it cannot be, because the template
-// has failed or a tool has removed the mark, Weir replaces the stable pods itself.
+// A restart is a template change that only sets a restart annotation. It usually brings new
+// configuration, so it is released in steps. If the template has failed or a tool has removed the
+// annotation, Weir replaces the stable pods itself.
 
-// Restart is how far a requested restart of the stable pods has come.
+// Restart is the progress of a requested restart of the stable pods.
 type Restart struct {
-	// Pod is a stable pod that is older than the request, or empty if none is left. One that is
-	// not ready comes first.
+	// Pod names a stable pod older than the request, unready pods first. It is empty if none is left.
 	Pod      string
 	PodReady bool
-	// Ready is the number of stable pods that are ready and that nobody is taking away.
+	// Ready is the number of stable pods that are ready and not terminating.
 	Ready int32
 	// Surge is the revision of the additional pod, or empty if there is none.
 	Surge          string
 	SurgeAvailable bool
 }
 
-// restartInterval is how often a restart is checked at first. No event tells of the additional pod
-// or of a disruption budget.
+// restartInterval is the initial poll interval. Surge pods and disruption budgets are not watched.
 const restartInterval = 2 * time.Second
 
-// isRestart reports whether the template that failed has changed only in its restart marks.
+// isRestart reports whether the failed template has changed only in its restart annotations.
 func (d *decider) isRestart() bool {
 	t := &d.in.Target
 	return d.hasFailed() && t.Revision != d.st.Release.FailedRevision && t.Revision != d.st.Stable.Revision &&
@@ -41,7 +39,7 @@ func (d *decider) isRestart() bool {
 func (d *decider) restartStable() {
 	st := d.edit()
 	st.Release.FailedRevision = d.in.Target.Revision
-	d.sawTarget()
+	d.recordGeneration()
 	if !d.in.Target.HasRestartMark {
 		return // A tool has removed the mark of an earlier restart.
 	}
@@ -51,8 +49,7 @@ func (d *decider) restartStable() {
 		st.Stable.Revision, words.Command("retry", d.reference())))
 }
 
-// noteRestart records, at the start of a release, a restart that the release is to deliver. before is
-// the status of the previous release.
+// noteRestart records that a new release delivers a restart. before is the previous release's status.
 func (d *decider) noteRestart(before *v1alpha1.RolloutStatus) {
 	t, st := &d.in.Target, d.st
 	superseded := before.Release.Cause == v1alpha1.CauseSuperseded && t.Core == before.Record.Core
@@ -61,8 +58,8 @@ func (d *decider) noteRestart(before *v1alpha1.RolloutStatus) {
 	}
 }
 
-// resumeRestart takes over the restart that began a release which was reverted, for example by Flux,
-// which removes what kubectl has written. One that an earlier release has failed to deliver stays deferred.
+// resumeRestart takes over a restart whose release was reverted, for example because Flux removed
+// kubectl's annotation. A restart left over from an earlier release stays deferred.
 func (d *decider) resumeRestart() {
 	if st := d.st; st.Release.RestartAt != nil && st.Record.RestartDeferred && !st.Release.RestartAt.Before(st.Release.StartTime) {
 		st.Record.RestartDeferred = false

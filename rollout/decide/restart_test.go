@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// atRest returns an input without a release: the workload has the template of a revision with a core.
+// atRest returns an input without a release, whose template has the given revision and core hash.
 func atRest(revision, core string, change func(*Input)) Input {
 	return release(func(in *Input) {
 		st := &in.Rollout.Status
@@ -27,7 +27,7 @@ func atRest(revision, core string, change func(*Input)) Input {
 	})
 }
 
-// rolledBack makes revision wc, with the core cc, the one that has just failed.
+// rolledBack marks revision wc, with core hash cc, as just failed.
 func rolledBack(in *Input) {
 	st := &in.Rollout.Status
 	st.Release.Stage, st.Release.Cause, st.Release.FailedRevision, st.Release.Message = v1alpha1.StageAborted, v1alpha1.CauseFailed, "wc", "it crashed"
@@ -40,7 +40,7 @@ func TestRestartIsRecorded(t *testing.T) {
 		Stage               v1alpha1.Stage
 		Requested, Deferred bool
 	}
-	flux := func(in *Input) { // It has removed the mark, and the canary is gone.
+	flux := func(in *Input) { // Flux has removed the restart annotation, and the canary is gone.
 		st := &in.Rollout.Status
 		st.Release.Stage, st.Release.Cause, st.Canary.Revision = v1alpha1.StageRollingBack, v1alpha1.CauseReverted, "wsr"
 		st.Release.RestartAt, st.Record.RestartDeferred, in.Restart = &metav1.Time{Time: now.Add(-time.Minute)}, true, Restart{Pod: "old", PodReady: true}

@@ -7,7 +7,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Replacement returns the latest promotion that took the place of a version with a core, or nil.
+// Replacement returns the latest promotion that replaced the version with the given core hash, or nil.
 func Replacement(history []v1alpha1.HistoryEntry, core string) *v1alpha1.HistoryEntry {
 	for i := range history {
 		if h := &history[i]; core != "" && h.ReplacedCore == core && h.Core != core {
@@ -17,7 +17,7 @@ func Replacement(history []v1alpha1.HistoryEntry, core string) *v1alpha1.History
 	return nil
 }
 
-// IsRevert reports whether a version with a core may return in one step.
+// IsRevert reports whether the version with the given core hash is a revert, which skips the steps.
 func IsRevert(rollout *v1alpha1.Rollout, core string, now time.Time) bool {
 	history := rollout.Status.History
 	h := Replacement(history, core)
@@ -29,7 +29,6 @@ func IsRevert(rollout *v1alpha1.Rollout, core string, now time.Time) bool {
 	})
 }
 
-// isRevert reports whether the workload's template may return in one step.
 func (d *decider) isRevert() bool {
 	return IsRevert(d.in.Rollout, d.in.Target.Core, d.in.Now) && d.pastFailure() == nil
 }

@@ -9,14 +9,14 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// planRollingBack takes the canary's traffic and then its pods away.
+// planRollingBack removes the canary's traffic and then its pods.
 func (d *decider) planRollingBack() {
 	if d.fallback() != fallbackNone && !d.awaitStable() || !d.closeTraffic() {
 		return
 	}
 	if !d.in.Fresh {
-		// That something is gone only live reads can show.
-		d.needLive = !d.lowered
+		// Only live reads can show that an object is gone.
+		d.needLive = !d.decreased
 		d.await(WaitLiveRead, "live reads")
 		return
 	}
@@ -24,14 +24,13 @@ func (d *decider) planRollingBack() {
 		return
 	}
 	t := &d.in.Target
-	if d.held && t.UID == d.st.Workload.UID && !d.takenOut && IsRolledBack(d.st, t.Revision) {
+	if d.held && t.UID == d.st.Workload.UID && !d.unmanaged && IsRolledBack(d.st, t.Revision) {
 		d.strategy.hold(holdAsFailed)
 	}
 	if t.UID == d.st.Workload.UID && (d.bypass != nil || d.canary != nil && d.canary.ByWorkload) {
-		// A handover in flight has landed after all. The pods are the workload's
-		// now, and only it can take them away.
+		// A handover in flight has succeeded, so only the workload can remove the pods now.
 		d.edit().Record.Bypassed = d.bypass != nil
-		d.goToAll(v1alpha1.StageAdopting)
+		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		d.event(EventWarning, "AlreadyAdopted", "Follow", "The workload already has the canary's template and pods, so Weir completes the release")
 		return
 	}
@@ -47,36 +46,34 @@ func (d *decider) planRollingBack() {
 	}
 }
 
-// closeTraffic lowers and seals. Both objects are stamped even when there is
-// nothing to lower, so that raises in flight fail.
+// closeTraffic stops the canary's traffic. It fences even at weight 0, so that increases in flight fail.
 func (d *decider) closeTraffic() bool {
 	t, r, c, seq := &d.in.Target, d.in.Route, d.canary, d.st.Record.ExposureSeq
 	ownsCanary := c != nil && c.ByWeir
 	if r != nil {
-		// The user's own routes are stamped, too, so that no older write can raise them: there can
-		// be such a write only if the finalizer is there, which comes before anything else. Once
-		// they are stamped, only what could get traffic is a reason to do it again.
+		// Fence routes without a split, too. An older write can exist only if the finalizer does, which
+		// is added first. Once the drain has begun, only a split or a canary needs another fence.
 		open := d.st.Release.DrainUntil == nil && d.finalizer || r.Split || ownsCanary
 		if r.exposes() || open && r.Stamp < seq {
 			d.do(Effect{Kind: EffectSetWeight, Weight: 0, Why: "the release is rolled back"})
 		}
 	}
-	// Without spec.traffic the pods go at once, and nothing can reach a set that is gone.
-	if d.shielded && ownsCanary && c.Stamp < seq {
+	// Without spec.traffic the canary is deleted at once and needs no fence.
+	if d.shielded && ownsCanary && c.Token < seq {
 		d.writeCanaryToken("outdated writes must not reach it")
 	}
-	if d.lowered && !d.in.Fresh && len(d.effects) > 0 {
+	if d.decreased && !d.in.Fresh && len(d.effects) > 0 {
 		return d.await(WaitExposure, awaitsNoTraffic) // The rest needs live reads.
 	}
-	if !d.takenOut && (ownsCanary || slices.ContainsFunc(d.users, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
-		// From the adoption the canary serves by the user's Services.
+	if !d.unmanaged && (ownsCanary || slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Revision != "" && b.Revision != d.base() })) {
+		// During adoption, the user's Services may have been pinned to the canary.
 		d.ensurePinned()
 	}
-	if d.switched && ownsCanary && d.takenOut {
+	if d.switched && ownsCanary && d.unmanaged {
 		d.ensureDeselected(c)
 	}
-	d.turnPreview()
-	if t.Revision == d.st.Canary.Revision && t.UID == d.st.Workload.UID && !d.takenOut {
+	d.pinPreviewToStable()
+	if t.Revision == d.st.Canary.Revision && t.UID == d.st.Workload.UID && !d.unmanaged {
 		d.strategy.hold(holdForRollback)
 	}
 	if len(d.effects) > 0 {
@@ -85,9 +82,8 @@ func (d *decider) closeTraffic() bool {
 	return d.awaitSeen() && (r == nil || !r.Split || d.awaitProcessed(awaitsNoTraffic))
 }
 
-// turnPreview turns the preview to the stable version, from a canary whose pods are to go, or stay
-// for study. That may have come late, from a process that was stopped.
-func (d *decider) turnPreview() {
+// pinPreviewToStable points the preview Service at stable, also if an older process created the canary late.
+func (d *decider) pinPreviewToStable() {
 	v, c, stable := d.in.Preview, d.canary, d.st.Stable.Revision
 	if v == nil || !v.Exists || v.Revision == stable {
 		return
@@ -97,8 +93,7 @@ func (d *decider) turnPreview() {
 	}
 }
 
-// keepsPods reports whether the pods of a version that failed stay for study. Without
-// routes they would go on to serve, so there they go.
+// keepsPods reports whether failed pods are kept for debugging. That needs routes to keep traffic away.
 func (d *decider) keepsPods() bool {
 	if d.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold || !d.routed || d.canary == nil || d.sharedCallers {
 		return false
@@ -107,16 +102,13 @@ func (d *decider) keepsPods() bool {
 	return c == v1alpha1.CauseFailed || c == v1alpha1.CauseDeadlineExceeded
 }
 
-// drainText is the wait for requests in flight.
 func drainText(until time.Time) string { return "drain until " + words.Clock(until) }
 
-// defaultScaleDownDelay is how long requests in flight may take where the spec does not say.
+// defaultScaleDownDelay is the default time for requests in flight to finish.
 const defaultScaleDownDelay = 30 * time.Second
 
-// awaitDrain waits until requests in flight have ended. It records until when, also
-// where there is nothing to wait for: from then on the traffic is known to be
-// closed. Without spec.traffic the pods end their requests themselves when they are
-// deleted.
+// awaitDrain waits for requests in flight. It records DrainUntil even without a delay, to mark the
+// traffic as stopped. Without spec.traffic, pods drain by themselves when they are deleted.
 func (d *decider) awaitDrain() bool {
 	if !d.shielded {
 		return true
@@ -128,13 +120,11 @@ func (d *decider) awaitDrain() bool {
 			delay = capacity.ScaleDownDelay.Or(defaultScaleDownDelay)
 		}
 		if c == nil || !c.ByWeir || c.Size == 0 || c.Available == 0 && d.crash() != nil {
-			// Pods that do not stay up have no requests; the sooner those go, the better for
-			// disruption budgets.
+			// Crashing pods have no requests, and they use up disruption budgets.
 			delay = 0
 		}
 		if d.sharedCallers || d.routeProblem() != nil && d.in.Route != nil && len(d.in.Route.Routes) == 0 {
-			// Behind a shared Service, or routes that Weir cannot read, the pods get new requests for
-			// as long as they run.
+			// Behind a shared Service or unreadable routes, pods get requests for as long as they run.
 			delay = 0
 		}
 		until = micro(d.in.Now.Add(delay))
@@ -147,10 +137,9 @@ func (d *decider) awaitDrain() bool {
 	return true
 }
 
-// awaitFinalizer waits until the Rollout cannot go without a word on the version that has failed: who
-// deletes it would have that version rolled out.
+// awaitFinalizer waits for the finalizer. Without it, deleting the Rollout would ship the failed revision.
 func (d *decider) awaitFinalizer() bool {
-	if d.finalizer || d.deleting || d.takenOut || d.st.Release.FailedRevision != d.st.Canary.Revision || d.in.Target.UID == "" {
+	if d.finalizer || d.deleting || d.unmanaged || d.st.Release.FailedRevision != d.st.Canary.Revision || d.in.Target.UID == "" {
 		return true
 	}
 	d.ensureFinalizer()
@@ -187,23 +176,22 @@ func (d *decider) recordEnd() {
 		result = v1alpha1.ResultSuperseded
 	default:
 	}
-	d.remember(result, r.Message)
-	d.sawTarget()
+	d.addHistory(result, r.Message)
+	d.recordGeneration()
 }
 
-// enterAborted holds a version that has failed, and says so.
 func (d *decider) enterAborted() {
 	d.enter(v1alpha1.StageAborted)
 	d.event(EventWarning, "RolledBack", "Hold", d.rolledBackText())
 }
 
-// forgetCanary goes back to rest: nothing of the release is left.
+// forgetCanary returns to the Idle stage.
 func (d *decider) forgetCanary() {
 	d.enter(v1alpha1.StageIdle).Canary = v1alpha1.RevisionStatus{}
-	d.findSets()
+	d.refresh()
 }
 
-// planAborted waits, held, for a template other than the one that failed.
+// planAborted holds the failed template until another one replaces it.
 func (d *decider) planAborted() {
 	t := &d.in.Target
 	if d.keepsPods() && !d.awaitStable() {
@@ -213,7 +201,7 @@ func (d *decider) planAborted() {
 	case d.deleting:
 		d.leave()
 	case len(d.in.Problems) > 0 && t.UID != "":
-		d.holdServices()
+		d.keepServicesOnStable()
 		d.await(WaitProblem, d.in.Problems[0].Message)
 	case t.Revision == d.st.Release.FailedRevision && d.held && t.UID == d.st.Workload.UID:
 		d.stayAborted()
@@ -227,8 +215,7 @@ func (d *decider) planAborted() {
 	}
 }
 
-// stayAborted keeps the workload at its stable version, until the one that
-// failed is to be tried again.
+// stayAborted keeps the workload at the stable revision until the failed one is retried.
 func (d *decider) stayAborted() {
 	command, retries := v1alpha1.CommandStatus{}, d.isOutageOver()
 	if a := d.approvals.Command(v1alpha1.ActionRetry); a != nil {
@@ -239,11 +226,11 @@ func (d *decider) stayAborted() {
 	}
 	if !retries && d.keepsPods() {
 		d.ensurePinned()
-		d.turnPreview()
+		d.pinPreviewToStable()
 		d.await(WaitRevert, d.rolledBackText())
 		return
 	}
-	if !d.ensureClear() || !d.ensurePreview() || !d.holdServices() {
+	if !d.ensureClear() || !d.ensurePreview() || !d.keepServicesOnStable() {
 		return
 	}
 	switch {
@@ -261,8 +248,7 @@ func (d *decider) stayAborted() {
 	}
 }
 
-// leaveAborted goes on with whatever has taken the place of the version that
-// failed.
+// leaveAborted returns to Idle once live reads confirm that the failed template was replaced.
 func (d *decider) leaveAborted() {
 	switch {
 	case d.in.Target.UID != "" && !d.observed:

@@ -2,90 +2,70 @@ package decide
 
 import "time"
 
-// Route is what the traffic provider found, over all routes and rules the worst.
-// Routes that do not exist are left out, and a Problem names them.
+// Route is the worst case over all routes and rules. A missing route is reported as a Problem instead.
 type Route struct {
-	// Split says that some rule carries the canary's backend. False: every rule
-	// is as the user wrote it, which means stable.
+	// Split is true if any rule has the canary backend. Otherwise all rules are as the user wrote them.
 	Split bool
-	// Weight is the highest weight of the canary in any rule, LowestWeight the
-	// lowest.
+	// Weight and LowestWeight are the canary's highest and lowest weight in any rule.
 	Weight, LowestWeight int32
-	// Extras are those that were asked about, by their ID, if any rule carries
-	// anything of them, and Whole says that every rule carries all of them. Stray
-	// says that a rule carries others.
+	// Extras is the ID of the requested routing rules if any of them is applied. Whole is true if all
+	// are applied everywhere, and Stray if there are unexpected ones.
 	Extras       string
 	Whole, Stray bool
-	// Loose says that a rule does not keep the sessions of the users as it should at
-	// the weight that is allowed.
+	// Loose is true if a rule lacks the session affinity that the allowed weight needs.
 	Loose bool
 	// Sticky is true if the user's own configuration keeps clients with one version.
 	Sticky bool
-	// Accepted says that the data plane has accepted every route as it is now;
-	// where not, Message says which and why.
+	// Accepted is true if the data plane has accepted all current routes. If not, Message explains why.
 	Accepted bool
 	Message  string
-	// Rejected says that the data plane has seen a route as it is now, and refuses all or part of it.
+	// Rejected is true if the data plane refuses all or part of a current route.
 	Rejected bool
-	// Unconfirmed says why Accepted and Processed are only assumed. It is empty if they are known.
+	// Unconfirmed explains why Accepted and Processed are only assumed. It is empty if they are known.
 	Unconfirmed string
-	// Unannounced says that no event will tell when the data plane has accepted the
-	// routes: it has to be asked again.
+	// Unannounced is true if acceptance causes no watch event and must be polled.
 	Unannounced bool
-	// Processed says that the data plane has taken note of every route as it is
-	// now, whatever it thinks of it: enough for taking exposure away.
+	// Processed is true if the data plane has seen all current routes, which is enough for a decrease.
 	Processed bool
-	// Stamp is the lowest stamp of the routes, 0 where one has none;
-	// HighestStamp is the highest.
+	// Stamp and HighestStamp are the routes' lowest and highest fencing token. A missing token is 0.
 	Stamp, HighestStamp int64
 	// ForeignWriter is the field manager that undid the split, if it is undone.
 	ForeignWriter string
-	// Routes found, as Kind/name, for display.
+	// Routes lists the routes as Kind/name, for display.
 	Routes []string
 }
 
-// Backend is a Service: one of the user's, the canary's twin of it, or the preview.
+// Backend is a user's Service, a canary Service or the preview Service.
 type Backend struct {
-	// Name of the Service.
 	Name string
-	// Canary says that it is the twin that Weir makes.
+	// Canary is true for a canary Service, which Weir creates.
 	Canary bool
-	// Exists is false for one of the user's that was there when the release began, and
-	// for one that a cache does not have. A preview that is not Weir's does not exist.
+	// Exists is false if the Service is missing or not cached, or is a preview that Weir does not own.
 	Exists bool
-	// Beside says that it is not behind the routes, or without routes not in serviceRefs, so that no split rests on it.
+	// Beside is true if the Service is unrouted: not behind a route or, without routes, not in serviceRefs.
 	Beside bool
-	// Orphan says of a twin that its Service was beside the routes, and is gone or has become
-	// that of others, too.
+	// Orphan is true for a canary Service whose unrouted original is gone or now selects other workloads.
 	Orphan bool
-	// Apart says that a Service of the user's fits only one of the two versions: what was
-	// pushed with the new one has turned it to other ports or labels.
+	// Apart is true if a user's Service is incompatible: its ports or labels fit only one of the revisions.
 	Apart bool
-	// MissesCanary says that a Service of the user's was turned to ports or labels that the
-	// workload's template has and the canary lacks. It is known live.
+	// MissesCanary is true if a user's Service fits the template but not the canary. Only live reads set it.
 	MissesCanary bool
-	// Mixed says that a Service of the user's selects pods of others as well, which would
-	// lose it if it were narrowed.
+	// Mixed is true if a user's Service also selects pods of other workloads, which a pin would cut off.
 	Mixed bool
-	// Ports of a Service of the user's, each with where it leads, such as 80/TCP=8080.
+	// Ports are the ports and target ports of a user's Service, such as 80/TCP=8080.
 	Ports []string
-	// Revision that its selector is narrowed to: for the user's Service the pin,
-	// empty when it is wide, v1alpha1.PinBoth when Weir has it select both versions.
+	// Revision is the revision that the selector is pinned to, v1alpha1.PinBoth, or empty if unpinned.
 	Revision string
-	// Seen is the Revision that the EndpointSlices of the Service show, that is
-	// the last one that the endpoint controller has acted on. (It copies the
-	// labels of the Service to the slices, weir.dev/pin among them.)
+	// Seen is the Revision that the EndpointSlices reflect, from their copy of the weir.dev/pin label.
 	Seen string
-	// ReadyCanary are the ready endpoints of the canary.
+	// ReadyCanary is the number of ready canary endpoints.
 	ReadyCanary int32
-	// ReadyOthers are the other ready pods of a user's Service. They are counted only live, and
-	// only if otherCallers is Shared.
+	// ReadyOthers is the number of other ready pods. Only live reads set it, if otherCallers is Shared.
 	ReadyOthers int32
-	// Stamp on the Service; 0 when it has none.
+	// Stamp is the fencing token, or 0.
 	Stamp int64
-	// Outdated says that the twin has not taken over what the user's Service has now; of
-	// one of the user's, that it is narrowed and does not fit that version, or that it is wide
-	// and has the mark of a narrowed one.
+	// Outdated is true if a canary Service lags behind its original. For a user's Service, it is true if
+	// the Service does not fit its pinned revision, or is unpinned but still marked as pinned.
 	Outdated bool
 }
 

@@ -11,8 +11,7 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// TestRoutes has three decisions that a reader may want to follow: `go run
-// .tools/follow/main.go` counts how far that is.
+// TestRoutes makes three typical decisions. `go run .tools/follow/main.go` measures how much code each runs.
 func TestRoutes(t *testing.T) {
 	approved := []v1alpha1.ApprovalGate{{Name: "sre", MinApprovals: 1}}
 	cases := map[string]struct {
@@ -24,7 +23,7 @@ func TestRoutes(t *testing.T) {
 				in.Fresh = false
 				in.Verdict = &gate.Verdict{Release: 3, Revision: "wc", Value: v1alpha1.VerdictFail, Message: "8 of 100 requests failed"}
 			},
-			want: []EffectKind{EffectSetWeight, EffectSealCanary},
+			want: []EffectKind{EffectSetWeight, EffectFenceCanary},
 		},
 		"new-template": {
 			change: func(in *Input) {
@@ -52,14 +51,14 @@ func TestRoutes(t *testing.T) {
 			want: []EffectKind{EffectScaleCanary},
 		},
 	}
-	inputs := map[string]Input{} // Made before the first route, since that takes decisions, too.
+	inputs := map[string]Input{} // Built up front, because building an input also calls Decide.
 	for name, c := range cases {
 		inputs[name] = release(c.change)
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			d := Decide(inputs[name])
-			if diff := cmp.Diff(c.want, summarise(d).Effects); diff != "" {
+			if diff := cmp.Diff(c.want, summarize(d).Effects); diff != "" {
 				t.Errorf("effects: -want, +got:\n%s", diff)
 			}
 		})

@@ -7,12 +7,12 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// SecondPodTime is how long a second pod has to start, warm up and clear the version.
+// SecondPodTime is how long a second pod has to start, warm up and show that the first is an outlier.
 const SecondPodTime = 10 * time.Minute
 
-// mayClear reports whether a second pod may still clear a version whose only pod looks worse.
-// That needs a route: without one, another pod would mean more traffic.
-func (d *decider) mayClear() bool {
+// mayBeOutlier reports whether a second pod may still show that the only canary pod is an outlier. That
+// needs a route, because another pod would otherwise mean more traffic.
+func (d *decider) mayBeOutlier() bool {
 	if !d.verdict.Lone || d.in.Rollout.Spec.Analysis.Reports() ||
 		!d.routed || d.stage != v1alpha1.StageProgressing || d.in.Target.Replicas < 2 {
 		return false
@@ -23,7 +23,7 @@ func (d *decider) mayClear() bool {
 
 // askSecondPod records that the canary needs at least two pods from now on.
 func (d *decider) askSecondPod() {
-	if !d.mayClear() {
+	if !d.mayBeOutlier() {
 		return
 	}
 	if d.st.Release.SecondPodAt == nil {
@@ -35,7 +35,6 @@ func (d *decider) askSecondPod() {
 	d.wake(d.st.Release.SecondPodAt.Add(SecondPodTime))
 }
 
-// awaitSecondPod says what a step waits for while its failure is deferred.
 func (d *decider) awaitSecondPod() {
 	if d.stage == v1alpha1.StageProgressing { // A gate may have just ended the release.
 		d.wake(d.in.Now.Add(freshFor))
@@ -43,19 +42,19 @@ func (d *decider) awaitSecondPod() {
 	}
 }
 
-// needsVerdictOnPods reports whether a release has asked for a second pod, so that its failure may
-// still stand even if the gates passed before it. If stable is down, users cannot wait for a verdict.
+// needsVerdictOnPods reports whether the release has requested a second pod and so needs a verdict, even
+// if its gates have passed. It is false while stable is down, because users cannot wait.
 func (d *decider) needsVerdictOnPods() bool {
 	a := d.in.Rollout.Spec.Analysis
 	return d.st.Release.SecondPodAt != nil && a != nil && !a.Reports() && d.st.Release.StableDownSince == nil
 }
 
-// mayPromote is false while a failure is deferred, or may be: a restart forgets the verdict.
+// mayPromote reports whether no failure is deferred. After a controller restart, that needs a verdict.
 func (d *decider) mayPromote() bool {
 	return !d.deferred && (d.verdict != nil || !d.needsVerdictOnPods())
 }
 
-// awaitVerdictOnPods is false while such a release has no verdict, after a restart or without data.
+// awaitVerdictOnPods waits for the verdict that needsVerdictOnPods requires.
 func (d *decider) awaitVerdictOnPods() bool {
 	const what = "metrics that show whether the second canary pod has cleared the version"
 	switch {

@@ -8,7 +8,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// A new process has no verdict yet, so it cannot know whether the failure of the first pod stands.
+// TestPromotionWaitsAfterRestart checks that a new process does not promote before it has a verdict on
+// the second pod.
 func TestPromotionWaitsAfterRestart(t *testing.T) {
 	for asked, want := range map[bool]v1alpha1.Stage{false: v1alpha1.StagePromoting, true: v1alpha1.StageProgressing} {
 		in := release(func(in *Input) {

@@ -9,33 +9,28 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// The user's Services belong to the workload. During a release with spec.traffic all of them are
-// narrowed to the stable version, so that callers beside the routes get that. A Service that
-// the push has turned to what only the new version has, another port or other labels, is
-// narrowed whatever carries the traffic: it can serve one version at a time, and as long as
-// the new template is held, that is the stable one.
+// During a release with spec.traffic, all of the user's Services are pinned to stable, so that unrouted
+// callers do not reach the canary. A Service is incompatible if a push has given it ports or labels that
+// only the new revision has. It is pinned to stable with any provider, while the template is held.
 
-// againInterval is how often it is looked whether a Service that was deleted is there again.
-// No event tells: caches have only those that take part in a release.
-// Without a canary there is less hurry.
+// Poll intervals for a deleted Service, with and without a canary. The caches miss its recreation.
 const (
-	againInterval = 500 * time.Millisecond
-	againLater    = 5 * time.Second
+	servicePollInterval     = 500 * time.Millisecond
+	idleServicePollInterval = 5 * time.Second
 )
 
-// base is the revision that serves those who do not meet the canary.
+// base returns the revision that serves the traffic that the canary does not get.
 func (d *decider) base() string {
 	s := d.replacement
 	if s == nil && d.stage.GoesUp() && (d.stable == nil || d.stable.Size == 0) {
-		s = d.lone // It has no available pod, but a fix cannot start before the Services are narrowed.
+		s = d.sole // It has no available pod, but a fix cannot start until the Services are pinned.
 	}
 	if !d.fallback().isActive() && s != nil {
-		return s.Hash // The workload has gone to another version by itself.
+		return s.Hash // The workload has moved to another revision by itself.
 	}
 	return cmp.Or(d.st.Record.StandIn, d.st.Stable.Revision)
 }
 
-// baseText names it.
 func (d *decider) baseText() string {
 	if !d.fallback().isActive() {
 		return "the stable version"
@@ -43,41 +38,38 @@ func (d *decider) baseText() string {
 	return "revision " + d.st.Record.StandIn
 }
 
-// isNarrowed reports whether a Service has to be narrowed to what serves in the place of the canary.
-// One that was narrowed stays so until the release ends, though a push has turned it back to what
-// all versions have: else it would stay at one whose pods are about to go.
-// While something stands in for stable that has lost its pods, too, Services stay as they are.
-func (d *decider) isNarrowed(b *Backend) bool {
+// needsPin reports whether a Service must be pinned to base. A pinned Service follows base until the
+// release ends, or it could be left on terminating pods. Nothing is pinned to a fallback without pods.
+func (d *decider) needsPin(b *Backend) bool {
 	if d.fallback().isActive() {
-		if s := d.standIn(); s == nil || s.Available == 0 {
+		if s := d.fallbackGroup(); s == nil || s.Available == 0 {
 			return false
 		}
 	}
 	was := b.Revision != "" && (d.stage.GoesUp() || d.stage == v1alpha1.StageRollingBack)
-	return b.Apart || d.narrows || was
+	return b.Apart || d.pinsAll || was
 }
 
-// ensurePinned narrows the user's Services to the stable version where they are not. It
-// is true when all are. Until then no gate passes, but the clock of the step goes on: where no
-// policy keeps the pins, a tool may take them away each minute, and the step would never end.
+// ensurePinned pins the user's Services to base, and reports whether all are pinned. A lost pin blocks
+// the gates but does not reset the clock: a tool that removes pins every minute would stall the step.
 func (d *decider) ensurePinned() bool {
 	pinned, stable := true, d.base()
-	for i := range d.users {
-		b, want, unfenced := &d.users[i], stable, false
+	for i := range d.userServices {
+		b, want, unfenced := &d.userServices[i], stable, false
 		if d.switched {
-			want, unfenced = d.loweredPin(b), d.isUnfenced(b)
+			want, unfenced = d.cappedPin(b), d.isUnfenced(b)
 		}
-		if !d.isNarrowed(b) || b.Revision == want && !b.Outdated && !unfenced {
+		if !d.needsPin(b) || b.Revision == want && !b.Outdated && !unfenced {
 			continue
 		}
 		if !b.Exists && b.Beside {
-			d.lookAgain(b)
+			d.pollService(b)
 			continue
 		}
 		pinned = false
 		switch {
 		case !b.Exists:
-			d.lookAgain(b)
+			d.pollService(b)
 		case want != stable || want == b.Revision && unfenced:
 			d.pin(b, Effect{Revision: want, Why: "it must not select more than the record allows"})
 		default:
@@ -87,27 +79,26 @@ func (d *decider) ensurePinned() bool {
 	return pinned
 }
 
-// lookAgain looks for a Service that was deleted. Only live reads show one that was made anew.
-func (d *decider) lookAgain(b *Backend) {
+// pollService polls for a deleted Service. Only live reads show that it was recreated.
+func (d *decider) pollService(b *Backend) {
 	if d.in.Fresh {
-		d.wake(d.in.Now.Add(againInterval))
+		d.wake(d.in.Now.Add(servicePollInterval))
 	} else {
 		d.pinToStable(b)
 	}
 }
 
-// pinToStable narrows a Service to the stable version, if that is all that runs, or to what
-// stands in for it.
+// pinToStable pins a Service to the fallback, or to stable if the workload runs nothing else.
 func (d *decider) pinToStable(b *Backend) {
-	// What a rollback is to take away is worse than any other, also while the workload rolls to a third version.
-	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both || d.isOfWeir(b.Revision)) && (d.stableAvailable > 0 || d.replacement != nil)
-	if stable := d.base(); !b.Mixed && (d.fallback().isActive() || d.active == 0 || d.lone != nil && d.lone.Hash == stable || goes) {
+	// Always move away from a rolled-back revision, even while the workload rolls out a third one.
+	goes := d.stage == v1alpha1.StageRollingBack && (b.Revision == d.st.Canary.Revision || b.Revision == both || d.isRunByWeir(b.Revision)) && (d.stableAvailable > 0 || d.replacement != nil)
+	if stable := d.base(); !b.Mixed && (d.fallback().isActive() || d.active == 0 || d.sole != nil && d.sole.Hash == stable || goes) {
 		d.pin(b, Effect{Revision: stable, Why: "its callers get " + d.baseText()})
 	}
 }
 
-// isOfWeir reports whether Weir has made the set of a revision, and the workload has not adopted it.
-func (d *decider) isOfWeir(revision string) bool {
+// isRunByWeir reports whether Weir controls the pods of a revision.
+func (d *decider) isRunByWeir(revision string) bool {
 	return slices.ContainsFunc(d.groups, func(s podGroup) bool { return s.ByWeir && s.Hash == revision })
 }
 
@@ -122,12 +113,11 @@ func (d *decider) pin(b *Backend, e Effect) {
 	d.do(e)
 }
 
-// awaitPinned waits until the user's Services are narrowed, and the endpoint controller has
-// acted on that.
+// awaitPinned pins the user's Services and waits until their EndpointSlices reflect that.
 func (d *decider) awaitPinned() bool {
 	if !d.ensurePinned() {
-		for i := range d.users {
-			if b := &d.users[i]; !b.Exists && !b.Beside && d.in.Fresh {
+		for i := range d.userServices {
+			if b := &d.userServices[i]; !b.Exists && !b.Beside && d.in.Fresh {
 				return d.await(WaitPin, fmt.Sprintf("the deleted Service %s to be recreated", b.Name))
 			}
 		}
@@ -139,74 +129,69 @@ func (d *decider) awaitPinned() bool {
 	if d.switched {
 		return d.awaitSeen()
 	}
-	for i := range d.users {
-		if b := &d.users[i]; (b.Exists || !b.Beside) && d.isNarrowed(b) && b.Seen != d.base() {
+	for i := range d.userServices {
+		if b := &d.userServices[i]; (b.Exists || !b.Beside) && d.needsPin(b) && b.Seen != d.base() {
 			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to list only %s", b.Name, d.baseText()))
 		}
 	}
 	return true
 }
 
-// awaitSeen waits until the endpoint controller has acted on where the user's Services lead.
+// awaitSeen waits until the EndpointSlices of the user's Services match their selectors.
 func (d *decider) awaitSeen() bool {
-	for i := range d.users {
-		if b := &d.users[i]; b.Exists && b.Seen != b.Revision {
+	for i := range d.userServices {
+		if b := &d.userServices[i]; b.Exists && b.Seen != b.Revision {
 			return d.await(WaitPin, fmt.Sprintf("EndpointSlices of Service %s to show which version it selects", b.Name))
 		}
 	}
 	return true
 }
 
-// home is the revision to which a Service is narrowed when no canary has to be kept from its
-// callers; empty for none, so that it takes all pods of the workload.
-func (d *decider) home(b *Backend) string {
+// restingPin returns the revision to pin a Service to when no canary needs isolating, or "" for no pin.
+func (d *decider) restingPin(b *Backend) string {
 	switch {
 	case d.stage == v1alpha1.StageAdopting && b.Apart && d.in.Target.Replicas == 0 && d.mostAvailable() == "":
-		return "" // Nobody can be served, and the workload adopts only what the Service may lead to.
+		return "" // No pod serves, and a pin would block the adoption.
 	case d.stage == v1alpha1.StageAdopting && b.Apart && !d.runsAlone():
 		return cmp.Or(d.successor(), d.mostAvailable(), b.Revision)
-	case d.stage == v1alpha1.StageAdopting && !b.Apart && d.isNarrowed(b):
+	case d.stage == v1alpha1.StageAdopting && !b.Apart && d.needsPin(b):
 		return d.successor()
-	case d.isHolding() && (b.Apart || d.isWaiting() && d.isNarrowed(b) || d.stage == v1alpha1.StageIdle && b.Revision == d.st.Stable.Revision) && !b.Mixed:
+	case d.isHolding() && (b.Apart || d.isWaiting() && d.needsPin(b) || d.stage == v1alpha1.StageIdle && b.Revision == d.st.Stable.Revision) && !b.Mixed:
 		return d.st.Stable.Revision
 	default:
 		return ""
 	}
 }
 
-// isHolding reports whether a new template is held while the stable version runs, and with
-// it what was pushed beside it.
+// isHolding reports whether a new template is held while only stable runs.
 func (d *decider) isHolding() bool {
 	t, stable := &d.in.Target, d.st.Stable.Revision
-	return d.stage != v1alpha1.StageAdopting && !d.deleting && !d.takenOut && d.held &&
-		t.Revision != stable && d.lone != nil && d.lone.Hash == stable
+	return d.stage != v1alpha1.StageAdopting && !d.deleting && !d.unmanaged && d.held &&
+		t.Revision != stable && d.sole != nil && d.sole.Hash == stable
 }
 
-// isWaiting reports whether something keeps a release from its start. What is pushed until
-// then is seen only on Services that are marked.
+// isWaiting reports whether a release cannot start. The caches then miss changes to unmarked Services.
 func (d *decider) isWaiting() bool {
 	return d.stage == v1alpha1.StageIdle && (d.in.Rollout.Spec.Paused || len(d.in.Problems) > 0 || d.pausedByOthers)
 }
 
-// runsAlone reports whether the workload has adopted the canary, or gone to another template,
-// and no pod of another version is left to serve.
+// runsAlone reports whether, after a handover, only pods of the workload's template are available.
 func (d *decider) runsAlone() bool {
-	if !d.handedOver || d.lone == nil || d.lone.Revision != d.in.Target.Revision {
+	if !d.handedOver || d.sole == nil || d.sole.Revision != d.in.Target.Revision {
 		return false
 	}
 	for i := range d.groups {
-		if s := &d.groups[i]; s != d.lone && s.Available > 0 {
+		if s := &d.groups[i]; s != d.sole && s.Available > 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// mostAvailable is the version with the most available pods, the canary among equals; empty
-// if none has any.
+// mostAvailable returns the revision with the most available pods, or "". The canary wins a tie.
 func (d *decider) mostAvailable() string {
 	best, available := "", int32(0)
-	if d.available > 0 && d.bypass == nil { // Else the canary is about to go.
+	if d.available > 0 && d.bypass == nil { // After a bypass, the canary is about to be removed.
 		best, available = d.canary.Hash, d.available
 	}
 	if s := d.busiest; s != nil && s.Available > available {
@@ -215,38 +200,36 @@ func (d *decider) mostAvailable() string {
 	return best
 }
 
-// ensureHome gives the user's Services their own selectors back, but for those that can serve
-// only one version at a time and have two. It is true when nothing is left to do.
-func (d *decider) ensureHome() bool {
+// ensureRestingPins moves each of the user's Services to its restingPin, and reports whether all are there.
+func (d *decider) ensureRestingPins() bool {
 	done := true
-	for i := range d.users {
-		b := &d.users[i]
-		if !b.Exists || b.Revision == d.home(b) && !b.Outdated {
+	for i := range d.userServices {
+		b := &d.userServices[i]
+		if !b.Exists || b.Revision == d.restingPin(b) && !b.Outdated {
 			continue
 		}
 		done = false
-		if home := d.home(b); home != "" {
-			d.pin(b, Effect{Revision: home, Why: "it can serve only one version at a time"})
+		if restingPin := d.restingPin(b); restingPin != "" {
+			d.pin(b, Effect{Revision: restingPin, Why: "it can serve only one version at a time"})
 			continue
 		}
-		widen := Effect{Kind: EffectWiden, Name: b.Name, Why: "all pods of the workload may serve"}
+		unpin := Effect{Kind: EffectUnpin, Name: b.Name, Why: "all pods of the workload may serve"}
 		if b.Apart {
-			widen.Revision = d.remaining()
+			unpin.Revision = d.remaining()
 		}
-		d.do(widen)
+		d.do(unpin)
 	}
 	return done
 }
 
-// isAnothers reports whether another Rollout may own what is found for the workload.
-func (d *decider) isAnothers() bool {
-	return d.takenOut || slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == "spec.workloadRef.name" })
+// mayBelongToOther reports whether the workload and its Services may belong to another Rollout.
+func (d *decider) mayBelongToOther() bool {
+	return d.unmanaged || slices.ContainsFunc(d.in.Problems, func(p Problem) bool { return p.Field == "spec.workloadRef.name" })
 }
 
-// holdServices has the user's Services fit the stable version while a new template is held
-// and no release of it is under way. It is true when nothing is left to do.
-func (d *decider) holdServices() bool {
-	if d.isAnothers() {
+// keepServicesOnStable keeps the user's Services on stable while a template waits, and reports whether they are.
+func (d *decider) keepServicesOnStable() bool {
+	if d.mayBelongToOther() {
 		return true
 	}
 	if !d.strategy.hold(holdWhileWaiting) {
@@ -255,20 +238,19 @@ func (d *decider) holdServices() bool {
 	if !d.isHolding() {
 		return true
 	}
-	gone := slices.ContainsFunc(d.users, func(b Backend) bool { return !b.Exists })
+	gone := slices.ContainsFunc(d.userServices, func(b Backend) bool { return !b.Exists })
 	if gone {
-		d.wake(d.in.Now.Add(againLater))
+		d.wake(d.in.Now.Add(idleServicePollInterval))
 	}
 	if !d.in.Fresh && (gone || d.isWaiting()) {
-		d.needLive = true // The caches do not have a Service that was turned or made just now.
+		d.needLive = true // The caches miss a Service that was just edited or created.
 		return false
 	}
-	return d.ensureHome() || d.await(WaitPin, "the Services to select only the stable version")
+	return d.ensureRestingPins() || d.await(WaitPin, "the Services to select only the stable version")
 }
 
-// rememberPorts records where the ports of the user's Services lead while they are known to
-// fit the stable version: when that is all there is, and when a release begins. Once a push
-// has turned a Service, nothing else tells what it was like.
+// rememberPorts records the target ports of the user's Services while they are known to fit stable.
+// After a push has changed a Service, the status is the only source of its old ports.
 func (d *decider) rememberPorts() {
 	stable, ports := d.st.Stable.Revision, &d.st.Traffic.Ports
 	begins := d.st.Release.Number != d.old.Release.Number
@@ -276,30 +258,29 @@ func (d *decider) rememberPorts() {
 		*ports = nil
 	}
 	alone := d.stage == v1alpha1.StageIdle && stable != "" && d.in.Target.Revision == stable
-	begins = begins && d.stage.GoesUp() && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Apart })
+	begins = begins && d.stage.GoesUp() && !slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Apart })
 	if !d.in.Fresh || !alone && !begins {
 		return
 	}
 	*ports = nil
-	for i := range d.users {
-		for _, port := range d.users[i].Ports {
-			*ports = append(*ports, d.users[i].Name+":"+port)
+	for i := range d.userServices {
+		for _, port := range d.userServices[i].Ports {
+			*ports = append(*ports, d.userServices[i].Name+":"+port)
 		}
 	}
 	*ports = (*ports)[:min(len(*ports), maxPorts)]
 }
 
-// maxPorts is how many ports of Services are recorded.
 const maxPorts = 64
 
-// remaining is the revision that a Service has to fit once it is the user's again: that of
-// the workload's template, unless Weir lets go of the workload at its stable version.
+// remaining returns the revision that an unpinned Service must fit: the workload's template, or stable
+// if a deleted Rollout leaves the workload there.
 func (d *decider) remaining() string {
 	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.in.Rollout.Spec.DeletionPolicy
-	if !d.deleting || !d.held || d.lone == nil || d.lone.Hash != stable {
+	if !d.deleting || !d.held || d.sole == nil || d.sole.Hash != stable {
 		return t.Revision
 	}
-	// As giveBackWorkload does.
+	// Keep in sync with applyDeletionPolicy.
 	if d.pausedByOthers || policy == v1alpha1.DeletionKeepPaused || d.hasFailed() && policy != v1alpha1.DeletionRelease {
 		return stable
 	}

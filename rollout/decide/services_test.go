@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestPrunedService: a push that takes away a Service beside the routes stops no release. One
-// that is made anew meanwhile is looked for, and one behind the routes is waited for.
+// TestPrunedService checks that a deleted unrouted Service is polled but does not block a release,
+// whereas a deleted routed Service does.
 func TestPrunedService(t *testing.T) {
 	gone := Backend{Name: "old", Beside: true}
 	in := release(func(in *Input) {
@@ -19,7 +19,7 @@ func TestPrunedService(t *testing.T) {
 	if d.Waiting.Reason != WaitHold || len(d.Effects) > 0 || d.Status != nil && d.Status.Release.VerifiedAt == nil {
 		t.Errorf("the release does not go on: it waits for %q, with effects %v", d.Waiting.Message, d.Effects)
 	}
-	if want := in.Now.Add(againInterval); !d.WakeAt.Equal(want) {
+	if want := in.Now.Add(servicePollInterval); !d.WakeAt.Equal(want) {
 		t.Errorf("it is looked for the Service at %s, not at %s", d.WakeAt, want)
 	}
 	in.Backends[0] = Backend{Name: "web"}
@@ -28,12 +28,12 @@ func TestPrunedService(t *testing.T) {
 	}
 }
 
-// TestTurnedTwice: a push turns a Service to a new port, and the next one turns it back. Its callers
-// do not stay with the version that has stood in for stable between the two.
-func TestTurnedTwice(t *testing.T) {
+// TestPortChangedTwice checks that a Service does not stay pinned to the fallback if one push changes its
+// port and the next changes it back.
+func TestPortChangedTwice(t *testing.T) {
 	for name, change := range map[string]func(*Input){
-		"Walking": func(*Input) {},
-		"Paused":  func(in *Input) { in.Rollout.Spec.Paused = true },
+		"Progressing": func(*Input) {},
+		"Paused":      func(in *Input) { in.Rollout.Spec.Paused = true },
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := release(change)

@@ -15,11 +15,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// predicate is a name that promises to change nothing.
-var predicate = regexp.MustCompile(`^(is|has|may|keeps|needs|takes|exposes|exceeds|carries|grows|lowers|missed|said)([A-Z]|$)`)
+// predicate matches the names of functions that must have no side effects.
+var predicate = regexp.MustCompile(`^(is|has|may|keeps|needs|takes|exposes|exceeds|carries|grows|decreases|shrinks|missed)([A-Z]|$)`)
 
-// TestShape keeps the core readable: its functions call each other in one direction, so that a
-// stage can be read from top to bottom, and whoever has the name of a question changes nothing.
+// TestShape checks that the package has no call cycles, and that predicates and case conditions have no
+// side effects.
 func TestShape(t *testing.T) {
 	calls := callsWithin(t)
 	writers := map[string]bool{"edit": true, "do": true, "await": true, "wake": true, "event": true}
@@ -33,7 +33,7 @@ func TestShape(t *testing.T) {
 	}
 	for name := range calls {
 		if predicate.MatchString(name) && writers[name] {
-			t.Errorf("%s sounds like a question, and writes: call it ensure... or await...", name)
+			t.Errorf("%s is named like a predicate but has side effects: call it ensure... or await...", name)
 		}
 		if reaches(calls, name, name) {
 			t.Errorf("%s comes back to itself by what it calls: let the stage return, and the loop in run go on", name)
@@ -118,7 +118,7 @@ func callsWithin(t *testing.T) map[string][]string {
 	return calls
 }
 
-// calledBy are the names of what a function calls: functions, and methods of the decider.
+// calledBy returns the names of the functions, decider methods and strategy methods that f calls.
 func calledBy(f ast.Node) []string {
 	var called []string
 	ast.Inspect(f, func(n ast.Node) bool {
@@ -139,7 +139,7 @@ func calledBy(f ast.Node) []string {
 	return called
 }
 
-// reaches reports whether one function calls another, directly or by way of others.
+// reaches reports whether one function calls another, directly or indirectly.
 func reaches(calls map[string][]string, from, to string) bool {
 	seen, next := map[string]bool{}, []string{from}
 	for len(next) > 0 {
@@ -157,8 +157,7 @@ func reaches(calls map[string][]string, from, to string) bool {
 	return false
 }
 
-// TestImports keeps the core pure: it can reach no clock of its own, no network
-// and no log.
+// TestImports checks that the package uses no clock, network or logger.
 func TestImports(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-f", `{{join .Imports "\n"}}`, ".").Output()
 	if err != nil {

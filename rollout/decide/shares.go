@@ -31,7 +31,7 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 	default:
 		x.Configured = v1alpha1.FormatWeight(d.effectiveWeight(r.Weight, d.available))
 		if r.Extras != "" {
-			x.Configured += d.extrasMark()
+			x.Configured += d.rulesSuffix()
 		}
 		switch {
 		case problem != nil:
@@ -46,14 +46,14 @@ func (d *decider) shares() v1alpha1.ExposureStatus {
 			x.Accepted = x.Configured
 		}
 	}
-	if d.fallback() == fallbackCanary && !slices.ContainsFunc(d.users, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
-		x.Accepted = v1alpha1.FormatWeight(v1alpha1.FullWeight) // Whatever the route says, both its ways lead there.
+	if d.fallback() == fallbackCanary && !slices.ContainsFunc(d.userServices, func(b Backend) bool { return b.Seen != d.st.Record.StandIn }) {
+		x.Accepted = v1alpha1.FormatWeight(v1alpha1.FullWeight) // Both backends select the canary.
 	}
 	x.Message = words.Clip(x.Message, maxMessage)
 	return x
 }
 
-// hasStaleShares reports whether a release that may wait for long shows other shares than its routes have.
+// hasStaleShares reports whether the status shows outdated shares during a potentially long wait.
 func (d *decider) hasStaleShares() bool {
 	lasts := d.st.Release.VerifiedAt != nil || slices.Contains([]WaitReason{WaitRejected, WaitProblem, WaitPaused}, d.waiting.Reason)
 	if !d.routed || !d.stage.GoesUp() || !lasts {
@@ -62,23 +62,22 @@ func (d *decider) hasStaleShares() bool {
 	was, is := d.st.Exposure, d.shares()
 	if d.sharedCallers && !d.in.Fresh { // The caches do not have the endpoints of the user's Services.
 		podsChanged := d.st.Canary.AvailableReplicas != d.available || d.st.Stable.AvailableReplicas != d.stableAvailable
-		// This includes a lowered release, whose record was written before its route.
+		// This includes a decrease, whose status update precedes the write to the route.
 		rewritten := d.in.Route != nil && d.in.Route.Weight != d.st.Record.DesiredWeight
 		return podsChanged || rewritten || (was.Accepted == unknownShare) != (is.Accepted == unknownShare)
 	}
 	return was.Accepted != "" && (was.Configured != is.Configured || was.Accepted != is.Accepted) || d.waiting.Reason == WaitRejected && was.Message != is.Message
 }
 
-// effectiveWeight returns the share of the routes' traffic that a canary with a number of pods gets at
-// a weight. If otherCallers is Shared, the stable backend includes those pods. Of several Services,
-// the one with the fewest other pods counts.
+// effectiveWeight returns the canary's actual share of the routed traffic. If otherCallers is Shared,
+// the stable backend includes the canary's pods; the Service with the fewest other pods counts.
 func (d *decider) effectiveWeight(weight, pods int32) int32 {
 	if !d.sharedCallers || pods == 0 {
 		return weight
 	}
 	others := int32(0)
-	for i := range d.users {
-		if b := &d.users[i]; !b.Beside && b.ReadyOthers > 0 && (others == 0 || b.ReadyOthers < others) {
+	for i := range d.userServices {
+		if b := &d.userServices[i]; !b.Beside && b.ReadyOthers > 0 && (others == 0 || b.ReadyOthers < others) {
 			others = b.ReadyOthers
 		}
 	}

@@ -11,34 +11,33 @@ import (
 // RestoreTime is how long a restore from a backup may take to bring the rest of a workload's objects.
 const RestoreTime = 5 * time.Minute
 
-// awaitsNewStable is the wait after the stable version has changed, which changes the names of templates.
+// awaitsNewStable is the wait message after stable has changed, which changes revision names.
 const awaitsNewStable = "a fresh read, because the stable version has changed"
 
-// awaitRestored lets the stable pods of a restored workload start before its first release does, which
-// would otherwise serve in their place. It reports whether the release may start.
+// awaitRestored reports whether a release may start. After a restore, the stable pods get time to start
+// first, because the canary would otherwise become the fallback.
 func (d *decider) awaitRestored() bool {
 	until := d.in.Target.Created.Add(RestoreTime)
 	if !d.st.Record.Asleep || d.st.Release.Number > 0 || !d.isStableDown() || !d.in.Now.Before(until) {
 		return true
 	}
 	d.wake(until)
-	d.holdServices()
+	d.keepServicesOnStable()
 	return d.await(WaitFirst, "the restored pods of the stable version to start")
 }
 
-// follow records a set that the workload runs as stable. Unless it is the first, it has got there
-// without a release, and the history says so.
-func (d *decider) follow(s *podGroup) {
+// acceptAsStable records s as stable without a release. Unless s is the first, it adds a history entry.
+func (d *decider) acceptAsStable(s *podGroup) {
 	before, core, st := d.st.Stable.Revision, d.st.Record.StableCore, d.edit()
 	failed := s.Revision != "" && (s.Revision == st.Release.FailedRevision || s.Revision == d.in.Target.Revision && d.hasFailed())
 	changed := before != "" || st.Record.StableCore != "" && s.Core != st.Record.StableCore
-	d.callStable(v1alpha1.RevisionStatus{Revision: s.Hash, Replicas: s.Size, AvailableReplicas: s.Available, FailedBefore: failed})
+	d.setStable(v1alpha1.RevisionStatus{Revision: s.Hash, Replicas: s.Size, AvailableReplicas: s.Available, FailedBefore: failed})
 	st.Record.StableCore = s.Core
 	switch {
 	case !changed:
 		d.event(EventNormal, "StableFound", "Observe", fmt.Sprintf("Revision %s is the stable version", s.Hash))
 	case before != "" && d.in.Target.Replicas == 0:
-		d.rememberUnreleased(s, false, "promoted at once, since the workload was scaled to zero")
+		d.addUnreleasedHistory(s, false, "promoted at once, since the workload was scaled to zero")
 	default:
 		how := "it was not held"
 		if before == "" {
@@ -47,7 +46,7 @@ func (d *decider) follow(s *podGroup) {
 		if past := d.pastFailure(); failed && past != nil {
 			how += fmt.Sprintf("; it was rolled back before (release %d: %s)", past.Number, words.Clip(past.Message, words.MaxNote/2))
 		}
-		d.rememberUnreleased(s, true, "rolled out without its gates: "+how)
+		d.addUnreleasedHistory(s, true, "rolled out without its gates: "+how)
 		d.event(EventWarning, "HoldBypassed", "Follow", fmt.Sprintf("The workload went to revision %s without a release: %s", s.Hash, how))
 	}
 	if changed && before != "" {
@@ -57,10 +56,9 @@ func (d *decider) follow(s *podGroup) {
 		d.event(EventWarning, "KnownBad", "Observe", d.knownBadText())
 	}
 	d.rename(s)
-	d.sawTarget()
+	d.recordGeneration()
 }
 
-// knownBadText says that the version which serves was rolled back once, and why.
 func (d *decider) knownBadText() string {
 	why := ""
 	for i := range d.st.History {
@@ -74,8 +72,7 @@ func (d *decider) knownBadText() string {
 		d.st.Stable.Revision, why)
 }
 
-// rename calls the template of a set that has become stable by its new name, for
-// the rest of the pass.
+// rename updates the template's revision name for the rest of the decision, now that s is stable.
 func (d *decider) rename(s *podGroup) {
 	if d.in.Target.Revision == s.Revision {
 		d.in.Target.Revision = s.Hash

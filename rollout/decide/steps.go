@@ -12,53 +12,50 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// step is one step in effect: as written, of the default ramp, or appended.
+// step is an effective step: from the spec, from the default ramp, or appended.
 type step struct {
 	name     string
 	weight   int32
 	replicas *intstr.IntOrString
-	extras   *v1alpha1.Extras
+	rules    *v1alpha1.Extras
 	gates    *v1alpha1.Gates
-	// appended says that nobody wrote this step: it is only the way to promotion.
+	// appended is true for the final step that Weir adds to reach full weight.
 	appended bool
 }
 
-// plan is the list of steps in effect: as they are written, or the default ramp, and one to
-// everybody at the end where none is written.
+// plan is the list of effective steps. It always ends at full weight.
 type plan struct {
 	steps []v1alpha1.Step
 	sharing
-	// isRevert leaves only the step to everybody, without gates.
+	// isRevert reduces the plan to one step at full weight, without gates.
 	isRevert bool
 }
 
 // sharing is how the two versions share the traffic.
 type sharing struct {
-	// shielded: traffic can be kept away from the canary's pods. Otherwise every pod serves.
+	// shielded is true if traffic can be kept from the canary's pods. Otherwise every pod serves.
 	shielded bool
-	// routed: routes set the canary's share. Otherwise it follows the number of pods.
+	// routed is true if routes set the canary's share. Otherwise the share follows the pod counts.
 	routed bool
-	// switched: shielded but not routed. The selectors of Services carry the weight.
+	// switched is true if Service selectors set the weight (shielded but not routed).
 	switched bool
 }
 
-// planOf is the plan of a spec with a provider.
 func planOf(spec *v1alpha1.RolloutSpec, provider v1alpha1.TrafficProvider) plan {
 	shielded, switched := provider != v1alpha1.ProviderKubernetes, provider == v1alpha1.ProviderService
 	return plan{steps: spec.Steps, sharing: sharing{shielded: shielded, routed: shielded && !switched, switched: switched}}
 }
 
-// in is the plan as a release follows it.
+// in returns the plan for a particular release.
 func (p plan) in(release *v1alpha1.ReleaseStatus) plan {
 	p.isRevert = release.Revert && release.Stage != v1alpha1.StageIdle
 	return p
 }
 
-// rampLength is the number of steps of a Rollout that names none.
+// rampLength is the number of default steps.
 const rampLength = 5
 
-// at gives step i. An index beyond the end is the last step: steps may have been taken away
-// by an edit.
+// at returns step i, or the last step if an edit has left i out of range.
 func (p plan) at(i int32) step {
 	n := int32(len(p.steps))
 	switch i = max(i, 0); {
@@ -74,7 +71,7 @@ func (p plan) at(i int32) step {
 	return step{weight: v1alpha1.FullWeight, replicas: &full, appended: true}
 }
 
-// count of the steps in effect, at least one.
+// count returns the number of effective steps, which is at least one.
 func (p plan) count() int32 {
 	n := int32(len(p.steps))
 	switch {
@@ -89,16 +86,14 @@ func (p plan) count() int32 {
 	}
 }
 
-// position says which of the steps an index is, such as 2/5.
+// position formats a step index, such as 2/5.
 func (p plan) position(index int32) string {
 	n := p.count()
 	return fmt.Sprintf("%d/%d", min(index+1, n), n)
 }
 
-// step is the current step.
 func (d *decider) step() step { return d.plan.at(d.st.Release.StepIndex) }
 
-// size is the size that the canary ought to have now.
 func (d *decider) desiredSize() int32 {
 	n := d.in.Target.Replicas
 	if d.stage == v1alpha1.StagePromoting || d.stage == v1alpha1.StageAdopting || d.fallback() == fallbackCanary {
@@ -111,35 +106,33 @@ func (d *decider) desiredSize() int32 {
 	return size
 }
 
-// written is a step as somebody wrote it.
 func written(s *v1alpha1.Step) step {
 	weight, _ := v1alpha1.ParseWeight(s.Weight)
-	return step{name: s.Name, weight: weight, replicas: s.Replicas, extras: &s.Extras, gates: s.Gates}
+	return step{name: s.Name, weight: weight, replicas: s.Replicas, rules: &s.Extras, gates: s.Gates}
 }
 
-// isFull reports whether a step is written to bring the canary to all of the traffic, or
-// where every pod serves to the full number of pods.
+// isFull reports whether a step asks for all traffic or, without spec.traffic, for all pods.
 func (s step) isFull(shielded bool) bool {
 	return s.weight == v1alpha1.FullWeight ||
 		!shielded && s.replicas != nil && s.replicas.Type == intstr.String && s.replicas.StrVal == "100%"
 }
 
-// terms are what the step waits for that a release is at.
+// terms returns what the current step waits for.
 func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n int32) gate.Terms {
 	if p.isRevert {
 		return gate.Terms{}
 	}
 	s, exposure := p.at(st.Release.StepIndex), gate.Nobody
-	if s.exposure(n, p.shielded) > 0 || s.extras.ID() != "" {
+	if s.exposure(n, p.shielded) > 0 || s.rules.ID() != "" {
 		exposure = gate.Partial
-		// A step that was edited to all of the traffic is not there yet.
+		// A step that was edited to full weight has not reached it yet.
 		if below := p.shielded && st.Record.DesiredWeight < v1alpha1.FullWeight; !below && s.isFull(p.shielded) {
 			exposure = gate.Everybody
 		}
 	}
 	t := gate.TermsOf(s.gates, analysis, exposure)
 	if s.appended && t.Ungated != "" {
-		t.Hold, t.Ungated = 0, "" // Nobody wrote this step, so there is nothing to make good.
+		t.Hold, t.Ungated = 0, "" // An appended step needs no implied soak time.
 	}
 	if len(p.steps) == 0 && exposure == gate.Everybody {
 		t.Hold = gate.ImpliedHold // An analysis alone would end the last default step at once.
@@ -147,29 +140,28 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 	return t
 }
 
-// Terms are what the step waits for that a Rollout's release is at, beside so many replicas.
+// Terms returns what the current step of a Rollout waits for, given the workload's replicas.
 func Terms(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) gate.Terms {
 	return planOf(&rollout.Spec, provider).in(&rollout.Status.Release).terms(&rollout.Status, rollout.Spec.Analysis, replicas)
 }
 
-// Exposure is what a step in effect gives the canary.
+// Exposure is the traffic and the pods that a step gives the canary.
 type Exposure struct {
 	Name string
-	// Weight in parts per 10,000.
+	// Weight is in parts per 10,000.
 	Weight int32
-	// Pods of the canary.
 	Pods   int32
 	Extras *v1alpha1.Extras
 }
 
-// Exposures are those of all steps in effect, for a workload of so many replicas.
+// Exposures returns the exposure of each effective step, given the workload's replicas.
 func Exposures(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alpha1.TrafficProvider) []Exposure {
 	p, weight := planOf(spec, provider), int32(0)
 	list := make([]Exposure, p.count())
 	for i := range list {
 		s := p.at(int32(i))
 		weight = max(weight, s.exposure(replicas, p.shielded))
-		list[i] = Exposure{Name: s.name, Weight: weight, Pods: s.size(weight, replicas, p.sharing), Extras: s.extras}
+		list[i] = Exposure{Name: s.name, Weight: weight, Pods: s.size(weight, replicas, p.sharing), Extras: s.rules}
 		if e := &list[i]; p.switched && weight > 0 && weight < v1alpha1.FullWeight && replicas > 0 {
 			e.Weight = e.Pods * v1alpha1.FullWeight / (e.Pods + replicas)
 		}
@@ -177,8 +169,7 @@ func Exposures(spec *v1alpha1.RolloutSpec, replicas int32, provider v1alpha1.Tra
 	return list
 }
 
-// WeightBefore is the highest weight below another one in the steps in effect, 0 where
-// there is none.
+// WeightBefore returns the highest step weight below weight, or 0.
 func WeightBefore(spec *v1alpha1.RolloutSpec, weight int32) int32 {
 	p, before := planOf(spec, spec.Provider()), int32(0)
 	for i := range p.count() {
@@ -189,9 +180,8 @@ func WeightBefore(spec *v1alpha1.RolloutSpec, weight int32) int32 {
 	return before
 }
 
-// WeightAfter is the exposure that a release goes to from its current step, in parts per
-// 10,000: that of the next step, or of the same one if it was edited to more. After the
-// last step it is all.
+// WeightAfter returns the weight that follows the current step, in parts per 10,000: the next step's,
+// the current step's if an edit has increased it, or the full weight after the last step.
 func WeightAfter(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) int32 {
 	p, st := planOf(&rollout.Spec, provider).in(&rollout.Status.Release), &rollout.Status
 	next := st.Release.StepIndex
@@ -204,7 +194,7 @@ func WeightAfter(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.Tr
 	return max(p.at(next).exposure(replicas, p.shielded), st.Record.DesiredWeight)
 }
 
-// floor is the least size that a step asks for, out of n.
+// floor returns the minimum number of canary pods that the step asks for, out of n.
 func (s step) floor(n int32) int32 {
 	if s.replicas == nil {
 		return 0
@@ -219,9 +209,8 @@ func (s step) floor(n int32) int32 {
 	return min(ceilDiv(int64(percent)*int64(n), 100), n)
 }
 
-// exposure is the weight that a step allows. Where every pod serves, the share of the
-// traffic is the share of the pods, so a number of pods is a weight as well; a
-// full number of pods is the full weight.
+// exposure returns the weight that a step allows. Without spec.traffic, a pod count implies a weight,
+// and n pods mean the full weight.
 func (s step) exposure(n int32, shielded bool) int32 {
 	if shielded {
 		return s.weight
@@ -233,8 +222,7 @@ func (s step) exposure(n int32, shielded bool) int32 {
 	return max(s.weight, ceilDiv(int64(floor)*int64(v1alpha1.FullWeight), int64(n)+int64(floor)))
 }
 
-// sizeFor is the size that a weight needs out of n replicas: with routes that
-// share of them, without routes as many as make that share of all pods.
+// sizeFor returns the pods for a weight: that share of n with routes, or of all pods without routes.
 func sizeFor(weight, n int32, routed bool) int32 {
 	full := v1alpha1.FullWeight
 	switch {
@@ -249,26 +237,25 @@ func sizeFor(weight, n int32, routed bool) int32 {
 	}
 }
 
-// extrasSize is the size that the step's extras need out of n replicas: with a
-// mirror its share, with matches, whose share nobody knows, one pod at least.
-func (s step) extrasSize(n int32) int32 {
+// rulesSize returns the pods for the step's routing rules: a mirror's share of n, or one for matches.
+func (s step) rulesSize(n int32) int32 {
 	switch {
-	case s.extras == nil || n <= 0:
+	case s.rules == nil || n <= 0:
 		return 0
-	case s.extras.Mirror != nil:
-		return max(1, sizeFor(s.extras.Mirror.Weight*v1alpha1.FullWeight/100, n, true))
-	case len(s.extras.Matches) > 0:
+	case s.rules.Mirror != nil:
+		return max(1, sizeFor(s.rules.Mirror.Weight*v1alpha1.FullWeight/100, n, true))
+	case len(s.rules.Matches) > 0:
 		return 1
 	default:
 		return 0
 	}
 }
 
-// size is the size of the canary in a step, of which weight is allowed.
+// size returns the number of canary pods for the step at the allowed weight.
 func (s step) size(weight, n int32, by sharing) int32 {
 	switch needed := sizeFor(weight, n, by.routed); {
 	case by.routed:
-		return max(needed, s.floor(n), s.extrasSize(n))
+		return max(needed, s.floor(n), s.rulesSize(n))
 	case !by.shielded:
 		return min(needed, max(sizeFor(s.weight, n, false), s.floor(n)))
 	case weight == 0:
@@ -278,8 +265,7 @@ func (s step) size(weight, n int32, by sharing) int32 {
 	}
 }
 
-// ceilDiv divides a, which is not negative, by b and rounds up. By nothing it
-// is nothing.
+// ceilDiv returns a/b rounded up, or 0 if b is not positive. a must not be negative.
 func ceilDiv(a, b int64) int32 {
 	if b <= 0 {
 		return 0
@@ -287,11 +273,8 @@ func ceilDiv(a, b int64) int32 {
 	return int32(min((a+b-1)/b, math.MaxInt32))
 }
 
-// locate finds the step at which a release goes on after its steps were edited.
-// Its place is the step of the same name; else the one at the same exposure, the
-// same index first; else the same index. Where that exposes more than is allowed
-// now, it goes on at the first step that does, so that none is left out. It
-// never depends on what the old steps were.
+// locate returns the step at which a release continues after an edit, without knowing the old steps. If
+// the matching step exceeds the allowed weight, it returns the first step that does, to skip none.
 func (p plan) locate(name string, index, weight, n int32) int32 {
 	index = min(max(index, 0), p.count()-1)
 	place := p.same(name, index, weight)
@@ -300,8 +283,7 @@ func (p plan) locate(name string, index, weight, n int32) int32 {
 	}
 	first := int32(0)
 	if !p.shielded {
-		// Without routes a number of pods exposes more when the workload shrinks:
-		// that is no reason to go back.
+		// A fixed pod count gains weight when the workload shrinks. Do not go back for that.
 		first = min(index, place)
 	}
 	for i := first; i < place; i++ {
@@ -312,7 +294,7 @@ func (p plan) locate(name string, index, weight, n int32) int32 {
 	return place
 }
 
-// same finds the step that is most likely the one that the release was at.
+// same returns the step that best matches the previous one: by name, then by weight, then by index.
 func (p plan) same(name string, index, weight int32) int32 {
 	for i := range p.count() {
 		if name != "" && p.at(i).name == name {

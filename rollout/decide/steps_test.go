@@ -53,19 +53,19 @@ func TestExposures(t *testing.T) {
 	}
 }
 
-// TestBeforehand: what the gates say of a step beforehand is what a release does.
-func TestBeforehand(t *testing.T) {
+// TestTermsMatchRelease checks that Terms predicts what a release waits for.
+func TestTermsMatchRelease(t *testing.T) {
 	verified := metav1.NewMicroTime(now.Add(-6 * time.Minute))
 	cases := map[string]struct {
-		reason   string
-		step     v1alpha1.VerdictValue
-		passAt   time.Time
-		state    v1alpha1.GateState
-		unproven bool
+		reason      string
+		step        v1alpha1.VerdictValue
+		reconcileAt time.Time
+		state       v1alpha1.GateState
+		unproven    bool
 	}{
 		"Pass":       {reason: "a step with its verdict ends", step: v1alpha1.VerdictPass, state: v1alpha1.GatePassed},
-		"Waits":      {reason: "one without waits for it", step: v1alpha1.VerdictNoFailure, passAt: now.Add(time.Minute), state: v1alpha1.GateWaiting},
-		"LowTraffic": {reason: "one that could never have it goes on", step: v1alpha1.VerdictNoFailure, passAt: now.Add(3 * time.Hour), state: v1alpha1.GatePassed, unproven: true},
+		"Waits":      {reason: "one without waits for it", step: v1alpha1.VerdictNoFailure, reconcileAt: now.Add(time.Minute), state: v1alpha1.GateWaiting},
+		"LowTraffic": {reason: "one that could never have it goes on", step: v1alpha1.VerdictNoFailure, reconcileAt: now.Add(3 * time.Hour), state: v1alpha1.GatePassed, unproven: true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -73,12 +73,12 @@ func TestBeforehand(t *testing.T) {
 				in.Rollout.Spec.Steps[0].Gates = nil
 				in.Rollout.Spec.Analysis = &v1alpha1.Analysis{}
 				in.Rollout.Status.Release.VerifiedAt = &verified
-				in.Verdict = &gate.Verdict{Release: 3, Revision: "wc", StepStart: verified.Time, Value: tc.step, Step: tc.step, SoonestPass: tc.passAt}
+				in.Verdict = &gate.Verdict{Release: 3, Revision: "wc", StepStart: verified.Time, Value: tc.step, Step: tc.step, SoonestPass: tc.reconcileAt}
 			})
 			step := gate.Step{
 				Terms: Terms(in.Rollout, in.Target.Replicas, in.Provider), Now: now, Since: verified.Time, Verdict: in.Verdict,
 			}
-			got := step.Weigh().Gates
+			got := step.Evaluate().Gates
 			if len(got) != 1 || got[0].State != tc.state || got[0].IsUnproven() != tc.unproven || step.Terms.Timeout != gate.DefaultTimeout {
 				t.Errorf("%s: want the analysis %s, unproven %t, got %+v", tc.reason, tc.state, tc.unproven, got)
 			}

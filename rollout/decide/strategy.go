@@ -56,7 +56,7 @@ type podGroup struct {
 	Size, Pods, Available int32
 	// ByWeir is true if Weir controls the number of pods, and ByWorkload if the workload does.
 	ByWeir, ByWorkload                      bool
-	Stamp                                   int64
+	Token                                   int64 // fencing token
 	Crash                                   *Crash
 	Obstacle, Stuck                         string
 	Stalled, LookedAt                       time.Time
@@ -73,7 +73,7 @@ func podGroups(in *Input) []podGroup {
 		s := &in.Sets[i]
 		groups[i] = podGroup{
 			Revision: s.Revision, Hash: s.Hash, Core: s.Core, Size: s.Size, Pods: s.Pods, Available: s.Available,
-			ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Stamp: s.Stamp,
+			ByWeir: s.Owner == OwnerWeir, ByWorkload: s.Owner == OwnerTarget, Token: s.Stamp,
 			Crash: s.Crash, Obstacle: s.Obstacle, Stuck: s.Stuck, Stalled: s.Stalled, LookedAt: s.LookedAt,
 			Faltering: s.Faltering, LacksRoom: s.LacksRoom, Refused: s.Refused, Starting: s.Starting,
 		}
@@ -85,7 +85,7 @@ func podGroups(in *Input) []podGroup {
 type workload struct {
 	stable, canary  *podGroup
 	bypass          *podGroup // pods of the canary's template that the workload started itself
-	lone            *podGroup // the active group, if there is exactly one
+	sole            *podGroup // the active group, if there is exactly one
 	busiest         *podGroup // the active group with the most available pods, if it has any
 	replacement     *podGroup // busiest, if stable is gone or scaled to zero
 	active          int       // number of active groups
@@ -104,14 +104,14 @@ func newWorkload(groups []podGroup, stable, canary, bypass *podGroup) workload {
 	w := workload{stable: stable, canary: canary, bypass: bypass}
 	for i := range groups {
 		if g := &groups[i]; g.active() {
-			w.active, w.lone = w.active+1, g
+			w.active, w.sole = w.active+1, g
 			if g.Available > 0 && (w.busiest == nil || g.Available > w.busiest.Available) {
 				w.busiest = g
 			}
 		}
 	}
 	if w.active != 1 {
-		w.lone = nil
+		w.sole = nil
 	}
 	if canary != nil {
 		w.available = canary.Available

@@ -18,7 +18,7 @@ import (
 // both is the position between the two versions.
 const both = v1alpha1.PinBoth
 
-// allowedPin is the highest position that the record allows for a Service.
+// allowedPin returns the highest position that the status allows for a Service.
 func (d *decider) allowedPin(b *Backend) string {
 	switch weight := AllowedWeight(d.st); {
 	case weight == 0 || !d.stage.GoesUp() || b.Beside || d.fallback() == fallbackCanary:
@@ -26,14 +26,14 @@ func (d *decider) allowedPin(b *Backend) string {
 	case weight == v1alpha1.FullWeight:
 		return d.st.Canary.Revision
 	case b.Apart:
-		return d.base() // It fits only one version at a time.
+		return d.base() // An incompatible Service cannot select both revisions.
 	default:
 		return both
 	}
 }
 
-// loweredPin is the position of a Service after taking away what the record does not allow.
-func (d *decider) loweredPin(b *Backend) string {
+// cappedPin returns the position of a Service, capped at allowedPin.
+func (d *decider) cappedPin(b *Backend) string {
 	allowed := d.allowedPin(b)
 	// A Service that has lost its pin selects both versions already.
 	stripped := b.Revision == "" && d.available > 0 && d.canary.Size <= d.desiredSize()
@@ -47,13 +47,12 @@ func (d *decider) loweredPin(b *Backend) string {
 	}
 }
 
-// isUnfenced reports whether a write of an older record or process could still move a Service.
+// isUnfenced reports whether a write from an older status or process could still move a Service.
 func (d *decider) isUnfenced(b *Backend) bool {
 	return !b.Beside && b.Stamp < max(d.st.Record.ExposureSeq, d.st.Record.TermSeq)
 }
 
-// nextPin is the next position of a Service on its way to a revision. It is empty while the
-// EndpointSlices have to catch up.
+// nextPin returns a Service's next position toward a revision, or "" while its EndpointSlices lag.
 func (d *decider) nextPin(b *Backend, revision string) string {
 	switch canary := d.st.Canary.Revision; {
 	case b.Apart || revision == both || revision == b.Revision:
@@ -69,13 +68,13 @@ func (d *decider) nextPin(b *Backend, revision string) string {
 
 // isSwitched reports whether the EndpointSlices of all Services show the allowed position.
 func (d *decider) isSwitched() bool {
-	return !slices.ContainsFunc(d.users, func(b Backend) bool {
+	return !slices.ContainsFunc(d.userServices, func(b Backend) bool {
 		allowed := d.allowedPin(&b)
 		return allowed != d.base() && (b.Revision != allowed || b.Seen != allowed)
 	})
 }
 
-// ensureSwitched moves the Services up to the allowed position. It is true when they are there.
+// ensureSwitched moves the Services up to the allowed position, and reports whether they are there.
 func (d *decider) ensureSwitched() bool {
 	if d.isSwitched() {
 		return true
@@ -85,8 +84,8 @@ func (d *decider) ensureSwitched() bool {
 	if !d.ensureSize() || size == 0 || d.available < size || d.canary.Pods > size {
 		return d.awaitPods()
 	}
-	for i := range d.users {
-		b := &d.users[i]
+	for i := range d.userServices {
+		b := &d.userServices[i]
 		if allowed := d.allowedPin(b); allowed != d.base() && allowed != b.Revision && (b.Revision != both || b.ReadyCanary > 0 || !d.in.Fresh) {
 			d.pin(b, Effect{Revision: allowed, Size: size, Raise: true, Why: d.stepText()})
 		}
@@ -94,12 +93,11 @@ func (d *decider) ensureSwitched() bool {
 	return d.await(WaitEndpoints, "the EndpointSlices of the Services to show the new version")
 }
 
-// ensureDeselected widens the Services that select only a set whose pods are about to go. It is
-// true when no Service depends on that set.
+// ensureDeselected moves Services off pods that are to be removed, and reports whether that is done.
 func (d *decider) ensureDeselected(s *podGroup) bool {
 	done := true
-	for i := range d.users {
-		b := &d.users[i]
+	for i := range d.userServices {
+		b := &d.userServices[i]
 		if b.Revision == s.Hash {
 			d.pin(b, Effect{Revision: both, Why: "the pods that it selects are about to go"})
 		}
@@ -108,12 +106,11 @@ func (d *decider) ensureDeselected(s *podGroup) bool {
 	return done
 }
 
-// switchedWeight is the canary's share behind the Service that sends it most, given its share
-// of all pods.
+// switchedWeight returns the canary's highest share behind any Service, given its share of the pods.
 func (d *decider) switchedWeight(ofPods int32) int32 {
 	weight := int32(0)
-	for i := range d.users {
-		switch b := &d.users[i]; {
+	for i := range d.userServices {
+		switch b := &d.userServices[i]; {
 		case !b.Exists || b.Beside:
 		case b.Revision == "" || b.Revision == both:
 			weight = ofPods
@@ -124,13 +121,12 @@ func (d *decider) switchedWeight(ofPods int32) int32 {
 	return weight
 }
 
-// switchedText says what the current step exposes, and what the idle pods are for.
 func (d *decider) switchedText() string {
 	n, size := d.in.Target.Replicas, d.desiredSize()
 	switch weight, preview := AllowedWeight(d.st), d.st.Traffic.PreviewService; {
 	case weight == v1alpha1.FullWeight:
 		return "100% of the traffic (keeping " + words.Count(n, "old pod") + " for a rollback)"
-	case weight > 0 && slices.ContainsFunc(d.users, func(b Backend) bool { return !b.Beside && !b.Apart }):
+	case weight > 0 && slices.ContainsFunc(d.userServices, func(b Backend) bool { return !b.Beside && !b.Apart }):
 		return fmt.Sprintf("%d of %d pods", size, size+n)
 	case preview != "" && size > 0:
 		return "0% of the traffic (the new version answers at " + preview + ")"

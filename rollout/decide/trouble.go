@@ -6,13 +6,12 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// lookAtStable finds out why the stable version lacks pods, which takes live reads: the
-// cause shows a moment after a pod was created, and no event tells. Large workloads always
-// have pods starting somewhere, so it does not read at every event.
-func (d *decider) lookAtStable() {
-	s, interval := d.stable, lookInterval
-	if s.Size == 0 || d.stage == v1alpha1.StageAdopting || d.takenOut || d.st.Stable.Revision == "" || d.in.Target.Revision == d.st.Stable.Revision {
-		return // Stable is Weir's concern only while it serves and another version is held.
+// checkStablePods finds out why stable lacks pods. The cause triggers no watch event, so it polls with live
+// reads. It limits their rate, because large workloads always have some pods starting.
+func (d *decider) checkStablePods() {
+	s, interval := d.stable, checkInterval
+	if s.Size == 0 || d.stage == v1alpha1.StageAdopting || d.unmanaged || d.st.Stable.Revision == "" || d.in.Target.Revision == d.st.Stable.Revision {
+		return // Weir watches stable only while it serves and another revision is held.
 	}
 	if s.Available < s.Size {
 		d.trouble = s.Stuck
@@ -34,9 +33,8 @@ func (d *decider) lookAtStable() {
 }
 
 const (
-	// lookInterval is how often pods of the stable version are looked at while it lacks some, and
-	// startInterval while it lacks more than one in fewOf and they may be starting.
-	lookInterval  = time.Minute
+	// Missing stable pods are polled at checkInterval, or at startInterval if 1 in fewOf or more are starting.
+	checkInterval = time.Minute
 	startInterval = 5 * time.Second
 	fewOf         = 10
 )

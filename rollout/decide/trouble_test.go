@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// TestStableTrouble: what keeps stable from starting pods is said as it is now: another trouble
-// takes the place of the first, and it goes when the pods are there.
+// TestStableTrouble checks that status.stable.trouble shows the current cause, and is cleared on recovery.
 func TestStableTrouble(t *testing.T) {
 	in := release(nil)
 	for _, now := range []struct {
@@ -16,7 +15,7 @@ func TestStableTrouble(t *testing.T) {
 		in.Sets[0].Available, in.Sets[0].Stuck = now.available, now.stuck
 		in.Fresh = false
 		if d := Decide(in); !d.ReadLive {
-			t.Errorf("with %d pods and trouble %q on record nobody looks why", now.available, in.Rollout.Status.Stable.Trouble)
+			t.Errorf("with %d pods and trouble %q in the status, the pods are not checked", now.available, in.Rollout.Status.Stable.Trouble)
 		}
 		in.Fresh = true
 		in.Rollout.Status = *settled(in)
@@ -30,9 +29,9 @@ func TestStableTrouble(t *testing.T) {
 	}
 }
 
-// TestLooksAtStable: while some of many pods start, as they always do somewhere, not every event
-// is worth a look at them. One that comes too early is made up for.
-func TestLooksAtStable(t *testing.T) {
+// TestStablePodsArePolled checks that live reads of starting stable pods are rate-limited, and that a skipped
+// read is made later.
+func TestStablePodsArePolled(t *testing.T) {
 	for name, tc := range map[string]struct {
 		available int32
 		ago       time.Duration
@@ -52,15 +51,15 @@ func TestLooksAtStable(t *testing.T) {
 			in.Target.Replicas = 1000
 			in.Sets[1].Size, in.Sets[1].Pods, in.Sets[1].Available = 200, 200, 200
 			d := Decide(in)
-			if d.ReadLive != tc.live || !tc.live && (d.WakeAt.IsZero() || d.WakeAt.After(in.Now.Add(lookInterval))) {
-				t.Errorf("%s after the last look: read live %t, next pass at %s", tc.ago, d.ReadLive, d.WakeAt)
+			if d.ReadLive != tc.live || !tc.live && (d.WakeAt.IsZero() || d.WakeAt.After(in.Now.Add(checkInterval))) {
+				t.Errorf("%s after the last check: read live %t, next reconcile at %s", tc.ago, d.ReadLive, d.WakeAt)
 			}
 		})
 	}
 }
 
-// TestTroubleInRollback: a rollback waits for stable's pods, and says why they do not start, also
-// when the workload has made pods of the new template by itself.
+// TestTroubleInRollback checks that a rollback waits for stable pods and reports why they do not start,
+// even after a bypassed hold.
 func TestTroubleInRollback(t *testing.T) {
 	const gone = "a ConfigMap is gone"
 	in := release(aborted)

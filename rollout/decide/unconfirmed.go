@@ -7,23 +7,22 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// A data plane that confirms nothing may have stopped following the routes, and still send requests
-// to the canary's Services. So these stay after the release, and select the pods that serve.
+// A data plane without confirmations may have stale routes and still send requests to the canary
+// Services. So these Services are kept after the release, and select the pods that serve.
 
-// keepsTwin reports whether one of the canary's Services stays after the release.
-func (d *decider) keepsTwin(b *Backend) bool {
-	if r := d.in.Route; r == nil || r.Unconfirmed == "" || d.deleting || d.takenOut || !b.Canary || !b.Exists || b.Beside {
+func (d *decider) keepsCanaryService(b *Backend) bool {
+	if r := d.in.Route; r == nil || r.Unconfirmed == "" || d.deleting || d.unmanaged || !b.Canary || !b.Exists || b.Beside {
 		return false
 	}
 	if d.in.Target.UID != d.st.Workload.UID {
-		return false // It goes with the workload that owns it.
+		return false // It is garbage-collected with its workload.
 	}
-	// A twin is made from the user's Service, which the caches have only while it is narrowed.
-	return !d.in.Fresh || !slices.ContainsFunc(d.users, func(user Backend) bool { return !user.Exists && !user.Beside })
+	// A canary Service is copied from the user's Service, which is cached only while it is pinned.
+	return !d.in.Fresh || !slices.ContainsFunc(d.userServices, func(user Backend) bool { return !user.Exists && !user.Beside })
 }
 
-// twinRevision returns the revision that a twin selects while it is kept.
-func (d *decider) twinRevision(b *Backend) string {
+// keptRevision returns the revision that a kept canary Service selects.
+func (d *decider) keptRevision(b *Backend) string {
 	if d.stage == v1alpha1.StageAdopting {
 		if s := d.survivor(); s != nil {
 			return s.Hash
@@ -34,16 +33,15 @@ func (d *decider) twinRevision(b *Backend) string {
 	return b.Revision
 }
 
-// ensureKeptTwins turns the twins that are kept to the pods that serve. It reports whether their
-// endpoints have followed.
-func (d *decider) ensureKeptTwins() bool {
+// ensureKeptServices points kept canary Services at the serving pods, and waits for their endpoints.
+func (d *decider) ensureKeptServices() bool {
 	turned := true
-	for i := range d.twins {
-		b := &d.twins[i]
-		if !d.keepsTwin(b) {
+	for i := range d.canaryServices {
+		b := &d.canaryServices[i]
+		if !d.keepsCanaryService(b) {
 			continue
 		}
-		revision := d.twinRevision(b)
+		revision := d.keptRevision(b)
 		if b.Revision != revision {
 			d.do(Effect{Kind: EffectEnsureBackend, Name: b.Name, Revision: revision, Why: "the data plane may still send requests to it"})
 		}
@@ -52,11 +50,11 @@ func (d *decider) ensureKeptTwins() bool {
 	return turned || d.await(WaitPin, "the canary's Services to select the stable version")
 }
 
-// keptText returns what the Ready condition adds about twins that are kept, or "".
+// keptText returns what the Ready condition adds about kept canary Services, or "".
 func (d *decider) keptText() string {
 	var names []string
-	for i := range d.twins {
-		if b := &d.twins[i]; d.keepsTwin(b) {
+	for i := range d.canaryServices {
+		if b := &d.canaryServices[i]; d.keepsCanaryService(b) {
 			names = append(names, "Service "+b.Name)
 		}
 	}

@@ -2,12 +2,11 @@ package decide
 
 import "github.com/weir-dev/weir/rollout/gate"
 
-// WaitReason says why a pass does no more.
+// WaitReason identifies what a decision waits for.
 type WaitReason string
 
-// The reasons. Those of the first group are waits for people or for evidence,
-// and are recorded when they begin; those of the second pass by themselves, and
-// are recorded when they have lasted 10 seconds; those of the third are rest.
+// Waits in the first group need a user or evidence, and are recorded at once. Waits in the second are
+// transient, and most are recorded only after 30 seconds. In the third, the Rollout is at rest.
 const (
 	WaitApproval                = WaitReason(gate.WaitApproval)
 	WaitHold                    = WaitReason(gate.WaitHold)
@@ -25,7 +24,7 @@ const (
 	WaitHoldBypassed WaitReason = "HoldBypassed"
 	// WaitRejected is for routes that the data plane rejects, or has rejected with Weir's change.
 	WaitRejected WaitReason = "Rejected"
-	// WaitStable is for a stable version without pods, while one that is rolled back serves.
+	// WaitStable is for a stable revision without pods while a rolled-back revision serves.
 	WaitStable WaitReason = "Stable"
 	// WaitWrite is for a write that keeps failing.
 	WaitWrite WaitReason = "Write"
@@ -47,9 +46,9 @@ const (
 	WaitDeletion WaitReason = "Deletion"
 )
 
-// Waiting is why a pass does no more than it does.
+// Waiting describes what a decision waits for.
 type Waiting struct {
 	Reason WaitReason
-	// Message for people, one sentence.
+	// Message is one sentence for users.
 	Message string
 }

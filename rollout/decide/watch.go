@@ -13,13 +13,13 @@ import (
 )
 
 const (
-	// defaultWatch is how long a promoted version is watched where the spec does not say.
+	// defaultWatch is the default of spec.watchAfterPromotion.
 	defaultWatch = 30 * time.Minute
-	// longestWatch is how long one is watched that does not recover.
+	// longestWatch is how long a degraded revision is watched if it does not recover.
 	longestWatch = 24 * time.Hour
 )
 
-// WatchTime is how long the metrics of a version are watched after its promotion.
+// WatchTime returns how long a revision's metrics are watched after its promotion.
 func WatchTime(spec *v1alpha1.RolloutSpec) time.Duration {
 	if spec.Analysis == nil {
 		return 0
@@ -27,8 +27,8 @@ func WatchTime(spec *v1alpha1.RolloutSpec) time.Duration {
 	return spec.WatchAfterPromotion.Or(defaultWatch)
 }
 
-// watch records whether a promoted version does clearly worse than the one before it did. It never
-// acts: the workload's template, and so Git, has that version.
+// watch records whether a promoted revision is clearly worse than its predecessor. It never rolls back,
+// because the workload's template, and therefore Git, has that revision.
 func (d *decider) watch() {
 	w, lasts := d.st.Release.Watch, WatchTime(&d.in.Rollout.Spec)
 	if w.Degraded != "" && lasts > 0 {
@@ -48,7 +48,6 @@ func (d *decider) watch() {
 	d.wake(until)
 }
 
-// degradedText says how the service has degraded, and how to go back.
 func (d *decider) degradedText() string {
 	text := fmt.Sprintf("The service has degraded since revision %s was promoted: %s", d.st.Stable.Revision, strings.TrimSuffix(d.st.Release.Watch.Degraded, "."))
 	remedy := "run " + words.Command("undo", d.reference())
@@ -63,7 +62,6 @@ func (d *decider) degradedText() string {
 	return text + ". If the version is the cause, " + remedy
 }
 
-// degradedCondition is the condition of a version that is watched.
 func (d *decider) degradedCondition() metav1.Condition {
 	w := &d.st.Release.Watch
 	if w.Degraded != "" {

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// beforeExposure is a release whose first step is not in force yet.
+// beforeExposure returns a release whose first step is not applied yet.
 func beforeExposure(change func(*Input)) Input {
 	return release(func(in *Input) {
 		r := &in.Rollout.Status.Release
@@ -22,8 +22,8 @@ func beforeExposure(change func(*Input)) Input {
 	})
 }
 
-// passAt makes a pass some time after now, and remembers it. With err, its last effect fails.
-func passAt(in *Input, after time.Duration, err error) Decision {
+// reconcileAt reconciles at now plus after and updates the memory. If err is set, the last effect fails.
+func reconcileAt(in *Input, after time.Duration, err error) Decision {
 	in.Now = now.Add(after)
 	d := decideAndRecord(in)
 	if in.Memory = in.Memory.After(in, &d); err == nil {
@@ -44,16 +44,16 @@ func expectState(t *testing.T, in *Input, when, state, text string) {
 func TestFailingWriteIsShown(t *testing.T) {
 	in := beforeExposure(func(in *Input) { in.Sets = in.Sets[:1] })
 	denial := errors.New(strings.Repeat("a long preamble ", 10) + "needs the label app")
-	passAt(&in, 0, denial)
-	passAt(&in, time.Second, denial)
+	reconcileAt(&in, 0, denial)
+	reconcileAt(&in, time.Second, denial)
 	expectState(t, &in, "at first", v1alpha1.ReasonReleasing, "")
-	passAt(&in, failingFor, denial)
+	reconcileAt(&in, failingFor, denial)
 	expectState(t, &in, "after a while", v1alpha1.ReasonHeld, "needs the label app")
 
-	// An error that differs each time is no reason to write the status each time.
+	// An error whose text keeps changing must not cause a status update each time.
 	writes := 0
 	for i := range 25 {
-		if passAt(&in, failingFor+time.Duration(i)*time.Second, fmt.Errorf("request %d is denied", i)).Status != nil {
+		if reconcileAt(&in, failingFor+time.Duration(i)*time.Second, fmt.Errorf("request %d is denied", i)).Status != nil {
 			writes++
 		}
 	}
@@ -61,32 +61,32 @@ func TestFailingWriteIsShown(t *testing.T) {
 		t.Errorf("the status was written %d times", writes)
 	}
 
-	passAt(&in, time.Minute, nil)
-	passAt(&in, time.Minute, nil)
+	reconcileAt(&in, time.Minute, nil)
+	reconcileAt(&in, time.Minute, nil)
 	expectState(t, &in, "after a success", v1alpha1.ReasonReleasing, "waiting for canary pods")
 }
 
 func TestSilentControllerIsShown(t *testing.T) {
 	in := beforeExposure(func(in *Input) { in.Backends[0].Seen = "" })
-	if d := passAt(&in, 5*time.Minute, nil); !d.WakeAt.Equal(in.Now.Add(unansweredFor)) {
-		t.Errorf("the next pass is at %s", d.WakeAt)
+	if d := reconcileAt(&in, 5*time.Minute, nil); !d.WakeAt.Equal(in.Now.Add(unansweredFor)) {
+		t.Errorf("the next reconcile is at %s", d.WakeAt)
 	}
 	expectState(t, &in, "at first, though the step is old", v1alpha1.ReasonReleasing, "")
-	passAt(&in, 5*time.Minute+unansweredFor, nil)
+	reconcileAt(&in, 5*time.Minute+unansweredFor, nil)
 	expectState(t, &in, "after a while", v1alpha1.ReasonHeld, "EndpointSlices of Service web")
 	in.Backends[0].Seen, in.Sets[1].Available = "s1", 0
-	passAt(&in, 8*time.Minute, nil)
+	reconcileAt(&in, 8*time.Minute, nil)
 	expectState(t, &in, "after its answer", v1alpha1.ReasonReleasing, "waiting for canary pods")
 	in.Sets[1].Pods, in.Sets[1].Stalled = 0, now.Add(time.Hour)
-	passAt(&in, 9*time.Minute, nil)
-	passAt(&in, 9*time.Minute+unansweredFor, nil)
+	reconcileAt(&in, 9*time.Minute, nil)
+	reconcileAt(&in, 9*time.Minute+unansweredFor, nil)
 	expectState(t, &in, "if nobody creates pods", v1alpha1.ReasonHeld, "waiting for canary pods")
 }
 
-// The caches have no pods, and no event tells why one does not start.
+// TestMissingPodsAreRead checks that pods that do not start are polled, because pods are not cached.
 func TestMissingPodsAreRead(t *testing.T) {
 	in := beforeExposure(func(in *Input) { in.Sets[1].Available = 1 })
-	passAt(&in, time.Minute, nil)
+	reconcileAt(&in, time.Minute, nil)
 	in.Fresh, in.Now = false, in.Now.Add(time.Second)
 	d := Decide(in)
 	if d.ReadLive || !d.PollAt.Equal(now.Add(time.Minute+podsInterval)) {
@@ -102,33 +102,33 @@ func TestMissingPodsAreRead(t *testing.T) {
 	}
 }
 
-// A roll past the hold has left the workload with a version that has no available pod.
+// TestFixStartsAfterBrokenBypass checks that a fix is released after a bypassed hold has left no available pod.
 func TestFixStartsAfterBrokenBypass(t *testing.T) {
 	in := beforeExposure(func(in *Input) {
 		in.Sets[0].Size, in.Sets[0].Pods, in.Sets[0].Available = 0, 0, 0
 		in.Sets[1] = Set{Name: "web-s2", Revision: "s2", Hash: "s2", Owner: OwnerTarget, Size: 10, Pods: 10, Labelled: true}
 		in.Backends[0].Revision, in.Backends[0].Seen = "", ""
 	})
-	if d := expectPass(t, &in, "at first", WaitPin, EffectPin); len(d.Effects) == 1 {
+	if d := expectReconcile(t, &in, "at first", WaitPin, EffectPin); len(d.Effects) == 1 {
 		in.Backends[0].Revision, in.Backends[0].Seen = d.Effects[0].Revision, d.Effects[0].Revision
 	}
-	expectPass(t, &in, "with narrowed Services", WaitPods, EffectCreateCanary)
+	expectReconcile(t, &in, "with pinned Services", WaitPods, EffectCreateCanary)
 }
 
-// letgo rolls out the workload's template, which is not the canary's while a version is queued.
+// TestNoRoomWithQueue checks that the advice omits letgo, which would roll out the queued revision.
 func TestNoRoomWithQueue(t *testing.T) {
 	in := beforeExposure(func(in *Input) {
 		in.Sets[1].Available, in.Sets[1].Obstacle, in.Sets[1].LacksRoom = 1, "Unschedulable", true
 		in.Rollout.Spec.OnNewVersion = v1alpha1.NewVersionQueue
 	})
-	passAt(&in, 0, nil)
+	reconcileAt(&in, 0, nil)
 	expectState(t, &in, "without a queued version", v1alpha1.ReasonHeld, "kubectl weir letgo")
 	in.Target.Revision, in.Target.Generation, in.Target.ObservedGeneration = "wd", 6, 6
-	passAt(&in, 0, nil)
+	reconcileAt(&in, 0, nil)
 	expectState(t, &in, "with one", v1alpha1.ReasonHeld, "revision wd instead, run 'kubectl weir abort")
 }
 
-func TestHeldReleaseFailsNoPipeline(t *testing.T) {
+func TestBlockedReleaseFailsNoPipeline(t *testing.T) {
 	st := settled(release(func(in *Input) {
 		in.Rollout.Spec.ReadyWhen, in.Problems = v1alpha1.ReadyWhenPromoted, []Problem{{Reason: v1alpha1.ReasonHeld, Message: "a policy"}}
 	}))
@@ -144,24 +144,24 @@ func TestUnobservedPushIsShown(t *testing.T) {
 		in.Rollout.Finalizers, in.Sets, in.Route, in.Backends = nil, in.Sets[:1], nil, nil
 		in.Target.Revision, in.Target.Paused = "s1", false
 	})
-	passAt(&in, 0, nil)
+	reconcileAt(&in, 0, nil)
 	expectState(t, &in, "at rest", v1alpha1.ReasonStable, "")
 	in.Target.Revision, in.Target.Paused, in.Target.Generation = "wc", true, 6
-	if passAt(&in, 0, nil).Status != nil {
+	if reconcileAt(&in, 0, nil).Status != nil {
 		t.Error("a wait that every push has is recorded")
 	}
-	passAt(&in, unansweredFor, nil)
+	reconcileAt(&in, unansweredFor, nil)
 	expectState(t, &in, "after a while", v1alpha1.ReasonReleasing, awaitsObservation)
 }
 
-// A lowering rests on the caches, and its failure must be shown all the same.
+// TestRefusedRollbackIsShown checks that a failing decrease is reported although it runs on cached reads.
 func TestRefusedRollbackIsShown(t *testing.T) {
 	in := release(rollingBack(time.Second, func(in *Input) { in.Route.Weight, in.Route.Accepted = 2000, true }))
 	denial := errors.New("routes are frozen")
 	for _, after := range []time.Duration{0, failingFor, 2 * failingFor} {
 		in.Fresh, in.Now = false, now.Add(after)
 		in.Fresh = Decide(in).ReadLive
-		passAt(&in, after, denial)
+		reconcileAt(&in, after, denial)
 	}
 	expectState(t, &in, "after a while", v1alpha1.ReasonHeld, "routes are frozen")
 	if in.Fresh || conditionOf(&in.Rollout.Status, v1alpha1.ConditionReady).Status != metav1.ConditionFalse {
@@ -169,18 +169,19 @@ func TestRefusedRollbackIsShown(t *testing.T) {
 	}
 }
 
-// Session rules come back by a raise, which needs the pods of a workload that has grown meanwhile.
+// TestSessionsAfterScaleUp checks that the canary follows a scale-up before session affinity is restored.
 func TestSessionsAfterScaleUp(t *testing.T) {
 	in := release(func(in *Input) { in.Route.Loose, in.Target.Replicas = true, 20 })
-	expectPass(t, &in, "after the scale-up", WaitPods, EffectScaleCanary)
+	expectReconcile(t, &in, "after the scale-up", WaitPods, EffectScaleCanary)
 }
 
-// A second ReplicaSet that serves nobody keeps the Services from being narrowed, and so a fix from starting.
+// TestFixStartsBesideBrokenBypass checks that a second ReplicaSet without available pods does not block
+// the pins that a fix needs.
 func TestFixStartsBesideBrokenBypass(t *testing.T) {
 	in := beforeExposure(func(in *Input) {
 		in.Sets[0].Available = 0
 		in.Sets[1] = Set{Name: "web-s2", Revision: "s2", Hash: "s2", Owner: OwnerTarget, Size: 2, Pods: 2, Labelled: true}
 		in.Backends[0].Revision, in.Backends[0].Seen = "", ""
 	})
-	expectPass(t, &in, "without any available pod", WaitRemoval, EffectExpelSet)
+	expectReconcile(t, &in, "without any available pod", WaitRemoval, EffectExpelSet)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// TestStandIn shows when another version serves in place of stable.
-func TestStandIn(t *testing.T) {
-	// outage is a release without approvals, of whose stable version some pods are left since a while.
+// TestFallback checks when another revision serves in place of stable.
+func TestFallback(t *testing.T) {
+	// outage returns a release without approvals in which stable lost pods some time ago.
 	outage := func(left int32, since time.Duration) Input {
 		return release(func(in *Input) {
 			in.Rollout.Spec.Steps[1].Gates.Approvals = nil
@@ -38,7 +38,7 @@ func TestStandIn(t *testing.T) {
 			in:     outage(0, 9*time.Second),
 		},
 		"DownBefore": {
-			reason: "What is pushed while stable is down may be the fix.",
+			reason: "A version pushed while stable is down may be the fix.",
 			in:     outage(0, 2*time.Second),
 			change: func(in *Input) {
 				r := &in.Rollout.Status.Release
@@ -46,12 +46,12 @@ func TestStandIn(t *testing.T) {
 			}, want: "wc",
 		},
 		"NoPods": {
-			reason: "Services do not turn to a version that serves nobody.",
+			reason: "Services are not pinned to a version without available pods.",
 			in:     outage(0, time.Minute),
 			change: func(in *Input) { in.Sets[1].Available, in.Route.Weight, in.Route.LowestWeight = 0, 0, 0 },
 		},
 		"Approval": {
-			reason: "What people have to allow does not get in by an outage.",
+			reason: "A fallback never skips an approval.",
 			in:     outage(0, time.Minute),
 			change: func(in *Input) {
 				in.Rollout.Spec.Steps[1].Gates.Approvals = []v1alpha1.ApprovalGate{{Name: "sre", MinApprovals: 1}}
@@ -63,7 +63,7 @@ func TestStandIn(t *testing.T) {
 			change: func(in *Input) { in.Rollout.Status.Record.StandIn = "wc" },
 		},
 		"NoSizeLeft": {
-			reason: "Whoever resumed the workload has had it take stable's pods away, and nobody else serves.",
+			reason: "A user's resume has removed the stable pods, and nothing else serves.",
 			in:     outage(0, time.Minute),
 			change: func(in *Input) {
 				in.Sets[0].Size, in.Sets[0].Pods, in.Rollout.Status.Record.StandIn = 0, 0, "wc"
@@ -75,7 +75,7 @@ func TestStandIn(t *testing.T) {
 			change: aborted, want: "wc",
 		},
 		"RollbackWithFewPodsOfStable": {
-			reason: "Nobody is sent to a version that was condemned while stable has a pod.",
+			reason: "A failed version gets no traffic while stable has a pod.",
 			in:     outage(4, 0),
 			change: aborted,
 		},
@@ -101,18 +101,18 @@ func TestStandIn(t *testing.T) {
 	}
 }
 
-// aborted has people abort the release.
+// aborted adds an Approval that aborts the release.
 func aborted(in *Input) {
 	r := &in.Rollout.Status.Release
 	r.Stage, r.Cause, r.VerifiedAt, r.FailedRevision = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, nil, "wc"
 	in.Rollout.Status.Record.DesiredWeight = 0
 }
 
-// TestHoldInOutage shows when a hold passes since stable has no pod.
-func TestHoldInOutage(t *testing.T) {
+// TestSoakInOutage checks when the soak time is skipped because stable is down.
+func TestSoakInOutage(t *testing.T) {
 	cases := map[string]struct {
 		reason string
-		since  time.Duration // from the begin of the release until stable had no pod
+		since  time.Duration // from the start of the release until stable went down
 		after  time.Duration
 		want   int32
 	}{
@@ -143,8 +143,8 @@ func TestHoldInOutage(t *testing.T) {
 	}
 }
 
-// TestStandInRestarts: a release beside what stands in for stable is rolled back, and has the only pods.
-func TestStandInRestarts(t *testing.T) {
+// TestFallbackRestarts checks the rollback of a canary that has the only pods while the fallback restarts.
+func TestFallbackRestarts(t *testing.T) {
 	for name, available := range map[string]int32{"NoPod": 0, "OnePod": 1} {
 		t.Run(name, func(t *testing.T) {
 			d := Decide(release(func(in *Input) {
@@ -157,7 +157,7 @@ func TestStandInRestarts(t *testing.T) {
 			}))
 			goes := slices.ContainsFunc(d.Effects, func(e Effect) bool { return e.Kind == EffectDeleteCanary && e.Revision == "wc" })
 			if goes != (available > 0) {
-				t.Errorf("with %d pods of what stands in, the canary is deleted: %t", available, goes)
+				t.Errorf("with %d fallback pods, the canary is deleted: %t", available, goes)
 			}
 		})
 	}

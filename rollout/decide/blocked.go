@@ -8,14 +8,12 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// A fault of the cluster holds a release and never counts against its version: only pods that were
-// asked for can miss the deadline (see overdue). This file sees that people learn of such a fault.
+// A cluster fault blocks a release but never fails it (see overdue). This file reports such faults.
 
 const (
 	// podsInterval is how often pods that do not start are read. Many causes show only in their events.
 	podsInterval = 30 * time.Second
-	// unansweredFor is how long a controller may take before the release counts as held. The load
-	// balancers of clouds often need a minute.
+	// unansweredFor is when a slow controller counts as blocking. Cloud load balancers often need a minute.
 	unansweredFor = 2 * time.Minute
 	// workloadField is the Field of a problem that keeps a workload from being released in steps.
 	workloadField = "spec.workloadRef"
@@ -35,7 +33,7 @@ func awaitsController(stage v1alpha1.Stage, reason WaitReason, in *Input) bool {
 	}
 }
 
-// explainWait looks for what keeps the wait of this pass from ending.
+// explainWait looks for a cluster fault behind the current wait.
 func (d *decider) explainWait() {
 	m, c, reason := &d.in.Memory, d.canary, d.waiting.Reason
 	switch {
@@ -62,50 +60,49 @@ func (d *decider) explainWait() {
 	}
 }
 
-// repeatsFailure reports whether the pass has an effect that has been failing for a while.
+// repeatsFailure reports whether the decision repeats an effect that has failed for failingFor.
 func (d *decider) repeatsFailure() bool {
 	m := &d.in.Memory
 	return m.HasFailure() && d.in.Now.Sub(m.failingSince) >= failingFor && slices.ContainsFunc(d.effects, m.isFailing)
 }
 
-// readLiveIfIdle asks for live reads, unless the pass has something to do that must not wait for them.
+// readLiveIfIdle asks for live reads, unless they would delay a write.
 func (d *decider) readLiveIfIdle() {
 	d.needLive = d.needLive || d.st == d.old && len(d.effects) == 0
 }
 
-// isHeldByCluster reports whether the release waits for a fault of the cluster to be mended.
-func (d *decider) isHeldByCluster() bool {
+// isBlockedByCluster reports whether a cluster fault blocks the release.
+func (d *decider) isBlockedByCluster() bool {
 	return d.isUnanswered || d.waiting.Reason == WaitObstacle || d.waiting.Reason == WaitWrite
 }
 
-// heldNote returns what the Ready condition adds about a fault of the cluster, or "".
-func (d *decider) heldNote() string {
+// blockedNote returns what the Ready condition adds about a fault of the cluster, or "".
+func (d *decider) blockedNote() string {
 	const blameless = ". This does not count against the version"
 	switch {
 	case d.waiting.Reason == WaitWrite:
 		return ". Weir keeps trying. If a policy or a quota refuses the write, exempt Weir's ServiceAccount from the policy or raise the quota. The error is: " + d.in.Memory.message
 	case d.waiting.Reason == WaitObstacle && d.canary.LacksRoom:
-		return blameless + ". A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.letGoText()
-	case d.isHeldByCluster():
+		return blameless + ". A release needs room for twice the pods: raise the quota, add nodes or lower the replicas. " + d.skipStepsText()
+	case d.isBlockedByCluster():
 		return blameless
 	default:
 		return ""
 	}
 }
 
-// heldVersionNote returns what the Ready condition adds if a workload cannot be released in steps
-// and has a new template, or "".
+// heldVersionNote returns advice for a held template that cannot be released in steps, or "".
 func (d *decider) heldVersionNote(p *Problem) string {
 	t, stable := &d.in.Target, d.st.Stable.Revision
 	if p.Field != workloadField || !d.held || d.pausedByOthers || stable == "" || t.Revision == stable {
 		return ""
 	}
-	return ". The new version is held. " + d.letGoText() + ", or delete the Rollout"
+	return ". The new version is held. " + d.skipStepsText() + ", or delete the Rollout"
 }
 
-// letGoText says how to ship a version that Weir cannot release.
-func (d *decider) letGoText() string {
-	if queued := d.queued(); queued != "" { // letgo would roll out that one, which no step has tested.
+// skipStepsText explains how to ship a version that Weir cannot release.
+func (d *decider) skipStepsText() string {
+	if queued := d.queued(); queued != "" { // letgo would roll out the untested queued revision.
 		return "To release revision " + queued + " instead, run " + words.Command("abort", d.reference())
 	}
 	return "To roll the version out without steps, run " + words.Command("letgo", d.reference())

@@ -11,8 +11,8 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// planWalking walks the steps, and then brings the canary to all pods and all of the traffic.
-func (d *decider) planWalking() {
+// planProgressing runs the steps, and then brings the canary to full size and full weight.
+func (d *decider) planProgressing() {
 	if d.handedOver {
 		d.followBypass()
 		return
@@ -25,7 +25,7 @@ func (d *decider) planWalking() {
 		return
 	}
 	if d.fallback() != fallbackNone {
-		d.watchStable()
+		d.updateFallback()
 	}
 	if !d.ensurePrepared() {
 		return
@@ -36,8 +36,8 @@ func (d *decider) planWalking() {
 	}
 	for d.stage.GoesUp() {
 		switch {
-		case !d.isInForce():
-			d.regain()
+		case !d.isApplied():
+			d.reapply()
 			return
 		case d.stage == v1alpha1.StagePromoting:
 			d.adoptWhenFull()
@@ -64,13 +64,13 @@ func (d *decider) runStep() bool {
 		return false
 	}
 	if passed := d.passesForOutage() || d.awaitGates(); passed && !d.deferred {
-		return d.awaitVerdictOnPods() && d.ensurePods() && d.ensureSealed()
+		return d.awaitVerdictOnPods() && d.ensurePods() && d.ensureFenced()
 	}
 	if d.stage.GoesUp() { // Otherwise a gate has failed, and the rollback comes first.
 		if d.deferred {
 			d.awaitSecondPod()
 		}
-		d.keepUp()
+		d.followReplicas()
 		d.startJobs() // Last, because a refused Job ends the reconcile.
 	}
 	return false
@@ -78,15 +78,14 @@ func (d *decider) runStep() bool {
 
 // awaitResume keeps a release where it is while it is paused or has a problem.
 func (d *decider) awaitResume() {
-	// Somebody may turn a Service or make it anew, whatever the release waits for, and stable
-	// may have its pods again.
+	// Even now, a Service may be edited or recreated, and stable may recover.
 	if d.fallback().isActive() {
-		d.watchStable()
+		d.updateFallback()
 	}
 	if d.ensurePinned() && d.switched && d.awaitSeen() && d.canary != nil && AllowedWeight(d.st) > 0 && d.canary.Size > d.desiredSize() {
-		d.shrink(d.desiredSize()) // The step was edited to a lower weight, which the pods carry.
+		d.shrink(d.desiredSize()) // The step's weight was edited down, and pod counts set the weight.
 	}
-	if !d.isAnothers() {
+	if !d.mayBelongToOther() {
 		d.strategy.hold(holdWhileWaiting)
 	}
 	d.await(WaitPaused, "spec.paused to be false")
@@ -94,36 +93,33 @@ func (d *decider) awaitResume() {
 		d.await(WaitProblem, d.in.Problems[0].Message)
 	}
 	if d.st.Release.Deadline != nil {
-		d.edit().Release.Deadline = nil // It does not run meanwhile.
+		d.edit().Release.Deadline = nil // The deadline does not run during the wait.
 	}
 }
 
-// followBypass sees that the workload rolls to the canary's template by itself:
-// somebody has got round the hold. There is nothing to stop it with, so it is
-// followed to its end.
+// followBypass enters Adopting because the hold was bypassed, and Weir cannot stop that rollout.
 func (d *decider) followBypass() {
 	if !d.in.Fresh {
 		d.needLive = true
 		return
 	}
 	d.edit().Record.Bypassed = d.stage == v1alpha1.StageProgressing
-	d.goToAll(v1alpha1.StageAdopting)
+	d.enterAtFullWeight(v1alpha1.StageAdopting)
 	d.event(EventWarning, "HoldBypassed", "Follow",
 		"The hold was removed, so the release is over: the workload is rolling out the new template without Weir")
 }
 
-// regain brings the exposure into force, after it was changed or lost. The clock of the step
-// stops until it is.
-func (d *decider) regain() {
+// reapply applies an exposure that has changed or was lost. The step's clock restarts afterward.
+func (d *decider) reapply() {
 	rewritten := d.isRewritten()
 	if rewritten && !d.in.Fresh {
-		d.needLive = true // The cache may have the route from before the raise.
+		d.needLive = true // The cached route may predate the increase.
 		return
 	}
 	if d.st.Release.VerifiedAt != nil {
-		d.forgetClock()
+		d.resetClock()
 		if d.isRejected() {
-			d.st.Record.ExposureSeq = d.st.Record.Seq // So that the rejection is not taken for one of a raise.
+			d.st.Record.ExposureSeq = d.st.Record.Seq // Keeps isIncreaseRejected from blaming Weir's write.
 		}
 	}
 	if rewritten {
@@ -135,9 +131,8 @@ func (d *decider) regain() {
 	}
 }
 
-// forgetClock forgets the clock of the step and what has passed by it. What people
-// have approved stays approved, and a smoke test that has passed need not run again.
-func (d *decider) forgetClock() {
+// resetClock resets the step's clock and gates. It keeps approvals and passed smoke tests.
+func (d *decider) resetClock() {
 	st := d.edit()
 	st.Release.VerifiedAt, st.Release.ExposedSeconds = nil, 0
 	var kept []v1alpha1.GateStatus
@@ -149,22 +144,20 @@ func (d *decider) forgetClock() {
 	st.Release.Gates = kept
 }
 
-// exposedSeconds is for how long the step has been exposed when the workload is scaled to
-// zero. A workload that is awake for less than a hold at a time would else never get a new
-// version. An analysis has to see its whole step in one piece.
+// exposedSeconds returns the soak time to carry over a scale to zero, so that a workload that runs only
+// briefly can still finish a step. A step with an analysis carries nothing over.
 func (d *decider) exposedSeconds() int64 {
 	r := &d.st.Release
 	if r.VerifiedAt == nil {
 		return r.ExposedSeconds
 	}
-	if d.canary == nil || d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas).Require != "" || !d.isInForce() {
+	if d.canary == nil || d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas).Require != "" || !d.isApplied() {
 		return 0
 	}
 	return int64(d.in.Now.Sub(r.VerifiedAt.Time).Seconds())
 }
 
-// ensureDeadline sees that the deadline runs while the release waits for pods or
-// for the data plane, and only then.
+// ensureDeadline runs the deadline only while the release waits for pods or the data plane.
 func (d *decider) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
@@ -178,8 +171,7 @@ func (d *decider) ensureDeadline() {
 	}
 }
 
-// awaitGates looks at the gates of the step, and starts its clock if there is anything to
-// wait for. It is true when every gate has passed.
+// awaitGates evaluates the step's gates, starts its clock if needed, and reports whether all have passed.
 func (d *decider) awaitGates() bool {
 	terms, since := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas), d.st.Release.VerifiedAt
 	if since == nil {
@@ -199,7 +191,7 @@ func (d *decider) awaitGates() bool {
 		step.ShareOff = d.shareOff(m)
 		step.Unmet = step.ShareOff != "" && m.Canary == 0
 	}
-	standing := step.Weigh()
+	standing := step.Evaluate()
 	d.gates = standing.Gates
 	d.wake(standing.LookAgain)
 	var wait *gate.Wait
@@ -209,7 +201,7 @@ func (d *decider) awaitGates() bool {
 		case g.State == v1alpha1.GateFailed && (wait == nil || g.Type == v1alpha1.GateJob):
 			d.rollBack(ending{cause: v1alpha1.CauseFailed, message: g.Message})
 			return false
-		case wait == nil || g.Wait.Reason == gate.WaitJobBarred: // That one somebody has to mend.
+		case wait == nil || g.Wait.Reason == gate.WaitJobBarred: // A barred Job needs a user's attention.
 			wait = &g.Wait
 		}
 	}
@@ -219,17 +211,15 @@ func (d *decider) awaitGates() bool {
 	return d.await(WaitReason(wait.Reason), wait.Message)
 }
 
-// keepUp sizes the canary while its step waits for a gate. The workload may be
-// scaled meanwhile, and a canary that is left behind gets more of the traffic on
-// each of its pods than stable does. No deadline runs for it: the exposure was
-// verified, and what the step waits for is the gate.
-func (d *decider) keepUp() {
+// followReplicas scales the canary with the workload while the step waits for a gate, so that canary pods are
+// not overloaded. No deadline runs, because the exposure is already verified.
+func (d *decider) followReplicas() {
 	c := d.canary
 	if c == nil || d.stage != v1alpha1.StageProgressing {
 		return
 	}
 	switch size := d.desiredSize(); {
-	case c.Size < size && c.Stamp >= d.st.Record.TermSeq:
+	case c.Size < size && c.Token >= d.st.Record.TermSeq:
 		d.strategy.size(size, "the step needs more pods")
 	case c.Size > size:
 		d.shrink(size)
@@ -245,11 +235,11 @@ func (d *decider) advance() {
 	}
 	d.gates = nil
 	d.passApprovals()
-	// The next step sizes the canary anew, and counts on the pods that it has now.
+	// Drop a pending scale-down, because the next step relies on the current pods.
 	d.effects = slices.DeleteFunc(d.effects, func(e Effect) bool { return e.shrinksCanary() })
 	index, weight := d.st.Release.StepIndex, now.exposure(n, d.shielded)
-	edited := weight > allowed.DesiredWeight && d.grows(now, weight) || now.extras.ID() != "" && now.extras.ID() != allowed.DesiredExtras
-	if !edited { // Else it is the same step that goes on, at what it says by now.
+	edited := weight > allowed.DesiredWeight && d.grows(now, weight) || now.rules.ID() != "" && now.rules.ID() != allowed.DesiredExtras
+	if !edited { // An edited step is repeated with its new exposure.
 		if index++; index >= d.plan.count() {
 			d.finishSteps()
 			return
@@ -257,20 +247,19 @@ func (d *decider) advance() {
 		now = d.plan.at(index)
 		weight = max(now.exposure(n, d.shielded), allowed.DesiredWeight)
 	}
-	st, extras := d.edit(), now.extras.ID()
-	if d.grows(now, weight) || extras != allowed.DesiredExtras {
-		st.Record.ExposureSeq, st.Record.DesiredExtras = st.Record.Seq, extras
+	st, rules := d.edit(), now.rules.ID()
+	if d.grows(now, weight) || rules != allowed.DesiredExtras {
+		st.Record.ExposureSeq, st.Record.DesiredExtras = st.Record.Seq, rules
 	}
 	st.Record.DesiredWeight, st.Record.StepsGeneration = weight, d.in.Rollout.Generation
 	st.Release.StepIndex, st.Release.StepName = index, now.name
 	st.Release.VerifiedAt, st.Release.ExposedSeconds, st.Release.Gates, st.Release.Deadline = nil, 0, nil, d.deadline
-	d.sawTarget()
+	d.recordGeneration()
 	d.event(EventNormal, "StepStarted", "RaiseExposure",
 		fmt.Sprintf("Release %d advances to %s with %s", d.st.Release.Number, d.stepText(), d.exposureText()))
 }
 
-// grows reports whether a step at a weight changes what is exposed: without routes
-// steps may come to the same number of pods.
+// grows reports whether a step changes the exposure. Without spec.traffic, only the pod count matters.
 func (d *decider) grows(s step, weight int32) bool {
 	if d.shielded {
 		return weight != d.st.Record.DesiredWeight
@@ -279,34 +268,32 @@ func (d *decider) grows(s step, weight int32) bool {
 	return s.size(weight, n, d.sharing) != d.step().size(d.st.Record.DesiredWeight, n, d.sharing)
 }
 
-// finishSteps promotes after the last step; at once to the adoption when
-// nothing is left to raise.
+// finishSteps enters Promoting, or Adopting if the canary already has full size and weight.
 func (d *decider) finishSteps() {
 	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas
 	if full && (!d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight) && d.observed {
 		d.event(EventNormal, "Promoting", "HandOver", fmt.Sprintf("Release %d of revision %s has passed its last step", d.st.Release.Number, d.st.Canary.Revision))
-		d.goToAll(v1alpha1.StageAdopting)
+		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		return
 	}
 	d.startPromotion("its last step has passed", v1alpha1.CommandStatus{})
 }
 
-// promote leaves the steps behind.
 func (d *decider) startPromotion(why string, command v1alpha1.CommandStatus) {
-	d.goToAll(v1alpha1.StagePromoting)
+	d.enterAtFullWeight(v1alpha1.StagePromoting)
 	d.st.Release.Command = cmp.Or(command, d.st.Release.Command)
 	d.event(EventNormal, "Promoting", "RaiseExposure",
 		fmt.Sprintf("Release %d of revision %s is being promoted: %s", d.st.Release.Number, d.st.Canary.Revision, why))
 }
 
-// goToAll records a stage in which the canary may have all of the traffic.
-func (d *decider) goToAll(stage v1alpha1.Stage) {
+// enterAtFullWeight enters a stage in which the canary may have all traffic.
+func (d *decider) enterAtFullWeight(stage v1alpha1.Stage) {
 	d.skipApprovals()
 	st := d.enter(stage)
 	st.Release.Cause, st.Release.Message = "", ""
-	st.Exposure.RejectedGeneration = 0 // A promotion writes other routes than the step did.
+	st.Exposure.RejectedGeneration = 0 // A promotion writes different rules, so try again.
 	if stage == v1alpha1.StageAdopting {
-		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves everybody from here on.
+		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves all traffic from now on.
 	}
 	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.Gates = nil, nil, nil
 	st.Release.Deadline = d.deadline
@@ -314,26 +301,24 @@ func (d *decider) goToAll(stage v1alpha1.Stage) {
 		st.Record.DesiredWeight, st.Record.DesiredExtras = v1alpha1.FullWeight, ""
 		st.Record.ExposureSeq = st.Record.Seq
 	}
-	d.sawTarget()
+	d.recordGeneration()
 }
 
-// adoptWhenFull goes on to the adoption once all of the canary's pods are there
-// and the workload's controller has seen its newest generation.
+// adoptWhenFull enters Adopting once the canary is at full size and the workload's generation is observed.
 func (d *decider) adoptWhenFull() {
 	if !d.ensurePods() {
 		return
 	}
 	if !d.observed {
 		d.await(WaitWorkload, awaitsObservation)
-	} else if d.ensureSealed() {
-		d.goToAll(v1alpha1.StageAdopting)
+	} else if d.ensureFenced() {
+		d.enterAtFullWeight(v1alpha1.StageAdopting)
 	}
 }
 
-// awaitsObservation is the wait for the Deployment controller.
 const awaitsObservation = "the workload's controller to see its newest generation"
 
-// stepVerdict is the verdict on the current step, nil while there is none.
+// stepVerdict returns the verdict on the current step, or nil.
 func (d *decider) stepVerdict() *gate.Verdict {
 	v, since := d.verdict, d.st.Release.VerifiedAt
 	if v == nil || since == nil || !v.StepStart.Equal(since.Time) {
@@ -342,8 +327,7 @@ func (d *decider) stepVerdict() *gate.Verdict {
 	return v
 }
 
-// reportFailure records that an analysis which only reports would have rolled the release
-// back. That is said once a release, however often the verdict changes.
+// reportFailure records, once per release, that an analysis in Report mode has failed.
 func (d *decider) reportFailure() {
 	v := d.verdict
 	if v == nil || v.Value != v1alpha1.VerdictFail || !d.stage.GoesUp() || d.st.Release.ReportedFailure != "" {

@@ -2,9 +2,8 @@ package decide
 
 import "github.com/weir-dev/weir/rollout/words"
 
-// ensureClear takes away what a release leaves behind, in such an order that no
-// request meets a backend that is not there: traffic, pods, routes, Services. It
-// is true when nothing is left.
+// ensureClear cleans up after a release, and reports whether that is done. The order (traffic, pods,
+// routes, Services) ensures that no request goes to a missing backend.
 func (d *decider) ensureClear() bool {
 	r := d.in.Route
 	routes := r != nil && (r.Split || r.HighestStamp > 0)
@@ -26,34 +25,31 @@ func (d *decider) ensureClear() bool {
 	return d.strategy.discard(discardAllCanaries) && d.clearRoutes() && d.strategy.discard(discardHandover)
 }
 
-// What the data plane is waited for.
 const (
 	awaitsNoTraffic    = "the data plane to stop sending traffic to the canary"
 	awaitsRouteAsItWas = "the data plane to accept the restored routes"
 )
 
-// hasServices reports whether a Service is not as it was before the release.
+// hasServices reports whether any Service still needs cleanup.
 func (d *decider) hasServices() bool {
 	for i := range d.in.Backends {
 		b := &d.in.Backends[i]
-		if d.keepsTwin(b) && b.Revision == d.twinRevision(b) {
+		if d.keepsCanaryService(b) && b.Revision == d.keptRevision(b) {
 			continue
 		}
-		if b.Exists && (b.Canary || b.Revision != "" && b.Revision != d.home(b)) {
+		if b.Exists && (b.Canary || b.Revision != "" && b.Revision != d.restingPin(b)) {
 			return true
 		}
 	}
 	return d.in.Preview != nil && d.in.Preview.Revision != ""
 }
 
-// awaitProcessed waits until the data plane has taken note of the routes as they
-// are, for what that is to bring. One that is gone never will, which
-// only live reads show, and no event. Where that is only assumed, traffic has left the canary
-// when its Services select other pods.
+// awaitProcessed waits until the data plane has processed the routes. It polls, because only live reads show
+// that a data plane is gone. Without confirmations, it waits for the canary Services to be repointed.
 func (d *decider) awaitProcessed(what string) bool {
 	r := d.in.Route
 	if r == nil || r.Processed {
-		return what != awaitsNoTraffic || d.ensureKeptTwins()
+		return what != awaitsNoTraffic || d.ensureKeptServices()
 	}
 	if since := d.waitsSince(); !d.in.Fresh && !since.IsZero() && d.in.Now.Sub(since) >= shortWait {
 		d.needLive = true
@@ -65,8 +61,7 @@ func (d *decider) awaitProcessed(what string) bool {
 	return d.await(WaitExposure, what+words.Because(r.Message))
 }
 
-// clearRoutes gives the routes back as the user wrote them, then the user's
-// Services, and deletes the canary's.
+// clearRoutes restores the routes, then restores the user's Services and deletes the canary Services.
 func (d *decider) clearRoutes() bool {
 	if r := d.in.Route; r != nil && (r.Split || r.HighestStamp > 0) {
 		d.do(Effect{Kind: EffectRestoreRoute, Why: "its release is over"})
@@ -78,28 +73,23 @@ func (d *decider) clearRoutes() bool {
 	if !d.awaitProcessed(awaitsRouteAsItWas) {
 		return false
 	}
-	d.ensureHome()
-	d.widenPreview()
-	d.ensureKeptTwins()
-	for i := range d.twins {
-		if b := &d.twins[i]; b.Exists && !d.keepsTwin(b) {
+	d.ensureRestingPins()
+	d.unpinPreview()
+	d.ensureKeptServices()
+	for i := range d.canaryServices {
+		if b := &d.canaryServices[i]; b.Exists && !d.keepsCanaryService(b) {
 			d.do(Effect{Kind: EffectDeleteBackend, Name: b.Name, Revision: b.Revision, Why: "its release is over"})
 		}
 	}
 	return d.await(WaitRemoval, "the Services to be restored")
 }
 
-// The preview Service shows the new version to those who ask for it by name. It is
-// no backend of a route, so nothing of it is exposure: what counts is that it shows
-// what people take it for. As long as a release is under way it selects the canary
-// alone, from before there is a pod, and so never answers with the stable version;
-// before the canary's pods are taken away it turns to stable; and at rest it
-// selects whatever the workload runs, so that it works without Weir, too. The
-// promotion adopts the pods that it selects, and widens it after that.
+// The preview Service is not a route backend, so it does not count as exposure. During a release it
+// selects only the canary, even before there are pods. A rollback points it at stable before the pods
+// are removed. Between releases it selects all of the workload's pods, so it also works without Weir.
 
-// ensurePreview sees that at rest the preview Service is there, under the name that
-// the spec has now. Its name is recorded before it is made, so that it can be found
-// when the spec has another. It is true when nothing is left to do.
+// ensurePreview maintains the preview Service between releases, and reports whether it is current. The
+// name is recorded before the create, so that the Service can be found after the spec changes.
 func (d *decider) ensurePreview() bool {
 	want, v := d.in.Rollout.Spec.PreviewServiceName(), d.in.Preview
 	if v != nil && v.Exists && v.Name != want {
@@ -116,8 +106,8 @@ func (d *decider) ensurePreview() bool {
 	return d.await(WaitPin, "the preview Service to be created")
 }
 
-// widenPreview makes the preview Service select whatever the workload runs.
-func (d *decider) widenPreview() {
+// unpinPreview makes the preview Service select all of the workload's pods.
+func (d *decider) unpinPreview() {
 	if v := d.in.Preview; v != nil && v.Revision != "" {
 		d.do(Effect{Kind: EffectShowPreview, Name: v.Name, Why: "no release is under way"})
 	}
