@@ -15,31 +15,30 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// writes are the controller's writes that the API server took, by resource, and
-// those that it refused (conflicts and failed preconditions).
+// writes counts the controller's accepted writes by resource, and its refused writes, such as conflicts
+// and failed preconditions.
 type writes struct {
-	taken   map[string]int
-	refused int
+	accepted map[string]int
+	refused  int
 }
 
 func (w writes) total() (n int) {
-	for _, count := range w.taken {
+	for _, count := range w.accepted {
 		n += count
 	}
 	return n
 }
 
-// auditReader counts what is new in the API server's audit log.
+// auditReader reads the API server's audit log incrementally.
 type auditReader struct {
 	path   string
 	offset int64
 }
 
-// next counts the controller's writes since the last call, Events and the lease
-// of the leader election apart. With a namespace prefix it counts only those
-// in such namespaces.
+// next counts the controller's writes since the last call in the namespaces that start with prefix. It
+// ignores Events and Leases.
 func (a *auditReader) next(prefix string) (writes, error) {
-	w := writes{taken: map[string]int{}}
+	w := writes{accepted: map[string]int{}}
 	return w, a.read(func(event *auditv1.Event) {
 		if isFinished(event, prefix) && isWrite(event) {
 			w.add(event)
@@ -47,18 +46,18 @@ func (a *auditReader) next(prefix string) (writes, error) {
 	})
 }
 
-// requests counts all that the controller asked since the last call in namespaces
-// with the prefix, such as "get apps/deployments". Watches count when they end.
+// requests counts the controller's requests since the last call in the namespaces that start with
+// prefix. Keys look like "get apps/deployments". A watch is counted when it ends.
 func (a *auditReader) requests(prefix string) (map[string]int, error) {
-	asked := map[string]int{}
-	return asked, a.read(func(event *auditv1.Event) {
+	counts := map[string]int{}
+	return counts, a.read(func(event *auditv1.Event) {
 		if isFinished(event, prefix) {
-			asked[event.Verb+" "+strings.TrimPrefix(event.ObjectRef.APIGroup+"/"+resource(event), "/")]++
+			counts[event.Verb+" "+strings.TrimPrefix(event.ObjectRef.APIGroup+"/"+resource(event), "/")]++
 		}
 	})
 }
 
-// read what is new in the log.
+// read calls each for every event logged since the last call.
 func (a *auditReader) read(each func(*auditv1.Event)) error {
 	file, err := os.Open(a.path)
 	if err != nil {
@@ -72,7 +71,7 @@ func (a *auditReader) read(each func(*auditv1.Event)) error {
 	for {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
-			return nil // a last line that is not whole is read the next time
+			return nil // The next call reads an incomplete last line again.
 		}
 		if err != nil {
 			return fmt.Errorf("cannot read the audit log: %w", err)
@@ -86,16 +85,15 @@ func (a *auditReader) read(each func(*auditv1.Event)) error {
 	}
 }
 
-// add counts a write.
 func (w *writes) add(event *auditv1.Event) {
 	if event.ResponseStatus != nil && event.ResponseStatus.Code >= 400 {
 		w.refused++
 		return
 	}
-	w.taken[resource(event)]++
+	w.accepted[resource(event)]++
 }
 
-// resource of a request, with its subresource.
+// resource returns the request's resource, including any subresource.
 func resource(event *auditv1.Event) string {
 	if event.ObjectRef.Subresource == "" {
 		return event.ObjectRef.Resource
@@ -103,14 +101,13 @@ func resource(event *auditv1.Event) string {
 	return event.ObjectRef.Resource + "/" + event.ObjectRef.Subresource
 }
 
-// isFinished reports whether the event is the end of a request that the controller made
-// in a namespace with the prefix.
+// isFinished reports whether event completes a controller request in a namespace that starts with prefix.
 func isFinished(event *auditv1.Event, prefix string) bool {
 	return event.Stage == auditv1.StageResponseComplete && event.User.Username == chart.ControllerUsername &&
 		event.ObjectRef != nil && strings.HasPrefix(event.ObjectRef.Namespace, prefix)
 }
 
-// isWrite reports whether a request is a write of a release. Events and leases are none.
+// isWrite reports whether the request writes anything other than an Event or a Lease.
 func isWrite(event *auditv1.Event) bool {
 	return event.ObjectRef.Resource != "events" && event.ObjectRef.Resource != "leases" &&
 		slices.Contains([]string{"create", "update", "patch", "apply", "delete", "deletecollection"}, event.Verb)

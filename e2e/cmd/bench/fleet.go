@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// parallel is how many requests the benchmark itself has under way.
+	// parallel limits the benchmark's own concurrent requests.
 	parallel = 16
-	// fleetTimeout bounds each wait for a whole fleet, on a busy machine too.
+	// fleetTimeout limits each wait for a fleet. It allows for a busy machine.
 	fleetTimeout = 20 * time.Minute
 )
 
-// fleet is many Deployments of bulk pods in one namespace.
+// fleet is a set of Deployments in one namespace whose pods run on the sandbox's bulk nodes.
 type fleet struct {
 	environment *framework.Environment
 	namespace   string
@@ -33,7 +33,7 @@ type fleet struct {
 	replicas    int32
 }
 
-// each does something for every member, several at a time.
+// each calls do concurrently with the name of every Deployment.
 func (f *fleet) each(ctx context.Context, do func(ctx context.Context, name string) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)
@@ -43,7 +43,7 @@ func (f *fleet) each(ctx context.Context, do func(ctx context.Context, name stri
 	return group.Wait()
 }
 
-// create makes the Deployments and waits until all are up.
+// create creates the Deployments and waits until they are available.
 func (f *fleet) create(ctx context.Context) error {
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: f.namespace}}
 	if err := f.environment.Admin.Create(ctx, namespace); err != nil {
@@ -77,8 +77,8 @@ func (f *fleet) deployment(name string) *appsv1.Deployment {
 	}
 }
 
-// addRollouts gives every Deployment a Rollout of three steps without waits,
-// each of its own size, and waits until all are stable.
+// addRollouts creates a Rollout for every Deployment and waits until all are stable. Each Rollout has
+// three steps of different sizes and no soak time.
 func (f *fleet) addRollouts(ctx context.Context) error {
 	none := &v1alpha1.Gates{Hold: "0s"}
 	step := func(replicas string) v1alpha1.Step {
@@ -109,7 +109,7 @@ func (f *fleet) setImage(ctx context.Context, image string) error {
 	})
 }
 
-// release a new template with every Rollout, to the last write.
+// release sets a new image and waits until every Rollout has finished releasing it.
 func (f *fleet) release(ctx context.Context, image string) error {
 	if err := f.setImage(ctx, image); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (f *fleet) release(ctx context.Context, image string) error {
 	return f.awaitRollouts(ctx, released)
 }
 
-// awaitDeployments waits until every Deployment runs its template alone.
+// awaitDeployments waits until every Deployment is fully rolled out.
 func (f *fleet) awaitDeployments(ctx context.Context) error {
 	return f.await(ctx, "Deployments", func(ctx context.Context) (done int, err error) {
 		var list appsv1.DeploymentList
@@ -134,7 +134,7 @@ func (f *fleet) awaitDeployments(ctx context.Context) error {
 	})
 }
 
-// awaitRollouts waits until every Rollout fulfils a condition.
+// awaitRollouts waits until every Rollout satisfies ok.
 func (f *fleet) awaitRollouts(ctx context.Context, ok framework.Condition) error {
 	return f.await(ctx, "Rollouts", func(ctx context.Context) (done int, err error) {
 		var list v1alpha1.RolloutList
@@ -150,9 +150,8 @@ func (f *fleet) awaitRollouts(ctx context.Context, ok framework.Condition) error
 	})
 }
 
-// await counts until all members are done. The pause between two counts is short
-// against what is measured, and long against the count itself: lists of
-// thousands of objects must be no load of their own.
+// await polls count until it returns the size of the fleet. The poll interval grows with the duration of
+// count, so that listing thousands of objects does not distort the measurement.
 func (f *fleet) await(ctx context.Context, what string, count func(context.Context) (int, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, fleetTimeout)
 	defer cancel()

@@ -1,6 +1,6 @@
-// Command bench measures the controller on bulk pods: many releases at once next
-// to plain Deployments that roll the same pods in the same run, and many idle
-// Rollouts. docs/figures.md describes the figures.
+// Command bench measures the controller at scale. It compares many concurrent releases with plain
+// rolling updates of the same Deployments, and measures the cost of many idle Rollouts. docs/figures.md
+// describes the figures.
 package main
 
 import (
@@ -24,7 +24,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// Figures are what was measured.
+// Figures holds the benchmark results.
 type Figures struct {
 	Releases               int            `json:"releases"`
 	Replicas               int32          `json:"replicas"`
@@ -57,11 +57,11 @@ type options struct {
 	parts          []string
 	replicas       int
 	profile        string
-	// args are further flags of the controller.
+	// args are extra controller flags.
 	args []string
 }
 
-// Parts of the benchmark, each in a sandbox of its own.
+// The parts of the benchmark. Each runs in its own sandbox.
 const (
 	partReleases = "releases"
 	partRequests = "requests"
@@ -90,11 +90,11 @@ func main() {
 		return nil
 	})
 	flag.Parse()
-	// The controller gets the environment of this process. What a developer sets for the
-	// compiler would change the memory and the CPU time that are measured.
+	// The controller inherits this environment. A developer's Go runtime settings would distort its
+	// memory and CPU figures.
 	for _, name := range []string{"GOGC", "GOMEMLIMIT", "GOMAXPROCS"} {
 		if err := os.Unsetenv(name); err != nil {
-			panic(err) // A name is wrong.
+			panic(err) // Only an invalid name fails.
 		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -121,8 +121,8 @@ func run(ctx context.Context, o options) error {
 			continue
 		}
 		fmt.Fprintf(os.Stderr, "%s ...\n", part.name)
-		if err := inWorld(ctx, "bench-"+part.name, part.flags, &f, part.measure); err != nil {
-			// What was measured before took minutes.
+		if err := inSandbox(ctx, "bench-"+part.name, part.flags, &f, part.measure); err != nil {
+			// Print the partial results, which took minutes to collect.
 			return errors.Join(fmt.Errorf("%s: %w", part.name, err), f.write(os.Stderr))
 		}
 	}
@@ -142,7 +142,7 @@ func run(ctx context.Context, o options) error {
 	return nil
 }
 
-// write the figures as JSON.
+// write writes the figures as JSON.
 func (f *Figures) write(to io.Writer) error {
 	encoder := json.NewEncoder(to)
 	encoder.SetIndent("", "  ")
@@ -152,9 +152,8 @@ func (f *Figures) write(to io.Writer) error {
 	return nil
 }
 
-// inWorld measures in a sandbox of its own, so that no part inherits the load or
-// the memory of another.
-func inWorld(ctx context.Context, name string, flags []string, f *Figures, measure func(context.Context, *framework.Environment, *Figures) error) (err error) {
+// inSandbox runs measure in a new sandbox, so that earlier parts do not affect its load or memory.
+func inSandbox(ctx context.Context, name string, flags []string, f *Figures, measure func(context.Context, *framework.Environment, *Figures) error) (err error) {
 	sandbox, err := framework.Up(ctx, name, flags...)
 	if err != nil {
 		return err
@@ -231,12 +230,12 @@ func (o options) measureReleases(ctx context.Context, environment *framework.Env
 	return errors.Join(f.readController(ctx, controller, &log, fl), profiled())
 }
 
-// released says that the release has ended, its last write included.
+// released reports whether the release was promoted and its finalizer removed, which is the last write.
 func released(r *v1alpha1.Rollout) bool {
 	return framework.Promoted(1)(r) && len(r.Finalizers) == 0
 }
 
-// readController reads what the releases cost the controller.
+// readController stores the controller's memory use and write counts in f.
 func (f *Figures) readController(ctx context.Context, controller process, log *auditReader, fl *fleet) (err error) {
 	if f.PeakMemory, err = controller.memory(ctx, "VmHWM"); err != nil {
 		return err
@@ -249,15 +248,15 @@ func (f *Figures) readController(ctx context.Context, controller process, log *a
 		return err
 	}
 	n := float64(f.Releases)
-	f.WritesPerRelease, f.RefusedPerRelease, f.WritesByResource = float64(w.total())/n, float64(w.refused)/n, w.taken
+	f.WritesPerRelease, f.RefusedPerRelease, f.WritesByResource = float64(w.total())/n, float64(w.refused)/n, w.accepted
 	return nil
 }
 
-// countedReleases are enough to count what one asks for.
+// countedReleases is the sample size of countRequests.
 const countedReleases = 20
 
-// countRequests counts all that the controller asks of the API server for a release.
-// It is no part of measureReleases, since a log of all reads takes time as well.
+// countRequests counts the controller's API requests per release. It is separate from measureReleases
+// because auditing reads slows the API server down.
 func countRequests(ctx context.Context, environment *framework.Environment, f *Figures) error {
 	fl := &fleet{environment: environment, namespace: "bench", size: min(countedReleases, f.Releases), replicas: f.Replicas}
 	if err := fl.create(ctx); err != nil {
@@ -279,12 +278,11 @@ func countRequests(ctx context.Context, environment *framework.Environment, f *F
 	if err := fl.release(ctx, "example.com/app:v2"); err != nil {
 		return err
 	}
-	asked, err := log.requests(fl.namespace)
-	f.RequestsPerRelease, f.RequestsByKind = sum(asked)/float64(fl.size), asked
+	counts, err := log.requests(fl.namespace)
+	f.RequestsPerRelease, f.RequestsByKind = sum(counts)/float64(fl.size), counts
 	return err
 }
 
-// sum of all counts.
 func sum(counts map[string]int) (n float64) {
 	for _, count := range counts {
 		n += float64(count)
@@ -328,13 +326,13 @@ func measureRoute(ctx context.Context, environment *framework.Environment, f *Fi
 	if err != nil {
 		return err
 	}
-	f.WritesWithRoute, f.RouteWritesByResource = float64(w.total()), w.taken
-	asked, err := requests.requests(shop.Namespace)
-	f.RequestsWithRoute, f.RouteRequestsByKind = sum(asked), asked
+	f.WritesWithRoute, f.RouteWritesByResource = float64(w.total()), w.accepted
+	counts, err := requests.requests(shop.Namespace)
+	f.RequestsWithRoute, f.RouteRequestsByKind = sum(counts), counts
 	return err
 }
 
-// measureIdle leaves many Rollouts alone for a minute.
+// measureIdle measures the controller's writes, CPU and memory during one minute with many idle Rollouts.
 func measureIdle(ctx context.Context, environment *framework.Environment, f *Figures) error {
 	fl := &fleet{environment: environment, namespace: "bench", size: f.IdleRollouts, replicas: 1}
 	if err := fl.create(ctx); err != nil {
@@ -377,7 +375,7 @@ func measureIdle(ctx context.Context, environment *framework.Environment, f *Fig
 	return err
 }
 
-// settleTime lets what the creation of the Rollouts caused come to its end.
+// settleTime is how long to wait for activity to stop after the Rollouts are created.
 const settleTime = 30 * time.Second
 
 func pause(ctx context.Context, d time.Duration) error {

@@ -13,18 +13,16 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// clockTick is the unit of CPU times in /proc, which Linux fixes at 100 a second
-// for programs.
+// clockTick is the unit of CPU times in /proc (USER_HZ), which is fixed on Linux.
 const clockTick = 10 * time.Millisecond
 
-// process is a supervised process of a sandbox. Its PID is the one inside, so
-// its state is read inside.
+// process is a supervised sandbox process. Its PID is valid only inside the sandbox.
 type process struct {
 	sandbox *framework.Sandbox
 	pid     int
 }
 
-// processes are those of a sandbox, by name.
+// processes returns the sandbox's running processes by name.
 func processes(ctx context.Context, s *framework.Sandbox) (map[string]process, error) {
 	out, err := s.Run(ctx, "status", "--json")
 	if err != nil {
@@ -43,7 +41,6 @@ func processes(ctx context.Context, s *framework.Sandbox) (map[string]process, e
 	return running, nil
 }
 
-// findProcess is the process of a name.
 func findProcess(ctx context.Context, s *framework.Sandbox, name string) (process, error) {
 	all, err := processes(ctx, s)
 	if err != nil {
@@ -56,10 +53,9 @@ func findProcess(ctx context.Context, s *framework.Sandbox, name string) (proces
 	return found, nil
 }
 
-// cpuTimes are what the processes of the cluster have used so far, in seconds.
+// cpuTimes maps process names to CPU seconds used.
 type cpuTimes map[string]float64
 
-// readCPUTimes of all processes of a sandbox.
 func readCPUTimes(ctx context.Context, s *framework.Sandbox) (cpuTimes, error) {
 	all, err := processes(ctx, s)
 	if err != nil {
@@ -76,7 +72,7 @@ func readCPUTimes(ctx context.Context, s *framework.Sandbox) (cpuTimes, error) {
 	return times, nil
 }
 
-// since an earlier reading. What was not there then has begun with nothing.
+// since returns the CPU time used since an earlier reading. It omits processes that used under 0.1 s.
 func (c cpuTimes) since(before cpuTimes) cpuTimes {
 	used := cpuTimes{}
 	for name, seconds := range c {
@@ -87,13 +83,13 @@ func (c cpuTimes) since(before cpuTimes) cpuTimes {
 	return used
 }
 
-// cpu is the time that the process has used so far.
+// cpu returns the user and system time that the process has used.
 func (p process) cpu(ctx context.Context) (time.Duration, error) {
 	text, err := p.read(ctx, "stat")
 	if err != nil {
 		return 0, err
 	}
-	// The command, in brackets, may have spaces: fields are counted after it.
+	// Skip the parenthesized command name, which may contain spaces.
 	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
 	const user, system = 11, 12
 	var ticks int64
@@ -107,8 +103,7 @@ func (p process) cpu(ctx context.Context) (time.Duration, error) {
 	return time.Duration(ticks) * clockTick, nil
 }
 
-// memory is a field of the process's status, such as VmHWM (its largest resident
-// size) or VmRSS (the present one), in megabytes.
+// memory returns a field of /proc/PID/status, such as VmHWM or VmRSS, in megabytes.
 func (p process) memory(ctx context.Context, field string) (float64, error) {
 	text, err := p.read(ctx, "status")
 	if err != nil {

@@ -16,13 +16,13 @@ import (
 // profilingAddress is where the controller serves profiles, inside the sandbox.
 const profilingAddress = "10.0.0.4:8082"
 
-// profiler takes profiles of the controller and the API server into a folder; with none it takes none.
+// profiler saves profiles of the controller and the API server. It does nothing if folder is empty.
 type profiler struct {
 	sandbox *framework.Sandbox
 	folder  string
 }
 
-// args are what the controller needs to be profiled.
+// args returns the controller flags that enable profiling.
 func (p profiler) args() []string {
 	if p.folder == "" {
 		return nil
@@ -30,7 +30,7 @@ func (p profiler) args() []string {
 	return []string{"--pprof-bind-address=" + profilingAddress}
 }
 
-// start to take profiles of the CPU for a time. wait ends with the profiles written.
+// start starts CPU profiling. The returned function waits for it to finish and adds a heap profile.
 func (p profiler) start(ctx context.Context, during time.Duration) (wait func() error) {
 	controller := func(path string) []string {
 		return []string{"exec", "--", "curl", "-fsS", "http://" + profilingAddress + path}
@@ -44,7 +44,7 @@ func (p profiler) start(ctx context.Context, during time.Duration) (wait func() 
 	}
 }
 
-// take saves the profile that a command of the sandbox prints.
+// take runs a sandbox command and saves its output as a profile.
 func (p profiler) take(ctx context.Context, file string, command ...string) error {
 	if p.folder == "" {
 		return nil
