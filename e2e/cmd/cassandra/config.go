@@ -17,7 +17,7 @@ func (n *node) configure() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot read the host name: %w", err)
 	}
-	conf := filepath.Join(n.home(), "conf")
+	conf := filepath.Join(n.dir(), "conf")
 	if err := os.MkdirAll(conf, 0o750); err != nil {
 		return "", fmt.Errorf("cannot make the directory of the configuration: %w", err)
 	}
@@ -38,8 +38,8 @@ func (n *node) configure() (string, error) {
 	return conf, nil
 }
 
-// settings use the names of 4.0, which later versions still accept. If a name appears twice, the
-// last value counts.
+// settings is the base cassandra.yaml. It uses the option names of 4.0, which later versions still
+// accept. If an option appears twice, the last value wins.
 const settings = `cluster_name: weir
 num_tokens: 4
 auto_bootstrap: false
@@ -62,9 +62,9 @@ seed_provider:
   parameters: [{seeds: "$SEEDS"}]
 `
 
-// quickHints makes a node close a hint file at once. Every 10 seconds it sends the closed files and
-// closes the others, so hints wait for one such round and not for two. With this limit, 4.x writes
-// hundreds of files a second.
+// quickHints makes a node close each hint file immediately. Every 10 seconds, Cassandra sends the closed
+// files and closes the open ones, so this saves one round. It is unsuitable for 4.x, which would write
+// hundreds of files per second.
 const quickHints = "max_hints_file_size_in_mb: 0\n"
 
 const logback = `<configuration>

@@ -17,30 +17,30 @@ func findJars(version string) (string, error) {
 		return "", fmt.Errorf("cannot find own binary: %w", err)
 	}
 	jars := filepath.Join(filepath.Dir(self), "cassandra", version)
-	if _, err := os.Stat(jars); err != nil { //nolint:gosec // the pod says which version it runs
+	if _, err := os.Stat(jars); err != nil { //nolint:gosec // The pod spec is trusted test input.
 		return "", fmt.Errorf("cannot find the jars of Cassandra %s, run `make cassandra ALL=1`: %w", version, err)
 	}
 	return jars, nil
 }
 
-// java prepares a JVM that starts cheaply. It lives for minutes, so its code is not worth a
-// second compilation.
+// java returns a JVM command tuned for fast startup. The JVM runs only for minutes, so the optimizing
+// compiler is disabled.
 func java(jars string, args ...string) *exec.Cmd {
 	flags := []string{
 		"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
 		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", "-cp", filepath.Join(jars, "*"),
 	}
-	for _, of := range opened {
-		flags = append(flags, "--add-opens", of+"=ALL-UNNAMED")
+	for _, pkg := range openedPackages {
+		flags = append(flags, "--add-opens", pkg+"=ALL-UNNAMED")
 	}
-	command := exec.Command("java", append(flags, args...)...) //nolint:gosec // the pod says how it runs
+	command := exec.Command("java", append(flags, args...)...) //nolint:gosec // The pod spec is trusted test input.
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
 	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return command
 }
 
-// opened are the packages of Java that Cassandra looks into.
-var opened = []string{
+// openedPackages lists the JDK packages that Cassandra accesses by reflection.
+var openedPackages = []string{
 	"java.base/java.lang", "java.base/java.lang.module", "java.base/java.lang.reflect", "java.base/java.lang.ref",
 	"java.base/java.io", "java.base/java.math", "java.base/java.nio", "java.base/java.net", "java.base/java.util",
 	"java.base/java.util.concurrent", "java.base/java.util.concurrent.atomic", "java.base/sun.nio.ch",
@@ -56,20 +56,20 @@ func nodetool(version string, args []string) error {
 	if err != nil {
 		return err
 	}
-	// It keeps a history in the user's home.
+	// nodetool writes a history file to user.home.
 	return java(jars, append([]string{"-Duser.home=" + jars, "org.apache.cassandra.tools.NodeTool"}, args...)...).Run()
 }
 
-// frugal are the flags that let nine nodes share two cores.
-var frugal = []string{
+// lowCPUFlags let nine nodes share two cores.
+var lowCPUFlags = []string{
 	"-Dcassandra.available_processors=1",
 	// By default an idle node wakes up 500 times a second to read the clock.
 	"-Dcassandra.approximate_time_precision_ms=100",
-	// By default a third of the start goes into measuring 100,000 sample rows.
+	// By default, measuring 100,000 sample rows takes a third of the startup time.
 	"-Dcassandra.memtable_row_overhead_computation_step=100",
-	// A node still waits for its neighbours before it serves clients.
+	// The node still waits for its peers before it serves clients.
 	"-Dcassandra.skip_wait_for_gossip_to_settle=0",
-	// Without this, a start waits a second or more to learn whether its address is taken. No pod's is.
+	// Skip the address collision check, which takes a second or more. Pod addresses are unique.
 	"-Dcassandra.allow_unsafe_join=true",
 	// Tests kill processes and not the machine, so files need not reach the disk.
 	"-Dcassandra.skip_sync=true",
@@ -78,7 +78,7 @@ var frugal = []string{
 	"-Dcassandra.disable_tcactive_openssl=true",
 }
 
-// command prepares the JVM of the node.
+// command writes the node's configuration and returns its JVM command.
 func (n *node) command() (*exec.Cmd, error) {
 	conf, err := n.configure()
 	if err != nil {
@@ -89,14 +89,14 @@ func (n *node) command() (*exec.Cmd, error) {
 		return nil, fmt.Errorf("found %d jars of jamm in %s, want 1", len(jamm), n.jars)
 	}
 	args := []string{
-		// It measures sizes of objects; without it 4.1 does not start on Java 17.
+		// jamm measures object sizes. Cassandra 4.1 needs it to start on Java 17.
 		"-javaagent:" + jamm[0],
 		"-Xms" + n.heap, "-Xmx" + n.heap, "-XX:+ExitOnOutOfMemoryError",
 		"-Dcassandra.config=file://" + filepath.Join(conf, "cassandra.yaml"),
 		"-Dcassandra-rackdc.properties=file://" + filepath.Join(conf, "cassandra-rackdc.properties"),
-		"-Dcassandra.storagedir=" + filepath.Join(n.home(), "data"),
+		"-Dcassandra.storagedir=" + filepath.Join(n.dir(), "data"),
 		"-Dlogback.configurationFile=" + filepath.Join(conf, "logback.xml"),
-		"-Djdk.net.hosts.file=" + filepath.Join(conf, "hosts"), "-Djava.io.tmpdir=" + n.home(),
+		"-Djdk.net.hosts.file=" + filepath.Join(conf, "hosts"), "-Djava.io.tmpdir=" + n.dir(),
 		"-Dcassandra-foreground=yes", "-Djava.security.manager=allow",
 		"-Dio.netty.tryReflectionSetAccessible=true", "-Djdk.attach.allowAttachSelf=true",
 	}
@@ -110,11 +110,11 @@ func (n *node) command() (*exec.Cmd, error) {
 	} else {
 		args = append(args, "-Dorg.apache.cassandra.disable_mbean_registration=true")
 	}
-	if own := filepath.Join(n.home(), "jvm.options"); exists(own) {
+	if own := filepath.Join(n.dir(), "jvm.options"); exists(own) {
 		args = append(args, "@"+own)
 	}
-	command := java(n.jars, slices.Concat(args, frugal, strings.Fields(n.options), []string{"org.apache.cassandra.service.CassandraDaemon"})...)
-	command.Dir = n.home()
+	command := java(n.jars, slices.Concat(args, lowCPUFlags, strings.Fields(n.options), []string{"org.apache.cassandra.service.CassandraDaemon"})...)
+	command.Dir = n.dir()
 	if n.group != 0 {
 		command.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(os.Getuid()), Gid: n.group, NoSetGroups: true}
 	}
@@ -122,10 +122,10 @@ func (n *node) command() (*exec.Cmd, error) {
 }
 
 func (n *node) archive() string   { return filepath.Join(n.jars, "classes.jsa") }
-func (n *node) classList() string { return filepath.Join(n.home(), "classes.txt") }
+func (n *node) classList() string { return filepath.Join(n.dir(), "classes.txt") }
 
-// shareClasses archives the classes that the node has loaded, once for each version, so that later
-// nodes need not parse them. They also start without an archive.
+// shareClasses creates a class data sharing archive, once per version, so that later nodes start faster.
+// The archive is optional, so errors are only logged.
 func (n *node) shareClasses() {
 	if exists(n.archive()) {
 		return

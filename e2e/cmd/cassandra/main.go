@@ -1,24 +1,23 @@
-// Command cassandra runs one real Cassandra node as a pod of the sandbox: an image
-// for `sandbox up --image weir.dev/cassandra=PROGRAM`.
+// Command cassandra runs a real Cassandra node as a sandbox pod. Register it as an image with `sandbox
+// up --image weir.dev/cassandra=PROGRAM`.
 //
-// The tag of the image is the version. Its jars are in ../cassandra/VERSION beside
-// this program; `make cassandra` fetches them. The environment of the container says the rest:
+// The image tag selects the version. `make cassandra` downloads its jars to cassandra/VERSION in this
+// program's directory. These environment variables configure the node:
 //
 //	DATA         directory shared by the nodes of one ring; each has DATACENTER/POD below it
 //	DATACENTER   name of the datacenter, "dc1" if absent
 //	RACK         name of the rack, "rack1" if absent
-//	HEAP         of the JVM, "320M" if absent
-//	CONFIG       lines for cassandra.yaml, which win over those of this program
+//	HEAP         JVM heap size, "320M" if absent
+//	CONFIG       lines for cassandra.yaml that override the defaults
 //	JVM_OPTIONS  flags for the JVM, separated by spaces
-//	GROUP        number of the group that the node runs as, by which nftables can tell its
-//	             connections from those of others
+//	GROUP        group ID to run as, so that nftables can match the node's connections
 //	JMX_PORT     port on 127.0.0.1 for nodetool; if absent, the node has no JMX
 //
-// Two files in a node's directory make it differ from others with the same template. It does not
-// start while the file "wait" exists, and "jvm.options" has further flags for its JVM.
+// Two files in a node's directory let a test change that node alone. The node does not start while
+// "wait" exists, and "jvm.options" holds extra JVM flags.
 //
-// A pod returns with another address, so no list of seeds would last. Each node
-// writes its own to a file, and takes those of the others that answer as seeds.
+// A recreated pod gets a new address, so a fixed seed list would not work. Instead, each node writes its
+// address to a file and uses the other reachable nodes as seeds.
 //
 // With the arguments `nodetool VERSION ARGS...` it runs that version's nodetool instead.
 package main
@@ -51,7 +50,7 @@ func main() {
 	}
 }
 
-// run the node until it ends, or is told to.
+// run runs the node until it exits or receives a signal.
 func run(getenv func(string) string) error {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
@@ -65,9 +64,9 @@ func run(getenv func(string) string) error {
 	return n.run(signals)
 }
 
-// run Cassandra until it ends, or a signal arrives.
+// run runs Cassandra until it exits, and stops it when a signal arrives.
 func (n *node) run(signals <-chan os.Signal) error {
-	for exists(filepath.Join(n.home(), "wait")) {
+	for exists(filepath.Join(n.dir(), "wait")) {
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-signals:
@@ -75,7 +74,7 @@ func (n *node) run(signals <-chan os.Signal) error {
 		}
 	}
 	// The first node is the seed of all others, which wait for it.
-	release, err := n.turn()
+	release, err := n.lockFirstStart()
 	if err != nil {
 		return err
 	}
@@ -95,16 +94,16 @@ func (n *node) run(signals <-chan os.Signal) error {
 		select {
 		case err := <-ended:
 			if stopped := (&exec.ExitError{}); errors.As(err, &stopped) && stopped.ExitCode() == 143 {
-				return nil // It was told to.
+				return nil // The JVM exited on SIGTERM.
 			}
 			return err
 		case <-signals:
-			// Cassandra drains itself when it is told to end.
+			// Cassandra drains itself on SIGTERM.
 			if err := command.Process.Signal(syscall.SIGTERM); err != nil {
 				return fmt.Errorf("cannot end java: %w", err)
 			}
 		case <-joined.C:
-			if answers(n.ip, cqlPort) {
+			if isListening(n.ip, cqlPort) {
 				n.shareClasses()
 				release()
 				joined.Stop()
@@ -118,7 +117,7 @@ const (
 	internodePort = "7000"
 )
 
-// node is what the environment says about this one.
+// node holds the node's settings from the environment.
 type node struct {
 	ip, name, version, datacenter, rack, heap string
 	config, options, jmxPort                  string
@@ -147,15 +146,15 @@ func newNode(getenv func(string) string) (*node, error) {
 	if n.jars, err = findJars(n.version); err != nil {
 		return nil, err
 	}
-	return n, os.MkdirAll(n.home(), 0o750)
+	return n, os.MkdirAll(n.dir(), 0o750)
 }
 
-func (n *node) home() string { return filepath.Join(n.ring, n.datacenter, n.name) }
+func (n *node) dir() string { return filepath.Join(n.ring, n.datacenter, n.name) }
 
-// turn makes one node the first if none answers, and has the others wait until that is up: when a
-// ring starts, and when all of it was down. Else all would begin rings of their own.
-func (n *node) turn() (release func(), err error) {
-	if seeds, err := n.others(); err != nil || len(seeds) > 0 {
+// lockFirstStart lets only one node start if no peer is reachable. The other nodes block until that node
+// calls release. Without the lock, each node would form its own ring.
+func (n *node) lockFirstStart() (release func(), err error) {
+	if seeds, err := n.peers(); err != nil || len(seeds) > 0 {
 		return func() {}, err
 	}
 	lock, err := os.OpenFile(filepath.Join(n.ring, "first"), os.O_CREATE|os.O_RDWR, 0o600)
@@ -166,15 +165,15 @@ func (n *node) turn() (release func(), err error) {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return nil, fmt.Errorf("cannot lock the ring: %w", err)
 	}
-	seeds, err := n.others()
+	seeds, err := n.peers()
 	if err != nil || len(seeds) > 0 {
 		release()
 	}
 	return release, err
 }
 
-// others are the addresses of the nodes that answer now.
-func (n *node) others() ([]string, error) {
+// peers returns the addresses of the other reachable nodes.
+func (n *node) peers() ([]string, error) {
 	files, err := filepath.Glob(filepath.Join(n.ring, "*", "*", "address"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the nodes: %w", err)
@@ -185,23 +184,23 @@ func (n *node) others() ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the address of a node: %w", err)
 		}
-		if ip := string(address); ip != n.ip && answers(ip, internodePort) {
+		if ip := string(address); ip != n.ip && isListening(ip, internodePort) {
 			found = append(found, ip)
 		}
 	}
 	return found, nil
 }
 
-// seeds are the nodes that answer now, or this one if none does.
+// seeds publishes the node's address and returns its seeds: the reachable peers, or else the node itself.
 func (n *node) seeds() (string, error) {
-	found, err := n.others()
+	found, err := n.peers()
 	if err != nil {
 		return "", err
 	}
 	if len(found) == 0 {
 		found = []string{n.ip}
 	}
-	return strings.Join(found, ","), os.WriteFile(filepath.Join(n.home(), "address"), []byte(n.ip), 0o600)
+	return strings.Join(found, ","), os.WriteFile(filepath.Join(n.dir(), "address"), []byte(n.ip), 0o600)
 }
 
 func exists(path string) bool {
@@ -209,8 +208,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// answers tells whether something listens.
-func answers(ip, port string) bool {
+func isListening(ip, port string) bool {
 	connection, err := net.DialTimeout("tcp", net.JoinHostPort(ip, port), time.Second)
 	if err != nil {
 		return false

@@ -13,23 +13,22 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 )
 
-// serveManagement stands in for the management API of cass-operator's images, which is not on
-// Maven Central. Like that, it starts Cassandra on request, outlives it, and does not start it again by
-// itself. It returns after a signal.
+// serveManagement fakes the management API of cass-operator's images, which is not on Maven Central. Like the
+// real API, it starts Cassandra on request, outlives it, and never restarts it. It returns after a signal.
 func (n *node) serveManagement(signals <-chan os.Signal) error {
 	listener, err := net.Listen("tcp", net.JoinHostPort(n.ip, "8080"))
 	if err != nil {
 		return fmt.Errorf("cannot serve the management API: %w", err)
 	}
 	ifUp := func(w http.ResponseWriter, _ *http.Request) {
-		if !answers(n.ip, cqlPort) {
+		if !isListening(n.ip, cqlPort) {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/v0/probes/liveness", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("GET /api/v0/probes/readiness", ifUp)
-	mux.HandleFunc("GET /api/v0/probes/cluster", ifUp) // The real one does not notice other nodes being down either.
+	mux.HandleFunc("GET /api/v0/probes/cluster", ifUp) // The real API also ignores nodes that are down.
 	mux.HandleFunc("POST /api/v0/ops/seeds/reload", ifUp)
 	var isRunning atomic.Bool
 	var process sync.WaitGroup
@@ -42,7 +41,7 @@ func (n *node) serveManagement(signals <-chan os.Signal) error {
 				isRunning.Store(false)
 			})
 			w.WriteHeader(http.StatusCreated)
-		case answers(n.ip, cqlPort):
+		case isListening(n.ip, cqlPort):
 			w.WriteHeader(http.StatusAccepted)
 		default:
 			w.WriteHeader(http.StatusNoContent)
