@@ -20,11 +20,11 @@ import (
 const (
 	// ringTimeout bounds each wait for the ring.
 	ringTimeout = 15 * time.Minute
-	// cutLasts is how long the cut stays after Weir has named it.
-	cutLasts = 20 * time.Second
+	// cutDuration is how long the network cut lasts after Weir has reported it.
+	cutDuration = 20 * time.Second
 )
 
-// ringDemo restarts a Cassandra ring with the real controller, at its normal pace.
+// ringDemo restarts a Cassandra ring with the real controller and its default intervals.
 type ringDemo struct {
 	*testring.Ring
 	rollout  *v1alpha1.CassandraRollout
@@ -33,9 +33,9 @@ type ringDemo struct {
 	shown    int // restarts that have been printed
 }
 
-// runCassandra shows a rolling restart of two datacenters under load, and a network cut that holds it.
+// runCassandra shows a rolling restart of two datacenters under load, and a network cut that blocks it.
 func runCassandra(ctx context.Context, keep bool) (err error) {
-	say("starting a Kubernetes control plane and six Cassandra nodes in two datacenters on this machine ...")
+	printLine("starting a Kubernetes control plane and six Cassandra nodes in two datacenters on this machine ...")
 	ring, err := testring.Up(ctx, testring.Layout{Version: "5.0.4", Datacenters: []testring.Datacenter{{Name: "eu-1"}, {Name: "us-1"}}, Nodes: 3})
 	if err != nil {
 		return err
@@ -49,23 +49,23 @@ func runCassandra(ctx context.Context, keep bool) (err error) {
 	if err != nil {
 		return err
 	}
-	say("in each datacenter a client reads and writes at LOCAL_QUORUM")
+	printLine("in each datacenter a client reads and writes at LOCAL_QUORUM")
 	err = d.restart(ctx)
 	served, failed := load.Stop()
 	if err != nil {
 		return err
 	}
 	faults := d.recorder.Faults()
-	say("%d nodes restarted, %d of them while another was down\n%d requests were served, %d failed", d.shown, len(faults), served, len(failed))
+	printLine("%d nodes restarted, %d of them while another was down\n%d requests were served, %d failed", d.shown, len(faults), served, len(failed))
 	if keep {
-		binary, _ := framework.Binary("weir") // It has run already.
-		say("\nThe ring stays up until Ctrl-C. In another terminal:\n\n  export KUBECONFIG=%q\n  %s check wcr/shop -n %s", d.Kubeconfig(framework.Admin), binary, testring.Namespace)
+		binary, _ := framework.Binary("weir") // The binary has already run, so it exists.
+		printLine("\nThe ring stays up until Ctrl-C. In another terminal:\n\n  export KUBECONFIG=%q\n  %s check wcr/shop -n %s", d.Kubeconfig(framework.Admin), binary, testring.Namespace)
 		<-ctx.Done()
 	}
 	return errors.Join(slices.Concat(faults, failed)...)
 }
 
-// prepare starts the nodes and hands them to Weir.
+// prepare starts the controller and the nodes, and creates the CassandraRollout.
 func (d *ringDemo) prepare(ctx context.Context) (err error) {
 	if err := d.StartController(ctx, framework.ControllerName); err != nil {
 		return err
@@ -87,11 +87,11 @@ func (d *ringDemo) restart(ctx context.Context) error {
 	if err := d.weir(ctx, "restart"); err != nil {
 		return err
 	}
-	// A promotion is for the templates that Weir has seen, so it has to have seen all.
+	// A promotion covers only the templates that Weir has observed, so wait for all of them.
 	if err := d.await(ctx, func() bool { return d.rollout.Status.Updated == "0/3" }); err != nil {
 		return err
 	}
-	say("Weir would wait two minutes for further changes. Promoting skips that, but no check of the ring:")
+	printLine("Weir would wait two minutes for further changes. Promoting skips that, but no check of the ring:")
 	if err := d.weir(ctx, "promote"); err != nil {
 		return err
 	}
@@ -107,7 +107,8 @@ func (d *ringDemo) restart(ctx context.Context) error {
 	return d.weir(ctx, "status")
 }
 
-// cut separates the first node from the last one, until Weir has said so.
+// cut disconnects the first node from the last, waits until Weir reports it, and restores the network.
+// It fails if a node restarts in the meantime.
 func (d *ringDemo) cut(ctx context.Context) error {
 	nodes, err := d.Nodes(ctx)
 	if err != nil {
@@ -125,7 +126,7 @@ func (d *ringDemo) cut(ctx context.Context) error {
 		return err
 	}
 	named := time.Now()
-	if err := d.await(ctx, func() bool { return time.Since(named) > cutLasts }); err != nil {
+	if err := d.await(ctx, func() bool { return time.Since(named) > cutDuration }); err != nil {
 		return err
 	}
 	if d.shown > before {
@@ -137,15 +138,15 @@ func (d *ringDemo) cut(ctx context.Context) error {
 
 func (d *ringDemo) isStable() bool { return testring.Ready(d.rollout).Reason == v1alpha1.ReasonStable }
 
-// await prints restarts until a condition holds.
-func (d *ringDemo) await(ctx context.Context, holds func() bool) error {
+// await prints node restarts until done returns true.
+func (d *ringDemo) await(ctx context.Context, done func() bool) error {
 	err := wait.PollUntilContextTimeout(ctx, time.Second, ringTimeout, true, func(ctx context.Context) (bool, error) {
 		for _, id := range d.recorder.Restarts()[d.shown:] {
 			d.note("%s restarts", path.Base(id))
 			d.shown++
 		}
 		err := d.Admin.Get(ctx, client.ObjectKeyFromObject(d.rollout), d.rollout)
-		return err == nil && holds(), err
+		return err == nil && done(), err
 	})
 	if err != nil {
 		return fmt.Errorf("the release does not go on: %w\n%s", err, testring.Ready(d.rollout).Message)
@@ -154,13 +155,13 @@ func (d *ringDemo) await(ctx context.Context, holds func() bool) error {
 }
 
 func (d *ringDemo) note(format string, args ...any) {
-	say("%6s  %s", time.Since(d.began).Round(time.Second), fmt.Sprintf(format, args...))
+	printLine("%6s  %s", time.Since(d.began).Round(time.Second), fmt.Sprintf(format, args...))
 }
 
-// weir shows a command and its output.
+// weir runs a CLI command and prints it with its output.
 func (d *ringDemo) weir(ctx context.Context, command string) error {
 	out, code, err := d.CLI(ctx, framework.Carol, command, "wcr/shop")
-	say("\n$ kubectl weir %s wcr/shop\n%s", command, out)
+	printLine("\n$ kubectl weir %s wcr/shop\n%s", command, out)
 	if err == nil && code != 0 {
 		return fmt.Errorf("kubectl weir %s ended with code %d", command, code)
 	}

@@ -18,9 +18,8 @@ import (
 	"github.com/weir-dev/weir/metrics/prometheus"
 )
 
-// evidenceTime is the time of the scrape whose counters first sufficed for a
-// failure: what a judge would have known who had each scrape at once. It is
-// found afterwards, by judging the release anew as of each scrape.
+// evidenceTime returns the time of the first scrape whose counters justified a Fail verdict, which is
+// the earliest possible rollback. It replays the analysis as of each scrape.
 func evidenceTime(ctx context.Context, environment *framework.Environment, shop *framework.Shop, bad *recording) (time.Time, error) {
 	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: environment.PrometheusURL, PodLabel: "pod", NamespaceLabel: "namespace"},
 		nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext})
@@ -53,7 +52,7 @@ func evidenceTime(ctx context.Context, environment *framework.Environment, shop 
 	return time.Time{}, errors.New("the counters that Prometheus stored never sufficed for a failure, and yet the release was rolled back")
 }
 
-// scrapeTimes are the times at which a pod of the bad version was scraped.
+// scrapeTimes returns the sorted times at which any pod of the bad version was scraped.
 func scrapeTimes(ctx context.Context, source metrics.Source, namespace string, total v1alpha1.Selector, bad *recording) ([]time.Time, error) {
 	series, err := source.Counters(ctx, total, metrics.Owners{Namespace: namespace, Names: names(bad.seen)}, bad.started, bad.zero.Add(scrapesAllowed*scrapeInterval))
 	if err != nil {

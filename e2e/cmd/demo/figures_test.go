@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The documentation names every figure that the demo writes, and no others.
+// TestFiguresAreDocumented checks that the manual lists exactly the figures that the demo writes.
 func TestFiguresAreDocumented(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/figures.md")
 	if err != nil {
@@ -31,7 +31,7 @@ func TestFiguresAreDocumented(t *testing.T) {
 		}
 		for key := range keys(field.Elem()) {
 			if about := documented[name]; !strings.Contains(about, "`"+key+"`") {
-				t.Errorf("what is said of %s does not name %s: %q", name, key, about)
+				t.Errorf("the description of %s does not mention %s: %q", name, key, about)
 			}
 		}
 	}
@@ -47,7 +47,7 @@ func TestFiguresAreDocumented(t *testing.T) {
 	}
 }
 
-// keys are the JSON keys of a struct with their types. A list's name ends in [].
+// keys returns a struct's field types by JSON key. The key of a slice ends in [].
 func keys(of reflect.Type) map[string]reflect.Type {
 	all := map[string]reflect.Type{}
 	for i := range of.NumField() {

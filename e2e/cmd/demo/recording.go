@@ -19,54 +19,53 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// settle is left out at both ends of a step's count: responses that were on
-// their way when the weight changed belong to neither.
-const settle = 300 * time.Millisecond
+// stepMargin is excluded at both ends of a step, because requests that are in flight during a weight
+// change belong to neither step.
+const stepMargin = 300 * time.Millisecond
 
-// progressDeadline of the shop's Rollout, which names none.
+// progressDeadline is the default deadline, which the shop's Rollout uses.
 const progressDeadline = 10 * time.Minute
 
-// interval is a time at one weight of the route, verified.
+// interval is a period during which the route had one verified weight.
 type interval struct {
 	weight     int32
 	start, end time.Time
 }
 
-// recording is one release as it was seen from outside.
+// recording holds the observations of one release.
 type recording struct {
-	// number of the release.
 	number            int64
 	version, revision string
-	// started is the time at which the release began, by its own status.
+	// started is the start time in the release's status.
 	started time.Time
-	// seen are the canary's pods that there ever were, by name.
+	// seen holds every canary pod observed, by name.
 	seen map[string]corev1.Pod
-	// began is when the template was written, zero when the route's weight was
-	// first 0 after it had been more, adopted when the handover was recorded.
+	// began is when the template was written, zero is when the canary weight first returned to 0, and
+	// adopted is when the handover was recorded in the status.
 	began, zero, adopted time.Time
 	intervals            []interval
-	// canary pods just before the promotion, and how many of them it lost.
+	// pods are the canary pods just before the promotion. podsLost counts how many it deleted or restarted.
 	pods     []corev1.Pod
 	podsLost int
 }
 
-// recorder watches a shop during a release and tells what it sees.
+// recorder watches a shop during a release and prints its progress.
 type recorder struct {
-	edge edge
-	shop *framework.Shop
-	out  io.Writer
-	rec  *recording
-	// weight in the route now, open since verified.
+	router router
+	shop   *framework.Shop
+	out    io.Writer
+	rec    *recording
+	// weight is the route's current canary weight.
 	weight int32
 	last   string
 }
 
-// row of the table that a recorder prints, after the time.
+// row is the format of the progress table's columns, except the time.
 const row = "%-18s  %-4s  %-6s  %-8s  %-12s  %s"
 
-// record follows release n until done holds for the Rollout.
-func record(ctx context.Context, at edge, shop *framework.Shop, n int64, version string, out io.Writer, done framework.Condition) (*recording, error) {
-	r := &recorder{edge: at, shop: shop, out: out, rec: &recording{number: n, version: version, began: time.Now(), seen: map[string]corev1.Pod{}}}
+// record watches release n until the Rollout satisfies done.
+func record(ctx context.Context, proxy router, shop *framework.Shop, n int64, version string, out io.Writer, done framework.Condition) (*recording, error) {
+	r := &recorder{router: proxy, shop: shop, out: out, rec: &recording{number: n, version: version, began: time.Now(), seen: map[string]corev1.Pod{}}}
 	r.print("", "state", "step", "weight", "measured", "verdict", "waiting for")
 	routes, rollouts, err := r.watch(ctx)
 	if err != nil {
@@ -83,13 +82,13 @@ func record(ctx context.Context, at edge, shop *framework.Shop, n int64, version
 				return nil, fmt.Errorf("the watch of the route ended during release %s", version)
 			}
 			if route, ok := event.Object.(*unstructured.Unstructured); ok {
-				r.routeIs(r.edge.canaryWeight(route), time.Now())
+				r.observeWeight(r.router.canaryWeight(route), time.Now())
 			}
 		case event, ok := <-rollouts.ResultChan():
 			if !ok {
 				return nil, fmt.Errorf("the watch of the Rollout ended during release %s", version)
 			}
-			if ended, err := r.event(ctx, event, done); err != nil {
+			if ended, err := r.onEvent(ctx, event, done); err != nil {
 				return nil, err
 			} else if ended {
 				return r.rec, r.countLost(ctx)
@@ -98,11 +97,10 @@ func record(ctx context.Context, at edge, shop *framework.Shop, n int64, version
 	}
 }
 
-// watch opens the watches of the route and of the Rollout.
 func (r *recorder) watch(ctx context.Context) (routes, rollouts watch.Interface, err error) {
 	own := client.MatchingFieldsSelector{Selector: fields.OneTermEqualSelector("metadata.name", framework.Name)}
 	list := &unstructured.UnstructuredList{}
-	list.SetGroupVersionKind(r.edge.kind)
+	list.SetGroupVersionKind(r.router.kind)
 	routes, err = r.shop.Admin.Watch(ctx, list, client.InNamespace(r.shop.Namespace), own)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot watch the route: %w", err)
@@ -115,20 +113,20 @@ func (r *recorder) watch(ctx context.Context) (routes, rollouts watch.Interface,
 	return routes, rollouts, nil
 }
 
-// event notes a change of the Rollout, and says whether it ends the release.
-func (r *recorder) event(ctx context.Context, event watch.Event, done framework.Condition) (ended bool, err error) {
+// onEvent handles a Rollout watch event and reports whether the release has ended.
+func (r *recorder) onEvent(ctx context.Context, event watch.Event, done framework.Condition) (ended bool, err error) {
 	rollout, ok := event.Object.(*v1alpha1.Rollout)
 	if !ok {
 		return false, nil
 	}
-	if err := r.rolloutIs(ctx, rollout, time.Now()); err != nil {
+	if err := r.observeRollout(ctx, rollout, time.Now()); err != nil {
 		return false, err
 	}
 	return done(rollout), nil
 }
 
-// routeIs notes the weight of the route.
-func (r *recorder) routeIs(weight int32, now time.Time) {
+// observeWeight records the route's canary weight.
+func (r *recorder) observeWeight(weight int32, now time.Time) {
 	if weight == r.weight {
 		return
 	}
@@ -139,16 +137,16 @@ func (r *recorder) routeIs(weight int32, now time.Time) {
 	r.weight = weight
 }
 
-// rolloutIs notes where the release stands, and prints it when it is news.
-func (r *recorder) rolloutIs(ctx context.Context, rollout *v1alpha1.Rollout, now time.Time) error {
+// observeRollout records the state of the release and prints it if it has changed.
+func (r *recorder) observeRollout(ctx context.Context, rollout *v1alpha1.Rollout, now time.Time) error {
 	release := &rollout.Status.Release
 	if release.Number < r.rec.number {
-		return nil // the end of the release before
+		return nil // The status still shows the previous release.
 	}
-	if release.VerifiedAt != nil && r.weight > 0 && !r.open() {
+	if release.VerifiedAt != nil && r.weight > 0 && !r.inInterval() {
 		r.rec.intervals = append(r.rec.intervals, interval{weight: r.weight, start: now})
 	}
-	if err := r.seePods(ctx, rollout, now); err != nil {
+	if err := r.observePods(ctx, rollout, now); err != nil {
 		return err
 	}
 	exposure := &rollout.Status.Exposure
@@ -157,7 +155,7 @@ func (r *recorder) rolloutIs(ctx context.Context, rollout *v1alpha1.Rollout, now
 	return nil
 }
 
-// print prints a row of the table, when it is news.
+// print prints a table row unless it repeats the previous row.
 func (r *recorder) print(at string, columns ...any) {
 	if line := strings.TrimRight(fmt.Sprintf(row, columns...), " "); line != r.last {
 		r.last = line
@@ -165,9 +163,8 @@ func (r *recorder) print(at string, columns ...any) {
 	}
 }
 
-// seePods notes the canary's pods while the release is under way, and those
-// that are handed over.
-func (r *recorder) seePods(ctx context.Context, rollout *v1alpha1.Rollout, now time.Time) error {
+// observePods records the canary pods during the release and at the handover.
+func (r *recorder) observePods(ctx context.Context, rollout *v1alpha1.Rollout, now time.Time) error {
 	release := &rollout.Status.Release
 	switch release.Stage {
 	case v1alpha1.StageProgressing, v1alpha1.StagePromoting, v1alpha1.StageAdopting:
@@ -186,8 +183,8 @@ func (r *recorder) seePods(ctx context.Context, rollout *v1alpha1.Rollout, now t
 		r.rec.seen[pods[i].Name] = pods[i]
 	}
 	if release.Stage == v1alpha1.StageAdopting && r.rec.adopted.IsZero() {
-		// The deadline dates the record; the news of it may come later than the
-		// first request that it lets through.
+		// Derive the time of the status update from its deadline. The watch event can arrive after the
+		// first unrouted request has reached the new pods.
 		if d := release.Deadline; d != nil {
 			now = d.Add(-progressDeadline)
 		}
@@ -196,20 +193,19 @@ func (r *recorder) seePods(ctx context.Context, rollout *v1alpha1.Rollout, now t
 	return nil
 }
 
-// open says whether an interval has begun and not ended.
-func (r *recorder) open() bool {
+// inInterval reports whether the last interval is still open.
+func (r *recorder) inInterval() bool {
 	n := len(r.rec.intervals)
 	return n > 0 && r.rec.intervals[n-1].end.IsZero()
 }
 
 func (r *recorder) closeInterval(now time.Time) {
-	if r.open() {
+	if r.inInterval() {
 		r.rec.intervals[len(r.rec.intervals)-1].end = now
 	}
 }
 
-// countLost counts the canary's pods that did not survive the promotion as they
-// were.
+// countLost counts the canary pods that the promotion deleted or restarted.
 func (r *recorder) countLost(ctx context.Context) error {
 	if len(r.rec.pods) == 0 {
 		return nil
@@ -237,11 +233,11 @@ func restarts(p *corev1.Pod) (n int32) {
 	return n
 }
 
-// measure counts the share of users at each step.
+// measure returns the canary's measured share of requests at each step.
 func (r *recording) measure(log *load.Log) []Step {
 	var steps []Step
 	for _, i := range r.intervals {
-		start, end := i.start.Add(settle), i.end.Add(-settle)
+		start, end := i.start.Add(stepMargin), i.end.Add(-stepMargin)
 		if !end.After(start) {
 			continue
 		}

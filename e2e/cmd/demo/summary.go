@@ -11,8 +11,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// Summary is what the demo measured. docs/figures.md describes it; the terminal
-// prints it; the file has it as JSON.
+// Summary holds the demo's results. docs/figures.md describes them.
 type Summary struct {
 	BadScrapesToZero         float64 `json:"bad_scrapes_to_zero"`
 	BadSecondsToZero         float64 `json:"bad_seconds_to_zero"`
@@ -31,13 +30,12 @@ type Summary struct {
 type Step struct {
 	// Release is the version that was released.
 	Release string `json:"release"`
-	// Weight is the percentage that the step asked for, Measured the one that was
-	// counted, of Requests.
+	// Weight is the configured percentage, and Measured is the observed percentage of Requests.
 	Weight   float64 `json:"weight"`
 	Measured float64 `json:"measured"`
 	Requests int     `json:"requests"`
-	// WithinBinomialError says whether Measured is where it would be if each
-	// request were drawn with probability Weight.
+	// WithinBinomialError is true if Measured is consistent with routing each request to the canary with
+	// probability Weight.
 	WithinBinomialError bool `json:"within_binomial_error"`
 }
 
@@ -48,24 +46,22 @@ type Count struct {
 	Failed   int    `json:"failed"`
 }
 
-// Check is one thing that the demo promises, and whether it was so.
+// Check is the result of checking one of the demo's guarantees.
 type Check struct {
 	Promise string `json:"promise"`
 	Kept    bool   `json:"kept"`
 }
 
-// deviations is how far, in standard deviations, a measured share may lie from
-// its weight: with some eight steps a demo, four are exceeded by chance once in
-// two thousand demos.
+// deviations is how many standard deviations a measured share may differ from its weight. With about
+// eight steps per run, one run in 2,000 exceeds this by chance.
 const deviations = 4
 
-// scrapesAllowed is within how many scrapes of the evidence a bad version must
-// have lost its traffic.
+// scrapesAllowed is how many scrapes after evidenceTime a bad version may keep its traffic.
 const scrapesAllowed = 3
 
-// summarize counts what the recordings hold.
-func summarize(users, beside *load.Log, bad, good *recording, evidence time.Time, scrape time.Duration) Summary {
-	all, direct := users.All(), beside.All()
+// summarize computes the results from the load logs and the recordings.
+func summarize(users, unrouted *load.Log, bad, good *recording, evidence time.Time, scrape time.Duration) Summary {
+	all, direct := users.All(), unrouted.All()
 	s := Summary{
 		RequestsTotal:            all.Total() + direct.Total(),
 		PodsRestartedByPromotion: good.podsLost,
@@ -79,9 +75,9 @@ func summarize(users, beside *load.Log, bad, good *recording, evidence time.Time
 		s.RequestsLost += log.Where(func(k load.Key) bool { return k.Version == "" }).Total()
 		s.RequestsFailedByStable += log.Bad().Where(func(k load.Key) bool { return k.Version != "" && k.Version != bad.version }).Total()
 	}
-	// The good version is no canary any more once it is being adopted.
+	// The good version stops counting as a canary when the handover starts.
 	s.BypassRequestsToCanary = direct.Of(bad.version).Total() +
-		beside.Between(good.began, good.adopted).Of(good.version).Total()
+		unrouted.Between(good.began, good.adopted).Of(good.version).Total()
 	for _, r := range []*recording{bad, good} {
 		s.Steps = append(s.Steps, r.measure(users)...)
 	}
@@ -96,7 +92,7 @@ func summarize(users, beside *load.Log, bad, good *recording, evidence time.Time
 	return s
 }
 
-// check says which promises were kept.
+// check evaluates the demo's guarantees.
 func (s *Summary) check() []Check {
 	shares := len(s.Steps) > 0
 	for _, step := range s.Steps {
@@ -112,8 +108,8 @@ func (s *Summary) check() []Check {
 	}
 }
 
-// kept says whether all promises were.
-func (s *Summary) kept() bool {
+// passed reports whether all checks passed.
+func (s *Summary) passed() bool {
 	for _, c := range s.Promises {
 		if !c.Kept {
 			return false
@@ -122,7 +118,7 @@ func (s *Summary) kept() bool {
 	return true
 }
 
-// print writes the summary for people.
+// print writes the summary as text.
 func (s *Summary) print(w io.Writer) {
 	fmt.Fprintf(w, "\n%d requests, counted by the load generator:\n", s.RequestsTotal)
 	for _, v := range s.Versions {
@@ -134,7 +130,7 @@ func (s *Summary) print(w io.Writer) {
 	for _, step := range s.Steps {
 		fmt.Fprintf(w, "  %-3s asked for %5.1f %%, measured %5.1f %% of %d requests\n", step.Release, step.Weight, step.Measured, step.Requests)
 	}
-	fmt.Fprintf(w, "\nFailed though served by stable: %d. Lost: %d. Canary met beside the route: %d. Pods restarted by the promotion: %d.\n\n",
+	fmt.Fprintf(w, "\nFailed though served by stable: %d. Lost: %d. Unrouted requests to a canary: %d. Pods restarted by the promotion: %d.\n\n",
 		s.RequestsFailedByStable, s.RequestsLost, s.BypassRequestsToCanary, s.PodsRestartedByPromotion)
 	for _, c := range s.Promises {
 		mark := "kept  "
@@ -145,11 +141,11 @@ func (s *Summary) print(w io.Writer) {
 	}
 }
 
-// width of the demo's text.
+// width is the maximum line length of wrapped text.
 const width = 110
 
-// folded is text in lines of at most the width, each with an indent.
-func folded(text, indent string) string {
+// wrap wraps text to width and indents each line.
+func wrap(text, indent string) string {
 	var b strings.Builder
 	used := width
 	for _, word := range strings.Fields(text) {
@@ -167,7 +163,7 @@ func folded(text, indent string) string {
 	return b.String()
 }
 
-// write writes the summary for machines.
+// write saves the summary as JSON.
 func (s *Summary) write(path string) error {
 	text, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {

@@ -12,12 +12,10 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// lookInterval is how often somebody who stays looks whether the sandbox is
-// still there.
-const lookInterval = 2 * time.Second
+// pollInterval is how often keepRunning checks that the sandbox is still up.
+const pollInterval = 2 * time.Second
 
-// hint says how to use what is up. Each line of it works as it stands, in any
-// shell of this machine.
+// hint explains how to use the running sandbox. Every command must work when pasted into a local shell.
 var hint = template.Must(template.New("hint").Parse(`
 It stays up, under the same load, until Ctrl-C here. In another terminal:
 
@@ -42,26 +40,25 @@ More to look at:
 
 `))
 
-// stay goes on with the load, says how to use what is up, and waits for an
-// interrupt, or for somebody to end the sandbox.
-func stay(ctx context.Context, at edge, shop *framework.Shop) error {
-	if err := at.stay(ctx, shop, userRate); err != nil {
+// keepRunning restarts the load, prints the hint, and waits until it is interrupted or the sandbox stops.
+func keepRunning(ctx context.Context, proxy router, shop *framework.Shop) error {
+	if err := proxy.keepLoad(ctx, shop, userRate); err != nil {
 		return err
 	}
 	binary, err := framework.Binary("weir")
 	if err != nil {
-		return fmt.Errorf("cannot say how to use the demo: %w", err)
+		return fmt.Errorf("cannot print the usage hint: %w", err)
 	}
 	err = hint.Execute(os.Stdout, map[string]string{
 		"Kubeconfig": shop.Kubeconfig(framework.Admin), "Bin": filepath.Dir(binary),
 		"Shop": framework.Name, "Namespace": shop.Namespace,
 		"Kubectl": fmt.Sprintf("sandbox --name %s kubectl -n %s", shop.Name, shop.Namespace),
-		"Routes":  strings.ToLower(at.kind.Kind), "Try": at.try(shop), "PrometheusURL": shop.PrometheusURL,
+		"Routes":  strings.ToLower(proxy.kind.Kind), "Try": proxy.curlCommand(shop), "PrometheusURL": shop.PrometheusURL,
 	})
 	if err != nil {
-		return fmt.Errorf("cannot say how to use the demo: %w", err)
+		return fmt.Errorf("cannot print the usage hint: %w", err)
 	}
-	ticker := time.NewTicker(lookInterval)
+	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -69,7 +66,7 @@ func stay(ctx context.Context, at edge, shop *framework.Shop) error {
 			return nil
 		case <-ticker.C:
 			if _, err := shop.Run(ctx, "status"); err != nil {
-				say("the sandbox has ended")
+				printLine("the sandbox has ended")
 				return nil
 			}
 		}

@@ -13,49 +13,48 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// edge is where the users' requests are split.
-type edge struct {
-	// parts of the sandbox in words, and the flags that start them.
-	parts       string
+// router describes the gateway or sidecar that splits user traffic.
+type router struct {
+	// components names the router's sandbox components in the output, and flags starts them.
+	components  string
 	flags       []string
 	environment framework.Options
 	shop        framework.ShopOptions
-	// way that the requests take, in words.
-	way string
-	// kind of the route, whose name is the shop's, and where in its spec the entries of
-	// its first rule and an entry's Service are.
+	// via names the router in the output.
+	via string
+	// kind is the route's kind. rules, entries and service are the field names that lead from the
+	// route's spec to the name of a backend Service.
 	kind           schema.GroupVersionKind
 	rules, entries string
 	service        []string
-	// open prepares the shop for requests and sends them, stay does so for long.
-	open func(ctx context.Context, shop *framework.Shop, rate int) (*framework.Load, error)
-	stay func(ctx context.Context, shop *framework.Shop, rate int) error
-	// try is a command for a request by hand.
-	try func(shop *framework.Shop) string
+	// startLoad prepares the shop and starts the measured load. keepLoad starts the load for --keep.
+	startLoad func(ctx context.Context, shop *framework.Shop, rate int) (*framework.Load, error)
+	keepLoad  func(ctx context.Context, shop *framework.Shop, rate int) error
+	// curlCommand returns a shell command that sends one request.
+	curlCommand func(shop *framework.Shop) string
 }
 
-// gateway is one of Gateway API.
-func gateway() edge {
-	return edge{
-		parts: "a gateway", shop: framework.ShopOptions{Replicas: shopReplicas},
-		way:   "the gateway",
+// gateway returns a Gateway API router.
+func gateway() router {
+	return router{
+		components: "a gateway", shop: framework.ShopOptions{Replicas: shopReplicas},
+		via:   "the gateway",
 		kind:  schema.GroupVersionKind{Group: "gateway.networking.k8s.io", Version: "v1", Kind: "HTTPRoute"},
 		rules: "rules", entries: "backendRefs", service: []string{"name"},
-		open: func(ctx context.Context, shop *framework.Shop, rate int) (*framework.Load, error) {
+		startLoad: func(ctx context.Context, shop *framework.Shop, rate int) (*framework.Load, error) {
 			return shop.LoadThroughGateway(ctx, rate)
 		},
-		stay: func(ctx context.Context, shop *framework.Shop, rate int) error {
+		keepLoad: func(ctx context.Context, shop *framework.Shop, rate int) error {
 			_, err := shop.Traffic(ctx, rate)
 			return err
 		},
-		try: func(shop *framework.Shop) string {
+		curlCommand: func(shop *framework.Shop) string {
 			return fmt.Sprintf("curl -s -H %q %s", "Host: "+shop.Host(), shop.GatewayURL)
 		},
 	}
 }
 
-// virtualService is the shop's in the mesh. Without retries nothing that fails is
-// hidden.
+// virtualService routes to the shop. It disables retries, which would hide failures.
 const virtualService = `
 apiVersion: networking.istio.io/v1
 kind: VirtualService
@@ -67,17 +66,17 @@ spec:
     route: [{destination: {host: shop}}]
 `
 
-// istio is a sidecar of the callers, which istiod configures.
-func istio() edge {
-	sidecar := "" // its address, once it is there
-	return edge{
-		parts: "Istio's control plane and an Envoy", flags: []string{"--istio"},
+// istio returns a router that is a client-side sidecar, configured by istiod.
+func istio() router {
+	sidecar := "" // the address, set by startLoad
+	return router{
+		components: "Istio's control plane and an Envoy", flags: []string{"--istio"},
 		environment: framework.Options{ControllerArgs: []string{"--istiod", cluster.IstiodXDS}},
 		shop:        framework.ShopOptions{Replicas: shopReplicas, Native: true},
-		way:         "a caller's sidecar",
+		via:         "a caller's sidecar",
 		kind:        schema.GroupVersionKind{Group: "networking.istio.io", Version: "v1", Kind: "VirtualService"},
 		rules:       "http", entries: "route", service: []string{"destination", "host"},
-		open: func(ctx context.Context, shop *framework.Shop, rate int) (*framework.Load, error) {
+		startLoad: func(ctx context.Context, shop *framework.Shop, rate int) (*framework.Load, error) {
 			route, err := shop.Object(virtualService)
 			if err != nil {
 				return nil, err
@@ -92,24 +91,24 @@ func istio() edge {
 			sidecar = address + ":" + framework.SidecarHTTP
 			return shop.LoadThroughProxy(ctx, "sidecar", sidecar, framework.Name, load.HTTP, rate)
 		},
-		stay: func(ctx context.Context, shop *framework.Shop, rate int) error {
+		keepLoad: func(ctx context.Context, shop *framework.Shop, rate int) error {
 			_, err := shop.TrafficThroughProxy(ctx, sidecar, framework.Name, rate)
 			return err
 		},
-		try: func(shop *framework.Shop) string {
+		curlCommand: func(shop *framework.Shop) string {
 			return fmt.Sprintf("sandbox --name %s exec -- curl -s -H %q http://%s", shop.Name, "Host: "+framework.Name, sidecar)
 		},
 	}
 }
 
-// traffic of the Rollout.
-func (e edge) traffic() *v1alpha1.Traffic {
+// traffic returns the Rollout's spec.traffic.
+func (e router) traffic() *v1alpha1.Traffic {
 	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: e.kind.Kind, Name: framework.Name}}}
 }
 
-// canaryWeight is the canary's share in a route, in parts per 10,000. An entry without
-// a weight has all of its rule, as only one that is alone may have.
-func (e edge) canaryWeight(route *unstructured.Unstructured) int32 {
+// canaryWeight returns the canary's share of the route's first rule, in parts per 10,000. A missing
+// weight counts as 1.
+func (e router) canaryWeight(route *unstructured.Unstructured) int32 {
 	rules, _, _ := unstructured.NestedSlice(route.Object, "spec", e.rules)
 	if len(rules) == 0 {
 		return 0
