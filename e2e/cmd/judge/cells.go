@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 )
 
-// group is one table.
+// group identifies a table of results.
 type group string
 
 const (
@@ -24,32 +24,33 @@ const (
 	groupMixed  group = "mixed"
 )
 
-// cell is one scenario with its judges.
+// cell is a benchmark case: one scenario and the controllers that are compared on it.
 type cell struct {
-	world.Scenario
+	synthetic.Scenario
 	group group
 	runs  int
-	// seed of the first run.
+	// seed is the seed of the first run.
 	seed   int
 	judges []controller
-	// The runs have each combination of these in turn, where there are any.
-	noises           []world.Noise
+	// The runs cycle through the combinations of these values. An empty list keeps the Scenario's value.
+	noises           []synthetic.Noise
 	pods             []int
 	rates, baselines []float64
 }
 
-// scenario of one run.
-func (c *cell) scenario(seed int) world.Scenario {
+// scenario returns the scenario of the run with the given seed.
+func (c *cell) scenario(seed int) synthetic.Scenario {
 	s := c.Scenario
 	worse := s.Canary / s.Baseline
-	s.Noise, s.StablePods = inTurn(c.noises, seed, s.Noise), inTurn(c.pods, seed, s.StablePods)
-	s.Rate, s.Baseline = inTurn(c.rates, seed, s.Rate), inTurn(c.baselines, seed/max(1, len(c.pods)), s.Baseline)
+	s.Noise, s.StablePods = pick(c.noises, seed, s.Noise), pick(c.pods, seed, s.StablePods)
+	s.Rate, s.Baseline = pick(c.rates, seed, s.Rate), pick(c.baselines, seed/max(1, len(c.pods)), s.Baseline)
 	s.Canary = worse * s.Baseline
 	return s
 }
 
-// inTurn picks from a list by a seed. The lengths of a cell's lists have no common divisor.
-func inTurn[T any](list []T, seed int, otherwise T) T {
+// pick selects an element of list by seed, or returns otherwise if list is empty. The lengths of a
+// cell's lists are coprime, so every combination occurs.
+func pick[T any](list []T, seed int, otherwise T) T {
 	if len(list) == 0 {
 		return otherwise
 	}
@@ -61,46 +62,46 @@ const (
 	usualRate = 100
 )
 
-// What services differ in.
+// The dimensions along which simulated services vary.
 var (
-	everyday  = []world.Noise{world.Poisson, world.UnevenPods, world.SharedOutage, world.OutageBefore, world.StartBursts, world.SlowNodes, world.StickyClients}
+	everyday  = []synthetic.Noise{synthetic.Poisson, synthetic.UnevenPods, synthetic.SharedOutage, synthetic.OutageBefore, synthetic.StartBursts, synthetic.SlowNodes, synthetic.StickyClients}
 	sizes     = []int{2, 3, 5, 9, 18, 50}
 	rates     = []float64{1, 5, 20, 100, 500}
 	baselines = []float64{0.001, 0.0001, 0.01}
 )
 
-// Names of the scenarios that targets are about.
+// Names of the scenarios that have targets.
 const (
 	errorsAtFullLoad = "5 % errors at full load"
 	slowAtFullLoad   = "3 times as slow at full load"
 	errorsAtFiveRPS  = "1 % errors, 5 rps"
 )
 
-// lateFault is how long after the promotion a fault begins in the group watch.
+// lateFault is the delay between the promotion and the fault in groupWatch.
 const lateFault = 10 * time.Minute
 
-// healthy is a release in which nothing is wrong, of a service with a usual rate and one metric.
-func healthy(name string) world.Scenario {
-	return world.Scenario{Name: name, Rate: usualRate, Baseline: baseline, Canary: baseline}
+// healthy returns a fault-free scenario with the usual request rate and one metric.
+func healthy(name string) synthetic.Scenario {
+	return synthetic.Scenario{Name: name, Rate: usualRate, Baseline: baseline, Canary: baseline}
 }
 
-// anyService is a cell of services with three metrics and 2 to 50 pods, in everyday noise.
+// anyService returns a cell of services with three metrics, 2 to 50 pods and everyday noise.
 func anyService(g group, name string, runs int) cell {
-	c := cell{Scenario: healthy(name), group: g, runs: runs, judges: inSteps(), noises: everyday, pods: sizes}
+	c := cell{Scenario: healthy(name), group: g, runs: runs, judges: stepwise(), noises: everyday, pods: sizes}
 	c.Metrics, c.Mixed = 3, true
 	return c
 }
 
-// cells are all scenarios. Each kind of noise has so many runs; the other figures are known after fewer.
+// cells returns all benchmark cases. runs is the sample size per kind of noise; most other cases need less.
 func cells(runs int) []cell {
 	third, sixth := max(1, runs/3), max(1, runs/6)
 	return slices.Concat(
 		badCells(max(1, runs/2)), goodCells(runs), noiseCells(runs), faultCells(sixth), watchCells(sixth),
-		errorCells(third), hardCells(sixth), timeCells(sixth), warmUpCells(sixth), mixedCells(runs),
+		errorCells(third), hardCells(sixth), latencyCells(sixth), warmUpCells(sixth), mixedCells(runs),
 	)
 }
 
-// badCells have versions that must not be promoted.
+// badCells returns versions that must not be promoted.
 func badCells(runs int) []cell {
 	var out []cell
 	add := func(name string, errors float64, change func(*cell)) {
@@ -116,7 +117,7 @@ func badCells(runs int) []cell {
 	add("5 % errors, 1 rps", 0.05, func(c *cell) { c.Rate = 1 })
 	add(errorsAtFullLoad, 0.05, func(c *cell) { c.FullLoad = true })
 	add("50 % errors at full load", 0.5, func(c *cell) { c.FullLoad = true })
-	add(slowAtFullLoad, baseline, func(c *cell) { c.FullLoad, c.Buckets, c.Slower = true, world.Classic, world.Thrice })
+	add(slowAtFullLoad, baseline, func(c *cell) { c.FullLoad, c.Buckets, c.Slower = true, synthetic.Classic, synthetic.Thrice })
 	add("5 % errors after 10 minutes", 0.05, func(c *cell) { c.BadFrom = 10 * time.Minute })
 	add("5 % errors after 30 minutes", 0.05, func(c *cell) { c.BadFrom, c.judges[0] = 30*time.Minute, weir{name: weirName, watches: true} })
 	add("5 % errors, blue/green", 0.05, func(c *cell) { c.judges = blueGreen() })
@@ -124,7 +125,7 @@ func badCells(runs int) []cell {
 	return out
 }
 
-// goodCells show how long a good release takes.
+// goodCells returns the cases that measure how long a good release takes.
 func goodCells(runs int) []cell {
 	all := anyService(groupGood, "1 to 500 rps", runs)
 	all.rates, all.baselines = rates, baselines
@@ -137,35 +138,35 @@ func goodCells(runs int) []cell {
 	return out
 }
 
-// noiseCells have good versions in one kind of noise each.
+// noiseCells returns good versions under each kind of noise.
 func noiseCells(runs int) []cell {
 	var out []cell
-	add := func(noise world.Noise, note string, change func(*cell)) {
+	add := func(noise synthetic.Noise, note string, change func(*cell)) {
 		c := anyService(groupNoise, noise.String()+note, runs)
 		c.Noise, c.noises, c.baselines = noise, nil, baselines
 		change(&c)
 		out = append(out, c)
 	}
-	for noise := world.Poisson; noise <= world.LateOutage; noise = max(1, noise<<1) {
+	for noise := synthetic.Poisson; noise <= synthetic.LateOutage; noise = max(1, noise<<1) {
 		add(noise, "", func(*cell) {})
 	}
-	add(world.Clumps|world.PodEffect|world.SharedBursts, "", func(*cell) {})
-	for _, noise := range []world.Noise{world.StartBursts, world.SlowNodes, world.StickyClients, world.LateOutage} {
+	add(synthetic.Clumps|synthetic.PodEffect|synthetic.SharedBursts, "", func(*cell) {})
+	for _, noise := range []synthetic.Noise{synthetic.StartBursts, synthetic.SlowNodes, synthetic.StickyClients, synthetic.LateOutage} {
 		add(noise, ", mesh", func(c *cell) { c.Mesh = true })
 	}
-	for _, noise := range []world.Noise{world.ColdStart, world.UnevenPods, world.LateOutage} {
+	for _, noise := range []synthetic.Noise{synthetic.ColdStart, synthetic.UnevenPods, synthetic.LateOutage} {
 		add(noise, ", blue/green", func(c *cell) { c.judges = blueGreen() })
 	}
 	return out
 }
 
-// faultCells have versions with ten times the errors, or with a second more for one request in 50.
+// faultCells returns versions that have ten times the errors or delay 2% of requests by a second.
 func faultCells(runs int) []cell {
 	var out []cell
 	for _, noise := range everyday {
 		errors, times := anyService(groupFaults, noise.String()+", errors", runs), anyService(groupFaults, noise.String()+", latency", runs)
 		errors.Canary, errors.baselines = 10*baseline, baselines
-		times.Buckets, times.Slower = world.Classic, world.SomeBySecond
+		times.Buckets, times.Slower = synthetic.Classic, synthetic.SomeBySecond
 		for _, c := range []cell{errors, times} {
 			c.Noise, c.noises, c.judges = noise, nil, c.judges[:1]
 			out = append(out, c)
@@ -174,13 +175,13 @@ func faultCells(runs int) []cell {
 	return out
 }
 
-// watchCells have versions that are good until their promotion.
+// watchCells returns versions that are good at least until their promotion.
 func watchCells(runs int) []cell {
 	good, errors, slow := anyService(groupWatch, "good", runs), anyService(groupWatch, "5 % errors after 10 minutes", runs), anyService(groupWatch, "3 times as slow after 10 minutes", runs)
-	good.noises = slices.DeleteFunc(slices.Clone(everyday), func(n world.Noise) bool { return n == world.SharedOutage }) // That is worth a warning.
-	good.noises = append(good.noises, world.Diurnal)
+	good.noises = slices.DeleteFunc(slices.Clone(everyday), func(n synthetic.Noise) bool { return n == synthetic.SharedOutage }) // A warning about an outage is not a false alarm.
+	good.noises = append(good.noises, synthetic.Diurnal)
 	errors.Canary = 0.05
-	slow.Buckets, slow.Slower = world.Classic, world.Thrice
+	slow.Buckets, slow.Slower = synthetic.Classic, synthetic.Thrice
 	out := []cell{good, errors, slow}
 	for i := range out {
 		out[i].BadFrom, out[i].AfterPromotion, out[i].noises, out[i].judges = lateFault, true, good.noises, []controller{weir{name: weirName, watches: true}}
@@ -188,7 +189,7 @@ func watchCells(runs int) []cell {
 	return out
 }
 
-// errorCells have the same service with ever more errors.
+// errorCells returns the same service with increasing error ratios.
 func errorCells(runs int) []cell {
 	var out []cell
 	for _, share := range []float64{0.002, 0.005, 0.01, 0.02, 0.05, 0.2} {
@@ -199,73 +200,73 @@ func errorCells(runs int) []cell {
 	return out
 }
 
-// hardCells have faults that are hard to see, for one or another of the judges.
+// hardCells returns faults that at least one controller has trouble detecting.
 func hardCells(runs int) []cell {
 	var out []cell
-	add := func(name string, share float64, change func(*world.Scenario)) {
+	add := func(name string, share float64, change func(*synthetic.Scenario)) {
 		s := healthy(fmt.Sprintf("%g %%, %s", 100*share, name))
 		s.Canary = share
 		change(&s)
 		out = append(out, cell{Scenario: s, group: groupHard, runs: runs, judges: forAnHour()})
 	}
-	for _, noise := range []world.Noise{
-		world.SharedBursts, world.Clumps, world.Autocorrelated, world.PodBursts, world.PodEffect, world.ColdStart,
+	for _, noise := range []synthetic.Noise{
+		synthetic.SharedBursts, synthetic.Clumps, synthetic.Autocorrelated, synthetic.PodBursts, synthetic.PodEffect, synthetic.ColdStart,
 	} {
-		add(noise.String(), 0.01, func(s *world.Scenario) { s.Noise = noise })
+		add(noise.String(), 0.01, func(s *synthetic.Scenario) { s.Noise = noise })
 	}
 	for _, rate := range []float64{1, 10, 1000} {
-		add(fmt.Sprintf("%g rps", rate), 0.01, func(s *world.Scenario) { s.Rate = rate })
+		add(fmt.Sprintf("%g rps", rate), 0.01, func(s *synthetic.Scenario) { s.Rate = rate })
 	}
-	add("1 rps", 0.05, func(s *world.Scenario) { s.Rate = 1 })
-	add("from minute 20 on", 0.01, func(s *world.Scenario) { s.BadFrom = 20 * time.Minute })
-	add("in 1 metric of 10", 0.01, func(s *world.Scenario) { s.Metrics = 10 })
-	add("1 canary pod of 4", 0.01, func(s *world.Scenario) { s.StablePods = 4 })
-	add("3 canary pods of 27", 0.01, func(s *world.Scenario) { s.StablePods = 27 })
-	add("in 1 canary pod of 10", 0.05, func(s *world.Scenario) { s.StablePods, s.BadPods = 100, 1 })
+	add("1 rps", 0.05, func(s *synthetic.Scenario) { s.Rate = 1 })
+	add("from minute 20 on", 0.01, func(s *synthetic.Scenario) { s.BadFrom = 20 * time.Minute })
+	add("in 1 metric of 10", 0.01, func(s *synthetic.Scenario) { s.Metrics = 10 })
+	add("1 canary pod of 4", 0.01, func(s *synthetic.Scenario) { s.StablePods = 4 })
+	add("3 canary pods of 27", 0.01, func(s *synthetic.Scenario) { s.StablePods = 27 })
+	add("in 1 canary pod of 10", 0.05, func(s *synthetic.Scenario) { s.StablePods, s.BadPods = 100, 1 })
 	return out
 }
 
-// timeCells have histograms of how long requests take.
-func timeCells(runs int) []cell {
+// latencyCells returns latency regressions, with native and classic histograms.
+func latencyCells(runs int) []cell {
 	var out []cell
-	for _, buckets := range []world.Buckets{world.Native, world.Classic} {
-		add := func(name string, slower world.Slower) {
-			s := healthy(name + ", " + map[world.Buckets]string{world.Native: "native", world.Classic: "classic"}[buckets])
+	for _, buckets := range []synthetic.Buckets{synthetic.Native, synthetic.Classic} {
+		add := func(name string, slower synthetic.Slower) {
+			s := healthy(name + ", " + map[synthetic.Buckets]string{synthetic.Native: "native", synthetic.Classic: "classic"}[buckets])
 			s.Buckets, s.Slower = buckets, slower
 			out = append(out, cell{Scenario: s, group: groupTimes, runs: runs, judges: forAnHour()})
 		}
-		add("all +20 %", world.AllBy20)
-		add("all +5 %", world.AllBy5)
-		add("slowest 5 % slower", world.Tail)
-		add("2 % by +1 s", world.SomeBySecond)
+		add("all +20 %", synthetic.AllBy20)
+		add("all +5 %", synthetic.AllBy5)
+		add("slowest 5 % slower", synthetic.Tail)
+		add("2 % by +1 s", synthetic.SomeBySecond)
 	}
 	return out
 }
 
-// warmUpCells show what it costs to wait until pods are warm, and what it saves.
+// warmUpCells returns the cases that measure the cost and benefit of a warm-up period.
 func warmUpCells(runs int) []cell {
 	errors, times := healthy("cold pods fail more"), healthy("cold pods are slower")
-	errors.Noise, times.Noise, times.Buckets = world.ColdStart, world.ColdStart, world.Native
+	errors.Noise, times.Noise, times.Buckets = synthetic.ColdStart, synthetic.ColdStart, synthetic.Native
 	bad, slow := healthy("1 % errors"), healthy("all +20 %")
-	bad.Canary, slow.Buckets, slow.Slower = 0.01, world.Native, world.AllBy20
+	bad.Canary, slow.Buckets, slow.Slower = 0.01, synthetic.Native, synthetic.AllBy20
 	var out []cell
-	for _, s := range []world.Scenario{errors, times, bad, slow} {
+	for _, s := range []synthetic.Scenario{errors, times, bad, slow} {
 		out = append(out, cell{Scenario: s, group: groupWarmUp, runs: runs, judges: warmUps()})
 	}
 	return out
 }
 
-// mixedCells are many services, each with a noise of its own: good releases and bad
-// ones, to compare what a judge costs with what it saves.
+// mixedCells returns good and bad releases under many kinds of noise. They show each controller's
+// trade-off between false rollbacks and failed requests.
 func mixedCells(runs int) []cell {
 	good, bad := healthy("good"), healthy("1 % errors")
 	bad.Canary = 0.01
-	var mixed []world.Noise
-	for noise := world.Poisson; noise < world.NoTraffic; noise = max(1, noise<<1) {
+	var mixed []synthetic.Noise
+	for noise := synthetic.Poisson; noise < synthetic.NoTraffic; noise = max(1, noise<<1) {
 		mixed = append(mixed, noise)
 	}
 	return []cell{
-		{Scenario: good, group: groupMixed, runs: 2 * runs, judges: swept(), noises: mixed},
-		{Scenario: bad, group: groupMixed, runs: runs, judges: swept(), noises: mixed},
+		{Scenario: good, group: groupMixed, runs: 2 * runs, judges: thresholdSweep(), noises: mixed},
+		{Scenario: bad, group: groupMixed, runs: runs, judges: thresholdSweep(), noises: mixed},
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestLabels: what stands beside points covers neither other texts nor points.
+// TestLabels checks that labels overlap neither points nor other labels.
 func TestLabels(t *testing.T) {
 	var b strings.Builder
 	var taken []box
@@ -20,7 +20,7 @@ func TestLabels(t *testing.T) {
 	texts := taken[len(points):]
 	for i, text := range texts {
 		for _, other := range taken[:len(points)+i] {
-			if text.meets(other) {
+			if text.overlaps(other) {
 				t.Errorf("a text at %+v covers what is at %+v", text, other)
 			}
 		}

@@ -9,17 +9,17 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// Figures are what was measured.
+// Figures holds the benchmark results.
 type Figures struct {
 	Version string `json:"version"`
 	Runs    int    `json:"runs"`
 	Rows    []Row  `json:"rows"`
-	// Targets follow from the rows.
+	// Targets are computed from Rows.
 	Targets []Target `json:"targets"`
 }
 
-// Row is one judge in one scenario. Medians are of all runs: one in which nothing
-// happened counts with the longest time that a release may take.
+// Row holds the results of one controller in one scenario. Median times cover all runs: a run in which
+// the event never happened counts as maxReleaseTime.
 type Row struct {
 	Group             string  `json:"group"`
 	Scenario          string  `json:"scenario"`
@@ -38,21 +38,21 @@ type Row struct {
 	SecondsToRollback float64 `json:"median_seconds_to_rollback"`
 	SecondsToPromote  float64 `json:"median_seconds_to_promotion"`
 	SecondsToReport   float64 `json:"median_seconds_to_report"`
-	// SecondsOfSteps are the means of the releases that were promoted.
+	// SecondsOfSteps holds the mean duration of each step in promoted releases.
 	SecondsOfSteps []float64 `json:"mean_seconds_of_steps,omitempty"`
 	Requests       float64   `json:"median_canary_requests"`
 	Failed         float64   `json:"median_failed_requests"`
 	MeanFailed     float64   `json:"mean_failed_requests"`
 }
 
-// Share of runs, with its exact confidence interval of 95 %.
+// Share is a percentage of runs with its exact 95% confidence interval.
 type Share struct {
 	Percent float64 `json:"percent"`
 	Low     float64 `json:"low"`
 	High    float64 `json:"high"`
 }
 
-// row sums the runs of one judge up.
+// row summarizes the runs of the controller at index.
 func (c *cell) row(index int, runs []outcome) Row {
 	shareOf := func(is func(o *outcome) bool) Share {
 		k := 0
@@ -71,7 +71,7 @@ func (c *cell) row(index int, runs []outcome) Row {
 		return values
 	}
 	seconds := func(of func(o *outcome) time.Duration) float64 {
-		return median(all(func(o *outcome) float64 { return cmp.Or(of(o), longest).Seconds() }))
+		return median(all(func(o *outcome) float64 { return cmp.Or(of(o), maxReleaseTime).Seconds() }))
 	}
 	failed, sum := all(func(o *outcome) float64 { return o.failed }), 0.0
 	for _, n := range failed {
@@ -97,7 +97,7 @@ func (c *cell) row(index int, runs []outcome) Row {
 	}
 }
 
-// meanSteps is how many seconds each step of the promoted releases took on average.
+// meanSteps returns the mean duration of each step in promoted releases, in seconds.
 func meanSteps(runs []outcome) []float64 {
 	var sums []float64
 	promoted := 0.0
@@ -118,14 +118,13 @@ func meanSteps(runs []outcome) []float64 {
 	return sums
 }
 
-// median is the lower one of the two in the middle, so that it is a value that was
-// there.
+// median sorts values and returns the lower median, so that the result is an observed value.
 func median(values []float64) float64 {
 	slices.Sort(values)
 	return values[(len(values)-1)/2]
 }
 
-// share of k in n, with the interval of Clopper and Pearson.
+// share returns k/n with its Clopper-Pearson interval.
 func share(k, n int) Share {
 	low, high := judge.Counts{Bad: float64(k), Total: float64(n)}.Interval(judge.Errors)
 	return Share{Percent: 100 * float64(k) / float64(n), Low: 100 * low, High: 100 * high}

@@ -13,10 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/weir-dev/weir/e2e/cmd/judge/rival"
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 )
 
-// TestShare has intervals from tables.
+// TestShare checks that the confidence intervals match reference values.
 func TestShare(t *testing.T) {
 	cases := map[string]struct {
 		k, n   int
@@ -39,13 +39,13 @@ func TestShare(t *testing.T) {
 	}
 }
 
-// script is a judge with a verdict for each look; the last one is repeated.
+// script is a fake judge that returns its verdicts in order and then repeats the last one.
 type script []rival.Verdict
 
 func (s script) Name() string            { return "script" }
 func (s script) Begin(int) rival.Session { return &s }
 
-func (s *script) Look(time.Duration, []world.Scrape) rival.Verdict {
+func (s *script) Evaluate(time.Duration, []synthetic.Scrape) rival.Verdict {
 	verdict := (*s)[0]
 	if len(*s) > 1 {
 		*s = (*s)[1:]
@@ -53,8 +53,8 @@ func (s *script) Look(time.Duration, []world.Scrape) rival.Verdict {
 	return verdict
 }
 
-// TestOther has what becomes of the verdicts of another controller.
-func TestOther(t *testing.T) {
+// TestRivalController checks that a rival's verdicts cause a rollback or promotion at the right time.
+func TestRivalController(t *testing.T) {
 	const wait, back, pass = rival.Undecided, rival.Rollback, rival.Pass
 	cases := map[string]struct {
 		judge               script
@@ -66,7 +66,7 @@ func TestOther(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			got := (&cell{Scenario: healthy(name)}).run(other{c.judge, defaultWeights}, 1)
+			got := (&cell{Scenario: healthy(name)}).run(rivalController{c.judge, defaultWeights}, 1)
 			if got.rollback != c.rollback || got.promotion != c.promotion {
 				t.Errorf("rolled back after %s and promoted after %s, want %s and %s", got.rollback, got.promotion, c.rollback, c.promotion)
 			}
@@ -74,17 +74,17 @@ func TestOther(t *testing.T) {
 	}
 }
 
-// TestAftermath counts the requests that a bad version fails after its promotion.
-func TestAftermath(t *testing.T) {
+// TestFailuresAfterPromotion checks that a bad version's failed requests still count after its promotion.
+func TestFailuresAfterPromotion(t *testing.T) {
 	s := healthy("")
 	s.Canary, s.AfterPromotion = 0.5, true
-	got := (&cell{Scenario: s}).run(other{script{rival.Pass}, []float64{0.01}}, 1)
-	if want := 0.5 * usualRate * aftermath.Seconds(); math.Abs(got.failed/want-1) > 0.02 {
+	got := (&cell{Scenario: s}).run(rivalController{script{rival.Pass}, []float64{0.01}}, 1)
+	if want := 0.5 * usualRate * postPromotionTime.Seconds(); math.Abs(got.failed/want-1) > 0.02 {
 		t.Errorf("%g requests failed, want about %g", got.failed, want)
 	}
 }
 
-// TestTargets has the worst row, and how many miss.
+// TestTargets checks that a target reports its worst row and how many other rows miss it.
 func TestTargets(t *testing.T) {
 	f := Figures{Rows: []Row{
 		{Group: "noise", Scenario: "one", Judge: "Weir", Good: true, RolledBack: Share{High: 0.4}},
@@ -99,8 +99,7 @@ func TestTargets(t *testing.T) {
 	}
 }
 
-// TestRepeatable runs some scenarios of each group twice: there is a table, a line in
-// the plots, and no difference.
+// TestRepeatable checks that two runs give the same results, and that every table and plot is rendered.
 func TestRepeatable(t *testing.T) {
 	var runs [2]Figures
 	for i := range runs {
@@ -110,7 +109,7 @@ func TestRepeatable(t *testing.T) {
 				continue
 			}
 			last = c.group
-			for judge, outcomes := range c.play() {
+			for judge, outcomes := range c.runAll() {
 				runs[i].Rows = append(runs[i].Rows, c.row(judge, outcomes))
 			}
 		}
@@ -133,14 +132,13 @@ func TestRepeatable(t *testing.T) {
 			if _, err := decoder.Token(); errors.Is(err, io.EOF) {
 				break
 			} else if err != nil {
-				t.Fatalf("the plot %q is no XML: %v", c.title, err)
+				t.Fatalf("the plot %q is not XML: %v", c.title, err)
 			}
 		}
 	}
 }
 
-// TestScenarios have names of their own in their group, since rows are compared by
-// them.
+// TestScenarios checks that row names are unique, because results are compared by name.
 func TestScenarios(t *testing.T) {
 	seen := map[string]bool{}
 	for _, c := range cells(1) {

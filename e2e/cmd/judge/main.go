@@ -1,7 +1,6 @@
-// Command judge takes simulated releases through Weir's analysis and gates, and through the rules
-// of other controllers: how many bad versions are promoted, how many good ones are rolled back, and
-// how long a good release takes.
-// docs/figures.md describes the figures.
+// Command judge runs simulated releases through Weir's analysis and gates, and through the rules of
+// other controllers. It measures how many bad versions are promoted, how many good versions are rolled
+// back, and how long a good release takes. docs/figures.md describes the figures.
 package main
 
 import (
@@ -17,7 +16,7 @@ import (
 	"time"
 )
 
-// version of what is measured, from the build.
+// version is the Weir version, set at link time.
 var version = "dev"
 
 type options struct {
@@ -54,7 +53,7 @@ func main() {
 }
 
 func run(o options) error {
-	debug.SetGCPercent(400) // A release leaves much garbage, and keeps little.
+	debug.SetGCPercent(400) // Releases allocate a lot but retain little.
 	f := Figures{Version: version, Runs: o.runs}
 	for _, c := range cells(o.runs) {
 		c.judges = slices.DeleteFunc(slices.Clone(c.judges), func(j controller) bool {
@@ -65,7 +64,7 @@ func run(o options) error {
 		}
 		c.seed = o.seed
 		began := time.Now()
-		for judge, runs := range c.play() {
+		for judge, runs := range c.runAll() {
 			if f.Rows = append(f.Rows, c.row(judge, runs)); o.mistakes {
 				c.printMistakes(runs)
 			}
@@ -85,7 +84,7 @@ func run(o options) error {
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
 	encoder.SetIndent("", "  ")
-	encoder.SetEscapeHTML(false) // names have a > in them
+	encoder.SetEscapeHTML(false) // Names contain ">".
 	if err := encoder.Encode(f); err != nil {
 		return fmt.Errorf("cannot write the figures: %w", err)
 	}
@@ -95,8 +94,8 @@ func run(o options) error {
 	return nil
 }
 
-// printMistakes names the good versions that Weir did not promote or warned of, and the bad ones
-// that it did not roll back.
+// printMistakes prints the runs in which Weir did not promote a good version, warned about a good
+// version, or missed a bad version.
 func (c *cell) printMistakes(runs []outcome) {
 	for i, o := range runs {
 		if o.verdict != "" && (c.Good() && (o.promotion == 0 || o.report > 0) || !c.Good() && o.rollback+o.report == 0) {
@@ -106,7 +105,7 @@ func (c *cell) printMistakes(runs []outcome) {
 	}
 }
 
-// plot writes the plots for which there are figures.
+// plot writes every plot that has data.
 func (f *Figures) plot(folder string) error {
 	if err := os.MkdirAll(folder, 0o750); err != nil {
 		return fmt.Errorf("cannot write the plots: %w", err)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// costs compares false rollbacks with the requests that a bad release fails.
+// costs plots false rollbacks against failed requests per bad release.
 func (f *Figures) costs() chart {
 	c := chart{
 		title: "What a judge costs, and what it saves, by its threshold",
@@ -13,8 +13,8 @@ func (f *Figures) costs() chart {
 		xTicks: []tick{{0.1, "0"}, {1, "1"}, {10, "10"}, {100, "100"}, {1000, "1000"}},
 		yTicks: []tick{{10, "10"}, {30, "30"}, {100, "100"}, {300, "300"}, {1000, "1000"}, {3000, "3000"}},
 	}
-	for _, b := range f.balances() {
-		// Judges that differ only in their threshold, the end of the name, are one line.
+	for _, b := range f.tradeoffs() {
+		// Judges that differ only in the threshold at the end of their name share a line.
 		name, threshold, ok := strings.Cut(b.judge, " >")
 		if ok {
 			threshold = ">" + threshold
@@ -24,16 +24,16 @@ func (f *Figures) costs() chart {
 	return c
 }
 
-// balance of a judge over many services.
-type balance struct {
+// tradeoff summarizes a judge's results in groupMixed.
+type tradeoff struct {
 	judge     string
-	rollbacks float64 // of 1000 good releases
-	found     float64 // percent of the bad ones
-	failed    float64 // requests of a bad one on average
+	rollbacks float64 // per 1000 good releases
+	found     float64 // percentage of bad releases rolled back
+	failed    float64 // mean failed requests per bad release
 }
 
-func (f *Figures) balances() []balance {
-	rollbacks, out := map[string]float64{}, []balance(nil)
+func (f *Figures) tradeoffs() []tradeoff {
+	rollbacks, out := map[string]float64{}, []tradeoff(nil)
 	for i := range f.Rows {
 		r := &f.Rows[i]
 		switch {
@@ -41,14 +41,13 @@ func (f *Figures) balances() []balance {
 		case r.Good:
 			rollbacks[r.Judge] = 10 * r.RolledBack.Percent
 		default:
-			out = append(out, balance{r.Judge, rollbacks[r.Judge], r.RolledBack.Percent, r.MeanFailed})
+			out = append(out, tradeoff{r.Judge, rollbacks[r.Judge], r.RolledBack.Percent, r.MeanFailed})
 		}
 	}
 	return out
 }
 
-// delays compares how long judges take for more and fewer errors. Those that differ
-// little are left out.
+// delays plots the time to a rollback against the error ratio. It omits judges with near-identical results.
 func (f *Figures) delays() chart {
 	shown := []string{weirName, "Weir, warmUp 0s", "Argo x1 >1%", "Argo x3 >1%", "Flagger x5 >1%", "Kayenta 10 min"}
 	c := chart{
@@ -65,7 +64,7 @@ func (f *Figures) delays() chart {
 	return c
 }
 
-// add a point to the line of that name.
+// add appends p to the named series, creating the series if needed.
 func (c *chart) add(name string, p point) {
 	i := slices.IndexFunc(c.series, func(s series) bool { return s.name == name })
 	if i < 0 {

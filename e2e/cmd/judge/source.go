@@ -11,53 +11,53 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
-// Names of the two Services. Those of their pods begin with them.
+// The names of the two Services, which are also the prefixes of their pod names.
 const stableName, canaryName = "stable", "canary"
 
-// lag is how long before a look the pods were scraped.
+// lag is the time between a scrape and its evaluation.
 const lag = 5 * time.Second
 
 // epoch is when each simulated release starts.
 var epoch = time.Date(2026, time.March, 2, 9, 0, 0, 0, time.UTC)
 
-// source keeps the scrapes of a release as Prometheus would, and answers the evaluator from them.
-// A series begins with its first event, as those of client libraries do.
+// source is an in-memory metrics.Source that stores the scrapes of a release. As in Prometheus client
+// libraries, a series does not exist until its first event.
 type source struct {
-	// series of each metric by owner: a pod, or a Service for which a mesh counts.
+	// series is indexed by metric and owner. An owner is a pod or, in a mesh, a Service.
 	series []map[string]*instrument
 	up     map[string]*metrics.Series
-	// isMeshed says that there are series of Services.
+	// isMeshed is true if Services have series too.
 	isMeshed  bool
 	selectors map[v1alpha1.Selector]promql.Selector
 }
 
-// instrument has the series of one owner in one metric.
+// instrument holds one owner's series of one metric.
 type instrument struct {
 	good, bad metrics.Series
 	histogram metrics.Histogram
-	sum       world.Counts
+	sum       synthetic.Counts
 	buckets   []float64
 }
 
-// newSource has the hour before a release.
+// newSource returns a source that holds the hour of history before r.
 func newSource(r *release) *source {
 	s := &source{up: map[string]*metrics.Series{}, isMeshed: r.Scenario().Mesh, selectors: map[v1alpha1.Selector]promql.Selector{}}
 	for metric := range r.scrapes {
 		s.series = append(s.series, map[string]*instrument{})
 		for i, scrape := range r.History(metric) {
-			s.add(metric, time.Duration(i+1-world.PastScrapes)*world.Interval, stableName, stableName, scrape.Stable, scrape.Times.Stable, scrape.Times.Bounds)
+			s.add(metric, time.Duration(i+1-synthetic.PastScrapes)*synthetic.Interval, stableName, stableName, scrape.Stable, scrape.Times.Stable, scrape.Times.Bounds)
 		}
 	}
 	return s
 }
 
-// record the latest scrapes of a release. After the promotion the stable pods are gone, and the new
-// ones serve behind their Service.
+// record stores r's latest scrapes. After the promotion, the old pods are gone and the new pods serve
+// behind the stable Service.
 func (s *source) record(r *release) {
 	for metric, scrape := range r.scrapes {
 		service := stableName
@@ -69,8 +69,8 @@ func (s *source) record(r *release) {
 	}
 }
 
-// add a scrape of the pods of a version.
-func (s *source) add(metric int, at time.Duration, service, version string, pods []world.Counts, times [][]float64, bounds []float64) {
+// add stores one scrape of a version's pods.
+func (s *source) add(metric int, at time.Duration, service, version string, pods []synthetic.Counts, times [][]float64, bounds []float64) {
 	now := epoch.Add(at - lag)
 	for i, counts := range pods {
 		if counts.Missed {
@@ -81,11 +81,11 @@ func (s *source) add(metric int, at time.Duration, service, version string, pods
 			buckets = times[i]
 		}
 		pod := podName(version, i)
-		own := s.of(metric, pod)
+		own := s.instrumentFor(metric, pod)
 		own.count(counts, buckets)
 		own.sample(now, bounds)
 		if s.isMeshed {
-			s.of(metric, service).count(counts, buckets)
+			s.instrumentFor(metric, service).count(counts, buckets)
 		}
 		if metric > 0 {
 			continue
@@ -96,7 +96,7 @@ func (s *source) add(metric int, at time.Duration, service, version string, pods
 		s.up[pod].Samples = append(s.up[pod].Samples, metrics.Sample{Time: now, Value: 1})
 	}
 	if s.isMeshed {
-		s.of(metric, service).sample(now, bounds)
+		s.instrumentFor(metric, service).sample(now, bounds)
 	}
 }
 
@@ -104,8 +104,8 @@ func podName(version string, index int) string { return version + "-" + strconv.
 
 func metricName(metric int) string { return "metric" + strconv.Itoa(metric) }
 
-// of returns the series of an owner.
-func (s *source) of(metric int, owner string) *instrument {
+// instrumentFor returns the owner's instrument, creating it if needed.
+func (s *source) instrumentFor(metric int, owner string) *instrument {
 	if found, ok := s.series[metric][owner]; ok {
 		return found
 	}
@@ -124,8 +124,8 @@ func (s *source) of(metric int, owner string) *instrument {
 	return made
 }
 
-// count the requests of a scrape.
-func (s *instrument) count(counts world.Counts, buckets []float64) {
+// count adds a scrape's requests to the running totals.
+func (s *instrument) count(counts synthetic.Counts, buckets []float64) {
 	s.sum.Bad += counts.Bad
 	s.sum.Total += counts.Total
 	if s.buckets == nil {
@@ -136,7 +136,7 @@ func (s *instrument) count(counts world.Counts, buckets []float64) {
 	}
 }
 
-// sample stores what has been counted so far.
+// sample appends the running totals to the series.
 func (s *instrument) sample(now time.Time, bounds []float64) {
 	if bounds == nil {
 		if good := s.sum.Total - s.sum.Bad; good > 0 {
@@ -164,7 +164,7 @@ func (s *instrument) sample(now time.Time, bounds []float64) {
 	s.histogram.Samples = append(s.histogram.Samples, d)
 }
 
-// find returns the series that a query is about.
+// find returns the parsed selector, the owners' names, and the instruments that match both.
 func (s *source) find(text v1alpha1.Selector, owners metrics.Owners) (selector promql.Selector, names []string, found []*instrument, err error) {
 	selector, ok := s.selectors[text]
 	if !ok {
@@ -233,7 +233,7 @@ func between[T any](samples []T, start, end time.Time, at func(T) time.Time) []T
 }
 
 // Values implements metrics.Source.
-func (s *source) Values(context.Context, string, string, metrics.Looks) ([]metrics.Value, error) {
+func (s *source) Values(context.Context, string, string, metrics.QueryRange) ([]metrics.Value, error) {
 	return nil, errors.New("the benchmark has no metrics of type Condition")
 }
 

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// table is what people read of a group.
+// table describes how a group's results are printed.
 type table struct {
 	group   group
 	title   string
@@ -24,14 +24,14 @@ type column struct {
 var (
 	promoted   = column{"promoted", func(r *Row) string { return percent(r.Promoted.Percent) }}
 	rolledBack = column{"rolled back", func(r *Row) string { return percent(r.RolledBack.Percent) }}
-	surely     = column{"95 % sure", func(r *Row) string { return r.RolledBack.interval() }}
+	confidence = column{"95 % sure", func(r *Row) string { return r.RolledBack.interval() }}
 	held       = column{"held", func(r *Row) string { return percent(r.Held.Percent) }}
 	unproven   = column{"unproven", func(r *Row) string { return percent(r.Unproven.Percent) }}
 	secondPod  = column{"second pod", func(r *Row) string { return percent(r.SecondPod.Percent) }}
 	repeated   = column{"released again", func(r *Row) string { return percent(r.Repeated.Percent) }}
 	reported   = column{"reported", func(r *Row) string { return percent(r.Reported.Percent) }}
-	after      = column{"after", func(r *Row) string { return usually(r.SecondsToRollback, r.RolledBack.Percent) }}
-	takes      = column{"takes", func(r *Row) string { return usually(r.SecondsToPromote, r.Promoted.Percent) }}
+	after      = column{"after", func(r *Row) string { return formatMedian(r.SecondsToRollback, r.RolledBack.Percent) }}
+	takes      = column{"takes", func(r *Row) string { return formatMedian(r.SecondsToPromote, r.Promoted.Percent) }}
 	requests   = column{"canary requests", func(r *Row) string { return fmt.Sprintf("%.0f", r.Requests) }}
 	failures   = column{"failed", func(r *Row) string { return fmt.Sprintf("%.0f", r.Failed) }}
 )
@@ -41,22 +41,22 @@ var tables = []table{
 	{groupGood, "Good versions in everyday noise, three metrics: how long does a release take? (medians, steps on average)", []column{
 		rolledBack, held, unproven, {"within an hour", func(r *Row) string { return percent(r.WithinAnHour.Percent) }}, takes, {"steps", (*Row).stepsText},
 	}},
-	{groupNoise, "Good versions by the kind of noise, three metrics, 2 to 50 pods: who marks them as failed?", []column{rolledBack, surely, held, secondPod, repeated, takes}},
+	{groupNoise, "Good versions by the kind of noise, three metrics, 2 to 50 pods: who marks them as failed?", []column{rolledBack, confidence, held, secondPod, repeated, takes}},
 	{groupFaults, "Bad versions by the kind of noise, 2 to 50 pods (medians)", []column{promoted, rolledBack, after, requests}},
-	{groupWatch, "The half hour after a promotion", []column{promoted, reported, {"after", func(r *Row) string { return usually(r.SecondsToReport, r.Reported.Percent) }}}},
+	{groupWatch, "The half hour after a promotion", []column{promoted, reported, {"after", func(r *Row) string { return formatMedian(r.SecondsToReport, r.Reported.Percent) }}}},
 	{groupErrors, "An hour at 10 %, where stable has 0.1 % errors: how soon is a bad version rolled back? (medians)", []column{rolledBack, after, requests, failures}},
 	{groupHard, "The same with faults that are hard to see", []column{rolledBack, after, requests, failures}},
 	{groupTimes, "The same with slower versions (thresholds: 99th percentile above 500 ms)", []column{rolledBack, after, requests}},
 }
 
-// print all tables that have rows.
+// print prints every table that has rows.
 func (f *Figures) print(to io.Writer) {
 	for _, t := range tables {
 		lines, last := [][]string{{"", ""}}, ""
 		for _, c := range t.columns {
 			lines[0] = append(lines[0], c.name)
 		}
-		for _, r := range f.of(t.group) {
+		for _, r := range f.rowsOf(t.group) {
 			line := []string{r.Scenario, r.Judge}
 			if r.Scenario == last {
 				line[0] = ""
@@ -67,30 +67,29 @@ func (f *Figures) print(to io.Writer) {
 			}
 			lines = append(lines, line)
 		}
-		show(to, t.title, lines)
+		printTable(to, t.title, lines)
 	}
-	show(to, "What it costs to wait for warm pods, and what it saves: rolled back, or the median time until then", f.warmUps())
+	printTable(to, "What it costs to wait for warm pods, and what it saves: rolled back, or the median time until then", f.warmUps())
 	lines := [][]string{{"", "", "false rollbacks of 1000", "bad ones found", "failed by each"}}
-	for _, b := range f.balances() {
+	for _, b := range f.tradeoffs() {
 		lines = append(lines, []string{b.judge, "", fmt.Sprintf("%.1f", b.rollbacks), percent(b.found), fmt.Sprintf("%.0f", b.failed)})
 	}
-	show(to, "Many services with all kinds of noise: what does a judge cost, and what does it save?", lines)
+	printTable(to, "Many services with all kinds of noise: what does a judge cost, and what does it save?", lines)
 	lines = [][]string{{"", "measured", "kept"}}
 	for _, t := range f.Targets {
 		lines = append(lines, []string{t.Target, t.Measured, map[bool]string{true: "yes", false: "no"}[t.Kept]})
 	}
-	show(to, "Targets (medians)", lines)
+	printTable(to, "Targets (medians)", lines)
 }
 
-// show a table with a line of names, if there are others.
-func show(to io.Writer, title string, lines [][]string) {
+// printTable prints a table unless it has only a header line.
+func printTable(to io.Writer, title string, lines [][]string) {
 	if len(lines) > 1 {
 		fmt.Fprintf(to, "\n%s\n\n%s", title, align(lines))
 	}
 }
 
-// of a group are the rows.
-func (f *Figures) of(g group) []*Row {
+func (f *Figures) rowsOf(g group) []*Row {
 	var rows []*Row
 	for i := range f.Rows {
 		if f.Rows[i].Group == string(g) {
@@ -100,10 +99,10 @@ func (f *Figures) of(g group) []*Row {
 	return rows
 }
 
-// warmUps have a line for each judge and a column for each scenario.
+// warmUps returns a table with a line per judge and a column per scenario.
 func (f *Figures) warmUps() [][]string {
 	lines := [][]string{{"", ""}}
-	for _, r := range f.of(groupWarmUp) {
+	for _, r := range f.rowsOf(groupWarmUp) {
 		if !slices.Contains(lines[0], r.Scenario) {
 			lines[0] = append(lines[0], r.Scenario)
 		}
@@ -112,7 +111,7 @@ func (f *Figures) warmUps() [][]string {
 			i = len(lines)
 			lines = append(lines, []string{r.Judge, ""})
 		}
-		text := usually(r.SecondsToRollback, r.RolledBack.Percent)
+		text := formatMedian(r.SecondsToRollback, r.RolledBack.Percent)
 		if r.Good {
 			text = percent(r.RolledBack.Percent)
 		}
@@ -121,7 +120,7 @@ func (f *Figures) warmUps() [][]string {
 	return lines
 }
 
-// align the first two columns to the left and the others to the right.
+// align formats a table with the first two columns left-aligned and the rest right-aligned.
 func align(lines [][]string) string {
 	widths := make([]int, len(lines[0]))
 	for _, line := range lines {
@@ -150,7 +149,7 @@ func percent(p float64) string { return fmt.Sprintf("%.1f %%", p) }
 
 func (s Share) interval() string { return fmt.Sprintf("%.2f-%.2f %%", s.Low, s.High) }
 
-// stepsText has the time of each step.
+// stepsText formats the duration of each step.
 func (r *Row) stepsText() string {
 	texts := make([]string, len(r.SecondsOfSteps))
 	for i, seconds := range r.SecondsOfSteps {
@@ -159,8 +158,8 @@ func (r *Row) stepsText() string {
 	return strings.Join(texts, " ")
 }
 
-// usually is the duration of what at least half of the runs came to.
-func usually(seconds, percent float64) string {
+// formatMedian formats a median time, or returns "-" if the event occurred in fewer than half of the runs.
+func formatMedian(seconds, percent float64) string {
 	if percent < 50 {
 		return "-"
 	}

@@ -5,24 +5,23 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 )
 
-// Target is what the analysis is to reach. To miss one is no error: the benchmark says
-// how far it is.
+// Target is a quality goal of the analysis and its measured value. Missing it does not fail the benchmark.
 type Target struct {
 	Target   string `json:"target"`
 	Measured string `json:"measured"`
 	Kept     bool   `json:"kept"`
 }
 
-// goal is a Target for some of Weir's rows, of which the worst counts.
+// goal defines a Target over some of Weir's rows. The worst row decides.
 type goal struct {
-	target string
-	of     func(*Row) bool
-	// off is the measured value as a part of the one that is wanted: above 1 it is missed.
-	off  func(*Row) float64
-	text func(*Row) string
+	target  string
+	matches func(*Row) bool
+	// ratio returns the measured value divided by its limit. A result above 1 misses the goal.
+	ratio func(*Row) float64
+	text  func(*Row) string
 }
 
 func goals() []goal {
@@ -45,22 +44,22 @@ func goals() []goal {
 				}
 				return r.RolledBack.Low
 			},
-			surely.text,
+			confidence.text,
 		},
 		{
 			"20 % errors: rolled back within three scrapes", is(groupErrors, "20 % errors"),
-			func(r *Row) float64 { return r.SecondsToRollback / (3 * world.Interval.Seconds()) }, after.text,
+			func(r *Row) float64 { return r.SecondsToRollback / (3 * synthetic.Interval.Seconds()) }, after.text,
 		},
 		{
 			"a fault from ten minutes after the promotion on: reported within two minutes",
 			func(r *Row) bool { return r.Group == string(groupWatch) && !r.Good },
 			func(r *Row) float64 { return (r.SecondsToReport - lateFault.Seconds()) / 120 },
-			func(r *Row) string { return usually(r.SecondsToReport-lateFault.Seconds(), r.Reported.Percent) },
+			func(r *Row) string { return formatMedian(r.SecondsToReport-lateFault.Seconds(), r.Reported.Percent) },
 		},
 	}
 }
 
-// targets for which there are rows.
+// targets evaluates every goal that has rows.
 func (f *Figures) targets() []Target {
 	var out []Target
 	for _, g := range goals() {
@@ -68,14 +67,14 @@ func (f *Figures) targets() []Target {
 		rows, missed := 0, 0
 		for i := range f.Rows {
 			r := &f.Rows[i]
-			if r.Judge != weirName || !g.of(r) {
+			if r.Judge != weirName || !g.matches(r) {
 				continue
 			}
 			rows++
-			if g.off(r) > 1 {
+			if g.ratio(r) > 1 {
 				missed++
 			}
-			if worst == nil || g.off(r) > g.off(worst) {
+			if worst == nil || g.ratio(r) > g.ratio(worst) {
 				worst = r
 			}
 		}
@@ -94,10 +93,10 @@ func (f *Figures) targets() []Target {
 	return out
 }
 
-// hitsSinglePods says that a kind of noise hits one pod now and then, so that nobody can tell it
-// from a bad version where the canary has only one.
+// hitsSinglePods reports whether the scenario's noise affects individual pods. With one canary pod, such
+// noise is indistinguishable from a bad version.
 func hitsSinglePods(scenario string) bool {
-	return slices.ContainsFunc([]world.Noise{world.SlowNodes, world.StickyClients, world.PodBursts}, func(n world.Noise) bool {
+	return slices.ContainsFunc([]synthetic.Noise{synthetic.SlowNodes, synthetic.StickyClients, synthetic.PodBursts}, func(n synthetic.Noise) bool {
 		return strings.HasPrefix(scenario, n.String())
 	})
 }

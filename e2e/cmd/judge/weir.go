@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/rollout/analysis"
@@ -24,19 +24,19 @@ const weirName = "Weir"
 // provider carries the traffic of the simulated services.
 const provider = v1alpha1.ProviderIstio
 
-// weir releases as a Rollout does: package decide says what the steps are, package evaluate judges
-// the scrapes, and package gate says when a step ends. There is no cluster, so pods and weights are
-// in place at once, and only a second pod takes its startTime.
+// weir simulates a Rollout with the real packages: decide supplies the steps, evaluate judges the
+// scrapes, and gate ends each step. There is no cluster, so pods and weights change instantly, except
+// that a second canary pod takes startTime.
 type weir struct {
 	name     string
 	steps    []v1alpha1.Step
 	analysis v1alpha1.Analysis
-	// watches says that the release is followed beyond its promotion.
+	// watches is true if the analysis continues after the promotion.
 	watches bool
 }
 
 // startTime is how long a second pod takes to start.
-const startTime = 2 * world.Interval
+const startTime = 2 * synthetic.Interval
 
 // Name implements controller.
 func (w weir) Name() string { return w.name }
@@ -45,10 +45,10 @@ func (w weir) Name() string { return w.name }
 func (w weir) Release(r *release) {
 	source := newSource(r)
 	a := newAttempt(w, r, source)
-	if a.walk(); r.rollback > 0 && a.awaitOutage() {
+	if a.runSteps(); r.rollback > 0 && a.awaitOutage() {
 		r.rollback, r.repeated = 0, true
 		a = newAttempt(w, r, source)
-		a.walk()
+		a.runSteps()
 	}
 	if r.promotion > 0 && w.watches {
 		a.watch()
@@ -63,7 +63,7 @@ type attempt struct {
 	source    *source
 	evaluator *evaluate.Evaluator
 	templates []metrics.Template
-	// pods of the canary.
+	// pods is the number of canary pods.
 	pods int32
 }
 
@@ -84,8 +84,8 @@ func newAttempt(w weir, r *release, source *source) *attempt {
 
 func (a *attempt) now() time.Time { return epoch.Add(a.at) }
 
-// walk takes the steps.
-func (a *attempt) walk() {
+// runSteps runs the steps in order and promotes the canary if all of them pass.
+func (a *attempt) runSteps() {
 	status := &a.rollout.Status
 	a.steps = nil
 	for i, exposure := range decide.Exposures(&a.rollout.Spec, a.replicas, provider) {
@@ -93,7 +93,7 @@ func (a *attempt) walk() {
 		status.Release.StepIndex, status.Release.VerifiedAt, status.Release.Gates = int32(i), new(metav1.NewMicroTime(a.now())), nil
 		status.Record.DesiredWeight = exposure.Weight
 		a.expose(exposure.Pods)
-		if !a.stay() {
+		if !a.awaitStep() {
 			return
 		}
 		a.steps = append(a.steps, a.at-began)
@@ -101,18 +101,18 @@ func (a *attempt) walk() {
 	a.promote()
 }
 
-// expose gives the canary the weight of its step, and at least so many pods.
+// expose applies the step's weight and scales the canary to at least the given number of pods.
 func (a *attempt) expose(pods int32) {
 	a.pods = max(a.pods, pods)
 	a.SetWeight(float64(a.rollout.Status.Record.DesiredWeight)/float64(v1alpha1.FullWeight), int(a.pods))
 }
 
-// stay looks after each scrape until the step ends, and reports whether it has passed.
-func (a *attempt) stay() bool {
+// awaitStep evaluates each scrape until the step ends, and reports whether the step passed.
+func (a *attempt) awaitStep() bool {
 	status := &a.rollout.Status.Release
 	for a.next() {
 		a.source.record(a.release)
-		v := a.look(a.subject())
+		v := a.evaluate(a.subject())
 		a.verdict = fmt.Sprintf("%s in step %d, %s", v.Step, status.StepIndex+1, v.Message)
 		isDeferred := a.awaitsSecondPod(v)
 		if v.Value == v1alpha1.VerdictFail && !isDeferred {
@@ -134,8 +134,8 @@ func (a *attempt) stay() bool {
 	return false
 }
 
-// awaitsSecondPod starts a second pod if the verdict asks for one, and reports whether a failure
-// waits for it.
+// awaitsSecondPod starts a second canary pod if the verdict calls for it, and reports whether a rollback
+// must wait for that pod's results.
 func (a *attempt) awaitsSecondPod(v metrics.Verdict) bool {
 	status := &a.rollout.Status.Release
 	if v.Lone && status.SecondPodAt == nil {
@@ -151,8 +151,8 @@ func (a *attempt) awaitsSecondPod(v metrics.Verdict) bool {
 	return v.Lone && v.Value == v1alpha1.VerdictFail && waited < decide.SecondPodTime
 }
 
-// awaitOutage gives the stable version its traffic back after a failure that calls for a recheck.
-// It reports whether that version has failed as much, and has recovered.
+// awaitOutage returns all traffic to the stable version and runs the recheck, if the failure calls for
+// one. It reports whether stable failed as badly as the canary and then recovered.
 func (a *attempt) awaitOutage() bool {
 	recheck := &a.rollout.Status.Release.Recheck
 	subject, ok := analysis.StableSubject(a.rollout, a.templates)
@@ -160,7 +160,7 @@ func (a *attempt) awaitOutage() bool {
 	a.SetWeight(0, 0)
 	for ok && (recheck.Outage != "" || a.at < a.rollback+gate.RecheckTime) && a.next() {
 		a.source.record(a.release)
-		v := a.look(subject)
+		v := a.evaluate(subject)
 		if recheck.Outage != "" && gate.HasRecovered(&v) {
 			return true
 		}
@@ -169,7 +169,7 @@ func (a *attempt) awaitOutage() bool {
 	return false
 }
 
-// watch follows the promoted version until it is reported or the time is over.
+// watch analyzes the promoted version until it degrades or the watch period ends.
 func (a *attempt) watch() {
 	status := &a.rollout.Status
 	status.Stable, status.Release.Watch.StartTime = status.Canary, new(metav1.NewMicroTime(a.now()))
@@ -177,13 +177,13 @@ func (a *attempt) watch() {
 	subject.CanaryPods = podNames(canaryName, a.replicas)
 	for a.report == 0 && a.at < a.promotion+decide.WatchTime(&a.rollout.Spec) && a.next() {
 		a.source.record(a.release)
-		if v := a.look(subject); v.FailedDecline() != nil {
+		if v := a.evaluate(subject); v.FailedDecline() != nil {
 			a.report = a.at - a.promotion
 		}
 	}
 }
 
-// subject is what the controller asks about the release.
+// subject returns the analysis request that the controller would make.
 func (a *attempt) subject() metrics.Request {
 	subject := analysis.Subject(a.rollout, a.templates)
 	subject.Weight, subject.NextWeight = decide.AllowedWeight(&a.rollout.Status), decide.WeightAfter(a.rollout, a.replicas, provider)
@@ -192,8 +192,8 @@ func (a *attempt) subject() metrics.Request {
 	return subject
 }
 
-// look evaluates a subject now.
-func (a *attempt) look(subject metrics.Request) metrics.Verdict {
+// evaluate returns the verdict on subject at the current simulated time.
+func (a *attempt) evaluate(subject metrics.Request) metrics.Verdict {
 	subject.Now, subject.Requests = a.now(), meshCounters(a.Scenario())
 	v, err := a.evaluator.Evaluate(context.Background(), subject)
 	if err != nil {
@@ -211,25 +211,25 @@ func podNames(version string, pods int32) []string {
 	return names
 }
 
-// signals is how many of the first metrics a mesh counts: errors and latency.
+// signals is the number of metrics that a mesh provides: errors and latency. They come first.
 const signals = 2
 
-// selectorsOf a metric's events.
+// selectorsOf returns the selectors for a metric's failed and total requests.
 func selectorsOf(metric int) (bad, total v1alpha1.Selector) {
 	total = v1alpha1.Selector(metricName(metric))
 	return total + `{code=~"5.."}`, total
 }
 
-// templatesOf has the metrics of a scenario.
-func templatesOf(s world.Scenario) []metrics.Template {
+// templatesOf returns an analysis template with the scenario's metrics.
+func templatesOf(s synthetic.Scenario) []metrics.Template {
 	list := make([]v1alpha1.Metric, s.Metrics)
 	for i := range list {
 		m, isSignal := &list[i], s.Mesh && i < signals
 		bad, total := selectorsOf(i)
 		switch m.Name = metricName(i); {
-		case s.BucketsOf(i) == world.NoBuckets && isSignal:
+		case s.BucketsOf(i) == synthetic.NoBuckets && isSignal:
 			m.Type, m.Ratio = v1alpha1.MetricRatio, &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}
-		case s.BucketsOf(i) == world.NoBuckets:
+		case s.BucketsOf(i) == synthetic.NoBuckets:
 			m.Type, m.Ratio = v1alpha1.MetricRatio, &v1alpha1.RatioMetric{Bad: bad, Total: total}
 		case isSignal:
 			m.Type, m.Latency = v1alpha1.MetricLatency, &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}
@@ -240,14 +240,14 @@ func templatesOf(s world.Scenario) []metrics.Template {
 	return []metrics.Template{{Ref: "AnalysisTemplate/web", Spec: v1alpha1.AnalysisTemplateSpec{Metrics: list}}}
 }
 
-// meshCounters are the series of the callers' and the pods' proxies, nil without a mesh.
-func meshCounters(s world.Scenario) *metrics.RequestCounters {
+// meshCounters returns the selectors for client-side and server-side proxy metrics, or nil without a mesh.
+func meshCounters(s synthetic.Scenario) *metrics.RequestCounters {
 	if !s.Mesh {
 		return nil
 	}
 	c := &metrics.RequestCounters{ServiceLabel: "owner"}
 	for i := range min(signals, s.Metrics) {
-		if bad, total := selectorsOf(i); s.BucketsOf(i) == world.NoBuckets {
+		if bad, total := selectorsOf(i); s.BucketsOf(i) == synthetic.NoBuckets {
 			c.Failed, c.Total = []v1alpha1.Selector{bad}, []v1alpha1.Selector{total}
 		} else {
 			c.Durations = []v1alpha1.Selector{total}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestWeir plays one release of some cells, and has how it ends.
+// TestWeir checks that one release of each selected cell ends as expected.
 func TestWeir(t *testing.T) {
 	promoted := func(o outcome) bool { return o.promotion > 0 && len(o.steps) == len(defaultWeights) && !o.repeated }
 	for name, tc := range map[string]struct {
@@ -14,7 +14,7 @@ func TestWeir(t *testing.T) {
 		ends func(outcome) bool
 	}{
 		"noise/poisson":                     {1, promoted},
-		"noise/start bursts, mesh":          {5015, promoted}, // Of its 50 pods, some are cold in each step.
+		"noise/start bursts, mesh":          {5015, promoted}, // It has 50 pods, so every step has cold ones.
 		"noise/late outage":                 {1, func(o outcome) bool { return o.promotion > 0 && o.rollback == 0 && o.repeated }},
 		"bad/" + errorsAtFullLoad:           {0, func(o outcome) bool { return o.rollback > 0 && len(o.steps) == len(defaultWeights)-1 && !o.repeated }},
 		"errors/1 % errors":                 {1, func(o outcome) bool { return o.rollback > 0 && o.secondPod }},

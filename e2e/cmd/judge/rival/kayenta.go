@@ -4,24 +4,23 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 )
 
-// Kayenta compares the minutes of the canary with those of the stable version by
-// the Mann-Whitney test, as the judge NetflixACAJudge-v1.0 does with its defaults.
-// Each metric is critical, as error rates are, so that one that is High, or has no
-// data, fails the judgement.
+// Kayenta compares per-minute values of the canary and stable with the Mann-Whitney test, like
+// NetflixACAJudge-v1.0 with its defaults. Every metric is critical, so the judgment fails if any metric
+// is classified as High or has no data.
 type Kayenta struct {
-	// Every so often it judges all minutes since the start.
+	// Every is the interval between judgments. Each judgment covers all data since the start.
 	Every time.Duration
-	// Lifetime is when it judges for the last time, and passes.
+	// Lifetime is the time of the final judgment, which is the first that can pass.
 	Lifetime time.Duration
 }
 
-// Name has the interval.
+// Name implements Judge.
 func (k Kayenta) Name() string { return fmt.Sprintf("Kayenta %d min", int(k.Every.Minutes())) }
 
-// Begin a release.
+// Begin implements Judge.
 func (k Kayenta) Begin(metrics int) Session {
 	return &kayentaSession{
 		rule: k, minutes: make([]minute, metrics),
@@ -32,11 +31,11 @@ func (k Kayenta) Begin(metrics int) Session {
 type kayentaSession struct {
 	rule           Kayenta
 	minutes        []minute
-	canary, stable [][]float64 // points of each metric
+	canary, stable [][]float64 // data points, by metric
 }
 
-// Look at all minutes when it is time to.
-func (s *kayentaSession) Look(at time.Duration, metrics []world.Scrape) Verdict {
+// Evaluate implements Session.
+func (s *kayentaSession) Evaluate(at time.Duration, metrics []synthetic.Scrape) Verdict {
 	for i := range metrics {
 		m := &s.minutes[i]
 		m.add(&metrics[i])

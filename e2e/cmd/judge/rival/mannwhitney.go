@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// quantile of the normal distribution for a confidence of 98 %.
+	// quantile is the normal quantile for a two-sided confidence of 98%.
 	quantile = 2.3263478740408408
-	// tolerance is how much of the estimated shift the bound has to exceed.
+	// tolerance is the fraction of the estimated shift that the lower bound must exceed.
 	tolerance = 0.25
-	// accuracy of the roots, in the unit of the metric.
+	// accuracy is the tolerance of root finding, in the metric's unit.
 	accuracy = 1e-4
 )
 
-// high says whether the canary's points are classified as High.
+// high reports whether Kayenta classifies the canary's points as High.
 func high(canary, stable []float64) bool {
 	x, y := slices.Sorted(slices.Values(canary)), slices.Sorted(slices.Values(stable))
 	if slices.Equal(x, y) {
@@ -32,17 +32,17 @@ func high(canary, stable []float64) bool {
 	return lower > tolerance*math.Abs(estimate)
 }
 
-// jitter makes constant points differ a little, for the test to work.
+// jitter adds a little noise to constant points, which the test cannot handle.
 func jitter(points []float64) {
-	dice := rand.New(rand.NewPCG(1, uint64(len(points)))) //nolint:gosec // a draw is no secret
+	rng := rand.New(rand.NewPCG(1, uint64(len(points)))) //nolint:gosec // Simulations need no secure randomness.
 	for i := range points {
-		points[i] *= 1 + 1e-5*dice.NormFloat64()
+		points[i] *= 1 + 1e-5*rng.NormFloat64()
 	}
 	slices.Sort(points)
 }
 
-// shift estimates by how much x is above y (Hodges and Lehmann), and the lower
-// bound of that. Both are sorted.
+// shift returns the Hodges-Lehmann estimate of how far x lies above y, and its lower confidence bound. x
+// and y must be sorted.
 func shift(x, y []float64) (lower, estimate float64) {
 	least, most := x[0]-y[len(y)-1], x[len(x)-1]-y[0]
 	bound := func(d float64) float64 { return rankSum(x, y, d) - quantile }
@@ -57,11 +57,10 @@ func shift(x, y []float64) (lower, estimate float64) {
 	return lower, root(func(d float64) float64 { return rankSum(x, y, d) }, least, most)
 }
 
-// rankSum is the standardised rank sum of x-d among y, corrected for ties and for
-// continuity.
+// rankSum returns the standardized rank sum of x-d against y, with tie and continuity corrections.
 func rankSum(x, y []float64, d float64) float64 {
 	n, m := float64(len(x)), float64(len(y))
-	above, ties := 0.0, 0.0 // pairs in which x-d is above y, where equal ones are half a pair
+	above, ties := 0.0, 0.0 // above counts the pairs with x-d > y, and ties as half.
 	for i, j := 0, 0; i < len(x) || j < len(y); {
 		value := math.Inf(1)
 		if i < len(x) {
@@ -88,10 +87,9 @@ func rankSum(x, y []float64, d float64) float64 {
 	return off / math.Sqrt(n*m/12*(n+m+1-ties/((n+m)*(n+m-1))))
 }
 
-// root finds where f changes its sign between low and high, by the method of Brent
-// (Algorithms for Minimization without Derivatives, 1973, chapter 4) in the form
-// that R has. Rank sums jump, often at 0, and which side of the jump it ends on
-// decides verdicts. So a simpler method would be another judge.
+// root finds a sign change of f between low and high with R's variant of Brent's method (Algorithms for
+// Minimization without Derivatives, 1973, chapter 4). A rank sum is a step function that often jumps at
+// 0. A simpler method could stop on the other side of the jump and change the verdict.
 func root(f func(float64) float64, low, high float64) float64 {
 	s := search{a: low, fa: f(low), b: high, fb: f(high)}
 	if s.fa == 0 {
@@ -117,18 +115,18 @@ func root(f func(float64) float64, low, high float64) float64 {
 	return s.b
 }
 
-// search has the root between b, the best point so far, and c; a was b before.
+// search is the state of Brent's method. The root lies between c and the best point b; a is the previous b.
 type search struct{ a, b, c, fa, fb, fc float64 }
 
-// step from b towards the root: interpolated, or half of the way to c where that
-// leads too far or the last step did not help.
+// step returns the next step from b. It interpolates, but bisects if interpolation would overshoot or
+// the last step did not help.
 func (s *search) step(last, least float64) float64 {
 	width := s.c - s.b
 	step := width / 2
 	if math.Abs(last) >= least && math.Abs(s.fa) > math.Abs(s.fb) {
 		ratio := s.fb / s.fa
-		p, q := width*ratio, 1-ratio // a line through two points
-		if s.a != s.c {              // a parabola through three
+		p, q := width*ratio, 1-ratio // linear interpolation
+		if s.a != s.c {              // inverse quadratic interpolation
 			u, v := s.fa/s.fc, s.fb/s.fc
 			p = ratio * (width*u*(u-v) - (s.b-s.a)*(v-1))
 			q = (u - 1) * (v - 1) * (ratio - 1)

@@ -1,34 +1,33 @@
-// Package rival has judges of canaries as other controllers have them, to compare
-// ours with. Where a rule can be read in several ways, it is the kindest one.
+// Package rival reimplements the canary analysis of other controllers for comparison with Weir. An
+// ambiguous rule is interpreted in the other controller's favor.
 package rival
 
 import (
 	"math"
 	"time"
 
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 )
 
-// Judge decides releases.
+// Judge is a controller's rule for passing or rolling back a canary.
 type Judge interface {
 	Name() string
-	// Begin a release with so many metrics.
+	// Begin starts a session for a release with the given number of metrics.
 	Begin(metrics int) Session
 }
 
 // Session judges one release.
 type Session interface {
-	// Look is called after each scrape interval with the new scrape of every metric,
-	// at the time since the start, until it rolls back or the release ends. A Pass
-	// ends the step.
-	Look(at time.Duration, metrics []world.Scrape) Verdict
+	// Evaluate takes the time since the start and the latest scrape of each metric. It is called after
+	// every scrape until it returns Rollback or the release ends.
+	Evaluate(at time.Duration, metrics []synthetic.Scrape) Verdict
 }
 
-// Verdict of a look.
+// Verdict is the result of an evaluation.
 type Verdict int
 
 const (
-	// Undecided waits for more.
+	// Undecided waits for more data.
 	Undecided Verdict = iota
 	// Rollback ends the release.
 	Rollback
@@ -36,24 +35,24 @@ const (
 	Pass
 )
 
-// minute sums scrapes up to one point of a range query with a step of 1 minute.
+// minute aggregates scrapes into one point of a range query with a one-minute step.
 type minute struct {
 	canary, stable side
 	bounds         []float64
 }
 
 type side struct {
-	world.Counts
+	synthetic.Counts
 	times []float64
 }
 
-func (m *minute) add(s *world.Scrape) {
+func (m *minute) add(s *synthetic.Scrape) {
 	m.bounds = s.Times.Bounds
 	m.canary.add(s.Canary, s.Times.Canary)
 	m.stable.add(s.Stable, s.Times.Stable)
 }
 
-func (s *side) add(pods []world.Counts, times [][]float64) {
+func (s *side) add(pods []synthetic.Counts, times [][]float64) {
 	for _, pod := range pods {
 		s.Bad += pod.Bad
 		s.Total += pod.Total
@@ -68,8 +67,8 @@ func (s *side) add(pods []world.Counts, times [][]float64) {
 	}
 }
 
-// value of the metric for one side: the percentage of bad requests or, of a
-// histogram, the 99th percentile in milliseconds. It is NaN without requests.
+// value returns the percentage of failed requests or, for a histogram, the 99th percentile in
+// milliseconds. It returns NaN if there were no requests.
 func (s *side) value(bounds []float64) float64 {
 	if bounds == nil || s.Total == 0 {
 		return 100 * s.Bad / s.Total
@@ -85,5 +84,4 @@ func (s *side) value(bounds []float64) float64 {
 	return 1000 * lower
 }
 
-// known says whether there was a value.
 func known(value float64) bool { return !math.IsNaN(value) }

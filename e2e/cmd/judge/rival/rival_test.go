@@ -9,15 +9,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 )
 
-// points are n times the first value, and then the others.
+// points returns n copies of value, followed by others.
 func points(value float64, n int, others ...float64) []float64 {
 	return append(slices.Repeat([]float64{value}, n), others...)
 }
 
-// TestHigh has cases that users of Kayenta reported.
+// TestHigh checks that high matches Kayenta, including cases that its users reported.
 func TestHigh(t *testing.T) {
 	cases := map[string]struct {
 		canary, stable []float64
@@ -39,15 +39,14 @@ func TestHigh(t *testing.T) {
 	}
 }
 
-// TestHighIsNoMargin shows that a difference of no importance is High as soon as it
-// is certain.
-func TestHighIsNoMargin(t *testing.T) {
-	dice := rand.New(rand.NewPCG(1, 1))
+// TestHighHasNoMargin checks that even a tiny difference is High once it is statistically significant.
+func TestHighHasNoMargin(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
 	n := 0
 	for range 200 {
 		canary, stable := make([]float64, 60), make([]float64, 60)
 		for i := range canary {
-			canary[i], stable[i] = 100.5+0.3*dice.NormFloat64(), 100+0.3*dice.NormFloat64()
+			canary[i], stable[i] = 100.5+0.3*rng.NormFloat64(), 100+0.3*rng.NormFloat64()
 		}
 		if high(canary, stable) {
 			n++
@@ -58,17 +57,17 @@ func TestHighIsNoMargin(t *testing.T) {
 	}
 }
 
-// TestShift compares the estimate with the median of all differences, beside which it
-// is: the correction for continuity makes the values next to it as good.
+// TestShift checks that the estimate is the median of all pairwise differences. The continuity
+// correction lets it deviate as far as the adjacent differences.
 func TestShift(t *testing.T) {
-	dice := rand.New(rand.NewPCG(2, 2))
+	rng := rand.New(rand.NewPCG(2, 2))
 	for range 100 {
 		x, y := make([]float64, 15), make([]float64, 21)
 		for i := range x {
-			x[i] = 3 + dice.NormFloat64()
+			x[i] = 3 + rng.NormFloat64()
 		}
 		for i := range y {
-			y[i] = dice.NormFloat64()
+			y[i] = rng.NormFloat64()
 		}
 		var differences []float64
 		for _, a := range x {
@@ -90,8 +89,8 @@ func TestShift(t *testing.T) {
 	}
 }
 
-// TestThreshold has the looks at which a rule decides. Each letter is a minute: good,
-// bad, or without requests.
+// TestThreshold checks that each rule decides in the expected minute. Each character is a minute: g is
+// good, b is bad, and - has no requests.
 func TestThreshold(t *testing.T) {
 	cases := map[string]struct {
 		judge   Judge
@@ -108,21 +107,21 @@ func TestThreshold(t *testing.T) {
 		"FlaggerNoData":   {Flagger(), "-----", Rollback, 5, "no data is a failed check"},
 		"FlaggerGoesOn":   {Flagger().EachStep(2), "bgbg", Pass, 4, "only good minutes advance the weight"},
 		"KayentaNoData":   {Kayenta{Every: 2 * time.Minute, Lifetime: time.Hour}, "--", Rollback, 2, "a critical metric without data"},
-		"KayentaLifetime": {Kayenta{Every: 2 * time.Minute, Lifetime: 4 * time.Minute}, "gggg", Pass, 4, "the last judgement"},
+		"KayentaLifetime": {Kayenta{Every: 2 * time.Minute, Lifetime: 4 * time.Minute}, "gggg", Pass, 4, "the last judgment"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			session := c.judge.Begin(2)
 			got, at := Undecided, 0
 			for i := 0; got == Undecided && i < 4*len(c.minutes); i++ {
-				quiet := world.Counts{Total: 100}
-				one := map[byte]world.Counts{'g': quiet, 'b': {Bad: 2, Total: 100}, '-': {}}[c.minutes[i/4]]
+				quiet := synthetic.Counts{Total: 100}
+				one := map[byte]synthetic.Counts{'g': quiet, 'b': {Bad: 2, Total: 100}, '-': {}}[c.minutes[i/4]]
 				if c.minutes[i/4] == '-' {
 					quiet = one
 				}
-				got = session.Look(time.Duration(i+1)*world.Interval, []world.Scrape{
-					{Canary: []world.Counts{quiet}, Stable: []world.Counts{quiet}},
-					{Canary: []world.Counts{one}, Stable: []world.Counts{quiet}},
+				got = session.Evaluate(time.Duration(i+1)*synthetic.Interval, []synthetic.Scrape{
+					{Canary: []synthetic.Counts{quiet}, Stable: []synthetic.Counts{quiet}},
+					{Canary: []synthetic.Counts{one}, Stable: []synthetic.Counts{quiet}},
 				})
 				at = i/4 + 1
 			}
@@ -133,18 +132,17 @@ func TestThreshold(t *testing.T) {
 	}
 }
 
-// TestPercentile has the 99th percentile of a histogram, by which canaries are
-// judged.
+// TestPercentile checks that the 99th percentile is right for native and classic histograms.
 func TestPercentile(t *testing.T) {
-	cases := map[world.Buckets]struct {
+	cases := map[synthetic.Buckets]struct {
 		want   float64
 		reason string
 	}{
-		world.Native:  {322, "the true one"},
-		world.Classic: {403, "interpolated between 250 and 500 ms"},
+		synthetic.Native:  {322, "the true one"},
+		synthetic.Classic: {403, "interpolated between 250 and 500 ms"},
 	}
 	for b, c := range cases {
-		r := world.Scenario{Rate: 10_000, Weight: 0.5, Buckets: b}.Release(1)
+		r := synthetic.Scenario{Rate: 10_000, Weight: 0.5, Buckets: b}.Release(1)
 		scrape, _ := r.Next(0)
 		var m minute
 		m.add(&scrape)

@@ -4,53 +4,51 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weir-dev/weir/e2e/cmd/judge/world"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
 )
 
-// Threshold measures the canary once a minute and counts failures, without regard
-// to the stable version.
+// Threshold compares the canary with a fixed limit once a minute. It ignores the stable version.
 type Threshold struct {
 	Controller string
-	// Percent of bad requests in a minute above which the measurement failed.
+	// Percent is the limit for the percentage of failed requests in a minute.
 	Percent float64
-	// Milliseconds that the 99th percentile may take, for histograms.
+	// Milliseconds is the limit for the 99th percentile of a histogram.
 	Milliseconds float64
-	// Allowed failures; one more rolls back.
+	// Allowed is the number of failed measurements that are tolerated before a rollback.
 	Allowed int
-	// Together makes one check of all metrics, which has one failure a minute. A minute
-	// with a failure does not bring it nearer to a pass.
-	Together bool
+	// Combined treats all metrics as one check, which fails at most once a minute. A failed minute does
+	// not count toward Minutes.
+	Combined bool
 	// NeedsData counts a minute without requests as a failure.
 	NeedsData bool
-	// Minutes until it passes.
+	// Minutes is the duration of a step.
 	Minutes int
 }
 
-// Argo has the rule of an AnalysisTemplate of Argo Rollouts with `interval: 1m`. Its
-// default failureLimit is 0.
+// Argo returns the rule of an Argo Rollouts AnalysisTemplate with `interval: 1m`. Argo's default
+// failureLimit is 0.
 func Argo(percent float64, failureLimit int) Threshold {
 	return Threshold{Controller: "Argo", Percent: percent, Milliseconds: 500, Allowed: failureLimit, Minutes: 60}
 }
 
-// Flagger has the rule of a Canary of Flagger with the values of its documentation:
-// `interval: 1m`, `threshold: 5`, a success rate of at least 99 %, and a 99th percentile
-// of at most 500 ms. No data is a failed check.
+// Flagger returns the rule from Flagger's documentation: `interval: 1m`, `threshold: 5`, a success rate
+// of at least 99%, and a 99th percentile of at most 500 ms. Missing data fails the check.
 func Flagger() Threshold {
-	return Threshold{Controller: "Flagger", Percent: 1, Milliseconds: 500, Allowed: 4, Together: true, NeedsData: true, Minutes: 60}
+	return Threshold{Controller: "Flagger", Percent: 1, Milliseconds: 500, Allowed: 4, Combined: true, NeedsData: true, Minutes: 60}
 }
 
-// EachStep is the same rule that passes after so many minutes.
+// EachStep returns a copy of t whose steps last the given number of minutes.
 func (t Threshold) EachStep(minutes int) Threshold {
 	t.Minutes = minutes
 	return t
 }
 
-// Name has the failures that roll back, and the threshold at its end.
+// Name returns the controller, the number of failures that cause a rollback, and finally the threshold.
 func (t Threshold) Name() string {
 	return fmt.Sprintf("%s x%d >%g%%", t.Controller, t.Allowed+1, t.Percent)
 }
 
-// Begin a release.
+// Begin implements Judge.
 func (t Threshold) Begin(metrics int) Session {
 	return &thresholdSession{rule: t, minutes: make([]minute, metrics), failures: make([]int, metrics)}
 }
@@ -58,12 +56,12 @@ func (t Threshold) Begin(metrics int) Session {
 type thresholdSession struct {
 	rule     Threshold
 	minutes  []minute
-	failures []int // of each metric; the first has all if they count together
-	passed   int   // minutes since the last pass
+	failures []int // by metric; a Combined rule uses only index 0
+	passed   int   // minutes completed in this step
 }
 
-// Look at the minute when it is over.
-func (s *thresholdSession) Look(at time.Duration, metrics []world.Scrape) Verdict {
+// Evaluate implements Session.
+func (s *thresholdSession) Evaluate(at time.Duration, metrics []synthetic.Scrape) Verdict {
 	for i := range metrics {
 		s.minutes[i].add(&metrics[i])
 	}
@@ -75,7 +73,7 @@ func (s *thresholdSession) Look(at time.Duration, metrics []world.Scrape) Verdic
 		return Rollback
 	}
 	clear(s.minutes)
-	if failed && s.rule.Together {
+	if failed && s.rule.Combined {
 		return Undecided
 	}
 	if s.passed++; s.passed < s.rule.Minutes {
@@ -85,15 +83,15 @@ func (s *thresholdSession) Look(at time.Duration, metrics []world.Scrape) Verdic
 	return Pass
 }
 
-// count the metrics that fail, and say whether these are too many.
+// count counts this minute's failures. It reports whether there were any, and whether they exceed the limit.
 func (s *thresholdSession) count() (failed, rollback bool) {
 	for i := range s.minutes {
-		if !s.fails(&s.minutes[i]) || failed && s.rule.Together {
+		if !s.fails(&s.minutes[i]) || failed && s.rule.Combined {
 			continue
 		}
 		failed = true
 		counter := &s.failures[i]
-		if s.rule.Together {
+		if s.rule.Combined {
 			counter = &s.failures[0]
 		}
 		if *counter++; *counter > s.rule.Allowed {

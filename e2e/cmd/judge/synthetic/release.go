@@ -1,4 +1,4 @@
-package world
+package synthetic
 
 import (
 	"math"
@@ -6,32 +6,30 @@ import (
 	"time"
 )
 
-// Release is one drawn release.
+// Release generates the metrics of one release.
 type Release struct {
 	scenario Scenario
 	seed     uint64
 	weight   float64
 	pods     int
 	metrics  []*stream
-	// full is the first scrape in which the canary has all traffic, and promoted the first one after
-	// its promotion.
+	// full is the first scrape at 100% canary traffic, and promoted is the first scrape after the promotion.
 	full, promoted int
 }
 
 // never is later than any scrape.
 const never = math.MaxInt32
 
-// Release draws one release: for each metric an hour of history, and then scrapes
-// until the scenario's length is over.
+// Release returns the release for seed. Each metric has an hour of history, then scrapes for s.Length.
 func (s Scenario) Release(seed uint64) *Release {
 	s = s.withDefaults()
 	return &Release{scenario: s, seed: seed, weight: s.Weight, pods: s.CanaryPods, metrics: make([]*stream, s.Metrics), full: never, promoted: never}
 }
 
-// History of the stable pods in the hour before the release.
+// History returns the scrapes of the stable pods in the hour before the release.
 func (r *Release) History(metric int) []Scrape { return r.stream(metric).past }
 
-// Next scrape of the metric; false when the release is over.
+// Next returns the metric's next scrape, or false if the release is over.
 func (r *Release) Next(metric int) (Scrape, bool) {
 	m := r.stream(metric)
 	if time.Duration(m.t)*Interval >= r.scenario.Length {
@@ -40,11 +38,10 @@ func (r *Release) Next(metric int) (Scrape, bool) {
 	return m.scrape(r), true
 }
 
-// Scenario of the release, with its defaults.
+// Scenario returns the release's scenario with defaults applied.
 func (r *Release) Scenario() Scenario { return r.scenario }
 
-// Scrape puts the next scrape of each metric into the slice; false when the release
-// is over.
+// Scrape stores the next scrape of each metric in metrics. It returns false if the release is over.
 func (r *Release) Scrape(metrics []Scrape) bool {
 	ok := true
 	for i := range r.metrics {
@@ -53,9 +50,8 @@ func (r *Release) Scrape(metrics []Scrape) bool {
 	return ok
 }
 
-// SetWeight gives the canary another share of the traffic and another number of
-// pods, from the next scrape on. Call it between scrapes, not between the metrics
-// of one.
+// SetWeight sets the canary's traffic share and pod count, starting with the next scrape. All metrics
+// must have advanced to the same scrape.
 func (r *Release) SetWeight(weight float64, pods int) {
 	r.weight, r.pods = weight, pods
 	if weight == 1 {
@@ -69,7 +65,7 @@ func (r *Release) Promote() {
 	r.promoted = r.stream(0).t
 }
 
-// isFaulty reports whether the fault of the new version shows in a scrape.
+// isFaulty reports whether the new version's fault is active at scrape t.
 func (r *Release) isFaulty(t int) bool {
 	s := &r.scenario
 	if s.AfterPromotion {
@@ -78,13 +74,13 @@ func (r *Release) isFaulty(t int) bool {
 	return t >= int(s.BadFrom/Interval) && (!s.FullLoad || r.weight == 1)
 }
 
-// stream of the metric. Its history is drawn first, whoever asks for what first.
+// stream returns the metric's stream. It generates the history first, so call order does not affect results.
 func (r *Release) stream(metric int) *stream {
 	if m := r.metrics[metric]; m != nil {
 		return m
 	}
-	dice := rand.New(rand.NewPCG(mix(r.seed, uint64(metric)), mix(uint64(metric), r.seed))) //nolint:gosec // a draw is no secret
-	m := &stream{dice: dice, faulty: metric == 0, t: -PastScrapes}
+	rng := rand.New(rand.NewPCG(mix(r.seed, uint64(metric)), mix(uint64(metric), r.seed))) //nolint:gosec // Simulations need no secure randomness.
+	m := &stream{rng: rng, faulty: metric == 0, t: -PastScrapes}
 	if b := r.scenario.BucketsOf(metric); b != NoBuckets {
 		m.bounds = b.bounds()
 	}
@@ -96,7 +92,7 @@ func (r *Release) stream(metric int) *stream {
 	return m
 }
 
-// canaryWeight at a scrape.
+// canaryWeight returns the canary's traffic share at scrape t.
 func (r *Release) canaryWeight(t int) float64 {
 	if t < 0 {
 		return 0
@@ -109,17 +105,17 @@ func (r *Release) canaryWeight(t int) float64 {
 	return min(r.weight*factor, max(r.weight, 0.5))
 }
 
-// traffic at a scrape, as a factor of the rate.
+// traffic returns the multiplier of the request rate at scrape t.
 func (r *Release) traffic(t int) float64 {
 	if r.scenario.Noise&NoTraffic != 0 && r.within(NoTraffic, 80, t) {
 		return 0
 	}
-	return r.tide(t)
+	return r.diurnalFactor(t)
 }
 
-// tide of the day, with mean 1: it turns within two hours, since longer ones do not
-// show in a release.
-func (r *Release) tide(t int) float64 {
+// diurnalFactor returns the multiplier of the daily cycle, with mean 1. The period is shortened to two
+// hours so that the cycle is visible within a release.
+func (r *Release) diurnalFactor(t int) float64 {
 	if r.scenario.Noise&Diurnal == 0 {
 		return 1
 	}
@@ -127,8 +123,8 @@ func (r *Release) tide(t int) float64 {
 	return 1 + 0.5*math.Sin(2*math.Pi*turn)
 }
 
-// within says whether a scrape is within the one event of its hour, which has a
-// length in scrapes and begins at any time.
+// within reports whether scrape t falls in an event that starts at a random time in each hour and lasts
+// length scrapes.
 func (r *Release) within(kind Noise, length, t int) bool {
 	hour := (t + PastScrapes) / PastScrapes
 	begin := int(r.chance(kind, 0, hour) * float64(PastScrapes-length))
@@ -136,20 +132,20 @@ func (r *Release) within(kind Noise, length, t int) bool {
 	return into >= begin && into < begin+length
 }
 
-// missed says whether a scrape of the pod is.
+// missed reports whether scrape t of p is missed.
 func (r *Release) missed(p *pod, t int) bool {
 	noise := r.scenario.Noise
 	return noise&MissedScrapes != 0 && r.chance(MissedScrapes, p.id, t) < missedShare ||
 		noise&Outage != 0 && r.within(Outage, outageScrapes, t)
 }
 
-// chance is uniform on [0, 1) and the same for all metrics: a pod restarts, and a
-// scrape is missed, for all of them at once.
+// chance returns a uniform value in [0, 1). The value is the same for all metrics, because a restart or
+// a missed scrape affects all of them.
 func (r *Release) chance(kind Noise, pod uint64, t int) float64 {
 	return float64(mix(r.seed, uint64(kind), pod, uint64(t+PastScrapes))>>11) / (1 << 53)
 }
 
-// mix numbers into one that looks random (SplitMix64), so that seeds may be 1, 2, 3.
+// mix hashes its arguments with SplitMix64, so that consecutive seeds give unrelated values.
 func mix(parts ...uint64) uint64 {
 	x := uint64(0)
 	for _, part := range parts {

@@ -1,55 +1,53 @@
-package world
+package synthetic
 
 import "math"
 
-// Times are histograms of how long requests took.
+// Times holds latency histograms.
 type Times struct {
-	// Bounds are the upper bounds of the buckets in seconds; one more bucket has none.
+	// Bounds are the upper bounds of the buckets in seconds, without the final +Inf.
 	Bounds []float64
-	// Canary and Stable have the requests of each pod in each bucket, not cumulative.
+	// Canary and Stable hold non-cumulative request counts by pod and bucket.
 	Canary, Stable [][]float64
 }
 
-// Buckets are the kind of histogram that a service exposes.
+// Buckets is the bucket layout of a histogram.
 type Buckets uint8
 
 const (
-	// NoBuckets is a metric that counts bad requests.
+	// NoBuckets denotes an error counter instead of a histogram.
 	NoBuckets Buckets = iota
-	// Native buckets grow by 2^(1/8), as those of native histograms of schema 3.
+	// Native buckets grow by a factor of 2^(1/8), like a native histogram with schema 3.
 	Native
-	// Classic buckets are the default ones of Prometheus client libraries.
+	// Classic buckets are the defaults of the Prometheus client libraries.
 	Classic
 )
 
-// Slower is how the canary's requests take longer than the stable version's, which
-// are lognormal with a median of 50 ms and a deviation of 0.8.
+// Slower is a kind of latency regression. Stable latency is lognormal with median 50 ms and sigma 0.8.
 type Slower uint8
 
 const (
 	// NotSlower is as fast as the stable version.
 	NotSlower Slower = iota
-	// AllBy20 lets all requests take 20 % longer.
+	// AllBy20 makes all requests take 20% longer.
 	AllBy20
-	// AllBy5 lets all requests take 5 % longer.
+	// AllBy5 makes all requests take 5% longer.
 	AllBy5
-	// Tail lets the slowest 5 % of requests take longer: by 10 % the fastest of them,
-	// by 50 % the slowest.
+	// Tail makes the slowest 5% of requests take longer, from 10% at the 95th percentile up to 50%.
 	Tail
-	// SomeBySecond lets 2 % of requests take a second more.
+	// SomeBySecond delays 2% of requests by a second.
 	SomeBySecond
-	// Thrice lets all requests take three times as long.
+	// Thrice triples the latency of all requests.
 	Thrice
 )
 
 const (
 	median    = 0.050
 	deviation = 0.8
-	// speedVariation is by how much PodEffect lets pods differ in speed.
+	// speedVariation is the variation of latency between pods under PodEffect.
 	speedVariation = 0.03
 )
 
-// bounds of the buckets.
+// bounds returns the upper bounds of the buckets in seconds.
 func (b Buckets) bounds() []float64 {
 	if b == Classic {
 		return []float64{0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10}
@@ -61,7 +59,7 @@ func (b Buckets) bounds() []float64 {
 	return out
 }
 
-// shares of requests in each bucket, for a pod that takes so many times as long.
+// shares returns the share of requests in each bucket for a pod whose latency is multiplied by factor.
 func (s Slower) shares(bounds []float64, factor float64) []float64 {
 	out, before := make([]float64, len(bounds)+1), 0.0
 	for i, upper := range bounds {
@@ -72,7 +70,7 @@ func (s Slower) shares(bounds []float64, factor float64) []float64 {
 	return out
 }
 
-// within is the share of requests that take at most so many seconds.
+// within returns the share of requests that take at most the given time.
 func (s Slower) within(seconds float64) float64 {
 	switch s {
 	case AllBy20:
@@ -85,7 +83,7 @@ func (s Slower) within(seconds float64) float64 {
 		return 0.98*lognormal(seconds) + 0.02*lognormal(seconds-1)
 	case Tail:
 		const from = 0.95
-		// Find what took so long before it was slower.
+		// Bisect for the original latency that the regression stretches to seconds.
 		low, high := seconds/1.5, seconds
 		for range 40 {
 			mid := (low + high) / 2
@@ -112,32 +110,31 @@ func lognormal(seconds float64) float64 {
 	return 0.5 * math.Erfc(-math.Log(seconds/median)/deviation/math.Sqrt2)
 }
 
-// observe draws what a scrape of the pod finds in its histogram, after so many
-// requests on average.
+// observe generates p's bucket counts for one scrape, given the mean number of requests.
 func (m *stream) observe(r *Release, p *pod, requests float64, slower Slower) []float64 {
 	if p.shares == nil || p.slower != slower {
 		p.slower, p.shares = slower, slower.shares(m.bounds, p.speed)
-		p.buckets, p.accident = make([]counter, len(p.shares)), accident{}
+		p.buckets, p.incident = make([]counter, len(p.shares)), incident{}
 	}
 	row := take(&m.spareTimes, len(p.shares))
 	if r.scenario.Noise&(Autocorrelated|PodBursts|Restarts) != 0 {
-		_, counted := m.trouble(r, p, 0)
+		_, counted := m.applyNoise(r, p, 0)
 		requests *= counted
 	}
 	shares := p.shares
 	if cold := m.cold(r, p); cold > 0 {
 		shares = slower.shares(m.bounds, p.speed*(1+(coldSlowness-1)*cold))
 	}
-	if r.scenario.Noise&accidents != 0 {
-		if a := r.accident(p, m.t); a.longer > 1 || a.long > 0 {
-			if a != p.accident {
-				p.accident, p.accidentShares = a, a.shares(slower, m.bounds, p.speed)
+	if r.scenario.Noise&incidents != 0 {
+		if a := r.incident(p, m.t); a.slowdown > 1 || a.delayed > 0 {
+			if a != p.incident {
+				p.incident, p.incidentShares = a, a.shares(slower, m.bounds, p.speed)
 			}
-			shares = p.accidentShares
+			shares = p.incidentShares
 		}
 	}
 	for i, share := range shares {
-		row[i] = p.buckets[i].draw(m.dice, requests*share)
+		row[i] = p.buckets[i].draw(m.rng, requests*share)
 	}
 	for i, missed := range p.missedTimes {
 		row[i] += missed

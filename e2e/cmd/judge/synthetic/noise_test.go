@@ -1,15 +1,15 @@
-package world
+package synthetic
 
 import (
 	"math"
 	"testing"
 )
 
-// TestNoise has the means that the kinds of noise state, of stable pods in an hour.
+// TestNoise checks that each kind of noise has its documented mean effect on an hour of history.
 func TestNoise(t *testing.T) {
 	const baseline = 0.01
 	cases := map[Noise]struct {
-		share, requests float64 // times what they are without the noise
+		share, requests float64 // relative to no noise
 		reason          string
 	}{
 		Poisson:        {1, 1, "chance alone"},
@@ -55,7 +55,7 @@ func TestNoise(t *testing.T) {
 	}
 }
 
-// TestFault has what a release does to the canary.
+// TestFault checks that the canary gets the scenario's error ratio and traffic share.
 func TestFault(t *testing.T) {
 	cases := map[string]struct {
 		scenario Scenario
@@ -99,8 +99,7 @@ func TestFault(t *testing.T) {
 	}
 }
 
-// TestTimes compares the two kinds of buckets, which have the same requests, and
-// what is slower.
+// TestTimes checks that each regression gives the expected share of slow requests in both bucket layouts.
 func TestTimes(t *testing.T) {
 	slow := func(b Buckets, slower Slower, over float64) (canary, stable float64) {
 		s := Scenario{Rate: 1000, Weight: 0.5, Buckets: b, Slower: slower}
@@ -123,9 +122,9 @@ func TestTimes(t *testing.T) {
 		over, canary, stable float64
 	}{
 		NotSlower:    {0.25, 0.0221, 0.0221},
-		AllBy20:      {0.25, 0.0372, 0.0221}, // as 208 ms are
-		AllBy5:       {0.25, 0.0256, 0.0221}, // as 238 ms are
-		Tail:         {0.25, 0.0374, 0.0221}, // as 208 ms are, which become 20 % slower
+		AllBy20:      {0.25, 0.0372, 0.0221}, // stable's share above 208 ms
+		AllBy5:       {0.25, 0.0256, 0.0221}, // stable's share above 238 ms
+		Tail:         {0.25, 0.0374, 0.0221}, // stable's share above 208 ms, where the slowdown is 20%
 		SomeBySecond: {1, 0.0201, 0.0001},
 	}
 	for slower, c := range cases {

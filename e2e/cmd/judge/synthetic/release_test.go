@@ -1,4 +1,4 @@
-package world
+package synthetic
 
 import (
 	"math"
@@ -25,14 +25,14 @@ func BenchmarkScrape(b *testing.B) {
 	}
 }
 
-// TestPoisson has both ways to draw: mean and variance are the same.
+// TestPoisson checks that both sampling methods have the right mean and variance.
 func TestPoisson(t *testing.T) {
-	dice := rand.New(rand.NewPCG(1, 1))
+	rng := rand.New(rand.NewPCG(1, 1))
 	for _, mean := range []float64{0.01, 0.7, 9.9, 10, 47, 1500, 2e6} {
 		const n = 200_000
 		var sum, squares float64
 		for range n {
-			d := poisson(dice, mean) - mean
+			d := poisson(rng, mean) - mean
 			sum += d
 			squares += d * d
 		}
@@ -45,8 +45,7 @@ func TestPoisson(t *testing.T) {
 	}
 }
 
-// TestDeterminism draws the same release from the same seed, whatever is asked for
-// first.
+// TestDeterminism checks that a seed generates the same release regardless of call order.
 func TestDeterminism(t *testing.T) {
 	s := Scenario{Rate: 50, Weight: 0.1, Baseline: 0.01, Canary: 0.01, Noise: 1<<12 - 1, Metrics: 2, CanaryPods: 2}
 	one, two, other := s.Release(7), s.Release(7), s.Release(8)

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"math"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weir-dev/weir/e2e/cmd/judge/rival"
+	"github.com/weir-dev/weir/e2e/cmd/judge/synthetic"
+)
+
+const (
+	// maxReleaseTime limits the simulated duration of a release.
+	maxReleaseTime = 4 * time.Hour
+	// postPromotionTime is how long a bad version's requests are counted after its promotion.
+	postPromotionTime = 30 * time.Minute
+)
+
+// controller drives a simulated release until it ends.
+type controller interface {
+	Name() string
+	Release(r *release)
+}
+
+// outcome is the result of one release. A release with no rollback and no promotion is blocked.
+type outcome struct {
+	// rollback and promotion are the times from the start to the final rollback and to the promotion.
+	// report is the time from the promotion to a warning. Zero means never.
+	rollback, promotion, report time.Duration
+	// steps holds the duration of each completed step.
+	steps []time.Duration
+	// unproven is true if a step ended without a verdict, secondPod if a second canary pod was started,
+	// and repeated if the version was released again after an outage.
+	unproven, secondPod, repeated bool
+	// requests and failed count the new version's requests and failures.
+	requests, failed float64
+	// verdict describes the latest verdict of Weir's analysis.
+	verdict string
+}
+
+// release is a simulated release in progress.
+type release struct {
+	*synthetic.Release
+	outcome
+	// at is the time since the start. scrapes holds the latest scrape of each metric.
+	at      time.Duration
+	scrapes []synthetic.Scrape
+}
+
+func newRelease(s synthetic.Scenario, seed int) *release {
+	s.Length = maxReleaseTime
+	r := s.Release(uint64(seed))
+	return &release{Release: r, scrapes: make([]synthetic.Scrape, r.Scenario().Metrics)}
+}
+
+// next advances by one scrape. It returns false when the release is out of time.
+func (r *release) next() bool {
+	if !r.Scrape(r.scrapes) {
+		return false
+	}
+	r.at += synthetic.Interval
+	for _, pod := range r.scrapes[0].Canary {
+		r.requests += pod.Total
+		r.failed += pod.Bad
+	}
+	return true
+}
+
+func (r *release) promote() {
+	r.promotion = r.at
+	r.Promote()
+}
+
+// runAll runs the cell's releases in parallel. It returns the outcomes by controller, in seed order.
+func (c *cell) runAll() [][]outcome {
+	out := make([][]outcome, len(c.judges))
+	for i := range out {
+		out[i] = make([]outcome, c.runs)
+	}
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			for run := int(next.Add(1)) - 1; run < c.runs; run = int(next.Add(1)) - 1 {
+				for i, judge := range c.judges {
+					out[i][run] = c.run(judge, c.seed+run)
+				}
+			}
+		})
+	}
+	workers.Wait()
+	return out
+}
+
+// run simulates one release. A promoted bad version keeps failing requests for postPromotionTime.
+func (c *cell) run(judge controller, seed int) outcome {
+	r := newRelease(c.scenario(seed), seed)
+	judge.Release(r)
+	for more := r.promotion > 0 && !c.Good(); more && r.at < r.promotion+postPromotionTime; {
+		more = r.next()
+	}
+	return r.outcome
+}
+
+// rivalController combines another controller's rule with its step weights.
+type rivalController struct {
+	rival.Judge
+	weights []float64
+}
+
+// Release implements controller.
+func (o rivalController) Release(r *release) {
+	session := o.Begin(len(r.scrapes))
+	for _, weight := range o.weights {
+		r.SetWeight(weight, int(math.Ceil(weight*float64(r.Scenario().StablePods))))
+		verdict := rival.Undecided
+		for verdict == rival.Undecided {
+			if !r.next() {
+				return
+			}
+			verdict = session.Evaluate(r.at, r.scrapes)
+		}
+		if verdict == rival.Rollback {
+			r.rollback = r.at
+			return
+		}
+	}
+	r.promote()
+}
