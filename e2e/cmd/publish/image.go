@@ -13,12 +13,12 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// nobody is the user of the image, as in the chart.
-const nobody = "65532:65532"
+// nonRootUser is the image's user and group. It matches the chart.
+const nonRootUser = "65532:65532"
 
-// container makes the image: one static program, as .tools/Dockerfile does. Docker, containerd,
-// kind and minikube load the file.
-func (r *release) container(p platform) error {
+// writeImage writes an image tarball that holds only the static binary, like .tools/Dockerfile. Docker,
+// containerd, kind and minikube can load it.
+func (r *release) writeImage(p platform) error {
 	program, err := os.ReadFile(p.program)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (r *release) container(p platform) error {
 	}
 	config = config.DeepCopy()
 	config.OS, config.Architecture, config.Created = p.os, p.arch, v1.Time{Time: r.time}
-	config.Config = v1.Config{Entrypoint: []string{"/weir"}, User: nobody}
+	config.Config = v1.Config{Entrypoint: []string{"/weir"}, User: nonRootUser}
 	if image, err = mutate.ConfigFile(image, config); err != nil {
 		return err
 	}

@@ -1,6 +1,5 @@
-// Command publish makes what people install of a build: the plugin of kubectl for each system, an
-// image for each processor, the chart, manifests for kubectl, a list of all that is inside, and
-// checksums. It needs no container engine, and the same binaries give the same files.
+// Command publish packages binaries into release artifacts: kubectl plugins, container images, the chart,
+// install manifests, an SBOM and checksums. It needs no container engine, and its output is reproducible.
 package main
 
 import (
@@ -26,7 +25,7 @@ func main() {
 	flag.StringVar(&r.version, "version", "", "the version, such as v0.2.0")
 	flag.StringVar(&r.image, "image", "weir-dev/weir", "the name of the image")
 	flag.StringVar(&r.binaries, "binaries", "", "a folder with a program weir in a folder OS_ARCH for each platform")
-	flag.StringVar(&r.licence, "licence", "", "the file with the licence")
+	flag.StringVar(&r.license, "licence", "", "the file with the licence")
 	flag.StringVar(&r.out, "out", "", "the folder for what is made")
 	flag.Int64Var(&seconds, "time", 0, "the time of all files, in seconds since 1970")
 	flag.Parse()
@@ -36,21 +35,21 @@ func main() {
 	}
 }
 
-// release is what is made of one version.
+// release holds the inputs for publishing one version.
 type release struct {
-	version, image, binaries, licence, out string
+	version, image, binaries, license, out string
 	time                                   time.Time
 }
 
-// semantic is a version as Helm wants it.
-var semantic = regexp.MustCompile(`^v?([0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?)$`)
+// semver matches the versions that Helm accepts.
+var semver = regexp.MustCompile(`^v?([0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?)$`)
 
-// platform is a folder OS_ARCH with a program.
+// platform describes the binary in one OS_ARCH folder.
 type platform struct{ os, arch, program string }
 
-// make writes all files.
+// make writes all artifacts.
 func (r *release) make() error {
-	if !semantic.MatchString(r.version) {
+	if !semver.MatchString(r.version) {
 		return fmt.Errorf("--version %q is none: write one such as v0.2.0", r.version)
 	}
 	platforms, err := r.platforms()
@@ -67,14 +66,14 @@ func (r *release) make() error {
 		if p.os != "linux" {
 			continue
 		}
-		if err := r.container(p); err != nil {
+		if err := r.writeImage(p); err != nil {
 			return fmt.Errorf("cannot make the image for %s: %w", p.arch, err)
 		}
 	}
 	for what, write := range map[string]func() error{
 		"pack the chart":      r.chart,
 		"write the manifests": r.manifests,
-		"list what is inside": func() error { return r.contents(platforms[0].program) },
+		"list what is inside": func() error { return r.writeSBOM(platforms[0].program) },
 	} {
 		if err := write(); err != nil {
 			return fmt.Errorf("cannot %s: %w", what, err)
@@ -83,7 +82,7 @@ func (r *release) make() error {
 	return r.checksums()
 }
 
-// platforms finds the programs.
+// platforms returns a platform for each folder in r.binaries.
 func (r *release) platforms() ([]platform, error) {
 	entries, err := os.ReadDir(r.binaries)
 	if err != nil {
@@ -103,7 +102,7 @@ func (r *release) platforms() ([]platform, error) {
 	return found, nil
 }
 
-// checksums writes those of all files, as sha256sum checks them.
+// checksums writes the checksums of all artifacts in sha256sum format.
 func (r *release) checksums() error {
 	const name = "checksums.txt"
 	var lines []string

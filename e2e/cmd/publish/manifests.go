@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// chart packs the chart with the version, which is that of the image, too.
+// chart packages the chart. The chart and its image both get the release's version.
 func (r *release) chart() error {
 	published, err := chart.Files(r.version)
 	if err != nil {
@@ -23,7 +23,7 @@ func (r *release) chart() error {
 	return r.writeTar("weir-"+strings.TrimPrefix(r.version, "v")+".tgz", files)
 }
 
-// manifests writes the files for those who install with kubectl.
+// manifests writes the manifests for installing with kubectl.
 func (r *release) manifests() error {
 	manifests, err := chart.Manifests(r.version, r.image)
 	if err != nil {
@@ -37,8 +37,8 @@ func (r *release) manifests() error {
 	return nil
 }
 
-// contents lists the modules that a program was built from, by what the compiler has noted in it.
-func (r *release) contents(program string) error {
+// writeSBOM writes a CycloneDX list of the modules in the program's build info.
+func (r *release) writeSBOM(program string) error {
 	info, err := buildinfo.ReadFile(program)
 	if err != nil {
 		return err

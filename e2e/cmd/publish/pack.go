@@ -12,15 +12,14 @@ import (
 	"time"
 )
 
-// file is one of an archive.
+// file is an archive entry.
 type file struct {
 	name string
 	mode int64
 	data []byte
 }
 
-// tarred packs files for tar, all with one time and no owner, so that they are packed alike
-// wherever that is done.
+// tarred returns a tar archive of files. Entries have a fixed time and no owner, for reproducibility.
 func tarred(files []file, at time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
@@ -33,22 +32,21 @@ func tarred(files []file, at time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
-	err := w.Close() // It writes the end.
+	err := w.Close() // Close writes the trailer.
 	return b.Bytes(), err
 }
 
-// gzipped compresses what was packed.
 func gzipped(packed []byte) ([]byte, error) {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
 	if _, err := w.Write(packed); err != nil {
 		return nil, err
 	}
-	err := w.Close() // It writes the end.
+	err := w.Close() // Close writes the trailer.
 	return b.Bytes(), err
 }
 
-// zipped packs files for Windows.
+// zipped returns a zip archive of files.
 func zipped(files []file, at time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
@@ -61,21 +59,21 @@ func zipped(files []file, at time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
-	err := w.Close() // It writes the end.
+	err := w.Close() // Close writes the central directory.
 	return b.Bytes(), err
 }
 
-// plugin packs the program under the name by which kubectl finds it.
+// plugin archives the binary under the name kubectl-weir, together with the license.
 func (r *release) plugin(p platform) error {
 	program, err := os.ReadFile(p.program)
 	if err != nil {
 		return err
 	}
-	licence, err := os.ReadFile(r.licence)
+	license, err := os.ReadFile(r.license)
 	if err != nil {
 		return err
 	}
-	files := []file{{"kubectl-weir", 0o755, program}, {"LICENSE", 0o644, licence}}
+	files := []file{{"kubectl-weir", 0o755, program}, {"LICENSE", 0o644, license}}
 	name := fmt.Sprintf("kubectl-weir_%s_%s_%s", r.version, p.os, p.arch)
 	if p.os == "windows" {
 		files[0].name += ".exe"
@@ -88,7 +86,7 @@ func (r *release) plugin(p platform) error {
 	return r.writeTar(name+".tar.gz", files)
 }
 
-// writeTar writes a compressed archive.
+// writeTar writes a gzipped tar archive.
 func (r *release) writeTar(name string, files []file) error {
 	packed, err := tarred(files, r.time)
 	if err == nil {
@@ -101,5 +99,5 @@ func (r *release) writeTar(name string, files []file) error {
 }
 
 func (r *release) write(name string, data []byte) error {
-	return os.WriteFile(filepath.Join(r.out, name), data, 0o644) //nolint:gosec // It is for everybody.
+	return os.WriteFile(filepath.Join(r.out, name), data, 0o644) //nolint:gosec // Release artifacts are public.
 }

@@ -13,13 +13,13 @@ import (
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 )
 
-// TestPublish: what is made has its version, can be loaded, and is the same when it is made again.
+// TestPublish checks that the artifacts carry the version, can be loaded, and are reproducible.
 func TestPublish(t *testing.T) {
-	program, err := exec.LookPath("gofmt") // A small program of Go, in the place of weir.
+	program, err := exec.LookPath("gofmt") // Any small Go binary can replace weir here.
 	if err != nil {
 		t.Fatal(err)
 	}
-	binaries, licence := t.TempDir(), filepath.Join("..", "..", "..", "LICENSE")
+	binaries, license := t.TempDir(), filepath.Join("..", "..", "..", "LICENSE")
 	for _, platform := range []string{"linux_amd64", "linux_arm64", "windows_amd64"} {
 		if err := os.MkdirAll(filepath.Join(binaries, platform), 0o755); err != nil {
 			t.Fatal(err)
@@ -32,7 +32,7 @@ func TestPublish(t *testing.T) {
 	var out string
 	for range 2 {
 		out = t.TempDir()
-		r := release{version: "v0.2.0", image: "weir-dev/weir", binaries: binaries, licence: licence, out: out, time: time.Unix(1e9, 0).UTC()}
+		r := release{version: "v0.2.0", image: "weir-dev/weir", binaries: binaries, license: license, out: out, time: time.Unix(1e9, 0).UTC()}
 		if err := r.make(); err != nil {
 			t.Fatal(err)
 		}
@@ -84,7 +84,7 @@ func TestPublish(t *testing.T) {
 	}
 }
 
-// TestVersion: one that Helm does not take is refused before anything is made.
+// TestVersion checks that a version that Helm would reject is an error.
 func TestVersion(t *testing.T) {
 	r := release{version: "dev", out: t.TempDir()}
 	if err := r.make(); err == nil || !strings.Contains(err.Error(), "write one such as v0.2.0") {
