@@ -1,9 +1,9 @@
-// Command rerun stands between gotestsum and "go test", so that only timeouts are repeated.
+// Command rerun wraps "go test" so that gotestsum reruns only tests that timed out.
 //
 //	gotestsum --rerun-fails=1 --jsonfile=EVENTS --raw-command -- rerun EVENTS go test -json
 //
-// gotestsum repeats every failed test, by appending -test.run to the command. Before rerun passes
-// such a call on, it reads the events so far and refuses if any failure is final.
+// gotestsum reruns every failed test by appending -test.run to the command. On such a call, rerun reads
+// the test events and refuses to run if any failure is not retryable.
 package main
 
 import (
@@ -26,7 +26,7 @@ func main() {
 	os.Exit(2)
 }
 
-// run replaces this process with the command. It returns only if it cannot or must not.
+// run replaces this process with command. It returns only on an error or a refused rerun.
 func run(events string, command []string) error {
 	if slices.ContainsFunc(command, func(arg string) bool { return strings.HasPrefix(arg, "-test.run=") }) {
 		data, err := os.ReadFile(events) //nolint:gosec // The caller names the file.
