@@ -105,7 +105,7 @@ analysisTemplates:
     latencyTolerance: ""
     # Required (the default) or Advisory. Advisory shows latency but never delays or fails a
     # release. Use it if Prometheus drops the mesh's histogram buckets; otherwise every
-    # release is held.
+    # release is blocked.
     latencyRole: ""
     # The MetricSource that has the mesh's series, if it is not the default one.
     metricSourceName: ""

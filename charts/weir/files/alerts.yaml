@@ -1,11 +1,10 @@
-# Alerts about Weir, as a rules file of Prometheus. The chart installs them as a PrometheusRule with
-# metrics.prometheusRule.enabled.
+# Prometheus alerting rules for Weir. metrics.prometheusRule.enabled installs them as a
+# PrometheusRule.
 groups:
   - name: weir
     rules:
-      # What each Rollout that is not stable waits for. A new leader has to look first, so the last two
-      # minutes count. Where Prometheus keeps the label namespace for the target, that of the Rollout
-      # is exported_namespace.
+      # The state of each Rollout that is not stable. The two-minute window bridges a leader change.
+      # If Prometheus overwrites the namespace label, the Rollout's is in exported_namespace.
       - record: weir:rollout_state
         expr: |
           max by (cluster, kind, namespace, rollout, reason, waiting_for) (
@@ -61,7 +60,7 @@ groups:
             New versions are held until this is corrected. The condition Ready says what is wrong, and so does
             `kubectl weir why {{ if eq $labels.kind "CassandraRollout" }}wcr/{{ end }}{{ $labels.rollout }} -n {{ $labels.namespace }}`.
 
-      # Every replica exports the counter, and one of them leads.
+      # Every replica exports the counter, so exclude the replicas that are not the leader.
       - alert: WeirControllerDown
         expr: absent(weir_analysis_errors_total unless on (job, instance) leader_election_master_status == 0)
         for: 5m
@@ -73,7 +72,7 @@ groups:
             `kubectl get pods -A -l app.kubernetes.io/name=weir`. If the pods are ready, check that Prometheus scrapes them.
             To see where a release stands, run `kubectl weir why NAME -n NAMESPACE`.
 
-      # Other controllers of the cluster have metrics of these names, too.
+      # Other controllers in the cluster export metrics with the same names.
       - alert: WeirReconcileErrors
         expr: |
           sum by (cluster, namespace, controller) (
@@ -88,7 +87,7 @@ groups:
             `kubectl logs -n {{ or $labels.namespace "weir-system" }} -l app.kubernetes.io/name=weir --since=15m --tail=-1 | grep ERROR`.
             To see where one of them stands, run `kubectl weir why NAME -n NAMESPACE`.
 
-      # A replica that does not lead only fills its queues, so that it can take over at once.
+      # A standby replica fills its queues without draining them, so that it can take over quickly.
       - alert: WeirQueueGrows
         expr: |
           max by (cluster, namespace, controller) (

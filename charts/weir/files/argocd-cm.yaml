@@ -1,4 +1,4 @@
-# What Argo CD has to know of Weir, for its ConfigMap argocd-cm:
+# Argo CD settings for Weir. Add them to the ConfigMap argocd-cm:
 #
 #   kubectl patch configmap argocd-cm --namespace argocd --patch-file argocd-cm.yaml
 data:

@@ -1,5 +1,5 @@
-# For a Kustomization of Flux with wait: true. A Deployment that Weir has paused is ready, since
-# its stable version serves. Any other is ready when all of its pods are new and available.
+# For a Flux Kustomization with wait: true. A Deployment that Weir has paused is ready, because its
+# stable version serves. Other Deployments are ready when all pods are updated and available.
 spec:
   wait: true
   healthCheckExprs:

@@ -1,6 +1,5 @@
-# What a Rollout may say and nobody can mean. The policy weir-rollout-warning says so to
-# whoever writes one, and `weir lint` does without a cluster. Rules and messages are CEL, as
-# in a CRD: self is the Rollout.
+# Warnings about Rollouts that are valid but probably mistaken. The policy weir-rollout-warning and
+# `weir lint` both use them. Rules and messages are CEL, as in a CRD: self is the Rollout.
 - field: spec.analysis.timeout
   rule: >-
     !has(self.spec.analysis)

@@ -9,10 +9,10 @@
 {{- if include "weir.remoteAccess" . }}, 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "weir.fullname" . }}-remote'{{ end }}]
 {{- end -}}
 
-{{/* The rights that only CassandraRollouts need. */}}
+{{/* The RBAC rules that only CassandraRollouts need. */}}
 {{- define "weir.cassandraRules" -}}
-# Nodes of Cassandra: held by the partition of their StatefulSets, and restarted one by
-# one. The status names the template with which a pod that is lost returns.
+# Weir holds a Cassandra StatefulSet with its partition and restarts the pods one by one. It patches
+# the status, which determines the template of a recreated pod.
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [get, list, watch, patch]

@@ -7,7 +7,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Labels by which pods are selected; they may never change. */}}
+{{/* Selector labels of the controller's pods. They must never change. */}}
 {{- define "weir.selectorLabels" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -33,14 +33,14 @@ imagePullPolicy: {{ .pullPolicy }}
 {{- .Values.serviceAccount.name | default (include "weir.fullname" .) -}}
 {{- end -}}
 
-{{/* The user that the policies take for Weir, as a CEL string literal. */}}
+{{/* The user name by which the policies recognize Weir, as a CEL string literal. */}}
 {{- define "weir.celUsername" -}}
 '{{ .Values.controllerUsername | default (printf "system:serviceaccount:%s:%s" .Release.Namespace (include "weir.serviceAccountName" .)) }}'
 {{- end -}}
 
 {{/*
-The apiVersion in which the cluster serves MutatingAdmissionPolicy, or nothing
-when the chart is to do without. In 1.34 and 1.35 it may be served as v1beta1.
+The apiVersion of MutatingAdmissionPolicy, or empty if it is disabled or unavailable. Kubernetes
+1.34 and 1.35 may serve it as v1beta1.
 */}}
 {{- define "weir.mutatingAPIVersion" -}}
 {{- $v1 := "admissionregistration.k8s.io/v1" -}}

@@ -1,22 +1,22 @@
-{{/* Selects the workloads that Weir holds. The value off takes one out of Weir's hands. */}}
+{{/* Selects the workloads that Weir holds. The label value "off" opts a workload out. */}}
 {{- define "weir.heldSelector" -}}
 matchExpressions: [{key: weir.dev/rollout, operator: Exists}, {key: weir.dev/rollout, operator: NotIn, values: ["off"]}]
 {{- end -}}
 
 {{/*
-CEL: the write removes the label, or gives it another value than off. The policy's
-variable label is the value before the write.
+CEL: true if the write removes the label weir.dev/rollout or changes it to anything but "off". The
+policy must define variables.label as the value before the write.
 */}}
 {{- define "weir.celUnlabelled" -}}
 !(variables.label in ['', 'off']) && !(object.metadata.?labels['weir.dev/rollout'].orValue('') in [variables.label, 'off'])
 {{- end -}}
 
-{{/* CEL: the message with which such a write is refused. */}}
+{{/* CEL: the denial message for a write that removes or changes the label. */}}
 {{- define "weir.celLabelMessage" -}}
 'the label weir.dev/rollout must stay ' + variables.label + ', because Weir holds new templates by it. Add it to the manifest. To go on without Weir, set it to off.'
 {{- end -}}
 
-{{/* CEL: the deletion leaves the dependents, by its options or else by a finalizer. */}}
+{{/* CEL: true if the deletion orphans dependents. Delete options override the finalizer. */}}
 {{- define "weir.celOrphans" -}}
 has(request.options.orphanDependents) ? request.options.orphanDependents == true : has(request.options.propagationPolicy) ? request.options.propagationPolicy == 'Orphan' : 'orphan' in oldObject.metadata.?finalizers.orValue([])
 {{- end -}}
@@ -24,8 +24,8 @@ has(request.options.orphanDependents) ? request.options.orphanDependents == true
 {{/* A partition above every ordinal: no pod takes a new template. */}}
 {{- define "weir.heldPartition" -}}1000000{{- end -}}
 
-{{- /* The partitions before and after a write. Without one all pods are free, and with
-another strategy they are held in another way. */}}
+{{- /* CEL variables for the partition before and after a write. A missing partition counts as 0. Other
+update strategies count as held, and so does the state before a template change. */}}
 {{- define "weir.partitions" -}}
 - name: after
   expression: >-
@@ -37,7 +37,7 @@ another strategy they are held in another way. */}}
     : oldObject.spec.updateStrategy.?rollingUpdate.?partition.orValue(0)
 {{- end }}
 
-{{/* The message with which scaling a held StatefulSet to 0 is refused. */}}
+{{/* The denial message for scaling a held StatefulSet to 0. */}}
 {{- define "weir.scaleToZeroMessage" -}}
 spec.replicas may not become 0 while the nodes do not have the template of the StatefulSet, since it would forget theirs and later start all nodes with the new one at once: put the old template back first, or set the label weir.dev/rollout to off
 {{- end }}

@@ -1,4 +1,4 @@
-{{/* The value ingress as a JSON list of {class, url}, with one entry for each address. */}}
+{{/* .Values.ingress as a JSON list of {class, url}, with one entry per address. */}}
 {{- define "weir.ingressAddresses" -}}
 {{- $all := list -}}
 {{- range $class, $urls := .Values.ingress -}}
@@ -9,7 +9,7 @@
 {{- toJson $all -}}
 {{- end -}}
 
-{{/* The names of the check's canary Ingresses, as a list in YAML and in CEL. */}}
+{{/* The names of the canary Ingresses in ingress-check.yaml, as a YAML or CEL list. */}}
 {{- define "weir.ingressChecks" -}}
 {{- $names := list -}}
 {{- range $class, $_ := .Values.ingress -}}

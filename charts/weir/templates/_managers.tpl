@@ -1,7 +1,7 @@
 {{/*
-A mutation for policies that know byWeir: a write of Weir's leaves every field to those
-who managed it before. The API server makes whoever changes a field its manager, before
-it asks policies, and then refuses others who apply another value without force.
+A mutation that keeps Weir's writes from changing field ownership. The policy must define
+variables.byWeir. The API server assigns changed fields to the writer before admission, so the
+previous manager's next apply would otherwise conflict.
 
 transformMap copies each entry. On Kubernetes 1.37, once any policy has evaluated matchConditions
 for a request, a patch cannot take a map, list or struct of a built-in kind as its value.

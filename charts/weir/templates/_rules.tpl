@@ -1,24 +1,23 @@
 {{/*
-Not empty where Weir restarts nodes of Cassandra. Values of an older chart say nothing about it.
+Not empty if Cassandra support is enabled. Values from an older chart lack the key.
 */}}
 {{- define "weir.cassandra" -}}
 {{- if ne (toString (get (get .Values "cassandra" | default dict) "enabled")) "false" }}true{{ end }}
 {{- end -}}
 
 {{/*
-Not empty where gates of Rollouts may run Jobs.
+Not empty if gates may run Jobs.
 */}}
 {{- define "weir.jobGates" -}}
 {{- if eq (toString (get (get .Values "jobGates" | default dict) "enabled")) "true" }}true{{ end }}
 {{- end -}}
 
 {{/*
-What the controller may do in the namespaces that it works in. It makes no pods but
-those of smoke tests, reads no Secrets, and touches no RBAC and no admission configuration.
+The controller's RBAC rules in watched namespaces. They allow no access to Secrets, RBAC or
+admission configuration, and no direct creation of pods.
 */}}
 {{- define "weir.workRules" -}}
-# Its own kinds. Specs belong to users: of a Rollout it writes only the
-# finalizer.
+# Weir's own kinds. The controller patches a Rollout only to change its finalizer.
 - apiGroups: [weir.dev]
   resources: [rollouts{{ if include "weir.cassandra" . }}, cassandrarollouts{{ end }}]
   verbs: [get, list, watch, patch]
@@ -28,12 +27,11 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
 - apiGroups: [weir.dev]
   resources: [rollouts/status{{ if include "weir.cassandra" . }}, cassandrarollouts/status{{ end }}, analysistemplates/status, approvals/status]
   verbs: [update]
-# Where owner references are checked, whoever makes an object that blocks the
-# deletion of its owner needs this on the owner.
+# OwnerReferencesPermissionEnforcement requires this for setting blockOwnerDeletion.
 - apiGroups: [weir.dev]
   resources: [rollouts/finalizers]
   verbs: [update]
-# The workload: held, released and handed over; the canary's ReplicaSet.
+# The controller holds the Deployment, creates the canary ReplicaSet and hands it over.
 - apiGroups: [apps]
   resources: [deployments]
   verbs: [get, list, watch, patch, update]
@@ -55,7 +53,7 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
 {{ include "weir.cassandraRules" . }}
 {{- end }}
 {{- if include "weir.jobGates" . }}
-# Smoke tests: Jobs from the templates of CronJobs whose owners allow it.
+# Smoke tests run as Jobs, created from CronJobs that opt in.
 - apiGroups: [batch]
   resources: [cronjobs]
   verbs: [get]
@@ -67,7 +65,7 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
   resources: [pods/log]
   verbs: [get]
 {{- end }}
-# What stands in a release's way, or makes it risky: said, never changed.
+# The controller reads these to report obstacles and risks to a release.
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get]
@@ -86,7 +84,7 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
 - apiGroups: [elbv2.k8s.aws]
   resources: [targetgroupbindings]
   verbs: [list]
-# Its traffic: Services narrowed to stable, the canary's Service, the routes.
+# The controller pins Services, creates canary Services and splits routes.
 - apiGroups: [""]
   resources: [services]
   verbs: [get, list, watch, create, patch, delete]
@@ -108,8 +106,8 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
   resources: [ingresses]
   verbs: [list, watch, create, patch, delete]
 {{- end }}
-# Without these the canary's Service would be spoken to in plain text where the
-# user's is spoken to in TLS, or without the user's limits.
+# The controller checks that the canary Service does not lose the TLS settings or limits of the
+# user's Service.
 - apiGroups: [gateway.networking.k8s.io]
   resources: [backendtlspolicies]
   verbs: [list]
@@ -128,10 +126,10 @@ those of smoke tests, reads no Secrets, and touches no RBAC and no admission con
 {{- end -}}
 
 {{/*
-What it reads of the whole cluster, whatever namespaces it works in.
+The controller's cluster-wide RBAC rules, which apply even with watchNamespaces.
 */}}
 {{- define "weir.clusterRules" -}}
-# What administrators give to all namespaces.
+# Cluster-scoped configuration that all namespaces share.
 - apiGroups: [weir.dev]
   resources: [clusteranalysistemplates, metricsources]
   verbs: [list, watch]
@@ -139,11 +137,11 @@ What it reads of the whole cluster, whatever namespaces it works in.
   resources: [clusteranalysistemplates/status, metricsources/status]
   verbs: [update]
 {{- if include "weir.cassandra" . }}
-# A machine that somebody drains: a node of Cassandra that restarted there might not come back.
+# The controller checks for drained nodes, where a restarted Cassandra pod might not come back.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get]
-# Other regions.
+# Clusters in other regions.
 - apiGroups: [weir.dev]
   resources: [remoteclusters]
   verbs: [get, list, watch]
@@ -155,9 +153,8 @@ What it reads of the whole cluster, whatever namespaces it works in.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
-# A Gateway that is gone never takes a canary's traffic away: Weir need not wait
-# for it. Routes may name Gateways of any namespace. Where several controllers
-# answer for one, its class says whose it is.
+# Weir does not wait for a deleted Gateway to confirm a weight. Routes may name Gateways in any
+# namespace. If several controllers report on a Gateway, its class identifies the right one.
 - apiGroups: [gateway.networking.k8s.io]
   resources: [gateways, gatewayclasses]
   verbs: [get]

@@ -1,63 +1,57 @@
 {{/*
-A split policy and its binding: while Weir splits a route, what Weir wrote goes into
-whatever others write to it, so that a GitOps tool that puts its manifest back
-neither undoes the split nor sees a drift: weights and the canary's entries, mirrors
-to the canary, and rules for requests that match. Every other edit passes, of the
-same rules too. Without it (it needs Kubernetes 1.35) the controller puts all that
-back when it sees it gone.
+A split policy and its binding. While Weir splits a route, the policy reapplies Weir's changes to
+every write by another client: weights, canary backends, mirrors and routing rules. A GitOps tool
+that reapplies its manifest therefore neither undoes the split nor sees drift. All other edits go
+through, even in the same rules. The policy needs Kubernetes 1.35. Without it, the controller
+restores its changes when it notices that they are gone.
 
-What is split stands in annotations that only Weir writes. They are taken from
-the old object, so that a replace which drops them escapes no more than an
-apply. The label weir.dev/split selects the routes, so that no other route is
-ever looked at; set to "off" it lets every write through as it is, for the day
-on which Weir is down.
+Annotations that only Weir writes describe the split. The policy reads them from the old object, so
+a replace cannot bypass it by dropping them. It matches only routes with the label weir.dev/split.
+Setting that label to "off" disables the policy, for use when Weir is down.
 
 The annotation is a list, joined by ";", of: owner, stable Service, canary
 Service, weight in parts per 10,000, rules (names joined by ",", or *).
 
-The numbers are those that Weir itself writes. In a rule as the user wrote it
-every weight is multiplied by the first of 1, 100, 1000 and 10000 that splits
-without a rest, within a limit of a million; then each entry of the user's
-Service becomes two. In a rule that has the canary's entries already, from an
-edit of the live object, the two share what they have together.
+The policy computes the same weights as the controller. If a rule has no canary entries, its weights
+are multiplied by the first of 1, 100, 1000 and 10000 that splits them without a remainder, up to a
+weight of one million. Each entry for the user's Service then becomes a stable and a canary entry.
+If a rule already has canary entries, as after an edit of the live object, each pair's total weight
+is split again.
 
-Mirrors and rules are taken from the old object as they are, whatever they say. A
-mirror is Weir's if it goes to a canary's Service; a rule if it is named
-weir-PLACE-OWNER, where PLACE counts the user's rules, and a letter behind it says
-what the rule is for. Both come back only beside the user's rule that they were made
-for: the one in the same place, if it still has the same name, the same requests to
-meet, and the same entries, whatever these weigh. Other edits of it, such as of a
-timeout, do not matter: the controller takes them over into the rule that it made.
-But where that place has another rule now, what was made for the old one might be for
-the wrong requests, or go where nothing is to go. It is left out, and the controller
-makes it anew. So is what would make the route larger than the API admits, and thus
-have it refused. Weights in a rule that Weir made are not looked at.
+Mirrors and routing rules are copied unchanged from the old object. A mirror belongs to Weir if it
+targets a canary Service. A rule belongs to Weir if it is named weir-INDEX-OWNER, where INDEX
+identifies a user rule and may end in a letter for the purpose. The weights in Weir's rules are not
+checked.
 
-Call it with a dict of: root, and how a kind of route is written, as the provider
-for it knows, too:
-  name       of the policy
-  rule       the resourceRule
-  lists      the fields of spec that hold rules, none where spec is the one rule
-  entries    the field of a rule that holds its entries
-  implied    CEL: the entries of a rule that has none; '' for none
-  written    the path in an entry of what names its Service
-  drop       a path in an entry that the canary's goes without; '' for none
-  service    CEL: the Service that entry b names, '' for any other backend
-  weight     CEL: the weight of entry b, one of the entries bs
-  number     CEL: how a weight w is written; '' for a number
-  room       the most entries, or mirrors, that the API admits in a rule, 0 for any
-             number
-  extras     what else Weir writes into the first of the lists, none for nothing:
-    matches    the field of a rule with what its requests must meet
-    firstWins  whether of two rules that a request meets the first counts
-    maxRules, maxMatches  the most rules, and matches of all of them, that the API
-               admits; 0 for any number
-    mirrors    the field of a rule that holds its mirrors
-    mirror     CEL: a list of what names the Service of mirror m, as an entry does
-    beside     a field of a rule beside which the API admits no mirrors; '' for none
+A mirror or rule is restored only if the user rule at its index still has the same name, matches and
+entries, ignoring weights. Otherwise it could catch the wrong requests or send them to the wrong
+backend, so it is dropped and the controller recreates it. It is also dropped if the route would
+exceed the API's size limits. Other edits, such as a new timeout, do not matter: the controller
+copies them into its own rule.
+
+The argument is a dict with root and these keys, which must agree with the route's provider:
+  name          the policy name
+  rule          the resourceRule
+  lists         the spec fields that hold rules; empty if the spec itself is the only rule
+  entries       the rule field that holds the backend entries
+  implied       CEL: the default entries of a rule without any, or ''
+  servicePath   the path of the Service name within an entry
+  drop          a path to remove from the canary's entry, or ''
+  service       CEL: the Service of entry b, or '' for any other backend
+  weight        CEL: the weight of entry b in the list bs
+  number        CEL: the encoding of weight w, or '' for a plain number
+  maxEntries    the API's limit on entries or mirrors per rule, or 0
+  routingRules  describes Weir's rules and mirrors in the first list; empty if unsupported:
+    matches         the rule field that holds the request matches
+    firstWins       true if the first matching rule wins
+    maxRules        the API's limit on rules, or 0
+    maxMatches      the API's limit on matches across all rules, or 0
+    mirrors         the rule field that holds the mirrors
+    mirror          CEL: the backends of mirror m, as a list of entries
+    mirrorConflict  a rule field that the API forbids together with mirrors, or ''
 */}}
 {{- define "weir.splitPolicy" -}}
-{{- $made := ".?name.orValue('').matches('^weir-[0-9]{1,9}[csrd]?-.')" }}
+{{- $isWeirRule := ".?name.orValue('').matches('^weir-[0-9]{1,9}[csrd]?-.')" }}
 {{- $mutating := include "weir.mutatingAPIVersion" .root }}
 {{- /* Only v1beta1 can mean 1.34. Without a cluster, KubeVersion is whatever Helm was built with. */}}
 {{- if and $mutating (or (hasSuffix "/v1" $mutating) (semverCompare ">=1.35.0-0" .root.Capabilities.KubeVersion.Version)) }}
@@ -67,8 +61,7 @@ metadata:
   name: {{ .name }}
   labels: {{- include "weir.labels" .root | nindent 4 }}
 spec:
-  # A route that is written without its weights is put right by the controller;
-  # a route that cannot be written is an outage of its own.
+  # The controller can restore lost weights, but an unwritable route would be an outage.
   failurePolicy: Ignore
   reinvocationPolicy: IfNeeded
   matchConstraints:
@@ -78,15 +71,13 @@ spec:
     resourceRules:
       - {{- toYaml .rule | nindent 8 }}
         operations: [UPDATE]
-  # For some seconds after its start, an API server refuses whatever a mutating
-  # policy is to look at if its kind comes from a CRD, failurePolicy or not.
-  # Weir's own writes, lowerings among them, must not wait for that. (A condition
-  # here can keep a policy from being reinvoked, but not this one: the user is the
-  # same each time.)
+  # For a few seconds after it starts, an API server rejects custom resource writes that match a
+  # mutating policy, regardless of failurePolicy. Exempt Weir, so that it can always decrease a
+  # weight. This condition cannot prevent a reinvocation, because the user never changes.
   matchConditions:
     - name: not-weir
       expression: request.userInfo.username != {{ include "weir.celUsername" .root }}
-  # Each mutation sees the object as the one before left it, and all variables anew.
+  # Each mutation sees the result of the previous one, and variables are evaluated again.
   variables:
     - name: old
       expression: oldObject.metadata.?annotations.orValue({})
@@ -94,7 +85,7 @@ spec:
       expression: >-
         'weir.dev/split' in variables.old
         && ![object, oldObject].exists(o, o.metadata.?labels['weir.dev/split'].orValue('') == 'off')
-    # Each as [owner, stable, canary, weight, rules].
+    # A list of [owner, stable, canary, weight, rules].
     - name: splits
       expression: >-
         variables.active ? variables.old['weir.dev/split'].split(';').map(s, s.split(' ')).filter(s, s.size() == 5) : []
@@ -111,7 +102,7 @@ spec:
     {{- end }}
     - name: indexes
       expression: lists.range(variables.rules.size())
-    # What follows is one for each rule. Where its entries are, and these:
+    # The next variables have one element per rule. paths holds the JSON pointer to its entries.
     - name: paths
       expression: >-
         {{- if .lists }}
@@ -127,34 +118,34 @@ spec:
         {{- else }}
         variables.rules.map(r, r.?{{ .entries }}.orValue([]))
         {{- end }}
-    # The splits that are for it, none if Weir has made it:
-    - name: mine
+    # The splits that apply to the rule. Weir's own rules have none.
+    - name: ruleSplits
       expression: >-
-        variables.rules.map(r, r{{ $made }} ? [] :
+        variables.rules.map(r, r{{ $isWeirRule }} ? [] :
         variables.splits.filter(s, s[4] == '*' || r.?name.orValue('*') in s[4].split(',')))
-    # The Services of its entries, and their weights:
+    # The Service of each entry.
     - name: services
       expression: >-
         variables.entries.map(bs, bs.map(b, {{ .service }}))
     - name: weights
       expression: >-
         variables.entries.map(bs, bs.map(b, {{ .weight }}))
-    # The weight of the split that each entry is for, -1 for none:
+    # The canary weight for each entry, or -1 if the entry is not split.
     - name: shares
       expression: >-
         variables.indexes.map(i, variables.services[i].map(b,
-        (variables.mine[i].filter(s, s[1] == b).map(s, int(s[3])) + [-1])[0]))
-    # Whether it has the canary's entries already:
-    - name: present
-      expression: variables.indexes.map(i, variables.services[i].exists(b, variables.mine[i].exists(s, s[2] == b)))
-    # Whether it is to get them, which the API must have room for:
-    - name: fresh
+        (variables.ruleSplits[i].filter(s, s[1] == b).map(s, int(s[3])) + [-1])[0]))
+    # True if the rule already has canary entries.
+    - name: hasCanary
+      expression: variables.indexes.map(i, variables.services[i].exists(b, variables.ruleSplits[i].exists(s, s[2] == b)))
+    # True if the rule needs canary entries and they fit within the API's limit.
+    - name: needsCanary
       expression: >-
-        variables.indexes.map(i, !variables.present[i] && variables.shares[i].exists(c, c >= 0)
-        {{- with .room }}
+        variables.indexes.map(i, !variables.hasCanary[i] && variables.shares[i].exists(c, c >= 0)
+        {{- with .maxEntries }}
         && variables.shares[i].size() + variables.shares[i].filter(c, c >= 0).size() <= {{ . }}
         {{- end }})
-    # The factor of its weights:
+    # The largest allowed multiplier of the rule's weights, and then the chosen multiplier.
     - name: limits
       expression: "variables.weights.map(w, [1000000 / (w + [1]).max(), 1].max())"
     - name: factors
@@ -163,25 +154,24 @@ spec:
         && lists.range(variables.shares[i].size()).all(j,
         variables.shares[i][j] < 0 || variables.weights[i][j] * f * variables.shares[i][j] % 10000 == 0))
         + [variables.limits[i]])[0])
-    {{- with .extras }}
+    {{- with .routingRules }}
     {{- $field := printf "'%s'" (first $.lists) }}
-    # The list with Weir's mirrors and rules, as it is and as it was, and in each of
-    # them the places of the user's rules:
-    - name: now
+    # The rule lists of the new and old object, and the indexes of the user's rules in each.
+    - name: newRules
       expression: "variables.active ? object.?spec[{{ $field }}].orValue([]) : []"
-    - name: was
+    - name: oldRules
       expression: "variables.active ? oldObject.?spec[{{ $field }}].orValue([]) : []"
-    - name: users
-      expression: lists.range(variables.now.size()).filter(i, !variables.now[i]{{ $made }})
-    - name: were
-      expression: lists.range(variables.was.size()).filter(i, !variables.was[i]{{ $made }})
+    - name: userIndexes
+      expression: lists.range(variables.newRules.size()).filter(i, !variables.newRules[i]{{ $isWeirRule }})
+    - name: oldUserIndexes
+      expression: lists.range(variables.oldRules.size()).filter(i, !variables.oldRules[i]{{ $isWeirRule }})
     - name: canaries
       expression: variables.splits.map(s, s[2])
-    # Of each of the user's rules that were, whether it is as it was:
-    - name: kept
+    # For each old user rule, true if its name, matches and backends are unchanged.
+    - name: unchanged
       expression: >-
-        lists.range(variables.were.size()).map(n, n < variables.users.size()
-        && [[variables.was[variables.were[n]], variables.now[variables.users[n]]]].exists(p,
+        lists.range(variables.oldUserIndexes.size()).map(n, n < variables.userIndexes.size()
+        && [[variables.oldRules[variables.oldUserIndexes[n]], variables.newRules[variables.userIndexes[n]]]].exists(p,
         ['name', '{{ .matches }}'].all(k, p[0][?k].orValue('') == p[1][?k].orValue(''))
         && [p.map(r, r.?{{ $.entries }}.orValue([]).filter(b, !(({{ $.service }}) in variables.canaries)))].exists(e,
         e[0].size() == e[1].size() && lists.range(e[0].size()).all(j,
@@ -190,22 +180,21 @@ spec:
     # The Services that each of the user's rules mirrors to:
     - name: mirrored
       expression: >-
-        variables.users.map(i, variables.now[i].?{{ .mirrors }}.orValue([]).map(m, ({{ .mirror }}).map(b, {{ $.service }})).flatten())
-    # The rules of Weir's that are gone and come back, each as [place, place among the
-    # user's rules of the one that it is for]:
+        variables.userIndexes.map(i, variables.newRules[i].?{{ .mirrors }}.orValue([]).map(m, ({{ .mirror }}).map(b, {{ $.service }})).flatten())
+    # Weir's dropped rules to restore, as [old index, position of its user rule among user rules].
     - name: lost
       expression: >-
-        [variables.now.map(r, r.?name.orValue(''))].map(names,
-        lists.range(variables.was.size()).filter(i, variables.was[i]{{ $made }} && !(variables.was[i].name in names)))[0]
-        .map(i, [i, int(variables.was[i].name.find('[0-9]+'))])
-        .filter(l, l[1] < variables.were.size() && variables.kept[l[1]]
-        && variables.mine[variables.users[l[1]]].exists(s, s[0] == variables.was[l[0]].name.split('-', 3)[2]))
-    # Those of them that stood right before that one, and all others:
+        [variables.newRules.map(r, r.?name.orValue(''))].map(names,
+        lists.range(variables.oldRules.size()).filter(i, variables.oldRules[i]{{ $isWeirRule }} && !(variables.oldRules[i].name in names)))[0]
+        .map(i, [i, int(variables.oldRules[i].name.find('[0-9]+'))])
+        .filter(l, l[1] < variables.oldUserIndexes.size() && variables.unchanged[l[1]]
+        && variables.ruleSplits[variables.userIndexes[l[1]]].exists(s, s[0] == variables.oldRules[l[0]].name.split('-', 3)[2]))
+    # The dropped rules that directly preceded their user rule, and then the remaining ones.
     - name: before
       expression: >-
-        variables.lost.filter(l, l[0] < variables.were[l[1]] && (l[1] == 0 || l[0] > variables.were[l[1] - 1]))
+        variables.lost.filter(l, l[0] < variables.oldUserIndexes[l[1]] && (l[1] == 0 || l[0] > variables.oldUserIndexes[l[1] - 1]))
     - name: after
-      expression: {{ if .firstWins }}"[]" # Where they counted for nothing.{{ else }}variables.lost.filter(l, !(l in variables.before)){{ end }}
+      expression: {{ if .firstWins }}"[]" # A rule after the user's would never match.{{ else }}variables.lost.filter(l, !(l in variables.before)){{ end }}
     {{- end }}
   mutations:
     - patchType: JSONPatch
@@ -218,48 +207,47 @@ spec:
           + (has(object.metadata.labels) ? [] : [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}])
           + [JSONPatch{op: 'add', path: '/metadata/labels/weir.dev~1split', value: 'active'}]
     {{- if .implied }}
-    # Entries that are not written are, so that what follows finds them.
+    # Write out implied entries, so that the next mutations can patch them.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          variables.indexes.filter(i, variables.fresh[i] && variables.rules[i].?{{ .entries }}.orValue([]).size() == 0).map(i,
+          variables.indexes.filter(i, variables.needsCanary[i] && variables.rules[i].?{{ .entries }}.orValue([]).size() == 0).map(i,
           (has(object.spec) ? [] : [JSONPatch{op: 'add', path: '/spec', value: {}}])
           + [JSONPatch{op: 'add', path: '/spec/{{ .entries }}', value: variables.entries[i]}]).flatten()
     {{- end }}
-    # Rules as the user wrote them: each entry is turned into the canary's, copied
-    # to the end of the list, and turned back, so that the copy has all it has.
-    # This comes before the next: what it adds is right, and stays.
+    # Split rules that have no canary entries. Each entry is changed to the canary, copied to the
+    # end of the list and changed back, so that the copy keeps all its other fields. This must
+    # precede the next mutation, which leaves these weights unchanged.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          variables.indexes.filter(i, variables.fresh[i]).map(i,
+          variables.indexes.filter(i, variables.needsCanary[i]).map(i,
           lists.range(variables.weights[i].size()).map(j,
           [variables.paths[i] + string(j)].map(at,
           [variables.weights[i][j] * variables.factors[i]].map(total,
           variables.shares[i][j] < 0 ? [JSONPatch{op: 'add', path: at + '/weight', value: {{ include "weir.splitNumber" (list . "total") }}}] :
-          [variables.entries[i][j].{{ .written }}].map(name,
-          [variables.mine[i].filter(s, s[1] == variables.services[i][j])[0]].map(s,
+          [variables.entries[i][j].{{ .servicePath }}].map(name,
+          [variables.ruleSplits[i].filter(s, s[1] == variables.services[i][j])[0]].map(s,
           [(total * variables.shares[i][j] + 4999) / 10000].map(part, [
-          JSONPatch{op: 'replace', path: at + '/{{ .written | replace "." "/" }}', value: name.replace(s[1], s[2], 1)},
+          JSONPatch{op: 'replace', path: at + '/{{ .servicePath | replace "." "/" }}', value: name.replace(s[1], s[2], 1)},
           JSONPatch{op: 'add', path: at + '/weight', value: {{ include "weir.splitNumber" (list . "part") }}}
           ]
           {{- with .drop }} + (has(variables.entries[i][j].{{ . }}) ? [
           JSONPatch{op: 'remove', path: at + '/{{ . | replace "." "/" }}'}] : [])
           {{- end }} + [
           JSONPatch{op: 'copy', from: at, path: variables.paths[i] + '-'},
-          JSONPatch{op: 'replace', path: at + '/{{ .written | replace "." "/" }}', value: name},
+          JSONPatch{op: 'replace', path: at + '/{{ .servicePath | replace "." "/" }}', value: name},
           JSONPatch{op: 'add', path: at + '/weight', value: {{ include "weir.splitNumber" (list . "total - part") }}}
           ]
           {{- with .drop }} + (has(variables.entries[i][j].{{ . }}) ? [
           JSONPatch{op: 'add', path: at + '/{{ . | replace "." "/" }}', value: variables.entries[i][j].{{ . }}}] : [])
           {{- end }}
           )[0])[0])[0])[0])[0]).flatten()).flatten()
-    # Rules that have the canary's entries: the first of stable with the first of
-    # canary, and so on.
+    # Reweight rules that have canary entries, pairing stable and canary entries in order.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          variables.indexes.filter(i, variables.present[i]).map(i, variables.mine[i].map(s,
+          variables.indexes.filter(i, variables.hasCanary[i]).map(i, variables.ruleSplits[i].map(s,
           [lists.range(variables.services[i].size()).filter(j, variables.services[i][j] == s[1])].map(stable,
           [lists.range(variables.services[i].size()).filter(j, variables.services[i][j] == s[2])].map(canary,
           stable.size() != canary.size() ? [] :
@@ -269,36 +257,36 @@ spec:
           JSONPatch{op: 'add', path: variables.paths[i] + string(stable[k]) + '/weight', value: {{ include "weir.splitNumber" (list . "total - part") }}},
           JSONPatch{op: 'add', path: variables.paths[i] + string(canary[k]) + '/weight', value: {{ include "weir.splitNumber" (list . "part") }}}
           ])[0])[0]).flatten())[0])[0]).flatten()).flatten()
-    {{- with .extras }}
+    {{- with .routingRules }}
     {{- $list := printf "/spec/%s/" (first $.lists) }}
-    # Mirrors that are gone, where the user's rule mirrors to that Service no more.
+    # Restore dropped mirrors, unless the user's rule still mirrors to that Service.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          lists.range(variables.were.size()).filter(n, variables.was[variables.were[n]].?{{ .mirrors }}.orValue([]).exists(m,
-          ({{ .mirror }}).exists(b, ({{ $.service }}) in variables.canaries)) && variables.kept[n])
-          .map(n, [variables.was[variables.were[n]].{{ .mirrors }}.filter(m, ({{ .mirror }}).map(b, {{ $.service }})
+          lists.range(variables.oldUserIndexes.size()).filter(n, variables.oldRules[variables.oldUserIndexes[n]].?{{ .mirrors }}.orValue([]).exists(m,
+          ({{ .mirror }}).exists(b, ({{ $.service }}) in variables.canaries)) && variables.unchanged[n])
+          .map(n, [variables.oldRules[variables.oldUserIndexes[n]].{{ .mirrors }}.filter(m, ({{ .mirror }}).map(b, {{ $.service }})
           .exists(c, c in variables.canaries && !(c in variables.mirrored[n])))].map(lost,
-          [variables.now[variables.users[n]]].map(r,
+          [variables.newRules[variables.userIndexes[n]]].map(r,
           lost.size() == 0
-          {{- with .beside }} || has(r.{{ . }}){{ end }}
-          {{- with $.room }} || r.?{{ $.extras.mirrors }}.orValue([]).size() + lost.size() > {{ . }}{{ end }} ? [] :
-          (has(r.{{ .mirrors }}) ? [] : [JSONPatch{op: 'add', path: '{{ $list }}' + string(variables.users[n]) + '/{{ .mirrors }}', value: []}])
-          + lost.map(m, JSONPatch{op: 'add', path: '{{ $list }}' + string(variables.users[n]) + '/{{ .mirrors }}/-', value: m}))[0])[0]).flatten()
-    # Rules that are gone: as they came, before the user's rules, which those that come
-    # back have moved on, or at the end.
+          {{- with .mirrorConflict }} || has(r.{{ . }}){{ end }}
+          {{- with $.maxEntries }} || r.?{{ $.routingRules.mirrors }}.orValue([]).size() + lost.size() > {{ . }}{{ end }} ? [] :
+          (has(r.{{ .mirrors }}) ? [] : [JSONPatch{op: 'add', path: '{{ $list }}' + string(variables.userIndexes[n]) + '/{{ .mirrors }}', value: []}])
+          + lost.map(m, JSONPatch{op: 'add', path: '{{ $list }}' + string(variables.userIndexes[n]) + '/{{ .mirrors }}/-', value: m}))[0])[0]).flatten()
+    # Restore dropped rules in their old order, either before their user rule or at the end. Each
+    # insertion shifts the later indexes by one.
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
           {{- with .maxRules }}
-          variables.now.size() + variables.lost.size() > {{ . }} ? [] :
+          variables.newRules.size() + variables.lost.size() > {{ . }} ? [] :
           {{- end }}
           {{- with .maxMatches }}
-          (variables.now + variables.lost.map(l, variables.was[l[0]])).map(r, r.?{{ $.extras.matches }}.orValue([]).size()).sum() > {{ . }} ? [] :
+          (variables.newRules + variables.lost.map(l, variables.oldRules[l[0]])).map(r, r.?{{ $.routingRules.matches }}.orValue([]).size()).sum() > {{ . }} ? [] :
           {{- end }}
           lists.range(variables.before.size()).map(k, JSONPatch{op: 'add',
-          path: '{{ $list }}' + string(variables.users[variables.before[k][1]] + k), value: variables.was[variables.before[k][0]]})
-          + variables.after.map(l, JSONPatch{op: 'add', path: '{{ $list }}-', value: variables.was[l[0]]})
+          path: '{{ $list }}' + string(variables.userIndexes[variables.before[k][1]] + k), value: variables.oldRules[variables.before[k][0]]})
+          + variables.after.map(l, JSONPatch{op: 'add', path: '{{ $list }}-', value: variables.oldRules[l[0]]})
     {{- end }}
 ---
 {{ include "weir.binding" (dict "root" .root "apiVersion" $mutating "kind" "MutatingAdmissionPolicyBinding" "name" .name) }}
@@ -306,8 +294,8 @@ spec:
 {{- end -}}
 
 {{/*
-A weight as CEL, written as the kind has it. Call it with a list of the policy's dict
-and the weight.
+CEL: a weight in the route kind's encoding. The argument is a list of the policy's dict and the
+weight expression.
 */}}
 {{- define "weir.splitNumber" -}}
 {{- with (first .).number }}[{{ last $ }}].map(w, {{ . }})[0]{{ else }}{{ last . }}{{ end }}

@@ -32,7 +32,7 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
-  # To notice a second owner of the same name.
+  # Lets Weir detect a local CassandraRollout with the same name.
   - apiGroups: [weir.dev]
     resources: [cassandrarollouts]
     verbs: [get]

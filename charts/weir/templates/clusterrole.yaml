@@ -1,5 +1,5 @@
-# What the controller may do in the cluster: everywhere what its work takes, unless
-# watchNamespaces says where.
+# The controller's cluster-wide permissions. They cover all namespaces unless watchNamespaces is
+# set.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -34,8 +34,7 @@ spec:
       securityContext:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault}
-      # One node or zone that fails takes one replica at most, where there is
-      # more than one.
+      # Spread the replicas, so that a node or zone failure affects at most one if possible.
       topologySpreadConstraints:
         {{- range $key := list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - maxSkew: 1
@@ -92,7 +91,7 @@ spec:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             {{- if dig "limits" "memory" "" .Values.resources }}
-            # The garbage collector works harder before the limit kills.
+            # Make the garbage collector work harder before the pod is OOM-killed.
             - name: GOMEMLIMIT
               valueFrom: {resourceFieldRef: {resource: limits.memory}}
             {{- end }}
@@ -125,8 +124,8 @@ spec:
           projected:
             sources:
               - serviceAccountToken: {path: token, audience: istio-ca, expirationSeconds: 3600}
-              # istiod writes it into every namespace. A controller without it does all
-              # but the releases by VirtualService.
+              # istiod creates this ConfigMap in every namespace. Only releases through a
+              # VirtualService need it.
               - configMap:
                   name: istio-ca-root-cert
                   optional: true

@@ -15,7 +15,7 @@ spec:
   selector:
     matchLabels: {{- include "weir.selectorLabels" $ | nindent 6 }}
   endpoints:
-    # The label namespace of a metric is that of the Rollout.
+    # Keep the metrics' own namespace label, which holds the Rollout's namespace.
     - {port: metrics, honorLabels: true}
 {{- end }}
 {{- end }}

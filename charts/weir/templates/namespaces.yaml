@@ -1,5 +1,5 @@
 {{- range .Values.watchNamespaces }}
-# What the controller may do in namespace {{ . }}.
+# The controller's permissions in namespace {{ . }}.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,6 +1,5 @@
 {{- if .Values.networkPolicy.enabled }}
-# Nobody needs to reach the controller but those who read its metrics; the
-# kubelet's probes are not subject to network policies.
+# Metrics scrapers need to reach the controller. Kubelet probes are exempt from network policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -18,7 +17,7 @@ spec:
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- if .Values.ingress }}
-    # Ingress controllers forward the requests of the check. These ports answer one fixed word.
+    # Ingress controllers forward Weir's check requests to these ports, which return a fixed word.
     - ports:
         - {protocol: TCP, port: check-stable}
         - {protocol: TCP, port: check-canary}
@@ -39,7 +38,7 @@ spec:
     {{- end }}
     {{- range include "weir.ingressAddresses" . | fromJsonArray }}
     {{- $tls := hasPrefix "https:" .url }}
-    # A policy sees the port of the pod, which in Traefik's chart is not that of the Service.
+    # Policies match the pod's port, which differs from the Service's port in Traefik's chart.
     - ports:
         - {protocol: TCP, port: {{ regexFind ":[0-9]+$" .url | trimPrefix ":" | default ($tls | ternary 443 80) }}}
         - {protocol: TCP, port: {{ $tls | ternary 8443 8000 }}}

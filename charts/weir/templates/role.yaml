@@ -1,5 +1,5 @@
-# What the controller may do in its own namespace: elect a leader, and read the
-# Secrets that MetricSources name, one at a time.
+# In its own namespace, the controller elects a leader and gets the Secrets that MetricSources name.
+# It cannot list Secrets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -14,7 +14,7 @@ rules:
     resources: [secrets]
     verbs: [get]
   {{- if .Values.ingress }}
-  # The number by which it checks Ingress controllers.
+  # The controller updates a header value in these Ingresses to check the Ingress controllers.
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     resourceNames: {{ include "weir.ingressChecks" . }}

@@ -1,5 +1,5 @@
 {{- if and (.Values.server).enabled .Values.networkPolicy.enabled }}
-# Nobody needs to reach the server but those who read its metrics, and the page if there is one.
+# Only metrics scrapers and dashboard users need to reach the server.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,6 +1,5 @@
 {{- if (.Values.server).enabled }}
-# What the server may do in the cluster: read what it reports, and say of Channels whether
-# messages arrive. It can change no workload.
+# The server reads releases and updates the delivery status of Channels. It cannot change workloads.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -35,7 +34,7 @@ subjects:
     name: {{ include "weir.serverName" . }}
     namespace: {{ .Release.Namespace }}
 ---
-# Whoever may look at the cluster sees whether messages arrive.
+# Lets cluster viewers see the delivery status of Channels.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -50,8 +49,8 @@ rules:
     resources: [channels]
     verbs: [get, list, watch]
 ---
-# What it may do in its own namespace: elect a leader, read the Secrets that Channels
-# name, one at a time, and keep what each Channel was told.
+# In its own namespace, the server elects a leader, gets the Secrets that Channels name, and stores
+# which notifications it has sent. It cannot list Secrets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

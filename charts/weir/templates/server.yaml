@@ -1,6 +1,5 @@
 {{- if (.Values.server).enabled }}
-# The server talks to people's chats. The controller does not know of it, and goes on
-# without it.
+# The server sends chat notifications. The controller does not depend on it.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,8 +1,7 @@
-# What people may do with Weir's kinds.
+# User-facing roles for Weir's kinds.
 #
-# No role here lets anybody answer a gate: who may is decided gate by gate, by
-# the verb approve on rollouts/<name of the gate>, in the namespace of the
-# Rollout.
+# None of these roles allows answering a gate. Grant that per gate, with the verb approve on
+# rollouts/<gate> in the Rollout's namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -16,7 +15,7 @@ rules:
   - apiGroups: [weir.dev]
     resources: [rollouts, cassandrarollouts, analysistemplates, clusteranalysistemplates, metricsources, remoteclusters, approvals]
     verbs: [get, list, watch]
-  # kubectl weir tells from the controller's Lease whether it is running.
+  # kubectl weir reads the Lease to check that the controller is running.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [weir]
@@ -35,8 +34,7 @@ rules:
   - apiGroups: [weir.dev]
     resources: [rollouts, cassandrarollouts, analysistemplates]
     verbs: [create, patch, update, delete, deletecollection]
-  # Commands about a whole release are Approvals, too. Whoever may change the
-  # workload may give them.
+  # Promote, abort and retry also create Approvals. Users who may edit the workload may use them.
   - apiGroups: [weir.dev]
     resources: [approvals]
     verbs: [create]
@@ -44,7 +42,7 @@ rules:
     resources: [rollouts, cassandrarollouts]
     verbs: [promote, abort, retry]
 ---
-# Approvals are the log of who decided what: only admins clear it away.
+# Approvals are an audit log, so only admins may delete them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -59,8 +57,7 @@ rules:
     resources: [approvals]
     verbs: [delete, deletecollection]
 ---
-# For teams that approve and do no more. Bind it together with a Role that names
-# their gates:
+# For teams that only approve. Bind it together with a Role that names their gates:
 #   rules: [{apiGroups: [weir.dev], resources: [rollouts/sre-leads], verbs: [approve]}]
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -74,7 +71,7 @@ rules:
   - apiGroups: [weir.dev]
     resources: [approvals]
     verbs: [get, list, watch, create]
-  # kubectl weir tells from the controller's Lease whether it is running.
+  # kubectl weir reads the Lease to check that the controller is running.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [weir]

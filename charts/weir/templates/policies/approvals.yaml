@@ -1,17 +1,14 @@
-# An Approval is one decision of the person who creates it, and RBAC says which
-# decisions they may take: the verb approve on rollouts/<gate> for a gate, and
-# promote, abort or retry on rollouts for a release. So every client passes the
-# same check, and `kubectl auth can-i approve rollouts/web --subresource=<gate>`
-# answers beforehand. Which release, revision and gate are asked for is the
-# controller's to judge: it says so in the Approval's status.
+# Authorizes the user who creates an Approval. Answering a gate needs the verb approve on
+# rollouts/<gate>. Acting on a release needs promote, abort or retry on rollouts. The check is the
+# same for every client, and `kubectl auth can-i approve rollouts/web --subresource=<gate>` predicts
+# it. The controller checks the release, revision and gate, and reports the result in the Approval's
+# status.
 #
-# The resource follows from the kind that spec.targetRef names.
+# The RBAC resource is derived from spec.targetRef.kind.
 #
-# The server alone may name somebody else: a person who has pressed a button in the chat,
-# and who may decide this by the same RBAC, which the server has asked the API server. It
-# alone also uses names that begin with "channel:": they are
-# those of other systems, which answer the gates that name their Channel, and decide nothing
-# else.
+# Only the server may create an Approval for another user. It does so when that user presses a chat
+# button and passes the same RBAC check. Only the server may use names that start with "channel:".
+# These identify external systems, which may only answer gates that name their Channel.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

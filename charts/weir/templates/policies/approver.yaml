@@ -1,11 +1,9 @@
 {{- with include "weir.mutatingAPIVersion" . }}
-# Whoever creates an Approval without saying who they are is filled in. Whoever
-# says they are somebody else is refused by the policy weir-approvals.
+# Defaults spec.approver to the requesting user. The policy weir-approvals denies a false name.
 #
-# The condition stands in matchConditions: after a restart the API server takes
-# seconds to learn the schemas of custom resources, and until then refuses what
-# a mutating policy matches. Clients that say who they are, as `kubectl weir`
-# does, are not held up by that.
+# The condition is in matchConditions because a restarted API server rejects custom resource writes
+# that match a mutating policy until it has loaded their schemas. Clients that set the approver,
+# such as `kubectl weir`, avoid those seconds of delay.
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:

@@ -1,16 +1,15 @@
 {{- $held := include "weir.heldPartition" . }}
 {{- if include "weir.cassandra" . }}
 {{- with include "weir.mutatingAPIVersion" . }}
-# The hold of StatefulSets: one with a CassandraRollout gets the partition {{ $held }} in the
-# very write that creates it or changes its template, so that its controller restarts no
-# pod; and nobody but Weir lowers the partition. The way out is the label's value off.
+# Holds a StatefulSet that has a CassandraRollout. Any write that creates it or changes its template
+# also sets the partition to {{ $held }}, so no pod restarts. Only Weir may lower the partition. To
+# opt out, set the label weir.dev/rollout to "off".
 #
-# On creation, too: a StatefulSet that was deleted without its pods and is created again
-# would restart them at once.
+# Creation is covered because a recreated StatefulSet would immediately restart orphaned pods.
 #
-# It selects by label, which matches the old and the new object: a write that drops the
-# label does not escape. Operators replace whole objects, and drop label, partition and
-# stamp by the way. The label stays when others remove it or give it any value but off.
+# The selector matches both the old and the new object, so dropping the label does not bypass the
+# policy. Operators replace entire objects, which drops the label, the partition and the fencing
+# token. The policy restores all three, unless the label is set to "off".
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:
@@ -35,10 +34,10 @@ spec:
       expression: "oldObject == null ? {} : oldObject.metadata.?annotations.orValue({})"
     - name: new
       expression: object.metadata.?annotations.orValue({})
-    # The user who wrote the template, whoever they say they are elsewhere.
+    # The authenticated user who last changed the template. Clients cannot forge this value.
     - name: changedBy
       expression: "variables.changed ? request.userInfo.username : variables.old[?'weir.dev/changed-by'].orValue('')"
-    - name: stamp
+    - name: token
       expression: variables.old[?'weir.dev/seq'].orValue('')
     - name: label
       expression: "oldObject == null ? '' : oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
@@ -58,27 +57,27 @@ spec:
           ? [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}] : [])
           + (variables.unlabelled
           ? [JSONPatch{op: 'add', path: '/metadata/labels/weir.dev~1rollout', value: variables.label}] : [])
-          + (has(object.metadata.annotations) || variables.changedBy + variables.stamp == ''
+          + (has(object.metadata.annotations) || variables.changedBy + variables.token == ''
           ? [] : [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}])
           + (variables.changedBy != ''
           ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1changed-by', value: variables.changedBy}]
           : 'weir.dev/changed-by' in variables.new
           ? [JSONPatch{op: 'remove', path: '/metadata/annotations/weir.dev~1changed-by'}] : [])
-          + (variables.stamp != ''
-          ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1seq', value: variables.stamp}] : [])
+          + (variables.token != ''
+          ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1seq', value: variables.token}] : [])
     {{- include "weir.keepManagers" $ | nindent 4 }}
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-hold-statefulset") }}
 ---
-# A StatefulSet that a CassandraRollout of its cluster knows by name is held when it is created
-# again, even from a manifest without the label.
+# Holds a recreated StatefulSet even if its manifest lacks the label, provided that a
+# CassandraRollout in this cluster lists it in its status.
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:
   name: weir-recreated-statefulset
   labels: {{- include "weir.labels" $ | nindent 4 }}
 spec:
-  failurePolicy: Ignore # It sees StatefulSets that are none of Weir's business.
+  failurePolicy: Ignore # The policy also matches StatefulSets that Weir does not manage.
   reinvocationPolicy: IfNeeded
   paramKind: {apiVersion: weir.dev/v1alpha1, kind: CassandraRollout}
   matchConstraints:
@@ -109,9 +108,9 @@ spec:
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-recreated-statefulset") }}
   paramRef: {selector: {}, parameterNotFoundAction: Allow}
 {{- else }}
-# Without MutatingAdmissionPolicy a write that would set pods of a StatefulSet with a
-# CassandraRollout free is refused rather than corrected. Its manifest has to name the
-# partition. The way out is the label's value off.
+# Without MutatingAdmissionPolicy, a write that would let a held StatefulSet update its pods is
+# denied instead of corrected, so the manifest must set the partition. To opt out, set the label
+# weir.dev/rollout to "off".
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -133,8 +132,8 @@ spec:
     {{- include "weir.partitions" $held | nindent 4 }}
     - name: label
       expression: "oldObject == null ? '' : oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
-    # A write of a whole manifest has to pass without the label, which Weir then puts
-    # back. It is known by the annotation that it drops as well.
+    # A full replace may drop the label, which Weir then restores. A replace is recognized because
+    # it also drops the fencing token.
     - name: replaced
       expression: >-
         oldObject != null && !object.metadata.?labels['weir.dev/rollout'].hasValue()
@@ -156,9 +155,8 @@ spec:
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold-statefulset" "actions" (list "Deny")) }}
 {{- end }}
 ---
-# A StatefulSet that goes to 0 replicas forgets the template that its pods had, and later
-# starts all of them with the new one at once: data of nodes that cannot start with it
-# would be out of reach together.
+# A StatefulSet that scales to 0 forgets its old template and later starts all pods with the new
+# one. If the new template is broken, all of their data is unavailable at once.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -180,15 +178,15 @@ spec:
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-scale-to-zero" "actions" (list "Deny")) }}
 ---
-# The same for kubectl scale. A Scale has neither labels nor revisions, so the labelled
-# StatefulSets of the namespace are the policy's parameters.
+# Applies the rule of weir-scale-to-zero to kubectl scale. A Scale has no labels or revisions, so
+# the policy takes the namespace's labeled StatefulSets as parameters.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: weir-scale-statefulset
   labels: {{- include "weir.labels" . | nindent 4 }}
 spec:
-  failurePolicy: Ignore # It sees StatefulSets that are none of Weir's business.
+  failurePolicy: Ignore # The policy also matches StatefulSets that Weir does not manage.
   paramKind: {apiVersion: apps/v1, kind: StatefulSet}
   matchConstraints:
     resourceRules:
@@ -214,7 +212,7 @@ metadata:
   name: weir-stop-datacenter
   labels: {{- include "weir.labels" . | nindent 4 }}
 spec:
-  failurePolicy: Ignore # It sees datacenters that are none of Weir's business.
+  failurePolicy: Ignore # The policy also matches datacenters that Weir does not manage.
   paramKind: {apiVersion: apps/v1, kind: StatefulSet}
   matchConstraints:
     resourceRules:

@@ -1,21 +1,20 @@
 {{- with include "weir.mutatingAPIVersion" . }}
-# The hold: a Deployment with a Rollout is paused in the very write that changes
-# its template, so that its controller never rolls what Weir is to release; and
-# nobody but Weir un-pauses it. The way out is the label's value off.
+# Holds a Deployment that has a Rollout. Any write that changes the template also pauses the
+# Deployment, so Kubernetes never rolls it out. Only Weir may resume it. To opt out, set the label
+# weir.dev/rollout to "off".
 #
-# It selects by label, which matches the old and the new object: a write that
-# drops the label does not escape. The conditions stand in the mutation, not in
-# matchConditions: a policy that was skipped is not reinvoked when another
-# policy changes the template after it.
+# The selector matches both the old and the new object, so dropping the label does not bypass the
+# policy. The conditions are in the mutation because a policy that matchConditions skipped is not
+# reinvoked when a later policy changes the template.
 #
-# The label stays when others remove it or give it any value but off.
+# The policy restores the label if another client removes it or sets any value but "off".
 #
-# Three annotations come with it. paused-by tells the hold from a pause that somebody
-# wants: Weir leaves that one alone. Who ends it gives it to Weir, which un-pauses when
-# the template may roll. changed-by is the user who wrote the template,
-# whoever they say they are elsewhere. resume-refused is the user who last tried
-# to un-pause; it goes when Weir un-pauses. The warning below goes by it, since a
-# validating policy no longer sees what was asked for.
+# The policy maintains three annotations:
+# - paused-by distinguishes the hold from a user's pause, which Weir leaves alone. When the user
+#   resumes, the pause passes to Weir, which resumes once the template may roll out.
+# - changed-by is the authenticated user who last changed the template.
+# - resume-refused is the user who last tried to resume. It is removed when Weir resumes.
+#   weir-hold-warning needs it, because a validating policy sees only the mutated object.
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:
@@ -33,46 +32,46 @@ spec:
       expression: request.userInfo.username == {{ include "weir.celUsername" $ }}
     - name: changed
       expression: object.spec.template != oldObject.spec.template
-    - name: was
+    - name: wasPaused
       expression: oldObject.spec.?paused.orValue(false)
     - name: paused
       expression: object.spec.?paused.orValue(false)
     - name: resumed
-      expression: variables.was && !variables.paused
+      expression: variables.wasPaused && !variables.paused
     - name: old
       expression: oldObject.metadata.?annotations.orValue({})
     - name: new
       expression: object.metadata.?annotations.orValue({})
     - name: changedBy
       expression: "variables.changed ? request.userInfo.username : variables.old[?'weir.dev/changed-by'].orValue('')"
-    - name: mark
+    - name: oldPausedBy
       expression: "variables.old[?'weir.dev/paused-by'].orValue('')"
-    - name: theirs
-      expression: "!(variables.mark in ['', 'weir', 'weir-rollback'])"
-    # On a reinvocation the hold is in place already, and the annotation says weir.
-    # Only a new template ends the mark of a rollback.
+    - name: pausedByUser
+      expression: "!(variables.oldPausedBy in ['', 'weir', 'weir-rollback'])"
+    # On reinvocation, the Deployment is already paused and the annotation is "weir". Only a new
+    # template clears the value "weir-rollback".
     - name: pausedBy
       expression: >-
         !variables.paused && !variables.changed && !variables.resumed ? ''
-        : variables.was && !variables.changed && variables.mark == 'weir-rollback' ? variables.mark
+        : variables.wasPaused && !variables.changed && variables.oldPausedBy == 'weir-rollback' ? variables.oldPausedBy
         : variables.resumed || variables.new[?'weir.dev/paused-by'].orValue('') == 'weir' ? 'weir'
-        : !variables.was && variables.paused ? request.userInfo.username
-        : variables.changed && !variables.theirs ? 'weir' : variables.mark
-    # On a reinvocation the hold is in place already, and with it the annotation
-    # that the first pass put on: the requester's own name stands.
+        : !variables.wasPaused && variables.paused ? request.userInfo.username
+        : variables.changed && !variables.pausedByUser ? 'weir' : variables.oldPausedBy
+    # On reinvocation, the Deployment is already paused again, so keep the requester's name that the
+    # first invocation stored.
     - name: refused
       expression: >-
-        variables.resumed && !variables.theirs || variables.new[?'weir.dev/resume-refused'].orValue('') == request.userInfo.username
+        variables.resumed && !variables.pausedByUser || variables.new[?'weir.dev/resume-refused'].orValue('') == request.userInfo.username
         ? request.userInfo.username : variables.old[?'weir.dev/resume-refused'].orValue('')
     - name: label
       expression: "oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
     - name: unlabelled
       expression: >-
         !variables.byWeir && {{ include "weir.celUnlabelled" $ }}
-    # The veto on new ReplicaSets begins and ends when Weir says so.
+    # Only Weir may set or remove the handover lock.
     - name: handover
       expression: "variables.byWeir ? '' : variables.old[?'weir.dev/handover'].orValue('')"
-    - name: forgotten
+    - name: clearRefused
       expression: >-
         'weir.dev/resume-refused' in variables.new
         && (variables.byWeir ? !object.spec.?paused.orValue(false) : variables.refused == '')
@@ -80,7 +79,7 @@ spec:
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          (variables.forgotten
+          (variables.clearRefused
           ? [JSONPatch{op: 'remove', path: '/metadata/annotations/weir.dev~1resume-refused'}] : [])
           + (variables.unlabelled && !has(object.metadata.labels)
           ? [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}] : [])
@@ -109,10 +108,9 @@ spec:
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-hold") }}
 ---
-# What the hold did, said to those at a keyboard: kubectl prints "resumed",
-# "rolled back" or "restarted" whatever became of it. Writers that declare their
-# state (apply, GitOps) are not warned about a new template: it is what they
-# expect.
+# Warns interactive users about the hold, because kubectl prints "resumed", "rolled back" or
+# "restarted" regardless. Declarative clients (apply, GitOps) expect a new template to be held, so
+# they get no warning for it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -133,8 +131,7 @@ spec:
         object.metadata.?labels['weir.dev/rollout'].orValue(oldObject.metadata.?labels['weir.dev/rollout'].orValue(''))
     - name: manager
       expression: request.options.?fieldManager.orValue('')
-    # kubectl rollout undo gives no field manager; restart, set, edit and patch
-    # give one of their own.
+    # kubectl rollout undo sends no field manager. restart, set, edit and patch send kubectl-*.
     - name: imperative
       expression: >-
         variables.manager == '' ||
@@ -159,9 +156,9 @@ spec:
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-hold-warning" "actions" (list "Warn")) }}
 {{- else }}
-# Without MutatingAdmissionPolicy a Deployment with a Rollout stays paused
-# between releases, and nobody but Weir may un-pause it. The way out is the
-# label's value off. A write is refused rather than corrected.
+# Without MutatingAdmissionPolicy, a Deployment with a Rollout stays paused between releases, and
+# only Weir may resume it. Writes are denied instead of corrected. To opt out, set the label
+# weir.dev/rollout to "off".
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -190,8 +187,8 @@ spec:
       expression: oldObject.metadata.?annotations.orValue({})
     - name: new
       expression: object.metadata.?annotations.orValue({})
-    # A write of a whole manifest has to pass without the label, which Weir then puts
-    # back. It is known by the annotations that it drops as well.
+    # A full replace may drop the label, which Weir then restores. A replace is recognized because
+    # it also drops annotations.
     - name: replaced
       expression: >-
         variables.paused && !object.metadata.?labels['weir.dev/rollout'].hasValue() && !('weir.dev/paused-by' in variables.new)
@@ -208,8 +205,8 @@ spec:
     - expression: >-
         variables.replaced || !({{ include "weir.celUnlabelled" . }})
       messageExpression: {{ include "weir.celLabelMessage" . | quote }}
-    # Weir resumes a Deployment to let it finish a rolling update. The first version,
-    # and the fix for one that never became available, need no hold.
+    # Weir resumes a Deployment to let it finish a rolling update. A new template is then denied,
+    # unless no pod is available: the first version, or a fix for it, needs no hold.
     - expression: >-
         variables.paused || !variables.changed || variables.handover != '' || variables.label in ['', 'off']
         || oldObject.?status.?availableReplicas.orValue(0) == 0

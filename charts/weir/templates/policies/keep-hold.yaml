@@ -1,5 +1,5 @@
 {{- $mutating := include "weir.mutatingAPIVersion" . }}
-# What weir-hold cannot see or correct. A write of the status can change annotations.
+# Denies writes that would bypass weir-hold. A status update can change annotations.
 {{- if $mutating }}
 # A mutating webhook runs after the mutating policies, and can undo what they did.
 {{- end }}
@@ -38,9 +38,9 @@ spec:
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-keep-hold" "actions" (list "Deny")) }}
 {{- if include "weir.cassandra" . }}
 ---
-# What weir-hold-statefulset cannot see or correct. A write of the status can change labels.
-# Only RollingUpdate has a partition: with OnDelete, every pod that is lost returns with the
-# new template. OnDelete restarts no pod by itself, so a StatefulSet may be created with it.
+# Denies writes that would bypass weir-hold-statefulset. A status update can change labels. OnDelete
+# has no partition, so every recreated pod would get the new template. OnDelete restarts no pod by
+# itself, however, so a StatefulSet may be created with it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,8 +1,7 @@
 {{- with include "weir.mutatingAPIVersion" . }}
-# Routes: a write of Weir's leaves their rules to whoever manages them. It looks at no
-# write of the field manager weir-direct. That is how Weir writes when the API server
-# refuses what a policy is to look at, as it does for some seconds after its start with
-# kinds from CRDs.
+# Keeps Weir's writes to a route from changing field ownership. The policy skips the field manager
+# weir-direct. Weir falls back to that name in the seconds after an API server starts, when it
+# rejects custom resource writes that match a mutating policy.
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:

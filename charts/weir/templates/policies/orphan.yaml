@@ -1,5 +1,5 @@
-# A Deployment that is deleted without its ReplicaSets and created again adopts them, and
-# rolls out its template: the pause went with the old object.
+# Denies orphaning the ReplicaSets of a held Deployment. A recreated Deployment would not be paused,
+# so it would adopt them and roll out its template.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -31,10 +31,9 @@ spec:
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-orphan" "actions" (list "Deny")) }}
 {{- if include "weir.cassandra" . }}
 ---
-# StatefulSets are deleted without their pods to resize volumes. One that is created with
-# the label is held again, so the deletion is safe if the label comes from a manifest. With
-# mutating policies, weir-recreated-statefulset holds the others too, except in remote
-# clusters, and a warning is enough.
+# Users orphan a StatefulSet's pods to resize volumes. That is safe if the manifest has the label,
+# because the recreated StatefulSet is held again. With mutating policies a warning is enough:
+# weir-recreated-statefulset also holds unlabeled StatefulSets, except in remote clusters.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -54,7 +53,8 @@ spec:
       expression: >-
         oldObject.?status.?observedGeneration.orValue(0) == oldObject.metadata.generation
         && oldObject.?status.?updatedReplicas.orValue(0) == oldObject.?status.?replicas.orValue(0)
-    # A client-side apply does not come to manage a label that Weir has added before.
+    # Client-side apply does not take ownership of a label that Weir added, so check its annotation
+    # too.
     - name: declared
       expression: >-
         oldObject.metadata.?annotations['kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"weir.dev/rollout"')

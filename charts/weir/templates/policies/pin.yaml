@@ -1,24 +1,23 @@
 {{- with include "weir.mutatingAPIVersion" . }}
-# The pin: for the length of a release the user's Service is narrowed to the
-# stable revision. Weir writes the revision into the label weir.dev/pin and into
-# the selector. The selector stays the user's to manage, so that a tool which
-# applies it meets no conflict.
+# Keeps the user's Service pinned to the stable revision during a release. Weir writes the revision
+# to the label weir.dev/pin and to the selector. The user remains the selector's field manager, so
+# applying it causes no conflict.
 #
-# Whatever others write during a release, the labels and the revision in the
-# selector stay: nothing undoes the pin, and nobody sees a drift.
+# The policy restores the labels and the selector's revision in writes by other clients, so they
+# neither undo the pin nor see drift.
 #
-# A Service without a route also moves to the new revision, and in between has the
-# pin "both": it keeps its labels, and its selector names no revision.
+# A Service without a route later switches to the new revision. During the switch its pin is "both":
+# it keeps its labels, and its selector names no revision.
 #
-# What came with a version that is still held may not fit the one that has the Service: other
-# labels, or another port. In its place Weir writes what that version needs, and says so in the
-# annotation weir.dev/held. Whoever writes the same again changes nothing. What is new comes
-# through, and Weir looks at it.
+# A selector or target port that was changed for a held version may not fit the serving version.
+# Weir substitutes the values that the serving version needs and records this in the annotation
+# weir.dev/held. Repeating the held change has no effect. Any other change goes through, and the
+# controller then checks it.
 #
-# Two things others can do. The label set to "off" widens the Service, for the
-# day on which Weir is down: taking it off cannot mean that, since that is what
-# a plain replace does. And a pin that Weir did not set, in a manifest that was
-# exported during a release, is taken out: it would select pods that are gone.
+# There are two exceptions. Setting the label to "off" unpins the Service, for use when Weir is
+# down. (Removing the label does not, because a plain replace removes it too.) And a pin that Weir
+# did not set is removed: it comes from a manifest exported during a release, and would select
+# deleted pods.
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:
@@ -35,33 +34,33 @@ spec:
   variables:
     - name: byWeir
       expression: request.userInfo.username == {{ include "weir.celUsername" $ }}
-    # The pin before this write, or nothing.
+    # The pin before this write, or ''.
     - name: old
       expression: "oldObject == null ? '' : oldObject.metadata.?labels['weir.dev/pin'].orValue('')"
     - name: wasPinned
       expression: "!(variables.old in ['', 'off'])"
-    # What the writer says: Weir's word counts, that of others only as off.
-    - name: said
+    # The pin in this write. Clients other than Weir may only set it to "off".
+    - name: requested
       expression: object.metadata.?labels['weir.dev/pin'].orValue('')
     - name: pin
-      expression: "variables.said == 'off' ? '' : variables.byWeir ? variables.said : variables.wasPinned ? variables.old : ''"
+      expression: "variables.requested == 'off' ? '' : variables.byWeir ? variables.requested : variables.wasPinned ? variables.old : ''"
     - name: rollout
       expression: "oldObject == null ? '' : oldObject.metadata.?labels['weir.dev/rollout'].orValue('')"
     - name: selected
       expression: object.spec.?selector['pod-template-hash'].orValue('')
-    # Each as [selector or port, what was written, what is in its place].
-    - name: text
+    # Each held change is [selector or port, the user's value, the substituted value].
+    - name: heldAnnotation
       expression: "oldObject == null ? '' : oldObject.metadata.?annotations['weir.dev/held'].orValue('')"
     - name: held
       expression: >-
-        variables.byWeir || variables.pin == '' || variables.text == '' ? [] : variables.text.split(';').map(h, h.split(' '))
-    - name: asked
+        variables.byWeir || variables.pin == '' || variables.heldAnnotation == '' ? [] : variables.heldAnnotation.split(';').map(h, h.split(' '))
+    - name: requestedSelector
       expression: object.spec.?selector.orValue({})
-    - name: selector
+    - name: selectorHeld
       expression: >-
         variables.held.exists(h, h[0] == 'selector' && [h[1].split(',')].exists(all,
-        variables.asked.all(k, k == 'pod-template-hash' || (k + '=' + variables.asked[k]) in all)
-        && all.all(a, a.split('=')[0] in variables.asked)))
+        variables.requestedSelector.all(k, k == 'pod-template-hash' || (k + '=' + variables.requestedSelector[k]) in all)
+        && all.all(a, a.split('=')[0] in variables.requestedSelector)))
   mutations:
     # The old selector is copied with transformMap: see _managers.tpl.
     - patchType: JSONPatch
@@ -69,15 +68,15 @@ spec:
         expression: >-
           (variables.pin != '' && !has(object.metadata.labels)
           ? [JSONPatch{op: 'add', path: '/metadata/labels', value: {}}] : [])
-          + (variables.pin != '' && variables.said != variables.pin
+          + (variables.pin != '' && variables.requested != variables.pin
           ? [JSONPatch{op: 'add', path: '/metadata/labels/weir.dev~1pin', value: variables.pin}] : [])
           + (variables.pin != '' && !variables.byWeir && variables.rollout != ''
           ? [JSONPatch{op: 'add', path: '/metadata/labels/weir.dev~1rollout', value: variables.rollout}] : [])
           + (variables.held.size() > 0 && !has(object.metadata.annotations)
           ? [JSONPatch{op: 'add', path: '/metadata/annotations', value: {}}] : [])
           + (variables.held.size() > 0
-          ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1held', value: variables.text}] : [])
-          + (variables.selector
+          ? [JSONPatch{op: 'add', path: '/metadata/annotations/weir.dev~1held', value: variables.heldAnnotation}] : [])
+          + (variables.selectorHeld
           ? [JSONPatch{op: 'add', path: '/spec/selector', value: oldObject.spec.selector.transformMap(k, v, v)}] : [])
           + object.spec.?ports.orValue([]).transformList(i, p, variables.held.exists(h,
           h[0] == string(p.port) + '/' + p.?protocol.orValue('TCP') && h[1] == string(p.?targetPort.orValue(p.port)))
@@ -86,10 +85,10 @@ spec:
           o.port == p.port && o.?protocol.orValue('TCP') == p.?protocol.orValue('TCP'))[0].targetPort})
           + (!(variables.pin in ['', 'both']) && has(object.spec.selector)
           ? [JSONPatch{op: 'add', path: '/spec/selector/pod-template-hash', value: variables.pin}] : [])
-          + (variables.selected != '' && (variables.pin == 'both' && !variables.selector
-          || variables.pin == '' && variables.selected in [variables.old, variables.said])
+          + (variables.selected != '' && (variables.pin == 'both' && !variables.selectorHeld
+          || variables.pin == '' && variables.selected in [variables.old, variables.requested])
           ? [JSONPatch{op: 'remove', path: '/spec/selector/pod-template-hash'}] : [])
-          + (variables.pin == '' && !(variables.said in ['', 'off'])
+          + (variables.pin == '' && !(variables.requested in ['', 'off'])
           ? [JSONPatch{op: 'remove', path: '/metadata/labels/weir.dev~1pin'}] : [])
     {{- include "weir.keepManagers" $ | nindent 4 }}
 ---

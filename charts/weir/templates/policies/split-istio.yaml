@@ -1,9 +1,8 @@
 {{- /*
-Istio: what providers/istio splits. A host without dots names a Service of the
-namespace, as does web.NAMESPACE.svc with any domain, or none, behind it. A weight
-that is not written is that of the whole where there is one destination, else
-none. The canary's Service selects nothing else, so that its destination goes
-without a subset.
+The split policy for providers/istio. A host names a local Service if it has no dots or is
+NAME.NAMESPACE.svc with an optional domain. A missing weight means all traffic for a single
+destination, and 0 otherwise. The canary destination needs no subset, because the canary Service
+selects only canary pods.
 */}}
 {{- include "weir.splitPolicy" (dict
   "root" .
@@ -12,19 +11,19 @@ without a subset.
   "lists" (list "http" "tls" "tcp")
   "entries" "route"
   "implied" ""
-  "written" "destination.host"
+  "servicePath" "destination.host"
   "drop" "destination.subset"
   "service" "!b.destination.host.contains('.') ? b.destination.host : (b.destination.host + '.').indexOf('.' + request.namespace + '.svc.') == b.destination.host.indexOf('.') ? b.destination.host.split('.')[0] : ''"
   "weight" "bs.size() == 1 && int(b.?weight.orValue(0)) == 0 ? 1 : int(b.?weight.orValue(0))"
   "number" ""
-  "room" 0
-  "extras" (dict
+  "maxEntries" 0
+  "routingRules" (dict
     "matches" "match"
     "firstWins" true
     "maxRules" 0
     "maxMatches" 0
     "mirrors" "mirrors"
     "mirror" "[m]"
-    "beside" "mirror"
+    "mirrorConflict" "mirror"
   )
 ) }}

@@ -1,4 +1,4 @@
-{{- /* Gateway API: what providers/gatewayapi splits. */}}
+{{- /* The split policy for providers/gatewayapi. */}}
 {{- include "weir.splitPolicy" (dict
   "root" .
   "name" "weir-split"
@@ -6,19 +6,19 @@
   "lists" (list "rules")
   "entries" "backendRefs"
   "implied" ""
-  "written" "name"
+  "servicePath" "name"
   "drop" ""
   "service" "b.?group.orValue('') == '' && b.?kind.orValue('Service') == 'Service' && b.?namespace.orValue(request.namespace) == request.namespace ? string(b.name) : ''"
   "weight" "int(b.?weight.orValue(1))"
   "number" ""
-  "room" 16
-  "extras" (dict
+  "maxEntries" 16
+  "routingRules" (dict
     "matches" "matches"
     "firstWins" false
     "maxRules" 16
     "maxMatches" 128
     "mirrors" "filters"
     "mirror" "has(m.requestMirror) ? [m.requestMirror.backendRef] : []"
-    "beside" ""
+    "mirrorConflict" ""
   )
 ) }}

@@ -1,5 +1,5 @@
-# Whoever writes a Rollout that is valid, and yet can hardly be meant, is told so. What is
-# warned of stands in files/warnings.yaml, which `weir lint` reads as well.
+# Warns about Rollouts that are valid but probably mistaken. The rules are in files/warnings.yaml,
+# which `weir lint` also reads.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,7 +1,6 @@
-# The veto: while a ReplicaSet that has passed its canary is handed over to its
-# Deployment, the Deployment's controller may adopt it but not make another.
-# The Deployment's annotation is copied to every ReplicaSet that it makes, and a
-# ReplicaSet that carries it is refused.
+# The handover lock. While Weir hands the canary ReplicaSet over, the Deployment may adopt it but
+# must not create another. Kubernetes copies the Deployment's annotation weir.dev/handover to each
+# ReplicaSet that it creates, and this policy denies those ReplicaSets.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
