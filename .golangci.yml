@@ -1,5 +1,4 @@
-# Each linter is on for a reason; each exception says why. The import rule (who
-# may import whom) is the depguard section: it is the architecture, as code.
+# Every exception states its reason. The depguard section enforces the architecture's import rules.
 version: "2"
 run:
   build-tags: [e2e]
@@ -10,7 +9,7 @@ linters:
     - bodyclose        # a leaked response body leaks a connection
     - copyloopvar
     - depguard         # the import rule
-    - errcheck         # most outages are a signalled error that nobody handled
+    - errcheck         # most outages start with an unhandled error
     - errorlint        # wrapped errors are compared with errors.Is and errors.As
     - exhaustive       # a switch over a closed enum names every value
     - forbidigo        # no clock, no randomness in the pure packages
@@ -31,7 +30,7 @@ linters:
     - usestdlibvars
     - wrapcheck        # an error says what was attempted
   settings:
-    # Wide enough for a stage of a release that is read from top to bottom.
+    # Long enough to keep one release stage in one function.
     funlen: {lines: 80, statements: 60, ignore-comments: true}
     gocyclo: {min-complexity: 31}
     interfacebloat: {max: 8}
@@ -55,9 +54,9 @@ linters:
         - {name: var-naming, arguments: [[], [], [{skip-package-name-checks: true}]]}
     gosec:
       excludes:
-        - G104 # errcheck has it
-        - G115 # conversions of counts that the API bounds
-        - G304 # paths that a user of the CLI gives are meant to be opened
+        - G104 # covered by errcheck
+        - G115 # the API limits the counts that are converted
+        - G304 # the CLI opens user-supplied paths by design
     forbidigo:
       analyze-types: true
       forbid:
@@ -66,8 +65,8 @@ linters:
         - {pattern: '^context\.(Background|TODO)$', msg: "a context comes from the caller"}
         - {pattern: '^http\.(DefaultClient|DefaultTransport|Get|Post|Head|PostForm)$', msg: "outbound requests go through cmd/weir/egress"}
     depguard:
-      # Who may import whom. `.tools/import-rule.sh` proves that every rule bites.
-      # A name without a closing $ is a prefix, so siblings are kept out by a slash.
+      # Import rules. `.tools/import-rule.sh` checks that each rule catches a violation.
+      # A name without a final $ is a prefix. A trailing slash matches only subpackages.
       rules:
         apis:
           list-mode: strict
@@ -102,11 +101,11 @@ linters:
             - k8s.io/apimachinery/pkg/apis/meta/v1$
             - k8s.io/apimachinery/pkg/types$
             - k8s.io/apimachinery/pkg/util/intstr$
-          deny: # what is not allowed anyhow, with the reason
-            - {pkg: context, desc: a pure package neither waits nor is cancelled}
-            - {pkg: log, desc: a pure package returns what there is to say}
+          deny: # already excluded by the allow list; listed to give a reason
+            - {pkg: context, desc: a pure package neither waits nor is canceled}
+            - {pkg: log, desc: a pure package returns messages instead of logging}
             - {pkg: math/rand, desc: equal input gives equal output}
-            - {pkg: net, desc: a pure package talks to nobody}
+            - {pkg: net, desc: a pure package does not use the network}
             - {pkg: os, desc: a pure package reads nothing}
             - {pkg: reflect, desc: equality of API types is defined where they are}
             - {pkg: sync, desc: a pure package has no state}
@@ -123,40 +122,40 @@ linters:
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
             - {pkg: github.com/weir-dev/weir/providers/, desc: a provider knows nothing of other providers}
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
-        ingress-served: # the check of Ingress controllers, which its provider knows as an interface
+        ingress-served: # checks Ingress controllers; the provider uses it through an interface
           list-mode: lax
           files: ["${base-path}/providers/ingress/served/**", "!$test"]
           allow: [github.com/weir-dev/weir/providers/ingress$]
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
-            - {pkg: github.com/weir-dev/weir/providers, desc: a client knows its own provider alone}
+            - {pkg: github.com/weir-dev/weir/providers, desc: a client imports only its own provider}
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
-        istio-served: # a client of the mesh's control plane, which its provider knows as an interface
+        istio-served: # a control plane client; the provider uses it through an interface
           list-mode: lax
           files: ["${base-path}/providers/istio/served/**", "!$test"]
           allow: [github.com/weir-dev/weir/providers/istio$, github.com/weir-dev/weir/providers/internal/outage$]
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
-            - {pkg: github.com/weir-dev/weir/providers, desc: a client knows its own provider alone}
+            - {pkg: github.com/weir-dev/weir/providers, desc: a client imports only its own provider}
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
-        linkerd-served: # a client of the mesh's control plane, which its provider knows as an interface
+        linkerd-served: # a control plane client; the provider uses it through an interface
           list-mode: lax
           files: ["${base-path}/providers/linkerd/served/**", "!$test"]
           allow: [github.com/weir-dev/weir/providers/linkerd$, github.com/weir-dev/weir/providers/internal/outage$]
           deny:
             - {pkg: github.com/weir-dev/weir/rollout, desc: a provider knows nothing of releases}
             - {pkg: github.com/weir-dev/weir/metrics, desc: a provider knows nothing of analysis}
-            - {pkg: github.com/weir-dev/weir/providers, desc: a client knows its own provider alone}
+            - {pkg: github.com/weir-dev/weir/providers, desc: a client imports only its own provider}
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
         metrics:
           list-mode: lax
           files: ["${base-path}/metrics/**", "!$test"]
           allow: [github.com/weir-dev/weir/rollout/words$] # It only formats text.
           deny:
-            - {pkg: github.com/weir-dev/weir/rollout, desc: evidence knows nothing of releases}
-            - {pkg: github.com/weir-dev/weir/providers, desc: evidence knows nothing of routes}
+            - {pkg: github.com/weir-dev/weir/rollout, desc: metrics know nothing of releases}
+            - {pkg: github.com/weir-dev/weir/providers, desc: metrics know nothing of routes}
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
         sources:
           list-mode: lax
@@ -175,8 +174,8 @@ linters:
           files: ["${base-path}/rollout/**", "!$test"]
           allow: [github.com/weir-dev/weir/providers/ownership$]
           deny:
-            - {pkg: github.com/weir-dev/weir/providers/, desc: the shell knows providers as an interface}
-            - {pkg: github.com/weir-dev/weir/metrics/prometheus, desc: the shell knows sources as an interface}
+            - {pkg: github.com/weir-dev/weir/providers/, desc: the reconciler uses providers through an interface}
+            - {pkg: github.com/weir-dev/weir/metrics/prometheus, desc: the reconciler uses sources through an interface}
             - {pkg: github.com/weir-dev/weir/rollout/sim, desc: the simulation is for tests}
             - {pkg: github.com/weir-dev/weir/rollout/faults, desc: the simulation is for tests}
             - {pkg: github.com/weir-dev/weir/cmd, desc: nothing imports cmd}
@@ -189,10 +188,10 @@ linters:
             - {pkg: github.com/weir-dev/weir/providers/conformance, desc: the conformance suite is for tests}
         e2e:
           list-mode: lax
-          # On real Cassandra nodes the controller has to be in a hurry, for which it has no flag.
+          # The Cassandra suite imports the controller to shorten intervals that have no flag.
           files: ["${base-path}/e2e/**", "!${base-path}/e2e/suites/cassandra/**"]
           deny:
-            - {pkg: github.com/weir-dev/weir/cmd, desc: what is tested from end to end is the built binary}
+            - {pkg: github.com/weir-dev/weir/cmd, desc: end-to-end tests run the built binary}
         tests:
           list-mode: lax
           files: ["$test"]
@@ -204,18 +203,17 @@ linters:
     generated: strict
     rules:
       - {path: _test\.go, linters: [funlen, gocyclo, gosec, bodyclose, unparam], text: ""}
-      # What the demo and the benchmark say goes to the terminal.
+      # The demo and the benchmarks print to the terminal.
       - {path: e2e/cmd/(demo|bench|judge)/, linters: [errcheck], text: fmt.Fprint}
-      # What fails must say at which object, query or request.
+      # Errors in these packages must name the object, query or request.
       - {path-except: ^(metrics|providers|rollout|e2e/sandbox/(gateway|internal|load|outbound|shop))/, linters: [wrapcheck], text: ""}
-      # The conformance suite is test code that providers share, and the faults are some
-      # that simulators share.
+      # Packages conformance and faults are shared test code.
       - {path: _test\.go$|^providers/conformance/|^rollout/faults/, linters: [wrapcheck], text: ""}
       - {path: ^rollout/faults/, linters: [gosec], text: ""}
       - {path-except: (rollout/(decide|gate|words)|metrics/judge)/, linters: [gochecknoglobals], text: ""}
       - {path: _test\.go$, linters: [gochecknoglobals], text: ""}
-      # Only the pure packages are without a clock; only the controller's own
-      # code is bound to the guarded client.
+      # The clock is forbidden only in pure packages. Only the controller's own code must use the
+      # guarded HTTP client.
       - {path-except: (rollout/(decide|gate|words)|metrics/judge)/, linters: [forbidigo], text: "a pure package"}
       - {path: (^|/)(cmd/weir/egress|e2e)/|_test\.go, linters: [forbidigo], text: "outbound requests"}
       - {path: (^|/)(cmd/weir/main\.go|e2e/)|_test\.go, linters: [forbidigo], text: "a context comes"}

@@ -10,17 +10,17 @@ LDFLAGS  := -s -X github.com/weir-dev/weir/cmd/weir/cli.version=$(VERSION)
 # The last release. The Go API must stay compatible with it, and the upgrade suite starts from it.
 PREVIOUS_RELEASE := 685620922e85
 
-# The container image, and what builds it.
+# The container image and the tool that builds it.
 IMAGE  ?= weir:$(VERSION)
 DOCKER ?= docker
 
 export WEIR_CACHE := $(CACHE)
-# As in the image: no C compiler needed, and the same code whether one is there or not.
+# Disable cgo, as in the image, so that builds do not depend on a C compiler.
 export CGO_ENABLED := 0
-# VERSION says which commit it is, also where git does not answer to the compiler.
-# Binaries that know no paths are the same in each clone, and so are built only once.
-# They have no data for debuggers, which is an eighth of a compiler's work and more.
-# Compilers and linkers live for seconds, so collecting their garbage pays only where memory runs out.
+# -buildvcs=false: VERSION identifies the commit, even if the go command cannot run git.
+# -trimpath: clones produce identical binaries, so they share the build cache.
+# -dwarf=false: debug data takes at least an eighth of the compile time.
+# GOGC=off: compilers and linkers are short-lived, so they collect garbage only near the memory limit.
 ifeq ($(findstring -toolexec,$(GOFLAGS)),) # Nested makes have the flags already.
 export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-s '-toolexec=env GOGC=off GOMEMLIMIT=2GiB'
 endif
@@ -42,14 +42,13 @@ image: ## Build the container image $IMAGE with $DOCKER (docker, podman, ...)
 	GOOS=linux go build -trimpath -ldflags '-s -w $(LDFLAGS)' -o .out/image/weir ./cmd/weir
 	$(DOCKER) build -t $(IMAGE) -f .tools/Dockerfile .out/image
 
-# What people install. The time of the files is that of the commit, so that the same commit gives the
-# same files.
+# Release artifacts. Files carry the commit time, so that a release is reproducible.
 PLATFORMS ?= linux_amd64 linux_arm64 darwin_amd64 darwin_arm64 windows_amd64
 RELEASE   := .out/release
 RELEASE_IMAGE ?= weir-dev/weir
 
 .PHONY: release
-release: ## Make what is published of $VERSION, such as v0.2.0: plugins, images, chart, manifests
+release: ## Build the artifacts of $VERSION, such as v0.2.0: plugins, images, chart, manifests
 	@rm -rf $(RELEASE) .out/binaries
 	@for p in $(PLATFORMS); do \
 		echo "building weir for $$p"; \
@@ -76,7 +75,7 @@ bench: sandbox build ## Measure 200 releases at once and 5,000 idle Rollouts
 	@$(BIN)/weir-bench --out .out/bench.json
 
 .PHONY: bench-judge
-bench-judge: ## Compare the analysis with other judges of canaries, on simulated releases
+bench-judge: ## Compare Weir's analysis with other controllers on simulated releases
 	@.tools/build.sh $(BIN)/weir-bench-judge "1 minute" e2e ./cmd/judge go build -C e2e -ldflags "-s -X main.version=$(VERSION)" -o $(BIN)/weir-bench-judge ./cmd/judge
 	@mkdir -p .out
 	@$(BIN)/weir-bench-judge --out .out/judge.json --plots .out
@@ -86,7 +85,7 @@ generate: ## Regenerate deep copies, CRDs and the reference pages
 	go generate ./...
 
 .PHONY: tidy
-tidy: ## Tidy the module files, and the list of what the decision core depends on
+tidy: ## Tidy the module files and update the decision core's dependency list
 	@.tools/tidy.sh
 
 include .tools/programs.mk .tools/tests.mk .tools/checks.mk

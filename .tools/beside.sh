@@ -5,8 +5,8 @@
 #   beside.sh 'COMMAND' 'COMMAND'
 set -uo pipefail
 log=$(mktemp)
-# Many kernels share the CPU among sessions first. A session of its own, with a nice value,
-# yields to all others, including sandboxes that have their own.
+# Many kernels divide CPU time by session first (autogroups). A separate, niced session yields to
+# all other sessions, including the sandboxes.
 setsid nice -n 19 bash -c "{ echo 19 >/proc/self/autogroup; } 2>/dev/null; $2" >"$log" 2>&1 &
 second=$!
 trap 'kill -- -$second 2>/dev/null; rm -f "$log"' EXIT

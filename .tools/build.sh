@@ -1,21 +1,21 @@
 #!/usr/bin/env bash
-# Builds one binary and shows how far it is: a first build compiles thousands of
-# packages and takes minutes, a later one ends in a second and says nothing.
+# Builds one binary and reports progress. A first build compiles thousands of packages and takes
+# minutes. A cached build takes a second and prints nothing.
 #
 #   build.sh BINARY ESTIMATE FOLDER PACKAGE COMMAND...
 #
-# COMMAND builds PACKAGE of the module in FOLDER ("": of another module); ESTIMATE
-# is what that takes on two cores when nothing is cached.
+# COMMAND builds PACKAGE of the module in FOLDER. PACKAGE is "" for an external tool. ESTIMATE is
+# the build time on two cores with an empty cache.
 set -euo pipefail
 binary=$1 estimate=$2 folder=$3 package=$4
 shift 4
 name=$(basename "$binary")
-began=$SECONDS said=$SECONDS
+began=$SECONDS reported=$SECONDS
 
-# seldom is true for the first call after 15 quiet seconds.
-seldom() { ((SECONDS - said >= 15)) && said=$SECONDS; }
+# report_due succeeds at most once every 15 seconds.
+report_due() { ((SECONDS - reported >= 15)) && reported=$SECONDS; }
 
-# fetching counts the modules that are fetched, and passes other lines on.
+# fetching reports the number of downloaded modules and forwards all other lines.
 fetching() {
 	local line n=0
 	while IFS= read -r line; do
@@ -24,18 +24,18 @@ fetching() {
 			continue
 		fi
 		n=$((n + 1))
-		if seldom; then echo "  $name: fetched $n modules in $((SECONDS - began)) s"; fi
+		if report_due; then echo "  $name: fetched $n modules in $((SECONDS - began)) s"; fi
 	done
 }
 
-# compiling does the same for the packages that the compiler names. It also
-# speaks up in the long silence of the linker.
+# compiling reports the number of compiled packages and forwards all other lines. It also reports
+# progress while the linker is silent.
 compiling() {
 	local line n=0 all="" status=0
 	if ((total)); then all=" of at most $total"; fi
 	while true; do
 		IFS= read -r -t 15 line && status=0 || status=$?
-		if ((status > 0 && status <= 128)); then break; fi # the end, and no time-out
+		if ((status > 0 && status <= 128)); then break; fi # end of input, not a timeout
 		if ((status == 0)); then
 			case $line in
 			"go: downloading "*) ;;
@@ -43,10 +43,10 @@ compiling() {
 			*) n=$((n + 1)) ;;
 			esac
 		fi
-		if seldom; then
+		if report_due; then
 			if ((n)); then
 				echo "  $name: compiled $n$all packages in $((SECONDS - began)) s"
-			else # all is compiled already
+			else # everything is already compiled
 				echo "  $name: still linking after $((SECONDS - began)) s"
 			fi
 		fi

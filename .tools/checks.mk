@@ -1,18 +1,17 @@
 # Checks that read the code without running it.
 
 .PHONY: verify
-verify: ## Fail when generated files, module files or texts are not as they should be
+verify: ## Check generated files, module files and forbidden references
 	@.tools/verify.sh
 
-# The sandbox's control plane is left out: to lint its few files takes the types of
-# all of Kubernetes, and gigabytes.
+# Skip the sandbox's control plane: linting it type-checks all of Kubernetes, which takes gigabytes.
 LINT_MODULES := . e2e e2e/sandbox $(patsubst %/go.mod,%,$(wildcard e2e/suites/*/go.mod))
 
 # The linter analyzes all libraries again for each module, unless a workspace joins them.
 LINT_WORK := $(CURDIR)/.out/lint.work
 .PHONY: lint
 lint: export GOGC := 400
-lint: $(LINT) ## Run the linters, the import rule among them
+lint: $(LINT) ## Run the linters, including the import rules
 	@mkdir -p .out && rm -f $(LINT_WORK) && GOWORK=$(LINT_WORK) go work init $(abspath $(LINT_MODULES))
 	@GOWORK=$(LINT_WORK) $(LINT) run $(LINT_MODULES:%=./%/...)
 	@.tools/import-rule.sh $(LINT)

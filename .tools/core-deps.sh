@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints what the decision core is made of: the standard packages it imports
-# itself, and all other packages it depends on.
+# Prints the decision core's direct imports and its transitive dependencies outside the standard
+# library.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "$0")/.."

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# Proves that the linters which guard the architecture bite: to a copy of the
-# sources it adds a file for each thing that is forbidden, and fails unless all
-# of these files, and no others, are reported. None of them may close an import
-# cycle, which would hide the rest.
+# Checks that the linters enforce the architecture. It adds one file per violation to a copy of the
+# sources, and fails unless exactly those files are reported. No file may create an import cycle,
+# which would hide the other findings.
 #
 #   import-rule.sh GOLANGCI_LINT
 set -euo pipefail
@@ -17,7 +16,7 @@ done | tar --null -T - -cf - | tar -C "$copy" -xf -
 cd "$copy"
 
 expected=()
-# add FOLDER LINTER IMPORT [EXPRESSION]: a file that LINTER must report.
+# add FOLDER LINTER IMPORT [EXPRESSION] creates a file that LINTER must report.
 add() {
 	local name=zzForbidden${#expected[@]}
 	local file=$1/$name.go
@@ -65,7 +64,7 @@ add cmd/weir/controller depguard $weir/rollout/sim
 add cmd/weir/controller depguard $weir/rollout/faults
 add cmd/weir/controller depguard $weir/providers/conformance
 
-# The clock, a context out of nothing and the default client are no imports.
+# Import rules cannot catch the clock, context.Background or the default HTTP client.
 add rollout/decide forbidigo time 'time.Now()'
 add rollout/gate forbidigo time 'time.Now()'
 add metrics/judge forbidigo time 'time.Since(time.Time{})'
@@ -74,13 +73,13 @@ add metrics/judge forbidigo k8s.io/apimachinery/pkg/apis/meta/v1 'v1.NowMicro()'
 add providers/gatewayapi forbidigo context 'context.Background()'
 add providers/gatewayapi forbidigo net/http 'http.DefaultClient'
 
-# run LINTER PACKAGES...: what LINTER finds there, as "file linter".
+# run LINTER PACKAGES... prints each finding as "file linter".
 run() {
 	local linter=$1 status=0
 	shift
 	"$lint" run --enable-only "$linter" --max-issues-per-linter 0 --max-same-issues 0 --show-stats=false \
 		--output.text.path found --output.text.print-issued-lines=false --output.text.colors=false "$@" >&2 || status=$?
-	if ((status > 1)); then exit $status; fi # 1 means that something was found, as it should be
+	if ((status > 1)); then exit $status; fi # 1 means findings, which are expected
 	sed -E 's/^([^:]+):.*\((\w+)\)$/\1 \2/' found
 }
 

@@ -4,7 +4,7 @@
 #   test.sh unit  NAME FOLDER GO_TEST_ARGUMENT...    never runs a test twice
 #   test.sh suite NAME FOLDER GO_TEST_FLAG...        runs the package in FOLDER, and repeats timeouts
 #
-# GOTESTSUM names that program, and RERUN the one in e2e/cmd/rerun. RERUNS=0 turns reruns off.
+# GOTESTSUM and RERUN are the paths of gotestsum and e2e/cmd/rerun. RERUNS=0 disables reruns.
 # With CI=true, a skipped test fails.
 set -euo pipefail
 kind=$1 name=$2 folder=$3

@@ -116,7 +116,7 @@ $(EXTRAS:%=test-%): test-%:
 	@$(MAKE) programs SUITES="$(call suites_of,$*)"
 	@$(MAKE) suites SUITES="$(call suites_of,$*)"
 
-# One short story on each real part that make test leaves out. STORY=1 selects it.
+# One short test for each real component that make test leaves out. STORY=1 selects these tests.
 STORY_SUITES := mesh-suite-istio mesh-suite-linkerd suite-versions suite-node suite-cassandra
 ifdef STORY
 mesh-suite-istio:   TESTS = VirtualService
@@ -142,23 +142,23 @@ programs: sandbox build $(GOTESTSUM) $(sort $(foreach s,$(SUITES),$($(s).needs))
 
 folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(patsubst suite-%,%,$(1:mesh-suite-%=mesh/%))))
 
-# Suites run in lanes, one after the other, and two lanes side by side unless LANES is 1. Each suite of
-# the busy lane can use two cores by itself, and two of them at once starve their control planes. Those
-# of the calm lane mostly wait. Real rings would starve a busy suite too, so they come after those. The
-# real node runs all its faults at once, and leaves room for no other suite.
+# The suites in a lane run in sequence. Two lanes run in parallel unless LANES is 1. A busy suite
+# can use two cores, so two of them would starve their control planes. Light suites mostly wait.
+# Real Cassandra rings would also starve a busy suite, so they run afterward. The real node tests
+# all its faults at once, so it runs alone.
 LANES      ?= 2
 busy.lane  := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page suite-ingress,$(SUITES))
 ring1.lane := $(filter suite-upgrade suite-cassandra,$(SUITES))
 ring2.lane := $(filter other-rings,$(SUITES))
 node.lane  := $(filter suite-node,$(SUITES))
-calm.lane  := $(filter-out $(busy.lane) $(ring1.lane) $(ring2.lane) $(node.lane),$(SUITES))
+light.lane := $(filter-out $(busy.lane) $(ring1.lane) $(ring2.lane) $(node.lane),$(SUITES))
 
 # With two lanes, make prints the output of each suite when it has ended.
 lanes = $(MAKE) -k $(if $(and $($(1).lane),$($(2).lane)),-O -j $(LANES)) lane-$(1) lane-$(2)
 
 .PHONY: suites
 suites:
-	+@$(call lanes,busy,calm); failed=$$?; $(call lanes,ring1,ring2) || failed=1; $(MAKE) lane-node && exit $$failed
+	+@$(call lanes,busy,light); failed=$$?; $(call lanes,ring1,ring2) || failed=1; $(MAKE) lane-node && exit $$failed
 
 lane-%:
 	@failed=0; for suite in $($*.lane); do $(MAKE) $$suite || failed=1; done; exit $$failed
@@ -183,7 +183,7 @@ module-%: suite-% ;
 suite-ingress:  PARALLEL = 6
 suite-versions: PARALLEL = 2
 
-# The pictures of the dashboard are left in .out/pictures. docs/pictures has copies for the manual.
+# Dashboard screenshots go to .out/pictures. docs/pictures has copies for the manual.
 suite-page: export WEIR_PICTURES := $(CURDIR)/.out/pictures
 
 # e2e/cmd/cassandra/README.md lists the scenarios. ALL=1 runs all, in two halves of about the same length.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tidies the module files, and writes what the decision core depends on.
+# Tidies the module files and updates the decision core's dependency list.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 git ls-files '*go.mod' | while IFS= read -r file; do

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fails when generated files, module files or texts are not what they should be.
+# Checks generated files, module files and forbidden references.
 # It changes nothing in the checkout.
 set -euo pipefail
 export LC_ALL=C
@@ -10,7 +10,7 @@ fail() {
 	failed=1
 }
 
-# Generated files are made anew in a copy of the sources, and compared.
+# Regenerate in a copy of the sources, and compare.
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 git ls-files -z --cached --others --exclude-standard | while IFS= read -r -d '' f; do
@@ -26,14 +26,13 @@ while IFS= read -r file; do
 	go -C "$(dirname "$file")" mod tidy -diff >"$copy/tidy" 2>&1 || { head -n 30 "$copy/tidy" >&2; fail "$file is not tidy: run 'make tidy'"; }
 done < <(git ls-files '*go.mod')
 
-# They name one version of whatever they share: what has another version is
-# compiled once more, and with it all that depends on it, which is most of
-# Kubernetes for some. Of Kubernetes itself v0.0.0 is replaced. Linkerd's
-# destination controller is of 2020 and compiles with the Kubernetes libraries of
-# its time alone; nothing else is built from its module.
+# All modules must require the same version of a shared dependency. A second version is compiled
+# again with all its dependents, which can be most of Kubernetes. v0.0.0 is ignored because it marks
+# replaced Kubernetes modules. The Linkerd module is exempt: it builds only the 2020 destination
+# controller, which needs the Kubernetes libraries of that time.
 git ls-files '*go.mod' ':!e2e/sandbox/linkerd/go.mod' | xargs awk '
 	/=>/ { next }
-	/^exclude \(/ { excluded = 1 } # These are the versions that nobody takes.
+	/^exclude \(/ { excluded = 1 } # Skip excluded versions.
 	/^\)/ { excluded = 0 }
 	excluded { next }
 	{ path = $1; version = $2 }
@@ -43,20 +42,19 @@ git ls-files '*go.mod' ':!e2e/sandbox/linkerd/go.mod' | xargs awk '
 ' >"$copy/versions"
 [ ! -s "$copy/versions" ] || { cat "$copy/versions" >&2; fail "module files name several versions of the above: raise the lower ones with 'go get'"; }
 
-# What the decision core depends on changes only on purpose.
+# Catch accidental changes to the decision core's dependencies.
 diff .tools/core-deps.txt <(.tools/core-deps.sh) || fail "the decision core has other dependencies than .tools/core-deps.txt: if that is meant, run 'make tidy'"
 
-# The sources speak of the project alone: not of where somebody works on it, nor
-# of trackers and registries, which come and go. Each pattern is written so that
-# it does not match itself.
+# The sources must not mention local paths, issue trackers or registries, which change over time.
+# Each pattern is written so that it does not match itself.
 private=(
-	'(^|[^[:alnum:]._-])/(work|home|root|Users)/[[:alnum:]]' # a path of one machine
+	'(^|[^[:alnum:]._-])/(work|home|root|Users)/[[:alnum:]]' # a local path
 	'(proxy|sum)[.]golang[.]org' 'GOPROXY=[^ ]*http'         # a module proxy
 	'(^|[^.[:alnum:]])(docker|ghcr|quay|gcr)[.]io/'          # an image registry
 	'(^|[^[:alnum:]-])issues? +(#|no[.] ?)?[0-9]+'            # an issue's number
 )
 for pattern in "${private[@]}"; do
-	# Module sums and the Gateway API's CRDs are others' text.
+	# Skip third-party text.
 	if git grep -nIiE "$pattern" -- . ':!*go.sum' ':!LICENSE' ':!e2e/sandbox/cluster/crds' ':!.tools/verify.sh'; then
 		fail "the lines above mention what is not of the project ($pattern)"
 	fi

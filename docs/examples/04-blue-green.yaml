@@ -3,7 +3,7 @@
 # fifteen minutes, so `kubectl weir abort api` can switch back instantly. Later, a revert
 # needs no approval for 24 hours.
 #
-# Presumes a Deployment named api, a Service and an HTTPRoute of that name. Weir makes the
+# Presumes a Deployment named api, a Service and an HTTPRoute of that name. Weir creates the
 # Service api-preview.
 apiVersion: weir.dev/v1alpha1
 kind: Rollout

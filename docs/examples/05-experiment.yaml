@@ -17,7 +17,7 @@ spec:
   steps:
     - name: experiment
       replicas: 2
-      matches: # one of them suffices
+      matches: # any one must match
         - headers: [{name: x-cohort, value: b}]
         - cookies: [{name: cohort, value: b}]
       gates:

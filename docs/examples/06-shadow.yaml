@@ -1,5 +1,5 @@
 # The new version first gets copies of 20 percent of the requests. Its responses are
-# analysed and discarded. If it passes, real traffic follows in steps. Mirror only
+# analyzed and discarded. If it passes, real traffic follows in steps. Mirror only
 # requests that are safe to process twice.
 #
 # Presumes a Deployment named rank whose pods count their requests, a Service and an

@@ -1,4 +1,4 @@
-# A trial run of an analysis. It judges each release but never stops or delays one. If it
+# A dry run of an analysis. It judges each release but never stops or delays one. If it
 # would have rolled back, you get a WouldRollBack event, and `kubectl weir history mail`
 # says why. Remove enforcement once you trust it.
 #

@@ -1,5 +1,5 @@
-# Asks for approval as soon as one pod of the new version runs: the shortest way to see
-# a question in the chat, and to answer it.
+# Asks for approval as soon as one pod of the new version runs. This is the quickest way to
+# try an approval request in a chat.
 #
 # Presumes a Deployment named hello, with two replicas.
 apiVersion: weir.dev/v1alpha1
@@ -15,7 +15,7 @@ spec:
     - replicas: 100%
       gates: {hold: 10s}
 ---
-# Who may answer: the group sre-leads.
+# Members of sre-leads may approve.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

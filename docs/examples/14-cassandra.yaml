@@ -1,5 +1,5 @@
 # A Cassandra ring of two datacenters in one cluster. In each datacenter one node restarts
-# first and is watched for half an hour, then the others one by one. People approve the
+# first and is watched for half an hour, then the others one by one. Users approve the
 # second datacenter.
 #
 # Presumes StatefulSets with the label datacenter=eu-1 or datacenter=us-1.

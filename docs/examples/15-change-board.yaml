@@ -1,7 +1,7 @@
 # Asks another system before more than one pod has the new version (see docs/webhooks.md).
 #
 # Presumes a Deployment named pay, and a Secret named change-board in weir-system with the
-# URL of the system and the key by which Weir signs.
+# URL of the system and the signing key.
 apiVersion: weir.dev/v1alpha1
 kind: Channel
 metadata:
