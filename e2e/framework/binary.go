@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// Binary is the path of a program that lies beside the sandbox's: where
-// WEIR_SANDBOX names the sandbox, or where the Makefile builds all of them.
+// Binary returns the path of a program in the directory of WEIR_SANDBOX, or by default in the Makefile's
+// output directory.
 func Binary(name string) (string, error) {
 	dir := filepath.Dir(os.Getenv("WEIR_SANDBOX"))
 	if os.Getenv("WEIR_SANDBOX") == "" {
@@ -18,7 +18,7 @@ func Binary(name string) (string, error) {
 		dir = filepath.Join(cache, "bin")
 	}
 	path := filepath.Join(dir, name)
-	if _, err := os.Stat(path); err != nil { //nolint:gosec // the developer says where it is
+	if _, err := os.Stat(path); err != nil { //nolint:gosec // The developer supplies the path.
 		return "", fmt.Errorf("cannot find %s: %w: build it with `make sandbox build`, or name the sandbox's binary in WEIR_SANDBOX", name, err)
 	}
 	return path, nil

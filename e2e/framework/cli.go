@@ -7,8 +7,8 @@ import (
 	"os/exec"
 )
 
-// CLI runs the command line as a user in the shop's namespace, and gives what it
-// printed and its exit code. The error is for a command that did not run.
+// CLI runs the weir command as a user in the shop's namespace, and returns its output and exit code. It
+// returns an error only if the command could not run.
 func (s *Shop) CLI(ctx context.Context, user User, args ...string) (output string, exitCode int, err error) {
 	binary, err := Binary("weir")
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Edit reads an object, changes it and writes it, and again as long as somebody
-// else was faster and the context lasts. The object is as it was written then.
+// Edit reads, changes and updates an object, retrying on conflicts until the context ends. On success,
+// object holds the written version.
 func Edit[T client.Object](ctx context.Context, c client.Client, object T, change func(T)) error {
 	for {
 		if err := c.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// EndpointSlices reads those of a Service in the shop's namespace.
+// EndpointSlices returns the EndpointSlices of a Service in the shop's namespace.
 func (s *Shop) EndpointSlices(ctx context.Context, service string) ([]discoveryv1.EndpointSlice, error) {
 	var list discoveryv1.EndpointSliceList
 	if err := s.Admin.List(ctx, &list, client.InNamespace(s.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: service}); err != nil {
@@ -18,8 +18,8 @@ func (s *Shop) EndpointSlices(ctx context.Context, service string) ([]discoveryv
 	return list.Items, nil
 }
 
-// ReadyEndpoints are the pods that the EndpointSlices of a Service list as ready. Weir and the
-// proxies go by those, and they may come seconds after the status of a pod or a Deployment.
+// ReadyEndpoints returns the pods that a Service's EndpointSlices list as ready. Weir and the proxies
+// rely on the slices, which can lag seconds behind the status of a pod or Deployment.
 func (s *Shop) ReadyEndpoints(ctx context.Context, service string) (pods []string, err error) {
 	list, err := s.EndpointSlices(ctx, service)
 	if err != nil {

@@ -28,54 +28,52 @@ import (
 )
 
 const (
-	// ControllerName is the supervised process that is the first controller.
+	// ControllerName is the name of the first controller's supervised process.
 	ControllerName = "weir"
-	// controllerIP is where its metrics and health are, inside the sandbox.
+	// controllerIP is the address of the controller's metrics and health endpoints inside the sandbox.
 	controllerIP = "10.0.0.4"
-	// PrometheusURL and gatewayURL are inside the sandbox, too.
+	// PrometheusURL and gatewayURL are addresses inside the sandbox.
 	PrometheusURL = "http://10.0.0.2:9090"
 	gatewayURL    = "http://10.0.0.3"
-	// drainDelay is capacity.scaleDownDelay of the shops: long enough for the
-	// gateway to have taken the endpoints away, short enough for a suite.
+	// drainDelay is the shops' capacity.scaleDownDelay. It is just long enough for the gateway to remove
+	// the endpoints.
 	drainDelay = "2s"
 )
 
 // Environment is a sandbox with Weir in it.
 type Environment struct {
 	*Sandbox
-	// Admin may do everything; GitOps is a developer's robot.
+	// Admin has all permissions. GitOps acts as a developer's GitOps tool.
 	Admin, GitOps client.WithWatch
 	// Hold is how the controller holds new templates.
 	Hold v1alpha1.HoldMode
 }
 
-// Options say what Weir is like in an environment.
+// Options configure Weir in an environment.
 type Options struct {
 	// ControllerArgs are further flags of the controller.
 	ControllerArgs []string
-	// WithoutMutatingPolicies is for a sandbox that does not know
-	// MutatingAdmissionPolicy.
+	// WithoutMutatingPolicies must be true if the sandbox does not serve MutatingAdmissionPolicy.
 	WithoutMutatingPolicies bool
-	// WithoutController leaves starting it to the caller.
+	// WithoutController is true if the caller starts the controller.
 	WithoutController bool
-	// Installed is for a sandbox in which the caller has installed Weir.
+	// Installed is true if the caller has already installed Weir.
 	Installed bool
-	// GoldenSignals has the chart make its template of what a mesh counts.
+	// GoldenSignals enables the chart's analysis template for mesh metrics.
 	GoldenSignals bool
 	// JobGates lets steps run Jobs.
 	JobGates bool
-	// Namespaces are made, and are those that Weir works in. Absent: all.
+	// Namespaces lists the namespaces to create and watch. If it is empty, Weir watches all namespaces.
 	Namespaces []string
 }
 
-// values of the chart.
+// values returns the chart values for the options.
 func (o Options) values() map[string]any {
 	namespaces := make([]any, 0, len(o.Namespaces))
 	for _, name := range o.Namespaces {
 		namespaces = append(namespaces, name)
 	}
-	// By a limit a release of the suites takes seconds. To compare versions takes minutes,
-	// which has a suite of its own.
+	// A fixed limit yields a verdict in seconds. Comparing versions takes minutes, and has its own suite.
 	signals := map[string]any{"create": o.GoldenSignals, "maxErrorRatio": "1%", "latencyRole": "Advisory"}
 	return map[string]any{
 		"mutatingAdmissionPolicy": map[string]any{"enabled": !o.WithoutMutatingPolicies},
@@ -85,7 +83,7 @@ func (o Options) values() map[string]any {
 	}
 }
 
-// Scheme knows every kind that the suites use.
+// Scheme returns a scheme with every kind that the suites use.
 func Scheme() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{
@@ -93,7 +91,7 @@ func Scheme() *runtime.Scheme {
 		autoscalingv2.AddToScheme, authorizationv1.AddToScheme, networkingv1.AddToScheme, gatewayv1.Install, v1alpha1.AddToScheme,
 	} {
 		if err := add(scheme); err != nil {
-			panic(err) // a kind registered twice: wrong at build time
+			panic(err) // Registering a kind twice is a programming error.
 		}
 	}
 	return scheme
@@ -101,7 +99,7 @@ func Scheme() *runtime.Scheme {
 
 // NewEnvironment installs the chart into a sandbox and starts the controller there.
 func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment, error) {
-	// What the libraries log is no part of what is shown or measured.
+	// Keep library logs out of the output and the measurements.
 	log.SetLogger(logr.Discard())
 	e := &Environment{Sandbox: s}
 	for user, c := range map[User]*client.WithWatch{Admin: &e.Admin, GitOps: &e.GitOps} {
@@ -138,7 +136,7 @@ func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment
 	return e, e.StartController(ctx, ControllerName, opts.ControllerArgs...)
 }
 
-// client is a user's client that can watch.
+// client returns a client with watch support for a user.
 func (e *Environment) client(user User) (client.WithWatch, error) {
 	config, err := e.Config(user)
 	if err != nil {
@@ -174,8 +172,8 @@ func (e *Environment) createMetricSource(ctx context.Context) error {
 	return nil
 }
 
-// StartController starts a controller as a supervised process of the given name
-// and does not wait for it: suites wait for what it does.
+// StartController starts a controller as a supervised process with the given name. It does not wait for
+// the controller to be ready.
 func (e *Environment) StartController(ctx context.Context, name string, args ...string) error {
 	binary, err := Binary("weir")
 	if err != nil {
@@ -195,7 +193,7 @@ func (e *Environment) StartController(ctx context.Context, name string, args ...
 	return nil
 }
 
-// ControllerLog is what a controller has printed.
+// ControllerLog returns the controller's log output.
 func (e *Environment) ControllerLog(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()

@@ -54,8 +54,8 @@ func (s *Sandbox) AwaitCRDs(t testing.TB, timeout time.Duration, args ...string)
 	})
 }
 
-// AwaitAPIServer waits until an API server that has started again is ready. It answers some
-// requests before that, while it cannot give a Service an address yet, for example.
+// AwaitAPIServer waits until a restarted API server is ready. Before that, it serves some requests but
+// cannot yet allocate Service IPs, for example.
 func (s *Sandbox) AwaitAPIServer(ctx context.Context) error {
 	for {
 		_, _, err := s.Kubectl(ctx, Admin, "", "get", "--raw", "/readyz")

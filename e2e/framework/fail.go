@@ -20,8 +20,8 @@ func Must(t testing.TB, err error) {
 	t.Fatal(err)
 }
 
-// Unsafe fails the test for something that users would have suffered, such as a lost request or
-// a wrong weight. Such a test never runs again, even if it has also timed out.
+// Unsafe fails the test for a safety violation, such as a lost request or a wrong weight. Such a test is
+// never rerun, even if it also timed out.
 func Unsafe(t testing.TB, format string, args ...any) {
 	t.Helper()
 	t.Attr(rerun.Attribute, rerun.Forbidden)

@@ -19,8 +19,8 @@ import (
 // exitNotDone is the exit code of "weir status --wait" when its timeout passes.
 const exitNotDone = 4
 
-// A Fixture is a Shop that belongs to a test. Its own methods end the test where those of the Shop
-// return an error, and whatever they start ends with the test.
+// A Fixture is a Shop that belongs to a test. Its methods fail the test instead of returning errors, and
+// everything they start stops when the test ends.
 type Fixture struct {
 	*Shop
 	T testing.TB
@@ -47,7 +47,7 @@ func (e *Environment) FixtureIn(t testing.TB, namespace string) *Fixture {
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
 		if t.Failed() {
-			t.Log(s.Situation(ctx))
+			t.Log(s.Diagnostics(ctx))
 		}
 		if err := s.Admin.DeleteAllOf(ctx, &appsv1.Deployment{}, client.InNamespace(s.Namespace)); err != nil {
 			t.Errorf("cannot delete the Deployments of %s: %v", s.Namespace, err)
@@ -185,9 +185,9 @@ func (f *Fixture) Control(args ...string) {
 	f.Must(err)
 }
 
-// Suspend runs a command of the sandbox on a process, such as "stop", and returns a function that
-// runs the opposite one, such as "start". The end of the test does so at the latest, because other
-// tests need the process. A test that calls Suspend must not be parallel.
+// Suspend runs a sandbox command such as "stop" on a process, and returns a function that runs the
+// opposite command, such as "start". Cleanup also resumes the process, because other tests need it. A
+// test that calls Suspend must not be parallel.
 func (f *Fixture) Suspend(command, opposite, process string) (resume func()) {
 	f.T.Helper()
 	f.Control(command, process)

@@ -15,15 +15,15 @@ const (
 	ViaService = "service"
 )
 
-// Rates of the usual loads, in requests a second. They give a verdict within seconds, and leave
-// the machine room for several tests.
+// Rates of the usual loads, in requests per second. They give a verdict within seconds, and leave the
+// machine room for several tests.
 const (
 	GatewayRate = 40
 	ServiceRate = 10
 )
 
-// AddLoad keeps a load that was just started under a name, and stops it when the test ends.
-// A test with a failed request never runs again, unless a version was told to fail it.
+// AddLoad registers a running load under a name, and stops it when the test ends. A test with a failed
+// request is never rerun, unless the version was configured to return errors.
 func (f *Fixture) AddLoad(name string, l *Load, err error) *Load {
 	f.T.Helper()
 	f.Must(err)
@@ -42,14 +42,14 @@ func (f *Fixture) AddLoad(name string, l *Load, err error) *Load {
 	return l
 }
 
-// LoadGateway starts the load ViaGateway, in requests a second.
+// LoadGateway starts the load ViaGateway, in requests per second.
 func (f *Fixture) LoadGateway(rate int) *Load {
 	f.T.Helper()
 	l, err := f.LoadThroughGateway(f.T.Context(), rate)
 	return f.AddLoad(ViaGateway, l, err)
 }
 
-// LoadService starts the load ViaService, in requests a second.
+// LoadService starts the load ViaService, in requests per second.
 func (f *Fixture) LoadService(rate int) *Load {
 	f.T.Helper()
 	l, err := f.LoadBesideRoute(f.T.Context(), rate)
@@ -127,8 +127,7 @@ func failures(all load.Counts, except []string) load.Counts {
 	return all.Bad().Where(func(k load.Key) bool { return k.Version == "" || !slices.Contains(except, k.Version) })
 }
 
-// AwaitTraffic is like Eventually, for a check of where requests go. If that stays wrong, the
-// test never runs again.
+// AwaitTraffic is like Eventually, for a check of request routing. If it times out, the test is not rerun.
 func (f *Fixture) AwaitTraffic(what string, check func(context.Context) error) {
 	f.T.Helper()
 	right := false

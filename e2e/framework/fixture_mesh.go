@@ -73,8 +73,8 @@ func GoldenSignals() *v1alpha1.Analysis {
 	return &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Kind: "ClusterAnalysisTemplate", Name: "golden-signals"}}}
 }
 
-// AwaitRollbackBySignal waits until a release is rolled back, and checks that the errors which the
-// proxies have counted are the reason.
+// AwaitRollbackBySignal waits until a release is rolled back, and checks that the reason is the proxies'
+// error metric.
 func (f *Fixture) AwaitRollbackBySignal(release int64) {
 	f.T.Helper()
 	if why := f.Await("the rollback", RolledBack(release)).Status.History[0].Message; !strings.Contains(why, "request-errors: ") {
@@ -116,7 +116,7 @@ func (f *Fixture) ThroughOutage(traffic *v1alpha1.Traffic, controlPlane, load st
 	began := f.Await("the first step", AtStep(0)).Status.Release.VerifiedAt.Time
 	f.AwaitAnswer(load, "v2", began) // The proxy may get the weight later than Weir.
 	restart := f.Suspend("kill", "start", controlPlane)
-	// The hold counts from the step's beginning. Weir gets three more seconds to notice the outage.
+	// The soak time counts from the start of the step. Give Weir three more seconds to notice the outage.
 	f.SetHold(0, v1alpha1.Duration(fmt.Sprintf("%.0fs", time.Since(began).Seconds()+3)))
 	stays("the second step to wait", "v2", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.StepIndex == 1 && r.Status.Exposure.Configured == "20%" && r.Status.Release.VerifiedAt == nil

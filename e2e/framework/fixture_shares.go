@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// Settle is left out before a sample of requests, for those that were under way when a weight changed.
+	// Settle is the delay before a sample starts. It excludes requests that were in flight when a weight
+	// changed.
 	Settle = 500 * time.Millisecond
 	// Deviations is how many standard deviations a share may differ from its weight.
 	Deviations = 4

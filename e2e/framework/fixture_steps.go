@@ -6,7 +6,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// UntilEnded is a hold that outlasts any test. The test ends such a step with EndStep.
+// UntilEnded is a soak time that outlasts any test. The test ends such a step with EndStep.
 const UntilEnded v1alpha1.Duration = "1h"
 
 // HeldSteps returns steps at these weights. Each lasts until EndStep, so a slow test cannot miss it.
@@ -23,7 +23,7 @@ func ReleaseAtStep(number int64, index int32) Condition {
 	return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == number && AtStep(index)(r) }
 }
 
-// EndStep shortens the hold of a step to a second, in this release and in later ones.
+// EndStep shortens the soak time of a step to a second, for this and later releases.
 func (f *Fixture) EndStep(index int) {
 	f.T.Helper()
 	f.SetHold(index, "1s")
@@ -35,13 +35,13 @@ func (f *Fixture) HoldStep(index int) {
 	f.SetHold(index, UntilEnded)
 }
 
-// SetHold changes the hold of a step. It counts from the beginning of the step.
+// SetHold sets the soak time of a step, which counts from the start of the step.
 func (f *Fixture) SetHold(index int, hold v1alpha1.Duration) {
 	f.T.Helper()
 	f.Must(f.EditRollout(f.T.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[index].Gates.Hold = hold }))
 }
 
-// During waits for a held step and then acts like Sample. The release must stay at the step meanwhile.
+// During waits for a step and then acts like Sample. The release must stay at that step throughout.
 func (f *Fixture) During(index int32, length time.Duration) (from, to time.Time) {
 	f.T.Helper()
 	f.Await("the step", AtStep(index))

@@ -7,11 +7,11 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// SidecarHTTP is where a sidecar takes requests for Services' port 80.
+// SidecarHTTP is the port on which a sidecar accepts requests for port 80 of Services.
 const SidecarHTTP = "15080"
 
-// Sidecar is a stock Envoy that istiod configures as a caller's, with further ports as
-// PORT=ROUTES.
+// Sidecar returns a stock Envoy that istiod configures as a client's sidecar. Additional ports have the
+// form PORT=ROUTES.
 func Sidecar(name string, ports ...string) Proxy {
 	args := []string{"--role=sidecar", "--http=" + SidecarHTTP + "=80"}
 	for _, port := range ports {
@@ -23,7 +23,7 @@ func Sidecar(name string, ports ...string) Proxy {
 	}
 }
 
-// Object of the shop's namespace, from YAML.
+// Object decodes YAML into an object in the shop's namespace.
 func (s *Shop) Object(text string) (*unstructured.Unstructured, error) {
 	raw, err := yaml.YAMLToJSON([]byte(text))
 	if err != nil {

@@ -21,13 +21,13 @@ const logTimeout = 30 * time.Second
 // trafficDuration is the longest that a load may run.
 const trafficDuration = "24h"
 
-// firstAnswer bounds the wait of a load for its first good answer.
-const firstAnswer = "10s"
+// firstResponseTimeout is how long a load waits for its first successful response.
+const firstResponseTimeout = "10s"
 
 // AnyVersion stands for all versions of the shop.
 const AnyVersion = "*"
 
-// Load is one that runs, with its log.
+// Load is a running load generator with its response log.
 type Load struct {
 	shop *Shop
 	name string
@@ -39,21 +39,20 @@ func (s *Shop) LoadThroughGateway(ctx context.Context, rate int) (*Load, error) 
 	return s.LoadOfHost(ctx, "gateway", s.Host(), load.HTTP, rate)
 }
 
-// LoadOfHost sends requests of a protocol to a host at the gateway, with headers as
-// NAME=VALUE. The name tells the load from others of the shop.
+// LoadOfHost sends requests for a host to the gateway. Headers have the form NAME=VALUE. The name must
+// be unique among the shop's loads.
 func (s *Shop) LoadOfHost(ctx context.Context, name, host string, protocol load.Protocol, rate int, headers ...string) (*Load, error) {
-	return s.startLoad(ctx, name, rate, through(gatewayURL, host, protocol, headers)...)
+	return s.startLoad(ctx, name, rate, proxyFlags(gatewayURL, host, protocol, headers)...)
 }
 
-// LoadThroughProxy sends requests of a protocol for a host to a proxy, as a caller does
-// whose own proxy that is, with headers as NAME=VALUE. The name tells the load from
-// others of the shop.
+// LoadThroughProxy sends requests for a host through a client-side proxy. Headers have the form
+// NAME=VALUE. The name must be unique among the shop's loads.
 func (s *Shop) LoadThroughProxy(ctx context.Context, name, proxy, host string, protocol load.Protocol, rate int, headers ...string) (*Load, error) {
-	return s.startLoad(ctx, name, rate, through("http://"+proxy, host, protocol, headers)...)
+	return s.startLoad(ctx, name, rate, proxyFlags("http://"+proxy, host, protocol, headers)...)
 }
 
-// through are the flags of a load by way of a proxy at a URL.
-func through(url, host string, protocol load.Protocol, headers []string) []string {
+// proxyFlags returns the flags that send a load through the proxy at url.
+func proxyFlags(url, host string, protocol load.Protocol, headers []string) []string {
 	path := "/"
 	if protocol == load.GRPC {
 		path = "/shop.Shop/Buy"
@@ -65,13 +64,13 @@ func through(url, host string, protocol load.Protocol, headers []string) []strin
 	return flags
 }
 
-// LoadBesideRoute sends requests straight to the shop's Service: see LoadOfService.
+// LoadBesideRoute calls LoadOfService for the shop's own Service, bypassing the route.
 func (s *Shop) LoadBesideRoute(ctx context.Context, rate int) (*Load, error) {
 	return s.LoadOfService(ctx, Name, rate)
 }
 
-// LoadOfService sends requests straight to a Service of the shop's namespace: through
-// kube-proxy where it runs, else straight over the Service's endpoints.
+// LoadOfService sends requests directly to a Service in the shop's namespace. It uses kube-proxy if
+// available, and the Service's endpoints otherwise.
 func (s *Shop) LoadOfService(ctx context.Context, service string, rate int) (*Load, error) {
 	flags, name := []string{"--bind", "10.244.250.2", "--keepalive=false"}, "service-"+service
 	if s.KubeProxy {
@@ -88,12 +87,12 @@ func (s *Shop) LoadOfService(ctx context.Context, service string, rate int) (*Lo
 // Traffic sends requests to the shop's host at the gateway, for a day at most, and
 // keeps no log of them. It ends with the sandbox, or when stop is called.
 func (s *Shop) Traffic(ctx context.Context, rate int) (stop func(context.Context) error, err error) {
-	return s.traffic(ctx, rate, through(gatewayURL, s.Host(), load.HTTP, nil))
+	return s.traffic(ctx, rate, proxyFlags(gatewayURL, s.Host(), load.HTTP, nil))
 }
 
-// TrafficThroughProxy is Traffic by way of a proxy, as a caller has whose own that is.
+// TrafficThroughProxy is like Traffic, but sends the requests through a client-side proxy.
 func (s *Shop) TrafficThroughProxy(ctx context.Context, proxy, host string, rate int) (stop func(context.Context) error, err error) {
-	return s.traffic(ctx, rate, through("http://"+proxy, host, load.HTTP, nil))
+	return s.traffic(ctx, rate, proxyFlags("http://"+proxy, host, load.HTTP, nil))
 }
 
 func (s *Shop) traffic(ctx context.Context, rate int, flags []string) (stop func(context.Context) error, err error) {
@@ -119,7 +118,7 @@ func (s *Shop) startLoad(ctx context.Context, via string, rate int, flags ...str
 	}
 	l := &Load{shop: s, name: "load-" + s.Namespace + "-" + via}
 	path := filepath.Join(s.Dir, l.name+".log")
-	args := append([]string{"start", l.name, "--", binary, "load", "--name", l.name, "--rate", strconv.Itoa(rate), "--await", firstAnswer, "--out", path}, flags...)
+	args := append([]string{"start", l.name, "--", binary, "load", "--name", l.name, "--rate", strconv.Itoa(rate), "--await", firstResponseTimeout, "--out", path}, flags...)
 	if _, err := s.Run(ctx, args...); err != nil {
 		return nil, fmt.Errorf("cannot start load %s: %w", l.name, err)
 	}
@@ -134,7 +133,7 @@ func (s *Shop) startLoad(ctx context.Context, via string, rate int, flags ...str
 	return l, nil
 }
 
-// Log gives all responses up to now.
+// Log returns all responses up to now.
 func (l *Load) Log(ctx context.Context) (*load.Log, error) {
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
@@ -144,7 +143,7 @@ func (l *Load) Log(ctx context.Context) (*load.Log, error) {
 	return l.log, nil
 }
 
-// Until waits until the load has lasted up to a time.
+// Until waits until the load's log covers the given time.
 func (l *Load) Until(ctx context.Context, at time.Time) error {
 	if err := l.log.WaitCovered(ctx, at); err != nil {
 		return fmt.Errorf("cannot wait for load %s: %w", l.name, err)
@@ -167,7 +166,7 @@ func (l *Load) AwaitAnswer(ctx context.Context, version string, since time.Time,
 	return first, nil
 }
 
-// Stop ends the load and gives its whole log.
+// Stop ends the load and returns its whole log.
 func (l *Load) Stop(ctx context.Context) (*load.Log, error) {
 	if _, err := l.shop.Run(ctx, "stop", l.name); err != nil {
 		return nil, fmt.Errorf("cannot stop load %s: %w", l.name, err)
@@ -178,7 +177,7 @@ func (l *Load) Stop(ctx context.Context) (*load.Log, error) {
 	return l.log, nil
 }
 
-// clusterIP is the address of a Service of the shop's namespace.
+// clusterIP returns the ClusterIP of a Service in the shop's namespace.
 func (s *Shop) clusterIP(ctx context.Context, name string) (string, error) {
 	var service corev1.Service
 	if err := s.Admin.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: name}, &service); err != nil {

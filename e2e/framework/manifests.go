@@ -12,9 +12,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Manifests are what is in Git of a shop: its Deployment at a version, its
-// Service, and its route if that is in Git, too, as YAML. Its pods may have more
-// environment than the version.
+// Manifests returns the shop's YAML as stored in Git: the Deployment at a version, the Service and
+// optionally the route. It adds env to the pods' environment.
 func (s *Shop) Manifests(version string, withRoute bool, env ...corev1.EnvVar) (string, error) {
 	deployment := s.deployment(ShopOptions{Replicas: defaultReplicas, Deployment: func(d *appsv1.Deployment) {
 		container := &d.Spec.Template.Spec.Containers[0]
@@ -37,7 +36,7 @@ func (s *Shop) Manifests(version string, withRoute bool, env ...corev1.EnvVar) (
 	return b.String(), nil
 }
 
-// manifest is an object as people write it: with its kind, without a status.
+// manifest encodes an object as users write it, with its kind and without a status.
 func manifest(o client.Object) ([]byte, error) {
 	kind, err := apiutil.GVKForObject(o, Scheme())
 	if err != nil {

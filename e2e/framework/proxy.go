@@ -16,7 +16,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// Proxy is a proxy of a mesh, as a pod of a shop.
+// Proxy describes a mesh proxy that runs as a pod in a shop's namespace.
 type Proxy struct {
 	Name string
 	// Image and Args of the container.
@@ -24,24 +24,24 @@ type Proxy struct {
 	Args  []string
 	// Labels of the pod.
 	Labels map[string]string
-	// ReadyPath and ReadyPort tell when it knows what it needs.
+	// ReadyPath and ReadyPort define the readiness probe.
 	ReadyPath string
 	ReadyPort int32
 }
 
-// metricsOf are the path and the port of each image's metrics.
-var metricsOf = map[string][2]string{
+// metricsEndpoints maps each image to its metrics path and port.
+var metricsEndpoints = map[string][2]string{
 	"weir.dev/envoy":            {"/stats/prometheus", "15020"},
 	"weir.dev/linkerd-outbound": {"/metrics", "4191"},
 }
 
-// StartProxy starts a proxy and gives its address when it is ready.
+// StartProxy starts a proxy, waits until it is ready, and returns its address.
 func (s *Shop) StartProxy(ctx context.Context, p Proxy) (address string, err error) {
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: s.Namespace, Name: p.Name, Labels: p.Labels,
 			Annotations: map[string]string{
-				"prometheus.io/scrape": "true", "prometheus.io/path": metricsOf[p.Image][0], "prometheus.io/port": metricsOf[p.Image][1],
+				"prometheus.io/scrape": "true", "prometheus.io/path": metricsEndpoints[p.Image][0], "prometheus.io/port": metricsEndpoints[p.Image][1],
 			},
 		},
 		Spec: corev1.PodSpec{

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 )
 
-// User is somebody whom the sandbox's API server knows.
+// User is a user of the sandbox's API server.
 type User string
 
 // The users of a sandbox.
@@ -33,27 +33,26 @@ const (
 	Alice User = "alice"
 	Bob   User = "bob"
 	Carol User = "carol"
-	// GitOps is a robot that applies manifests.
+	// GitOps is the user of a tool that applies manifests.
 	GitOps User = "gitops"
 )
 
-// Sandbox is one that is up.
+// Sandbox is a running Kubernetes control plane on this machine.
 type Sandbox struct {
-	// Name tells it apart from others on this machine, Dir holds its state.
+	// Name is unique on this machine. Dir holds the sandbox's state.
 	Name, Dir string
-	// GatewayURL and PrometheusURL work from this process; empty where that part
-	// was left out.
+	// GatewayURL and PrometheusURL are reachable from this process. Each is empty if its component is disabled.
 	GatewayURL, PrometheusURL string
-	// AuditLog is the file in which the API server says who wrote what.
+	// AuditLog is the path of the API server's audit log.
 	AuditLog string
-	// KubeProxy says whether ClusterIPs work.
+	// KubeProxy is true if kube-proxy runs, so that ClusterIPs work.
 	KubeProxy bool
 }
 
-// Up starts a sandbox with the given flags of `sandbox up` and returns when all
-// of it works. It ends with this process at the latest.
+// Up starts a sandbox with the given flags of `sandbox up` and waits until it is ready. The sandbox does
+// not outlive this process.
 func Up(ctx context.Context, name string, flags ...string) (*Sandbox, error) {
-	// Names are unique by process, so that suites may run side by side.
+	// Include the process ID, so that suites can run concurrently.
 	s := &Sandbox{Name: fmt.Sprintf("%s-%d", name, os.Getpid())}
 	args := append([]string{"up", "--json", "--owner-pid=" + strconv.Itoa(os.Getpid())}, flags...)
 	out, err := s.run(ctx, args...)
@@ -85,25 +84,24 @@ func (s *Sandbox) Down(ctx context.Context) error {
 	return err
 }
 
-// Kubeconfig is the path of a user's kubeconfig.
+// Kubeconfig returns the path of a user's kubeconfig.
 func (s *Sandbox) Kubeconfig(u User) string {
 	return filepath.Join(s.Dir, "kubeconfigs", string(u)+"-outside.yaml")
 }
 
-// Config is a user's client configuration, without limits of its own: the
-// sandbox is there to be loaded.
+// Config returns a user's client configuration, without client-side rate limits.
 func (s *Sandbox) Config(u User) (*rest.Config, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", s.Kubeconfig(u))
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the kubeconfig of %s: %w", u, err)
 	}
 	config.QPS = -1
-	// Warnings are for people; suites that expect one run kubectl.
+	// Suites that check warnings run kubectl instead.
 	config.WarningHandler = rest.NoWarnings{}
 	return config, nil
 }
 
-// Client is a user's client.
+// Client returns a client that acts as the given user.
 func (s *Sandbox) Client(u User, options client.Options) (client.Client, error) {
 	config, err := s.Config(u)
 	if err != nil {
@@ -116,8 +114,8 @@ func (s *Sandbox) Client(u User, options client.Options) (client.Client, error) 
 	return c, nil
 }
 
-// Kubectl runs the real kubectl as a user, with stdin as its input, and returns
-// what it printed: on stderr it prints warnings, too. An error holds stderr.
+// Kubectl runs the real kubectl as a user and returns its output. Warnings appear in stderr. A returned
+// error includes stderr.
 func (s *Sandbox) Kubectl(ctx context.Context, u User, stdin string, args ...string) (stdout, stderr string, err error) {
 	cmd, err := command(ctx, "sandbox-kubectl", append([]string{"--kubeconfig", s.Kubeconfig(u)}, args...)...)
 	if err != nil {
@@ -158,7 +156,7 @@ func command(ctx context.Context, binary string, args ...string) (*exec.Cmd, err
 	if err != nil {
 		return nil, err
 	}
-	return exec.CommandContext(ctx, path, args...), nil //nolint:gosec // the sandbox is whose tests these are
+	return exec.CommandContext(ctx, path, args...), nil //nolint:gosec // The binary belongs to the sandbox.
 }
 
 // Main is the TestMain of a suite: it starts a sandbox, prepares it, runs the
@@ -166,10 +164,10 @@ func command(ctx context.Context, binary string, args ...string) (*exec.Cmd, err
 func Main(m *testing.M, name string, flags []string, prepare func(context.Context, *Sandbox) error) (code int) {
 	flag.Parse()
 	if flag.Lookup("test.list").Value.String() != "" {
-		return m.Run() // The names of the tests can be had without a sandbox.
+		return m.Run() // Listing the tests needs no sandbox.
 	}
 	ctx := context.Background()
-	// What clients log is of no use to a test; unset, it would be complained of.
+	// Discard client logs. controller-runtime complains if no logger is set.
 	log.SetLogger(logr.Discard())
 	s, err := Up(ctx, name, flags...)
 	if err != nil {

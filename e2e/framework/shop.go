@@ -19,13 +19,12 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Name is the name of every object of a shop; its namespace tells it apart.
+// Name is the name of all of a shop's objects. Shops differ by namespace.
 const Name = "shop"
 
 // DefaultTimeout bounds a wait for a state that comes within seconds on an idle machine.
 const DefaultTimeout = 90 * time.Second
 
-// defaultReplicas of a shop's Deployment.
 const defaultReplicas = 4
 
 // Shop is an application in a namespace of its own.
@@ -34,19 +33,19 @@ type Shop struct {
 	Namespace string
 }
 
-// ShopOptions say what a shop is like.
+// ShopOptions configure a shop.
 type ShopOptions struct {
 	// Replicas of the Deployment; 0 means defaultReplicas.
 	Replicas int32
-	// Native leaves the route out.
+	// Native omits the HTTPRoute.
 	Native bool
-	// Template is changed by this before it is written.
+	// Template, if set, modifies the pod template before the Deployment is created.
 	Template func(*corev1.PodTemplateSpec)
-	// Deployment is changed by this before it is written.
+	// Deployment, if set, modifies the Deployment before it is created.
 	Deployment func(*appsv1.Deployment)
 }
 
-// NewNamespace makes a shop's namespace, with nothing in it.
+// NewNamespace creates an empty namespace for a shop.
 func (e *Environment) NewNamespace(ctx context.Context, namespace string) (*Shop, error) {
 	if err := e.Admin.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}); err != nil {
 		return nil, fmt.Errorf("cannot create namespace %s: %w", namespace, err)
@@ -54,7 +53,7 @@ func (e *Environment) NewNamespace(ctx context.Context, namespace string) (*Shop
 	return &Shop{Environment: e, Namespace: namespace}, nil
 }
 
-// NewShop opens a shop at version v1 and waits until it serves.
+// NewShop deploys a shop at version v1 and waits until it serves.
 func (e *Environment) NewShop(ctx context.Context, namespace string, opts ShopOptions) (*Shop, error) {
 	s, err := e.NewNamespace(ctx, namespace)
 	if err != nil {
@@ -63,7 +62,7 @@ func (e *Environment) NewShop(ctx context.Context, namespace string, opts ShopOp
 	return s, s.CreateShop(ctx, opts)
 }
 
-// CreateShop opens a shop in a namespace that is there.
+// CreateShop deploys the shop in an existing namespace.
 func (s *Shop) CreateShop(ctx context.Context, opts ShopOptions) error {
 	if opts.Replicas == 0 {
 		opts.Replicas = defaultReplicas
@@ -87,7 +86,7 @@ func (s *Shop) Key(name string) client.ObjectKey {
 	return client.ObjectKey{Namespace: s.Namespace, Name: name}
 }
 
-// Labels select the shop's pods.
+// Labels returns the labels of the shop's pods.
 func Labels() map[string]string { return map[string]string{"app": Name} }
 
 func (s *Shop) service() *corev1.Service {
@@ -136,7 +135,7 @@ func (s *Shop) deployment(opts ShopOptions) *appsv1.Deployment {
 	return d
 }
 
-// Host is the shop's host name at the gateway.
+// Host returns the shop's host name at the gateway.
 func (s *Shop) Host() string { return s.Namespace + ".example.com" }
 
 func (s *Shop) route() *gatewayv1.HTTPRoute {
@@ -156,19 +155,19 @@ func (s *Shop) route() *gatewayv1.HTTPRoute {
 	}
 }
 
-// RouteRefs name the shop's route.
+// RouteRefs returns a traffic spec that refers to the shop's HTTPRoute.
 func RouteRefs() *v1alpha1.Traffic {
 	return &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: Name}}}
 }
 
-// Hold is a step at a weight, held for a time.
+// Hold returns a step with a weight and a soak time.
 func Hold(weight int, hold v1alpha1.Duration) v1alpha1.Step {
 	step := Weight(weight)
 	step.Gates = &v1alpha1.Gates{Hold: hold}
 	return step
 }
 
-// Weight is a step at a weight with the implied gates.
+// Weight returns a step with a weight and the default gates.
 func Weight(weight int) v1alpha1.Step {
 	return v1alpha1.Step{Weight: ptr.To(intstr.FromInt(weight))}
 }
@@ -182,7 +181,7 @@ func (s *Shop) CreateRollout(ctx context.Context, spec v1alpha1.RolloutSpec) err
 	return err
 }
 
-// CreateRolloutOnly creates the shop's Rollout.
+// CreateRolloutOnly creates the shop's Rollout without waiting for it.
 func (s *Shop) CreateRolloutOnly(ctx context.Context, spec v1alpha1.RolloutSpec) error {
 	spec.WorkloadRef = v1alpha1.WorkloadReference{Kind: "Deployment", Name: Name}
 	if spec.Capacity == nil {
@@ -195,8 +194,7 @@ func (s *Shop) CreateRolloutOnly(ctx context.Context, spec v1alpha1.RolloutSpec)
 	return nil
 }
 
-// Release gives the Deployment a new version, as the robot does that applies
-// what is in Git.
+// Release updates the Deployment to a new version, as a GitOps tool would.
 func (s *Shop) Release(ctx context.Context, version string, env map[string]string) error {
 	return s.EditDeployment(ctx, func(d *appsv1.Deployment) {
 		container := &d.Spec.Template.Spec.Containers[0]
@@ -208,8 +206,7 @@ func (s *Shop) Release(ctx context.Context, version string, env map[string]strin
 	})
 }
 
-// EditDeployment changes the Deployment as the robot, against whoever else
-// writes it.
+// EditDeployment changes the Deployment as the GitOps user, retrying on conflicts.
 func (s *Shop) EditDeployment(ctx context.Context, change func(*appsv1.Deployment)) error {
 	return Edit(ctx, s.GitOps, &appsv1.Deployment{ObjectMeta: s.Meta(Name)}, change)
 }
@@ -246,10 +243,10 @@ func (s *Shop) Rollout(ctx context.Context) (*v1alpha1.Rollout, error) {
 	return &r, nil
 }
 
-// Condition is something that a Rollout may fulfil.
+// Condition is a predicate on a Rollout.
 type Condition func(*v1alpha1.Rollout) bool
 
-// State is the reason of Ready.
+// State returns the reason of the Ready condition.
 func State(r *v1alpha1.Rollout) string {
 	if ready := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReady); ready != nil {
 		return ready.Reason
@@ -257,7 +254,7 @@ func State(r *v1alpha1.Rollout) string {
 	return ""
 }
 
-// Message is what Ready says of its reason.
+// Message returns the message of the Ready condition.
 func Message(r *v1alpha1.Rollout) string {
 	if ready := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReady); ready != nil {
 		return ready.Message
@@ -265,18 +262,17 @@ func Message(r *v1alpha1.Rollout) string {
 	return ""
 }
 
-// InState is met when the reason of Ready is this one.
+// InState is met when the Ready condition has the given reason.
 func InState(reason string) Condition {
 	return func(r *v1alpha1.Rollout) bool { return State(r) == reason }
 }
 
-// InStage is met when the release stands there.
+// InStage is met when the release is in the given stage.
 func InStage(stage v1alpha1.Stage) Condition {
 	return func(r *v1alpha1.Rollout) bool { return r.Status.Release.Stage == stage }
 }
 
-// AtStep is met when the release progresses at this step, from 0, with its exposure
-// verified.
+// AtStep is met when the release is progressing at the given zero-based step and its exposure is verified.
 func AtStep(index int32) Condition {
 	return func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.Stage == v1alpha1.StageProgressing && r.Status.Release.StepIndex == index && r.Status.Release.VerifiedAt != nil
@@ -306,7 +302,7 @@ func (s *Shop) AwaitRollout(ctx context.Context, what string, timeout time.Durat
 	return last, nil
 }
 
-// Describe says in a line where a Rollout stands.
+// Describe returns a one-line summary of a Rollout's status.
 func Describe(r *v1alpha1.Rollout) string {
 	if r == nil {
 		return "no Rollout"
@@ -318,7 +314,7 @@ func Describe(r *v1alpha1.Rollout) string {
 	return fmt.Sprintf("the Rollout is %s (%s), stage %s, step %s, waiting for %q", ready.Reason, ready.Message, r.Status.Release.Stage, r.Status.Release.Position, r.Status.WaitingFor)
 }
 
-// Pods are the shop's pods of one revision that are not being deleted.
+// Pods returns the shop's pods of one revision that are not being deleted.
 func (s *Shop) Pods(ctx context.Context, revision string) ([]corev1.Pod, error) {
 	var list corev1.PodList
 	err := s.Admin.List(ctx, &list, client.InNamespace(s.Namespace),
@@ -329,8 +325,8 @@ func (s *Shop) Pods(ctx context.Context, revision string) ([]corev1.Pod, error) 
 	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return p.DeletionTimestamp != nil }), nil
 }
 
-// ErrorsTemplate creates an AnalysisTemplate named errors: at most one percent
-// of the requests may fail. It gives the analysis that uses it.
+// ErrorsTemplate creates the AnalysisTemplate "errors", which allows one percent of requests to fail. It
+// returns an analysis that uses the template.
 func (s *Shop) ErrorsTemplate(ctx context.Context) (*v1alpha1.Analysis, error) {
 	template := &v1alpha1.AnalysisTemplate{
 		ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: "errors"},

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// PreviousControllerName is the supervised process that is the controller of the previous version.
+// PreviousControllerName is the name of the supervised process that runs the previous version's controller.
 const PreviousControllerName = "weir-previous"
 
 // previous returns the path of a file that "make previous" has built.
@@ -46,7 +46,7 @@ func NewPreviousEnvironment(ctx context.Context, s *Sandbox) (*Environment, erro
 	if err != nil {
 		return nil, err
 	}
-	// It leaves the usual ports to the current controller, which starts before this one ends.
+	// Leave the default ports free for the new controller, which starts before the old one stops.
 	_, err = e.Run(ctx, "start", PreviousControllerName, "--user", string(Weir), "--", binary, "controller", "--hold", string(e.Hold),
 		"--leader-election-namespace", chart.Namespace, "--metrics-bind-address=0", "--health-probe-bind-address=0")
 	return e, err

@@ -10,26 +10,25 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// UsersOfHost sends requests to a host at the gateway as users who keep their cookies,
-// by turns. The name tells the load from others of the shop.
+// UsersOfHost sends requests for a host to the gateway, rotating through users who keep their cookies.
+// The name must be unique among the shop's loads.
 func (s *Shop) UsersOfHost(ctx context.Context, name, host string, users, rate int) (*Load, error) {
-	return s.startLoad(ctx, name, rate, append(through(gatewayURL, host, load.HTTP, nil), "--sessions", strconv.Itoa(users))...)
+	return s.startLoad(ctx, name, rate, append(proxyFlags(gatewayURL, host, load.HTTP, nil), "--sessions", strconv.Itoa(users))...)
 }
 
-// UsersThroughProxy sends requests for a host to a proxy as users who keep their
-// cookies, by turns.
+// UsersThroughProxy is like UsersOfHost, but sends the requests through a proxy.
 func (s *Shop) UsersThroughProxy(ctx context.Context, name, proxy, host string, users, rate int) (*Load, error) {
-	return s.startLoad(ctx, name, rate, append(through("http://"+proxy, host, load.HTTP, nil), "--sessions", strconv.Itoa(users))...)
+	return s.startLoad(ctx, name, rate, append(proxyFlags("http://"+proxy, host, load.HTTP, nil), "--sessions", strconv.Itoa(users))...)
 }
 
-// Users are what users with sessions met in a time.
+// Users counts the users of a load by the versions that served them.
 type Users struct {
-	// Of is the number of them, With of those that met the version that was asked
-	// about, and Both of those that met another one, too.
+	// Of is the total. With counts the users who reached the given version, and Both counts those who
+	// also reached another version.
 	Of, With, Both int
 }
 
-// Users counts whom of a load's users met a version in requests due in a time.
+// Users counts the users who reached a version with requests due between from and to.
 func (l *Load) Users(ctx context.Context, version string, from, to time.Time) (Users, error) {
 	log, err := l.Log(ctx)
 	if err != nil {
@@ -49,8 +48,8 @@ func (l *Load) Users(ctx context.Context, version string, from, to time.Time) (U
 	return out, nil
 }
 
-// Returned are users of a load, by number, who met another version after one that
-// they had met, in requests due before a time.
+// Returned returns the users who reached the given version and later a different one, with requests due
+// before until.
 func (l *Load) Returned(ctx context.Context, version string, until time.Time) ([]int, error) {
 	log, err := l.Log(ctx)
 	if err != nil {

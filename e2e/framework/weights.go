@@ -57,8 +57,8 @@ func checkWeights(route *gatewayv1.HTTPRoute, allowed map[int64]int32) error {
 	return nil
 }
 
-// canaryShare is the weight of the backends other than the shop's own Service,
-// in parts per 10,000. A rule without that Service is no business of the shop's.
+// canaryShare returns the weight of the backends other than the shop's Service, in parts per 10,000. It
+// returns 0 for a rule without that Service.
 func canaryShare(refs []gatewayv1.HTTPBackendRef) (int32, error) {
 	if !slices.ContainsFunc(refs, func(ref gatewayv1.HTTPBackendRef) bool { return ref.Name == Name }) {
 		return 0, nil

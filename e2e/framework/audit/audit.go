@@ -1,5 +1,4 @@
-// Package audit compares what a process may do in a cluster with what it does, by the audit
-// log of the API server.
+// Package audit compares the RBAC permissions of a process with its requests in the API server's audit log.
 package audit
 
 import (
@@ -21,8 +20,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// policy logs all that some users ask, reads and leases too. Sandboxes log only writes, of
-// which there are fewer.
+// policy logs all requests of a user, including reads and leases. By default, sandboxes log only writes,
+// to keep the log small.
 const policy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
@@ -32,8 +31,7 @@ rules:
 - level: None
 `
 
-// Log makes the API server of a sandbox log all that a user asks of it, and restarts it for
-// that.
+// Log restarts the sandbox's API server with an audit policy that logs all of the user's requests.
 func Log(ctx context.Context, s *framework.Sandbox, user string) error {
 	if err := os.WriteFile(filepath.Join(s.Dir, "config", "audit-policy.yaml"), fmt.Appendf(nil, policy, user), 0o600); err != nil {
 		return fmt.Errorf("cannot write the audit policy: %w", err)
@@ -51,7 +49,7 @@ func newRight(verb, group, resource string) Right {
 	return Right(verb + " " + strings.TrimPrefix(group+"/"+resource, "/"))
 }
 
-// Granted are the rights in those roles among some objects whose names are given.
+// Granted returns the rights that the named roles among objects grant.
 func Granted(objects []*unstructured.Unstructured, names ...string) (map[Right]bool, error) {
 	all := map[Right]bool{}
 	for _, o := range objects {
@@ -77,8 +75,8 @@ func Granted(objects []*unstructured.Unstructured, names ...string) (map[Right]b
 	return all, nil
 }
 
-// Used are the rights that a user asked for, by whether they were granted, and the time of
-// the newest request in the log.
+// Used returns the rights that a user's requests were granted and refused, and the time of the newest
+// request in the log.
 func Used(path, user string) (granted, refused map[Right]bool, newest time.Time, err error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -91,7 +89,7 @@ func Used(path, user string) (granted, refused map[Right]bool, newest time.Time,
 	for lines.Scan() {
 		var event auditv1.Event
 		if json.Unmarshal(lines.Bytes(), &event) != nil {
-			break // the last line may not be whole
+			break // The last line may be incomplete.
 		}
 		ref := event.ObjectRef
 		if event.User.Username != user || ref == nil || event.ResponseStatus == nil {
@@ -105,7 +103,7 @@ func Used(path, user string) (granted, refused map[Right]bool, newest time.Time,
 		into := granted
 		if event.ResponseStatus.Code == http.StatusForbidden {
 			if event.Annotations["authorization.k8s.io/decision"] == "allow" {
-				continue // By an admission policy: that says nothing of the right.
+				continue // An admission policy denied the request, not RBAC.
 			}
 			into = refused
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestRemoteAccess: the ServiceAccount for another cluster is trusted only on request, and works
-// only in the listed namespaces.
+// TestRemoteAccess checks that the ServiceAccount for another cluster is trusted only on request, and
+// works only in the listed namespaces.
 func TestRemoteAccess(t *testing.T) {
 	if _, err := Render(map[string]any{"cassandra": map[string]any{"remoteAccess": true}}, modern); err == nil || !strings.Contains(err.Error(), "remoteNamespaces is empty") {
 		t.Errorf("without namespaces: %v", err)

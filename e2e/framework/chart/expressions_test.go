@@ -18,9 +18,9 @@ import (
 	"k8s.io/apiserver/pkg/cel/environment"
 )
 
-// TestExpressions compiles every expression of the chart as the API servers do for which it is
-// rendered. One that does not compile makes the whole installation fail. In what is new, an API
-// server admits only what the version before it knows, too.
+// TestExpressions compiles the chart's CEL expressions as each supported API server would. One invalid
+// expression fails the whole installation. An API server accepts a new expression only if the previous
+// Kubernetes version also supports it.
 func TestExpressions(t *testing.T) {
 	beta := []string{MutatingAdmissionPolicyBeta1}
 	for _, cluster := range []Cluster{{Version: "v1.30.0"}, {"v1.34.0", beta}, {"v1.35.0", beta}, {"v1.36.0", modern.APIVersions}} {
@@ -47,14 +47,14 @@ func TestExpressions(t *testing.T) {
 	}
 }
 
-// expression of a policy, with the name of a variable where it is one.
+// expression is a CEL expression of a policy. Only variables have a name.
 type expression struct{ name, text string }
 
 func (e expression) GetName() string          { return e.name }
 func (e expression) GetExpression() string    { return e.text }
 func (e expression) ReturnTypes() []*cel.Type { return []*cel.Type{cel.AnyType} }
 
-// compilePolicy gives the number of expressions of a policy.
+// compilePolicy compiles the expressions of a policy and returns their number.
 func compilePolicy(t *testing.T, policy *unstructured.Unstructured, env *environment.EnvSet) int {
 	t.Helper()
 	compiler, err := plugincel.NewCompositedCompiler(env)
@@ -101,7 +101,7 @@ func compilePolicy(t *testing.T, policy *unstructured.Unstructured, env *environ
 	return compiled
 }
 
-// compileCRD gives the number of rules of a CustomResourceDefinition.
+// compileCRD compiles the validation rules of a CRD and returns their number.
 func compileCRD(t *testing.T, object *unstructured.Unstructured, env *environment.EnvSet) int {
 	t.Helper()
 	var crd apiextensionsv1.CustomResourceDefinition
@@ -123,7 +123,7 @@ func compileCRD(t *testing.T, object *unstructured.Unstructured, env *environmen
 	return compiled
 }
 
-// compileRules gives the number of rules in a schema.
+// compileRules compiles the validation rules of a schema and returns their number.
 func compileRules(t *testing.T, path string, s *schema.Structural, root bool, env *environment.EnvSet) int {
 	t.Helper()
 	results, err := crdcel.Compile(s, model.SchemaDeclType(s, root), celconfig.PerCallLimit, env, crdcel.NewExpressionsEnvLoader())

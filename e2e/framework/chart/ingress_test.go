@@ -11,7 +11,8 @@ import (
 // withIngress has one class with two controllers, as during a migration.
 var withIngress = map[string]any{"ingress": map[string]any{"nginx": []any{"http://old.example", "https://new.example:9443"}}}
 
-// Weir is told every address, and its NetworkPolicy lets the check's requests out and back in.
+// TestIngress checks that the controller gets every ingress address, and that its NetworkPolicy allows
+// the probe requests in both directions.
 func TestIngress(t *testing.T) {
 	objects := mustRender(t, withIngress, modern)
 	got := find[appsv1.Deployment](t, objects, "Deployment", "weir").Spec.Template.Spec.Containers[0].Args

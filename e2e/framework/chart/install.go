@@ -22,7 +22,7 @@ const (
 	pollInterval  = 50 * time.Millisecond
 )
 
-// InstallOptions say how the chart is installed.
+// InstallOptions configure an installation of the chart.
 type InstallOptions struct {
 	// Values are merged over the chart's own.
 	Values map[string]any
@@ -33,9 +33,8 @@ type InstallOptions struct {
 	Dir string
 }
 
-// Install applies the namespace, the CRDs and the chart's objects, and returns
-// when the policies are in force. It may be repeated, but deletes nothing that
-// other values rendered before.
+// Install applies the namespace, the CRDs and the chart's objects, and waits until the policies are
+// enforced. It may be called again, but does not prune objects from earlier calls.
 func Install(ctx context.Context, c client.Client, opts InstallOptions) error {
 	if err := installCRDs(ctx, c, source{dir: opts.Dir}); err != nil {
 		return err
@@ -47,8 +46,7 @@ func Install(ctx context.Context, c client.Client, opts InstallOptions) error {
 	if err := apply(ctx, c, namespace()); err != nil {
 		return err
 	}
-	// The API server reads policies in the order in which they were made, so the
-	// ones that awaitPolicies can see go last.
+	// The API server loads policies in creation order, so create the policies that awaitPolicies probes last.
 	slices.SortStableFunc(objects, func(a, b *unstructured.Unstructured) int {
 		return rank(a) - rank(b)
 	})
@@ -72,7 +70,7 @@ func (opts InstallOptions) objects(c client.Client) ([]*unstructured.Unstructure
 	}), err
 }
 
-// capabilities asks the cluster what a rendering depends on.
+// capabilities discovers the API versions that affect how the chart renders.
 func capabilities(c client.Client) (Cluster, error) {
 	var cluster Cluster
 	for _, version := range []string{"v1", "v1beta1"} {
@@ -88,8 +86,8 @@ func capabilities(c client.Client) (Cluster, error) {
 	return cluster, nil
 }
 
-// namespace is restricted, so that an installation proves that the controller's
-// pods may run in such a one.
+// namespace returns Weir's namespace. It enforces the restricted Pod Security profile, to prove that the
+// controller's pods comply.
 func namespace() *unstructured.Unstructured {
 	var ns unstructured.Unstructured
 	ns.SetAPIVersion("v1")
@@ -137,8 +135,7 @@ func established(crd *unstructured.Unstructured) bool {
 }
 
 func apply(ctx context.Context, c client.Client, object *unstructured.Unstructured) error {
-	// Apply writes the server's answer into its argument, which stays the
-	// caller's.
+	// Apply overwrites its argument with the response, so pass a copy.
 	configuration := client.ApplyConfigurationFromUnstructured(object.DeepCopy())
 	if err := c.Apply(ctx, configuration, client.FieldOwner(fieldManager), client.ForceOwnership); err != nil {
 		return fmt.Errorf("cannot apply %s %s: %w", object.GetKind(), object.GetName(), err)
@@ -146,7 +143,7 @@ func apply(ctx context.Context, c client.Client, object *unstructured.Unstructur
 	return nil
 }
 
-// poll asks until the answer is yes. Errors that may pass are asked again.
+// poll calls ask until it returns true. It retries after transient errors.
 func poll(ctx context.Context, what string, ask wait.ConditionWithContextFunc) error {
 	var last error
 	err := wait.PollUntilContextTimeout(ctx, pollInterval, settleTimeout, true, func(ctx context.Context) (bool, error) {

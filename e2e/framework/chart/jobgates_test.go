@@ -8,8 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// TestJobGates: the right to make Jobs, with which one can run pods as anybody, is given only to those
-// who ask for it, and where the controller works; then it uses it.
+// TestJobGates checks that Job gates and their permissions are opt-in and limited to the watched
+// namespaces. Creating Jobs allows running pods as any ServiceAccount.
 func TestJobGates(t *testing.T) {
 	for enabled, values := range map[any]any{true: map[string]any{"enabled": true}, nil: nil, false: map[string]any{"enabled": false}} {
 		for kind, namespaces := range map[string][]any{"ClusterRole": {}, "Role": {"shop"}} {

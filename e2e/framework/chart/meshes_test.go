@@ -9,7 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 )
 
-// What is asked of meshes: by which flags, with which files, through which ports.
+// TestMeshes checks the flags, volumes and egress ports that the chart renders for each mesh.
 func TestMeshes(t *testing.T) {
 	type result struct {
 		Flags   []string
@@ -56,7 +56,7 @@ func TestMeshes(t *testing.T) {
 	}
 }
 
-// Linkerd's policy controller can be moved or turned off.
+// TestLinkerdPolicy checks that the address of Linkerd's policy controller can be changed or unset.
 func TestLinkerdPolicy(t *testing.T) {
 	for address, want := range map[string][]int{"linkerd-policy.mesh.svc:8091": {8091}, "": nil} {
 		objects := mustRender(t, map[string]any{"linkerd": map[string]any{"policy": address}}, modern)

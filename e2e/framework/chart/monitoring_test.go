@@ -12,8 +12,8 @@ import (
 	"github.com/weir-dev/weir/charts"
 )
 
-// What watches Weir is there when it is asked for: a cluster without the Prometheus Operator
-// refuses its kinds.
+// TestMonitoring checks that the monitoring objects are opt-in, because a cluster without the Prometheus
+// Operator rejects their kinds.
 func TestMonitoring(t *testing.T) {
 	mine := func(values map[string]any) (found []*unstructured.Unstructured) {
 		for _, o := range mustRender(t, values, modern) {
@@ -54,7 +54,7 @@ func TestMonitoring(t *testing.T) {
 	testGolden(t, all.Bytes(), "monitoring.golden.yaml")
 }
 
-// sameAsFile compares what is rendered with what people without the chart take.
+// sameAsFile compares a rendered value with the file shipped for users who do not use the chart.
 func sameAsFile(t *testing.T, file string, got any) {
 	t.Helper()
 	text, err := charts.FS.ReadFile("weir/files/" + file)

@@ -16,12 +16,11 @@ import (
 
 // The policies whose effect can be seen in a dry run without any other object.
 const (
-	vetoPolicy = "weir-veto"
-	pinPolicy  = "weir-pin"
+	handoverLockPolicy = "weir-veto"
+	pinPolicy          = "weir-pin"
 )
 
-// rank puts bindings behind everything, and those of vetoPolicy and pinPolicy
-// behind all others.
+// rank orders bindings after all other objects, with those of handoverLockPolicy and pinPolicy last.
 func rank(object *unstructured.Unstructured) int {
 	switch object.GetKind() {
 	case "MutatingAdmissionPolicyBinding", "ValidatingAdmissionPolicyBinding":
@@ -29,24 +28,23 @@ func rank(object *unstructured.Unstructured) int {
 		return 0
 	}
 	switch object.GetName() {
-	case vetoPolicy, pinPolicy:
+	case handoverLockPolicy, pinPolicy:
 		return 2
 	default:
 		return 1
 	}
 }
 
-// awaitPolicies returns when the policies among the objects are in force: the
-// API server takes up to a second to notice them.
+// awaitPolicies waits until the policies among objects are enforced, which takes the API server up to a second.
 func awaitPolicies(ctx context.Context, c client.Client, objects []*unstructured.Unstructured) error {
-	err := poll(ctx, "the validating policies to be in force", func(ctx context.Context) (bool, error) {
-		return vetoInForce(ctx, c)
+	err := poll(ctx, "the validating policies to be enforced", func(ctx context.Context) (bool, error) {
+		return handoverLockEnforced(ctx, c)
 	})
 	if err != nil || !renders(objects, "MutatingAdmissionPolicy") {
 		return err
 	}
-	return poll(ctx, "the mutating policies to be in force", func(ctx context.Context) (bool, error) {
-		return pinInForce(ctx, c)
+	return poll(ctx, "the mutating policies to be enforced", func(ctx context.Context) (bool, error) {
+		return pinEnforced(ctx, c)
 	})
 }
 
@@ -59,8 +57,8 @@ func renders(objects []*unstructured.Unstructured, kind string) bool {
 	return false
 }
 
-// vetoInForce asks whether a ReplicaSet in a handover is refused.
-func vetoInForce(ctx context.Context, c client.Client) (bool, error) {
+// handoverLockEnforced reports whether the API server rejects a ReplicaSet that carries the handover lock.
+func handoverLockEnforced(ctx context.Context, c client.Client) (bool, error) {
 	labels := map[string]string{"app": "probe"}
 	probe := &appsv1.ReplicaSet{
 		ObjectMeta: metav1.ObjectMeta{
@@ -87,8 +85,8 @@ func vetoInForce(ctx context.Context, c client.Client) (bool, error) {
 	return false, nil
 }
 
-// pinInForce asks whether a pin that Weir did not set is taken out.
-func pinInForce(ctx context.Context, c client.Client) (bool, error) {
+// pinEnforced reports whether the API server removes a pin that Weir did not set.
+func pinEnforced(ctx context.Context, c client.Client) (bool, error) {
 	probe := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: metav1.NamespaceDefault,

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestReadyWhen: the value reaches the controller, and values from before it existed still render.
+// TestReadyWhen checks that readyWhen reaches the controller, and that older values without it still render.
 func TestReadyWhen(t *testing.T) {
 	for value, want := range map[any]bool{"Promoted": true, "Started": false, nil: false} {
 		found := false

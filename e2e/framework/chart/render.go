@@ -1,7 +1,5 @@
-// Package chart renders Weir's Helm chart with Helm's own engine and installs
-// it into a cluster, without the helm command and without a release to manage.
-// The suites, the demo and the benchmarks all install by it, so that what is
-// tested is what users get.
+// Package chart renders Weir's Helm chart with Helm's engine and installs it, without the helm command or a Helm
+// release. The suites, the demo and the benchmarks all use it, so they test the manifests that users get.
 package chart
 
 import (
@@ -22,34 +20,31 @@ import (
 const (
 	// Namespace is where the chart is installed.
 	Namespace = "weir-system"
-	// ReleaseName is the name of the Helm release that a rendering is of.
+	// ReleaseName is the Helm release name used for rendering.
 	ReleaseName = "weir"
-	// ControllerUsername is the user that the policies take for Weir, unless a
-	// value says otherwise.
+	// ControllerUsername is the default user that the policies recognize as Weir.
 	ControllerUsername = "system:serviceaccount:" + Namespace + ":weir"
 
-	// notes is the template of the text that helm prints, which is no object.
+	// notes is the template of the text that helm prints. It renders no object.
 	notes = "NOTES.txt"
 )
 
-// Cluster is what a rendering knows of the cluster that it is for.
+// Cluster describes the cluster that the chart is rendered for.
 type Cluster struct {
-	// Version of Kubernetes, such as "v1.37.2". Empty: 1.37.
+	// Version is the Kubernetes version, such as "v1.37.2". It defaults to 1.37.
 	Version string
-	// APIVersions served beyond those that Helm takes for granted, as
-	// group/version or group/version/Kind.
+	// APIVersions lists the APIs served in addition to Helm's defaults, as group/version or group/version/Kind.
 	APIVersions []string
 }
 
-// Kubernetes' own kinds on which the chart's rendering depends.
+// Built-in kinds that affect how the chart renders.
 const (
 	MutatingAdmissionPolicyV1    = "admissionregistration.k8s.io/v1/MutatingAdmissionPolicy"
 	MutatingAdmissionPolicyBeta1 = "admissionregistration.k8s.io/v1beta1/MutatingAdmissionPolicy"
 )
 
-// Render gives the chart's objects, less the CRDs, in the order in which Helm
-// would create them. Values are merged over the chart's own and checked against
-// its schema.
+// Render returns the chart's objects, except the CRDs, in Helm's install order. Values are merged over
+// the chart's defaults and validated against its schema.
 func Render(values map[string]any, cluster Cluster) ([]*unstructured.Unstructured, error) {
 	return renderObjects(source{}, values, cluster)
 }
@@ -89,7 +84,7 @@ func renderObjects(from source, values map[string]any, cluster Cluster) ([]*unst
 	return objects, nil
 }
 
-// Notes gives the text that helm prints after an installation.
+// Notes returns the text that helm prints after an installation.
 func Notes(values map[string]any, cluster Cluster) (string, error) {
 	files, err := render(source{}, values, cluster)
 	if err != nil {
@@ -103,7 +98,7 @@ func Notes(values map[string]any, cluster Cluster) (string, error) {
 	return "", fmt.Errorf("the chart has no %s", notes)
 }
 
-// CRDs gives the chart's CustomResourceDefinitions.
+// CRDs returns the chart's CustomResourceDefinitions.
 func CRDs() ([]*unstructured.Unstructured, error) { return crdsOf(source{}) }
 
 func crdsOf(from source) ([]*unstructured.Unstructured, error) {
@@ -122,7 +117,7 @@ func crdsOf(from source) ([]*unstructured.Unstructured, error) {
 	return crds, nil
 }
 
-// render gives the text of every template by its path.
+// render returns the text of every template by its path.
 func render(from source, values map[string]any, cluster Cluster) (map[string]string, error) {
 	loaded, err := load(from)
 	if err != nil {
@@ -139,8 +134,8 @@ func render(from source, values map[string]any, cluster Cluster) (map[string]str
 	capabilities.KubeVersion = *version
 	capabilities.APIVersions = append(append(common.VersionSet{}, capabilities.APIVersions...), cluster.APIVersions...)
 
-	// Values may hold Go types of the caller; Helm knows those of YAML.
-	plain, err := normalise(values)
+	// Convert the caller's Go types to the plain YAML types that Helm expects.
+	plain, err := normalize(values)
 	if err != nil {
 		return nil, err
 	}
@@ -149,8 +144,8 @@ func render(from source, values map[string]any, cluster Cluster) (map[string]str
 	if err != nil {
 		return nil, fmt.Errorf("cannot use the values: %w", err)
 	}
-	// Strict: a template that reads a value that is not there is a mistake.
-	// There is nothing to cancel: without a cluster's client, nothing is asked.
+	// Strict mode fails a template that reads a missing value. The engine has no cluster client, so
+	// there are no requests to cancel.
 	files, err := engine.Engine{Strict: true}.RenderWithContext(context.Background(), loaded, merged)
 	if err != nil {
 		return nil, fmt.Errorf("cannot render the chart: %w", err)
@@ -173,7 +168,7 @@ func load(from source) (*chartv2.Chart, error) {
 	return loaded, nil
 }
 
-// parse reads one object, or none where there are only comments.
+// parse decodes one object. It returns nil if text contains only comments.
 func parse(text []byte) (*unstructured.Unstructured, error) {
 	var object unstructured.Unstructured
 	if err := yaml.UnmarshalStrict(text, &object.Object); err != nil {
@@ -185,7 +180,7 @@ func parse(text []byte) (*unstructured.Unstructured, error) {
 	return &object, nil
 }
 
-func normalise(values map[string]any) (map[string]any, error) {
+func normalize(values map[string]any) (map[string]any, error) {
 	text, err := yaml.Marshal(values)
 	if err != nil {
 		return nil, fmt.Errorf("cannot write the values as YAML: %w", err)

@@ -33,7 +33,7 @@ func mustRender(t *testing.T, values map[string]any, cluster Cluster) []*unstruc
 	return objects
 }
 
-// find gives the one object of a kind and name, as a typed object.
+// find returns the one object of a kind and name, as a typed object.
 func find[T any](t *testing.T, objects []*unstructured.Unstructured, kind, name string) T {
 	t.Helper()
 	var typed T
@@ -84,7 +84,7 @@ func TestHoldMode(t *testing.T) {
 			nil, Cluster{Version: "v1.33.0"}, result{"Paused", nil},
 		},
 		"True": {
-			"somebody who renders without the cluster may know better",
+			"a user who renders offline can override the detection",
 			enabled(true), Cluster{}, result{"AdmissionPolicy", []string{v1}},
 		},
 		"False": {
@@ -118,8 +118,7 @@ func TestHoldMode(t *testing.T) {
 	}
 }
 
-// A policy without its binding does nothing, and a binding without its policy
-// neither.
+// TestEveryPolicyIsBound checks that every policy has a binding and vice versa. Neither has any effect alone.
 func TestEveryPolicyIsBound(t *testing.T) {
 	for _, cluster := range []Cluster{modern, {}} {
 		policies, bound := map[string]bool{}, map[string]bool{}
@@ -144,9 +143,9 @@ func TestEveryPolicyIsBound(t *testing.T) {
 	}
 }
 
-// The policies spare one user. Were it not the controller's, Weir would hold
-// itself up, or somebody else could do what Weir alone may.
-func TestPoliciesSpareTheController(t *testing.T) {
+// TestPoliciesExemptTheController checks that the policies exempt exactly the controller's user.
+// Otherwise they would block Weir, or give its privileges to another user.
+func TestPoliciesExemptTheController(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		values map[string]any
@@ -189,8 +188,8 @@ func TestPoliciesSpareTheController(t *testing.T) {
 	}
 }
 
-// What the controller and the user roles may do is written down, so that a
-// review sees every change of it.
+// TestRBACGolden compares the controller and user roles with golden files, so that every change shows up
+// in review.
 func TestRBACGolden(t *testing.T) {
 	cases := map[string]struct {
 		values map[string]any
@@ -204,7 +203,8 @@ func TestRBACGolden(t *testing.T) {
 	}
 }
 
-// TestWithoutCassandra: who has none gives no rights for it, also by the values of an older chart.
+// TestWithoutCassandra checks that disabling Cassandra removes its permissions. It also covers older
+// values that lack the setting.
 func TestWithoutCassandra(t *testing.T) {
 	for enabled, values := range map[any]any{true: map[string]any{"enabled": true}, nil: nil, false: map[string]any{"enabled": false}} {
 		objects := mustRender(t, map[string]any{"cassandra": values}, modern)
@@ -223,7 +223,7 @@ func TestWithoutCassandra(t *testing.T) {
 	}
 }
 
-// roles are the rules of all roles among objects, as text.
+// roles returns the rules of all roles among objects, as text.
 func roles(t *testing.T, objects []*unstructured.Unstructured) []byte {
 	t.Helper()
 	var all bytes.Buffer
@@ -272,7 +272,7 @@ func aggregations(o *unstructured.Unstructured) map[string]string {
 	return labels
 }
 
-func TestRBACIsNarrow(t *testing.T) {
+func TestRBACIsMinimal(t *testing.T) {
 	readOnly := []string{"get", "list", "watch"}
 	for _, o := range mustRender(t, nil, modern) {
 		if o.GetKind() != "Role" && o.GetKind() != "ClusterRole" {
@@ -298,13 +298,13 @@ func TestRBACIsNarrow(t *testing.T) {
 	}
 }
 
-// A controller of some namespaces is told so, may do nothing elsewhere, and has the
-// same rights there as one of all namespaces has everywhere.
+// TestWatchNamespaces checks that a namespaced controller gets its namespaces as arguments, and has the
+// cluster-wide controller's permissions only in those namespaces.
 func TestWatchNamespaces(t *testing.T) {
 	objects := mustRender(t, map[string]any{"watchNamespaces": []any{"shop", "pay"}}, modern)
 	args := find[appsv1.Deployment](t, objects, "Deployment", "weir").Spec.Template.Spec.Containers[0].Args
 	if !slices.Contains(args, "--namespace=shop,pay") {
-		t.Errorf("the controller is not told its namespaces: %q", args)
+		t.Errorf("the controller does not get its namespaces: %q", args)
 	}
 	everywhere := find[rbacv1.ClusterRole](t, mustRender(t, nil, modern), "ClusterRole", "weir").Rules
 	cluster := find[rbacv1.ClusterRole](t, objects, "ClusterRole", "weir").Rules
@@ -381,9 +381,9 @@ func TestDefaultMetricSource(t *testing.T) {
 	t.Error("the chart renders no MetricSource though one was asked for")
 }
 
-// Objects of the chart are found by their labels, and never land in the
-// namespace that somebody happens to have chosen.
-func TestEveryObjectIsLabelled(t *testing.T) {
+// TestEveryObjectIsLabeled checks that every object has the chart's labels, and that none defaults to
+// the user's current namespace.
+func TestEveryObjectIsLabeled(t *testing.T) {
 	clusterScoped := []string{
 		"ClusterRole", "ClusterRoleBinding", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
 		"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
@@ -424,7 +424,7 @@ func TestImage(t *testing.T) {
 	}
 }
 
-// The Service must lead to the pods; both are made from different templates.
+// TestMetricsServiceSelectsThePods checks that the Service selects the pods, which come from another template.
 func TestMetricsServiceSelectsThePods(t *testing.T) {
 	objects := mustRender(t, map[string]any{"podLabels": map[string]any{"team": "platform"}}, modern)
 	service := find[corev1.Service](t, objects, "Service", "weir-metrics")
@@ -441,7 +441,7 @@ func TestMetricsServiceSelectsThePods(t *testing.T) {
 	}
 }
 
-// TestGoldenSignals: the template for what a mesh counts is there when it is asked for.
+// TestGoldenSignals checks that the template for mesh metrics is rendered only on request.
 func TestGoldenSignals(t *testing.T) {
 	templates := func(values map[string]any) (found []map[string]any) {
 		for _, o := range mustRender(t, values, modern) {
@@ -452,7 +452,7 @@ func TestGoldenSignals(t *testing.T) {
 		return found
 	}
 	if found := templates(nil); len(found) > 0 {
-		t.Errorf("the chart renders golden signals though nobody said that there is a mesh: %v", found)
+		t.Errorf("the chart renders golden signals by default: %v", found)
 	}
 	cases := map[string]struct {
 		reason         string
@@ -464,7 +464,7 @@ func TestGoldenSignals(t *testing.T) {
 			ratio: map[string]any{"signal": "RequestErrors"}, latency: map[string]any{"signal": "RequestDuration"},
 		},
 		"Limits": {
-			reason: "what is acceptable may be said", values: map[string]any{"maxErrorRatio": "0.5%", "latencyTolerance": "10%"},
+			reason: "the limits are configurable", values: map[string]any{"maxErrorRatio": "0.5%", "latencyTolerance": "10%"},
 			ratio:   map[string]any{"signal": "RequestErrors", "maxRatio": "0.5%"},
 			latency: map[string]any{"signal": "RequestDuration", "tolerance": map[string]any{"relative": "10%"}},
 		},

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// serverValues are those of the documentation.
+// serverValues returns the server's values as shown in the documentation.
 func serverValues(more map[string]any) map[string]any {
 	values := map[string]any{
 		"server":  map[string]any{"enabled": true, "clusterName": "prod-eu"},
@@ -26,7 +26,7 @@ func serverValues(more map[string]any) map[string]any {
 	return values
 }
 
-// Who does not ask for the server gets nothing of it.
+// TestServerIsOff checks that the chart renders no server objects by default.
 func TestServerIsOff(t *testing.T) {
 	for _, o := range mustRender(t, nil, modern) {
 		if strings.Contains(o.GetName(), "server") || o.GetKind() == "Channel" {
@@ -54,13 +54,14 @@ func TestServer(t *testing.T) {
 	testGolden(t, serverRoles(t, objects), "rbac-server.golden.yaml")
 }
 
-// serverRoles are the rules of the server's roles, as text.
+// serverRoles returns the rules of the server's roles, as text.
 func serverRoles(t *testing.T, objects []*unstructured.Unstructured) []byte {
 	t.Helper()
 	return roles(t, slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool { return !strings.HasPrefix(o.GetName(), "weir-server") }))
 }
 
-// What reads the internet can change no workload.
+// TestServerChangesNothing checks that the server, which handles input from the internet, cannot modify
+// workloads.
 func TestServerChangesNothing(t *testing.T) {
 	for _, o := range mustRender(t, serverValues(nil), modern) {
 		if !strings.HasSuffix(o.GetKind(), "Role") || !strings.HasPrefix(o.GetName(), "weir-server") {
@@ -87,12 +88,12 @@ func TestServerProxy(t *testing.T) {
 	}
 }
 
-// TestServerPage: only those whom the values name reach the page.
+// TestServerPage checks that only the peers listed in the values can reach the dashboard.
 func TestServerPage(t *testing.T) {
 	screens := map[string]any{"ipBlock": map[string]any{"cidr": "192.0.2.0/24"}}
 	for name, tc := range map[string]struct {
 		page map[string]any
-		// ports that are open, and to how many peers; 0 stands for everybody.
+		// open maps each open port to its number of allowed peers. Zero allows all peers.
 		open map[string]int
 	}{
 		"Off":    {map[string]any{}, map[string]int{"metrics": 0}},

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// The split policies need Kubernetes 1.35. Without a cluster, Helm reports the version that it was built with.
+// TestSplitPolicies checks that the split policies require Kubernetes 1.35. Without a cluster, Helm
+// reports the version that it was built with.
 func TestSplitPolicies(t *testing.T) {
 	enabled := map[string]any{"mutatingAdmissionPolicy": map[string]any{"enabled": true}}
 	beta := []string{MutatingAdmissionPolicyBeta1}

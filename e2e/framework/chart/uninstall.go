@@ -9,8 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Uninstall deletes the chart's objects, as helm does: not the CRDs, and with them
-// neither Rollouts nor anything else of people.
+// Uninstall deletes the chart's objects. Like Helm, it keeps the CRDs, and thus the users' custom resources.
 func Uninstall(ctx context.Context, c client.Client, values map[string]any) error {
 	cluster, err := capabilities(c)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/weir-dev/weir/charts"
 )
 
-// What Rollouts are warned of stands in one file. All of it has to come to the policy, whole
-// and about the object that is written, and may refuse nothing.
+// TestRolloutWarnings checks that the policy contains every rule of the warnings file, applies each to
+// the incoming object, and never denies a request.
 func TestRolloutWarnings(t *testing.T) {
 	text, err := charts.FS.ReadFile(charts.WarningsFile)
 	if err != nil {

@@ -1,4 +1,4 @@
-# What fires when, for `promtool test rules`. TestAlerts runs it.
+# Test cases for `promtool test rules`. TestAlerts runs them.
 rule_files: [../../../charts/weir/files/alerts.yaml]
 evaluation_interval: 30s
 
@@ -10,12 +10,12 @@ tests:
       - {series: 'weir_analysis_errors_total{job="weir-metrics", instance="10.0.0.2:8080", namespace="weir-system"}', values: "0x80"}
       - {series: 'leader_election_master_status{job="weir-metrics", instance="10.0.0.1:8080", namespace="weir-system"}', values: "1x80"}
       - {series: 'leader_election_master_status{job="weir-metrics", instance="10.0.0.2:8080", namespace="weir-system"}', values: "0x80"}
-      # Both know of 40 Rollouts. The one that leads has worked them off.
+      # Both replicas see 40 Rollouts. The leader has reconciled them.
       - {series: 'workqueue_depth{job="weir-metrics", instance="10.0.0.1:8080", namespace="weir-system", controller="rollout", priority="0"}', values: "40 0x80"}
       - {series: 'workqueue_depth{job="weir-metrics", instance="10.0.0.2:8080", namespace="weir-system", controller="rollout", priority="0"}', values: "40x80"}
       # The API server was away for a moment.
       - {series: 'controller_runtime_reconcile_errors_total{job="weir-metrics", instance="10.0.0.1:8080", namespace="weir-system", controller="rollout"}', values: "0x9 5x70"}
-      # Somebody else's controller is in trouble.
+      # An unrelated controller is failing.
       - {series: 'controller_runtime_reconcile_errors_total{job="other", instance="10.0.0.3:8080", namespace="other", controller="rollout"}', values: "0+5x80"}
       - {series: 'workqueue_depth{job="other", instance="10.0.0.3:8080", namespace="other", controller="rollout", priority="0"}', values: "10+5x80"}
       # A chat was down for a moment.
@@ -24,7 +24,7 @@ tests:
       # A release is under way, and another one was paused.
       - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="pay", reason="WaitingForEvidence", waiting_for="Analysis"}', values: "1x80"}
       - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="cart", reason="Paused", waiting_for="Paused"}', values: "1x80"}
-      # People answered, or data came, before anybody had to be told.
+      # The approval or the data arrived before an alert was due.
       - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="pay", reason="WaitingForApproval", waiting_for="Approval"}', values: "1x20 _x60"}
       - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="pay", reason="Held", waiting_for="MissingData"}', values: "1x4 _x76"}
       - {series: 'weir_rollout_state{kind="Rollout", namespace="shop", rollout="new", reason="WorkloadNotFound", waiting_for=""}', values: "1x4 _x76"}

@@ -1,4 +1,4 @@
-# As most Prometheus servers without the Operator find Services: by their annotations.
+# Discovers Services by annotation, as most Prometheus servers without the Operator do.
 - job_name: service-endpoints
   kubernetes_sd_configs: [{role: endpointslice}]
   relabel_configs:

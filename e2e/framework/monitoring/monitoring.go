@@ -1,5 +1,5 @@
-// Package monitoring has the Prometheus of a sandbox scrape as those of users do: by what
-// the Prometheus Operator makes of their ServiceMonitors and PodMonitors, or by annotations.
+// Package monitoring configures a sandbox's Prometheus to discover targets as users do: through the
+// Prometheus Operator's ServiceMonitors and PodMonitors, or through annotations.
 package monitoring
 
 import (
@@ -22,7 +22,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// module is where the program lies that writes the configuration.
+// module is the Go module whose directory contains the configuration generator.
 const module = "github.com/weir-dev/weir/e2e"
 
 // Job is a scrape configuration.
@@ -31,8 +31,8 @@ type Job map[string]any
 //go:embed annotations.yaml
 var annotations []byte
 
-// ByServiceAnnotations is the job that scrapes what is behind the Services with the
-// annotation prometheus.io/scrape.
+// ByServiceAnnotations returns the job that scrapes the endpoints of Services annotated with
+// prometheus.io/scrape.
 func ByServiceAnnotations() ([]Job, error) {
 	var jobs []Job
 	if err := yaml.UnmarshalStrict(annotations, &jobs); err != nil {
@@ -41,8 +41,8 @@ func ByServiceAnnotations() ([]Job, error) {
 	return jobs, nil
 }
 
-// ByMonitors are the jobs that the Prometheus Operator makes of ServiceMonitors and
-// PodMonitors, given as YAML documents. Each has to name its namespace.
+// ByMonitors returns the jobs that the Prometheus Operator generates for ServiceMonitors and
+// PodMonitors, given as YAML documents. Each monitor must set its namespace.
 func ByMonitors(ctx context.Context, monitors string) ([]Job, error) {
 	dir, err := run(ctx, "", "list", "-m", "-f", "{{.Dir}}", module)
 	if err != nil {
@@ -52,7 +52,7 @@ func ByMonitors(ctx context.Context, monitors string) ([]Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The Operator's sidecar puts the number of the shard in.
+	// The Operator's sidecar would substitute the shard number.
 	out = strings.ReplaceAll(out, "$(SHARD)", "0")
 	var config struct {
 		Jobs []Job `json:"scrape_configs"`
@@ -63,9 +63,9 @@ func ByMonitors(ctx context.Context, monitors string) ([]Job, error) {
 	return config.Jobs, nil
 }
 
-// run runs the go command and gives what it prints.
+// run runs the go command and returns its output.
 func run(ctx context.Context, stdin string, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "go", args...) //nolint:gosec // Tests have it, since it runs them.
+	cmd := exec.CommandContext(ctx, "go", args...) //nolint:gosec // The arguments come from this package.
 	var stderr bytes.Buffer
 	cmd.Stdin, cmd.Stderr = strings.NewReader(stdin), &stderr
 	out, err := cmd.Output()
@@ -75,13 +75,13 @@ func run(ctx context.Context, stdin string, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// Scrape has the sandbox's Prometheus scrape pods by these jobs and no others.
+// Scrape makes the sandbox's Prometheus scrape pods with only the given jobs.
 func Scrape(ctx context.Context, s *framework.Sandbox, jobs []Job) error {
 	if err := allow(ctx, s); err != nil {
 		return err
 	}
 	return Configure(ctx, s, func(config map[string]any) {
-		config["scrape_configs"] = replaced(config["scrape_configs"], jobs, filepath.Join(s.Dir, "kubeconfigs", "prometheus.yaml"))
+		config["scrape_configs"] = replaceJobs(config["scrape_configs"], jobs, filepath.Join(s.Dir, "kubeconfigs", "prometheus.yaml"))
 	})
 }
 
@@ -106,10 +106,9 @@ func Configure(ctx context.Context, s *framework.Sandbox, change func(config map
 	return reload(ctx, s.PrometheusURL)
 }
 
-// replaced are the sandbox's own jobs that find nothing by the API server, such as that
-// of the gateway, and the new ones. Prometheus runs outside of the cluster, and so needs a
-// kubeconfig.
-func replaced(old any, jobs []Job, kubeconfig string) []any {
+// replaceJobs returns the new jobs plus the old jobs that do not use Kubernetes discovery, such as the
+// gateway's. Prometheus runs outside the cluster, so it needs a kubeconfig.
+func replaceJobs(old any, jobs []Job, kubeconfig string) []any {
 	var out []any
 	list, _ := old.([]any)
 	for _, job := range list {
@@ -129,7 +128,7 @@ func replaced(old any, jobs []Job, kubeconfig string) []any {
 	return out
 }
 
-// reload has Prometheus read its configuration. It says what is wrong with it.
+// reload makes Prometheus reload its configuration, and returns any error that Prometheus reports.
 func reload(ctx context.Context, url string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url+"/-/reload", http.NoBody)
 	if err != nil {
@@ -148,7 +147,7 @@ func reload(ctx context.Context, url string) error {
 	return nil
 }
 
-// allow gives Prometheus the rights that it needs to find Services.
+// allow grants Prometheus the permissions to discover Services.
 func allow(ctx context.Context, s *framework.Sandbox) error {
 	admin, err := s.Client(framework.Admin, client.Options{})
 	if err != nil {

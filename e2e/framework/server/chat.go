@@ -55,8 +55,8 @@ func (s *Server) Press(t testing.TB, by slack.Member, text, label string) {
 	})
 }
 
-// UntilAcknowledged repeats a press that Slack shows as failed, as a person does. The server gives up
-// on a press if the API server takes two seconds.
+// UntilAcknowledged retries a button press until it is acknowledged, as a user would. The server gives
+// up on a press if the API server takes two seconds.
 func UntilAcknowledged(t testing.TB, press func() error) {
 	t.Helper()
 	framework.Eventually(t, framework.DefaultTimeout, "the press to be acknowledged", func(context.Context) error { return press() })

@@ -42,8 +42,8 @@ type Options struct {
 	Args []string
 }
 
-// Start starts the server as its ServiceAccount. The chart must be installed with server.enabled,
-// and the options must lead Slack's host names to the chat.
+// Start starts the server as its ServiceAccount. The chart must be installed with server.enabled, and
+// opts must route Slack's host names to the mock.
 func Start(ctx context.Context, e *framework.Environment, chat *slack.Slack, opts Options) (*Server, error) {
 	binary, err := framework.Binary("weir")
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// What the stand-in knows of its workspace and of the one app in it.
+// Properties of the mock's workspace and its only app.
 const (
 	APIHost     = "slack.com"
 	socketHost  = "wss-primary.slack.com"
@@ -23,7 +23,7 @@ const (
 	triggerLife = 3 * time.Second
 )
 
-// Lengths that Slack takes.
+// Slack's length limits.
 const (
 	maxHeader, maxSection, maxButton, maxValue, maxID, maxMetadata = 150, 3000, 75, 2000, 255, 3000
 )
@@ -35,7 +35,7 @@ func (s *Slack) Invite(channel string) {
 	s.invited = append(s.invited, channel)
 }
 
-// block is what the stand-in checks of a block.
+// block holds the fields of a Block Kit block that the mock validates.
 type block struct {
 	Type     string
 	Text     *textObject
@@ -87,7 +87,7 @@ func (s *Slack) chat(method string, form url.Values) map[string]any {
 	}
 	var blocks []block
 	if raw := form.Get("blocks"); raw != "" {
-		if json.Unmarshal([]byte(raw), &blocks) != nil || wrong(blocks) {
+		if json.Unmarshal([]byte(raw), &blocks) != nil || invalidBlocks(blocks) {
 			return failure("invalid_blocks")
 		}
 	}
@@ -95,12 +95,12 @@ func (s *Slack) chat(method string, form url.Values) map[string]any {
 		return failure("no_text")
 	}
 	if method == "chat.update" {
-		return s.edit(channel, form.Get("ts"), shown(form.Get("text"), blocks), buttons(blocks))
+		return s.edit(channel, form.Get("ts"), visibleText(form.Get("text"), blocks), buttons(blocks))
 	}
 	now := time.Now()
-	m := Message{Channel: channel, Text: shown(form.Get("text"), blocks), At: now, TS: fmt.Sprintf("%d.%06d", now.Unix(), len(s.messages)+1),
+	m := Message{Channel: channel, Text: visibleText(form.Get("text"), blocks), At: now, TS: fmt.Sprintf("%d.%06d", now.Unix(), len(s.messages)+1),
 		Thread: form.Get("thread_ts"), Only: form.Get("user"), buttons: buttons(blocks)}
-	if m.Only == "" && slices.ContainsFunc(s.messages, func(o Message) bool { return o.Only == "" && o.Channel == channel && now.Sub(o.At) < pace }) {
+	if m.Only == "" && slices.ContainsFunc(s.messages, func(o Message) bool { return o.Only == "" && o.Channel == channel && now.Sub(o.At) < postInterval }) {
 		return failure("ratelimited")
 	}
 	s.messages = append(s.messages, m)
@@ -117,8 +117,8 @@ func (s *Slack) edit(channel, ts, text string, buttons []element) map[string]any
 	return map[string]any{"ok": true, "channel": channel, "ts": ts}
 }
 
-// wrong says whether Slack would refuse the blocks.
-func wrong(blocks []block) bool {
+// invalidBlocks reports whether Slack would reject the blocks.
+func invalidBlocks(blocks []block) bool {
 	ids := map[string]bool{}
 	for _, b := range blocks {
 		limit := map[string]int{"header": maxHeader, "section": maxSection}[b.Type]
@@ -135,8 +135,8 @@ func wrong(blocks []block) bool {
 	return len(blocks) > 50
 }
 
-// shown is what readers see of a message: its blocks, where it has any.
-func shown(text string, blocks []block) string {
+// visibleText returns the visible text of a message. Blocks take precedence over the plain text.
+func visibleText(text string, blocks []block) string {
 	if len(blocks) == 0 {
 		return text
 	}
@@ -166,7 +166,7 @@ func buttons(blocks []block) []element {
 	return all
 }
 
-// openView opens a dialog for who has pressed.
+// openView opens a dialog for the member who pressed a button.
 func (s *Slack) openView(form url.Values) map[string]any {
 	trigger := form.Get("trigger_id")
 	issued, ok := s.triggers[trigger]

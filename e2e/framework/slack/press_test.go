@@ -31,8 +31,8 @@ var (
 	stranger = Member{ID: "U00OTHER", Team: Team}
 )
 
-// cluster has a release that waits for the group leads, and answers each Approval as the
-// controller does.
+// cluster returns a fake client with a release that waits for the group leads. The client handles each
+// Approval as the controller would.
 func cluster(t *testing.T) kube.WithWatch {
 	t.Helper()
 	scheme := runtime.NewScheme()
@@ -73,7 +73,7 @@ func cluster(t *testing.T) kube.WithWatch {
 	}).Build()
 }
 
-// TestPresses goes from the card to the Approval, through all that Slack has to do with.
+// TestPresses checks the full path from a Slack message to an Approval.
 func TestPresses(t *testing.T) {
 	s := &Slack{}
 	s.Invite(room)

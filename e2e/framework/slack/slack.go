@@ -1,6 +1,6 @@
-// Package slack is a stand-in for Slack. It refuses what Slack refuses, in Slack's words,
-// and shares no code with Weir's client. It is reached by Slack's own names: package slack
-// also answers for these as a DNS server, and signs their certificates.
+// Package slack is a test double for Slack. It rejects invalid requests with Slack's error codes, and
+// shares no code with Weir's client. It also provides DNS and certificates, so clients reach it under
+// Slack's real host names.
 package slack
 
 import (
@@ -18,22 +18,22 @@ import (
 )
 
 const (
-	// HooksHost is where incoming webhooks are.
+	// HooksHost is the host of incoming webhooks.
 	HooksHost = "hooks.slack.com"
-	// maxText is where Slack cuts a message off. Whoever sends more loses the end of it.
+	// maxText is the length at which Slack truncates a message.
 	maxText = 40000
-	// pace is how often a channel takes a message, with some leave for the network.
-	pace = 900 * time.Millisecond
-	// maxBody bounds what is read of a request.
+	// postInterval is the minimum time between messages in a channel, with a margin for network delay.
+	postInterval = 900 * time.Millisecond
+	// maxBody limits the size of a request body.
 	maxBody = 1 << 20
 )
 
-// Message is one that a channel shows.
+// Message is a message posted to a channel.
 type Message struct {
 	Channel, Text string
 	At            time.Time
-	// TS names it, and Thread the message that it answers. Only is the member who alone
-	// sees it, if it is not for all.
+	// TS is the message's ID, and Thread is its parent's. Only, if set, is the only member who can see
+	// the message.
 	TS, Thread, Only string
 	buttons          []element
 }
@@ -41,15 +41,15 @@ type Message struct {
 // Slack is a workspace. The zero value has no webhooks.
 type Slack struct {
 	mutex sync.Mutex
-	// hooks are the channels of incoming webhooks by path.
+	// hooks maps the path of each incoming webhook to its channel.
 	hooks    map[string]string
 	messages []Message
 	refused  []string
-	// hanging is closed when Slack answers again; nil while it does.
+	// hanging is non-nil while requests hang, and is closed to release them.
 	hanging chan struct{}
 
-	// Of the app: where it may post, its connections, whose turn it is, the envelopes that
-	// wait to be acknowledged, when presses may still open a dialog, and the newest dialog.
+	// The app's state: its channels, its connections and the next one to use, unacknowledged envelopes,
+	// dialog triggers, and the latest dialog.
 	invited     []string
 	connections []*connection
 	turn        int
@@ -58,7 +58,7 @@ type Slack struct {
 	dialog      string
 }
 
-// AddWebhook makes an incoming webhook for a channel and gives its URL.
+// AddWebhook creates an incoming webhook for a channel and returns its URL.
 func (s *Slack) AddWebhook(channel string) string {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -70,21 +70,21 @@ func (s *Slack) AddWebhook(channel string) string {
 	return "https://" + HooksHost + path
 }
 
-// Messages are what the channels show, the oldest first.
+// Messages returns the messages of all channels, oldest first.
 func (s *Slack) Messages() []Message {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	return slices.Clone(s.messages)
 }
 
-// Refused are the errors that were answered.
+// Refused returns the errors that the mock has responded with.
 func (s *Slack) Refused() []string {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	return slices.Clone(s.refused)
 }
 
-// Hang takes requests and answers none, until the function that it gives is called.
+// Hang blocks requests without a response until end is called.
 func (s *Slack) Hang() (end func()) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -98,7 +98,7 @@ func (s *Slack) Hang() (end func()) {
 	})
 }
 
-// ServeHTTP answers incoming webhooks, and the app.
+// ServeHTTP serves the incoming webhooks and the app's API.
 func (s *Slack) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Host == socketHost {
 		websocket.Handler(s.serveSocket).ServeHTTP(w, r)
@@ -127,7 +127,7 @@ func (s *Slack) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Retry-After", "1")
 	}
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, answer) //nolint:gosec // words of this package, as plain text
+	_, _ = io.WriteString(w, answer) //nolint:gosec // The response is this package's own plain text.
 }
 
 // answerApp answers a method of the Web API, whose arguments are a form.
@@ -139,7 +139,7 @@ func (s *Slack) answerApp(w http.ResponseWriter, r *http.Request, method string,
 		form = url.Values{}
 		for name, value := range fields {
 			text := string(value)
-			_ = json.Unmarshal(value, &text) // What is no string stays as it is.
+			_ = json.Unmarshal(value, &text) // Values that are not strings stay as raw JSON.
 			form.Set(name, text)
 		}
 	}
@@ -159,18 +159,18 @@ func (s *Slack) answerApp(w http.ResponseWriter, r *http.Request, method string,
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
-// post takes a message, or says why not.
+// post handles a webhook message and returns Slack's response.
 func (s *Slack) post(r *http.Request, body []byte) (status int, answer string) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	status, answer = s.take(r, body)
+	status, answer = s.acceptMessage(r, body)
 	if status != http.StatusOK {
 		s.refused = append(s.refused, answer)
 	}
 	return status, answer
 }
 
-func (s *Slack) take(r *http.Request, body []byte) (status int, answer string) {
+func (s *Slack) acceptMessage(r *http.Request, body []byte) (status int, answer string) {
 	channel, known := s.hooks[r.URL.Path]
 	if r.Host != HooksHost || !known {
 		return http.StatusNotFound, "no_service"
@@ -184,7 +184,7 @@ func (s *Slack) take(r *http.Request, body []byte) (status int, answer string) {
 		return http.StatusBadRequest, "no_text"
 	}
 	now := time.Now()
-	if slices.ContainsFunc(s.messages, func(m Message) bool { return m.Channel == channel && now.Sub(m.At) < pace }) {
+	if slices.ContainsFunc(s.messages, func(m Message) bool { return m.Channel == channel && now.Sub(m.At) < postInterval }) {
 		return http.StatusTooManyRequests, "rate_limited"
 	}
 	text := []rune(message.Text)

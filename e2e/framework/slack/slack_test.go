@@ -19,7 +19,7 @@ import (
 	client "github.com/weir-dev/weir/rollout/people/slack"
 )
 
-// connect has Weir's client listen to a stand-in on this machine until the test ends.
+// connect connects Weir's client to a local mock until the test ends.
 func connect(t *testing.T, s *Slack, answerer *people.Answerer) *client.Socket {
 	t.Helper()
 	ctx := log.IntoContext(t.Context(), testr.New(t))
@@ -54,7 +54,7 @@ func connect(t *testing.T, s *Slack, answerer *people.Answerer) *client.Socket {
 	go func() { ended <- socket.Listen(ctx) }()
 	t.Cleanup(func() {
 		cancel()
-		<-ended //nolint:errcheck // it is the end of the context
+		<-ended //nolint:errcheck // The error is the context's cancellation.
 	})
 	for deadline := time.Now().Add(10 * time.Second); !s.Connected(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -64,7 +64,7 @@ func connect(t *testing.T, s *Slack, answerer *people.Answerer) *client.Socket {
 	return socket
 }
 
-// What is no button of Weir is not acknowledged, and Slack shows that.
+// TestForgedPress checks that Weir does not acknowledge a press of an unknown button, so Slack shows an error.
 func TestForgedPress(t *testing.T) {
 	s := &Slack{}
 	connect(t, s, &people.Answerer{Count: func(string) {}})

@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	// ackTime is how long Slack waits for an acknowledgement.
+	// ackTime is how long Slack waits for an acknowledgment.
 	ackTime = 3 * time.Second
-	// pingPace is how often it shows that a connection lives.
-	pingPace = 5 * time.Second
-	// maxConnections of one app.
+	// pingInterval is the time between keepalive pings.
+	pingInterval = 5 * time.Second
+	// maxConnections is Slack's connection limit per app.
 	maxConnections = 10
 )
 
-// ErrNotAcknowledged is what who has pressed sees as a failure.
+// ErrNotAcknowledged is the failure that a member sees if the app does not acknowledge a press.
 var ErrNotAcknowledged = errors.New("Slack shows that this did not work")
 
-// connection is one of the app's.
+// connection is a Socket Mode connection of the app.
 type connection struct {
-	mutex sync.Mutex // of writes
+	mutex sync.Mutex // guards writes
 	*websocket.Conn
 	gone chan struct{}
 }
@@ -41,7 +41,7 @@ func (c *connection) send(kind byte, message any) error {
 	return websocket.JSON.Send(c.Conn, message)
 }
 
-// serveSocket keeps one connection of the app.
+// serveSocket serves one Socket Mode connection.
 func (s *Slack) serveSocket(ws *websocket.Conn) {
 	c := &connection{Conn: ws, gone: make(chan struct{})}
 	defer close(c.gone)
@@ -55,7 +55,7 @@ func (s *Slack) serveSocket(ws *websocket.Conn) {
 	}
 	s.connections = append(s.connections, c)
 	s.mutex.Unlock()
-	ticker := time.NewTicker(pingPace)
+	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
 	go func() {
 		_ = c.send(websocket.PingFrame, nil)
@@ -89,24 +89,24 @@ func (s *Slack) serveSocket(ws *websocket.Conn) {
 	}
 }
 
-// Connected says whether the app hears presses.
+// Connected reports whether the app has a connection to receive button presses.
 func (s *Slack) Connected() bool {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	return len(s.connections) > 0
 }
 
-// Member presses buttons.
+// Member is a Slack user.
 type Member struct{ ID, Team string }
 
-// Press presses a button of a message, by the beginning of its label. The error is what the
-// member sees.
+// Press presses the button of a message whose label starts with label. It returns the error that the
+// member would see.
 func (s *Slack) Press(by Member, message, label string) error {
-	return s.deliver(s.pressOf(by, message, label))
+	return s.deliver(s.pressPayload(by, message, label))
 }
 
-// pressOf is what Slack sends for a press.
-func (s *Slack) pressOf(by Member, message, label string) (map[string]any, error) {
+// pressPayload returns the payload that Slack sends for a button press.
+func (s *Slack) pressPayload(by Member, message, label string) (map[string]any, error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	for i := len(s.messages) - 1; i >= 0; i-- {
@@ -161,7 +161,7 @@ func (s *Slack) Forge(by Member, value string) error {
 	return s.deliver(payload, nil)
 }
 
-// deliver sends a payload to one of the app's connections and waits for the acknowledgement.
+// deliver sends a payload to one of the app's connections and waits for the acknowledgment.
 func (s *Slack) deliver(payload map[string]any, err error) error {
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func (s *Slack) deliver(payload map[string]any, err error) error {
 	case <-acknowledged:
 		return nil
 	case <-to.gone:
-		select { // Both may be so, and then it was acknowledged.
+		select { // If both channels are ready, the acknowledgment wins.
 		case <-acknowledged:
 			return nil
 		default:
@@ -200,7 +200,7 @@ func (s *Slack) deliver(payload map[string]any, err error) error {
 	}
 }
 
-// Value is what a button of a message sends, by the beginning of its label.
+// Value returns the value of the message's button whose label starts with label.
 func (s *Slack) Value(message, label string) string {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()

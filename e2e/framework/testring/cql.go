@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// dialer leads into the sandbox.
+// dialer connects to addresses inside the sandbox.
 type dialer struct{ sandbox *control.Client }
 
 // DialContext refuses a connection that was reset while the sandbox handed it over. It has no

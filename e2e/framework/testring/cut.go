@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// Cut drops all messages between two sets of nodes until Heal is called. It lasts when they
-// restart with other addresses, because it knows them by their Unix groups.
+// Cut drops all messages between two sets of nodes until Heal is called. It identifies nodes by Unix
+// group, so it survives restarts that change their addresses.
 func (r *Ring) Cut(ctx context.Context, a, b []Node) error {
-	// A packet shows only the group of its sender. So the caller's packets mark the connection,
-	// and the first answer from the other side condemns it. Marks outlive rules: use new ones.
+	// A packet shows only its sender's group. So the client's packets mark the connection, and the first
+	// reply from the other side flags it for dropping. Marks outlive rules, so each cut uses new marks.
 	r.cuts++
-	condemned := 3 * r.cuts
-	rules := []string{fmt.Sprintf("ct mark %d drop", condemned)}
+	dropMark := 3 * r.cuts
+	rules := []string{fmt.Sprintf("ct mark %d drop", dropMark)}
 	for i, way := range [][2][]Node{{a, b}, {b, a}} {
-		mark := condemned + 1 + i
+		mark := dropMark + 1 + i
 		rules = append(rules,
 			fmt.Sprintf("meta skgid {%s} tcp dport 7000 ct mark set %d", groups(way[0]), mark),
-			fmt.Sprintf("meta skgid {%s} tcp sport 7000 ct mark %d ct mark set %d drop", groups(way[1]), mark, condemned))
+			fmt.Sprintf("meta skgid {%s} tcp sport 7000 ct mark %d ct mark set %d drop", groups(way[1]), mark, dropMark))
 	}
 	return r.filter(ctx, rules...)
 }

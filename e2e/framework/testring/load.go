@@ -10,7 +10,7 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 )
 
-// requestInterval is the pace of each reader and writer.
+// requestInterval is the time between the requests of each reader and writer.
 const requestInterval = 500 * time.Millisecond
 
 // Load is a reader and a writer at LOCAL_QUORUM in each datacenter. Like an application, it tries

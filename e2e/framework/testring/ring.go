@@ -38,13 +38,14 @@ type Layout struct {
 	// OneSet makes each datacenter one StatefulSet named cassandra, so each needs its own cluster.
 	// Otherwise every node is a rack with its own StatefulSet.
 	OneSet bool
-	// RackSize gives each rack so many nodes, which may restart together. Nodes is then the number of racks.
+	// RackSize is the number of nodes per rack, which may restart together. If it is set, Nodes is the
+	// number of racks.
 	RackSize int
 	// Env is added to the environment of the nodes.
 	Env []corev1.EnvVar
 	// JMX lets nodetool reach the nodes. It needs a StatefulSet for each node.
 	JMX bool
-	// MetricsPort adds a Prometheus, which scrapes the nodes there.
+	// MetricsPort, if set, adds a Prometheus that scrapes this port of the nodes.
 	MetricsPort string
 }
 
@@ -155,8 +156,7 @@ func (r *Ring) install(ctx context.Context) error {
 // Named returns the metadata of an object in the ring's namespace.
 func Named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: Namespace, Name: name} }
 
-// Rollout returns a CassandraRollout named shop that restarts all nodes of one cluster without
-// holding in between.
+// Rollout returns a CassandraRollout named shop that restarts all nodes of one cluster in a single step.
 func (r *Ring) Rollout() *v1alpha1.CassandraRollout {
 	rollout := &v1alpha1.CassandraRollout{ObjectMeta: Named("shop")}
 	rollout.Spec.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromString("100%"), Gates: &v1alpha1.Gates{Hold: "1s"}}}
@@ -168,7 +168,7 @@ func (r *Ring) Rollout() *v1alpha1.CassandraRollout {
 	return rollout
 }
 
-// Ready returns the Ready condition of a CassandraRollout. It is empty before the first pass.
+// Ready returns the Ready condition of a CassandraRollout. It is empty before the first reconcile.
 func Ready(r *v1alpha1.CassandraRollout) metav1.Condition {
 	if at := slices.IndexFunc(r.Status.Conditions, func(c metav1.Condition) bool { return c.Type == v1alpha1.ConditionReady }); at >= 0 {
 		return r.Status.Conditions[at]

@@ -1,6 +1,6 @@
-// Command operator prints the configuration that the Prometheus Operator gives to a
-// Prometheus for the ServiceMonitors and PodMonitors on standard input. It is a module of
-// its own: the Operator does not compile with the Prometheus that the rest uses.
+// Command operator prints the configuration that the Prometheus Operator generates for the
+// ServiceMonitors and PodMonitors on standard input. It is a separate module, because the Operator does
+// not compile with the Prometheus version used elsewhere.
 package main
 
 import (
@@ -25,7 +25,7 @@ func main() {
 	}
 }
 
-// monitors by namespace/name, as the Operator keeps them.
+// monitors holds the monitors by namespace/name, as the Operator expects.
 type monitors struct {
 	services map[string]*monitoringv1.ServiceMonitor
 	pods     map[string]*monitoringv1.PodMonitor
@@ -36,8 +36,7 @@ func run(in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	// What kube-prometheus-stack has, but for the discovery: the cluster may be one
-	// without Endpoints.
+	// Match kube-prometheus-stack, but discover by EndpointSlices, because the cluster may have no Endpoints.
 	server := &monitoringv1.Prometheus{ObjectMeta: metav1.ObjectMeta{Namespace: "monitoring", Name: "k8s"}}
 	server.Spec.ServiceDiscoveryRole = ptr.To(monitoringv1.EndpointSliceRole)
 	generator, err := prometheus.NewConfigGenerator(nil, server, prometheus.WithEndpointSliceSupport())
@@ -53,7 +52,7 @@ func run(in io.Reader, out io.Writer) error {
 	return err
 }
 
-// read monitors from a stream of YAML documents.
+// read decodes monitors from a stream of YAML documents.
 func read(in io.Reader) (monitors, error) {
 	found := monitors{services: map[string]*monitoringv1.ServiceMonitor{}, pods: map[string]*monitoringv1.PodMonitor{}}
 	decoder := utilyaml.NewYAMLOrJSONDecoder(in, 4096)

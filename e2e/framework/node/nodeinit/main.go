@@ -1,5 +1,5 @@
-// Command nodeinit runs the programs of a real node, apart from the machine. Package node starts it
-// in a sandbox, whose network the node shares.
+// Command nodeinit runs the daemons of a real node, isolated from the host. Package node starts it in a
+// sandbox, whose network the node shares.
 //
 // It runs twice. The first process creates the node's cgroups, starts the second in new namespaces,
 // and removes the cgroups when that has ended. The second is process 1 of the node: when it ends,

@@ -14,8 +14,8 @@ const (
 	programsDir = "/run/programs"
 )
 
-// kubeletSysctls are settings of the whole machine that the kubelet insists on. It sees files with
-// these values in their place.
+// kubeletSysctls are host-wide settings that the kubelet requires. The node sees regular files with
+// these values instead of the real sysctls.
 var kubeletSysctls = map[string]string{
 	"vm/overcommit_memory":      "1",
 	"vm/panic_on_oom":           "0",
@@ -94,7 +94,7 @@ func (m *mounter) mount(source, target, fsType string, flags uintptr, options st
 
 func (m *mounter) bind(source, target string) { m.mount(source, target, "", syscall.MS_BIND, "") }
 
-// readOnly write-protects one mount. MS_BIND keeps the change from the file system itself.
+// readOnly makes one mount read-only. MS_BIND leaves the underlying file system writable.
 func (m *mounter) readOnly(target string) {
 	m.mount("", target, "", syscall.MS_REMOUNT|syscall.MS_BIND|syscall.MS_RDONLY, "")
 }

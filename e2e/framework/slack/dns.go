@@ -25,27 +25,25 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// Listener opens a port in the network in which the stand-in is to be found.
+// Listener opens a port in the network where the mock must be reachable.
 type Listener func(ctx context.Context, network, address string) (net.Listener, error)
 
-// Network is where a stand-in can be reached by Slack's names.
+// Network holds the files that a client needs to reach the mock under Slack's host names.
 type Network struct {
-	// ResolvConf and CA are files for a process that is to take the stand-in for Slack:
-	// its /etc/resolv.conf, and its certificates.
+	// ResolvConf and CA are the paths of the client's resolv.conf and trusted certificates.
 	ResolvConf, CA string
 }
 
-// Addresses are where the parts of the stand-in are.
+// Addresses holds the IP addresses of the mock's servers.
 type Addresses struct {
-	// Names is that of the DNS server, Hooks that of webhooks, and App that of the app, which
-	// has to be public.
+	// Names, Hooks and App are the addresses of the DNS server, the webhooks and the app's API. App must
+	// be a public address.
 	Names, Hooks, App string
-	// Others are the addresses of further hosts by their names.
+	// Others maps additional host names to their addresses.
 	Others map[string]string
 }
 
-// Serve answers for Slack's names until the context ends. What a client needs for that is
-// written into dir.
+// Serve serves Slack's host names until the context ends. It writes the files that clients need to dir.
 func Serve(ctx context.Context, s http.Handler, listen Listener, dir string, at Addresses) (*Network, error) {
 	certificate, ca, err := certificateFor(HooksHost, APIHost, socketHost)
 	if err != nil {
@@ -53,7 +51,7 @@ func Serve(ctx context.Context, s http.Handler, listen Listener, dir string, at 
 	}
 	n := &Network{ResolvConf: filepath.Join(dir, "resolv.conf"), CA: filepath.Join(dir, "slack-ca.pem")}
 	for file, content := range map[string]string{
-		// use-vc: by TCP, which is all that the network can listen to for another process.
+		// use-vc selects TCP, the only protocol that the sandbox can listen on for another process.
 		n.ResolvConf: "nameserver " + at.Names + "\noptions use-vc\n",
 		n.CA:         string(ca),
 	} {
@@ -73,7 +71,7 @@ func Serve(ctx context.Context, s http.Handler, listen Listener, dir string, at 
 	for host, address := range map[string]string{HooksHost: at.Hooks, APIHost: at.App, socketHost: at.App} {
 		known[host+"."] = netip.MustParseAddr(address)
 	}
-	go answerNames(resolver, known)
+	go serveDNS(resolver, known)
 	server := &http.Server{
 		Handler: s, ReadHeaderTimeout: time.Minute,
 		TLSConfig: &tls.Config{Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12},
@@ -89,7 +87,7 @@ func Serve(ctx context.Context, s http.Handler, listen Listener, dir string, at 
 	return n, nil
 }
 
-// certificateFor makes a certificate for some hosts, which is its own authority.
+// certificateFor returns a self-signed certificate for the hosts.
 func certificateFor(hosts ...string) (tls.Certificate, []byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -108,8 +106,8 @@ func certificateFor(hosts ...string) (tls.Certificate, []byte, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
 }
 
-// answerNames is a DNS server by TCP that knows a few names.
-func answerNames(listener net.Listener, known map[string]netip.Addr) {
+// serveDNS serves DNS over TCP for the known names.
+func serveDNS(listener net.Listener, known map[string]netip.Addr) {
 	for {
 		conn, err := listener.Accept()
 		if err != nil {
@@ -117,14 +115,14 @@ func answerNames(listener net.Listener, known map[string]netip.Addr) {
 		}
 		go func() {
 			defer conn.Close() //nolint:errcheck // the client has its answers
-			for answerName(conn, known) == nil {
+			for answerDNSQuery(conn, known) == nil {
 			}
 		}()
 	}
 }
 
-// answerName answers one question: each message has its length before it.
-func answerName(conn io.ReadWriter, known map[string]netip.Addr) error {
+// answerDNSQuery answers one DNS query. Each message is prefixed with its length.
+func answerDNSQuery(conn io.ReadWriter, known map[string]netip.Addr) error {
 	var size [2]byte
 	if _, err := io.ReadFull(conn, size[:]); err != nil {
 		return err
@@ -138,7 +136,7 @@ func answerName(conn io.ReadWriter, known map[string]netip.Addr) error {
 		return err
 	}
 	if len(message.Questions) != 1 {
-		return errors.New("one question is asked at a time")
+		return errors.New("want exactly one DNS question per query")
 	}
 	question := message.Questions[0]
 	address, ok := known[strings.ToLower(question.Name.String())]

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Situation is what a failed test needs to be understood: the shop's objects, their
-// events, and the end of what the controller has logged of them.
-func (s *Shop) Situation(ctx context.Context) string {
+// Diagnostics returns the shop's objects, their events and the controller's latest log lines about them,
+// to help debug a failed test.
+func (s *Shop) Diagnostics(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	var b strings.Builder
