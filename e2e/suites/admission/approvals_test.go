@@ -19,8 +19,8 @@ var (
 	create      = right{verb: "create", group: v1alpha1.GroupVersion.Group, resource: "approvals"}
 )
 
-// newPay makes the Rollout pay of the documentation, with its gate sre-leads
-// and the Role by which alice and bob may answer it.
+// newPay creates the documentation's Rollout "pay", and the Role that lets alice and bob approve its
+// gate sre-leads.
 func newPay(t *testing.T) (cluster, *v1alpha1.Rollout) {
 	t.Helper()
 	c := newNamespace(t)
@@ -55,7 +55,7 @@ func approval(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate, approve
 	return a
 }
 
-// ofCassandra is the same decision about the CassandraRollout of that name.
+// ofCassandra retargets an Approval at the CassandraRollout of the same name.
 func ofCassandra(a *v1alpha1.Approval) *v1alpha1.Approval {
 	a.Spec.TargetRef.Kind = "CassandraRollout"
 	return a
@@ -71,7 +71,7 @@ func TestWhoMayDecide(t *testing.T) {
 		reason   string
 		user     framework.User
 		approval *v1alpha1.Approval
-		// want is part of the error; empty: it is accepted, by the user's name.
+		// want is a substring of the error. If it is empty, the Approval must be accepted under the user's name.
 		want string
 	}{
 		"Alice": {"she has the verb on the gate", framework.Alice,
@@ -84,7 +84,7 @@ func TestWhoMayDecide(t *testing.T) {
 			approval(pay, v1alpha1.ActionReject, gate, "carol"), "it needs verb approve on rollouts/sre-leads"},
 		"CarolAsAlice": {"nobody decides in another's name", framework.Carol,
 			approval(pay, v1alpha1.ActionApprove, gate, "alice"), "spec.approver.username must be you: carol"},
-		"AliceAsCarol": {"not even in that of somebody with fewer rights", framework.Alice,
+		"AliceAsCarol": {"not even in the name of a user with fewer rights", framework.Alice,
 			approval(pay, v1alpha1.ActionApprove, gate, "carol"), "spec.approver.username must be you: alice"},
 		"AliceElsewhere": {"her right is about one Rollout", framework.Alice,
 			approval(other, v1alpha1.ActionApprove, gate, "alice"), "you may not answer gate sre-leads of Rollout other"},
@@ -120,15 +120,15 @@ func TestWhoMayDecide(t *testing.T) {
 	}
 }
 
-// The question of `kubectl auth can-i` has the same answer as the decision.
+// TestCanI checks that `kubectl auth can-i` agrees with the approval policy.
 func TestCanI(t *testing.T) {
 	c, _ := newPay(t)
 	args := []string{"auth", "can-i", "approve", "rollouts/pay", "--subresource=sre-leads"}
 	if out, _ := c.kubectl(t, framework.Alice, "", args...); strings.TrimSpace(out) != "yes" {
-		t.Errorf("alice is told %q, want yes", out)
+		t.Errorf("can-i prints %q for alice, want yes", out)
 	}
 	if may(t, c.client(t, framework.Carol), c.namespace, approveGate) {
-		t.Error("carol is told that she may approve")
+		t.Error("can-i reports that carol may approve")
 	}
 }
 
@@ -140,14 +140,14 @@ func TestImpersonationIsRefused(t *testing.T) {
 	}
 }
 
-// Whoever decides by kubectl need not say who they are.
+// TestApproverIsFilledIn checks that the policy sets the approver if the user omits it.
 func TestApproverIsFilledIn(t *testing.T) {
 	c, pay := newPay(t)
 	alice := c.client(t, framework.Alice)
 	var a *v1alpha1.Approval
-	// The API server needs some seconds to learn the schemas of new CRDs; until
-	// then it refuses what the policy is to fill in.
-	framework.Eventually(t, patience, "an Approval without approver", func(ctx context.Context) error {
+	// The API server takes a few seconds to load the schemas of new CRDs. Until then it rejects objects
+	// that the policy must mutate.
+	framework.Eventually(t, waitTimeout, "an Approval without approver", func(ctx context.Context) error {
 		a = approval(pay, v1alpha1.ActionApprove, "sre-leads", "")
 		return alice.Create(ctx, a)
 	})
@@ -159,8 +159,7 @@ func TestApproverIsFilledIn(t *testing.T) {
 	}
 }
 
-// A decision stands as it was made, for the one who made it and for everybody
-// else.
+// TestApprovalIsImmutable checks that no user can change an Approval, not even its author.
 func TestApprovalIsImmutable(t *testing.T) {
 	c, pay := newPay(t)
 	a := approval(pay, v1alpha1.ActionApprove, "sre-leads", "alice")

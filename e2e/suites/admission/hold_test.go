@@ -16,9 +16,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// manifest is the Deployment web as it stands in Git, at a version. It has no
-// replicas, since pods have no part in admission, and says nothing of Weir's
-// label, which Weir puts on.
+// manifest returns the Deployment web at a version, as stored in Git. It has no replicas, because
+// admission needs no pods, and omits the label that Weir adds.
 func manifest(version string) string {
 	return fmt.Sprintf(`apiVersion: apps/v1
 kind: Deployment
@@ -36,8 +35,8 @@ spec:
 `, version)
 }
 
-// newDeployment makes the Deployment web at v1, by gitops, with a history of the
-// given versions before it, and then puts Weir's label on it.
+// newDeployment applies the given versions of the Deployment web and then v1 as the gitops user, and
+// adds Weir's label.
 func newDeployment(t *testing.T, before ...string) cluster {
 	t.Helper()
 	c := newNamespace(t)
@@ -55,13 +54,12 @@ func (c cluster) deploy(t *testing.T, before ...string) {
 	framework.Must(t, c.client(t, framework.Weir).Patch(t.Context(), c.deployment(t), patch))
 }
 
-// awaitRolled waits until the Deployment's controller has made a ReplicaSet of
-// its template.
+// awaitRolled waits until the Deployment has a ReplicaSet for its current template.
 func (c cluster) awaitRolled(t *testing.T) {
 	t.Helper()
-	framework.Eventually(t, patience, "the Deployment's controller", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the Deployment's controller", func(context.Context) error {
 		d := c.deployment(t)
-		if err := unseen(d); err != nil {
+		if err := checkObserved(d); err != nil {
 			return err
 		}
 		if !c.hasSetOf(t, d) {
@@ -71,15 +69,15 @@ func (c cluster) awaitRolled(t *testing.T) {
 	})
 }
 
-// awaitSeen waits until the Deployment's controller has written the status of its
-// newest generation. kubectl replace reads and then writes, and fails if that comes between.
+// awaitSeen waits until the Deployment controller has observed the latest generation. kubectl replace
+// fails if a status update lands between its read and its write.
 func (c cluster) awaitSeen(t *testing.T) {
 	t.Helper()
-	framework.Eventually(t, patience, "the Deployment's controller", func(context.Context) error { return unseen(c.deployment(t)) })
+	framework.Eventually(t, waitTimeout, "the Deployment's controller", func(context.Context) error { return checkObserved(c.deployment(t)) })
 }
 
-// unseen is an error until the Deployment's status is of its newest generation.
-func unseen(d *appsv1.Deployment) error {
+// checkObserved returns an error if the Deployment's status lags behind its generation.
+func checkObserved(d *appsv1.Deployment) error {
 	if d.Status.ObservedGeneration != d.Generation {
 		return fmt.Errorf("has seen generation %d of %d", d.Status.ObservedGeneration, d.Generation)
 	}
@@ -88,7 +86,7 @@ func unseen(d *appsv1.Deployment) error {
 
 func image(d *appsv1.Deployment) string { return d.Spec.Template.Spec.Containers[0].Image }
 
-// hasSetOf asks whether there is a ReplicaSet with the Deployment's image.
+// hasSetOf reports whether a ReplicaSet has the Deployment's image.
 func (c cluster) hasSetOf(t *testing.T, d *appsv1.Deployment) bool {
 	t.Helper()
 	var sets appsv1.ReplicaSetList
@@ -101,7 +99,7 @@ func (c cluster) hasSetOf(t *testing.T, d *appsv1.Deployment) bool {
 	return false
 }
 
-// hold pauses the Deployment as a change to v2 does.
+// hold applies v2, which makes the policy pause the Deployment.
 func (c cluster) hold(t *testing.T) {
 	t.Helper()
 	c.kubectl(t, framework.GitOps, manifest("v2"), "apply", "-f", "-")
@@ -110,7 +108,7 @@ func (c cluster) hold(t *testing.T) {
 	}
 }
 
-// versions gives every version of the Deployment after one and up to another.
+// versions returns every version of the Deployment after one and up to another.
 func (c cluster) versions(t *testing.T, after, upTo *appsv1.Deployment) []*appsv1.Deployment {
 	t.Helper()
 	config, err := c.Config(framework.Admin)
@@ -140,8 +138,8 @@ func edit(text string, replacements ...string) string {
 	return strings.NewReplacer(replacements...).Replace(text)
 }
 
-// Every way in which people and tools change a template must be held in the
-// same write: one write later the Deployment's controller may have rolled.
+// TestNewTemplateIsHeld checks that every kind of template change is held in the same write. A second
+// write could arrive after the Deployment controller has started to roll.
 func TestNewTemplateIsHeld(t *testing.T) {
 	const unpaused = "spec:\n  paused: false\n"
 	cases := map[string]struct {
@@ -210,7 +208,7 @@ func TestNewTemplateIsHeld(t *testing.T) {
 				}
 			}
 			if got := after.Annotations[v1alpha1.ChangedByAnnotation]; got != "gitops" {
-				t.Errorf("%s: the change is said to be by %q, want gitops", tc.reason, got)
+				t.Errorf("%s: the change is attributed to %q, want gitops", tc.reason, got)
 			}
 		})
 	}
@@ -229,7 +227,7 @@ func TestOtherWritesAreNotHeld(t *testing.T) {
 			t.Errorf("kubectl %v: paused is %v and stderr %q; a write that changes no template must pass as it is", args, d.Spec.Paused, stderr)
 		}
 	}
-	// A Deployment that Weir does not know is nobody's business.
+	// The policy ignores Deployments that Weir does not manage.
 	c.kubectl(t, framework.GitOps, "", "label", "--overwrite", "deployment/web", "weir.dev/rollout=off")
 	c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "weir.dev/rollout-")
 	c.kubectl(t, framework.GitOps, manifest("v2"), "apply", "-f", "-")
@@ -238,13 +236,14 @@ func TestOtherWritesAreNotHeld(t *testing.T) {
 	}
 }
 
-// Mid-release only Weir un-pauses; whoever else does ships what was not promoted.
+// TestHoldIsKept checks that only Weir can unpause a Deployment during a release. Any other unpause
+// would ship an unpromoted version.
 func TestHoldIsKept(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		write  func(*testing.T, cluster)
 	}{
-		"Resume": {"the first thing people try", func(t *testing.T, c cluster) {
+		"Resume": {"the first thing users try", func(t *testing.T, c cluster) {
 			c.kubectl(t, framework.GitOps, "", "rollout", "resume", "deployment/web")
 		}},
 		"ServerSideApply": {"a manifest that says paused: false", func(t *testing.T, c cluster) {
@@ -278,7 +277,8 @@ func TestHoldIsKept(t *testing.T) {
 	}
 }
 
-// A tool that applies paused: false every minute must neither win nor write.
+// TestRepeatedUnpauseWritesNothing checks that repeatedly applying paused: false leaves the Deployment
+// unchanged.
 func TestRepeatedUnpauseWritesNothing(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
@@ -306,7 +306,7 @@ func TestWeirUnpausesAndReverts(t *testing.T) {
 	}
 }
 
-// Break-glass must work without Weir.
+// TestLabelOffEndsTheHold checks that break-glass works without the controller.
 func TestLabelOffEndsTheHold(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
@@ -321,8 +321,8 @@ func TestLabelOffEndsTheHold(t *testing.T) {
 	c.awaitRolled(t)
 }
 
-// The API server runs mutating policies one after the other: a template that
-// another policy changes, before or after the hold, is held as well.
+// TestTemplateChangedByAnotherPolicyIsHeld checks that a template change made by another mutating policy
+// is held, whether that policy runs before or after Weir's.
 func TestTemplateChangedByAnotherPolicyIsHeld(t *testing.T) {
 	const policy = `apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
@@ -357,9 +357,8 @@ spec: {policyName: %[1]s}
 					}
 				}
 			})
-			// The policy is in force some time later; the first write under it must
-			// be held already.
-			framework.Eventually(t, patience, "the other policy", func(context.Context) error {
+			// The policy takes effect after a delay. The first write that it mutates must already be held.
+			framework.Eventually(t, waitTimeout, "the other policy", func(context.Context) error {
 				d := c.deployment(t)
 				metav1.SetMetaDataAnnotation(&d.ObjectMeta, "touched", d.ResourceVersion)
 				if err := c.client(t, framework.GitOps).Update(t.Context(), d); err != nil {
@@ -377,14 +376,14 @@ spec: {policyName: %[1]s}
 	}
 }
 
-// Who wrote the template is told apart from who they say they are.
+// TestChangedByCannotBeForged checks that the recorded author of a template is the authenticated user.
 func TestChangedByCannotBeForged(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		write  func(*testing.T, cluster)
 		want   string
 	}{
-		"WithTheChange": {"a change that names somebody else", func(t *testing.T, c cluster) {
+		"WithTheChange": {"a change that names another user", func(t *testing.T, c cluster) {
 			c.kubectl(t, framework.Carol, edit(manifest("v3"), "{team: shop}", "{team: shop, weir.dev/changed-by: alice}"), "apply", "-f", "-")
 		}, "carol"},
 		"Afterwards": {"a name that is put on later", func(t *testing.T, c cluster) {
@@ -404,14 +403,14 @@ func TestChangedByCannotBeForged(t *testing.T) {
 			c.hold(t)
 			tc.write(t, c)
 			if got := c.deployment(t).Annotations[v1alpha1.ChangedByAnnotation]; got != tc.want {
-				t.Errorf("%s: the change is said to be by %q, want %q", tc.reason, got, tc.want)
+				t.Errorf("%s: the change is attributed to %q, want %q", tc.reason, got, tc.want)
 			}
 		})
 	}
 }
 
-// kubectl says "resumed" and "rolled back" whatever became of it; the warning
-// says what did, and what to do instead.
+// TestWarnings checks that a warning explains the real outcome and the remedy. kubectl prints "resumed"
+// and "rolled back" regardless of the outcome.
 func TestWarnings(t *testing.T) {
 	const stillPaused, held = "still paused: Rollout web releases this Deployment in steps", "held: Rollout web releases the new template in steps"
 	cases := map[string]struct {
@@ -455,8 +454,8 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-// The note on which the warning rests is of one user and one release, or people
-// would be warned of what others did.
+// TestRefusedResumeIsNoted checks that the resume-refused annotation applies to one user and one
+// release. Otherwise users would be warned about each other's actions.
 func TestRefusedResumeIsNoted(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
@@ -467,7 +466,7 @@ func TestRefusedResumeIsNoted(t *testing.T) {
 	}
 	_, stderr := c.kubectl(t, framework.GitOps, "", "label", "deployment/web", "tier=front")
 	if got := c.deployment(t).Annotations[v1alpha1.ResumeRefusedAnnotation]; got != "carol" || stderr != "" {
-		t.Errorf("after the write of somebody else resume-refused is %q, want carol; its writer was told %q", got, stderr)
+		t.Errorf("after another user's write resume-refused is %q, want carol; the warning was %q", got, stderr)
 	}
 
 	c.edit(t, framework.Weir, func(d *appsv1.Deployment) { d.Spec.Paused = false })

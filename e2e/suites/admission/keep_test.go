@@ -94,7 +94,7 @@ func testLabelChangeIsRefused(t *testing.T, s *framework.Sandbox) {
 		c.expectRefusal(t, "weir.dev/rollout must stay shop", "", "label", "--overwrite", "statefulset/cassandra", change)
 	}
 	c.awaitObserved(t)
-	c.kubectl(t, framework.GitOps, unlabelledRing("v2", partitioned(held)), "replace", "-f", "-")
+	c.kubectl(t, framework.GitOps, unlabeledRing("v2", partitioned(held)), "replace", "-f", "-")
 
 	// While a new template is held, the Deployment's controller does not put its own annotation back.
 	for range 2 {
@@ -117,11 +117,11 @@ func testAnnotationChangeIsRefused(t *testing.T, s *framework.Sandbox) {
 	c.kubectl(t, framework.GitOps, "", "annotate", "deployment/web", "weir.dev/handover-")
 }
 
-// scaleUp scales the Deployment to one pod, and waits until the given number of its status is 1.
+// scaleUp scales the Deployment to one pod, and waits until count returns 1.
 func (c cluster) scaleUp(t *testing.T, count func(appsv1.DeploymentStatus) int32) {
 	t.Helper()
 	c.kubectl(t, framework.GitOps, "", "scale", "deployment/web", "--replicas=1")
-	framework.Eventually(t, patience, "the pod", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the pod", func(context.Context) error {
 		if status := c.deployment(t).Status; count(status) != 1 {
 			return fmt.Errorf("the status is %+v", status)
 		}

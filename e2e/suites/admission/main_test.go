@@ -1,5 +1,5 @@
-// Package admission tests the schemas and the admission policies of the chart
-// on a real API server, with the writes that people and GitOps tools make.
+// Package admission tests the chart's schemas and admission policies on a real API server, with the
+// writes that users and GitOps tools make.
 package admission
 
 import (
@@ -25,10 +25,10 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// patience bounds every wait for the control plane.
-const patience = 30 * time.Second
+// waitTimeout bounds every wait for the control plane.
+const waitTimeout = 30 * time.Second
 
-// noTraffic leaves out what admission has no use for.
+// noTraffic disables the sandbox components that admission tests do not need.
 var noTraffic = []string{"--no-prometheus", "--no-gateway", "--nodes=1"}
 
 var (
@@ -48,8 +48,7 @@ func TestMain(m *testing.M) {
 		if err != nil {
 			return err
 		}
-		// In a sandbox everybody edits workloads everywhere; here they have the
-		// rights that a test gives them.
+		// By default, all sandbox users can edit all workloads. Here each test grants its own permissions.
 		everywhere := &rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: "sandbox-developers"}}
 		if err := client.IgnoreNotFound(admin.Delete(ctx, everywhere)); err != nil {
 			return err
@@ -75,7 +74,7 @@ func newNamespaceOf(t *testing.T, s *framework.Sandbox) cluster {
 	t.Helper()
 	c := cluster{Sandbox: s}
 	admin := c.client(t, framework.Admin)
-	// It stays until the sandbox ends: deleting a namespace takes more requests than most tests.
+	// The namespace is never deleted, because that takes more requests than most tests make.
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "test-"}}
 	framework.Must(t, admin.Create(t.Context(), ns))
 	c.namespace = ns.Name
@@ -84,13 +83,13 @@ func newNamespaceOf(t *testing.T, s *framework.Sandbox) cluster {
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "edit"},
 		Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: "devs"}},
 	}))
-	// That this role includes Weir's kinds is the chart's doing, by aggregation.
+	// The chart aggregates Weir's kinds into the edit role.
 	c.awaitRight(t, framework.GitOps, right{verb: "create", group: v1alpha1.GroupVersion.Group, resource: "rollouts"})
 	c.awaitRight(t, framework.GitOps, right{verb: "update", group: appsv1.GroupName, resource: "deployments"})
 	return c
 }
 
-// client is a user's client, with the field manager of a plain program.
+// client returns a user's client, with the field manager of an ordinary program.
 func (c cluster) client(t *testing.T, u framework.User) client.Client {
 	t.Helper()
 	cl, err := c.Client(u, client.Options{Scheme: scheme})
@@ -98,7 +97,7 @@ func (c cluster) client(t *testing.T, u framework.User) client.Client {
 	return cl
 }
 
-// kubectl runs kubectl in the namespace and fails the test when it does.
+// kubectl runs kubectl in the namespace and fails the test on error.
 func (c cluster) kubectl(t *testing.T, u framework.User, stdin string, args ...string) (stdout, stderr string) {
 	t.Helper()
 	stdout, stderr, err := c.Kubectl(t.Context(), u, stdin, append([]string{"--namespace", c.namespace}, args...)...)
@@ -106,14 +105,14 @@ func (c cluster) kubectl(t *testing.T, u framework.User, stdin string, args ...s
 	return stdout, stderr
 }
 
-// right is something that RBAC allows or not.
+// right is an RBAC permission.
 type right struct{ verb, group, resource, subresource, name string }
 
 func (r right) String() string {
 	return fmt.Sprintf("%s %s.%s/%s %q", r.verb, r.resource, r.group, r.subresource, r.name)
 }
 
-// may asks whether the user of a client has a right in a namespace.
+// may reports whether a client's user has a permission in a namespace.
 func may(t *testing.T, user client.Client, namespace string, r right) bool {
 	t.Helper()
 	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
@@ -128,7 +127,7 @@ func may(t *testing.T, user client.Client, namespace string, r right) bool {
 // awaitRight waits until RBAC gives a user a right in the namespace.
 func (c cluster) awaitRight(t *testing.T, u framework.User, r right) {
 	t.Helper()
-	framework.Eventually(t, patience, fmt.Sprintf("%s may %s", u, r), func(context.Context) error {
+	framework.Eventually(t, waitTimeout, fmt.Sprintf("%s may %s", u, r), func(context.Context) error {
 		if !may(t, c.client(t, u), c.namespace, r) {
 			return errors.New("is not allowed")
 		}
@@ -144,7 +143,7 @@ func (c cluster) deployment(t *testing.T) *appsv1.Deployment {
 	return d
 }
 
-// edit changes the Deployment web as a user, against its controller.
+// edit changes the Deployment web as a user, retrying on conflicts.
 func (c cluster) edit(t *testing.T, u framework.User, change func(*appsv1.Deployment)) {
 	t.Helper()
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "web"}}

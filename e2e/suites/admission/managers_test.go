@@ -16,13 +16,13 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// managersOf an object but for its status.
+// managersOf returns an object's managed fields, excluding subresources.
 func managersOf(o client.Object) []metav1.ManagedFieldsEntry {
 	return slices.DeleteFunc(o.GetManagedFields(), func(m metav1.ManagedFieldsEntry) bool { return m.Subresource != "" })
 }
 
-// TestManagersAreKept: what Weir writes into a Service or a Deployment stays the user's to
-// manage in the very write, so that an apply without force meets no conflict.
+// TestManagersAreKept checks that Weir's writes to a Service or Deployment leave field ownership with
+// the user, so an apply without force does not conflict.
 func TestManagersAreKept(t *testing.T) {
 	checkManagersAreKept(t, newNamespace(t))
 }
@@ -47,12 +47,12 @@ func checkManagersAreKept(t *testing.T, c cluster) {
 	}
 	apply(service)
 	apply(manifest("v2"))
-	// The way out of Weir's hands may stand in Git, too.
+	// The opt-out label can also come from Git.
 	apply(strings.Replace(manifest("v2"), "  name: web\n", "  name: web\n  labels: {weir.dev/rollout: \"off\"}\n", 1))
 }
 
-// otherPolicy is a policy with matchConditions, given its name and a namespace. It is evaluated for
-// all that Weir's policies mutate of the built-in kinds, and labels only the Service probe.
+// otherPolicy is the format of a policy with matchConditions, and takes a name and a namespace. It
+// matches all built-in kinds that Weir's policies mutate, but labels only the Service probe.
 const otherPolicy = `---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
@@ -74,8 +74,8 @@ metadata: {name: %[1]s}
 spec: {policyName: %[1]s}
 `
 
-// addOtherPolicies keeps policies with matchConditions in force in the namespace until the test ends.
-// The API server evaluates policies in random order, so there are many, and one is likely to precede Weir's.
+// addOtherPolicies installs policies with matchConditions in the namespace until the test ends. The API
+// server evaluates policies in random order, so it takes many for one to be likely to precede Weir's.
 func (c cluster) addOtherPolicies(t *testing.T) {
 	t.Helper()
 	const count = 20
@@ -89,7 +89,7 @@ func (c cluster) addOtherPolicies(t *testing.T) {
 		framework.Must(t, err)
 	})
 	admin := c.client(t, framework.Admin)
-	framework.Eventually(t, patience, "the other policies to be in force", func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "the other policies to be enforced", func(ctx context.Context) error {
 		probe := &corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "probe"},
 			Spec:       corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}},
@@ -104,9 +104,9 @@ func (c cluster) addOtherPolicies(t *testing.T) {
 	})
 }
 
-// After any policy has evaluated matchConditions, the API server hands objects of built-in kinds to
-// CEL in another representation. Weir's policies must work with both.
-func TestBesideOtherPolicies(t *testing.T) {
+// TestWithOtherPolicies checks that Weir's policies work after another policy has evaluated
+// matchConditions. The API server then passes built-in objects to CEL in a different representation.
+func TestWithOtherPolicies(t *testing.T) {
 	c := newNamespace(t)
 	c.addOtherPolicies(t)
 	t.Run("managers of a Service and a Deployment", func(t *testing.T) {
@@ -126,11 +126,11 @@ func TestBesideOtherPolicies(t *testing.T) {
 	})
 	t.Run("held selector and port", func(t *testing.T) {
 		c.kubectl(t, framework.GitOps, "", "delete", "--ignore-not-found", "service/web")
-		c.kubectl(t, framework.GitOps, turned, "apply", "--server-side", "-f", "-")
+		c.kubectl(t, framework.GitOps, retargetedService, "apply", "--server-side", "-f", "-")
 		c.patchService(t, hold)
-		want := leadingOf(c.service(t))
-		c.kubectl(t, framework.GitOps, turned, "replace", "-f", "-")
-		if diff := cmp.Diff(want, leadingOf(c.service(t))); diff != "" {
+		want := targetsOf(c.service(t))
+		c.kubectl(t, framework.GitOps, retargetedService, "replace", "-f", "-")
+		if diff := cmp.Diff(want, targetsOf(c.service(t))); diff != "" {
 			t.Errorf("-want, +got:\n%s", diff)
 		}
 	})

@@ -48,8 +48,8 @@ func testOrphanDeployment(t *testing.T, s *framework.Sandbox) {
 	framework.Must(t, remove(orphan))
 }
 
-// unlabelledRing is like ring, without Weir's label.
-func unlabelledRing(version string, more ...string) string {
+// unlabeledRing is like ring, without Weir's label.
+func unlabeledRing(version string, more ...string) string {
 	return edit(ring(version, more...), "  labels: {weir.dev/rollout: shop}\n", "")
 }
 
@@ -57,7 +57,7 @@ func unlabelledRing(version string, more ...string) string {
 func (c cluster) holdRing(t *testing.T, manifest string, flags ...string) {
 	t.Helper()
 	c.kubectl(t, framework.GitOps, edit(manifest, "replicas: 0", "replicas: 1"), append([]string{"apply", "-f", "-"}, flags...)...)
-	framework.Eventually(t, patience, "the pod", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the pod", func(context.Context) error {
 		if status := c.statefulSet(t).Status; status.Replicas != 1 {
 			return fmt.Errorf("the status is %+v", status)
 		}
@@ -72,7 +72,7 @@ var orphanRing = []string{"delete", "statefulset/cassandra", "--cascade=orphan"}
 
 func testOrphanStatefulSetIsRefused(t *testing.T, s *framework.Sandbox) {
 	c := newNamespaceOf(t, s)
-	c.holdRing(t, unlabelledRing("v1"))
+	c.holdRing(t, unlabeledRing("v1"))
 	c.expectRefusal(t, "add the label weir.dev/rollout=shop to the manifest", "", orphanRing...)
 	c.kubectl(t, framework.GitOps, edit(ring("v2"), "replicas: 0", "replicas: 1"), "apply", "-f", "-")
 	c.kubectl(t, framework.GitOps, "", append(orphanRing, "--wait=false")...)
@@ -82,11 +82,12 @@ func testOrphanStatefulSetIsRefused(t *testing.T, s *framework.Sandbox) {
 	c.kubectl(t, framework.GitOps, "", append(orphanRing, "--wait=false")...)
 }
 
-// A StatefulSet of a CassandraRollout is held when it is created again, whatever its manifest says.
+// TestOrphanStatefulSet checks that a recreated StatefulSet of a CassandraRollout is held, regardless of
+// its manifest.
 func TestOrphanStatefulSet(t *testing.T) {
 	t.Parallel()
 	c := newNamespace(t)
-	c.holdRing(t, unlabelledRing("v1"))
+	c.holdRing(t, unlabeledRing("v1"))
 	owner := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "shop"}}
 	selector := metav1.LabelSelector{MatchLabels: map[string]string{"app": "cassandra"}}
 	owner.Spec.Datacenters = []v1alpha1.CassandraDatacenter{
@@ -104,12 +105,12 @@ func TestOrphanStatefulSet(t *testing.T) {
 		t.Errorf("the deletion has the warning %q", stderr)
 	}
 	create := func(name string) string {
-		out, _ := c.kubectl(t, framework.GitOps, edit(unlabelledRing("v2"), "  name: cassandra\n", "  name: "+name+"\n"), "create", "-f", "-", "--dry-run=server",
+		out, _ := c.kubectl(t, framework.GitOps, edit(unlabeledRing("v2"), "  name: cassandra\n", "  name: "+name+"\n"), "create", "-f", "-", "--dry-run=server",
 			"-o", `jsonpath={.metadata.labels.weir\.dev/rollout}/{.spec.updateStrategy.rollingUpdate.partition}`)
 		return out
 	}
 	// The policy reads the CassandraRollout from a cache.
-	framework.Eventually(t, patience, "the new StatefulSet to be held", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the new StatefulSet to be held", func(context.Context) error {
 		if got := create("cassandra"); got != "shop/1000000" {
 			return fmt.Errorf("label and partition are %s", got)
 		}

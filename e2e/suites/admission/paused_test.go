@@ -13,9 +13,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// TestWithoutMutatingPolicies is about clusters that do not know
-// MutatingAdmissionPolicy. There the Deployment of a Rollout is paused for good,
-// and what the other mode puts right is refused.
+// TestWithoutMutatingPolicies covers clusters without MutatingAdmissionPolicy. There, a managed
+// Deployment stays paused, and unsafe writes are rejected instead of corrected.
 func TestWithoutMutatingPolicies(t *testing.T) {
 	t.Parallel()
 	old := framework.NewSandbox(t, "admission-paused", append(noTraffic, "--disable-mutating-policies")...)
@@ -48,7 +47,7 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 	}
 }
 
-// newPaused makes the Deployment web, labelled and paused by Weir.
+// newPaused creates the Deployment web, labeled and paused by Weir.
 func newPaused(t *testing.T, s *framework.Sandbox) cluster {
 	t.Helper()
 	c := newNamespaceOf(t, s)
@@ -66,7 +65,7 @@ func testUnpauseIsRefused(t *testing.T, s *framework.Sandbox) {
 		args   []string
 		want   string
 	}{
-		"Resume":              {"the first thing people try", "", []string{"rollout", "resume", "deployment/web"}, refusal},
+		"Resume":              {"the first thing users try", "", []string{"rollout", "resume", "deployment/web"}, refusal},
 		"ServerSideUnpaused":  {"a manifest that says paused: false", edit(manifest("v2"), "spec:\n  replicas", "spec:\n  paused: false\n  replicas"), []string{"apply", "--server-side", "--force-conflicts", "-f", "-"}, refusal},
 		"Replace":             {"a manifest that says nothing of it", manifest("v2"), []string{"replace", "-f", "-"}, refusal},
 		"ReplacePaused":       {"the remedy that the refusal names", edit(manifest("v2"), "spec:\n  replicas", "spec:\n  paused: true\n  replicas"), []string{"replace", "-f", "-"}, ""},

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// service is the Service web as it stands in Git.
+// service is the Service web as stored in Git.
 const service = `apiVersion: v1
 kind: Service
 metadata: {name: web}
@@ -22,15 +22,15 @@ spec:
   ports: [{port: 80}]
 `
 
-// narrowing is what of a Service the pin is about.
-type narrowing struct {
+// pinState holds the fields of a Service that pinning changes.
+type pinState struct {
 	Pin, Rollout string
 	Selector     map[string]string
 }
 
 var (
-	wide   = narrowing{Selector: map[string]string{"app": "web"}}
-	pinned = narrowing{Pin: "abc", Rollout: "web", Selector: map[string]string{"app": "web", "pod-template-hash": "abc"}}
+	unpinned = pinState{Selector: map[string]string{"app": "web"}}
+	pinned   = pinState{Pin: "abc", Rollout: "web", Selector: map[string]string{"app": "web", "pod-template-hash": "abc"}}
 )
 
 func (c cluster) service(t *testing.T) *corev1.Service {
@@ -40,11 +40,11 @@ func (c cluster) service(t *testing.T) *corev1.Service {
 	return s
 }
 
-func narrowingOf(s *corev1.Service) narrowing {
-	return narrowing{Pin: s.Labels[v1alpha1.PinLabel], Rollout: s.Labels[v1alpha1.RolloutLabel], Selector: s.Spec.Selector}
+func pinStateOf(s *corev1.Service) pinState {
+	return pinState{Pin: s.Labels[v1alpha1.PinLabel], Rollout: s.Labels[v1alpha1.RolloutLabel], Selector: s.Spec.Selector}
 }
 
-// patchService is a write of Weir's.
+// patchService patches the Service as Weir.
 func (c cluster) patchService(t *testing.T, patch string) {
 	t.Helper()
 	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: "web"}}
@@ -61,23 +61,23 @@ func TestPinByWeir(t *testing.T) {
 	c.kubectl(t, framework.GitOps, service, "apply", "-f", "-")
 	steps := []struct {
 		reason, patch string
-		want          narrowing
+		want          pinState
 	}{
-		{"the label alone narrows the Service", pin, pinned},
+		{"the label alone pins the Service", pin, pinned},
 		{"another revision takes its place", `{"metadata":{"labels":{"weir.dev/pin":"def"}}}`,
-			narrowing{Pin: "def", Rollout: "web", Selector: map[string]string{"app": "web", "pod-template-hash": "def"}}},
-		{"without the label the Service is as the user wrote it", unpin, wide},
+			pinState{Pin: "def", Rollout: "web", Selector: map[string]string{"app": "web", "pod-template-hash": "def"}}},
+		{"without the label the Service is as the user wrote it", unpin, unpinned},
 	}
 	for _, step := range steps {
 		c.patchService(t, step.patch)
-		if diff := cmp.Diff(step.want, narrowingOf(c.service(t))); diff != "" {
+		if diff := cmp.Diff(step.want, pinStateOf(c.service(t))); diff != "" {
 			t.Errorf("%s: -want, +got:\n%s", step.reason, diff)
 		}
 	}
 }
 
-// A Service that Git puts back every minute must stay narrowed, or callers
-// beside the route meet the canary.
+// TestPinIsKept checks that a reapplied Service stays pinned. Otherwise callers that bypass the route
+// would reach the canary.
 func TestPinIsKept(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -99,19 +99,19 @@ func TestPinIsKept(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newNamespace(t)
-			// The field manager of the write that made it, so that one more apply has
-			// no manager of its own to argue with.
+			// Create the Service by server-side apply, so that a later apply does not conflict with
+			// another field manager.
 			c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
 			c.patchService(t, pin)
 			c.kubectl(t, framework.GitOps, tc.input, tc.args...)
-			if diff := cmp.Diff(pinned, narrowingOf(c.service(t))); diff != "" {
+			if diff := cmp.Diff(pinned, pinStateOf(c.service(t))); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)
 			}
 		})
 	}
 }
 
-// No drift: a tool that compares finds nothing to do, and writes nothing.
+// TestPinIsNoDrift checks that a pin causes no diff, and that reapplying the Service writes nothing.
 func TestPinIsNoDrift(t *testing.T) {
 	c := newNamespace(t)
 	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
@@ -127,7 +127,7 @@ func TestPinIsNoDrift(t *testing.T) {
 	}
 }
 
-// An edit of the user's own selector passes, with the pin on top.
+// TestPinKeepsTheUsersSelector checks that users can edit the selector of a Service that stays pinned.
 func TestPinKeepsTheUsersSelector(t *testing.T) {
 	c := newNamespace(t)
 	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
@@ -144,45 +144,45 @@ func TestPinKeepsTheUsersSelector(t *testing.T) {
 	}
 }
 
-// Break-glass must work without Weir, by the rights of a developer.
+// TestPinOff checks that a developer can unpin a Service without the controller.
 func TestPinOff(t *testing.T) {
 	c := newNamespace(t)
 	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
 	c.patchService(t, pin)
-	off := narrowing{Pin: v1alpha1.PinOff, Rollout: "web", Selector: wide.Selector}
+	off := pinState{Pin: v1alpha1.PinOff, Rollout: "web", Selector: unpinned.Selector}
 
 	c.kubectl(t, framework.Carol, "", "label", "--overwrite", "service/web", "weir.dev/pin=off")
-	if diff := cmp.Diff(off, narrowingOf(c.service(t))); diff != "" {
+	if diff := cmp.Diff(off, pinStateOf(c.service(t))); diff != "" {
 		t.Errorf("the pin is not off: -want, +got:\n%s", diff)
 	}
 	c.kubectl(t, framework.GitOps, service, "apply", "--server-side", "-f", "-")
-	if diff := cmp.Diff(off, narrowingOf(c.service(t))); diff != "" {
+	if diff := cmp.Diff(off, pinStateOf(c.service(t))); diff != "" {
 		t.Errorf("the pin came back: -want, +got:\n%s", diff)
 	}
 	c.kubectl(t, framework.Carol, "", "label", "service/web", "weir.dev/pin-", "weir.dev/rollout-")
-	if diff := cmp.Diff(wide, narrowingOf(c.service(t))); diff != "" {
+	if diff := cmp.Diff(unpinned, pinStateOf(c.service(t))); diff != "" {
 		t.Errorf("the label cannot be taken off afterwards: -want, +got:\n%s", diff)
 	}
 	c.patchService(t, pin)
-	if diff := cmp.Diff(pinned, narrowingOf(c.service(t))); diff != "" {
+	if diff := cmp.Diff(pinned, pinStateOf(c.service(t))); diff != "" {
 		t.Errorf("Weir cannot pin again: -want, +got:\n%s", diff)
 	}
 }
 
-// What was exported during a release must not select that release's pods for
-// ever after.
-func TestExportedPinIsTakenOut(t *testing.T) {
+// TestExportedPinIsRemoved checks that a Service exported during a release loses its pin when applied.
+// Otherwise it would select that release's pods forever.
+func TestExportedPinIsRemoved(t *testing.T) {
 	exported := edit(service, "metadata: {name: web}", "metadata: {name: web, labels: {weir.dev/pin: abc}}", "{app: web}", "{app: web, pod-template-hash: abc}")
 	c := newNamespace(t)
 	for _, verb := range []string{"create", "replace", "apply"} {
 		c.kubectl(t, framework.GitOps, exported, verb, "-f", "-")
-		if diff := cmp.Diff(wide, narrowingOf(c.service(t))); diff != "" {
+		if diff := cmp.Diff(unpinned, pinStateOf(c.service(t))); diff != "" {
 			t.Errorf("kubectl %s: -want, +got:\n%s", verb, diff)
 		}
 	}
 }
 
-// Services that Weir has nothing to do with may select by a hash.
+// TestOtherServicesAreLeftAlone checks that unmanaged Services may select by pod-template-hash.
 func TestOtherServicesAreLeftAlone(t *testing.T) {
 	c := newNamespace(t)
 	c.kubectl(t, framework.GitOps, edit(service, "{app: web}", "{app: web, pod-template-hash: abc}"), "apply", "-f", "-")

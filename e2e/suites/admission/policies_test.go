@@ -11,15 +11,15 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// A field that is misspelt in an expression is found when the expression is
-// evaluated: too late. The control plane checks the types beforehand.
+// TestValidatingPoliciesHaveNoTypeErrors checks the control plane's type check of the policies. A
+// misspelled field would otherwise fail only at evaluation time.
 func TestValidatingPoliciesHaveNoTypeErrors(t *testing.T) { checkPolicyTypes(t, sandbox) }
 
 func checkPolicyTypes(t *testing.T, s *framework.Sandbox) {
 	t.Helper()
 	admin := newNamespaceOf(t, s).client(t, framework.Admin)
 	var policies admissionregistrationv1.ValidatingAdmissionPolicyList
-	framework.Eventually(t, patience, "the policies to be checked", func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "the policies to be checked", func(ctx context.Context) error {
 		if err := admin.List(ctx, &policies, client.MatchingLabels{"app.kubernetes.io/name": "weir"}); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// What a stolen token of the controller is worth, asked of the API server.
+// TestControllersRights asks the API server what the controller's token is allowed to do.
 func TestControllersRights(t *testing.T) {
 	const (
 		apps, rbac, admission = "apps", "rbac.authorization.k8s.io", "admissionregistration.k8s.io"
@@ -37,7 +37,7 @@ func TestControllersRights(t *testing.T) {
 		"DeleteDeployments": {"and stays", "default", right{verb: "delete", group: apps, resource: "deployments"}, false},
 		"CreateRollouts":    {"Rollouts are the user's, too", "default", right{verb: "create", group: "weir.dev", resource: "rollouts"}, false},
 		"DeleteRollouts":    {"and stay", "default", right{verb: "delete", group: "weir.dev", resource: "rollouts"}, false},
-		"Decide":            {"decisions are people's", "default", right{verb: "create", group: "weir.dev", resource: "approvals"}, false},
+		"Decide":            {"only approvers decide", "default", right{verb: "create", group: "weir.dev", resource: "approvals"}, false},
 		"Approve":           {"so are the rights to take them", "default", right{verb: "approve", group: "weir.dev", resource: "rollouts", subresource: "any"}, false},
 		"Policies":          {"the policies hold Weir, too", "", right{verb: "update", group: admission, resource: "validatingadmissionpolicies"}, false},
 		"Roles":             {"rights grow by no one's hand but an admin's", "", right{verb: "create", group: rbac, resource: "clusterrolebindings"}, false},
@@ -58,8 +58,7 @@ func TestControllersRights(t *testing.T) {
 	}
 }
 
-// The namespace enforces the restricted profile of Pod Security; a pod of the
-// controller must be let in.
+// TestControllersPodIsRestricted checks that the controller's pod passes the restricted Pod Security profile.
 func TestControllersPodIsRestricted(t *testing.T) {
 	objects, err := chart.Render(nil, chart.Cluster{})
 	framework.Must(t, err)

@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// What the documentation shows must work as it stands.
+// TestExamplesAreAccepted checks that the documentation's examples are valid as written.
 func TestExamplesAreAccepted(t *testing.T) {
 	examples, err := filepath.Glob("../../../docs/examples/*.yaml")
 	framework.Must(t, err)
@@ -35,7 +35,7 @@ func TestExamplesAreAccepted(t *testing.T) {
 	}
 }
 
-// object reads a manifest of a kind of Weir's.
+// object decodes the manifest of a Weir resource.
 func object(t *testing.T, namespace, kind, manifest string) *unstructured.Unstructured {
 	t.Helper()
 	var o unstructured.Unstructured
@@ -58,8 +58,7 @@ func TestBadObjectsAreRefused(t *testing.T) {
 	c := newNamespace(t)
 	admin := client.WithFieldValidation(c.client(t, framework.Admin), metav1.FieldValidationStrict)
 
-	// workload and metric are the beginnings of a Rollout and of a template that
-	// are good up to there.
+	// workload and metric are valid prefixes of a Rollout and of a template.
 	const (
 		workload = "spec:\n  workloadRef: {kind: Deployment, name: web}\n"
 		metric   = "spec: {metrics: [{name: m, "
@@ -75,7 +74,7 @@ func TestBadObjectsAreRefused(t *testing.T) {
 		manifest string
 		want     string
 	}{
-		"WeightsGoDown": {"a lower weight later is a plan nobody can mean", "Rollout",
+		"WeightsGoDown": {"weights must not decrease", "Rollout",
 			steps("[{weight: 25}, {weight: 5}]"), "weights may not go down: each step states its whole exposure"},
 		"WeightForgotten": {"a step without weight has weight 0", "Rollout",
 			steps("[{weight: 25}, {replicas: 50%}]"), "a step without weight has weight 0"},
@@ -93,7 +92,7 @@ func TestBadObjectsAreRefused(t *testing.T) {
 			steps("[{weight: 0.5}]"), "spec.steps[0].weight"},
 		"SessionsOfGRPC": {"gRPC clients keep no cookies", "Rollout",
 			workload + "  traffic: {routeRefs: [{kind: GRPCRoute, name: web}], sessionAffinity: {}}\n", "sessionAffinity needs a route of kind HTTPRoute or VirtualService"},
-		"SessionsOfServiceProfile": {"a ServiceProfile tells no requests apart", "Rollout",
+		"SessionsOfServiceProfile": {"a ServiceProfile cannot match requests", "Rollout",
 			workload + "  traffic: {routeRefs: [{kind: ServiceProfile, name: web}], sessionAffinity: {}}\n", "sessionAffinity needs a route of kind HTTPRoute or VirtualService"},
 		"SessionsShared": {"a Service that serves both versions keeps nobody", "Rollout",
 			workload + "  traffic: {routeRefs: [{kind: HTTPRoute, name: web}], otherCallers: Shared, sessionAffinity: {}}\n", "sessionAffinity needs otherCallers to be Stable"},
@@ -165,7 +164,7 @@ func TestBadObjectsAreRefused(t *testing.T) {
 			workload + "  traffic: {routeRefs: [{kind: HTTPRoute, name: web}], previewServiceName: 1-web}", "spec.traffic.previewServiceName in body should match"},
 		"PreviewWithoutRoutes": {"a preview needs a Service to take its ports from", "Rollout",
 			workload + "  traffic: {previewServiceName: web-preview}", "traffic needs routeRefs or serviceRefs"},
-		"MatchesWithoutRoutes": {"without routes requests cannot be told apart", "Rollout",
+		"MatchesWithoutRoutes": {"without routes requests cannot be matched", "Rollout",
 			steps("[{matches: [{headers: [{name: x, value: b}]}]}]"), "matches and mirror need spec.traffic.routeRefs"},
 		"MirrorWithoutRoutes": {"nor copied", "Rollout",
 			steps("[{mirror: {weight: 5}}]"), "matches and mirror need spec.traffic.routeRefs"},
@@ -266,7 +265,7 @@ func TestBadObjectsAreRefused(t *testing.T) {
 			metric + `type: Ratio, ratio: {bad: a, total: b, tolerance: {}}}]}`, "ratio.tolerance in body should have at least 1 properties"},
 		"ToleranceNoUnit": {"a tolerance has a unit", "AnalysisTemplate",
 			metric + `type: Ratio, ratio: {bad: a, total: b, tolerance: {relative: "0.25"}}}]}`, "ratio.tolerance.relative in body should match"},
-		"NeverFails": {"four of three looks can never be bad", "ClusterAnalysisTemplate",
+		"NeverFails": {"four of three evaluations can never be bad", "ClusterAnalysisTemplate",
 			metric + `type: Condition, condition: {query: q, failAfter: 4, outOf: 3, failWhen: {operator: GreaterThan, value: "1"}}}]}`,
 			"failAfter may not be greater than outOf"},
 		"LimitNotANumber": {"a limit is a decimal number", "ClusterAnalysisTemplate",
@@ -281,7 +280,7 @@ func TestBadObjectsAreRefused(t *testing.T) {
 
 		"SystemApprovesTwice": {"a system is one approver", "Rollout",
 			steps("[{weight: 1, gates: {approvals: [{name: a, channelRef: {name: b}, minApprovals: 2}]}}]"), "spec.steps[0].gates.approvals[0].minApprovals: Invalid value: a gate with channelRef needs one approval"},
-		"JobOfCassandra": {"a node has no version that could be tested beside others", "CassandraRollout",
+		"JobOfCassandra": {"a node's version cannot be tested in isolation", "CassandraRollout",
 			"spec: {datacenters: [{name: dc1, selector: {matchLabels: {app: db}}}], steps: [{nodes: 1, gates: {jobs: [{name: a, cronJobRef: {name: b}}]}}]}", "a CassandraRollout runs no jobs"},
 		"JobBetween": {"nor between datacenters", "CassandraRollout",
 			"spec: {datacenters: [{name: dc1, selector: {matchLabels: {app: db}}}], between: {jobs: [{name: a, cronJobRef: {name: b}}]}}", "a CassandraRollout runs no jobs"},
@@ -315,8 +314,8 @@ func TestBadObjectsAreRefused(t *testing.T) {
 	}
 }
 
-// largestExtras are as many matches as the schema admits, and a fault.
-func largestExtras(long func(prefix string, i int) string) v1alpha1.Extras {
+// largestRoutingRules returns a fault and the most matches that the schema allows.
+func largestRoutingRules(long func(prefix string, i int) string) v1alpha1.Extras {
 	values := func(n int) []v1alpha1.ValueMatch {
 		var out []v1alpha1.ValueMatch
 		for i := range n {
@@ -334,8 +333,8 @@ func largestExtras(long func(prefix string, i int) string) v1alpha1.Extras {
 	}
 }
 
-// The longest and widest object that the schema admits must not exceed the
-// limits at which the API server stops to evaluate rules.
+// TestLargestRolloutIsAccepted checks that the largest valid Rollout stays within the API server's CEL
+// cost limits.
 func TestLargestRolloutIsAccepted(t *testing.T) {
 	c := newNamespace(t)
 	long := func(prefix string, i int) string {
@@ -356,7 +355,7 @@ func TestLargestRolloutIsAccepted(t *testing.T) {
 	for i := range 30 {
 		weight, replicas := intstr.FromString("0.99%"), intstr.FromString("100%")
 		step := v1alpha1.Step{Name: long("s", i), Weight: &weight, Replicas: &replicas, Gates: &v1alpha1.Gates{Hold: "99999h99999h99999h99999h"}}
-		step.Extras = largestExtras(long)
+		step.Extras = largestRoutingRules(long)
 		for j := range 4 {
 			step.Gates.Approvals = append(step.Gates.Approvals, v1alpha1.ApprovalGate{
 				Name: long("g", i*4+j), ChannelRef: &v1alpha1.ChannelReference{Name: strings.Repeat("c", 253)}, Timeout: "99999h99999h99999h99999h",
@@ -400,11 +399,11 @@ func TestWhatMayChange(t *testing.T) {
 			func(r *v1alpha1.Rollout) { r.Spec.Traffic = nil }, ""},
 		"TrafficAborted": {"nothing is exposed after a rollback", v1alpha1.StageAborted,
 			func(r *v1alpha1.Rollout) { r.Spec.Traffic = nil }, ""},
-		"TrafficProgressing": {"a split must be taken back where it was made", v1alpha1.StageProgressing,
+		"TrafficProgressing": {"a split must be rolled back on the routes that have it", v1alpha1.StageProgressing,
 			func(r *v1alpha1.Rollout) { r.Spec.Traffic.RouteRefs[0].Name = "other" }, "spec.traffic may not change while a release is under way"},
 		"TrafficGone": {"nor may it go", v1alpha1.StagePromoting,
 			func(r *v1alpha1.Rollout) { r.Spec.Traffic = nil }, "spec.traffic may not change while a release is under way"},
-		"TrafficRollingBack": {"least of all while it is taken back", v1alpha1.StageRollingBack,
+		"TrafficRollingBack": {"routes must not change during a rollback", v1alpha1.StageRollingBack,
 			func(r *v1alpha1.Rollout) { r.Spec.Traffic.OtherCallers = v1alpha1.OtherCallersShared }, "spec.traffic may not change while a release is under way"},
 		"StepsProgressing": {"steps may change at any time", v1alpha1.StageProgressing,
 			func(r *v1alpha1.Rollout) {
@@ -440,7 +439,7 @@ func TestWhatMayChange(t *testing.T) {
 	}
 }
 
-// TestToleranceInTime: how much longer requests may take has a unit of time.
+// TestToleranceInTime checks that a latency tolerance can be given as a duration.
 func TestToleranceInTime(t *testing.T) {
 	c := newNamespace(t)
 	admin := client.WithFieldValidation(c.client(t, framework.Admin), metav1.FieldValidationStrict)

@@ -20,8 +20,7 @@ import (
 // held is the partition at which no pod of a StatefulSet takes a new template.
 const held = 1000000
 
-// ring is the StatefulSet cassandra as it stands in Git, with the label, at a version.
-// More of its spec may follow.
+// ring returns the labeled StatefulSet cassandra at a version, as stored in Git. It appends more to the spec.
 func ring(version string, more ...string) string {
 	return fmt.Sprintf(`apiVersion: apps/v1
 kind: StatefulSet
@@ -40,7 +39,7 @@ spec:
 %s`, version, strings.Join(more, ""))
 }
 
-// partitioned is the part of a manifest that names a partition.
+// partitioned returns the manifest line that sets a partition.
 func partitioned(at int) string {
 	return fmt.Sprintf("  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: %d}}\n", at)
 }
@@ -60,7 +59,7 @@ func (c cluster) editSet(t *testing.T, u framework.User, change func(*appsv1.Sta
 	framework.Must(t, framework.Edit(t.Context(), c.client(t, u), set, change))
 }
 
-// setPartition writes the partition and a stamp as Weir does.
+// setPartition writes the partition and a fencing token as Weir does.
 func (c cluster) setPartition(t *testing.T, at int32) {
 	t.Helper()
 	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"weir.dev/seq":"7"}},"spec":{"updateStrategy":{"rollingUpdate":{"partition":%d}}}}`, at)
@@ -77,9 +76,9 @@ func partition(set *appsv1.StatefulSet) int32 {
 	return ptr.Deref(set.Spec.UpdateStrategy.RollingUpdate.Partition, 0)
 }
 
-// whole is what an operator writes: the StatefulSet as it makes it, and nothing of what
-// others have added.
-func whole(version string) func(*appsv1.StatefulSet) {
+// overwrite returns an edit that overwrites the StatefulSet as an operator does, dropping the fields that
+// others added.
+func overwrite(version string) func(*appsv1.StatefulSet) {
 	return func(set *appsv1.StatefulSet) {
 		set.Labels, set.Annotations = map[string]string{"app": "cassandra"}, nil
 		set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType}
@@ -87,8 +86,7 @@ func whole(version string) func(*appsv1.StatefulSet) {
 	}
 }
 
-// TestStatefulSetIsHeld: whoever changes the template of a StatefulSet, and however, no
-// pod of it restarts unless Weir lets it.
+// TestStatefulSetIsHeld checks that no template change restarts a pod until Weir allows it.
 func TestStatefulSetIsHeld(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -96,7 +94,7 @@ func TestStatefulSetIsHeld(t *testing.T) {
 		at    int32
 		write func(*testing.T, cluster)
 		want  int32
-		// free says that the label goes.
+		// free is true if the write must remove Weir's label.
 		free bool
 	}{
 		"Apply": {"GitOps in the manner of kubectl apply", held, func(t *testing.T, c cluster) {
@@ -113,16 +111,16 @@ func TestStatefulSetIsHeld(t *testing.T) {
 			c.awaitObserved(t)
 			c.kubectl(t, framework.GitOps, edit(ring("v2"), "  labels: {weir.dev/rollout: shop}\n", ""), "replace", "-f", "-")
 		}, held, false},
-		"Operator":          {"an operator writes the object as it makes it", held, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, whole("v2")) }, held, false},
-		"OperatorWithoutIt": {"also when the template stays", held, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, whole("v1")) }, held, false},
+		"Operator":          {"an operator writes the object as it makes it", held, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, overwrite("v2")) }, held, false},
+		"OperatorWithoutIt": {"also when the template stays", held, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, overwrite("v1")) }, held, false},
 		"Restart": {"kubectl rollout restart", held, func(t *testing.T, c cluster) {
 			c.kubectl(t, framework.Carol, "", "rollout", "restart", "statefulset/cassandra")
 		}, held, false},
 		"MidRelease": {"while Weir lets pods restart, a new template holds them again", 2, func(t *testing.T, c cluster) {
 			c.kubectl(t, framework.GitOps, ring("v2"), "apply", "-f", "-")
 		}, held, false},
-		"MidReleaseSame": {"and a write without a new template changes nothing", 2, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, whole("v1")) }, 2, false},
-		"Higher": {"people may hold more", 2, func(t *testing.T, c cluster) {
+		"MidReleaseSame": {"and a write without a new template changes nothing", 2, func(t *testing.T, c cluster) { c.editSet(t, framework.GitOps, overwrite("v1")) }, 2, false},
+		"Higher": {"users may hold more", 2, func(t *testing.T, c cluster) {
 			c.editSet(t, framework.Carol, func(set *appsv1.StatefulSet) { set.Spec.UpdateStrategy.RollingUpdate.Partition = ptr.To[int32](7) })
 		}, 7, false},
 		"OnDeleteAndBack": {"another strategy had no partition", held, func(t *testing.T, c cluster) {
@@ -161,13 +159,14 @@ func TestStatefulSetIsHeld(t *testing.T) {
 				t.Errorf("%s: labels %v", tc.reason, set.Labels)
 			}
 			if !tc.free && set.Annotations["weir.dev/seq"] != "7" {
-				t.Errorf("%s: the stamp is gone: %v", tc.reason, set.Annotations)
+				t.Errorf("%s: the fencing token is gone: %v", tc.reason, set.Annotations)
 			}
 		})
 	}
 }
 
-// TestScaleToZeroForgetsTheTemplate: so that is refused while the pods have another one.
+// TestScaleToZeroForgetsTheTemplate checks that scaling to zero is rejected while the pods run an older
+// template, which the StatefulSet would forget.
 func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
 	t.Parallel()
 	c := newNamespace(t)
@@ -192,7 +191,7 @@ func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
 		return err
 	}
 	// The policy of the subresource reads the StatefulSet from a cache.
-	framework.Eventually(t, patience, "kubectl scale to be refused", func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "kubectl scale to be refused", func(ctx context.Context) error {
 		return refusal(scale(ctx, "0"), "put the old template back first")
 	})
 	framework.Must(t, scale(t.Context(), "2"))
@@ -202,14 +201,14 @@ func TestScaleToZeroForgetsTheTemplate(t *testing.T) {
 		t.Errorf("with the old template back: %v", err)
 	}
 	c.kubectl(t, framework.GitOps, "", "scale", "statefulset/cassandra", "--replicas=1")
-	framework.Eventually(t, patience, "kubectl scale to pass", func(ctx context.Context) error { return scale(ctx, "0") })
+	framework.Eventually(t, waitTimeout, "kubectl scale to pass", func(ctx context.Context) error { return scale(ctx, "0") })
 }
 
-// awaitObserved waits until the controller of the StatefulSet has seen it. kubectl replace
-// needs that: it reads and then writes, and fails if a new status comes between.
+// awaitObserved waits until the StatefulSet controller has observed the latest generation. kubectl
+// replace fails if a status update lands between its read and its write.
 func (c cluster) awaitObserved(t *testing.T) {
 	t.Helper()
-	framework.Eventually(t, patience, "the StatefulSet's controller", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the StatefulSet's controller", func(context.Context) error {
 		if set := c.statefulSet(t); set.Status.ObservedGeneration != set.Generation || set.Status.UpdateRevision == "" {
 			return fmt.Errorf("has seen generation %d of %d", set.Status.ObservedGeneration, set.Generation)
 		}
@@ -217,8 +216,8 @@ func (c cluster) awaitObserved(t *testing.T) {
 	})
 }
 
-// testStatefulSetIsRefused: where no policy can correct a write, one that would set pods
-// free is refused, with the lines to add.
+// testStatefulSetIsRefused checks that without mutating policies, a write that would restart pods is
+// rejected with the lines to add.
 func testStatefulSetIsRefused(t *testing.T, s *framework.Sandbox) {
 	const remedy = "Add this to the manifest: updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1000000}}"
 	c := newNamespaceOf(t, s)
@@ -247,8 +246,8 @@ func testStatefulSetIsRefused(t *testing.T, s *framework.Sandbox) {
 
 func TestRevertRing(t *testing.T) { testRevertRing(t, sandbox) }
 
-// testRevertRing: abort --revert restores the template of a StatefulSet whose partition Weir has
-// lowered and not raised yet.
+// testRevertRing checks that abort --revert restores the template of a StatefulSet while its partition
+// is lowered.
 func testRevertRing(t *testing.T, s *framework.Sandbox) {
 	c := newNamespaceOf(t, s)
 	push := func(version string) string {

@@ -7,7 +7,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// A Rollout that is valid and can hardly be meant is accepted, and its writer is told.
+// TestRolloutWarnings checks that a valid but probably mistaken Rollout is accepted with a warning.
 func TestRolloutWarnings(t *testing.T) {
 	const (
 		head     = "apiVersion: weir.dev/v1alpha1\nkind: Rollout\nmetadata: {name: web}\nspec:\n  workloadRef: {kind: Deployment, name: web}\n"
@@ -39,7 +39,7 @@ func TestRolloutWarnings(t *testing.T) {
 		})
 	}
 
-	// The controller did not write the spec: its patches of the finalizer are nobody's mistake.
+	// The controller did not write the spec, so its finalizer patches get no warning.
 	c.kubectl(t, framework.GitOps, analysis+", warmUp: 4m, timeout: 3m}\n", "create", "-f", "-")
 	for user, warned := range map[framework.User]bool{framework.GitOps: true, framework.Weir: false} {
 		_, stderr := c.kubectl(t, user, "", "patch", "rollout", "web", "--type=merge", "-p", `{"metadata":{"annotations":{"by":"`+string(user)+`"}}}`)

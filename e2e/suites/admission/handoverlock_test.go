@@ -14,9 +14,9 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// Un-paused under the veto, the Deployment's controller may adopt but not roll:
-// that is what the handover rests on.
-func TestVetoKeepsTheDeploymentFromRolling(t *testing.T) {
+// TestHandoverLockPreventsRolling checks that an unpaused Deployment under the handover lock can
+// adopt a ReplicaSet but not roll. The handover depends on this.
+func TestHandoverLockPreventsRolling(t *testing.T) {
 	c := newDeployment(t)
 	c.hold(t)
 	weir := c.client(t, framework.Weir)
@@ -27,7 +27,7 @@ func TestVetoKeepsTheDeploymentFromRolling(t *testing.T) {
 	}
 
 	patch(`"web"`)
-	framework.Eventually(t, patience, "the Deployment's controller to be refused", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the Deployment's controller to be refused", func(context.Context) error {
 		d := c.deployment(t)
 		for _, condition := range d.Status.Conditions {
 			if condition.Type == appsv1.DeploymentProgressing && condition.Reason == "ReplicaSetCreateError" {
@@ -47,9 +47,8 @@ func TestVetoKeepsTheDeploymentFromRolling(t *testing.T) {
 	c.awaitRolled(t)
 }
 
-// Everybody else's ReplicaSets, Weir's canary among them, are none of its
-// business.
-func TestVetoIsNarrow(t *testing.T) {
+// TestHandoverLockScope checks that the handover lock does not affect other ReplicaSets, including Weir's canary.
+func TestHandoverLockScope(t *testing.T) {
 	c := newDeployment(t)
 	d := c.deployment(t)
 	set := &appsv1.ReplicaSet{}
