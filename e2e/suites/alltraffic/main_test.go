@@ -1,6 +1,5 @@
-// Package alltraffic tests the analysis of a version that has all traffic, before and after its
-// promotion, and the ways back from there. The pods spread their errors evenly, so nothing is left
-// to chance.
+// Package alltraffic tests the analysis and rollback of a version that has all traffic, before and after
+// its promotion. The pods spread their errors evenly, so the results are not random.
 package alltraffic
 
 import (
@@ -21,7 +20,7 @@ var environment *framework.Environment
 const (
 	// scrape is the shortest interval at which each scrape is a window of the analysis.
 	scrape = 5 * time.Second
-	// rate of the loads, in requests a second, which replicas pods share.
+	// rate is the total requests per second, and replicas is the number of pods.
 	rate, replicas = 60, 3
 )
 
@@ -29,15 +28,15 @@ func TestMain(m *testing.M) {
 	os.Exit(framework.MainWithWeir(m, &environment, "alltraffic", framework.Options{}, "--scrape-interval="+scrape.String()))
 }
 
-// shop is one whose pods, of all versions, can have an outage.
+// shop is a fixture that can make the pods of all versions fail.
 type shop struct {
 	*framework.Fixture
 	// load is the name of its load, and outage the file that makes pods fail while it exists.
 	load, outage string
 }
 
-// open deploys v1, and returns when Prometheus has seen it serve. The spec gets an analysis that
-// compares the errors.
+// open deploys v1 and waits until Prometheus has seen it serve. It adds an analysis to spec that
+// compares error rates.
 func open(t *testing.T, namespace string, spec v1alpha1.RolloutSpec) shop {
 	t.Helper()
 	s := shop{Fixture: environment.NewFixture(t, namespace), load: framework.ViaGateway, outage: filepath.Join(t.TempDir(), "outage")}
@@ -66,7 +65,7 @@ func open(t *testing.T, namespace string, spec v1alpha1.RolloutSpec) shop {
 	return s
 }
 
-// push a version, with more settings in pairs.
+// push pushes a version. The settings are alternating names and values of environment variables.
 func (s shop) push(version string, settings ...string) {
 	s.T.Helper()
 	env := map[string]string{"EVEN": "true", "OUTAGE_FILE": s.outage}
@@ -76,8 +75,8 @@ func (s shop) push(version string, settings ...string) {
 	s.Push(version, env)
 }
 
-// breakDown begins an outage, and returns the function that ends it.
-func (s shop) breakDown() (mend func()) {
+// startOutage begins an outage, and returns the function that ends it.
+func (s shop) startOutage() (endOutage func()) {
 	s.T.Helper()
 	s.Must(os.WriteFile(s.outage, nil, 0o600))
 	return func() { s.Must(os.Remove(s.outage)) }

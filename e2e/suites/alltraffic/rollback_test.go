@@ -18,15 +18,15 @@ func blueGreen(traffic *v1alpha1.Traffic) v1alpha1.RolloutSpec {
 	return v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{preview, framework.Hold(100, "3m")}}
 }
 
-// failsByThePast checks that a release was rolled back for being worse than stable was.
-func failsByThePast(s shop, r *v1alpha1.Rollout) {
+// expectWorseThanBefore checks that a release was rolled back for being worse than stable was.
+func expectWorseThanBefore(s shop, r *v1alpha1.Rollout) {
 	s.T.Helper()
 	if r.Status.Analysis.Reason != v1alpha1.ReasonWorseThanBefore || !strings.Contains(r.Status.Release.Message, "stable before") {
 		s.T.Errorf("the reason is %s: %s", r.Status.Analysis.Reason, r.Status.Release.Message)
 	}
 }
 
-// TestBlueGreen: a version that fails half of its requests is rolled back by its first three scrapes.
+// TestBlueGreen checks that a version that fails half of its requests is rolled back within three scrapes.
 func TestBlueGreen(t *testing.T) {
 	t.Parallel()
 	for name, traffic := range map[string]*v1alpha1.Traffic{
@@ -37,7 +37,7 @@ func TestBlueGreen(t *testing.T) {
 			s := open(t, "bluegreen-"+name, blueGreen(traffic))
 			s.push("v2", "ERROR_RATE", "0.5")
 			r := s.Await("the rollback", framework.RolledBack(1))
-			failsByThePast(s, r)
+			expectWorseThanBefore(s, r)
 			first, _ := s.Log(s.load).First(time.Time{}, func(r load.Response) bool { return r.Version == "v2" })
 			took := r.Status.Analysis.WindowEnd.Sub(first.At)
 			if t.Logf("the verdict rests on %s of traffic: %s", took, r.Status.Release.Message); took > 3*scrape {
@@ -47,8 +47,8 @@ func TestBlueGreen(t *testing.T) {
 	}
 }
 
-// TestFullLoad: a version that passes with a tenth of the traffic, and fails 5 % of its requests with
-// all of it, is rolled back in the step that Weir appends.
+// TestFullLoad releases a version that passes with 10% of the traffic but fails 5% of its requests under
+// full load. It must be rolled back in the step that Weir appends.
 func TestFullLoad(t *testing.T) {
 	t.Parallel()
 	s := open(t, "full-load", v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{{
@@ -56,25 +56,25 @@ func TestFullLoad(t *testing.T) {
 	}}})
 	s.push("v2", "ERROR_RATE", "0.05", "ERRORS_ABOVE", "12")
 	r := s.Await("the rollback", framework.RolledBack(1))
-	if failsByThePast(s, r); r.Status.Release.StepIndex != 1 {
+	if expectWorseThanBefore(s, r); r.Status.Release.StepIndex != 1 {
 		t.Errorf("it failed at step %s, want the last", r.Status.Release.Position)
 	}
 }
 
-// TestSharedOutage: a good version that meets an outage with all traffic is not marked as failed, and
-// is released again afterwards.
+// TestSharedOutage checks that a good version is not marked as failed if an outage hits while it has all
+// traffic, and is released again afterward.
 func TestSharedOutage(t *testing.T) {
 	t.Parallel()
 	s := open(t, "shared-outage", blueGreen(framework.RouteRefs()))
 	s.push("v2")
 	s.Await("all traffic", framework.ReleaseAtStep(1, 1))
-	mend := s.breakDown()
+	endOutage := s.startOutage()
 	r := s.Await("the version to be cleared", func(r *v1alpha1.Rollout) bool { return len(r.Status.History) > 0 && r.Status.History[0].Outage })
 	if text := framework.Message(r); framework.State(r) != v1alpha1.ReasonHeld || !strings.Contains(text, "fails as much") {
 		t.Errorf("the state is %s: %s", framework.State(r), text)
 	}
 	s.SetHold(1, "1s")
 	s.Consistently("the version waits for the end of the outage", 3*scrape, func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 1 })
-	mend()
+	endOutage()
 	s.Await("the promotion", framework.Promoted(2))
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestWatchAndUndo: a fault after the promotion is reported and not acted on. The command in the
-// report brings the old version back past all gates, and the version that it took away has no such way.
+// TestWatchAndUndo checks that a fault after the promotion is only reported. The command in the report
+// restores the old version without gates, but the undone version cannot skip them.
 func TestWatchAndUndo(t *testing.T) {
 	t.Parallel()
 	s := open(t, "undo", v1alpha1.RolloutSpec{
@@ -20,7 +20,7 @@ func TestWatchAndUndo(t *testing.T) {
 	s.push("v2")
 	s.Await("the promotion", framework.Promoted(1))
 	s.HoldStep(0)
-	s.breakDown()
+	s.startOutage()
 	r := s.Await("the report", func(r *v1alpha1.Rollout) bool {
 		return meta.IsStatusConditionTrue(r.Status.Conditions, v1alpha1.ConditionDegraded)
 	})
