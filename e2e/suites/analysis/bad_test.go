@@ -12,8 +12,8 @@ import (
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
 
-// TestBad: versions that are worse than the stable one in whatever way, by much or by
-// little, are rolled back, and the message says what was seen of both.
+// TestBad checks that versions that are slightly or much worse than stable are rolled back, with both
+// versions' measurements in the message.
 func TestBad(t *testing.T) {
 	t.Parallel()
 	f := open(t, "bad", rate, "0.001", holdAt(50), health()...)
@@ -25,11 +25,11 @@ func TestBad(t *testing.T) {
 func rolledBack(f *framework.Fixture, metric string, env map[string]string) {
 	f.T.Helper()
 	n := release(f, env)
-	blames(f, f.Await("the rollback", framework.RolledBack(n)), metric)
+	expectFailedMetric(f, f.Await("the rollback", framework.RolledBack(n)), metric)
 }
 
-// blames checks that a release was rolled back for a metric.
-func blames(f *framework.Fixture, r *v1alpha1.Rollout, metric string) {
+// expectFailedMetric checks that a release was rolled back for a metric.
+func expectFailedMetric(f *framework.Fixture, r *v1alpha1.Rollout, metric string) {
 	f.T.Helper()
 	logCost(f, r)
 	analysis := r.Status.Analysis
@@ -41,12 +41,12 @@ func blames(f *framework.Fixture, r *v1alpha1.Rollout, metric string) {
 		f.T.Fatalf("metric %s is not to blame: %+v", metric, analysis.Metrics)
 	}
 	if analysis.Reason == evaluate.ReasonWorseThanStable {
-		compares(f, r.Status.Release.Message, analysis.Metrics[i])
+		expectBothVersions(f, r.Status.Release.Message, analysis.Metrics[i])
 	}
 }
 
-// compares checks that a message has what was seen of both versions.
-func compares(f *framework.Fixture, message string, m v1alpha1.MetricStatus) {
+// expectBothVersions checks that a message contains the measurements of both versions.
+func expectBothVersions(f *framework.Fixture, message string, m v1alpha1.MetricStatus) {
 	f.T.Helper()
 	for _, seen := range []string{m.Canary, m.Stable} {
 		bad, total, ok := strings.Cut(seen, "/")

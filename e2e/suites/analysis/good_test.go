@@ -8,13 +8,13 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestGood: a version that is as good as the stable one leaves its step only with the verdict Pass.
-// It takes about a minute of requests to prove that durations are alike.
+// TestGood checks that a version as good as stable leaves its step only with a Pass verdict. Proving
+// that the latencies match takes about a minute of requests.
 func TestGood(t *testing.T) {
 	t.Parallel()
 	f := open(t, "good", rate, "", []v1alpha1.Step{framework.Weight(50), framework.Weight(100)}, health()...)
-	f.Timeout = 8 * time.Minute // A busy machine blurs durations, and the proof takes longer.
-	f.Sample(past)              // Durations need a longer history than errors.
+	f.Timeout = 8 * time.Minute // A busy machine adds latency noise, which delays the verdict.
+	f.Sample(baselinePeriod)    // Durations need a longer history than errors.
 	next := f.Follow()
 	n := release(f, nil)
 	r := next("the second step", func(r *v1alpha1.Rollout) bool { return r.Status.Release.StepIndex == 1 })

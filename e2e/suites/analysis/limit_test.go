@@ -9,8 +9,7 @@ import (
 	"github.com/weir-dev/weir/metrics/evaluate"
 )
 
-// TestStableFails: the stable version fails a fifth of its requests, where one percent is
-// the limit.
+// TestStableFails covers a stable version that fails 20% of its requests against a limit of 1%.
 func TestStableFails(t *testing.T) {
 	t.Parallel()
 	f := open(t, "limit", rate/2, "0.2", holdAt(50), errorRate("1%"))
@@ -19,18 +18,17 @@ func TestStableFails(t *testing.T) {
 	part(t, f, "WorseAndReported", testReportOnly)
 }
 
-// testAsBad: a version that breaks the limit as the stable one does holds, since something
-// else may be to blame.
+// testAsBad checks that a release waits if both versions exceed the limit, because the cause may be external.
 func testAsBad(f *framework.Fixture) {
 	n := release(f, map[string]string{"ERROR_RATE": "0.2"})
 	r := f.Await("both to break the limit", func(r *v1alpha1.Rollout) bool { return r.Status.Analysis.Reason == evaluate.ReasonStableFailsToo })
 	if !framework.ReleaseAtStep(n, 0)(r) {
 		f.T.Errorf("want the release to hold at its first step: %s", framework.Describe(r))
 	}
-	whySays(f, "the stable version breaks the limit, too")
+	expectWhy(f, "the stable version breaks the limit, too")
 }
 
-// testReportOnly: an analysis that only reports lets a bad version go on, and says so.
+// testReportOnly checks that a report-only analysis reports a bad version but lets it proceed.
 func testReportOnly(f *framework.Fixture) {
 	f.Must(f.EditRollout(f.T.Context(), func(r *v1alpha1.Rollout) {
 		r.Spec.Analysis.Enforcement = v1alpha1.EnforcementReport

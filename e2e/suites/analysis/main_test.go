@@ -1,16 +1,13 @@
-// Package analysis releases good and bad versions on a real control plane, and lets Weir
-// tell them apart: by comparing them with the stable version at the same moments, from
-// what a real Prometheus scrapes of real pods under load.
+// Package analysis releases good and bad versions on a real control plane. Weir compares them with the
+// stable version, using metrics that a real Prometheus scrapes from pods under load.
 //
-// # Chance
+// # Randomness
 //
-// A verdict on random failures is wrong now and then: by design one good release in a
-// hundred may be rolled back, and what a few stable pods did by chance may hide for a while
-// that a version is worse. How often, is for the simulations to say. These tests are about
-// the way from a request to a verdict, and leave nothing to chance: the pods spread errors
-// and durations evenly over their requests, so that any stretch of them has its share, up
-// to a request or two a pod. What is left is the pace of the machine. For that each wait
-// may last three times as long as it takes.
+// Verdicts on random failures are sometimes wrong. By design, one good release in a hundred may be
+// rolled back, and noise among stable pods can hide a regression for a while. The simulations measure
+// those rates. These tests cover the path from a request to a verdict, and avoid randomness: pods spread
+// errors and latencies evenly, to within a request or two per pod. Only the machine's speed varies, so
+// each timeout is three times the usual wait.
 package analysis
 
 import (
@@ -36,26 +33,26 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	// rate of the loads, in requests a second. A hundred take three percent of a core.
+	// rate is the load in requests per second. A rate of 100 uses 3% of a core.
 	rate = 200
-	// past is how long the stable pods serve before the first release: what they do then
-	// tells how much pods differ that run the same version.
-	past = 15 * time.Second
+	// baselinePeriod is how long stable serves before the first release. This history shows how much pods of the
+	// same version differ.
+	baselinePeriod = 15 * time.Second
 	// timeout bounds each wait for a state of a release.
 	timeout = 3 * time.Minute
-	// usual is how long answers take, which is longer than the stalls of a busy machine.
-	usual = "100ms*/2"
+	// normalLatency is the normal response time. It exceeds the stalls of a busy machine.
+	normalLatency = "100ms*/2"
 )
 
-// open deploys a shop at v1 that fails a share of its requests, and gives it a Rollout that is judged
-// by the metrics. It returns when the shop has served for long enough.
+// open deploys a shop at v1 with an error rate, and creates a Rollout that analyzes the metrics. It
+// returns once there is enough history.
 func open(t *testing.T, namespace string, rate int, errorRate string, steps []v1alpha1.Step, metrics ...v1alpha1.Metric) *framework.Fixture {
 	t.Helper()
 	f := environment.NewFixture(t, namespace)
 	f.Timeout = timeout
 	f.Deploy(framework.ShopOptions{Template: func(pods *corev1.PodTemplateSpec) {
 		env := &pods.Spec.Containers[0].Env
-		for name, value := range behaviour(map[string]string{"ERROR_RATE": errorRate}) {
+		for name, value := range podEnv(map[string]string{"ERROR_RATE": errorRate}) {
 			*env = append(*env, corev1.EnvVar{Name: name, Value: value})
 		}
 	}})
@@ -64,16 +61,17 @@ func open(t *testing.T, namespace string, rate int, errorRate string, steps []v1
 	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: steps, Analysis: &v1alpha1.Analysis{
 		TemplateRefs: []v1alpha1.TemplateReference{{Kind: "ClusterAnalysisTemplate", Name: namespace}}, WarmUp: "1s",
 	}})
-	f.Sample(past)
+	f.Sample(baselinePeriod)
 	return f
 }
 
-// holdAt returns a held step at a weight, and a last step.
+// holdAt returns a step that lasts until the test ends it, and a final step.
 func holdAt(weight int) []v1alpha1.Step {
 	return append(framework.HeldSteps(weight), framework.Weight(100))
 }
 
-// part runs a subtest on the same shop. If it fails, the shop is not as the next one expects.
+// part runs a subtest on the shared shop. A failure ends the test, because later subtests depend on the
+// shop's state.
 func part(t *testing.T, f *framework.Fixture, name string, test func(*framework.Fixture)) {
 	t.Helper()
 	if !t.Run(name, func(t *testing.T) { test(f.For(t)) }) {
@@ -81,37 +79,36 @@ func part(t *testing.T, f *framework.Fixture, name string, test func(*framework.
 	}
 }
 
-// health are errors and durations, compared with those of the stable version.
+// health returns metrics that compare errors and latency with the stable version.
 func health() []v1alpha1.Metric {
 	return []v1alpha1.Metric{errorRate(""), {
 		Name: "latency", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: "http_request_duration_seconds"},
 	}}
 }
 
-// errorRate are failed requests, with or without a limit.
+// errorRate returns a metric of failed requests. The limit may be empty.
 func errorRate(limit string) v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "errors", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{
 		Bad: `http_requests_total{code=~"5.."}`, Total: "http_requests_total", MaxRatio: limit,
 	}}
 }
 
-// behaviour is the environment of pods that take the usual time and fail nothing, where it
-// does not say otherwise.
-func behaviour(env map[string]string) map[string]string {
-	all := map[string]string{"LATENCY": usual, "EVEN": "true"}
+// podEnv returns env merged over the pods' defaults: normal latency and no errors.
+func podEnv(env map[string]string) map[string]string {
+	all := map[string]string{"LATENCY": normalLatency, "EVEN": "true"}
 	maps.Copy(all, env)
 	return all
 }
 
-// versionOf a release: the first one is that of v2.
+// versionOf returns the version that a release ships. Release 1 ships v2.
 func versionOf(release int64) string { return fmt.Sprintf("v%d", release+1) }
 
-// release writes the next version into the Deployment and gives the number of its release.
+// release pushes the next version and returns its release number.
 func release(f *framework.Fixture, env map[string]string) int64 {
 	f.T.Helper()
 	r, err := f.Rollout(f.T.Context())
 	f.Must(err)
 	n := r.Status.Release.Number + 1
-	f.Push(versionOf(n), behaviour(env))
+	f.Push(versionOf(n), podEnv(env))
 	return n
 }

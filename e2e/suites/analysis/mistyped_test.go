@@ -13,8 +13,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestMistyped: an analysis that sees nothing lets no version pass. What is missing is said, with
-// what to write instead.
+// TestMistyped checks that no version passes on a misspelled metric, and that the message suggests the
+// right name.
 func TestMistyped(t *testing.T) {
 	t.Parallel()
 	const advice = "no series http_request_total: is it http_requests_total?"
@@ -22,7 +22,7 @@ func TestMistyped(t *testing.T) {
 	mistyped.Ratio.Bad, mistyped.Ratio.Total = `http_request_total{code=~"5.."}`, "http_request_total"
 	f := open(t, "mistyped", rate/4, "", []v1alpha1.Step{framework.Weight(30)}, mistyped)
 
-	// The template says so before there is a release.
+	// The template reports the problem before any release.
 	template, err := framework.Await(t.Context(), f.Admin, &v1alpha1.ClusterAnalysisTemplateList{}, client.ObjectKey{Name: f.Namespace}, f.Timeout,
 		func(template *v1alpha1.ClusterAnalysisTemplate) bool {
 			return slices.ContainsFunc(template.Status.Conditions, func(c metav1.Condition) bool {

@@ -50,7 +50,7 @@ func attribute(key, value string) object {
 	return object{"key": key, "value": object{"stringValue": value}}
 }
 
-// resourceMetrics is what a pod has counted until now.
+// resourceMetrics returns a pod's cumulative metrics at the given time.
 func (e exporter) resourceMetrics(pod *corev1.Pod, now time.Time) object {
 	all := rate / 4 * int(now.Sub(pod.CreationTimestamp.Time).Seconds()+1)
 	counts := map[string]int{"200": all}
@@ -170,7 +170,8 @@ func serverErrors(name string) v1alpha1.Metric {
 	}}
 }
 
-// TestOpenTelemetryExample: with dots in all names, a bad version is rolled back and a good one goes on.
+// TestOpenTelemetryExample checks that a bad version is rolled back and a good one proceeds if all
+// metric and label names contain dots.
 func TestOpenTelemetryExample(t *testing.T) {
 	t.Parallel()
 	f := dotted.open(t, "otel-example")
@@ -183,7 +184,7 @@ func TestOpenTelemetryExample(t *testing.T) {
 	f.Await("the good version to pass its first step", framework.ReleaseAtStep(n, 1))
 }
 
-// TestOpenTelemetryNative: a Ratio reads a native histogram by its own name.
+// TestOpenTelemetryNative checks that a Ratio reads a native histogram by its own name.
 func TestOpenTelemetryNative(t *testing.T) {
 	t.Parallel()
 	f := escaped.open(t, "otel-native")
@@ -192,8 +193,8 @@ func TestOpenTelemetryNative(t *testing.T) {
 	f.Await("the rollback", framework.RolledBack(n))
 }
 
-// TestOpenTelemetryUnusable: if a metric has series that Weir cannot use, the template says why
-// before a release.
+// TestOpenTelemetryUnusable checks that if a metric has series that Weir cannot use, the template says
+// why before a release.
 func TestOpenTelemetryUnusable(t *testing.T) {
 	t.Parallel()
 	const name = "unusable_seconds"
@@ -201,7 +202,7 @@ func TestOpenTelemetryUnusable(t *testing.T) {
 	pushed.metric = "unusable"
 	classic, notPromoted, otherLabel := pushed, pushed, pushed
 	classic.isClassic = true
-	// Series without a namespace could be anybody's, so this case needs a metric of its own.
+	// Series without a namespace label are visible to all cases, so this case needs its own metric.
 	notPromoted.metric, notPromoted.pod, notPromoted.namespace = "unpromoted", "pod_name", "namespace_name"
 	otherLabel.pod = "pod_id"
 	for namespace, tc := range map[string]struct {
@@ -225,7 +226,8 @@ func TestOpenTelemetryUnusable(t *testing.T) {
 	}
 }
 
-// TestOpenTelemetryUncounted: a counter without the pods' labels does not pass for one without events.
+// TestOpenTelemetryUncounted checks that a counter without pod labels is not mistaken for a counter with
+// no events.
 func TestOpenTelemetryUncounted(t *testing.T) {
 	t.Parallel()
 	e := escaped

@@ -18,8 +18,8 @@ func TestOutages(t *testing.T) {
 	part(t, f, "Prometheus", testPrometheusKilled)
 }
 
-// testControllerKilled shows that the verdict on a version is in Prometheus, and not in the controller.
-// An evaluator of the test, a restarted controller and a later evaluation all come to the same one.
+// testControllerKilled checks that a verdict depends only on the data in Prometheus. The test's own
+// evaluator, a restarted controller and a later evaluation must all agree.
 func testControllerKilled(f *framework.Fixture) {
 	n := release(f, map[string]string{"ERROR_RATE": "0.01"})
 	f.Await("the first step", framework.ReleaseAtStep(n, 0))
@@ -27,14 +27,14 @@ func testControllerKilled(f *framework.Fixture) {
 	r, err := f.Rollout(f.T.Context())
 	f.Must(err)
 	if !framework.ReleaseAtStep(n, 0)(r) {
-		// One request a second fails, and a verdict on so few takes twenty of them.
+		// One request fails per second, and the verdict needs twenty failures.
 		f.T.Fatalf("the controller was killed too late: %s", framework.Describe(r))
 	}
-	asked, outside := judged(f, request(f, r))
+	asked, outside := awaitFailVerdict(f, request(f, r))
 	restart()
 
 	r = f.Await("the rollback", framework.RolledBack(n))
-	blames(f, r, "errors")
+	expectFailedMetric(f, r, "errors")
 	if r.Status.Analysis.Reason != outside.Reason {
 		f.T.Errorf("the controller says %s, and from outside it was %s: %s", r.Status.Analysis.Reason, outside.Reason, outside.Message)
 	}

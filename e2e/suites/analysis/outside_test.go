@@ -15,11 +15,10 @@ import (
 	"github.com/weir-dev/weir/metrics/prometheus"
 )
 
-// settled is how long ago a moment has to be for Prometheus to have all scrapes up to it.
-const settled = 2 * time.Second
+// ingestDelay is how long Prometheus may take to store a scrape.
+const ingestDelay = 2 * time.Second
 
-// request is what the controller asks about a release, as one who sees nothing but the
-// Rollout and its pods can tell.
+// request rebuilds the controller's analysis request from the Rollout and its pods.
 func request(f *framework.Fixture, r *v1alpha1.Rollout) metrics.Request {
 	f.T.Helper()
 	analysis := r.Spec.Analysis
@@ -45,7 +44,7 @@ func podNames(f *framework.Fixture, revision string) []string {
 	return names
 }
 
-// judge evaluates a request with nothing but what Prometheus has.
+// judge evaluates a request using only the data in Prometheus.
 func judge(ctx context.Context, request metrics.Request) (metrics.Verdict, error) {
 	source, err := prometheus.New(v1alpha1.PrometheusSource{URL: environment.PrometheusURL}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext})
 	if err != nil {
@@ -55,13 +54,12 @@ func judge(ctx context.Context, request metrics.Request) (metrics.Verdict, error
 	return evaluate.New(func(context.Context, string) (metrics.Source, error) { return source, nil }).Evaluate(ctx, request)
 }
 
-// judged evaluates a request again and again until there is a failure, and gives that
-// with the request that led to it.
-func judged(f *framework.Fixture, request metrics.Request) (metrics.Request, metrics.Verdict) {
+// awaitFailVerdict repeats an evaluation until the version fails, and returns the last request and its verdict.
+func awaitFailVerdict(f *framework.Fixture, request metrics.Request) (metrics.Request, metrics.Verdict) {
 	f.T.Helper()
 	var verdict metrics.Verdict
 	f.Eventually("a failure, seen from outside", func(ctx context.Context) (err error) {
-		request.Now = time.Now().Add(-settled)
+		request.Now = time.Now().Add(-ingestDelay)
 		if verdict, err = judge(ctx, request); err == nil && verdict.Value != v1alpha1.VerdictFail {
 			err = fmt.Errorf("it is %s: %s", verdict.Value, verdict.Message)
 		}

@@ -11,14 +11,14 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestSecondPod: when the only canary pod fails a few requests, a second pod decides whether the
-// version is to blame.
+// TestSecondPod checks that when the only canary pod fails a few requests, a second pod decides whether
+// the version is to blame.
 func TestSecondPod(t *testing.T) {
 	t.Parallel()
 	t.Run("BadVersion", func(t *testing.T) {
 		t.Parallel()
 		f, n := releaseToTwoPods(t, "bad-version", "0.025")
-		blames(f, f.Await("the rollback", framework.RolledBack(n)), "errors")
+		expectFailedMetric(f, f.Await("the rollback", framework.RolledBack(n)), "errors")
 	})
 	t.Run("BadNode", func(t *testing.T) {
 		t.Parallel()
@@ -52,13 +52,13 @@ func releaseToTwoPods(t *testing.T, namespace, later string) (*framework.Fixture
 	f.Await("the request for a second pod", func(r *v1alpha1.Rollout) bool {
 		return framework.ReleaseAtStep(n, 0)(r) && r.Status.Release.SecondPodAt != nil
 	})
-	whySays(f, "a second canary pod", "% bad (")
+	expectWhy(f, "a second canary pod", "% bad (")
 	f.Create(errors(later))
 	return f, n
 }
 
-// whySays checks the output of kubectl weir why.
-func whySays(f *framework.Fixture, parts ...string) {
+// expectWhy checks the output of kubectl weir why.
+func expectWhy(f *framework.Fixture, parts ...string) {
 	f.T.Helper()
 	out := f.Weir(0, framework.Admin, "why", framework.Name)
 	for _, text := range parts {

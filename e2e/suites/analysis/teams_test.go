@@ -20,8 +20,8 @@ spec:
     - {name: own, type: Condition, condition: {query: %q, interval: 1s, failWhen: {operator: GreaterThan, value: "1"}}}
 `
 
-// TestTeams: a namespace reads another one's series only through a template that is exempt, and
-// nothing at all unless the source selects it.
+// TestTeams checks that a namespace can read another namespace's series only through an exempt template,
+// and can read nothing unless the source selects it.
 func TestTeams(t *testing.T) {
 	t.Parallel()
 	environment.NewFixture(t, "database").Deploy(framework.ShopOptions{Replicas: 1, Native: true})
