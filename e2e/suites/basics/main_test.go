@@ -1,5 +1,5 @@
-// Package basics has one story for each thing that Weir is for, all in one sandbox.
-// It is the only cluster suite of "make test", so it needs only Go and no root.
+// Package basics has one test for each main use case, all in one sandbox. It is the only cluster suite
+// of "make test", so it needs only Go and no root.
 package basics
 
 import (
@@ -45,8 +45,8 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 	}
 	err = chart.Install(ctx, environment.Admin, chart.InstallOptions{WithoutController: true, Values: map[string]any{
 		"mutatingAdmissionPolicy": map[string]any{"enabled": !framework.PausedMode()},
-		// The controller would find no Cassandra in the pods, so reconcileRing takes its place.
-		// With the page, the server may still read CassandraRollouts.
+		// The pods run no Cassandra, so reconcileRing replaces the controller. Enabling the dashboard
+		// still lets the server read CassandraRollouts.
 		"cassandra": map[string]any{"enabled": false},
 		"server":    map[string]any{"enabled": true, "clusterName": server.Cluster, "page": map[string]any{"enabled": true}},
 	}})

@@ -41,11 +41,11 @@ spec:
 `, name)
 }
 
-// healthyNodes answers for those pods as a healthy ring would. Every version after the first
-// writes data in a new format.
+// healthyNodes simulates the responses of a healthy ring. Every version after the first writes data in a
+// new format.
 type healthyNodes struct {
 	namespace string
-	// messages is how many each node has exchanged with each other.
+	// messages is the number of messages exchanged between each pair of nodes.
 	messages int64
 }
 

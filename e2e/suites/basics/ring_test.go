@@ -19,7 +19,7 @@ import (
 func TestRing(t *testing.T) {
 	t.Parallel()
 	f := weirServer.NewFixture(t, "data")
-	receive(f, "calendar", func(q question) string {
+	receive(f, "calendar", func(q approvalRequest) string {
 		if q.Kind == "CassandraRollout" && q.Datacenter == "us-1" {
 			return `{"answer": "allow"}`
 		}
@@ -30,7 +30,7 @@ func TestRing(t *testing.T) {
 	f.ApplyYAML(datacenter("eu-1") + datacenter("us-1") + "---\n" + example)
 	f.MustKubectl(framework.Admin, "", "patch", "wcr/orders", "--type=merge", "-p", `{"spec": {"notifications": [{"channelRef": {"name": "`+server.AppChannel+`"}}]}}`)
 	f.MustKubectl(framework.Admin, "", "create", "rolebinding", "dba", "--role=orders-dba", "--group=sre-leads")
-	f.GrantApprove("devs", "rollouts/dba") // This is the right for another kind.
+	f.GrantApprove("devs", "rollouts/dba") // This permission is for Rollouts, not CassandraRollouts.
 	reconcileRing(f, "orders")
 	awaitRing(f, "the ring to be stable", func(r *v1alpha1.CassandraRollout) bool {
 		ready := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionReady)

@@ -19,7 +19,7 @@ import (
 func TestSystems(t *testing.T) {
 	t.Parallel()
 	f := weirServer.NewFixture(t, "systems")
-	receive(f, "change-board", func(q question) string {
+	receive(f, "change-board", func(q approvalRequest) string {
 		if q.Change == "shop v1 to v3" {
 			return `{"answer": "allow"}`
 		}
@@ -27,7 +27,7 @@ func TestSystems(t *testing.T) {
 	})
 	f.Deploy(framework.ShopOptions{Replicas: 1, Native: true})
 	f.Manage(v1alpha1.RolloutSpec{
-		Steps:         askFirst(v1alpha1.ApprovalGate{Name: "board", ChannelRef: &v1alpha1.ChannelReference{Name: "change-board"}}),
+		Steps:         approvalSteps(v1alpha1.ApprovalGate{Name: "board", ChannelRef: &v1alpha1.ChannelReference{Name: "change-board"}}),
 		Notifications: server.Notify(server.AppChannel),
 	})
 
@@ -40,14 +40,14 @@ func TestSystems(t *testing.T) {
 	f.AwaitApprovals("board by channel:change-board", "board by channel:change-board")
 }
 
-// A question is what the server tells a system about a gate.
-type question struct{ Kind, Change, Datacenter string }
+// approvalRequest is the payload that the server sends to an external system for a gate.
+type approvalRequest struct{ Kind, Change, Datacenter string }
 
 // receive creates a webhook Channel with a receiver that answers signed requests.
-func receive(f *framework.Fixture, channel string, answer func(question) string) {
+func receive(f *framework.Fixture, channel string, answer func(approvalRequest) string) {
 	f.T.Helper()
 	outside.HandleFunc(systemsHost+"/"+channel, func(w http.ResponseWriter, r *http.Request) {
-		var request struct{ Data question }
+		var request struct{ Data approvalRequest }
 		body, err := io.ReadAll(r.Body)
 		if err != nil || !isSigned(r.Header, body) || json.Unmarshal(body, &request) != nil {
 			w.WriteHeader(http.StatusBadRequest)
