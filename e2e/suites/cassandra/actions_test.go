@@ -33,7 +33,7 @@ func (f *fixture) weirAs(user framework.User, wantCode int, command string, args
 	return strings.Join(strings.Fields(out), " ")
 }
 
-// approve lets Alice approve a gate, with no more rights than the guide names.
+// approve approves a gate as Alice, with only the permissions that the guide lists.
 func (f *fixture) approve(gate string) {
 	f.T.Helper()
 	f.grant(gate, string(framework.Alice), rbacv1.PolicyRule{APIGroups: []string{"weir.dev"}, Resources: []string{"cassandrarollouts/" + gate}, Verbs: []string{"approve"}})
@@ -98,7 +98,7 @@ func version(tag string) func(*appsv1.StatefulSet) {
 	return func(set *appsv1.StatefulSet) { set.Spec.Template.Spec.Containers[0].Image = testring.Image + ":" + tag }
 }
 
-// nodes returns those whose ID has a prefix.
+// nodes returns the nodes whose ID starts with prefix.
 func (f *fixture) nodes(prefix string) []testring.Node {
 	f.T.Helper()
 	nodes, err := f.Nodes(f.T.Context())
@@ -123,7 +123,7 @@ func (f *fixture) kill(id string) {
 	f.Must(f.Clusters[n.Datacenter()].Admin.Delete(f.T.Context(), n.Pod, client.GracePeriodSeconds(0)))
 }
 
-// orphan deletes the StatefulSet of a node without its pods, as people do to resize volumes.
+// orphan deletes a node's StatefulSet but not its pods, as users do to resize volumes.
 func (f *fixture) orphan(id string) (remake func()) {
 	f.T.Helper()
 	name := path.Base(id)

@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// expectRefusal expects that check reports some phrases, and that a new template restarts nothing.
+// expectRefusal checks that "weir check" prints the phrases, and that a new template restarts no node.
 func (f *fixture) expectRefusal(phrases ...string) {
 	f.T.Helper()
 	out := f.weirAs(framework.Carol, 3, "check")
@@ -17,12 +17,12 @@ func (f *fixture) expectRefusal(phrases ...string) {
 	f.expectText(out, phrases...)
 	f.push(env("REFUSED", "true"), "eu-1")
 	f.AwaitStatus("Weir to see the template", func(now *status) bool { return now.Release.Number > 0 })
-	f.expectStandstill()
+	f.expectNoMoreRestarts()
 	f.expectWhy(phrases...)
 	f.push(env("REFUSED", ""), "eu-1")
 }
 
-// TestCheck: people learn on the first day what would keep a release from starting.
+// TestCheck checks that "weir check" reports in advance the problems that would block a release.
 func TestCheck(t *testing.T) {
 	f := shared(t)
 	f.begin()
@@ -57,7 +57,7 @@ func TestBadInput(t *testing.T) {
 	})
 	t.Run("two CassandraRollouts", func(t *testing.T) {
 		f := shared(t)
-		f.Object.Spec.Paused = true // The older one counts, and would release the template.
+		f.Object.Spec.Paused = true // The older CassandraRollout wins, and would release the template.
 		f.ManageRing()
 		f.AwaitReason(v1alpha1.ReasonStable)
 		f.Object = f.Rollout()

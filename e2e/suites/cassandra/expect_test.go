@@ -19,23 +19,23 @@ import (
 // status is short for the argument of AwaitStatus.
 type status = v1alpha1.CassandraRolloutStatus
 
-// aWhile is long enough for Weir to restart a node, if it were going to: the templates settle, and
+// restartWindow is long enough for Weir to restart a node, if it were going to: the templates settle, and
 // a few polls show that the nodes are connected.
-var aWhile = hurried.Waits.Settle + 4*hurried.Poll
+var restartWindow = fastTiming.Waits.Settle + 4*fastTiming.Poll
 
 func (f *fixture) awaitAborted() {
 	f.T.Helper()
 	f.AwaitStatus("the release to stop", func(now *status) bool { return now.Release.Stage == v1alpha1.StageAborted })
 }
 
-// awaitQuestion waits until people are asked to approve a gate.
-func (f *fixture) awaitQuestion(gate string, phrases ...string) {
+// awaitApprovalRequest waits until the release requests approval of a gate.
+func (f *fixture) awaitApprovalRequest(gate string, phrases ...string) {
 	f.T.Helper()
 	f.AwaitStatus("the approval "+gate, func(now *status) bool { return strings.Contains(now.WaitingFor, "approval "+gate) })
 	f.expectWhy(append(phrases, "kubectl weir approve", gate)...)
 }
 
-// expectWhy waits until kubectl weir why names a reason that is true already. The timeout is shorter
+// expectWhy waits until "kubectl weir why" reports a cause that already exists. The timeout is shorter
 // than the three minutes after which Weir reports any wait.
 func (f *fixture) expectWhy(phrases ...string) {
 	f.T.Helper()
@@ -64,10 +64,10 @@ func (f *fixture) pollNodes(what string, ok func() bool) {
 	}
 }
 
-// expectStandstill expects these restarts, and no other for as long as Weir would need for one.
-func (f *fixture) expectStandstill(ids ...string) {
+// expectNoMoreRestarts checks that only the given nodes have restarted, and that no other restart follows.
+func (f *fixture) expectNoMoreRestarts(ids ...string) {
 	f.T.Helper()
-	f.ExpectRestartsFor(aWhile, ids...)
+	f.ExpectRestartsFor(restartWindow, ids...)
 }
 
 // expectOrder is like ExpectRestarts, where a node may need several pods to get its template.
@@ -91,7 +91,7 @@ func only(restarts []string, id string, most int) error {
 	return framework.Expect(slices.Equal(restarts, want), "restarted %v, want only %s, at most %d times", restarts, id, most)
 }
 
-// expectVersion asks the nodes themselves.
+// expectVersion queries the nodes and checks their Cassandra version.
 func (f *fixture) expectVersion(want string, ids ...string) {
 	f.T.Helper()
 	for _, id := range ids {
@@ -112,5 +112,5 @@ func hasAll(text string, phrases []string) bool {
 	return !slices.ContainsFunc(phrases, func(p string) bool { return !strings.Contains(text, p) })
 }
 
-// title is how messages name a node.
+// title returns a node's name as it appears in messages.
 func title(id string) string { return path.Base(id) + " (" + path.Dir(id) + ")" }

@@ -21,8 +21,8 @@ const (
 var (
 	oneDatacenter  = []testring.Datacenter{{Name: "eu-1"}}
 	twoDatacenters = []testring.Datacenter{{Name: "eu-1"}, {Name: "us-1"}}
-	// usual has two datacenters of three racks, with one node each.
-	usual = testring.Layout{Version: "5.0.4", Datacenters: twoDatacenters, Nodes: 3}
+	// defaultLayout has two datacenters of three racks, with one node each.
+	defaultLayout = testring.Layout{Version: "5.0.4", Datacenters: twoDatacenters, Nodes: 3}
 )
 
 // current is the ring that is up, if any. There is only one at a time.
@@ -39,19 +39,19 @@ func discardRing() error {
 // fixture adds the actions and checks of this suite to a ring's fixture.
 type fixture struct {
 	*testring.Fixture
-	// reusable is true if the next scenario may have the ring after this one has passed.
+	// reusable is true if the next test may reuse the ring, provided that this test passes.
 	reusable bool
 }
 
-// shared gives a scenario the usual ring, which it must leave healthy and up to date.
+// shared returns a fixture with the default ring, which the test must leave healthy and up to date.
 func shared(t *testing.T) *fixture {
 	t.Helper()
-	f := own(t, usual)
+	f := own(t, defaultLayout)
 	f.reusable = true
 	return f
 }
 
-// own gives a scenario a ring that ends with it.
+// own returns a fixture with a ring that is discarded after the test.
 func own(t *testing.T, layout testring.Layout) *fixture {
 	t.Helper()
 	if current != nil && reflect.DeepEqual(current.Layout, layout) {
@@ -65,7 +65,7 @@ func own(t *testing.T, layout testring.Layout) *fixture {
 	return f
 }
 
-// empty gives a scenario a sandbox with a controller, but no nodes.
+// empty returns a fixture with a sandbox and a controller, but no nodes.
 func empty(t *testing.T, layout testring.Layout) *fixture {
 	t.Helper()
 	err := discardRing()

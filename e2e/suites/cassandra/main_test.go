@@ -1,4 +1,4 @@
-// Package cassandra restarts real Cassandra rings under load, and makes trouble meanwhile.
+// Package cassandra restarts real Cassandra rings under load while injecting faults.
 //
 // Every scenario fails if a request fails, or if a healthy node restarts while another is down.
 // With -artifacts, a scenario that fails leaves the logs of the controller and the nodes.
@@ -22,12 +22,12 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 )
 
-// asController is set for the process that is the controller: the one of the product, but in a
-// hurry.
+// asController is the environment variable that makes the test binary run the real controller with
+// shorter waits.
 const asController = "WEIR_TEST_CONTROLLER"
 
-// hurried is the pace of the tests. Their nodes write hints to disk every second instead of every ten.
-var hurried = cassandra.Pace{
+// fastTiming shortens the controller's waits. The test nodes flush hints every second instead of every ten.
+var fastTiming = cassandra.Pace{
 	Timing: ring.Timing{Answer: 15 * time.Second, Gap: time.Second, Quiet: 40 * time.Second, Proof: 45 * time.Second, Hints: time.Minute, Return: 3 * time.Second},
 	Waits:  decide.Waits{Settle: 3 * time.Second, CatchUp: 20 * time.Second, Ill: 20 * time.Second},
 	Poll:   time.Second,
@@ -56,6 +56,6 @@ func runController(kubeconfig string) error {
 	return controller.Run(ctx, controller.Options{
 		Kubeconfig: kubeconfig, Hold: controller.Hold(v1alpha1.HoldAdmissionPolicy), MetricsAddress: "0", HealthAddress: "0", ProfilingAddress: "0",
 		Namespace: chart.Namespace, LeaseDuration: time.Minute, Concurrency: 4, QPS: -1,
-		Cassandra: hurried,
+		Cassandra: fastTiming,
 	})
 }

@@ -32,7 +32,7 @@ func TestWholeRacks(t *testing.T) {
 			f.AwaitRestart(id)
 		}
 		restarts += len(round)
-		f.expectStandstill(f.Recorder.Restarts()[:restarts]...)
+		f.expectNoMoreRestarts(f.Recorder.Restarts()[:restarts]...)
 		for _, id := range round {
 			proceed[id]()
 		}

@@ -14,12 +14,12 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
-// mostPods is how many pods a node that cannot start may get: two with the new template and one
+// maxPods is how many pods a node that cannot start may get: two with the new template and one
 // with the old. The StatefulSet controller may win the race for the last one, which costs another.
-const mostPods = 4
+const maxPods = 4
 
-// TestRestartAll: every node restarts once, datacenter after datacenter, although the controller
-// is killed whenever a node rejoins.
+// TestRestartAll checks that every node restarts once, datacenter after datacenter, although the
+// controller is killed whenever a node rejoins.
 func TestRestartAll(t *testing.T) {
 	f := shared(t)
 	f.begin()
@@ -35,7 +35,8 @@ func TestRestartAll(t *testing.T) {
 	f.ExpectRestarts(all...)
 }
 
-// TestBadConfiguration: one node tries it, and returns by itself with the old one.
+// TestBadConfiguration checks that only one node gets a bad configuration, and that it is rolled back
+// automatically.
 func TestBadConfiguration(t *testing.T) {
 	f := shared(t)
 	f.begin()
@@ -45,7 +46,7 @@ func TestBadConfiguration(t *testing.T) {
 	if n := f.node(eu1); !n.IsReady() || n.Env("CONFIG") != "" {
 		t.Errorf("%s is not back with the old template", eu1)
 	}
-	restarts := f.expectOnly(eu1, mostPods)
+	restarts := f.expectOnly(eu1, maxPods)
 	f.push(env("CONFIG", ""))
 	f.AwaitReason(v1alpha1.ReasonStable)
 	f.ExpectRestarts(restarts...)
@@ -64,14 +65,13 @@ func TestCut(t *testing.T) {
 	proceed()
 	f.AwaitReady(eu1)
 	f.expectWhy(title(eu1), title(us2), "has received nothing")
-	f.expectStandstill(eu1)
+	f.expectNoMoreRestarts(eu1)
 	f.Must(f.Heal(t.Context()))
 	f.AwaitEnd()
 	f.ExpectRestarts(eu1, us1)
 }
 
-// TestCutBeforeRestart: two nodes that were connected lose each other. No node restarts until the
-// network is back.
+// TestCutBeforeRestart cuts the network between two nodes, and checks that no node restarts until it recovers.
 func TestCutBeforeRestart(t *testing.T) {
 	// Weir finds a cut when a node has tried to send across it. No status shows that during a pause.
 	const untilFound = 12 * time.Second
@@ -84,14 +84,14 @@ func TestCutBeforeRestart(t *testing.T) {
 	f.ExpectRestartsFor(untilFound)
 	f.weir("resume")
 	f.expectWhy("cannot restart yet", title(eu1), title(us1), "has received nothing")
-	f.expectStandstill()
+	f.expectNoMoreRestarts()
 	f.Must(f.Heal(t.Context()))
 	f.AwaitEnd()
 	f.ExpectRestarts(eu1)
 }
 
-// TestNodeDiesMeanwhile: while a node restarts, one in the other datacenter dies. Nothing else
-// restarts until it is back.
+// TestNodeDiesMeanwhile kills a node while one in the other datacenter restarts. No further node may
+// restart until it is back.
 func TestNodeDiesMeanwhile(t *testing.T) {
 	f := shared(t)
 	f.begin()
@@ -103,14 +103,14 @@ func TestNodeDiesMeanwhile(t *testing.T) {
 	proceed()
 	f.AwaitStatus("the first node to rejoin", func(now *status) bool { return now.Restarting == nil })
 	f.expectWhy(title(us2), "down")
-	f.expectStandstill(eu1)
+	f.expectNoMoreRestarts(eu1)
 	revive()
 	f.AwaitEnd()
 	f.ExpectRestarts(eu1, eu2)
 }
 
-// TestBrokenConfigMap: the bad configuration is in a ConfigMap of constant name, so the old
-// template does not help. One node stays down, and is left alone until the ConfigMap is mended.
+// TestBrokenConfigMap breaks a ConfigMap that both templates use, so a rollback does not help. One node
+// stays down, and Weir leaves it alone until the ConfigMap is fixed.
 func TestBrokenConfigMap(t *testing.T) {
 	f := shared(t)
 	f.begin()
@@ -126,17 +126,17 @@ func TestBrokenConfigMap(t *testing.T) {
 	f.awaitEvent("ConfigurationNotHeld", testring.ConfigMap)
 	f.awaitEvent("ChangeNotAtFault", title(eu1))
 	f.expectWhy(title(eu1), "has been down")
-	restarts, crashes := f.expectOnly(eu1, mostPods), f.node(eu1).Crashes()
+	restarts, crashes := f.expectOnly(eu1, maxPods), f.node(eu1).Crashes()
 	f.AwaitNodes("the node to crash again", func(nodes map[string]testring.Node) bool { return nodes[eu1].Crashes() > crashes })
-	f.expectStandstill(restarts...)
+	f.expectNoMoreRestarts(restarts...)
 
 	configure("concurrent_compactors: 1")
 	f.AwaitEnd()
 	f.ExpectRestarts(append(restarts, eu1, eu2)...)
 }
 
-// TestSlowStart: a node needs three times the progress deadline. The release says so, and does not
-// end its process.
+// TestSlowStart checks that Weir reports, but does not kill, a node that takes three times the progress
+// deadline to start.
 func TestSlowStart(t *testing.T) {
 	const deadline = 5 * time.Second
 	f := shared(t)
@@ -146,7 +146,7 @@ func TestSlowStart(t *testing.T) {
 	f.restartTwo()
 	f.AwaitRestart(eu1)
 	overdue := time.Now().Add(3 * deadline)
-	// While the old pod ends, Weir gives that as the reason.
+	// While the old pod is terminating, Weir reports that as the reason instead.
 	f.AwaitNodes("the new pod", func(nodes map[string]testring.Node) bool { return nodes[eu1].Pod != nil })
 	f.expectWhy(v1alpha1.ReasonHeld, title(eu1), "replaying its commit log")
 	f.ExpectRestartsFor(time.Until(overdue), eu1)
@@ -158,15 +158,15 @@ func TestSlowStart(t *testing.T) {
 	}
 }
 
-// TestAbortInSecondDatacenter: an abort takes back the datacenter that is being updated. The
-// finished one stays new until the templates are reverted. Nothing else starts the aborted template.
+// TestAbortInSecondDatacenter checks that an abort rolls back only the datacenter in progress. The finished
+// datacenter keeps the new version until the templates are reverted. No other node starts the aborted template.
 func TestAbortInSecondDatacenter(t *testing.T) {
-	f := own(t, usual)
+	f := own(t, defaultLayout)
 	f.Object.Spec.Between = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "next"}}}
 	f.begin()
 	f.push(version("5.0.6"))
-	f.awaitQuestion("next")
-	f.expectStandstill(eu1, eu2, eu3)
+	f.awaitApprovalRequest("next")
+	f.expectNoMoreRestarts(eu1, eu2, eu3)
 	proceed := f.DelayStart(us2)
 	f.approve("next")
 	f.AwaitRestart(us2)
@@ -186,7 +186,7 @@ func TestAbortInSecondDatacenter(t *testing.T) {
 		remake()
 	}
 	f.AwaitReason(v1alpha1.ReasonRolledBack)
-	f.expectStandstill(restarts...)
+	f.expectNoMoreRestarts(restarts...)
 
 	f.weir("abort", "--revert")
 	f.AwaitEnd()

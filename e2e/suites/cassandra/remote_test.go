@@ -38,8 +38,8 @@ func TestRegions(t *testing.T) {
 	f.begin()
 
 	f.push(env("CONFIG", "concurrent_compactors: 1"))
-	f.awaitQuestion("next-region", "us-1")
-	f.expectStandstill(order[:3]...)
+	f.awaitApprovalRequest("next-region", "us-1")
+	f.expectNoMoreRestarts(order[:3]...)
 	proceed := f.DelayStart(order[3])
 	f.approve("next-region")
 	f.AwaitRestart(order[3])
@@ -49,12 +49,12 @@ func TestRegions(t *testing.T) {
 	proceed()
 	f.expectWhy("cannot reach datacenter us-1")
 	f.AwaitReady(order[3])
-	f.expectStandstill(order[:4]...)
+	f.expectNoMoreRestarts(order[:4]...)
 	f.Must(f.Heal(t.Context()))
 	f.Must(f.CutController(t.Context(), apPods))
 
-	f.awaitQuestion("next-region", "ap-1")
-	f.expectStandstill(order[:6]...)
+	f.awaitApprovalRequest("next-region", "ap-1")
+	f.expectNoMoreRestarts(order[:6]...)
 	f.approve("next-region")
 	f.AwaitEnd()
 	f.ExpectRestarts(order...)
@@ -79,7 +79,7 @@ func (f *fixture) register(dc testring.Datacenter, access v1alpha1.PodAccess) {
 	}))
 }
 
-// useExample takes the spec from an example of the guide, and shortens its holds.
+// useExample loads the spec from an example in the guide, and shortens its soak times.
 func (f *fixture) useExample(name string) {
 	f.T.Helper()
 	text, err := os.ReadFile("../../../docs/examples/" + name)

@@ -18,8 +18,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
-// TestCure: two of three nodes crash on the heap of their template. After one approval they get
-// more heap first, one by one, and then the healthy node does.
+// TestCure makes two of three nodes crash for lack of heap. After one approval, they restart with more
+// heap one at a time, before the healthy node does.
 func TestCure(t *testing.T) {
 	const first, second, healthy = "eu-1/cassandra-0", "eu-1/cassandra-1", "eu-1/cassandra-2"
 	f := own(t, testring.Layout{Version: "5.0.6", Datacenters: oneDatacenter, Nodes: 3, OneSet: true})
@@ -34,12 +34,12 @@ func TestCure(t *testing.T) {
 		return nodes[first].Crashes() >= 3 && nodes[second].Crashes() >= 3
 	})
 	f.push(env("HEAP", "448M"))
-	f.awaitQuestion(v1alpha1.GateUnhealthy, title(first), title(second))
-	f.expectStandstill()
+	f.awaitApprovalRequest(v1alpha1.GateUnhealthy, title(first), title(second))
+	f.expectNoMoreRestarts()
 	proceed := f.DelayStart(first)
 	f.approve(v1alpha1.GateUnhealthy)
 	f.AwaitRestart(first)
-	f.ConsistentlyRing("the second node waits", aWhile, func() error { return only(f.Recorder.Restarts(), first, 2) })
+	f.ConsistentlyRing("the second node waits", restartWindow, func() error { return only(f.Recorder.Restarts(), first, 2) })
 	proceed()
 	f.AwaitReady(second)
 	f.LoadRing()
@@ -47,11 +47,11 @@ func TestCure(t *testing.T) {
 	f.expectOrder(first, second, healthy)
 }
 
-// TestDayAfter: what maintenance leaves in the nodes' tables does not hold a release up. That is a
-// decommissioned node, finished streams, and hints for a host that is gone.
+// TestDayAfter checks that leftovers of maintenance do not block a release: a decommissioned node,
+// finished streams, and hints for a removed host.
 func TestDayAfter(t *testing.T) {
 	const seventh = "eu-1/cassandra-eu-1-r4-0"
-	layout := usual
+	layout := defaultLayout
 	layout.JMX = true
 	f := own(t, layout)
 	f.ManageRing()
@@ -72,11 +72,11 @@ func TestDayAfter(t *testing.T) {
 	f.kill(seventh)
 	f.pollNodes("hints for the seventh node", hasHints)
 	f.Must(os.CopyFS(saved, os.DirFS(hints)))
-	hintsAreOld := time.After(hurried.Hints)
+	hintsAreOld := time.After(fastTiming.Hints)
 	proceed()
 	f.AwaitReady(seventh)
 	f.pollNodes("the hints to be delivered", func() bool { return !hasHints() })
-	// If it left now, a node that restarts would take its former address for a member that is down.
+	// If the node left now, a restarting peer would mistake its former address for a member that is down.
 	f.pollNodes("gossip to forget the former address", func() bool {
 		return !slices.ContainsFunc(f.nodes(""), func(n testring.Node) bool {
 			return strings.Count(fmt.Sprint(f.cql(n.ID(), "SELECT host_id FROM system_views.gossip_info")), host) > 1
@@ -112,8 +112,8 @@ func (f *fixture) nodetool(id string, args ...string) {
 	f.Control(append([]string{"exec", "--", program, "nodetool", f.Layout.Version, "--port", f.node(id).Env("JMX_PORT")}, args...)...)
 }
 
-// TestMissingGrant: Weir names the grant that its role lacks, and those of the guide are enough. Before
-// 5.0.5, they cannot be given for the whole keyspace.
+// TestMissingGrant checks that Weir reports a missing grant, and that the guide's grants are sufficient.
+// Before Cassandra 5.0.5, they cannot be given for the whole keyspace.
 func TestMissingGrant(t *testing.T) {
 	f := own(t, testring.Layout{Version: "5.0.4", Datacenters: oneDatacenter, Nodes: 1, Env: []corev1.EnvVar{
 		{Name: "CONFIG", Value: "authenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\npermissions_validity: 0ms"},
@@ -132,8 +132,8 @@ func TestMissingGrant(t *testing.T) {
 	f.weir("check")
 }
 
-// TestAbortCutOff: with internode encryption, the first node is ready but reaches no other. That does
-// not keep abort from bringing it back.
+// TestAbortCutOff checks that an abort rolls back a node that is ready but cut off from its peers by
+// internode encryption.
 func TestAbortCutOff(t *testing.T) {
 	f := own(t, testring.Layout{Version: "5.0.4", Datacenters: oneDatacenter, Nodes: 3})
 	keystore := filepath.Join(f.Data(), "keystore")
@@ -150,6 +150,6 @@ func TestAbortCutOff(t *testing.T) {
 	if n := f.node(eu1); !n.IsReady() || n.Env("CONFIG") != "" {
 		t.Errorf("%s is not back with the old template", eu1)
 	}
-	f.expectOnly(eu1, mostPods)
+	f.expectOnly(eu1, maxPods)
 	f.cql(eu1, "SELECT note FROM shop.orders WHERE id = 0")
 }

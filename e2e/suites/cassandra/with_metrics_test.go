@@ -15,8 +15,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
-// TestAnalysis: a new limit on tombstones does no harm until clients read a partition that has
-// many. Then the chart's template sees the failures in Prometheus, and the node is taken back.
+// TestAnalysis releases a tombstone limit that is harmless until clients read a partition with many
+// tombstones. The chart's template must then detect the failures and roll the node back.
 func TestAnalysis(t *testing.T) {
 	const readLocally = "dynamic_snitch: false"
 	f := own(t, testring.Layout{Version: "5.0.6", Datacenters: oneDatacenter, Nodes: 3, JMX: true, MetricsPort: "9000", Env: []corev1.EnvVar{
@@ -37,7 +37,7 @@ func TestAnalysis(t *testing.T) {
 	}}}
 	f.begin()
 	f.push(env("CONFIG", readLocally+"\ntombstone_failure_threshold: 10"))
-	f.awaitQuestion("rest")
+	f.awaitApprovalRequest("rest")
 
 	client, err := f.Connect("eu-1", f.nodes(""))
 	f.Must(err)

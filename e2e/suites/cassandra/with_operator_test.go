@@ -16,13 +16,13 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/testring"
 )
 
-// TestOperator: the real cass-operator writes the StatefulSets and starts Cassandra in the pods,
-// while Weir decides when a node restarts.
+// TestOperator checks that the real cass-operator writes the StatefulSets and starts Cassandra in the
+// pods, while Weir decides when a node restarts.
 func TestOperator(t *testing.T) {
 	const first, second, third = "eu-1/shop-eu-1-r1-sts-0", "eu-1/shop-eu-1-r2-sts-0", "eu-1/shop-eu-1-r3-sts-0"
 	f := empty(t, testring.Layout{Datacenters: oneDatacenter, Nodes: 3})
 	f.startOperator()
-	// The guide's datacenter is valid. The one that runs is fitted to the sandbox.
+	// Validate the guide's datacenter, but run a variant adapted to the sandbox.
 	guide, err := framework.ManualBlock("cassandra-operators.md", "# A datacenter")
 	f.Must(err)
 	f.MustKubectl(framework.Admin, guide, "create", "--dry-run=server", "-f", "-")
@@ -33,7 +33,8 @@ func TestOperator(t *testing.T) {
 	f.Must(err)
 	f.MustKubectl(framework.Admin, strings.ReplaceAll(string(manifest), "$DATA", f.Data()), "create", "-f", "-")
 	f.Must(f.Prepare(t.Context()))
-	// The operator writes a rack every 20 s. Weir usually waits that out, but here it is in a hurry.
+	// The operator updates one rack every 20s. Weir normally waits long enough for that, but the tests
+	// shorten its waits.
 	f.Object.Spec.Paused = true
 	f.begin()
 	f.awaitOperator()
@@ -44,7 +45,8 @@ func TestOperator(t *testing.T) {
 	f.ExpectRestarts()
 	f.weir("resume")
 	f.AwaitEnd()
-	// The operator labels pods by name. If a label lands on the next pod, it never starts that, and Weir replaces it.
+	// The operator labels pods by name. If a label lands on a replacement pod, the operator never starts
+	// that pod, and Weir replaces it.
 	f.expectOrder(first, second, third)
 	f.expectVersion("5.0.6", first, second, third)
 
@@ -53,7 +55,7 @@ func TestOperator(t *testing.T) {
 	f.AwaitStatus("the next release", func(now *status) bool { return now.Release.Stage == v1alpha1.StageProgressing })
 	f.AwaitEnd()
 	f.expectOrder(first, second, third, second)
-	f.expectStandstill(f.Recorder.Restarts()...)
+	f.expectNoMoreRestarts(f.Recorder.Restarts()...)
 
 	f.Logf("a stop is refused while a template is held")
 	const variable = "/spec/podTemplateSpec/spec/containers/0/env/0"
@@ -76,7 +78,7 @@ func TestOperator(t *testing.T) {
 	f.MustKubectl(framework.Admin, "", "patch", "cassdc/eu-1", "--type=json", "-p", `[{"op": "remove", "path": "`+variable+`"}]`)
 	f.awaitOperator()
 	f.AwaitReason(v1alpha1.ReasonStable)
-	// The operator's template for the second rack lacks the mark of kubectl weir restart, so it is a new one.
+	// The operator's template for the second rack lacks the restart annotation, so it counts as a new revision.
 	f.expectOrder(first, second, third, second, first, second)
 }
 
