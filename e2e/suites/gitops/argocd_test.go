@@ -15,9 +15,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// argoSettings are what the chart ships for Argo CD's ConfigMap. Argo CD's own code to read
-// them comes with clients for git, clouds and databases, so the scripts run here in the same
-// interpreter with the same libraries, and the expressions in the same jq.
+// argoSettings holds the chart's entries for Argo CD's ConfigMap. Argo CD's own loader depends on git, cloud and
+// database clients, so the tests run the entries directly, with the same Lua interpreter, libraries and jq.
 type argoSettings map[string]string
 
 func readArgoSettings(t testing.TB) argoSettings {
@@ -29,7 +28,7 @@ func readArgoSettings(t testing.TB) argoSettings {
 	return patch.Data
 }
 
-// of is the setting of a kind, such as its health, empty without one.
+// of returns a setting such as "health" for a kind, or "" if it is not set.
 func (s argoSettings) of(setting string, kind schema.GroupVersionKind) string {
 	return s["resource.customizations."+setting+"."+strings.TrimPrefix(kind.Group+"_", "_")+kind.Kind]
 }
@@ -38,7 +37,7 @@ func (s argoSettings) of(setting string, kind schema.GroupVersionKind) string {
 func (s argoSettings) GetResourceHealth(obj *unstructured.Unstructured) (*health.HealthStatus, error) {
 	script := s.of("health", obj.GroupVersionKind())
 	if script == "" {
-		return nil, nil //nolint:nilnil // this is how Argo CD is told that there is none
+		return nil, nil //nolint:nilnil // Argo CD expects nil if there is no health check.
 	}
 	state := lua.NewState(lua.Options{SkipOpenLibs: true})
 	defer state.Close()
@@ -62,7 +61,7 @@ func (s argoSettings) GetResourceHealth(obj *unstructured.Unstructured) (*health
 	}, nil
 }
 
-// luaValue gives a script what JSON has.
+// luaValue converts a JSON value to a Lua value.
 func luaValue(state *lua.LState, value any) lua.LValue {
 	switch v := value.(type) {
 	case map[string]any:
@@ -90,7 +89,7 @@ func luaValue(state *lua.LState, value any) lua.LValue {
 	}
 }
 
-// Normalize takes out of an object what its kind's differences are ignored in.
+// Normalize removes the fields that Argo CD's diff ignores for the object's kind.
 func (s argoSettings) Normalize(obj *unstructured.Unstructured) error {
 	var ignored struct {
 		Paths []string `json:"jqPathExpressions"`
@@ -103,7 +102,7 @@ func (s argoSettings) Normalize(obj *unstructured.Unstructured) error {
 		if err != nil {
 			return fmt.Errorf("cannot parse %s: %w", path, err)
 		}
-		// jq knows no int64.
+		// jq does not support int64.
 		text, err := json.Marshal(obj.Object)
 		if err != nil {
 			return fmt.Errorf("cannot read the object: %w", err)

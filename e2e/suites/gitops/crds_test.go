@@ -23,8 +23,8 @@ import (
 // firstChart is Weir's chart from before it upgraded CRDs. It has fewer kinds, fields and values.
 const firstChart = "testdata/weir-first.tgz"
 
-// TestChartUpgradesCRDs: a plain helm upgrade of Weir's own chart brings the current CRDs, and an
-// uninstall leaves them and their objects.
+// TestChartUpgradesCRDs checks that a plain helm upgrade updates Weir's CRDs, and that an uninstall
+// keeps the CRDs and their objects.
 func TestChartUpgradesCRDs(t *testing.T) {
 	t.Parallel()
 	ctx, s := t.Context(), clusterForHooks(t)
@@ -53,7 +53,7 @@ func TestChartUpgradesCRDs(t *testing.T) {
 	current, err := loader.Load("../../../charts/weir")
 	framework.Must(t, err)
 	upgrade := action.NewUpgrade(config)
-	upgrade.Namespace, upgrade.ReuseValues = chart.Namespace, true // The old values know nothing of the hook.
+	upgrade.Namespace, upgrade.ReuseValues = chart.Namespace, true // The old values have no settings for the hook.
 	upgrade.Timeout, upgrade.WaitStrategy = install.Timeout, install.WaitStrategy
 	_, err = upgrade.RunWithContext(ctx, chart.ReleaseName, current, nil)
 	framework.Must(t, err)
@@ -70,8 +70,8 @@ func TestChartUpgradesCRDs(t *testing.T) {
 	kubectl("get", "rollouts.weir.dev", "web")
 }
 
-// clusterForHooks starts a cluster without Weir, in which the binary stands for Weir's image. Pods
-// of the sandbox get no tokens, so it impersonates the ServiceAccount of the hook.
+// clusterForHooks starts a cluster without Weir, in which Weir's image runs the local binary. Sandbox
+// pods get no tokens, so the binary impersonates the hook's ServiceAccount.
 func clusterForHooks(t *testing.T) *framework.Sandbox {
 	t.Helper()
 	weir, err := framework.Binary("weir")

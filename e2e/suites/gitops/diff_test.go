@@ -19,14 +19,14 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// argoManager is as whom Argo CD applies.
+// argoManager is Argo CD's field manager.
 const argoManager = "argocd-controller"
 
 func newKubectl() *kube.KubectlCmd {
 	return &kube.KubectlCmd{Log: logr.Discard(), Tracer: tracing.NopTracer{}}
 }
 
-// manifests are what Helm has applied last.
+// manifests returns the objects that Helm last applied.
 func (h *helm) manifests() []*unstructured.Unstructured {
 	h.T.Helper()
 	last, err := action.NewGet(h.config).Run(framework.Name)
@@ -39,8 +39,8 @@ func (h *helm) manifests() []*unstructured.Unstructured {
 	return objects
 }
 
-// noDrift checks that Argo CD finds the objects as they are in Git: by its default diff with
-// what the chart ships for it, and by that of the API server.
+// noDrift checks that Argo CD sees no drift from Git, both in its default diff with the chart's settings
+// and in a server-side diff.
 func (h *helm) noDrift(when string) {
 	h.T.Helper()
 	config, err := h.Config(framework.Admin)
@@ -69,7 +69,7 @@ func (h *helm) noDrift(when string) {
 			live := read(wanted)
 			result, err := diff.Diff(wanted, live, append(options, diff.WithNormalizer(settings), diff.WithLogr(logr.Discard()))...)
 			for newest := read(wanted); err == nil && result.Modified && newest.GetResourceVersion() != live.GetResourceVersion(); newest = read(wanted) {
-				// The release has gone on between the two looks that a diff takes.
+				// The release progressed between the diff's two reads.
 				live = newest
 				result, err = diff.Diff(wanted, live, append(options, diff.WithNormalizer(settings), diff.WithLogr(logr.Discard()))...)
 			}
@@ -83,8 +83,7 @@ func (h *helm) noDrift(when string) {
 	}
 }
 
-// TestDefaultsAreNoDrift: what the API server fills into Weir's own kinds is no drift for the
-// default diff of Argo CD.
+// TestDefaultsAreNoDrift checks that Argo CD's default diff ignores the defaulted fields of Weir's kinds.
 func TestDefaultsAreNoDrift(t *testing.T) {
 	t.Parallel()
 	config, err := environment.Config(framework.Admin)

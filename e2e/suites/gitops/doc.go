@@ -1,6 +1,6 @@
-// Package gitops tests Weir with the libraries of the tools that apply manifests: Helm's
-// actions, Argo CD's diff, sync and health, Flux's health checks, and kstatus. What the
-// docs have people paste, and what the chart ships for these tools, is what runs here.
+// Package gitops tests Weir with the libraries of deployment tools: Helm's actions, Argo CD's diff, sync
+// and health, Flux's health checks, and kstatus. It runs the documentation's snippets and the chart's
+// settings for these tools.
 //
-// It is a module of its own, since these libraries need half of Kubernetes.
+// It is a separate module, because these libraries depend on much of Kubernetes.
 package gitops

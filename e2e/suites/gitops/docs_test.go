@@ -14,7 +14,7 @@ import (
 // pages are the pages of the docs whose snippets run here.
 var pages = []string{"../../../docs/gitops.md", "../../../docs/pipelines.md"}
 
-// snippet is the block of the pages that has a text in it, without its indentation.
+// snippet returns the documentation's code block that contains the given text, unindented.
 func snippet(t testing.TB, with string) string {
 	t.Helper()
 	var text []byte
@@ -47,7 +47,7 @@ func shipped(t testing.TB, name string, into any) string {
 	return string(text)
 }
 
-// TestFluxSnippet: what the page has people paste is what the chart ships.
+// TestFluxSnippet checks that the documented Flux snippet matches the file in the chart.
 func TestFluxSnippet(t *testing.T) {
 	t.Parallel()
 	var settings map[string]any

@@ -16,7 +16,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// object reads an object as it is in a cluster.
+// object decodes an object from YAML.
 func object(t *testing.T, text string) *unstructured.Unstructured {
 	t.Helper()
 	json, err := yaml.YAMLToJSON([]byte(text))
@@ -26,7 +26,7 @@ func object(t *testing.T, text string) *unstructured.Unstructured {
 	return obj
 }
 
-// fluxStatus is what a Kustomization with wait, and what the chart ships for it, makes of an object.
+// fluxStatus returns an object's status as seen by a Flux Kustomization with wait and the chart's health checks.
 func fluxStatus(t *testing.T, obj *unstructured.Unstructured) status.Status {
 	t.Helper()
 	var kustomization struct {
@@ -46,8 +46,8 @@ func fluxStatus(t *testing.T, obj *unstructured.Unstructured) status.Status {
 	return result.Status
 }
 
-// TestDeploymentHealth: a Deployment that Weir has paused is ready for Argo CD and Flux. All
-// others are what they are without Weir.
+// TestDeploymentHealth checks that Argo CD and Flux treat a Deployment paused by Weir as ready, and that
+// the health of other Deployments is unchanged.
 func TestDeploymentHealth(t *testing.T) {
 	t.Parallel()
 	const (
@@ -66,7 +66,7 @@ func TestDeploymentHealth(t *testing.T) {
 			health.HealthStatusHealthy, status.CurrentStatus,
 		},
 		"Paused": {
-			"somebody else has paused it",
+			"a user has paused it",
 			head + "}, spec: {replicas: 2, paused: true}, status: {observedGeneration: 3, " + rolled + "}}",
 			health.HealthStatusSuspended, status.InProgressStatus,
 		},
@@ -118,8 +118,8 @@ func TestDeploymentHealth(t *testing.T) {
 	}
 }
 
-// TestRolloutHealth: a Rollout is healthy until somebody has to act. No tool takes a failure
-// for final that another manifest can mend.
+// TestRolloutHealth checks that a Rollout is healthy unless a user has to act. No tool may treat a
+// failure as final if another manifest can fix it.
 func TestRolloutHealth(t *testing.T) {
 	t.Parallel()
 	const head = "{apiVersion: weir.dev/v1alpha1, kind: Rollout, metadata: {name: web, namespace: shop, generation: 3}, status: {observedGeneration: "

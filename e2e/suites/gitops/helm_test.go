@@ -19,13 +19,13 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// helm is one installation of the docs' chart, by Helm's own library.
+// helm is an installation of the documentation's chart, managed with Helm's library.
 type helm struct {
 	*framework.Fixture
 	config *action.Configuration
 	chart  *chart.Chart
 	mode   mode
-	// values are those of the last command, as people keep them in a file.
+	// values persist between commands, like a user's values file.
 	values map[string]any
 	// refused counts upgrades that had to be repeated.
 	refused int
@@ -68,15 +68,15 @@ func (h *helm) set(values string) {
 	h.values = loader.MergeMaps(h.values, changed)
 }
 
-// mode is with which flags a command runs.
+// mode selects the flags of a Helm command.
 type mode int
 
 const (
 	plain mode = iota
 	// waiting is --wait.
 	waiting
-	// careful is --wait --rollback-on-failure.
-	careful
+	// rollbackOnFailure is --wait --rollback-on-failure.
+	rollbackOnFailure
 )
 
 func (m mode) strategy() kube.WaitStrategy {
@@ -89,7 +89,7 @@ func (m mode) strategy() kube.WaitStrategy {
 func (h *helm) install() error {
 	install := action.NewInstall(h.config)
 	install.ReleaseName, install.Namespace = framework.Name, h.Namespace
-	install.Timeout, install.WaitStrategy, install.RollbackOnFailure = h.Timeout, h.mode.strategy(), h.mode == careful
+	install.Timeout, install.WaitStrategy, install.RollbackOnFailure = h.Timeout, h.mode.strategy(), h.mode == rollbackOnFailure
 	_, err := install.RunWithContext(h.T.Context(), h.chart, h.values)
 	return err
 }
@@ -97,7 +97,7 @@ func (h *helm) install() error {
 func (h *helm) upgrade() error {
 	upgrade := action.NewUpgrade(h.config)
 	upgrade.Namespace = h.Namespace
-	upgrade.Timeout, upgrade.WaitStrategy, upgrade.RollbackOnFailure = h.Timeout, h.mode.strategy(), h.mode == careful
+	upgrade.Timeout, upgrade.WaitStrategy, upgrade.RollbackOnFailure = h.Timeout, h.mode.strategy(), h.mode == rollbackOnFailure
 	_, err := upgrade.RunWithContext(h.T.Context(), framework.Name, h.chart, h.values)
 	return err
 }

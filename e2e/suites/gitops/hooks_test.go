@@ -35,8 +35,8 @@ spec:
       containers: [{name: migrate, image: weir.dev/shop:v1, command: ["true"]}]
 `
 
-// askOnce sets the values of a release that waits for one approval and for nothing else.
-func (h *helm) askOnce() {
+// requireOneApproval sets the values of a release that waits for one approval and for nothing else.
+func (h *helm) requireOneApproval() {
 	h.set("{autoscaling: {enabled: false}, replicaCount: 1, rollout: {steps: [{weight: 100, gates: {approvals: [{name: test}]}}]}}")
 	delete(h.values["rollout"].(map[string]any), "analysis")
 }
@@ -44,7 +44,7 @@ func (h *helm) askOnce() {
 // errRunning is the result of a push that has not ended.
 var errRunning = errors.New("the push has not ended")
 
-// A push applies the chart in some tool's way. The function that it returns gives the result so far.
+// A push applies the chart as a particular tool would. It returns a function that polls for the result.
 type push func(*helm) (result func() error)
 
 func byHelm(h *helm) func() error {
@@ -83,7 +83,7 @@ func (h *helm) hookRan(version string) bool {
 	return err == nil
 }
 
-// staysPending checks for a while that a push goes on waiting, without its hook.
+// staysPending checks that a push stays pending for a while and does not run its hook.
 func (h *helm) staysPending(when, version string, result func() error) {
 	h.T.Helper()
 	for until := time.Now().Add(3 * time.Second); time.Now().Before(until); time.Sleep(100 * time.Millisecond) {
@@ -93,8 +93,8 @@ func (h *helm) staysPending(when, version string, result func() error) {
 	}
 }
 
-// ends waits for the end of a push, and checks its result and its hook.
-func (h *helm) ends(version string, result func() error, promoted bool) {
+// awaitPush waits for the end of a push, and checks its result and its hook.
+func (h *helm) awaitPush(version string, result func() error, promoted bool) {
 	h.T.Helper()
 	var err error
 	h.Eventually("the push of "+version+" to end", func(context.Context) error {
@@ -106,7 +106,7 @@ func (h *helm) ends(version string, result func() error, promoted bool) {
 	}
 }
 
-// TestHooks: a post-upgrade or PostSync hook runs only after the promotion, even if Weir is slow to
+// TestHooks checks that a post-upgrade or PostSync hook runs only after the promotion, even if Weir is slow to
 // see the push, and never after a rollback. It is not parallel, because it pauses the controller.
 func TestHooks(t *testing.T) {
 	example, err := os.ReadFile("../../../docs/examples/22-hook-after-promotion.yaml")
@@ -128,7 +128,7 @@ func TestHooks(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			h := newHelm(t, "hooks-"+name, plain)
-			h.askOnce()
+			h.requireOneApproval()
 			h.addTemplate("migration.yaml", migration)
 			tc.setUp(h)
 			h.Must(h.install())
@@ -144,8 +144,8 @@ func TestHooks(t *testing.T) {
 			}
 			awaitQuestion := func(release int64, result func() error) {
 				t.Helper()
-				h.Eventually("the question", func(ctx context.Context) error {
-					_ = result() // A sync advances only when it is asked.
+				h.Eventually("the approval request", func(ctx context.Context) error {
+					_ = result() // A sync advances only when it is polled.
 					r, err := h.Rollout(ctx)
 					if err != nil {
 						return err
@@ -158,13 +158,13 @@ func TestHooks(t *testing.T) {
 			awaitQuestion(1, result)
 			h.staysPending("during the release", "v2", result)
 			h.promote(1)
-			h.ends("v2", result, true)
+			h.awaitPush("v2", result, true)
 
 			h.set(good("v3"))
 			result = tc.push(h)
 			awaitQuestion(2, result)
 			h.Abort()
-			h.ends("v3", result, false)
+			h.awaitPush("v3", result, false)
 
 			// Argo CD fails a sync if the Rollout is still degraded after the wave.
 			if h.set(good("v4")); name == "argocd" {
@@ -174,17 +174,17 @@ func TestHooks(t *testing.T) {
 			}
 			awaitQuestion(3, result)
 			h.promote(3)
-			h.ends("v4", result, true)
+			h.awaitPush("v4", result, true)
 		})
 	}
 }
 
-// TestKubectlWait: with readyWhen Promoted, kubectl wait sees Reconciling during a release, Stalled
-// after a rollback and Ready only after a promotion. Released works with either setting.
+// TestKubectlWait checks that with readyWhen Promoted, kubectl wait sees Reconciling during a release,
+// Stalled after a rollback and Ready only after a promotion. Released works with either setting.
 func TestKubectlWait(t *testing.T) {
 	t.Parallel()
 	h := newHelm(t, "kubectl-wait", plain)
-	h.askOnce()
+	h.requireOneApproval()
 	h.Must(h.install())
 	h.Await("the first version", framework.InState(v1alpha1.ReasonStable))
 	check := func(when v1alpha1.ReadyWhen, want ...string) {
@@ -205,7 +205,7 @@ func TestKubectlWait(t *testing.T) {
 		}
 	}
 	h.apply("a new version", good("v2"))
-	h.Await("the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	h.Await("the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
 	check(v1alpha1.ReadyWhenStarted, "Ready")
 	check(v1alpha1.ReadyWhenPromoted, "Reconciling")
 	h.Abort()
@@ -217,7 +217,7 @@ func TestKubectlWait(t *testing.T) {
 	check(v1alpha1.ReadyWhenPromoted, "Ready", "Released")
 }
 
-// TestKustomizeSetsSyncID: the manual's replacement copies the image into the Rollout.
+// TestKustomizeSetsSyncID checks that the manual's replacement copies the image into the Rollout.
 func TestKustomizeSetsSyncID(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

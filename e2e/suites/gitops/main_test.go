@@ -13,8 +13,8 @@ import (
 // environment is shared by all tests; each has a namespace of its own.
 var environment *framework.Environment
 
-// badImage runs the shop, which fails three requests of ten. A chart as Helm makes it sets
-// no environment by which another image could be told to.
+// badImage runs a shop that fails 30% of its requests. It is a separate image because Helm's starter
+// chart cannot set environment variables.
 const badImage = "weir.dev/bad-shop"
 
 func TestMain(m *testing.M) {

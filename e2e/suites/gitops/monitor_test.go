@@ -31,8 +31,8 @@ spec:
     - {port: http, interval: 1s, scrapeTimeout: 1s}
 `
 
-// monitorKind is as much of the kind's definition as it takes to apply one. What is in it
-// the Prometheus Operator's own code reads.
+// monitorKind is a minimal ServiceMonitor CRD. It needs no schema, because the Prometheus Operator's
+// code parses the spec.
 const monitorKind = `
 metadata: {name: servicemonitors.monitoring.coreos.com}
 spec:
@@ -49,8 +49,8 @@ spec:
           properties: {spec: {type: object, x-kubernetes-preserve-unknown-fields: true}}
 `
 
-// scrapeByMonitors has Prometheus scrape by the ServiceMonitors of these namespaces alone, and
-// teaches the API server their kind.
+// scrapeByMonitors installs the ServiceMonitor CRD, and makes Prometheus scrape only through the
+// ServiceMonitors of the given namespaces.
 func scrapeByMonitors(ctx context.Context, s *framework.Sandbox, namespaces ...string) error {
 	documents := make([]string, 0, len(namespaces))
 	for _, namespace := range namespaces {

@@ -24,7 +24,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// lastWave is applied when all before it is healthy.
+// lastWave is applied once all earlier sync waves are healthy.
 const lastWave = `
 apiVersion: v1
 kind: ConfigMap
@@ -33,7 +33,7 @@ metadata:
   annotations: {argocd.argoproj.io/sync-wave: "1"}
 `
 
-// rendered is the chart as Argo CD applies it, and an object in a later wave.
+// rendered returns the chart's objects as Argo CD applies them, plus an object in a later wave.
 func (h *helm) rendered() []*unstructured.Unstructured {
 	h.T.Helper()
 	install := action.NewInstall(h.config)
@@ -68,7 +68,7 @@ func (h *helm) sync(what string) {
 	}
 }
 
-// startSync returns a function that advances a sync and gives its result so far.
+// startSync returns a function that advances a sync and returns its result so far.
 func (h *helm) startSync(afterWave common.SyncWaveHook) (result func() error) {
 	h.T.Helper()
 	var (
@@ -90,7 +90,7 @@ func (h *helm) startSync(afterWave common.SyncWaveHook) (result func() error) {
 			}
 			h.Must(err)
 			if hook.IsHook(obj) {
-				// As in sync.Reconcile, a hook is no target, and its live object has none.
+				// As in sync.Reconcile, hooks are not targets, so a live hook is paired with a nil target.
 				if seen.Hooks, obj = append(seen.Hooks, obj), nil; live == nil {
 					continue
 				}
@@ -120,8 +120,8 @@ func (h *helm) startSync(afterWave common.SyncWaveHook) (result func() error) {
 	}
 }
 
-// afterWave waits until Weir has seen a wave, where Argo CD waits two seconds. Until then the
-// Rollout may be degraded for what the wave has mended.
+// afterWave replaces Argo CD's two-second delay by waiting until Weir has observed a wave. Until then,
+// the Rollout may still report a problem that the wave has fixed.
 func (h *helm) afterWave(common.SyncPhase, int, bool) error {
 	h.AwaitObserved()
 	h.Await("Weir to see the wave", func(r *v1alpha1.Rollout) bool {
@@ -130,7 +130,7 @@ func (h *helm) afterWave(common.SyncPhase, int, bool) error {
 	return nil
 }
 
-// TestArgoCDWaves: a sync with several waves ends while the release is under way, and also
+// TestArgoCDWaves checks that a sync with several waves ends while the release is under way, and also
 // brings the fix after a rollback.
 func TestArgoCDWaves(t *testing.T) {
 	t.Parallel()

@@ -19,8 +19,8 @@ func (h *helm) apply(what, values string) {
 	h.set(values)
 	err := h.upgrade()
 	if framework.PausedMode() && apierrors.IsConflict(err) {
-		// Without the policies Weir returns the rules of a route in a second write, and an apply
-		// between the two is refused. The next one is not.
+		// Without mutating policies, Weir gives up ownership of a route's rules in a second write. An
+		// apply between the two writes is rejected, but a retry succeeds.
 		h.refused++
 		err = h.upgrade()
 	}
@@ -29,7 +29,7 @@ func (h *helm) apply(what, values string) {
 	}
 }
 
-// allDeployed checks that Helm has failed no revision and written none back, except after a refused upgrade.
+// allDeployed checks that no Helm revision failed or was rolled back, except after a rejected upgrade.
 func (h *helm) allDeployed(revisions int) {
 	h.T.Helper()
 	history, err := action.NewHistory(h.config).Run(framework.Name)
@@ -49,11 +49,11 @@ func (h *helm) allDeployed(revisions int) {
 	}
 }
 
-// TestHelm: the chart of the docs goes through good and bad versions, by Helm's own library,
-// and its autoscaler acts meanwhile.
+// TestHelm upgrades the documentation's chart to good and bad versions with Helm's library, while its
+// autoscaler is active.
 func TestHelm(t *testing.T) {
 	t.Parallel()
-	for name, m := range map[string]mode{"plain": plain, "careful": careful} {
+	for name, m := range map[string]mode{"plain": plain, "careful": rollbackOnFailure} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := open(t, "helm-"+name, m)

@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// sandboxValues fit the docs' chart to the sandbox, and its release to the length of a test.
-// The first step lasts until the test approves it, so a Helm that waited for a release would time out.
+// sandboxValues adapts the documentation's chart to the sandbox and shortens its release. The first step
+// lasts until the test approves it, so Helm would time out if it waited for the release.
 const sandboxValues = `
 image: {repository: weir.dev/shop, tag: v1}
 service: {port: 8080}
@@ -24,7 +24,7 @@ rollout:
   capacity: {scaleDownDelay: 2s}
 `
 
-// open installs version v1 of the docs' chart, and waits until Weir looks after it.
+// open installs v1 of the documentation's chart, and waits until Weir manages it.
 func open(t *testing.T, namespace string, m mode) *helm {
 	t.Helper()
 	h := newHelm(t, namespace, m)
@@ -38,7 +38,7 @@ func open(t *testing.T, namespace string, m mode) *helm {
 // promote approves the first step of a release, and waits for its promotion.
 func (h *helm) promote(release int64) *v1alpha1.Rollout {
 	h.T.Helper()
-	h.Await("the question", func(r *v1alpha1.Rollout) bool {
+	h.Await("the approval request", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.Number == release && framework.State(r) == v1alpha1.ReasonWaitingForApproval
 	})
 	h.Weir(0, framework.Admin, "approve", framework.Name, "test")
