@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// audited starts a sandbox whose API server logs all that the controller asks of it.
+// audited starts a sandbox whose API server logs all of the controller's requests.
 func audited(t *testing.T, name string) *framework.Sandbox {
 	t.Helper()
 	s := framework.NewSandbox(t, name, "--scrape-interval=1s")
@@ -21,8 +21,8 @@ func audited(t *testing.T, name string) *framework.Sandbox {
 	return s
 }
 
-// granted are the rights in the chart's roles of the controller. Roles of people,
-// which are aggregated or bound by name, have other names.
+// granted returns the rights in the controller's roles. It excludes the chart's user roles, which have
+// other names.
 func granted(t *testing.T, values map[string]any) map[audit.Right]bool {
 	t.Helper()
 	objects, err := chart.Render(values, chart.Cluster{APIVersions: []string{chart.MutatingAdmissionPolicyV1}})
@@ -32,11 +32,10 @@ func granted(t *testing.T, values map[string]any) map[audit.Right]bool {
 	return all
 }
 
-// asked are the rights that the controller asked for, and those that it was refused.
-func asked(t *testing.T, s *framework.Sandbox) (used, refused map[audit.Right]bool) {
+// requestedRights returns the rights that the controller used and those that it was refused.
+func requestedRights(t *testing.T, s *framework.Sandbox) (used, refused map[audit.Right]bool) {
 	t.Helper()
-	// Leases are renewed all the time: one that is in the log says that all before
-	// it is.
+	// Leases are renewed constantly. Once a later renewal is in the log, so are all earlier requests.
 	end := time.Now()
 	framework.Eventually(t, framework.DefaultTimeout, "the audit log to be written", func(context.Context) error {
 		var newest time.Time
@@ -50,8 +49,7 @@ func asked(t *testing.T, s *framework.Sandbox) (used, refused map[audit.Right]bo
 	return used, refused
 }
 
-// compare checks that the rights are those that are used, but for those that are
-// argued for by name.
+// compare checks that the granted rights match the used rights, except for the listed exemptions.
 func compare(t *testing.T, granted, used, refused map[audit.Right]bool) {
 	t.Helper()
 	unused, occasional := unused(), occasional()

@@ -12,7 +12,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// smoke is the namespace of smokeStory.
+// smoke is the namespace of smokeScenario.
 const smoke = "smoke"
 
 const endlessTest = `apiVersion: batch/v1
@@ -29,8 +29,8 @@ spec:
           containers: [{name: test, image: test, command: [sleep, "3600"]}]
 `
 
-// smokeStory has a Job that is created, suspended by an abort, and deleted by the next release.
-func smokeStory(f *framework.Fixture) {
+// smokeScenario runs a Job that is suspended by an abort and deleted by the next release.
+func smokeScenario(f *framework.Fixture) {
 	t := f.T
 	f.Deploy(framework.ShopOptions{Native: true, Replicas: 2})
 	f.MustKubectl(framework.Admin, endlessTest, "apply", "-f", "-")

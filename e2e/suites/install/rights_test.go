@@ -1,6 +1,5 @@
-// Package install proves that the controller has the rights that it uses and no
-// others: it runs releases of every kind, and compares the API server's audit log
-// with the chart's roles, in both modes of the chart.
+// Package install checks that the controller has exactly the permissions that it uses. It runs every
+// kind of release and compares the audit log with the chart's roles, both cluster-wide and namespaced.
 package install
 
 import (
@@ -24,27 +23,26 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// namespaces of the stories.
+// Namespaces of the scenarios.
 const routed, grpc, native, volume, stranger, switched = "routed", "grpc", "native", "volume", "stranger", "switched"
 
-// namespaces are all of them.
 func namespaces() []string { return []string{routed, grpc, native, volume, stranger, switched} }
 
-// unused rights, with the reason why they are granted all the same.
+// unused returns the rights that no scenario uses, each with the reason for granting it.
 func unused() map[audit.Right]string {
 	const (
-		linkerd = "asked for where the cluster serves Linkerd's kinds, which it does not here"
-		istio   = "asked for where the cluster serves Istio's kinds, which it does not here"
-		ring    = "asked for where there is a CassandraRollout: suites/cassandra restarts a ring with these roles"
+		linkerd = "used if the cluster serves Linkerd's kinds, which it does not here"
+		istio   = "used if the cluster serves Istio's kinds, which it does not here"
+		ring    = "used if there is a CassandraRollout: suites/cassandra restarts a ring with these roles"
 	)
 	return map[audit.Right]string{
-		"update weir.dev/rollouts/finalizers":               "asked for by the plugin OwnerReferencesPermissionEnforcement, which is off here",
-		"list gateway.networking.k8s.io/backendtlspolicies": "asked for where the cluster serves that kind, which it does not here",
-		"list elbv2.k8s.aws/targetgroupbindings":            "asked for where the cluster serves that kind: suites/release does so with these roles",
-		"list autoscaling.k8s.io/verticalpodautoscalers":    "asked for where the cluster serves that kind: suites/release does so with these roles",
-		"list networking.gke.io/healthcheckpolicies":        "asked for where GKE serves a route",
-		"list networking.gke.io/gcpbackendpolicies":         "asked for where GKE serves a route",
-		"list gateway.k8s.aws/targetgroupconfigurations":    "asked for where AWS serves a route",
+		"update weir.dev/rollouts/finalizers":               "used by the plugin OwnerReferencesPermissionEnforcement, which is off here",
+		"list gateway.networking.k8s.io/backendtlspolicies": "used if the cluster serves that kind, which it does not here",
+		"list elbv2.k8s.aws/targetgroupbindings":            "used if the cluster serves that kind: suites/release does so with these roles",
+		"list autoscaling.k8s.io/verticalpodautoscalers":    "used if the cluster serves that kind: suites/release does so with these roles",
+		"list networking.gke.io/healthcheckpolicies":        "used if GKE serves a route",
+		"list networking.gke.io/gcpbackendpolicies":         "used if GKE serves a route",
+		"list gateway.k8s.aws/targetgroupconfigurations":    "used if AWS serves a route",
 		"get linkerd.io/serviceprofiles":                    linkerd,
 		"list linkerd.io/serviceprofiles":                   linkerd,
 		"watch linkerd.io/serviceprofiles":                  linkerd,
@@ -63,17 +61,17 @@ func unused() map[audit.Right]string {
 		"get apps/controllerrevisions":                      ring,
 		"patch pods":                                        ring,
 		"delete pods":                                       ring,
-		"get namespaces":                                    "asked for where a source selects namespaces: suites/analysis does so with these roles",
+		"get namespaces":                                    "used if a source selects namespaces: suites/analysis does so with these roles",
 		"get weir.dev/remoteclusters":                       ring,
 		"update weir.dev/remoteclusters/status":             ring,
 		"list control.k8ssandra.io/cassandratasks":          ring,
 		"get nodes":            ring,
-		"create pods/eviction": "asked for in a restart: suites/outages does one with these roles",
-		"get gateway.networking.k8s.io/gatewayclasses": "asked for where two controllers have answered for a Gateway",
+		"create pods/eviction": "used in a restart: suites/outages does one with these roles",
+		"get gateway.networking.k8s.io/gatewayclasses": "used if two controllers have answered for a Gateway",
 	}
 }
 
-// occasional are the rights that one run uses and another does not.
+// occasional returns the rights that only some runs use.
 func occasional() map[audit.Right]string {
 	const informer = "an informer lists where it cannot stream: before Kubernetes 1.34, and after an error"
 	return map[audit.Right]string{
@@ -86,7 +84,7 @@ func occasional() map[audit.Right]string {
 	}
 }
 
-// TestEverywhere is the chart as it comes.
+// TestEverywhere checks the permissions of the default, cluster-wide installation.
 func TestEverywhere(t *testing.T) {
 	sandbox := audited(t, "rights")
 	w, err := framework.NewEnvironment(t.Context(), sandbox, framework.Options{})
@@ -95,13 +93,13 @@ func TestEverywhere(t *testing.T) {
 		_, err := w.NewNamespace(t.Context(), name)
 		framework.Must(t, err)
 	}
-	stories(t, w)
-	used, refused := asked(t, sandbox)
+	runScenarios(t, w)
+	used, refused := requestedRights(t, sandbox)
 	compare(t, granted(t, nil), used, refused)
 }
 
-// TestNamespaces is the chart for some namespaces, in which everything works with
-// rights there alone, and outside of which Weir does nothing. Smoke tests are enabled.
+// TestNamespaces checks that a namespaced installation works with permissions in its namespaces only,
+// and ignores other namespaces. Job gates are enabled.
 func TestNamespaces(t *testing.T) {
 	sandbox := audited(t, "rights-namespaces")
 	w, err := framework.NewEnvironment(t.Context(), sandbox, framework.Options{Namespaces: append(namespaces(), smoke), JobGates: true})
@@ -109,9 +107,9 @@ func TestNamespaces(t *testing.T) {
 	outside, err := w.NewShop(t.Context(), "outside", framework.ShopOptions{Replicas: 1, Native: true})
 	framework.Must(t, err)
 	framework.Must(t, outside.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{}))
-	t.Run(smoke, func(t *testing.T) { smokeStory(w.FixtureIn(t, smoke)) })
-	stories(t, w)
-	used, refused := asked(t, sandbox)
+	t.Run(smoke, func(t *testing.T) { smokeScenario(w.FixtureIn(t, smoke)) })
+	runScenarios(t, w)
+	used, refused := requestedRights(t, sandbox)
 	compare(t, granted(t, map[string]any{"watchNamespaces": []any{routed}, "jobGates": map[string]any{"enabled": true}}), used, refused)
 
 	r, err := outside.Rollout(t.Context())
@@ -123,13 +121,13 @@ func TestNamespaces(t *testing.T) {
 	}
 }
 
-// stories are releases that between them use what the controller can do.
-func stories(t *testing.T, w *framework.Environment) {
+// runScenarios runs releases that together exercise the controller's permissions.
+func runScenarios(t *testing.T, w *framework.Environment) {
 	t.Helper()
 	securedSource(t, w)
 	t.Run("stories", func(t *testing.T) {
 		for name, story := range map[string]func(*framework.Fixture){
-			routed: routedStory, grpc: grpcStory, native: nativeStory, volume: volumeStory, stranger: strangerStory, switched: switchedStory,
+			routed: routedScenario, grpc: grpcScenario, native: nativeScenario, volume: volumeScenario, stranger: unrelatedPodScenario, switched: switchedScenario,
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -137,12 +135,12 @@ func stories(t *testing.T, w *framework.Environment) {
 			})
 		}
 	})
-	if t.Failed() { // What did not run used no rights.
+	if t.Failed() { // Unfinished scenarios would make rights appear unused.
 		t.FailNow()
 	}
 }
 
-// securedSource is a MetricSource whose Secret the controller has to read.
+// securedSource creates a MetricSource whose Secret the controller must read.
 func securedSource(t *testing.T, w *framework.Environment) {
 	t.Helper()
 	secret := &corev1.Secret{
@@ -159,9 +157,9 @@ func securedSource(t *testing.T, w *framework.Environment) {
 	framework.Must(t, w.Admin.Create(t.Context(), source))
 }
 
-// routedStory has a promotion by analysis and approval, a rollback by metrics, and a
-// Rollout that is deleted after it.
-func routedStory(f *framework.Fixture) {
+// routedScenario promotes a version by analysis and approval, rolls back another by metrics, and deletes
+// the Rollout.
+func routedScenario(f *framework.Fixture) {
 	f.Deploy(framework.ShopOptions{})
 	f.Create(&policyv1.PodDisruptionBudget{
 		ObjectMeta: f.Meta(framework.Name),
@@ -179,7 +177,7 @@ func routedStory(f *framework.Fixture) {
 		Traffic: framework.RouteRefs(), Analysis: analysis, Steps: []v1alpha1.Step{framework.Weight(20), step, framework.Hold(100, "1s")},
 	})
 	f.Push("v2", nil)
-	f.Await("the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	f.Await("the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
 	f.Weir(0, framework.Admin, "approve", framework.Name, "leads")
 	f.Await("the promotion", framework.Promoted(1))
 
@@ -188,8 +186,8 @@ func routedStory(f *framework.Fixture) {
 	deleteRollout(f)
 }
 
-// grpcStory has a GRPCRoute.
-func grpcStory(f *framework.Fixture) {
+// grpcScenario releases through a GRPCRoute.
+func grpcScenario(f *framework.Fixture) {
 	f.Deploy(framework.ShopOptions{Native: true, Replicas: 2})
 	f.Create(&gatewayv1.GRPCRoute{
 		ObjectMeta: f.Meta(framework.Name),
@@ -211,8 +209,8 @@ func grpcStory(f *framework.Fixture) {
 	f.Await("the promotion", framework.Promoted(1))
 }
 
-// nativeStory has no route, and a Rollout that is deleted in mid-release.
-func nativeStory(f *framework.Fixture) {
+// nativeScenario releases without a route, and deletes the Rollout mid-release.
+func nativeScenario(f *framework.Fixture) {
 	f.Deploy(framework.ShopOptions{Native: true, Replicas: 2})
 	f.Manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1h")}})
 	f.Push("v2", nil)
@@ -220,8 +218,8 @@ func nativeStory(f *framework.Fixture) {
 	deleteRollout(f)
 }
 
-// switchedStory has a Service without a route.
-func switchedStory(f *framework.Fixture) {
+// switchedScenario releases by switching a Service that has no route.
+func switchedScenario(f *framework.Fixture) {
 	f.Deploy(framework.ShopOptions{Native: true, Replicas: 1})
 	f.Manage(v1alpha1.RolloutSpec{
 		Traffic: &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: framework.Name}}}, Steps: []v1alpha1.Step{framework.Hold(100, "1s")},
@@ -230,8 +228,8 @@ func switchedStory(f *framework.Fixture) {
 	f.Await("the promotion", framework.Promoted(1))
 }
 
-// volumeStory has a volume that one node alone can mount, which Weir has to look up.
-func volumeStory(f *framework.Fixture) {
+// volumeScenario makes Weir look up a volume that only one node can mount.
+func volumeScenario(f *framework.Fixture) {
 	t := f.T
 	f.Create(&corev1.PersistentVolumeClaim{
 		ObjectMeta: f.Meta("data"),
@@ -244,16 +242,16 @@ func volumeStory(f *framework.Fixture) {
 	manifests, err := f.Manifests("v1", false)
 	f.Must(err)
 	f.MustKubectl(framework.Admin, manifests, "apply", "-f", "-")
-	// What is held is looked at anew, and a Deployment is held once it has the label.
+	// Weir rechecks a Deployment when it is held, which requires the label.
 	f.Must(f.AwaitDeployment(t.Context(), "the label", func(d *appsv1.Deployment) bool { return d.Labels[v1alpha1.RolloutLabel] != "" }))
 	f.MustKubectl(framework.Admin, "", "patch", "deployment", framework.Name, "-p",
 		`{"spec": {"template": {"spec": {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}}}}`)
 	f.Await("the volume to be refused", framework.InState(v1alpha1.ReasonUnsupported))
 }
 
-// strangerStory has a pod behind the Service that is none of the workload's, and a
-// Gateway that has not reported on the route: Weir has to look both up.
-func strangerStory(f *framework.Fixture) {
+// unrelatedPodScenario makes Weir look up an unrelated pod behind the Service, and a Gateway that has not
+// reported on the route.
+func unrelatedPodScenario(f *framework.Fixture) {
 	t := f.T
 	f.Deploy(framework.ShopOptions{Replicas: 1, Deployment: func(d *appsv1.Deployment) {
 		d.Spec.Selector.MatchLabels = map[string]string{"app": framework.Name, "part": "web"}
@@ -263,7 +261,7 @@ func strangerStory(f *framework.Fixture) {
 	f.Must(err)
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: f.Namespace, Name: stranger, Labels: framework.Labels()}, Spec: d.Spec.Template.Spec}
 	f.Create(pod)
-	// Weir finds strangers in the EndpointSlices, and between releases it does not watch those.
+	// Weir finds unrelated pods in the EndpointSlices, which it does not watch between releases.
 	f.Eventually("the stranger to serve", func(ctx context.Context) error {
 		pods, err := f.ReadyEndpoints(ctx, framework.Name)
 		if err == nil && !slices.Contains(pods, stranger) {
@@ -279,7 +277,7 @@ func strangerStory(f *framework.Fixture) {
 	f.Await("the stranger to be named", func(r *v1alpha1.Rollout) bool { return strings.Contains(framework.Message(r), stranger) })
 }
 
-// deleteRollout deletes the Rollout and waits until Weir has let it go.
+// deleteRollout deletes the Rollout and waits until Weir has removed its finalizer.
 func deleteRollout(f *framework.Fixture) {
 	f.T.Helper()
 	r := &v1alpha1.Rollout{ObjectMeta: f.Meta(framework.Name)}

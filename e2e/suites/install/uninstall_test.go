@@ -13,9 +13,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// TestUninstall: whoever uninstalls the chart while versions are held ships none of
-// them and loses no request; idle workloads are plain ones; and who installs it again
-// goes on where it was.
+// TestUninstall checks that uninstalling the chart ships no held version and loses no request. Idle
+// workloads act as plain Deployments, and releases resume after a reinstall.
 func TestUninstall(t *testing.T) {
 	s := framework.NewSandbox(t, "uninstall", "--no-prometheus")
 	w, err := framework.NewEnvironment(t.Context(), s, framework.Options{})
@@ -52,7 +51,7 @@ func TestUninstall(t *testing.T) {
 		}
 		return nil
 	})
-	// The Deployment's controller has seen all there is once it has rolled this one.
+	// Once the idle Deployment has rolled, the Deployment controller has seen all earlier changes.
 	before, err := idle.Rollout(t.Context())
 	framework.Must(t, err)
 	idle.Push("v2", nil)
