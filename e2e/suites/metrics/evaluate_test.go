@@ -22,7 +22,7 @@ import (
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
-// evidence is when what the clients of a pod had seen was enough for a failure.
+// evidence returns the time at which a pod's clients had seen enough errors for a Fail verdict.
 func evidence(t *testing.T, log *load.Log, start time.Time) time.Time {
 	t.Helper()
 	limit := judge.Limit{Max: 0.01, Alpha: 0.01, Beta: 0.05}
@@ -44,8 +44,8 @@ func evidence(t *testing.T, log *load.Log, start time.Time) time.Time {
 	return time.Time{}
 }
 
-// firstFailure repeats the looks up to a time, each exactly when the one before asks for it,
-// and gives the time of the first that fails. A stall of the test does not move that time.
+// firstFailure replays the evaluations on their exact schedule up to until, and returns the time of the
+// first Fail verdict. Stalls of the test do not affect the result.
 func firstFailure(t *testing.T, r metrics.Request, until time.Time) time.Time {
 	t.Helper()
 	for r.Now = r.Start; r.Now.Before(until); {
@@ -74,21 +74,20 @@ func scrapesBetween(t *testing.T, pod string, from, to time.Time) int {
 	return len(series[0].Samples)
 }
 
-// TestBadVersionFails: five percent of errors against a limit of one percent are
-// found within three scrapes of the moment at which the clients had seen enough;
-// another evaluator finds the same at the same time.
+// TestBadVersionFails checks that a 5% error rate fails a 1% limit within three scrapes of the clients
+// having enough evidence. A second evaluator must reach the same verdict at the same time.
 func TestBadVersionFails(t *testing.T) {
 	t.Parallel()
 	// With random errors, the evidence can be enough between two scrapes and fade before the next.
 	address := runPod(t, "bad", map[string]string{"ERROR_RATE": "0.05", "EVEN": "true"})
-	// Requests before the first scrape would all fall into one window, which counts only so much.
+	// Requests before the first scrape would all fall into one window, whose weight is capped.
 	watch(t, newEvaluator(t), request([]string{"bad"}, errorRate("1%")), "the first scrape",
 		func(v metrics.Verdict) bool { return v.Reason == evaluate.ReasonNoRequests })
 	log := startLoad(t, "bad", "http://"+address+":8080/", 50)
 	r := request([]string{"bad"}, errorRate("1%"))
 	verdict, found := watch(t, newEvaluator(t), r, "a failure", is(v1alpha1.VerdictFail))
 
-	// Scrapes cut the requests into other windows than the clients do, so either may be first.
+	// Scrapes and clients group requests into different windows, so either may have enough evidence first.
 	framework.Must(t, log.WaitCovered(t.Context(), found.Add(3*scrape)))
 	enough := evidence(t, log, r.Start)
 	found = firstFailure(t, r, found)
@@ -111,8 +110,8 @@ func TestBadVersionFails(t *testing.T) {
 	}
 }
 
-// TestGoodVersionPasses: it passes its first step, and has to pass the next one
-// anew; its counts are those of its clients.
+// TestGoodVersionPasses checks that a good version must pass each step separately, and that its request
+// counts match the clients'.
 func TestGoodVersionPasses(t *testing.T) {
 	t.Parallel()
 	address := runPod(t, "good", nil)
@@ -142,8 +141,8 @@ func TestGoodVersionPasses(t *testing.T) {
 	clientsAgree(t, log, totalOf(t, last), last.WindowEnd, at)
 }
 
-// clientsAgree checks that a total has all answers from before its scrape, and no request from
-// after it was read. A client may log an answer well after the pod has counted it.
+// clientsAgree checks that total includes all responses from before the scrape, and no request from
+// after the read. A client may log a response well after the pod has counted it.
 func clientsAgree(t *testing.T, log *load.Log, total int, scraped, read time.Time) {
 	t.Helper()
 	framework.Must(t, log.WaitCovered(t.Context(), read))
@@ -167,7 +166,7 @@ func clientsAgree(t *testing.T, log *load.Log, total int, scraped, read time.Tim
 	})
 }
 
-// totalOf is the number of requests of the first metric.
+// totalOf returns the request count of the first metric.
 func totalOf(t *testing.T, v metrics.Verdict) int {
 	t.Helper()
 	_, text, _ := strings.Cut(v.Metrics[0].Canary, "/")
@@ -178,7 +177,7 @@ func totalOf(t *testing.T, v metrics.Verdict) int {
 	return total
 }
 
-// TestIdleCanary: a canary without any request neither passes nor fails.
+// TestIdleCanary checks that a canary without any request neither passes nor fails.
 func TestIdleCanary(t *testing.T) {
 	t.Parallel()
 	runPod(t, "idle", nil)
@@ -189,7 +188,7 @@ func TestIdleCanary(t *testing.T) {
 	}
 }
 
-// TestRestartedContainer: a counter that begins anew loses no evidence.
+// TestRestartedContainer checks that a counter reset loses no evidence.
 func TestRestartedContainer(t *testing.T) {
 	t.Parallel()
 	address := runPod(t, "restarting", map[string]string{"CRASH_AFTER": "8s", "EXIT_CODE": "1"})
@@ -203,13 +202,12 @@ func TestRestartedContainer(t *testing.T) {
 			t.Errorf("the count fell from %d to %d", most, total)
 		}
 		most = max(most, total)
-		// One life of 8 seconds serves 400 requests at most.
+		// The container serves at most 400 requests in the 8 seconds before it crashes.
 		return most > 600
 	})
 }
 
-// TestConditions: what a query may give besides a number, as a real server gives
-// it.
+// TestConditions checks Condition metrics against a real Prometheus, including results that are not a number.
 func TestConditions(t *testing.T) {
 	t.Parallel()
 	address := runPod(t, "queried", nil)
@@ -223,8 +221,8 @@ func TestConditions(t *testing.T) {
 		value  v1alpha1.VerdictValue
 		word   string
 	}{
-		"Good":     {reason: "five looks below the limit", query: `max(up{pod=~"{{canaryPods}}"})`, limit: "1", value: v1alpha1.VerdictPass, word: evaluate.ReasonMetricsPassed},
-		"Bad":      {reason: "three looks above it", query: `max(up{pod=~"{{canaryPods}}"})`, limit: "0.5", value: v1alpha1.VerdictFail, word: evaluate.ReasonConditionFailed},
+		"Good":     {reason: "five evaluations below the limit", query: `max(up{pod=~"{{canaryPods}}"})`, limit: "1", value: v1alpha1.VerdictPass, word: evaluate.ReasonMetricsPassed},
+		"Bad":      {reason: "three evaluations above it", query: `max(up{pod=~"{{canaryPods}}"})`, limit: "0.5", value: v1alpha1.VerdictFail, word: evaluate.ReasonConditionFailed},
 		"Scalar":   {reason: "a scalar is a number", query: `1 + 1`, limit: "5", value: v1alpha1.VerdictPass, word: evaluate.ReasonMetricsPassed},
 		"Several":  {reason: "one series for each pod", query: `up{pod=~"{{canaryPods}}"}`, limit: "1", value: v1alpha1.VerdictNoData, word: string(metrics.SeveralSeries)},
 		"NaN":      {reason: "nothing by nothing", query: `max(up{pod=~"{{canaryPods}}"}) * 0 / 0`, limit: "1", value: v1alpha1.VerdictNoData, word: string(metrics.NotANumber)},
@@ -243,8 +241,8 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-// TestPrometheusGoesAway: while the server hangs, or is gone, data are missing;
-// when it is back, so are they, with all that was counted before. It is not parallel, and so runs alone.
+// TestPrometheusGoesAway checks that data is missing while Prometheus hangs or is down, and that all
+// earlier counts return when it recovers. It is not parallel, so it runs alone.
 func TestPrometheusGoesAway(t *testing.T) {
 	address := runPod(t, "lasting", nil)
 	startLoad(t, "lasting", "http://"+address+":8080/", 50)
@@ -257,7 +255,7 @@ func TestPrometheusGoesAway(t *testing.T) {
 		{begin: "kill", end: "start", text: "connection"},
 	} {
 		run(t, trouble.begin, "prometheus")
-		began := time.Now().Truncate(time.Millisecond) // As the query API counts.
+		began := time.Now().Truncate(time.Millisecond) // The query API has millisecond precision.
 		gone, _ := watch(t, e, r, "missing data", is(v1alpha1.VerdictNoData))
 		if gone.Step != v1alpha1.VerdictNoData || gone.Reason != string(metrics.SourceUnavailable) || gone.MissingSince.Before(began) {
 			t.Errorf("%s: got step %s, %s %q, missing since %s", trouble.begin, gone.Step, gone.Reason, gone.Message, gone.MissingSince)
@@ -277,8 +275,8 @@ func run(t *testing.T, args ...string) {
 	framework.Must(t, err)
 }
 
-// TestMeasuredShare: the share at the gateway is that of the route's weights,
-// and is told from another.
+// TestMeasuredShare checks that the share measured at the gateway matches the route's weights, and not a
+// different weight.
 func TestMeasuredShare(t *testing.T) {
 	t.Parallel()
 	backends := []string{"share", "share-canary"}

@@ -1,5 +1,5 @@
-// Package metrics evaluates analysis templates against a real Prometheus that
-// scrapes real pods under load, and takes that Prometheus away.
+// Package metrics evaluates analysis templates against a real Prometheus that scrapes pods under load,
+// including during Prometheus outages.
 package metrics
 
 import (
@@ -27,7 +27,6 @@ import (
 )
 
 const (
-	// namespace of all pods.
 	namespace = "metrics"
 	// scrape is how often Prometheus scrapes.
 	scrape = time.Second
@@ -35,7 +34,7 @@ const (
 	timeout = time.Minute
 )
 
-// The sandbox, and what the tests share of it.
+// State shared by all tests.
 var (
 	sandbox *framework.Sandbox
 	admin   client.WithWatch
@@ -56,22 +55,22 @@ func TestMain(m *testing.M) {
 		}))
 }
 
-// newSource is a client of the sandbox's Prometheus, which waits so long for an answer.
-func newSource(t *testing.T, patience time.Duration) *prometheus.Source {
+// newSource returns a client for the sandbox's Prometheus with the given query timeout.
+func newSource(t *testing.T, queryTimeout time.Duration) *prometheus.Source {
 	t.Helper()
 	source, err := prometheus.New(v1alpha1.PrometheusSource{
 		URL: sandbox.PrometheusURL,
 		RequestsByService: &v1alpha1.ServiceRequests{
 			Total: "sandbox_gateway_requests_total", ServiceLabel: "service", NamespaceLabel: "namespace",
 		},
-	}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext, Timeout: patience})
+	}, nil, prometheus.Options{Dial: (&net.Dialer{}).DialContext, Timeout: queryTimeout})
 	framework.Must(t, err)
 	t.Cleanup(source.Close)
 	return source
 }
 
-// newEvaluator evaluates with a client of its own, as a restarted controller
-// does. It outwaits the stalls of a busy machine.
+// newEvaluator returns an evaluator with a fresh client, as in a restarted controller. Its timeout
+// outlasts the stalls of a busy machine.
 func newEvaluator(t *testing.T) *evaluate.Evaluator {
 	t.Helper()
 	return evaluatorOf(newSource(t, timeout))
@@ -81,7 +80,7 @@ func evaluatorOf(source metrics.Source) *evaluate.Evaluator {
 	return evaluate.New(func(context.Context, string) (metrics.Source, error) { return source, nil })
 }
 
-// runPod runs a shop and waits until it is ready. It gives the pod's address.
+// runPod runs a shop and waits until it is ready. It returns the pod's address.
 func runPod(t *testing.T, name string, env map[string]string) string {
 	t.Helper()
 	pod := &corev1.Pod{
@@ -113,7 +112,7 @@ func runPod(t *testing.T, name string, env map[string]string) string {
 	return ready.Status.PodIP
 }
 
-// startLoad sends requests until the test ends, and gives their log.
+// startLoad sends requests until the test ends, and returns their log.
 func startLoad(t *testing.T, name, target string, rate int, flags ...string) *load.Log {
 	t.Helper()
 	binary, err := framework.Binary("sandbox")
@@ -137,21 +136,21 @@ func startLoad(t *testing.T, name, target string, rate int, flags ...string) *lo
 	return log
 }
 
-// errorRate is a Ratio of the shop's own counters.
+// errorRate returns a Ratio metric over the shop's request counters.
 func errorRate(limit string) v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "error-rate", Type: v1alpha1.MetricRatio, Ratio: &v1alpha1.RatioMetric{
 		Bad: `http_requests_total{code=~"5.."}`, Total: `http_requests_total`, MaxRatio: limit,
 	}}
 }
 
-// condition is a Condition that looks each second, bad above a limit in 3 of 5.
+// condition returns a Condition metric that is evaluated every second and fails if 3 of 5 values exceed limit.
 func condition(query, limit string) v1alpha1.Metric {
 	return v1alpha1.Metric{Name: "condition", Type: v1alpha1.MetricCondition, Condition: &v1alpha1.ConditionMetric{
 		Query: query, FailWhen: v1alpha1.Limit{Operator: v1alpha1.GreaterThan, Value: limit}, Interval: "1s",
 	}}
 }
 
-// request is about pods that are exposed from now on.
+// request returns an analysis request for pods whose exposure starts now.
 func request(pods []string, list ...v1alpha1.Metric) metrics.Request {
 	now := time.Now()
 	return metrics.Request{
@@ -160,8 +159,8 @@ func request(pods []string, list ...v1alpha1.Metric) metrics.Request {
 	}
 }
 
-// watch looks whenever the verdict says so, until it is as wanted, and gives
-// that verdict with the time at which it was there.
+// watch evaluates r at the times that the verdicts ask for, until want is true. It returns the last
+// verdict and its time.
 func watch(t *testing.T, e *evaluate.Evaluator, r metrics.Request, what string, want func(metrics.Verdict) bool) (metrics.Verdict, time.Time) {
 	t.Helper()
 	deadline := time.After(timeout)
@@ -185,7 +184,7 @@ func watch(t *testing.T, e *evaluate.Evaluator, r metrics.Request, what string, 
 	}
 }
 
-// is wants a value.
+// is returns a predicate that matches verdicts with the given value.
 func is(value v1alpha1.VerdictValue) func(metrics.Verdict) bool {
 	return func(v metrics.Verdict) bool { return v.Value == value }
 }

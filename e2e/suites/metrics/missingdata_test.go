@@ -9,9 +9,9 @@ import (
 	"github.com/weir-dev/weir/metrics"
 )
 
-// TestBlind: metrics that find nothing are missing data, as a real server gives them, and a healthy
-// service has none. A canary without work proves nothing.
-func TestBlind(t *testing.T) {
+// TestMissingData checks that empty results from a real Prometheus count as missing data, and that a healthy
+// service reports none. An idle canary must not pass.
+func TestMissingData(t *testing.T) {
 	t.Parallel()
 	pods := []string{"seen-1", "seen-2", "seen-3"}
 	for _, name := range pods {
