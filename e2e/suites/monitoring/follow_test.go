@@ -10,10 +10,9 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestFollows: what somebody changes in the metadata of the Service during a release, the
-// canary's takes over. The API server refuses one of the annotations on a Service like the
-// canary's, which is there all the same.
-func TestFollows(t *testing.T) {
+// TestCanaryServiceMetadata checks that the canary Service follows changes to the Service's metadata during a release.
+// The canary Service must exist even though the API server rejects one of the annotations on it.
+func TestCanaryServiceMetadata(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "follows")
 	f.Deploy(framework.ShopOptions{Replicas: 2})

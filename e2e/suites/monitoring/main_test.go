@@ -1,7 +1,5 @@
-// Package monitoring releases versions whose pods are scraped in the ways that people have:
-// by the labels of a chart's Service through a ServiceMonitor, by a PodMonitor, and by the
-// annotations of the Service. What Prometheus is told for monitors is written by the
-// Prometheus Operator.
+// Package monitoring tests releases whose pods are scraped through a ServiceMonitor, a PodMonitor or
+// Service annotations. The Prometheus Operator generates the scrape configuration for the monitors.
 package monitoring
 
 import (
@@ -14,8 +12,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/monitoring"
 )
 
-// environment is shared by all tests; each has a namespace of its own, in which Prometheus
-// scrapes in one way.
+// environment is shared by all tests. Each test has its own namespace and scrape method.
 var environment *framework.Environment
 
 // Namespaces of the tests.
@@ -23,7 +20,7 @@ const (
 	byLabels, byJobLabel, byPods, byAnnotations, sharedCallers = "by-labels", "by-job-label", "by-pods", "by-annotations", "shared-callers"
 )
 
-// serviceMonitor selects Services by the labels by which the charts of `helm create` do.
+// serviceMonitor selects Services by the labels that `helm create` charts use.
 const serviceMonitor = `
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

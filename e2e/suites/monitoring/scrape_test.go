@@ -15,31 +15,30 @@ import (
 )
 
 const (
-	// rate of the loads, in requests a second.
+	// rate is the load in requests per second.
 	rate = 50
 	// timeout bounds each wait for a state of a release.
 	timeout = 4 * time.Minute
-	// overlap is for how long a pod may be scraped twice when it passes from one Service to
-	// the other: Prometheus gathers changes of its targets for five seconds.
+	// overlap is how long a pod may be scraped twice when it moves between Services. Prometheus batches
+	// target changes for five seconds.
 	overlap = 15 * time.Second
 )
 
-// chartLabels are those by which a chart's ServiceMonitor selects, and some of the others.
+// chartLabels returns a chart's typical labels, including those that its ServiceMonitor selects.
 func chartLabels() map[string]string {
 	return map[string]string{
 		"app.kubernetes.io/name": "shop", "app.kubernetes.io/instance": "my-shop", "app.kubernetes.io/managed-by": "Helm",
 	}
 }
 
-// TestScraped: in whatever way the pods of the stable version are scraped, those of the
-// canary are too, each by one job at a time: a bad version is rolled back, and a good one
-// goes to everybody.
+// TestScraped checks that canary pods are scraped the same way as stable pods, by one job at a time. A
+// bad version must be rolled back, and a good one promoted.
 func TestScraped(t *testing.T) {
 	cases := map[string]struct {
 		namespace           string
 		labels, annotations map[string]string
 		traffic             func(*v1alpha1.Traffic)
-		// job of the canary's pods.
+		// job is the job that must scrape the canary pods.
 		job string
 	}{
 		"ServiceMonitor": {namespace: byLabels, labels: chartLabels(), job: "shop-canary"},
@@ -92,7 +91,7 @@ func open(t *testing.T, namespace string, labels, annotations map[string]string,
 	return f
 }
 
-// scrapedBy checks by which job the pods of a revision were scraped.
+// scrapedBy checks that the given job scraped the pods of a revision.
 func scrapedBy(f *framework.Fixture, revision, job string) {
 	f.T.Helper()
 	seen := query(f, `count by (job) (count_over_time(up{namespace="`+f.Namespace+`", pod=~".*-`+revision+`-.*"}[10m]))`)
@@ -120,7 +119,7 @@ func scrapedOnce(f *framework.Fixture) {
 	}
 }
 
-// query Prometheus.
+// query runs an instant query against Prometheus.
 func query(f *framework.Fixture, text string) model.Vector {
 	f.T.Helper()
 	client, err := api.NewClient(api.Config{Address: f.PrometheusURL})
