@@ -10,8 +10,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// A fault is a pod that fails in one way. No ReplicaSet owns it, because that would replace a pod
-// which the kubelet refuses, without end.
+// A fault is a pod that fails in one way. It has no ReplicaSet, which would endlessly replace a pod that
+// the kubelet rejects.
 type fault struct {
 	// container and pod are YAML with more fields for the container web and for the pod's spec.
 	container, pod string

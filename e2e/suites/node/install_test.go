@@ -68,7 +68,7 @@ func TestInstallReleaseUpgrade(t *testing.T) {
 		term.run(command)
 	}
 	for _, command := range upgrade {
-		term.run(strings.ReplaceAll(command, "charts/weir", packedChart)) // The section on the switch says so.
+		term.run(strings.ReplaceAll(command, "charts/weir", packedChart)) // The README's section on switching to Helm says to do this.
 	}
 	awaitController(f, nextImage)
 	// Only the new controller is left to notice a change.

@@ -21,13 +21,13 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/node"
 )
 
-// A machine is what a node must not change.
+// A machine is the host state that a node must not change.
 type machine struct {
 	Sysctls map[string]string
 	Mounts  []string
 	// Cgroups are the children of this process's cgroups, and of the root of each hierarchy.
 	Cgroups []string
-	// Folders are those of the node's usual folders that exist.
+	// Folders lists the nodeFolders that exist.
 	Folders []string
 }
 

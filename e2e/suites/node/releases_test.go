@@ -20,7 +20,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// reasons has what the rollback of each fault must say.
+// reasons maps each fault to the text that its rollback message must contain.
 var reasons = map[string]string{
 	"oom-at-start": "OOMKilled", "oom-later": "OOMKilled", "oom-no-probe": "OOMKilled",
 	"crash-later": "exit code 3", "init": "container setup", "sidecar": "container proxy",
@@ -106,6 +106,6 @@ func survives(f *framework.Fixture, disturb func(pod *corev1.Pod, round int)) {
 	}
 	f.EndStep(0)
 	if r := f.Await("the promotion", framework.Promoted(1)); r.Status.Release.PodFailures.Count != 0 || r.Status.Record.Lowerings != 0 {
-		f.T.Errorf("it has counted against the version: %+v, %d lowerings", r.Status.Release.PodFailures, r.Status.Record.Lowerings)
+		f.T.Errorf("it has counted against the version: %+v, %d weight decreases", r.Status.Release.PodFailures, r.Status.Record.Lowerings)
 	}
 }
