@@ -14,9 +14,9 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// A release ends for what its version did, and for nothing that any pod would show.
+// These tests check that a release fails only for faults of the new version.
 
-// push writes version v2, with a further change of its pods.
+// push pushes v2 and applies change to its pod spec.
 func push(f *framework.Fixture, change func(*corev1.PodSpec)) {
 	f.T.Helper()
 	f.Must(f.EditDeployment(f.T.Context(), func(d *appsv1.Deployment) {
@@ -26,8 +26,8 @@ func push(f *framework.Fixture, change func(*corev1.PodSpec)) {
 	}))
 }
 
-// TestRestartsAtStart: an app that starts at the third try, as where its database or its
-// sidecar is up later, is released like any other.
+// TestRestartsAtStart checks that an app is released normally if it starts on the third try, for example
+// because its database or sidecar is late.
 func TestRestartsAtStart(t *testing.T) {
 	t.Parallel()
 	sandbox, err := framework.Binary("sandbox")
@@ -40,8 +40,7 @@ func TestRestartsAtStart(t *testing.T) {
 	f.Await("the promotion of a version that starts as stable does", framework.Promoted(1))
 }
 
-// TestDrainedNodes: the only pod of a canary is taken away again and again, as when all
-// nodes are upgraded.
+// TestDrainedNodes repeatedly removes the only canary pod, as an upgrade of all nodes would.
 func TestDrainedNodes(t *testing.T) {
 	t.Parallel()
 	f := openIdle(t, "drained", framework.ShopOptions{Replicas: 2}, v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1h"), framework.Hold(100, "1s")}})
@@ -95,7 +94,7 @@ func awaitReady(f *framework.Fixture, revision string, want int) {
 	})
 }
 
-// TestOwnDeadline: a workload that says how long its pods may take has that time.
+// TestOwnDeadline checks that Weir honors the Deployment's own progress deadline.
 func TestOwnDeadline(t *testing.T) {
 	t.Parallel()
 	f := openIdle(t, "deadline", framework.ShopOptions{Replicas: 2, Deployment: func(d *appsv1.Deployment) {
@@ -112,8 +111,8 @@ func TestOwnDeadline(t *testing.T) {
 	}
 }
 
-// TestPodsRefused: a version whose pods can never be there fails at its deadline, and the
-// message says why.
+// TestPodsRefused checks that a version whose pods can never run fails at its deadline, with the cause
+// in the message.
 func TestPodsRefused(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {

@@ -10,8 +10,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestKnownBad makes a Deployment anew with the version that was rolled back: it has to run, and
-// nobody calls it stable.
+// TestKnownBad recreates a Deployment with a rolled-back version. That version must run, but must not be
+// reported as stable.
 func TestKnownBad(t *testing.T) {
 	t.Parallel()
 	f := openShop(t, "known-bad", framework.ShopOptions{})
@@ -26,7 +26,7 @@ func TestKnownBad(t *testing.T) {
 	f.Await("the Deployment to be gone", framework.InState(v1alpha1.ReasonWorkloadNotFound))
 	d.ResourceVersion, d.UID, d.Labels, d.Annotations, d.Spec.Paused = "", "", nil, nil, false
 	f.Create(d)
-	r := f.Await("what is known of v2 to be said", framework.InState(v1alpha1.ReasonKnownBad))
+	r := f.Await("v2 to be reported as known bad", framework.InState(v1alpha1.ReasonKnownBad))
 	if !strings.Contains(framework.Message(r), "half of the requests fail") {
 		t.Errorf("the state does not say why v2 was rolled back: %s", framework.Message(r))
 	}

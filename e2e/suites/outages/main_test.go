@@ -1,6 +1,5 @@
-// Package outages plays the bad days of a cluster: the stable version loses its pods,
-// nodes are drained, a push brings more than a new version. Users must never be worse
-// off with Weir than with a plain Deployment.
+// Package outages tests releases during cluster incidents: stable loses its pods, nodes are drained, or a push
+// changes more than the version. Users must never be worse off with Weir than with a plain Deployment.
 package outages
 
 import (

@@ -10,15 +10,15 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestMistypedRoute has a new Rollout name a route that does not exist. The next version waits
-// until that is mended, and is released in steps then.
+// TestMistypedRoute checks that a new version waits while the Rollout names a missing route, and is
+// released in steps once the name is fixed.
 func TestMistypedRoute(t *testing.T) {
 	t.Parallel()
 	f := openShop(t, "mistyped-route", framework.ShopOptions{})
 	traffic := framework.RouteRefs()
 	traffic.RouteRefs[0].Name = "shops"
 	f.Must(f.CreateRolloutOnly(t.Context(), v1alpha1.RolloutSpec{Traffic: traffic, Steps: []v1alpha1.Step{framework.Hold(25, "1h")}}))
-	f.Await("the error to be told", framework.InState(v1alpha1.ReasonInvalidSpec))
+	f.Await("the error to be reported", framework.InState(v1alpha1.ReasonInvalidSpec))
 	f.Must(f.AwaitDeployment(t.Context(), "new versions to be held", func(d *appsv1.Deployment) bool {
 		return d.Labels[v1alpha1.RolloutLabel] != "" && d.Spec.Paused == framework.PausedMode()
 	}))

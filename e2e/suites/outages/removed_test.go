@@ -11,8 +11,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestRemovedWithAPush deletes the Rollout at different moments around the push of a version, as
-// tools do that prune: the version rolls out, and so does the next one.
+// TestRemovedWithAPush deletes the Rollout at various times around a push, as pruning tools do. That
+// version and the next must both roll out.
 func TestRemovedWithAPush(t *testing.T) {
 	t.Parallel()
 	for name, gap := range map[string]time.Duration{"at-once": 0, "a-moment-later": 30 * time.Millisecond, "later": 300 * time.Millisecond} {
@@ -22,15 +22,15 @@ func TestRemovedWithAPush(t *testing.T) {
 			f.Push("v2", map[string]string{"START_DELAY": "3s"}) // It must not serve before the deletion.
 			time.Sleep(gap)
 			f.Delete(&v1alpha1.Rollout{ObjectMeta: f.Meta(framework.Name)})
-			rolled(f, "v2")
+			awaitRolledOut(f, "v2")
 			f.Push("v3", nil)
-			rolled(f, "v3")
+			awaitRolledOut(f, "v3")
 		})
 	}
 }
 
-// rolled waits until the Deployment runs a version alone, with no mark of Weir's.
-func rolled(f *framework.Fixture, version string) {
+// awaitRolledOut waits until the Deployment runs only the given version and has none of Weir's metadata.
+func awaitRolledOut(f *framework.Fixture, version string) {
 	f.T.Helper()
 	f.Must(f.AwaitDeployment(f.T.Context(), "all pods to be of "+version, func(d *appsv1.Deployment) bool {
 		marked := d.Labels[v1alpha1.RolloutLabel] != "" || d.Annotations[v1alpha1.PausedByAnnotation] != ""
@@ -38,7 +38,7 @@ func rolled(f *framework.Fixture, version string) {
 	}))
 }
 
-// TestUsersPause pauses a Deployment for reasons of its user's own: nothing ends that but the user.
+// TestUsersPause checks that Weir never resumes a Deployment that its user has paused.
 func TestUsersPause(t *testing.T) {
 	t.Parallel()
 	f := openShop(t, "users-pause", framework.ShopOptions{})

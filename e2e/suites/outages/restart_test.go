@@ -37,7 +37,8 @@ func TestRestartAfterRollback(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestRestartMarkRemoved restarts the workload, and removes the mark during its release, as Flux does.
+// TestRestartMarkRemoved restarts the workload, and removes the restart annotation during the release,
+// as Flux does.
 func TestRestartMarkRemoved(t *testing.T) {
 	t.Parallel()
 	f := openShop(t, "restart-mark-removed", framework.ShopOptions{})
@@ -67,9 +68,9 @@ func restarts(f *framework.Fixture, stable string, request func()) {
 	awaitReady(f, stable, len(before))
 }
 
-// TestReloadAfterRollback changes a password, without which no stable pod is ready, while the version
-// that was rolled back is still the template. Stakater's Reloader then sets a variable to restart the
-// pods. Stable gets new pods, and the bad version is not released again.
+// TestReloadAfterRollback rotates a password that stable needs to be ready, while the template is still
+// the rolled-back version. Stakater's Reloader then sets a variable to restart the pods. Stable must get
+// new pods, and the bad version must not be released again.
 func TestReloadAfterRollback(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "reload-after-rollback")

@@ -37,7 +37,7 @@ func TestRestore(t *testing.T) {
 			restored := environment.NewFixture(t, "restored-"+name)
 			for _, saved := range backup.Items {
 				if saved.GetKind() == v1alpha1.KindRollout {
-					time.Sleep(2 * time.Second) // Weir sees the other objects without it.
+					time.Sleep(2 * time.Second) // Let Weir see the other objects first.
 				}
 				restored.Create(asRestored(&saved, restored.Namespace))
 			}

@@ -11,8 +11,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestSlowShutdown has pods that take five minutes to end: neither a fix nor the way back waits
-// for them.
+// TestSlowShutdown checks that neither a fix nor a rollback waits for pods that take five minutes to terminate.
 func TestSlowShutdown(t *testing.T) {
 	t.Parallel()
 	slow := map[string]string{"DRAIN": "300s"}
@@ -36,8 +35,8 @@ func TestSlowShutdown(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestOldVersionStaysOut checks that nobody meets the old version again once the new one has all of
-// the traffic, although the old pods serve on while they shut down.
+// TestOldVersionStaysOut checks that no request reaches the old version once the new one has all
+// traffic, although the old pods keep serving while they terminate.
 func TestOldVersionStaysOut(t *testing.T) {
 	t.Parallel()
 	f := openShop(t, "old-stays-out", framework.ShopOptions{})

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// TestPushedAtZero pushes a version that fails every request while nobody can meet it.
+// TestPushedAtZero pushes a version that fails every request while the Deployment is scaled to zero.
 func TestPushedAtZero(t *testing.T) {
 	t.Parallel()
 	f := openShop(t, "pushed-at-zero", framework.ShopOptions{})
@@ -24,7 +24,7 @@ func TestPushedAtZero(t *testing.T) {
 	})
 	f.Scale(3)
 	f.Await("the approval to be asked for", framework.InState(v1alpha1.ReasonWaitingForApproval))
-	// The gateway draws a version for each request, so it takes many to tell 5% from a pod's share.
+	// The gateway picks versions at random, so distinguishing 5% from one pod's share takes many requests.
 	f.LoadHost("more", f.Host(), load.HTTP, 4*framework.GatewayRate)
 	from, to := f.During(0, 4*time.Second)
 	f.ShareIs("more", "v2", 0.05, from, to)

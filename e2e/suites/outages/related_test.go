@@ -23,7 +23,7 @@ import (
 const (
 	// internal is a Service that selects the shop's pods and is behind no route.
 	internal = "shop-internal"
-	// callerRate of each load, in requests a second.
+	// callerRate is the rate of each load, in requests per second.
 	callerRate = 20
 	// propagation is how long callers may take to follow an EndpointSlice. No event reports that.
 	propagation = 3 * time.Second
@@ -46,7 +46,7 @@ func openToCallers(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, te
 	for name := range f.Loads {
 		f.AwaitAnswer(name, "v1", time.Time{})
 	}
-	// Weir takes the ports that the Services have now for those of the stable version.
+	// Weir records the Services' current ports as the stable version's.
 	f.Manage(spec)
 	return f
 }
@@ -58,17 +58,17 @@ func getService(f *framework.Fixture, name string) *corev1.Service {
 	return service
 }
 
-// held waits until both Services are narrowed, and gives the time from which their callers
-// must not notice anything. Services that a push has turned must also be turned back.
-func held(f *framework.Fixture, turned bool) time.Time {
+// awaitPinned waits until both Services are pinned, and returns the time after which no request may fail. If
+// the push retargeted the Services, it also waits until they point at stable again.
+func awaitPinned(f *framework.Fixture, retargeted bool) time.Time {
 	f.T.Helper()
 	for _, name := range []string{framework.Name, internal} {
-		f.Eventually("Service "+name+" to be narrowed", func(ctx context.Context) error {
+		f.Eventually("Service "+name+" to be pinned", func(ctx context.Context) error {
 			got := getService(f, name)
 			if got.Labels[v1alpha1.PinLabel] == "" || got.Spec.Selector[appsv1.DefaultDeploymentUniqueLabelKey] == "" {
 				return fmt.Errorf("it selects %v", got.Spec.Selector)
 			}
-			if turned && got.Annotations[v1alpha1.HeldAnnotation] == "" {
+			if retargeted && got.Annotations[v1alpha1.HeldAnnotation] == "" {
 				return errors.New("it is as the push has turned it")
 			}
 			return slicesFollow(ctx, f, got)
@@ -83,7 +83,7 @@ func slicesFollow(ctx context.Context, f *framework.Fixture, service *corev1.Ser
 	if err != nil {
 		return err
 	}
-	own := false // Those of a deleted Service of the same name may still be there.
+	own := false // The slices of a deleted Service with the same name may still exist.
 	for i := range list {
 		slice := &list[i]
 		if slice.Labels[v1alpha1.PinLabel] != service.Labels[v1alpha1.PinLabel] {
@@ -101,14 +101,14 @@ func slicesFollow(ctx context.Context, f *framework.Fixture, service *corev1.Ser
 // pushWithServices writes a version and, in either order, the Services that go with it.
 func pushWithServices(f *framework.Fixture, servicesFirst bool, template func(*corev1.PodTemplateSpec), service func(*corev1.Service)) {
 	f.T.Helper()
-	turn := func() {
+	retarget := func() {
 		for _, name := range []string{framework.Name, internal} {
 			o := &corev1.Service{ObjectMeta: f.Meta(name)}
 			f.Must(framework.Edit(f.T.Context(), f.GitOps, o, service))
 		}
 	}
 	if servicesFirst {
-		turn()
+		retarget()
 	}
 	f.Must(f.EditDeployment(f.T.Context(), func(d *appsv1.Deployment) {
 		container := &d.Spec.Template.Spec.Containers[0]
@@ -116,21 +116,21 @@ func pushWithServices(f *framework.Fixture, servicesFirst bool, template func(*c
 		template(&d.Spec.Template)
 	}))
 	if !servicesFirst {
-		turn()
+		retarget()
 	}
 }
 
-// listenAt has the pods of a template listen at a port, and say so.
+// listenAt makes a template's pods listen on a port and declare it.
 func listenAt(template *corev1.PodTemplateSpec, port int32) {
 	container := &template.Spec.Containers[0]
 	container.Env = append(container.Env, corev1.EnvVar{Name: "PORT", Value: fmt.Sprint(port)})
 	container.Ports, container.ReadinessProbe.HTTPGet.Port = nil, intstr.FromInt32(port)
 }
 
-// TestServiceTurnedByPush: the push that brings a version turns the Services to what only that
-// has. Callers of all of them go on to reach the stable version, and after the promotion the new
-// one; after a rollback, too, they reach the version that runs.
-func TestServiceTurnedByPush(t *testing.T) {
+// TestServiceRetargetedByPush pushes a version together with Services that match only that version. Callers
+// must reach stable until the promotion and the new version afterward. After a rollback, they must still
+// reach the running version.
+func TestServiceRetargetedByPush(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		servicesFirst, abort, native bool
@@ -169,7 +169,7 @@ func TestServiceTurnedByPush(t *testing.T) {
 			}
 			f := openToCallers(t, "turned-"+name, spec, tc.before)
 			pushWithServices(f, tc.servicesFirst, tc.template, tc.service)
-			since := held(f, true)
+			since := awaitPinned(f, true)
 			f.During(0, propagation)
 			if tc.abort {
 				f.Abort()
@@ -193,9 +193,9 @@ func TestServiceTurnedByPush(t *testing.T) {
 	}
 }
 
-// TestServiceMadeAnew: a Service that is deleted and made again during a step is narrowed again
-// at once, and so is one that no route knows.
-func TestServiceMadeAnew(t *testing.T) {
+// TestServiceRecreated checks that a Service that is recreated during a step is pinned again immediately,
+// even if it is unrouted.
+func TestServiceRecreated(t *testing.T) {
 	t.Parallel()
 	f := openToCallers(t, "anew", v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(1, "1h")}}, nil)
 	f.Push("v2", nil)
@@ -208,7 +208,7 @@ func TestServiceMadeAnew(t *testing.T) {
 			Spec:       corev1.ServiceSpec{Selector: framework.Labels(), Ports: old.Spec.Ports, ClusterIP: old.Spec.ClusterIP},
 		})
 	}
-	since := held(f, false)
+	since := awaitPinned(f, false)
 	_, to := f.Sample(propagation + time.Second)
 	f.ShareIs(framework.ViaService, "v2", 0, since, to)
 	f.ShareIs(internal, "v2", 0, since, to)
@@ -218,13 +218,13 @@ func TestServiceMadeAnew(t *testing.T) {
 	}
 }
 
-// TestServicePruned: the push takes away a Service that no route knows. The release goes on, and
-// nothing is left of what Weir has made for that Service.
+// TestServicePruned checks that a release continues if the push deletes an unrouted Service, and that
+// Weir cleans up its objects for that Service.
 func TestServicePruned(t *testing.T) {
 	t.Parallel()
 	f := openToCallers(t, "pruned", v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: append(framework.HeldSteps(34), framework.Hold(100, "1s"))}, nil)
 	f.Push("v2", nil)
-	held(f, false)
+	awaitPinned(f, false)
 	f.Await("the first step", framework.AtStep(0))
 	f.Delete(getService(f, internal))
 	f.EndStep(0)
@@ -235,17 +235,16 @@ func TestServicePruned(t *testing.T) {
 	}
 }
 
-// reading has a template's container read a ConfigMap and a Secret at its start.
-func reading(template *corev1.PodTemplateSpec, version string) {
+// readConfig makes a template's container read a ConfigMap and a Secret at startup.
+func readConfig(template *corev1.PodTemplateSpec, version string) {
 	template.Spec.Containers[0].EnvFrom = []corev1.EnvFromSource{
 		{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "config-" + version}}},
 		{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "secret-" + version}}},
 	}
 }
 
-// TestConfigOfStable: the push that brings a version takes the ConfigMap and the Secret of the old
-// one away. It is told at the start what only that needs, and as soon as a stable pod lacks it.
-// When it is there again, so are the pods.
+// TestConfigOfStable pushes a version and deletes stable's ConfigMap and Secret. Weir must warn about them at
+// the start of the release, and again when a stable pod lacks them. The pods recover once both are restored.
 func TestConfigOfStable(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "config")
@@ -253,14 +252,14 @@ func TestConfigOfStable(t *testing.T) {
 		f.Create(&corev1.ConfigMap{ObjectMeta: f.Meta("config-" + version), Data: map[string]string{"LATENCY": "1ms"}})
 		f.Create(&corev1.Secret{ObjectMeta: f.Meta("secret-" + version), StringData: map[string]string{"KEY": "x"}})
 	}
-	f.Deploy(framework.ShopOptions{Replicas: 3, Template: func(t *corev1.PodTemplateSpec) { reading(t, "v1") }})
-	// Without pods of the stable version, a release would hurry.
+	f.Deploy(framework.ShopOptions{Replicas: 3, Template: func(t *corev1.PodTemplateSpec) { readConfig(t, "v1") }})
+	// By default, the release would fall back to the canary when stable has no pods.
 	f.Manage(v1alpha1.RolloutSpec{
 		Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{framework.Hold(34, "1h")}, OnStableDown: v1alpha1.StableDownHold,
 	})
 	f.Must(f.EditDeployment(t.Context(), func(d *appsv1.Deployment) {
 		d.Spec.Template.Spec.Containers[0].Env[0].Value = "v2"
-		reading(&d.Spec.Template, "v2")
+		readConfig(&d.Spec.Template, "v2")
 	}))
 	r := f.Await("the first step", framework.AtStep(0))
 
@@ -314,8 +313,8 @@ func TestRollbackToNothing(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestOverlappingSelectors: the selector of a Deployment beside also takes the pods of the one
-// that is released. Each keeps its own.
+// TestOverlappingSelectors checks that two Deployments keep their own pods if one's selector also
+// matches the pods being released.
 func TestOverlappingSelectors(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "overlapping")
@@ -337,6 +336,6 @@ func TestOverlappingSelectors(t *testing.T) {
 	f.Must(f.Admin.Get(t.Context(), client.ObjectKeyFromObject(front), front))
 	pods := f.PodsOf(canary)
 	if len(pods) != 3 || front.Status.AvailableReplicas != 3 || front.Status.UpdatedReplicas != 3 {
-		t.Errorf("the released Deployment has %d pods of its new version, and the one beside %+v", len(pods), front.Status)
+		t.Errorf("the released Deployment has %d pods of its new version, and the other Deployment %+v", len(pods), front.Status)
 	}
 }
