@@ -19,26 +19,26 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// maxTabs is how often somebody presses Tab before they give up.
+// maxTabs limits the Tab presses to reach a control.
 const maxTabs = 60
 
-// browser is a headless Chromium with one page, which is used by its keys.
+// browser is a headless Chromium with one page, operated by keyboard.
 type browser struct {
 	t   *testing.T
-	ctx context.Context //nolint:containedctx // it stands for the page, as chromedp has it
+	ctx context.Context //nolint:containedctx // chromedp represents a page as a context.
 
 	mu sync.Mutex
-	// complaints are what the browser reports: scripts that fail, what the policy of the page
-	// refuses, and files that are missing.
-	complaints []string
+	// pageErrors holds the browser's errors: script failures, Content Security Policy violations and
+	// missing files.
+	pageErrors []string
 }
 
-// openBrowser opens a page in a window of a size. Its scale makes pictures sharp.
+// openBrowser opens a page in a window of the given size. A higher scale makes screenshots sharper.
 func openBrowser(t *testing.T, url string, width, height int64, scale float64, isDark bool) *browser {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
-		// By it scripts can ask for the name that a screen reader says.
+		// This feature lets scripts read an element's accessible name.
 		chromedp.Flag("enable-blink-features", "ComputedAccessibilityInfo"),
 	)
 	if os.Geteuid() == 0 { // Chromium does not start as root otherwise, as in a container.
@@ -53,10 +53,10 @@ func openBrowser(t *testing.T, url string, width, height int64, scale float64, i
 		switch e := event.(type) {
 		case *log.EventEntryAdded:
 			if e.Entry.Level == log.EntryLevelError || e.Entry.Level == log.EntryLevelWarning {
-				b.complain(e.Entry.Text + " " + e.Entry.URL)
+				b.recordError(e.Entry.Text + " " + e.Entry.URL)
 			}
 		case *runtime.EventExceptionThrown:
-			b.complain(e.ExceptionDetails.Text + " " + e.ExceptionDetails.URL)
+			b.recordError(e.ExceptionDetails.Text + " " + e.ExceptionDetails.URL)
 		}
 	}))
 	scheme := map[bool]string{true: "dark", false: "light"}[isDark]
@@ -68,10 +68,10 @@ func openBrowser(t *testing.T, url string, width, height int64, scale float64, i
 	return b
 }
 
-func (b *browser) complain(text string) {
+func (b *browser) recordError(text string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.complaints = append(b.complaints, text)
+	b.pageErrors = append(b.pageErrors, text)
 }
 
 func (b *browser) do(actions ...chromedp.Action[chromedp.Void]) {
@@ -81,22 +81,22 @@ func (b *browser) do(actions ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// asks a script that gives a text.
-func (b *browser) asks(script string) string {
+// evaluate evaluates a script and returns its string result.
+func (b *browser) evaluate(script string) string {
 	b.t.Helper()
 	answer, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script))
 	framework.Must(b.t, err)
 	return answer
 }
 
-// reads waits until the page shows texts, one after the other.
-func (b *browser) reads(texts ...string) {
+// awaitText waits until the page shows the texts in order.
+func (b *browser) awaitText(texts ...string) {
 	b.t.Helper()
-	framework.Eventually(b.t, patience, fmt.Sprintf("the page to show %q", texts), func(context.Context) error {
-		// Before a page is complete it has no style.
+	framework.Eventually(b.t, waitTimeout, fmt.Sprintf("the page to show %q", texts), func(context.Context) error {
+		// Styles apply only once the page has loaded.
 		shown, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](`document.readyState === "complete" ? document.body.innerText : ""`))
 		if err != nil {
-			return err // Another page may be on its way.
+			return err // A navigation may be in progress.
 		}
 		rest := shown
 		for _, text := range texts {
@@ -110,24 +110,24 @@ func (b *browser) reads(texts ...string) {
 	})
 }
 
-// vanishes waits until the page does not show a text any more.
-func (b *browser) vanishes(text string) {
+// awaitTextGone waits until the page does not show a text any more.
+func (b *browser) awaitTextGone(text string) {
 	b.t.Helper()
-	framework.Eventually(b.t, patience, fmt.Sprintf("%q to vanish", text), func(context.Context) error {
-		if shown := b.asks("document.body.innerText"); strings.Contains(shown, text) {
+	framework.Eventually(b.t, waitTimeout, fmt.Sprintf("%q to vanish", text), func(context.Context) error {
+		if shown := b.evaluate("document.body.innerText"); strings.Contains(shown, text) {
 			return errors.New(shown)
 		}
 		return nil
 	})
 }
 
-// goes presses Tab until the focus is on a control with a name.
-func (b *browser) goes(name string) {
+// tabTo presses Tab until the named control has focus.
+func (b *browser) tabTo(name string) {
 	b.t.Helper()
 	var passed []string
 	for range maxTabs {
 		b.do(chromedp.KeyEvent(kb.Tab))
-		focused := b.asks(`document.activeElement.computedName ?? ""`)
+		focused := b.evaluate(`document.activeElement.computedName ?? ""`)
 		if focused == name {
 			return
 		}
@@ -136,15 +136,14 @@ func (b *browser) goes(name string) {
 	b.t.Fatalf("no way by Tab to %q, past %q", name, passed)
 }
 
-// presses keys, one after the other.
-func (b *browser) presses(keys string) {
+// press types the keys in order.
+func (b *browser) press(keys string) {
 	b.t.Helper()
 	b.do(chromedp.KeyEvent(keys))
 }
 
-// isSound checks what everybody needs of each page: controls with names that are large enough,
-// and nothing that is wider than the window.
-func (b *browser) isSound() {
+// checkAccessibility checks that all controls are named and large enough, and that nothing is wider than the window.
+func (b *browser) checkAccessibility() {
 	b.t.Helper()
 	const faults = `(() => {
 		const controls = [...document.querySelectorAll("a, button, summary, textarea, input:not([type=hidden]), [tabindex='0']")].filter((e) => e.checkVisibility());
@@ -158,18 +157,18 @@ func (b *browser) isSound() {
 		if (wide > 0) found.push(wide + " pixels wider than the window");
 		return found.join("\n");
 	})()`
-	if found := b.asks(faults); found != "" {
-		b.t.Errorf("the page %s:\n%s", b.asks("location.pathname"), found)
+	if found := b.evaluate(faults); found != "" {
+		b.t.Errorf("the page %s:\n%s", b.evaluate("location.pathname"), found)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.complaints) > 0 {
-		b.t.Errorf("the browser reports:\n%s", strings.Join(b.complaints, "\n"))
+	if len(b.pageErrors) > 0 {
+		b.t.Errorf("the browser reports:\n%s", strings.Join(b.pageErrors, "\n"))
 	}
 }
 
-// pictures takes the page for the README: see the Makefile.
-func (b *browser) pictures(name string) {
+// screenshot saves a screenshot for the README if WEIR_PICTURES is set.
+func (b *browser) screenshot(name string) {
 	b.t.Helper()
 	dir := os.Getenv("WEIR_PICTURES")
 	if dir == "" {

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// patience bounds each wait for a state of a release, or for the page to show it.
-	patience = 2 * time.Minute
+	// waitTimeout bounds each wait for a state of a release, or for the page to show it.
+	waitTimeout = 2 * time.Minute
 	// leads is the gate of the tests, and the group that may answer it.
 	leads = "sre-leads"
 )
@@ -37,8 +37,7 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// letLeadsApprove binds the chart's role for people who approve and do no more, and names
-// their gate.
+// letLeadsApprove binds the chart's approver role to the leads, and lets them approve their gate.
 func letLeadsApprove(ctx context.Context) error {
 	gate := &rbacv1.ClusterRole{
 		ObjectMeta: metav1.ObjectMeta{Name: leads},
@@ -55,14 +54,14 @@ func letLeadsApprove(ctx context.Context) error {
 	return err
 }
 
-// openShop opens a shop whose releases ask the leads, or are rolled back for their errors.
-func openShop(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, isAnalysed bool) *framework.Fixture {
+// openShop deploys a shop with a Rollout, and optionally an analysis of its errors.
+func openShop(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, isAnalyzed bool) *framework.Fixture {
 	t.Helper()
 	f := environment.NewFixture(t, namespace)
-	f.Timeout = patience
+	f.Timeout = waitTimeout
 	f.Deploy(framework.ShopOptions{Replicas: 2})
 	spec.Traffic = framework.RouteRefs()
-	if isAnalysed {
+	if isAnalyzed {
 		spec.Analysis = f.ErrorAnalysis()
 		f.LoadGateway(60)
 	}
@@ -70,8 +69,8 @@ func openShop(t *testing.T, namespace string, spec v1alpha1.RolloutSpec, isAnaly
 	return f
 }
 
-// serve runs the command as a user, with more arguments, and gives the URL that it prints. It ends
-// with the test, or when somebody presses Ctrl+C.
+// serve starts the dashboard as a user and returns its URL. It runs until the test ends, or until end
+// interrupts it.
 func serve(t *testing.T, user framework.User, args ...string) (url string, end func()) {
 	t.Helper()
 	binary, err := framework.Binary("weir")
@@ -83,21 +82,21 @@ func serve(t *testing.T, user framework.User, args ...string) (url string, end f
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.StdoutPipe()
 	framework.Must(t, err)
-	var complaints strings.Builder
-	cmd.Stderr = &complaints
+	var pageErrors strings.Builder
+	cmd.Stderr = &pageErrors
 	framework.Must(t, cmd.Start())
 	line, err := bufio.NewReader(out).ReadString('\n')
 	go func() { _, _ = io.Copy(io.Discard, out) }()
 	end = sync.OnceFunc(func() {
 		stop()
-		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 0 || complaints.Len() > 0 {
-			t.Errorf("the command leaves with %s: %s", cmd.ProcessState, complaints.String())
+		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 0 || pageErrors.Len() > 0 {
+			t.Errorf("the command leaves with %s: %s", cmd.ProcessState, pageErrors.String())
 		}
 	})
 	t.Cleanup(end)
 	url, found := strings.CutPrefix(strings.TrimSpace(line), "Open ")
 	if err != nil || !found {
-		t.Fatalf("the command prints %q (%v): %s", line, err, complaints.String())
+		t.Fatalf("the command prints %q (%v): %s", line, err, pageErrors.String())
 	}
 	return url, end
 }
