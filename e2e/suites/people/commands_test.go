@@ -8,13 +8,14 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestOldCommandIsRefused runs the command of an earlier question after a newer release has asked.
+// TestOldCommandIsRefused checks that the command from an earlier approval request cannot approve a
+// newer release.
 func TestOldCommandIsRefused(t *testing.T) {
-	f := startRelease(t, "outdated", teamChannel, asking(v1alpha1.ApprovalGate{Name: "leads"}))
-	question := weirServer.AwaitMessage(t, "outdated/shop waits for approval")
-	args := strings.Fields(strings.Split(question, "`")[1])[2:] // after "kubectl weir"
+	f := startRelease(t, "outdated", teamChannel, approvalStep(v1alpha1.ApprovalGate{Name: "leads"}))
+	approvalRequest := weirServer.AwaitMessage(t, "outdated/shop waits for approval")
+	args := strings.Fields(strings.Split(approvalRequest, "`")[1])[2:] // after "kubectl weir"
 	f.Push("v3", nil)
-	f.Await("the next question", func(r *v1alpha1.Rollout) bool {
+	f.Await("the next approval request", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.Number == 2 && framework.State(r) == v1alpha1.ReasonWaitingForApproval
 	})
 	if out := f.Weir(1, framework.Admin, args...); !strings.Contains(out, "--release 1: the latest release of outdated/shop is release 2") {
@@ -23,10 +24,10 @@ func TestOldCommandIsRefused(t *testing.T) {
 	f.Abort()
 }
 
-// TestAbortWithoutController checks that the plugin reports an abort that nobody carries out.
+// TestAbortWithoutController checks that the plugin reports when no controller acts on an abort.
 func TestAbortWithoutController(t *testing.T) {
-	f := startRelease(t, "leaderless", teamChannel, asking(v1alpha1.ApprovalGate{Name: "leads"}))
-	f.Await("the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	f := startRelease(t, "leaderless", teamChannel, approvalStep(v1alpha1.ApprovalGate{Name: "leads"}))
+	f.Await("the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
 	restart := f.Suspend("stop", "start", framework.ControllerName)
 	if out := f.Weir(1, framework.Admin, "abort", framework.Name); !strings.Contains(out, "docs/break-glass.md") {
 		t.Errorf("abort names no other way:\n%s", out)

@@ -21,8 +21,8 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// asking returns a step that runs one new pod until its gates are approved.
-func asking(gates ...v1alpha1.ApprovalGate) v1alpha1.Step {
+// approvalStep returns a step that runs one new pod until its gates are approved.
+func approvalStep(gates ...v1alpha1.ApprovalGate) v1alpha1.Step {
 	return v1alpha1.Step{Replicas: ptr.To(intstr.FromInt32(1)), Gates: &v1alpha1.Gates{Approvals: gates}}
 }
 

@@ -1,5 +1,5 @@
-// Package people tests what people are told of releases, and how they answer, as they meet
-// it: with the documentation, a chat, and the rights of the chart.
+// Package people tests notifications and approvals as users experience them, with the documented setup,
+// a Slack mock and the chart's roles.
 package people
 
 import (
@@ -75,7 +75,7 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 	return errors.Join(weirServer.CreateAppChannel(ctx), weirServer.CreateChatChannel(ctx, teamChannel))
 }
 
-// startServer starts the server without a proxy. Its resolver leads Slack's names to the mock.
+// startServer starts the server without a proxy. Slack's host names resolve to the mock.
 func startServer(ctx context.Context) error {
 	if _, err := environment.Run(ctx, "exec", "--", "ip", "route", "add", "local", appNetwork, "dev", "lo"); err != nil {
 		return err

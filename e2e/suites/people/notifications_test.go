@@ -12,7 +12,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/chart"
 )
 
-// TestNotifications follows the manual: a greeting, a question, and the command in it, pasted unchanged.
+// TestNotifications follows the manual: it waits for the greeting and an approval request, and runs the
+// request's command unchanged.
 func TestNotifications(t *testing.T) {
 	awaitChannel(t, "releases", `Secret "slack" does not exist in namespace "weir-system"`)
 	_, _, err := environment.Kubectl(t.Context(), framework.Admin, "", "-n", chart.Namespace,
@@ -29,11 +30,11 @@ func TestNotifications(t *testing.T) {
 	}
 
 	startExample(t, "hello", "hello", "13-ask-in-chat.yaml")
-	question := weirServer.AwaitMessage(t, "prod-eu: hello/hello waits for approval sre-leads, 0 of 1")
-	if want := "Release 1: hello v1 to v2, "; !strings.Contains(question, want) {
-		t.Errorf("the question does not name the version by %q:\n%s", want, question)
+	approvalRequest := weirServer.AwaitMessage(t, "prod-eu: hello/hello waits for approval sre-leads, 0 of 1")
+	if want := "Release 1: hello v1 to v2, "; !strings.Contains(approvalRequest, want) {
+		t.Errorf("the approval request does not name the version by %q:\n%s", want, approvalRequest)
 	}
-	paste(t, framework.Alice, strings.Split(question, "`")[1])
+	paste(t, framework.Alice, strings.Split(approvalRequest, "`")[1])
 	weirServer.AwaitMessage(t, "prod-eu: hello/hello has promoted release 1")
 }
 
@@ -53,10 +54,10 @@ func paste(t *testing.T, user framework.User, command string) {
 	}
 }
 
-// TestOneMessageForLetGo: the chat reports neither the rollback nor the promotion that the status
-// goes through when somebody takes a workload away from Weir during a release.
+// TestOneMessageForLetGo takes a workload away from Weir during a release. The chat must not report the
+// rollback or the promotion that the status passes through.
 func TestOneMessageForLetGo(t *testing.T) {
-	step := asking(v1alpha1.ApprovalGate{Name: "leads"})
+	step := approvalStep(v1alpha1.ApprovalGate{Name: "leads"})
 	f := startRelease(t, "glass", teamChannel, step)
 	weirServer.AwaitMessage(t, "glass/shop waits for approval")
 	before := len(chat.Messages())

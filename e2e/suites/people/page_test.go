@@ -15,10 +15,10 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// TestPage: a screen on the wall shows the releases of the cluster, and lets nobody decide.
+// TestPage checks that the server's dashboard shows the cluster's releases and is read-only.
 func TestPage(t *testing.T) {
-	f := startRelease(t, "wall", teamChannel, asking(v1alpha1.ApprovalGate{Name: "leads"}))
-	f.Await("the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	f := startRelease(t, "wall", teamChannel, approvalStep(v1alpha1.ApprovalGate{Name: "leads"}))
+	f.Await("the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
 	f.Abort()
 	inside := control.NewClient(environment.Dir)
 	browser := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
@@ -62,7 +62,7 @@ func TestPage(t *testing.T) {
 		})
 	}
 	restart := f.Suspend("stop", "start", framework.ControllerName)
-	// This saves the minute that the page allows for a change of leader.
+	// Skip the minute that the dashboard allows for a leader change.
 	f.MustKubectl(framework.Admin, "", "-n", chart.Namespace, "patch", "lease/weir", "--type=merge", "-p", `{"spec": {"renewTime": "2020-01-01T00:00:00.000000Z"}}`)
 	warns(true)
 	restart()

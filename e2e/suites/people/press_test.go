@@ -28,7 +28,7 @@ var (
 	guest    = slack.Member{ID: server.Alice.ID, Team: "T00000002"}
 )
 
-// TestTestButton: the greeting's button tells each member who they are in the cluster.
+// TestTestButton checks that the greeting's button tells each member who they are in the cluster.
 func TestTestButton(t *testing.T) {
 	weirServer.Press(t, stranger, "reports releases here", "Test")
 	weirServer.AwaitReply(t, stranger, "Nobody in this cluster is linked to your Slack account. Add this to spec.slack.users of Channel buttons: {id: U00OTHER,")
@@ -36,15 +36,15 @@ func TestTestButton(t *testing.T) {
 	weirServer.AwaitReply(t, server.Alice, "you are alice, with the groups sre-leads")
 }
 
-// TestPressesThatDoNotCount: presses by strangers and by the author, and forged, repeated and old
-// ones, do not move a release. A rejection does.
+// TestPressesThatDoNotCount checks that a release ignores presses by unlinked users and by the author,
+// as well as forged, repeated and stale presses. A rejection does count.
 func TestPressesThatDoNotCount(t *testing.T) {
-	const question = "press/shop waits for approval leads, 0 of 1"
-	f := startRelease(t, "press", server.AppChannel, asking(v1alpha1.ApprovalGate{Name: "leads", ChangeAuthor: v1alpha1.ChangeAuthorExcluded}))
+	const approvalRequest = "press/shop waits for approval leads, 0 of 1"
+	f := startRelease(t, "press", server.AppChannel, approvalStep(v1alpha1.ApprovalGate{Name: "leads", ChangeAuthor: v1alpha1.ChangeAuthorExcluded}))
 	f.GrantApprove("sre-leads", "rollouts/leads")
-	value := weirServer.AwaitButton(t, question, "Approve leads")
-	weirServer.Press(t, stranger, question, "Approve leads")
-	weirServer.Press(t, server.Bob, question, "Approve leads")
+	value := weirServer.AwaitButton(t, approvalRequest, "Approve leads")
+	weirServer.Press(t, stranger, approvalRequest, "Approve leads")
+	weirServer.Press(t, server.Bob, approvalRequest, "Approve leads")
 	weirServer.AwaitReply(t, server.Bob, "Your decision does not count: the author of the change may not approve it")
 	for name, forged := range map[string]string{
 		"garbage": "approve everything", "unknown field": strings.Replace(value, "{", `{"x":1,`, 1), "65 KiB": strings.Repeat("x", 65<<10),
@@ -63,16 +63,16 @@ func TestPressesThatDoNotCount(t *testing.T) {
 	}
 	f.Consistently("the first release waits", time.Second, waits(1))
 	repeat := func() error { return chat.Forge(server.Alice, value) }
-	weirServer.Press(t, server.Alice, question, "Approve leads")
+	weirServer.Press(t, server.Alice, approvalRequest, "Approve leads")
 	server.UntilAcknowledged(t, repeat) // Slack may deliver a press twice.
 	weirServer.AwaitMessage(t, "press/shop has promoted release 1")
 	f.AwaitApprovals("leads by alice", "leads by bob, not accepted")
 
 	f.Push("v3", nil)
-	weirServer.AwaitButton(t, question+"\nRelease 2", "Reject leads")
+	weirServer.AwaitButton(t, approvalRequest+"\nRelease 2", "Reject leads")
 	server.UntilAcknowledged(t, repeat)
 	f.Consistently("the second release waits", time.Second, waits(2))
-	weirServer.Press(t, server.Alice, question, "Reject leads...")
+	weirServer.Press(t, server.Alice, approvalRequest, "Reject leads...")
 	server.UntilAcknowledged(t, func() error { return chat.Submit(server.Alice, "not on a <!channel> Friday") })
 	weirServer.AwaitMessage(t, "gate leads was rejected by alice: not on a <!channel> Friday")
 	for _, m := range chat.Messages() {
@@ -82,7 +82,8 @@ func TestPressesThatDoNotCount(t *testing.T) {
 	}
 }
 
-// TestBadApp: a Channel says that its app is not invited, and then why its buttons will not work.
+// TestBadApp checks that a Channel reports first that its app is not invited, and then why its buttons
+// will not work.
 func TestBadApp(t *testing.T) {
 	const room = "C0000002"
 	f := weirServer.NewFixture(t, "typo")
@@ -100,8 +101,8 @@ func TestBadApp(t *testing.T) {
 	awaitChannel(t, channel.Name, "key appToken")
 }
 
-// TestServerIsKilled kills the server while presses are under way, WEIR_E2E_KILLS times: each
-// press that was acknowledged is one Approval that counts.
+// TestServerIsKilled kills the server during button presses, WEIR_E2E_KILLS times. Each acknowledged
+// press must result in exactly one accepted Approval.
 func TestServerIsKilled(t *testing.T) {
 	kills := 4
 	if n, err := strconv.Atoi(os.Getenv("WEIR_E2E_KILLS")); err == nil {
@@ -115,7 +116,7 @@ func TestServerIsKilled(t *testing.T) {
 	}
 	var steps []v1alpha1.Step
 	for some := range slices.Chunk(gates, 4) {
-		steps = append(steps, asking(some...))
+		steps = append(steps, approvalStep(some...))
 	}
 	f := startRelease(t, "killed", server.AppChannel, steps...)
 	f.GrantApprove("sre-leads", rights...)

@@ -15,7 +15,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/server"
 )
 
-// TestWhoMayNameOthers: the server alone decides in the name of others, and of persons only.
+// TestWhoMayNameOthers checks that only the server can create Approvals on behalf of others, and only
+// for human users.
 func TestWhoMayNameOthers(t *testing.T) {
 	ns, err := environment.NewNamespace(t.Context(), "names")
 	framework.Must(t, err)
@@ -49,7 +50,7 @@ func TestWhoMayNameOthers(t *testing.T) {
 	}
 	// With the server's own token, these requests would count in TestUsedRights.
 	asServer := impersonate(server.Username)
-	// Whoever may impersonate users could take such a name, and so could a careless login.
+	// Impersonation or a misconfigured identity provider could produce such a user name.
 	namesake := impersonate("channel:change-board", "system:masters")
 	const approve, abort = v1alpha1.ActionApprove, v1alpha1.ActionAbort
 	cases := map[string]struct {
@@ -60,7 +61,7 @@ func TestWhoMayNameOthers(t *testing.T) {
 		want     string
 	}{
 		"Person":     {"the server names who has pressed a button", asServer, approve, "alice", ""},
-		"Nobody":     {"it has to name somebody", asServer, approve, "", "spec.approver.username must be a person or a Channel"},
+		"Nobody":     {"it has to name a user", asServer, approve, "", "spec.approver.username must be a person or a Channel"},
 		"Machine":    {"and no ServiceAccount, itself neither", asServer, approve, server.Username, "spec.approver.username must be a person or a Channel"},
 		"Carol":      {"nobody else may name others", user(framework.Carol), approve, "alice", "spec.approver.username must be you: carol"},
 		"Controller": {"the controller decides nothing of this kind", user(framework.Weir), approve, "alice", "cannot create resource"},
@@ -89,6 +90,6 @@ func TestWhoMayNameOthers(t *testing.T) {
 	}
 	framework.Must(t, asServer.Create(t.Context(), review))
 	if review.Status.Allowed {
-		t.Error("the server is told that carol may approve")
+		t.Error("the server's access review says that carol may approve")
 	}
 }

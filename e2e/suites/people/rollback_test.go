@@ -33,20 +33,20 @@ func TestRollbackDoesNotWaitForTheChat(t *testing.T) {
 	answer := chat.Hang()
 	defer answer()
 	f.Push("v2", nil)
-	f.Eventually("the webhook to be asked", func(context.Context) error { return framework.Expect(isAsked.Load(), "it has no question") })
+	f.Eventually("the webhook to be asked", func(context.Context) error { return framework.Expect(isAsked.Load(), "it has no approval request") })
 	resume := f.Suspend("pause", "resume", server.Name)
 	f.Abort()
 	f.TrafficRestored()
 	resume()
 
-	// Afterwards people read what is true then.
+	// Once the chat recovers, it gets the current state.
 	answer()
 	if text := weirServer.AwaitMessage(t, "hanging/shop has rolled back release 1"); !strings.Contains(text, "Reason: aborted by admin") {
 		t.Errorf("the message does not give the reason:\n%s", text)
 	}
 	for _, m := range chat.Messages() {
 		if strings.Contains(m.Text, "hanging/shop waits for approval") {
-			t.Errorf("the chat shows a question that is over:\n%s", m.Text)
+			t.Errorf("the chat shows an outdated approval request:\n%s", m.Text)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func TestUnclearAnswers(t *testing.T) {
 	for _, name := range []string{"hang", "redirect", "events"} {
 		framework.Must(t, weirServer.CreateWebhookChannel(t.Context(), name, "http://"+badHost+":8080/"+name))
 	}
-	f := startRelease(t, "unclear", "events", asking(bySystem("hang"), bySystem("redirect")))
+	f := startRelease(t, "unclear", "events", approvalStep(bySystem("hang"), bySystem("redirect")))
 	f.AwaitEvent("NoClearAnswer", "does not follow redirects")
 	f.AwaitEvent("NoClearAnswer", badHost+" does not answer in time")
 	f.Await("the release to wait", framework.InState(v1alpha1.ReasonWaitingForApproval))
@@ -85,7 +85,7 @@ func TestUnclearAnswers(t *testing.T) {
 	}
 }
 
-// TestSystemsPort: by the values of the documentation the server may connect to the receiver.
+// TestSystemsPort checks that the documented values let the server connect to the receiver.
 func TestSystemsPort(t *testing.T) {
 	var values map[string]any
 	framework.Must(t, yaml.Unmarshal([]byte(manualBlock(t, "webhooks.md", "server:")), &values))

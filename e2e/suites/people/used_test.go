@@ -15,11 +15,11 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/server"
 )
 
-// TestUsedRights has the server use all rights that the chart grants it, and checks that it was
-// refused none. As the only parallel test it runs last, and so sees the other tests' refusals, too.
+// TestUsedRights checks that the server uses every right that the chart grants, and is refused none. As
+// the only parallel test it runs last, so it also sees refusals from the other tests.
 func TestUsedRights(t *testing.T) {
 	t.Parallel()
-	f := startRelease(t, "rights", server.AppChannel, asking(v1alpha1.ApprovalGate{Name: "leads"}, bySystem("missing")))
+	f := startRelease(t, "rights", server.AppChannel, approvalStep(v1alpha1.ApprovalGate{Name: "leads"}, bySystem("missing")))
 	f.GrantApprove("sre-leads", "rollouts/leads")
 	f.AwaitEvent("NoClearAnswer", "there is no such Channel")
 	weirServer.Press(t, server.Alice, "rights/shop waits for approval", "Approve leads")
