@@ -17,7 +17,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// autoscaler returns one for the shop, from four pods to ten.
+// autoscaler returns an HPA that scales the shop between four and ten pods.
 func autoscaler(f *framework.Fixture, metric autoscalingv2.MetricSpec) *autoscalingv2.HorizontalPodAutoscaler {
 	return &autoscalingv2.HorizontalPodAutoscaler{
 		ObjectMeta: f.Meta(framework.Name),
@@ -29,27 +29,26 @@ func autoscaler(f *framework.Fixture, metric autoscalingv2.MetricSpec) *autoscal
 	}
 }
 
-// utilization of 80 percent of what is requested.
+// utilization returns a metric that targets 80% of the resource request.
 func utilization(name corev1.ResourceName) autoscalingv2.MetricSpec {
 	return autoscalingv2.MetricSpec{Type: autoscalingv2.ResourceMetricSourceType, Resource: &autoscalingv2.ResourceMetricSource{
 		Name: name, Target: autoscalingv2.MetricTarget{Type: autoscalingv2.UtilizationMetricType, AverageUtilization: ptr.To[int32](80)},
 	}}
 }
 
-// ofBacklog is a metric that someone outside the cluster has.
-func ofBacklog(target autoscalingv2.MetricTarget) autoscalingv2.MetricSpec {
+// backlogMetric returns the external backlog metric with the given target.
+func backlogMetric(target autoscalingv2.MetricTarget) autoscalingv2.MetricSpec {
 	return autoscalingv2.MetricSpec{Type: autoscalingv2.ExternalMetricSourceType, External: &autoscalingv2.ExternalMetricSource{
 		Metric: autoscalingv2.MetricIdentifier{Name: backlog}, Target: target,
 	}}
 }
 
-// TestAutoscalerMidRelease: a HorizontalPodAutoscaler scales the Deployment while a
-// release is under way. Stable follows it, the canary keeps its share of the size,
-// and the promotion keeps what it asked for.
+// TestAutoscalerMidRelease lets an HPA scale the Deployment during a release. Stable must follow, the
+// canary must keep its share, and the promotion must keep the new size.
 func TestAutoscalerMidRelease(t *testing.T) {
 	t.Parallel()
 	f := open(t, "autoscaler", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
-	// Nobody serves this metric here, so that the bounds alone decide.
+	// This metric is not served here, so only the replica bounds apply.
 	hpa := autoscaler(f, utilization(corev1.ResourceCPU))
 	f.Create(hpa)
 	f.Push("v2", nil)
@@ -78,21 +77,21 @@ func TestAutoscalerMidRelease(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestAutoscalerCountsCanary: an autoscaler on a metric that does not fall when pods are
-// added scales up for the canary's sake. The release says so before, and what to write
-// instead: with that, the size goes by the load alone.
+// TestAutoscalerCountsCanary covers HPAs that scale up because of the canary, as their metric does not
+// fall when pods are added. The release must warn in advance and suggest a setting that makes the size
+// depend only on load.
 func TestAutoscalerCountsCanary(t *testing.T) {
 	t.Parallel()
 	metricsAPI(t)
 	const counts = ": it counts the canary's pods too, and may scale up to 10 pods without more load: "
 	memory := utilization(corev1.ResourceMemory)
-	value := ofBacklog(autoscalingv2.MetricTarget{Type: autoscalingv2.ValueMetricType, Value: ptr.To(resource.MustParse("80"))})
-	average := ofBacklog(autoscalingv2.MetricTarget{Type: autoscalingv2.AverageValueMetricType, AverageValue: ptr.To(resource.MustParse("20"))})
+	value := backlogMetric(autoscalingv2.MetricTarget{Type: autoscalingv2.ValueMetricType, Value: ptr.To(resource.MustParse("80"))})
+	average := backlogMetric(autoscalingv2.MetricTarget{Type: autoscalingv2.AverageValueMetricType, AverageValue: ptr.To(resource.MustParse("20"))})
 	cases := map[string]struct {
 		metric    autoscalingv2.MetricSpec
 		tolerance string
-		// warning of the release. Without one the size goes by the load alone: it stays
-		// at four pods, and is grown when there is more to do.
+		// warning is the expected warning. If it is empty, the Deployment must stay at four pods, and
+		// scale to grown when the backlog increases.
 		warning string
 		grown   int
 	}{
@@ -100,7 +99,7 @@ func TestAutoscalerCountsCanary(t *testing.T) {
 			warning: "scales on memory" + counts + "scale on CPU alone, or set spec.behavior.scaleDown.tolerance to 500m"},
 		"value": {metric: value,
 			warning: `scales on the value of metric "backlog"` + counts + "use averageValue, or set spec.behavior.scaleDown.tolerance to 500m"},
-		// Its metric has nothing to do with the backlog.
+		// The memory metric does not depend on the backlog.
 		"memory-tolerance": {metric: memory, tolerance: "500m", grown: 4},
 		"value-tolerance":  {metric: value, tolerance: "500m", grown: 10},
 		"average-value":    {metric: average, grown: 6},
@@ -109,7 +108,7 @@ func TestAutoscalerCountsCanary(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := openIdle(t, "counts-"+name)
-			eachUses(f, "70Mi")
+			reportMemory(f, "70Mi")
 			setBacklog(f, "70")
 			hpa := autoscaler(f, tc.metric)
 			if tc.tolerance != "" {
@@ -145,7 +144,7 @@ func TestAutoscalerCountsCanary(t *testing.T) {
 	}
 }
 
-// openIdle opens a shop without load, whose pods request memory, and gives it a Rollout.
+// openIdle deploys a shop with a Rollout and memory requests, but no load.
 func openIdle(t *testing.T, namespace string) *framework.Fixture {
 	t.Helper()
 	f := environment.NewFixture(t, namespace)

@@ -18,9 +18,9 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// These tests give the cluster a fault that any version would meet.
+// These tests inject cluster faults that would affect any version.
 
-// awaitState waits for a state with a message that has all phrases, and checks that why shows it.
+// awaitState waits for a state whose message contains all phrases, and checks that "weir why" shows it.
 func awaitState(f *framework.Fixture, state string, phrases ...string) *v1alpha1.Rollout {
 	f.T.Helper()
 	r := f.Await(state+" with "+phrases[0], func(r *v1alpha1.Rollout) bool {
@@ -38,7 +38,7 @@ func awaitState(f *framework.Fixture, state string, phrases ...string) *v1alpha1
 	return r
 }
 
-// TestQuota: the release goes on when the quota is raised.
+// TestQuota checks that the release goes on when the quota is raised.
 func TestQuota(t *testing.T) {
 	t.Parallel()
 	f := exceedQuota(t, "quota")
@@ -48,7 +48,7 @@ func TestQuota(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestLetGoUnderQuota: the canary makes room for the Deployment's own rolling update.
+// TestLetGoUnderQuota checks that the canary makes room for the Deployment's own rolling update.
 func TestLetGoUnderQuota(t *testing.T) {
 	t.Parallel()
 	f := exceedQuota(t, "quota-letgo")
@@ -57,8 +57,8 @@ func TestLetGoUnderQuota(t *testing.T) {
 	f.NoneFailed()
 }
 
-// exceedQuota starts a release under a quota that has room for half a canary. The release warns at
-// its start, and is held long before its deadline.
+// exceedQuota starts a release under a quota that fits half of the canary. The release warns at its
+// start, and is blocked long before its deadline.
 func exceedQuota(t *testing.T, namespace string) *framework.Fixture {
 	t.Helper()
 	steps := []v1alpha1.Step{framework.Hold(25, "2s"), framework.Hold(50, "2s"), framework.Hold(100, "2s")}
@@ -85,8 +85,8 @@ func exceedQuota(t *testing.T, namespace string) *framework.Fixture {
 	return f
 }
 
-// policy is an admission policy for a namespace, with its binding. It also fails the writes of a
-// Deployment's scale, by which a test sees that it is in force.
+// policy is an admission policy and binding for a namespace. It also rejects writes to a Deployment's
+// scale, so that tests can detect when it is enforced.
 const policy = `
 apiVersion: admissionregistration.k8s.io/v1
 kind: %[1]sAdmissionPolicy
@@ -105,11 +105,11 @@ metadata: {name: %[2]s}
 spec: {policyName: %[2]s, %[6]s}
 `
 
-// enforce applies a policy and waits until it is in force. It returns a function that deletes it.
+// enforce creates a policy and waits until it takes effect. It returns a function that deletes the policy.
 func enforce(f *framework.Fixture, manifests string) (remove func()) {
 	f.T.Helper()
 	f.MustKubectl(framework.Admin, manifests, "create", "-f", "-")
-	f.Eventually("the policy to be in force", func(ctx context.Context) error {
+	f.Eventually("the policy to be enforced", func(ctx context.Context) error {
 		target := &appsv1.Deployment{ObjectMeta: f.Meta(framework.Name)}
 		err := f.Admin.SubResource("scale").Patch(ctx, target, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
 		return framework.Expect(err != nil && strings.Contains(err.Error(), "denied request"), "a write ends with %v", err)
@@ -124,8 +124,8 @@ func freeze(f *framework.Fixture, operation, resource string) (remove func()) {
 		`validations: [{expression: "false", message: nothing changes today}]`, "validationActions: [Deny]"))
 }
 
-// TestRefusedWrite: a policy refuses something that a release needs. The release is held past its
-// deadline, quotes the policy, and goes on when that is gone.
+// TestRefusedWrite makes a policy reject a write that a release needs. The release must stay blocked
+// past its deadline, quote the policy, and continue once the policy is deleted.
 func TestRefusedWrite(t *testing.T) {
 	t.Parallel()
 	for kind, operation := range map[string]string{"httproutes": "UPDATE", "replicasets": "CREATE", "pods": "CREATE"} {
@@ -146,7 +146,7 @@ func TestRefusedWrite(t *testing.T) {
 	}
 }
 
-// TestRefusedRollback: a rollback that cannot take the canary's traffic away says so.
+// TestRefusedRollback checks that a rollback reports when it cannot remove the canary's traffic.
 func TestRefusedRollback(t *testing.T) {
 	t.Parallel()
 	f := open(t, "frozen-rollback", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
@@ -160,8 +160,8 @@ func TestRefusedRollback(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestMutatedCanary: a policy changes the template of the canary's ReplicaSet, which the Deployment
-// would then never adopt. The release is held before it exposes anything.
+// TestMutatedCanary checks that a release is blocked before any exposure if a policy mutates the canary
+// ReplicaSet's template. The Deployment would never adopt that ReplicaSet.
 func TestMutatedCanary(t *testing.T) {
 	t.Parallel()
 	f := open(t, "mutated", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
@@ -177,7 +177,8 @@ func TestMutatedCanary(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestVolumeAdded: a version that cannot have a canary is held, and the message says how to ship it.
+// TestVolumeAdded checks that a release that cannot have a canary is blocked, and that the message
+// explains how to ship it.
 func TestVolumeAdded(t *testing.T) {
 	t.Parallel()
 	f := open(t, "volume", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// These tests disturb what all tests share. They are not parallel, and so run alone.
+// These tests disrupt shared components, so they are not parallel.
 
 // TestControllerKilled kills the leader at random points of releases. Each new process must have
 // acted before it is killed in turn.
@@ -70,7 +70,7 @@ func TestAPIServerRestart(t *testing.T) {
 	f.ShareIs(framework.ViaGateway, "v2", 0.2, from, to)
 	start()
 	f.Eventually("the API server to be ready", f.AwaitAPIServer)
-	// It refuses writes until it has loaded the admission policies.
+	// The API server rejects writes until it has loaded the admission policies.
 	f.Eventually("the end of the step to be written", func(ctx context.Context) error {
 		return f.EditRollout(ctx, func(r *v1alpha1.Rollout) { r.Spec.Steps[0].Gates.Hold = "1s" })
 	})

@@ -20,38 +20,35 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// examples is where the examples are.
 const examples = "../../../docs/examples"
 
-// inMesh is the example for a mesh, which the suite of Istio runs.
+// inMesh is the mesh example, which the Istio suite runs.
 const inMesh = "08-golden-signals.yaml"
 
-// exampleTimeout bounds each wait: one percent of the traffic takes its time to be
-// evidence.
+// exampleTimeout bounds each wait. At 1% of the traffic, the analysis takes minutes.
 const exampleTimeout = 4 * time.Minute
 
-// example is a file of docs/examples, and what becomes of a release by it.
+// example describes how to run a file in docs/examples, and the expected result.
 type example struct {
-	// workload that the example is for, by its name; native ones have no route.
+	// workload is the name of the example's Deployment. If native is true, it has no route.
 	workload string
 	native   bool
-	// routes are written beside the workload instead of an HTTPRoute of its name; HOST
-	// stands for their host.
+	// routes replaces the default HTTPRoute. HOST is a placeholder for the host name.
 	routes string
-	// rate of requests a second: the smaller the first weight, the more it takes.
+	// rate is the load in requests per second. A smaller first weight needs a higher rate.
 	rate int
 	// past is how long the first version serves before the second one comes.
 	past time.Duration
-	// env of the workload's pods, besides their version.
+	// env holds additional environment variables for the pods.
 	env []corev1.EnvVar
-	// edit makes hours seconds, and nothing else: old and new text by turns.
+	// edit holds pairs of old and new text. They may only shorten durations.
 	edit []string
-	// before the release, what the sandbox lacks is made good.
+	// before runs before the release, to set up anything that the sandbox lacks.
 	before func(*exampleRun)
-	// during the release, somebody may have to act.
+	// during performs the user's actions during the release.
 	during func(*exampleRun)
-	// promises are what was seen, in this order, among all that was.
-	promises []string
+	// wantStates lists states that must occur in this order, possibly among others.
+	wantStates []string
 }
 
 // elsewhere are the examples that another suite runs.
@@ -69,79 +66,78 @@ var elsewhere = []string{
 	"31-teams.yaml",                 // suites/analysis
 }
 
-// exampleRun is a release by an example.
+// exampleRun is one run of an example.
 type exampleRun struct {
 	*framework.Fixture
 	example
 }
 
-// TestExamples: each example is applied as it is, but for the length of its
-// holds, beside the plain workload that it presumes, and brings a new version to
-// where it says.
+// TestExamples applies each example to a plain workload, changing only its soak times, and checks that a
+// release proceeds as the example describes.
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	cases := map[string]example{
 		"01-default.yaml": {
 			workload: "web", rate: framework.GatewayRate,
-			during:   shortenDefaultSteps,
-			promises: []string{"1/5 at 1%", "2/5 at 5%", "3/5 at 25%", "4/5 at 50%", "5/5 at 100%"},
+			during:     shortenDefaultSteps,
+			wantStates: []string{"1/5 at 1%", "2/5 at 5%", "3/5 at 25%", "4/5 at 50%", "5/5 at 100%"},
 		},
 		"03-analysis-and-approval.yaml": {
 			workload: "pay", rate: 200, edit: []string{"hold: 10m", "hold: 2s"},
-			during:   letTwoLeadsApprove,
-			promises: []string{"1/5 at 1%", "2/5 at 5%", "3/5 at 25%", "approval sre-leads 0/2", "approval sre-leads 1/2", "4/5 at 50%", "5/5 at 100%"},
+			during:     letTwoLeadsApprove,
+			wantStates: []string{"1/5 at 1%", "2/5 at 5%", "3/5 at 25%", "approval sre-leads 0/2", "approval sre-leads 1/2", "4/5 at 50%", "5/5 at 100%"},
 		},
 		"04-blue-green.yaml": {
 			workload: "api", rate: framework.GatewayRate, edit: []string{"hold: 15m", "hold: 2s"},
-			during:   approveSwitch,
-			promises: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},
+			during:     approveSwitch,
+			wantStates: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},
 		},
 		"05-experiment.yaml": {
 			workload: "search", rate: framework.GatewayRate, edit: []string{"hold: 24h", "hold: 3s", "hold: 10m", "hold: 2s"},
-			promises: []string{"1/3 at 0% + match", "2/3 at 25%", "3/3 at 100%"},
+			wantStates: []string{"1/3 at 0% + match", "2/3 at 25%", "3/3 at 100%"},
 		},
 		"06-shadow.yaml": {
 			workload: "rank", rate: framework.GatewayRate, edit: []string{"hold: 30m", "hold: 2s", "hold: 10m", "hold: 2s"},
-			promises: []string{"1/3 at 0% + mirror", "2/3 at 10%", "3/3 at 100%"},
+			wantStates: []string{"1/3 at 0% + mirror", "2/3 at 10%", "3/3 at 100%"},
 		},
 		"07-native.yaml": {
 			workload: "admin", native: true, edit: []string{"hold: 10m", "hold: 3s"},
-			promises: []string{"1/2 at 25%"},
+			wantStates: []string{"1/2 at 25%"},
 		},
 		"09-grpc-and-http.yaml": {
 			workload: "ledger", rate: framework.GatewayRate, routes: ledgerRoutes, edit: []string{"hold: 10m", "hold: 2s"},
-			promises: []string{"1/3 at 10%", "2/3 at 50%", "3/3 at 100%"},
+			wantStates: []string{"1/3 at 10%", "2/3 at 50%", "3/3 at 100%"},
 		},
 		"10-sticky-sessions.yaml": {
 			workload: "cart", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
-			during:   seeCookies,
-			promises: []string{"1/4 at 5%", "2/4 at 25%", "3/4 at 50%", "4/4 at 100%"},
+			during:     checkCookies,
+			wantStates: []string{"1/4 at 5%", "2/4 at 25%", "3/4 at 50%", "4/4 at 100%"},
 		},
 		"11-compare-with-stable.yaml": {
 			workload: "checkout", rate: 300, edit: []string{"warmUp: 1m", "warmUp: 1s", "hold: 10m", "hold: 2s"},
-			// Times that are alike beyond chance and the stalls of a busy machine.
+			// Keep the latencies equal despite randomness and the stalls of a busy machine.
 			env: []corev1.EnvVar{{Name: "LATENCY", Value: "100ms*/2"}, {Name: "EVEN", Value: "true"}},
-			// What is slow is said by how long the stable version took before the release.
-			past:     20 * time.Second,
-			promises: []string{"1/3 at 25%", "analysis Pass", "2/3 at 50%", "analysis Pass", "3/3 at 100%"},
+			// The latency threshold comes from stable's response times before the release.
+			past:       20 * time.Second,
+			wantStates: []string{"1/3 at 25%", "analysis Pass", "2/3 at 50%", "analysis Pass", "3/3 at 100%"},
 		},
 		"12-report-only.yaml": {
 			workload: "mail", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
-			promises: []string{"1/3 at 5%", "2/3 at 50%", "3/3 at 100%"},
+			wantStates: []string{"1/3 at 5%", "2/3 at 50%", "3/3 at 100%"},
 		},
 		"16-smoke-test.yaml": {
 			workload: "orders", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
-			before:   resolvePreview,
-			promises: []string{"1/3 at 0%", "2/3 at 25%", "3/3 at 100%"},
+			before:     resolvePreview,
+			wantStates: []string{"1/3 at 0%", "2/3 at 25%", "3/3 at 100%"},
 		},
 		"23-frequent-pushes.yaml": {
 			workload: "feed", rate: framework.GatewayRate, edit: []string{"hold: 10m", "hold: 2s"},
-			promises: []string{"1/3 at 10%", "2/3 at 50%", "3/3 at 100%"},
+			wantStates: []string{"1/3 at 10%", "2/3 at 50%", "3/3 at 100%"},
 		},
 		"17-service-without-route.yaml": {
 			workload: "stock", native: true, edit: []string{"hold: 15m", "hold: 2s"},
-			during:   approveSwitch,
-			promises: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},
+			during:     approveSwitch,
+			wantStates: []string{"1/2 at 0%", "approval switch 0/1", "2/2 at 100%"},
 		},
 	}
 	files, err := filepath.Glob(filepath.Join(examples, "*"))
@@ -168,18 +164,18 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// approveSwitch answers the question of a blue/green release.
+// approveSwitch approves the switch of a blue/green release.
 func approveSwitch(r *exampleRun) {
-	r.await("the question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval switch 0/1" })
+	r.await("the approval request", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval switch 0/1" })
 	r.Weir(0, framework.Admin, "approve", r.workload, "switch")
 }
 
-// run releases a second version of the workload by the example.
+// run applies the example and releases a second version of the workload.
 func (e example) run(t *testing.T, file string) {
 	content, err := os.ReadFile(filepath.Join(examples, file))
 	framework.Must(t, err)
-	if says := "Presumes a Deployment named " + e.workload; !strings.Contains(string(content), says) {
-		t.Errorf("the example does not say what it is for: %q", says)
+	if want := "Presumes a Deployment named " + e.workload; !strings.Contains(string(content), want) {
+		t.Errorf("the example does not say what it is for: %q", want)
 	}
 	run := &exampleRun{Fixture: environment.NewFixture(t, "example-"+e.workload), example: e}
 	run.apply(run.manifests("v1"))
@@ -206,10 +202,10 @@ func (e example) run(t *testing.T, file string) {
 	}
 	run.Weir(0, framework.Admin, "status", e.workload, "--wait", "--timeout="+exampleTimeout.String())
 	run.promoted()
-	run.kept(seen())
+	run.expectStates(seen())
 }
 
-// shortened is the example with holds that a test has the time for.
+// shortened returns the example with shorter soak times.
 func (e example) shortened(t *testing.T, content string) string {
 	for i := 0; i < len(e.edit); i += 2 {
 		if !strings.Contains(content, e.edit[i]) {
@@ -219,7 +215,7 @@ func (e example) shortened(t *testing.T, content string) string {
 	return strings.NewReplacer(e.edit...).Replace(content)
 }
 
-// manifests are the plain workload that the example presumes, at a version.
+// manifests returns the plain workload that the example assumes, at a version.
 func (r *exampleRun) manifests(version string) string {
 	text, err := r.Manifests(version, !r.native && r.routes == "", r.env...)
 	r.Must(err)
@@ -245,8 +241,7 @@ func (r *exampleRun) await(what string, ok framework.Condition) *v1alpha1.Rollou
 	return rollout
 }
 
-// watch notes each exposure that was accepted and all that was waited for, until
-// the function that it gives is called for them.
+// watch records each accepted exposure and each wait. The returned function stops recording and returns them.
 func (r *exampleRun) watch() func() []string {
 	r.T.Helper()
 	w, err := framework.Watch[*v1alpha1.Rollout](r.T.Context(), r.Admin, &v1alpha1.RolloutList{}, framework.Named(r.Key(r.workload))...)
@@ -264,21 +259,21 @@ func (r *exampleRun) watch() func() []string {
 	}
 }
 
-// kept checks that what the example promises was seen in its order.
-func (r *exampleRun) kept(seen []string) {
+// expectStates checks that the expected states occurred in order.
+func (r *exampleRun) expectStates(seen []string) {
 	r.T.Helper()
 	rest := seen
-	for _, promise := range r.promises {
+	for _, promise := range r.wantStates {
 		i := slices.Index(rest, promise)
 		if i < 0 {
-			r.T.Errorf("the example promises %q, in this order: %q\nand what was seen is %q", promise, r.promises, seen)
+			r.T.Errorf("the example promises %q, in this order: %q\nand what was seen is %q", promise, r.wantStates, seen)
 			return
 		}
 		rest = rest[i+1:]
 	}
 }
 
-// promoted checks that the workload runs the second version, by its release.
+// promoted checks that the release has promoted the second version.
 func (r *exampleRun) promoted() {
 	r.T.Helper()
 	var rollout v1alpha1.Rollout
@@ -297,7 +292,7 @@ func (r *exampleRun) promoted() {
 	}
 }
 
-// ledgerRoutes are the routes that the example of HTTP and gRPC presumes.
+// ledgerRoutes holds the routes that the HTTP and gRPC example assumes.
 const ledgerRoutes = `---
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
@@ -325,8 +320,8 @@ spec:
   - backendRefs: [{name: ledger, port: 80}]
 `
 
-// shortenDefaultSteps checks the first of the default steps, and then writes them
-// down with holds of a second.
+// shortenDefaultSteps checks the first default step, and then sets the same steps explicitly with
+// one-second soak times.
 func shortenDefaultSteps(r *exampleRun) {
 	r.T.Helper()
 	r.await("the first step to be held for five minutes", func(rollout *v1alpha1.Rollout) bool {
@@ -342,9 +337,9 @@ func shortenDefaultSteps(r *exampleRun) {
 	r.MustKubectl(framework.Admin, "", "patch", "rollout", r.workload, "--type=merge", "-p", `{"spec": {"steps": [`+strings.Join(steps, ", ")+`]}}`)
 }
 
-// seeCookies checks that answers to those who come without a cookie set one that names
-// the version that answered. Then it shortens the holds of an hour.
-func seeCookies(r *exampleRun) {
+// checkCookies checks that a request without a cookie gets one that names the responding version. It then
+// shortens the one-hour soak times.
+func checkCookies(r *exampleRun) {
 	r.T.Helper()
 	rollout := r.await("the first step", framework.AtStep(0))
 	release := fmt.Sprintf("%s-%d", rollout.Status.Canary.Revision, rollout.Status.Release.Number)
@@ -376,12 +371,12 @@ func resolvePreview(r *exampleRun) {
 	r.MustKubectl(framework.Admin, "", "set", "env", "cronjob/"+r.workload+"-smoke", "CURL_HOME="+home)
 }
 
-// letTwoLeadsApprove answers the gate as two of the group, and not before it asks.
+// letTwoLeadsApprove waits for the approval request, and approves it as two members of the group.
 func letTwoLeadsApprove(r *exampleRun) {
 	r.T.Helper()
-	r.await("the question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval sre-leads 0/2" })
+	r.await("the approval request", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval sre-leads 0/2" })
 	r.Weir(1, framework.Carol, "approve", r.workload, "sre-leads")
 	r.Weir(0, framework.Alice, "approve", r.workload, "sre-leads")
-	r.await("the second question", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval sre-leads 1/2" })
+	r.await("the second approval request", func(rollout *v1alpha1.Rollout) bool { return rollout.Status.WaitingFor == "approval sre-leads 1/2" })
 	r.Weir(0, framework.Bob, "approve", r.workload, "sre-leads")
 }

@@ -16,7 +16,7 @@ import (
 // controller, Prometheus or the API server are not parallel, and so run alone.
 var environment *framework.Environment
 
-// shown is what the suite has shown for the table of providers.
+// shown records the capabilities that this suite has verified, for the table of providers.
 var shown = matrix.New(matrix.Release)
 
 func TestMain(m *testing.M) {
@@ -41,7 +41,7 @@ func openWithoutRollout(t *testing.T, namespace string, shop framework.ShopOptio
 	return f
 }
 
-// timed returns steps that end by themselves, for tests that do not look at them.
+// timed returns steps that end by themselves, for tests that do not inspect them.
 func timed() []v1alpha1.Step {
 	return []v1alpha1.Step{framework.Hold(20, "2s"), framework.Hold(60, "2s"), framework.Hold(100, "2s")}
 }

@@ -17,11 +17,11 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// backlog is the metric that external.metrics.k8s.io has: there a resource is a metric.
+// backlog is the name of the external metric, and thus of a resource in external.metrics.k8s.io.
 const backlog = "backlog"
 
-// metricsAPI makes the API server itself serve metrics, out of objects that tests write:
-// to a HorizontalPodAutoscaler it is all the same who answers.
+// metricsAPI makes the API server serve the metrics APIs from custom resources that tests write. An HPA
+// cannot tell them from a real adapter.
 func metricsAPI(t *testing.T) {
 	t.Helper()
 	const definition = `
@@ -49,8 +49,8 @@ spec:
 	environment.AwaitCRDs(t, framework.DefaultTimeout, "crd/pods.metrics.k8s.io", "crd/"+backlog+".external.metrics.k8s.io")
 }
 
-// eachUses has every pod of the shop, whatever it does, use so much memory.
-func eachUses(f *framework.Fixture, memory string) {
+// reportMemory keeps reporting a fixed memory usage for every pod of the shop.
+func reportMemory(f *framework.Fixture, memory string) {
 	ctx, cancel := context.WithCancel(f.T.Context())
 	ended := make(chan struct{})
 	f.T.Cleanup(func() { cancel(); <-ended })
@@ -64,7 +64,7 @@ func eachUses(f *framework.Fixture, memory string) {
 	}()
 }
 
-// measure writes the metrics of pods that have none. They go with their pods.
+// measure creates metrics for the pods that have none. The metrics are deleted with their pods.
 func measure(ctx context.Context, f *framework.Fixture, memory string) error {
 	var pods corev1.PodList
 	if err := f.Admin.List(ctx, &pods, client.InNamespace(f.Namespace), client.MatchingLabels(framework.Labels())); err != nil {
@@ -85,7 +85,7 @@ func measure(ctx context.Context, f *framework.Fixture, memory string) error {
 	return nil
 }
 
-// setBacklog has the shop's external metric have a value.
+// setBacklog sets the value of the shop's external metric.
 func setBacklog(f *framework.Fixture, value string) {
 	f.T.Helper()
 	metric := metricObject(f, "external.metrics.k8s.io/v1beta1", "ExternalMetricValue", backlog, map[string]any{"metricName": backlog, "value": value})

@@ -16,9 +16,9 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestBudgetBesideFullCanary: a budget in percent lets a drain take all stable pods. The release
-// says so, and what it recommends lets the drain take one.
-func TestBudgetBesideFullCanary(t *testing.T) {
+// TestBudgetWithFullCanary checks that the release warns if a percentage PodDisruptionBudget lets a
+// drain evict all stable pods. The recommended budget must allow only one eviction.
+func TestBudgetWithFullCanary(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "budget")
 	f.Deploy(framework.ShopOptions{Replicas: 2})
@@ -57,8 +57,8 @@ func TestBudgetBesideFullCanary(t *testing.T) {
 	}
 }
 
-// TestCanaryReplicaSet: agents can parse its name, policies find the user's labels on it, and
-// people read what it changes.
+// TestCanaryReplicaSet checks that the canary ReplicaSet has a name that agents can parse, the user's
+// labels for policies, and a description of the change.
 func TestCanaryReplicaSet(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "canary-set")
@@ -78,13 +78,14 @@ func TestCanaryReplicaSet(t *testing.T) {
 	}
 }
 
-// TestAntiAffinity: a canary that finds no node beside stable is warned of, and the remedy works.
+// TestAntiAffinity checks that Weir warns if anti-affinity to stable leaves no node for the canary, and
+// that the suggested fix works.
 func TestAntiAffinity(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "anti-affinity")
 	var nodes corev1.NodeList
 	f.Must(f.Admin.List(t.Context(), &nodes))
-	apart := func(keys ...string) func(*appsv1.Deployment) {
+	antiAffinity := func(keys ...string) func(*appsv1.Deployment) {
 		return func(d *appsv1.Deployment) {
 			d.Spec.Template.Spec.NodeSelector = map[string]string{corev1.LabelHostname: nodes.Items[0].Labels[corev1.LabelHostname]}
 			d.Spec.Template.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
@@ -94,10 +95,10 @@ func TestAntiAffinity(t *testing.T) {
 			}}
 		}
 	}
-	f.Deploy(framework.ShopOptions{Native: true, Replicas: 1, Deployment: apart(appsv1.DefaultDeploymentUniqueLabelKey)})
+	f.Deploy(framework.ShopOptions{Native: true, Replicas: 1, Deployment: antiAffinity(appsv1.DefaultDeploymentUniqueLabelKey)})
 	f.Manage(v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1s")}})
 	f.Push("v2", nil)
 	f.Await("the promotion on the one node", framework.Promoted(1))
-	f.Must(f.EditDeployment(t.Context(), apart()))
+	f.Must(f.EditDeployment(t.Context(), antiAffinity()))
 	f.AwaitEvent("LessSafe", "add matchLabelKeys: [pod-template-hash] to the term")
 }

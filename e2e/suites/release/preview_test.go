@@ -19,8 +19,7 @@ import (
 // preview is the name of the preview Service.
 const preview = "shop-preview"
 
-// blueGreen is a release of full size and no traffic, until somebody approves the
-// switch.
+// blueGreen returns a spec that runs a full-size canary without traffic until the switch is approved.
 func blueGreen(hold v1alpha1.Duration) v1alpha1.RolloutSpec {
 	traffic := framework.RouteRefs()
 	traffic.PreviewServiceName = preview
@@ -38,10 +37,10 @@ func loadPreview(f *framework.Fixture, version string) {
 	f.AwaitAnswer(preview, version, time.Time{})
 }
 
-// asked waits for the question whether to switch.
-func asked(f *framework.Fixture, release int64) *v1alpha1.Rollout {
+// awaitSwitchRequest waits until the release requests approval of the switch.
+func awaitSwitchRequest(f *framework.Fixture, release int64) *v1alpha1.Rollout {
 	f.T.Helper()
-	return f.Await("the question", func(r *v1alpha1.Rollout) bool {
+	return f.Await("the approval request", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.Number == release && r.Status.WaitingFor == "approval switch 0/1"
 	})
 }
@@ -56,8 +55,7 @@ func previewLists(f *framework.Fixture, pods []corev1.Pod) {
 	}
 }
 
-// previewSelects checks what the preview Service selects, and that it goes with the
-// Rollout.
+// previewSelects checks the preview Service's selector, and that the Rollout owns the Service.
 func previewSelects(f *framework.Fixture, revision string) {
 	f.T.Helper()
 	service := &corev1.Service{}
@@ -74,11 +72,10 @@ func previewSelects(f *framework.Fixture, revision string) {
 	}
 }
 
-// TestBlueGreen: the preview shows the canary from the moment that somebody is asked
-// until it is promoted, without a gap, while users meet stable; then all of them meet
-// the new version at once. The next one is aborted after the switch: users and preview
-// have the old version back while its pods are still there. At the end the preview goes
-// with the Rollout.
+// TestBlueGreen checks that the preview serves the canary continuously from the approval request to the
+// promotion, and that users switch from stable all at once. A second release is aborted after its
+// switch: users and the preview must return to the old version while its pods still exist. Finally, the
+// preview is deleted with the Rollout.
 func TestBlueGreen(t *testing.T) {
 	t.Parallel()
 	f := open(t, "bluegreen", framework.ShopOptions{}, blueGreen(framework.UntilEnded))
@@ -86,7 +83,7 @@ func TestBlueGreen(t *testing.T) {
 	previewSelects(f, "")
 
 	f.Push("v2", nil)
-	canary := asked(f, 1).Status.Canary.Revision
+	canary := awaitSwitchRequest(f, 1).Status.Canary.Revision
 	pods := f.PodsOf(canary)
 	previewLists(f, pods)
 	if len(pods) != 4 {
@@ -110,7 +107,7 @@ func TestBlueGreen(t *testing.T) {
 
 	f.HoldStep(1)
 	f.Push("v3", nil)
-	asked(f, 2)
+	awaitSwitchRequest(f, 2)
 	f.AwaitAnswer(preview, "v3", time.Now())
 	from, to = f.Sample(time.Second)
 	f.ShareIs(preview, "v3", 1, from, to)
@@ -142,13 +139,13 @@ func TestBlueGreen(t *testing.T) {
 	f.TrafficRestored()
 }
 
-// named has the spec ask for a preview of another name.
-func named(f *framework.Fixture, name string) {
+// setPreviewName changes the name of the preview Service in the spec.
+func setPreviewName(f *framework.Fixture, name string) {
 	f.T.Helper()
 	f.Must(f.EditRollout(f.T.Context(), func(r *v1alpha1.Rollout) { r.Spec.Traffic.PreviewServiceName = name }))
 }
 
-// refused waits until the name of the preview is refused, with what is to be done.
+// refused waits until the Rollout rejects the preview's name with the given advice.
 func refused(f *framework.Fixture, want string) {
 	f.T.Helper()
 	f.Await("the refusal", func(r *v1alpha1.Rollout) bool {
@@ -156,8 +153,8 @@ func refused(f *framework.Fixture, want string) {
 	})
 }
 
-// TestPreviewName: a Service of somebody else is never touched; another name takes the
-// former Service away; one that somebody deletes is made anew.
+// TestPreviewName checks that Weir never modifies a Service that it does not own, deletes the old
+// preview after a rename, and recreates a deleted preview.
 func TestPreviewName(t *testing.T) {
 	t.Parallel()
 	f := openWithoutRollout(t, "previewname", framework.ShopOptions{})
@@ -170,17 +167,17 @@ func TestPreviewName(t *testing.T) {
 	f.Must(f.CreateRolloutOnly(t.Context(), spec))
 	refused(f, `: Service "theirs" exists and was not made by Weir for this Rollout: give the preview another name, or delete the Service`)
 	for _, name := range []string{"shop", "shop-canary"} {
-		named(f, name)
+		setPreviewName(f, name)
 		refused(f, ` "`+name+`" is already used by a backend of these routes or by its canary Service: give the preview a name of its own`)
 	}
 	now := &corev1.Service{}
 	f.Get(theirs.Name, now)
 	if diff := cmp.Diff(theirs, now); diff != "" {
-		t.Errorf("the Service of somebody else was changed:\n%s", diff)
+		t.Errorf("a Service that Weir does not own was changed:\n%s", diff)
 	}
 	stable := func(name string) {
 		t.Helper()
-		named(f, name)
+		setPreviewName(f, name)
 		f.Await("the Rollout to be stable", func(r *v1alpha1.Rollout) bool {
 			return framework.State(r) == v1alpha1.ReasonStable && r.Status.Traffic.PreviewService == name && r.Status.ObservedGeneration == r.Generation
 		})
@@ -192,7 +189,7 @@ func TestPreviewName(t *testing.T) {
 		return f.Admin.Get(ctx, f.Key(preview), &corev1.Service{})
 	})
 	f.Push("v2", nil)
-	asked(f, 1)
+	awaitSwitchRequest(f, 1)
 	f.Delete(&corev1.Service{ObjectMeta: f.Meta(preview)})
 	f.Eventually("the preview to be made anew in a release", func(ctx context.Context) error {
 		return f.Admin.Get(ctx, f.Key(preview), &corev1.Service{})

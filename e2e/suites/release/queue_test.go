@@ -8,8 +8,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestQueue: by default, frequent pushes bring a warning. With onNewVersion Queue, the release in
-// progress is promoted with all its pods, and then the newest version is released.
+// TestQueue checks that frequent pushes cause a warning by default. With onNewVersion Queue, the current
+// release is promoted with all its pods before the newest version is released.
 func TestQueue(t *testing.T) {
 	t.Parallel()
 	f := open(t, "queue", framework.ShopOptions{Replicas: 4}, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(50, 100)})

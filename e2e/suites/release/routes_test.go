@@ -14,8 +14,8 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// secondRoute is an HTTPRoute to the same Service by another host. The Rollout names
-// one of its two rules.
+// secondRoute returns an HTTPRoute to the shop's Service for another host. The Rollout names one of its
+// two rules.
 func secondRoute(f *framework.Fixture) *gatewayv1.HTTPRoute {
 	return &gatewayv1.HTTPRoute{
 		ObjectMeta: f.Meta("partners"),
@@ -37,7 +37,7 @@ func secondRoute(f *framework.Fixture) *gatewayv1.HTTPRoute {
 	}
 }
 
-// grpcRoute is a GRPCRoute to the same Service.
+// grpcRoute returns a GRPCRoute to the shop's Service.
 func grpcRoute(f *framework.Fixture) *gatewayv1.GRPCRoute {
 	return &gatewayv1.GRPCRoute{
 		ObjectMeta: f.Meta("grpc"),
@@ -61,8 +61,8 @@ func backend() gatewayv1.BackendRef {
 	return gatewayv1.BackendRef{BackendObjectReference: gatewayv1.BackendObjectReference{Name: framework.Name, Port: ptr.To[gatewayv1.PortNumber](80)}}
 }
 
-// TestSeveralRoutes: one release moves two HTTPRoutes and a GRPCRoute together, and
-// an abort takes all of them back.
+// TestSeveralRoutes checks that a release shifts two HTTPRoutes and a GRPCRoute together, and that an
+// abort restores all three.
 func TestSeveralRoutes(t *testing.T) {
 	t.Parallel()
 	f := openWithoutRollout(t, "routes", framework.ShopOptions{})
@@ -111,7 +111,7 @@ func TestSeveralRoutes(t *testing.T) {
 	f.NoneFailed()
 }
 
-// backendsOf names the backends of a rule of an HTTPRoute.
+// backendsOf returns the backend names of an HTTPRoute rule.
 func backendsOf(f *framework.Fixture, route, rule string) string {
 	f.T.Helper()
 	out := f.MustKubectl(framework.Admin, "", "get", "httproute", route,
@@ -119,7 +119,7 @@ func backendsOf(f *framework.Fixture, route, rule string) string {
 	return out
 }
 
-// rulesOf are the rules of routes and what Weir has marked them with, as text.
+// rulesOf returns the routes' rules and Weir's metadata on them, as text.
 func rulesOf(f *framework.Fixture, routes []client.Object) string {
 	f.T.Helper()
 	var all string

@@ -15,15 +15,15 @@ import (
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
-// serviceRate is the number of requests a second, each on a new connection.
+// serviceRate is the number of requests per second, each on a new connection.
 const serviceRate = 100
 
-// serviceRefs name the shop's Service and no route.
+// serviceRefs returns a traffic spec with the shop's Service and no route.
 func serviceRefs() *v1alpha1.Traffic {
 	return &v1alpha1.Traffic{ServiceRefs: []v1alpha1.ServiceReference{{Name: framework.Name}}}
 }
 
-// openService opens a shop without a route or a Rollout, with load on its Service.
+// openService deploys a shop without a route or a Rollout, with load on its Service.
 func openService(t *testing.T, namespace string, rate int) *framework.Fixture {
 	t.Helper()
 	f := environment.NewFixture(t, namespace)
@@ -33,7 +33,7 @@ func openService(t *testing.T, namespace string, rate int) *framework.Fixture {
 	return f
 }
 
-// gated is a step that lasts until its approval.
+// gated returns a step that lasts until it is approved.
 func gated(weight int, approval string) v1alpha1.Step {
 	step := framework.Weight(weight)
 	step.Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: approval}}}
@@ -58,8 +58,8 @@ func awaitShare(f *framework.Fixture, name, version string, want float64) {
 	})
 }
 
-// says checks the output of `weir why`.
-func says(f *framework.Fixture, wants ...string) {
+// expectWhy checks the output of `weir why`.
+func expectWhy(f *framework.Fixture, wants ...string) {
 	f.T.Helper()
 	out := f.Weir(0, framework.Admin, "why", framework.Name)
 	for _, want := range wants {
@@ -69,9 +69,9 @@ func says(f *framework.Fixture, wants ...string) {
 	}
 }
 
-// TestServiceBlueGreen: a bad version is previewed, switched to and rolled back by its metrics.
-// Then a good one is promoted. No user meets either before its switch, and no request is lost.
-// It runs alone, because its load would slow the other tests down.
+// TestServiceBlueGreen previews a bad version, switches to it and rolls it back by metrics, and then
+// promotes a good version. No user may reach either before its switch, and no request may be lost. It
+// runs alone, because its load would slow other tests.
 func TestServiceBlueGreen(t *testing.T) {
 	shown.ShowAtEnd(t, matrix.Service, conformance.SaysInForce)
 	f := openService(t, "service-bluegreen", 300)
@@ -82,8 +82,8 @@ func TestServiceBlueGreen(t *testing.T) {
 	f.Manage(spec)
 
 	f.Push("v2", map[string]string{"ERROR_RATE": "0.2"})
-	previewSelects(f, asked(f, 1).Status.Canary.Revision)
-	says(f, "the new version answers at "+preview, " 0% of the ready pods")
+	previewSelects(f, awaitSwitchRequest(f, 1).Status.Canary.Revision)
+	expectWhy(f, "the new version answers at "+preview, " 0% of the ready pods")
 	f.Sample(time.Second)
 	f.NeverServed(framework.ViaService, "v2")
 	f.Weir(0, framework.Admin, "approve", framework.Name, "switch")
@@ -91,17 +91,17 @@ func TestServiceBlueGreen(t *testing.T) {
 	awaitShare(f, framework.ViaService, "v1", 1)
 
 	f.Push("v3", nil)
-	canary := asked(f, 2).Status.Canary.Revision
+	canary := awaitSwitchRequest(f, 2).Status.Canary.Revision
 	loadPreview(f, "v3")
 	awaitShare(f, preview, "v3", 1)
 	f.NeverServed(framework.ViaService, "v3")
 	pods := f.PodsOf(canary)
 	f.Weir(0, framework.Admin, "approve", framework.Name, "switch")
-	r := f.Await("the last question", func(r *v1alpha1.Rollout) bool { return r.Status.WaitingFor == "approval finish 0/1" })
+	r := f.Await("the last approval request", func(r *v1alpha1.Rollout) bool { return r.Status.WaitingFor == "approval finish 0/1" })
 	if old := len(f.PodsOf(r.Status.Stable.Revision)); old != 4 || r.Status.Exposure.Accepted != "100%" {
 		t.Errorf("after the switch there are %d old pods, and the new ones have %s", old, r.Status.Exposure.Accepted)
 	}
-	says(f, "keeping 4 old pods", "100% of the ready pods")
+	expectWhy(f, "keeping 4 old pods", "100% of the ready pods")
 	awaitShare(f, framework.ViaService, "v3", 1)
 	switched := time.Now()
 	f.Weir(0, framework.Admin, "approve", framework.Name, "finish")
@@ -114,8 +114,8 @@ func TestServiceBlueGreen(t *testing.T) {
 	t.Logf("%d requests, %d lost, %d failed by v2; kube-proxy: %t", all.Total(), all.Lost().Total(), all.Of("v2").Bad().Total(), f.KubeProxy)
 }
 
-// TestServiceRollback: a canary with half of the pods fails. With serviceRefs it loses its traffic
-// while it still has its pods. The test logs how long that takes, and how long without spec.traffic.
+// TestServiceRollback checks that with serviceRefs, a failing canary loses its traffic before its pods.
+// It logs how long that takes with and without spec.traffic.
 func TestServiceRollback(t *testing.T) {
 	t.Parallel()
 	const deadline = time.Hour
@@ -136,14 +136,14 @@ func TestServiceRollback(t *testing.T) {
 			}
 			f.NoneFailed("v2")
 			last, _ := f.Log(framework.ViaService).Last(time.Now(), func(r load.Response) bool { return r.Version == "v2" })
-			// The decision that sees the verdict restarts the deadline, which dates it to the microsecond.
+			// The deadline restarts when the controller sees the verdict, so it gives the verdict's exact time.
 			t.Logf("last answer of the canary: %s after the verdict", last.At.Sub(failed.Release.Deadline.Add(-deadline)).Round(time.Millisecond))
 		})
 	}
 }
 
-// TestServiceUnderGitOps: each step has its share, although a tool applies the Service by force.
-// The pin policy keeps the selector in that very write; without it, Weir puts it back.
+// TestServiceUnderGitOps checks that each step gets its share while a tool force-applies the Service.
+// The pin policy preserves the selector in the same write. Without the policy, Weir restores it.
 func TestServiceUnderGitOps(t *testing.T) {
 	t.Parallel()
 	shown.ShowAtEnd(t, matrix.Service, conformance.Weights, conformance.KeptInWrites, conformance.Measured)
@@ -173,8 +173,8 @@ func TestServiceUnderGitOps(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestServiceLetGo: however a release is taken from Weir after its switch, the Service has other
-// pods before those of the canary go.
+// TestServiceLetGo makes Weir stop managing a workload after the switch, in several ways. The Service
+// must have other pods before the canary pods are deleted.
 func TestServiceLetGo(t *testing.T) {
 	t.Parallel()
 	for name, leave := range map[string]func(*framework.Fixture){
@@ -202,7 +202,7 @@ func TestServiceLetGo(t *testing.T) {
 	}
 }
 
-// targetGroupBindings is as much of the CRD of the AWS Load Balancer Controller as Weir reads.
+// targetGroupBindings is the part of the AWS Load Balancer Controller's CRD that Weir reads.
 const targetGroupBindings = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -215,7 +215,7 @@ spec:
   - {name: v1beta1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
 `
 
-// TestServiceRefused: Weir names the reason why it cannot switch a Service, and starts no release.
+// TestServiceRefused checks that Weir names the reason why it cannot switch a Service, and starts no release.
 func TestServiceRefused(t *testing.T) {
 	t.Parallel()
 	edit := func(change func(*corev1.Service)) func(*framework.Fixture) {
@@ -224,8 +224,8 @@ func TestServiceRefused(t *testing.T) {
 		}
 	}
 	cases := map[string]struct {
-		want  string
-		spoil func(*framework.Fixture)
+		want      string
+		breakSpec func(*framework.Fixture)
 	}{
 		"local": {"has externalTrafficPolicy Local", edit(func(s *corev1.Service) {
 			s.Spec.Type, s.Spec.ExternalTrafficPolicy = corev1.ServiceTypeNodePort, corev1.ServiceExternalTrafficPolicyLocal
@@ -251,7 +251,7 @@ func TestServiceRefused(t *testing.T) {
 			f := environment.NewFixture(t, "service-refused-"+name)
 			f.Deploy(framework.ShopOptions{Native: true, Replicas: 1})
 			f.Manage(v1alpha1.RolloutSpec{Traffic: serviceRefs()})
-			tc.spoil(f)
+			tc.breakSpec(f)
 			f.Push("v2", nil)
 			r := f.Await("the refusal", func(r *v1alpha1.Rollout) bool { return strings.Contains(framework.Message(r), tc.want) })
 			if r.Status.Release.Number != 0 {

@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// smokeTest is a suspended CronJob that succeeds but in release 2, and says what it tests.
+// smokeTest returns a suspended CronJob that prints what it tests, and fails only in release 2.
 func smokeTest(f *framework.Fixture) *batchv1.CronJob {
 	about := func(name, annotation string) corev1.EnvVar {
 		return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.annotations['weir.dev/" + annotation + "']"}}}
@@ -38,8 +38,8 @@ func smokeTest(f *framework.Fixture) *batchv1.CronJob {
 	}
 }
 
-// TestSmokeTest: a release waits for a test that its owner has not allowed, goes on when it has
-// succeeded, and is rolled back when it has failed, with the command that shows its log.
+// TestSmokeTest checks that a release waits until the CronJob is allowed as a gate, and continues if the
+// Job succeeds. If the Job fails, the rollback message includes the command that shows its log.
 func TestSmokeTest(t *testing.T) {
 	t.Parallel()
 	traffic := framework.RouteRefs()
@@ -73,10 +73,10 @@ func TestSmokeTest(t *testing.T) {
 	f.NeverServed(framework.ViaService, "v3")
 }
 
-// TestSmokeTestFailure: however a test fails, the message says why, and its command works.
+// TestSmokeTestFailure checks that each kind of Job failure is reported with its cause and a working command.
 func TestSmokeTestFailure(t *testing.T) {
 	t.Parallel()
-	const said = "checkout returned 500"
+	const jobOutput = "checkout returned 500"
 	runs := func(job *batchv1.JobSpec, then string) {
 		job.Template.Spec.Containers[0].Command = []string{"sh", "-c", "echo checkout returned $((400+100)); " + then}
 	}
@@ -88,12 +88,12 @@ func TestSmokeTestFailure(t *testing.T) {
 		"restarts": {func(job *batchv1.JobSpec) {
 			runs(job, "exit 3")
 			job.BackoffLimit, job.Template.Spec.RestartPolicy = ptr.To[int32](1), corev1.RestartPolicyOnFailure
-		}, "5m", "exit code 3", said},
-		"hangs": {func(job *batchv1.JobSpec) { runs(job, "exec sleep 3000") }, "15s", "not complete within 15s", said},
+		}, "5m", "exit code 3", jobOutput},
+		"hangs": {func(job *batchv1.JobSpec) { runs(job, "exec sleep 3000") }, "15s", "not complete within 15s", jobOutput},
 		"deadline": {func(job *batchv1.JobSpec) {
 			runs(job, "exec sleep 3000")
 			job.ActiveDeadlineSeconds = ptr.To[int64](15)
-		}, "5m", "not complete within 15s", said},
+		}, "5m", "not complete within 15s", jobOutput},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -102,7 +102,7 @@ func TestSmokeTestFailure(t *testing.T) {
 			allow(f, test)
 			f.Push("v2", nil)
 			message := f.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack)).Status.Release.Message
-			if !strings.Contains(message, tc.message) || strings.Contains(message, said) {
+			if !strings.Contains(message, tc.message) || strings.Contains(message, jobOutput) {
 				t.Errorf("the message lacks %q, or quotes the log: %s", tc.message, message)
 			}
 			_, command, _ := strings.Cut(message, "'kubectl ")
@@ -114,8 +114,8 @@ func TestSmokeTestFailure(t *testing.T) {
 	}
 }
 
-// TestSmokeTestCannotRun: a test that cannot run holds the release past its timeout, and the
-// release goes on after the remedy that why names.
+// TestSmokeTestCannotRun checks that a Job that cannot run blocks the release past its timeout, until
+// the fix that "weir why" suggests is applied.
 func TestSmokeTestCannotRun(t *testing.T) {
 	t.Parallel()
 	example, err := os.ReadFile("../../../docs/examples/16-smoke-test.yaml")
@@ -124,8 +124,8 @@ func TestSmokeTestCannotRun(t *testing.T) {
 	_, manifest, _ := strings.Cut(string(example), "\n---\n")
 	framework.Must(t, yaml.UnmarshalStrict([]byte(manifest), &documented))
 	cases := map[string]struct {
-		spoil, mend func(*corev1.PodSpec)
-		message     string
+		breakSpec, fix func(*corev1.PodSpec)
+		message        string
 	}{
 		"restricted": {func(*corev1.PodSpec) {}, func(p *corev1.PodSpec) {
 			secure := &documented.Spec.JobTemplate.Spec.Template.Spec
@@ -141,7 +141,7 @@ func TestSmokeTestCannotRun(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f, test := prepareSmokeTest(t, "smoke-"+name, "10s", func(job *batchv1.JobSpec) { tc.spoil(&job.Template.Spec) })
+			f, test := prepareSmokeTest(t, "smoke-"+name, "10s", func(job *batchv1.JobSpec) { tc.breakSpec(&job.Template.Spec) })
 			// The canary has its pod before the namespace changes.
 			f.Push("v2", nil)
 			f.Await("the permission to be missing", framework.InState(v1alpha1.ReasonHeld))
@@ -159,7 +159,7 @@ func TestSmokeTestCannotRun(t *testing.T) {
 			}
 			f.Must(framework.Edit(t.Context(), f.Admin, test, func(test *batchv1.CronJob) {
 				test.Spec = smokeTest(f).Spec
-				tc.mend(&test.Spec.JobTemplate.Spec.Template.Spec)
+				tc.fix(&test.Spec.JobTemplate.Spec.Template.Spec)
 			}))
 			f.MustKubectl(framework.Admin, "", "delete", "job/"+job)
 			f.Await("the promotion", framework.Promoted(1))
@@ -167,7 +167,7 @@ func TestSmokeTestCannotRun(t *testing.T) {
 	}
 }
 
-// meshProxy is a container that never exits by itself.
+// meshProxy returns a container that never exits by itself.
 func meshProxy() corev1.Container {
 	return corev1.Container{Name: "istio-proxy", Image: "proxy", Command: []string{"sleep", "3000"}}
 }
@@ -192,7 +192,7 @@ func prepareSmokeTest(t *testing.T, namespace string, timeout v1alpha1.Duration,
 	return f, test
 }
 
-// onlyJob returns the name of the only Job, which is that of a release.
+// onlyJob returns the name of the only Job, which must belong to the given release.
 func onlyJob(f *framework.Fixture, release string) string {
 	f.T.Helper()
 	var jobs batchv1.JobList

@@ -8,8 +8,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestStatusAfterApply: a pipeline that asks right after its apply gets the outcome
-// of what it applied, however late the controller is. It pauses the controller, and so runs alone.
+// TestStatusAfterApply checks that "weir status" right after an apply reports the outcome of that apply,
+// even if the controller lags. It pauses the controller, so it runs alone.
 func TestStatusAfterApply(t *testing.T) {
 	f := open(t, "status", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{framework.Hold(50, "1s"), framework.Hold(100, "1s")}})
 	f.Weir(0, framework.Carol, "status", framework.Name, "--wait", "--timeout=30s")
@@ -30,7 +30,7 @@ func TestStatusAfterApply(t *testing.T) {
 		t.Fatalf("status has succeeded, but %s", framework.Describe(r))
 	}
 
-	// A rollback is no answer to the fix that follows it.
+	// An earlier rollback must not be reported as the outcome of the fix.
 	f.Push("v3", map[string]string{"CRASH_AFTER": "1s"})
 	f.Weir(3, framework.Carol, "status", framework.Name, "--wait", "--timeout=90s")
 	f.Push("v4", nil)

@@ -12,23 +12,22 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// users of a shop with sessions, and the rate of their requests: each has a turn every
-// three seconds.
+// The number of users with sessions, and their total request rate. Each sends a request every three seconds.
 const users, usersRate = 450, 150
 
-// visitors is the name of the load of those users.
+// visitors is the name of the load with sessions.
 const visitors = "users"
 
-// sticky are steps with sessions.
+// sticky returns a spec with the given steps and session affinity.
 func sticky(steps ...v1alpha1.Step) v1alpha1.RolloutSpec {
 	traffic := framework.RouteRefs()
 	traffic.SessionAffinity = &v1alpha1.SessionAffinity{}
 	return v1alpha1.RolloutSpec{Traffic: traffic, Steps: steps}
 }
 
-// kept checks that in a time nobody met two versions, and that the share of the users
-// that met one is a weight.
-func kept(f *framework.Fixture, version string, weight float64, from, to time.Time) {
+// expectSticky checks that no user reached two versions in a period, and that the version's share of users
+// matches weight.
+func expectSticky(f *framework.Fixture, version string, weight float64, from, to time.Time) {
 	f.T.Helper()
 	met, err := f.Loads[visitors].Users(f.T.Context(), version, from, to)
 	f.Must(err)
@@ -39,10 +38,9 @@ func kept(f *framework.Fixture, version string, weight float64, from, to time.Ti
 	}
 }
 
-// TestSticky: within a step nobody meets two versions; with each step the weight is the
-// share of the users; who met the new version never meets the old one again; and who
-// keeps no cookies is drawn at each request. A rollback takes all of them back, and the
-// next release draws them anew.
+// TestSticky checks that each user stays on one version within a step, that the weight sets the share of
+// users, and that no user returns to the old version. Requests without cookies are assigned
+// individually. A rollback returns all users to stable, and the next release reassigns them.
 func TestSticky(t *testing.T) {
 	t.Parallel()
 	f := openWithoutRollout(t, "sticky", framework.ShopOptions{})
@@ -58,11 +56,11 @@ func TestSticky(t *testing.T) {
 	f.Push("v2", nil)
 	for i, weight := range []float64{0.2, 0.6} {
 		from, to := f.During(int32(i), 6500*time.Millisecond)
-		kept(f, "v2", weight, from, to)
+		expectSticky(f, "v2", weight, from, to)
 		f.ShareIs(framework.ViaGateway, "v2", weight, from, to)
 		f.EndStep(i)
 	}
-	// Until the handover, in which the user's Service serves both for a moment.
+	// Check only up to the handover, when the Service briefly selects both versions.
 	from, to := f.During(2, 3*time.Second)
 	f.ShareIs(visitors, "v2", 1, from, to)
 	back, err := l.Returned(t.Context(), "v2", to)
@@ -81,10 +79,10 @@ func TestSticky(t *testing.T) {
 	f.Push("v3", nil)
 	f.Await("v3 at its first step", framework.ReleaseAtStep(2, 0))
 	from, to = f.During(0, 6500*time.Millisecond)
-	kept(f, "v3", 0.2, from, to)
+	expectSticky(f, "v3", 0.2, from, to)
 	f.Abort()
 	f.TrafficRestored()
-	from, to = f.Sample(3 * time.Second) // Each user has a turn.
+	from, to = f.Sample(3 * time.Second) // Long enough for a request from each user.
 	f.ShareIs(visitors, "v3", 0, from, to)
 	f.NoneFailed()
 }

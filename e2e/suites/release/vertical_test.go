@@ -114,7 +114,7 @@ func serveVerticalAdmission(f *framework.Fixture) {
 	f.T.Cleanup(func() { f.Must(webhooks.Delete(context.WithoutCancel(ctx), webhook.Name, metav1.DeleteOptions{})) })
 }
 
-// TestVerticalAutoscaler: canary pods get the recommended resources, and their ReplicaSet is
+// TestVerticalAutoscaler checks that canary pods get the recommended resources, and their ReplicaSet is
 // promoted and removed like any other.
 func TestVerticalAutoscaler(t *testing.T) {
 	t.Parallel()

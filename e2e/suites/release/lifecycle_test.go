@@ -47,7 +47,7 @@ func TestPause(t *testing.T) {
 	f.Weir(0, framework.Admin, "pause", framework.Name)
 	kstatusIs(f, f.Await("the pause", framework.InState(v1alpha1.ReasonPaused)), kstatus.CurrentStatus)
 	f.EndStep(0) // Now only the pause keeps the release at its step.
-	f.Await("the shorter hold to be seen", func(r *v1alpha1.Rollout) bool { return r.Status.ObservedGeneration == r.Generation })
+	f.Await("the shorter soak time to be seen", func(r *v1alpha1.Rollout) bool { return r.Status.ObservedGeneration == r.Generation })
 	f.Consistently("the paused release to stay at its step", 3*time.Second, func(r *v1alpha1.Rollout) bool {
 		return r.Status.Release.Stage == v1alpha1.StageProgressing && r.Status.Release.StepIndex == 0
 	})
@@ -122,8 +122,8 @@ func TestFirstDeployment(t *testing.T) {
 	}
 }
 
-// TestFixForwardWhileStableIsBroken takes away all stable pods, and a ConfigMap without which they
-// cannot start. The fix then serves all users, although its step allows it a fifth of them.
+// TestFixForwardWhileStableIsBroken deletes all stable pods and a ConfigMap that they need to start. The
+// fix must then serve all users, although its step has a weight of 20%.
 func TestFixForwardWhileStableIsBroken(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "fix-forward")

@@ -18,8 +18,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestDeletion: whenever the Rollout is deleted, what is left is a plain
-// Deployment that runs stable.
+// TestDeletion checks that deleting the Rollout at any stage leaves a plain Deployment that runs stable.
 func TestDeletion(t *testing.T) {
 	t.Parallel()
 	phases := map[string]struct {
@@ -72,9 +71,8 @@ func TestDeletion(t *testing.T) {
 	}
 }
 
-// TestGitOpsWriters: a robot that applies what is in Git each second, in any
-// style, neither moves a weight nor loses its fields. Where no policy keeps the
-// weights in its writes they are to be left out of Git.
+// TestGitOpsWriters checks that a tool that reapplies its manifests every second, in any style, neither
+// changes a weight nor loses its fields. Without mutating policies, the weights must be left out of Git.
 func TestGitOpsWriters(t *testing.T) {
 	t.Parallel()
 	for _, style := range []string{"apply", "server-side", "replace"} {
@@ -83,7 +81,7 @@ func TestGitOpsWriters(t *testing.T) {
 			f := open(t, "gitops-"+style, framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})
 			inGit := manifests(f, "v2", !framework.PausedMode())
 			if style == "replace" && framework.PausedMode() {
-				// Nothing can put the pause back into the write, so it is refused.
+				// No mutating policy can restore the pause, so the write is rejected.
 				err := apply(t.Context(), f, style, inGit)
 				if err == nil || !strings.Contains(err.Error(), "spec.paused must stay true") {
 					t.Errorf("a write that drops the pause is not refused as it should be: %v", err)
@@ -97,18 +95,17 @@ func TestGitOpsWriters(t *testing.T) {
 			f.AtRest()
 			f.NoneFailed()
 			if r.Status.Release.Number != 1 {
-				t.Errorf("the robot made %d releases of one change", r.Status.Release.Number)
+				t.Errorf("the GitOps tool made %d releases of one change", r.Status.Release.Number)
 			}
 		})
 	}
 	if framework.PausedMode() {
-		t.Run("weights", testTugOfWar)
+		t.Run("weights", testConflictingWeights)
 	}
 }
 
-// testTugOfWar: a robot that writes the weights of Git back again and again ends
-// the release, and is named.
-func testTugOfWar(t *testing.T) {
+// testConflictingWeights checks that a release ends, and names the tool, if that tool keeps resetting the weights.
+func testConflictingWeights(t *testing.T) {
 	t.Parallel()
 	f := open(t, "gitops-weights", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
 	stop := applyEachSecond(f, "server-side", manifests(f, "v2", true))
@@ -121,7 +118,7 @@ func testTugOfWar(t *testing.T) {
 	f.NoneFailed()
 }
 
-// manifests are what is in Git.
+// manifests returns the shop's manifests as stored in Git.
 func manifests(f *framework.Fixture, version string, withRoute bool) string {
 	f.T.Helper()
 	text, err := f.Manifests(version, withRoute)
@@ -129,7 +126,7 @@ func manifests(f *framework.Fixture, version string, withRoute bool) string {
 	return text
 }
 
-// applyEachSecond is a robot. It ends with the function that it gives.
+// applyEachSecond applies the manifests every second, like a GitOps tool, until stop is called.
 func applyEachSecond(f *framework.Fixture, style, manifests string) (stop func()) {
 	ctx, cancel := context.WithCancel(f.T.Context())
 	done := make(chan struct{})
@@ -137,7 +134,7 @@ func applyEachSecond(f *framework.Fixture, style, manifests string) (stop func()
 		defer close(done)
 		for ctx.Err() == nil {
 			if err := apply(ctx, f, style, manifests); err != nil && ctx.Err() == nil {
-				f.T.Errorf("the robot cannot %s: %v", style, err)
+				f.T.Errorf("the GitOps tool cannot %s: %v", style, err)
 			}
 			select {
 			case <-ctx.Done():
@@ -159,13 +156,13 @@ func apply(ctx context.Context, f *framework.Fixture, style, manifests string) e
 	}[style]
 	_, _, err := f.Kubectl(ctx, framework.Admin, manifests, args...)
 	if err != nil && strings.Contains(err.Error(), "object has been modified") {
-		return nil // the robot is told to try again, and will, in a second
+		return nil // The caller retries in a second.
 	}
 	return err
 }
 
-// TestIntegerPDBAndDrain: a PodDisruptionBudget with an integer counts the
-// canary, so a drain may take stable pods. Users come first: none is failed.
+// TestIntegerPDBAndDrain checks that no request fails during a drain. An integer PodDisruptionBudget
+// counts canary pods, so the drain may evict stable pods.
 func TestIntegerPDBAndDrain(t *testing.T) {
 	t.Parallel()
 	f := open(t, "drain", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})
@@ -216,8 +213,8 @@ func TestRecreateIsRefused(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestTwoRollouts: of two Rollouts of one workload the older counts, and the
-// other says so and does nothing.
+// TestTwoRollouts checks that the older of two Rollouts manages a workload, and that the newer one only
+// reports the conflict.
 func TestTwoRollouts(t *testing.T) {
 	t.Parallel()
 	f := open(t, "two", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: timed()})

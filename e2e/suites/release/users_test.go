@@ -39,7 +39,7 @@ func TestApproval(t *testing.T) {
 	f := open(t, "approval", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{step, framework.Hold(100, "1s")}})
 	grantGate(f, "sre-leads")
 	f.Push("v2", nil)
-	r := f.Await("the question", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	r := f.Await("the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
 	kstatusIs(f, r, kstatus.CurrentStatus)
 	if want := "approval sre-leads 0/2"; r.Status.WaitingFor != want {
 		t.Errorf("waiting for %q, not %q", r.Status.WaitingFor, want)
@@ -47,7 +47,7 @@ func TestApproval(t *testing.T) {
 	if out := f.Weir(0, framework.Admin, "why", framework.Name); !strings.Contains(out, "kubectl weir approve shop sre-leads") {
 		t.Errorf("why does not name the command:\n%s", out)
 	}
-	// Who answers may read no more than Rollouts, and is told what there is to know.
+	// An approver who can read only Rollouts must still get a useful explanation.
 	if out := f.Weir(0, framework.Alice, "why", framework.Name); !strings.Contains(out, "kubectl weir approve shop sre-leads") {
 		t.Errorf("why does not help an approver:\n%s", out)
 	}
@@ -55,8 +55,8 @@ func TestApproval(t *testing.T) {
 		t.Errorf("the refusal does not name the verb:\n%s", out)
 	}
 	f.Weir(0, framework.Alice, "approve", framework.Name, "sre-leads")
-	f.Weir(0, framework.Alice, "approve", framework.Name, "sre-leads") // twice is once
-	f.Await("the second question", func(r *v1alpha1.Rollout) bool { return r.Status.WaitingFor == "approval sre-leads 1/2" })
+	f.Weir(0, framework.Alice, "approve", framework.Name, "sre-leads") // A repeated approval counts once.
+	f.Await("the second approval request", func(r *v1alpha1.Rollout) bool { return r.Status.WaitingFor == "approval sre-leads 1/2" })
 	f.Weir(0, framework.Bob, "approve", framework.Name, "sre-leads")
 	r = f.Await("the promotion", framework.Promoted(1))
 	if approvers := strings.Join(r.Status.History[0].Approvers, " "); !strings.Contains(approvers, "alice") || !strings.Contains(approvers, "bob") {
@@ -65,7 +65,7 @@ func TestApproval(t *testing.T) {
 	f.NoneFailed()
 
 	f.Push("v3", nil)
-	f.Await("the question of the next release", func(r *v1alpha1.Rollout) bool { return r.Status.WaitingFor == "approval sre-leads 0/2" })
+	f.Await("the approval request of the next release", func(r *v1alpha1.Rollout) bool { return r.Status.WaitingFor == "approval sre-leads 0/2" })
 	f.Weir(0, framework.Bob, "reject", framework.Name, "sre-leads", "--reason", "not on a Friday")
 	r = f.Await("the rejection", framework.RolledBack(2))
 	if !strings.Contains(r.Status.Release.Message, "not on a Friday") {
@@ -74,7 +74,7 @@ func TestApproval(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestImpatientUser: what people do when a release takes too long ships nothing.
+// TestImpatientUser checks that the commands that users try on a slow release do not ship the new version.
 func TestImpatientUser(t *testing.T) {
 	t.Parallel()
 	f := open(t, "impatient", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(20)})
@@ -137,7 +137,7 @@ func TestScaleMidRelease(t *testing.T) {
 	})
 	scale(f, 6)
 	f.EndStep(0)
-	// And again at the handover, where it hurts most.
+	// Scale again during the handover, the riskiest moment.
 	next("the handover", framework.InStage(v1alpha1.StageAdopting))
 	scale(f, 7)
 	r = f.Await("the promotion", framework.Promoted(1))
@@ -157,8 +157,7 @@ func TestCrashLoop(t *testing.T) {
 	if !strings.Contains(r.Status.Release.Message, "crash") && !strings.Contains(r.Status.Release.Message, "restart") {
 		t.Errorf("the status does not say that it crashes: %q", r.Status.Release.Message)
 	}
-	// The share of users that was sent to a version which crashes is failed by
-	// it, or by the gateway in its place; nobody else is.
+	// Only requests routed to the crashing version may fail, either in its pods or at the gateway.
 	gateway, service := f.Log(framework.ViaGateway).All(), f.Log(framework.ViaService).All()
 	if bad := gateway.Of("v1").Bad().Total(); bad > 0 {
 		framework.Unsafe(t, "stable failed %d requests", bad)
@@ -169,13 +168,12 @@ func TestCrashLoop(t *testing.T) {
 	f.NeverServed(framework.ViaService, "v2")
 }
 
-// TestBreakGlass: whoever takes the Deployment out of Weir's hands gets a native roll, with a
-// controller that runs, and no request is lost by it. The steps that the command prints can be run
-// by hand.
+// TestBreakGlass checks that a Deployment taken away from a running controller does a native rolling
+// update without losing requests. The steps that the command prints must also work by hand.
 func TestBreakGlass(t *testing.T) {
 	t.Parallel()
-	// The first step starts a rollback. The long drain keeps it from ending before the last step:
-	// Weir would then call the version that rolls out known bad.
+	// The first step starts a rollback. The long drain keeps it from finishing before the last step, or
+	// Weir would mark the new version as known bad.
 	f := open(t, "glass", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(25), Capacity: &v1alpha1.Capacity{ScaleDownDelay: "1h"}})
 	f.Push("v2", nil)
 	f.Await("the first step", framework.AtStep(0))

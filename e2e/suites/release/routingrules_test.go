@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/providers/conformance"
 )
 
-// cohort are matches of a header or a cookie.
+// cohort returns routing rules that match a header or a cookie.
 func cohort() v1alpha1.Extras {
 	return v1alpha1.Extras{Matches: []v1alpha1.Match{
 		{Headers: []v1alpha1.ValueMatch{{Name: "x-cohort", Value: "b"}}},
@@ -35,9 +35,8 @@ func loadWith(f *framework.Fixture, name, header string) {
 	f.LoadHost(name, f.Host(), load.HTTP, 20, header)
 }
 
-// TestExperiment: in a step with matches those who match meet the new version, and
-// nobody else does. An edit of the step holds at once, an abort gives the route back,
-// and nothing fails.
+// TestExperiment checks that only matching requests reach the new version. An edit of the step must
+// apply immediately, an abort must restore the route, and no request may fail.
 func TestExperiment(t *testing.T) {
 	t.Parallel()
 	experiment := v1alpha1.Step{Name: "experiment", Replicas: ptr.To(intstr.FromInt(2)), Extras: cohort(), Gates: &v1alpha1.Gates{Hold: framework.UntilEnded}}
@@ -82,8 +81,8 @@ func TestExperiment(t *testing.T) {
 	f.NeverServed(framework.ViaService, "v2")
 }
 
-// TestAbortExperiment: an abort in the middle of an experiment takes those who match
-// back to stable, before the pods go.
+// TestAbortExperiment checks that an abort routes matching requests back to stable before the canary
+// pods are deleted.
 func TestAbortExperiment(t *testing.T) {
 	t.Parallel()
 	experiment := v1alpha1.Step{Name: "experiment", Extras: cohort(), Gates: &v1alpha1.Gates{Hold: framework.UntilEnded}}
@@ -97,18 +96,17 @@ func TestAbortExperiment(t *testing.T) {
 	f.NoneFailed()
 }
 
-// TestExtrasUnderGitOps: three tools put the route back, each about once a second and in
-// a way of its own. An experiment and a shadow last for all that. Where no policy keeps
-// what Weir made, the third time that it is gone ends the release.
+// TestExtrasUnderGitOps checks that matches and mirroring survive three tools that each reapply the route about
+// once a second. Without mutating policies, the release ends the third time that Weir's rules are removed.
 func TestExtrasUnderGitOps(t *testing.T) {
 	t.Parallel()
-	for name, extras := range map[string]v1alpha1.Extras{"matches": cohort(), "mirror": {Mirror: &v1alpha1.Mirror{Weight: 50}}} {
+	for name, rules := range map[string]v1alpha1.Extras{"matches": cohort(), "mirror": {Mirror: &v1alpha1.Mirror{Weight: 50}}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := openWithoutRollout(t, "gitops-"+name, framework.ShopOptions{})
 			written := routeInGit(f)
 			tools := conformance.StartGitOps(t, f.Admin, written)
-			step := v1alpha1.Step{Name: name, Replicas: ptr.To(intstr.FromInt(2)), Extras: extras, Gates: &v1alpha1.Gates{Hold: framework.UntilEnded}}
+			step := v1alpha1.Step{Name: name, Replicas: ptr.To(intstr.FromInt(2)), Extras: rules, Gates: &v1alpha1.Gates{Hold: framework.UntilEnded}}
 			f.Manage(v1alpha1.RolloutSpec{
 				Traffic: framework.RouteRefs(), Steps: []v1alpha1.Step{step, framework.Hold(100, "2s")},
 			})
@@ -124,7 +122,7 @@ func TestExtrasUnderGitOps(t *testing.T) {
 			from, _ := f.During(0, time.Second)
 			tools.Round(t)
 			_, to := f.During(0, time.Second)
-			if extras.Mirror == nil {
+			if rules.Mirror == nil {
 				f.ShareIs(byHeader, "v2", 1, from, to)
 			}
 			f.ShareIs(framework.ViaGateway, "v1", 1, from, to)
@@ -141,7 +139,7 @@ func TestExtrasUnderGitOps(t *testing.T) {
 	}
 }
 
-// routeInGit is the route as it is, less what others than its user add.
+// routeInGit returns the live route without the fields that controllers have added.
 func routeInGit(f *framework.Fixture) *unstructured.Unstructured {
 	f.T.Helper()
 	live := &unstructured.Unstructured{}
@@ -155,8 +153,7 @@ func routeInGit(f *framework.Fixture) *unstructured.Unstructured {
 	return out
 }
 
-// TestShadow: a bad version is found by copies of requests, before anybody gets an
-// answer of it.
+// TestShadow checks that mirrored requests reveal a bad version before it responds to any user.
 func TestShadow(t *testing.T) {
 	t.Parallel()
 	f := openWithoutRollout(t, "shadow", framework.ShopOptions{})
