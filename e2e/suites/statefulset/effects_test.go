@@ -14,10 +14,10 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/decide"
 )
 
-// policies by which a controller makes pods; each replaces them in a way of its own.
+// policies lists the pod management policies, which replace pods in different ways.
 var policies = []appsv1.PodManagementPolicyType{appsv1.OrderedReadyPodManagement, appsv1.ParallelPodManagement}
 
-// TestOneNodeAfterTheOther: a new template restarts the pods that Weir lets, and no others.
+// TestOneNodeAfterTheOther checks that a new template restarts only the pods that Weir releases.
 func TestOneNodeAfterTheOther(t *testing.T) {
 	for _, policy := range policies {
 		t.Run(string(policy), func(t *testing.T) {
@@ -26,13 +26,13 @@ func TestOneNodeAfterTheOther(t *testing.T) {
 			w.apply(t, hold)
 			before := w.observe(t)
 			w.push(t, "v2")
-			held := w.observed(t)
+			held := w.awaitObserved(t)
 			if !slices.Equal(uids(before), uids(held)) || held.Partition != decide.Held || held.Label != "shop" || held.Stamp != 1 {
 				t.Fatalf("an operator's write restarted pods, or set them free:\n%+v\n%+v", before, held)
 			}
 			from, to := held.CurrentRevision, held.UpdateRevision
 			w.refused(t, release(held, 1), unmet, "the pod above it is old, and would restart, too")
-			w.record(t)
+			w.updateStatus(t)
 			w.apply(t, release(held, 2))
 			now := w.await(t, "the highest pod to be new", revisions(from, from, to))
 			if now.Pods[0].UID != held.Pods[0].UID || now.Pods[1].UID != held.Pods[1].UID {
@@ -46,57 +46,57 @@ func TestOneNodeAfterTheOther(t *testing.T) {
 				return revisions(from, from, to)(pods) && pods[0].UID != held.Pods[0].UID
 			})
 
-			w.record(t)
+			w.updateStatus(t)
 			w.apply(t, release(w.observe(t), 1))
 			w.await(t, "the next pod to be new", revisions(from, to, to))
-			w.record(t)
+			w.updateStatus(t)
 			w.apply(t, release(w.observe(t), 0))
 			w.await(t, "all pods to be new", revisions(to, to, to))
-			w.record(t)
+			w.updateStatus(t)
 			w.apply(t, hold)
-			if set := w.observed(t); set.Partition != decide.Held || !revisions(to, to, to)(set.Pods) {
+			if set := w.awaitObserved(t); set.Partition != decide.Held || !revisions(to, to, to)(set.Pods) {
 				t.Errorf("held again: %+v", set)
 			}
 		})
 	}
 }
 
-// TestTakenBack: a pod gets its old template again, also when the StatefulSet has forgotten
-// that.
-func TestTakenBack(t *testing.T) {
+// TestRollback checks that a pod can return to its old template, even if the StatefulSet no longer
+// tracks that revision.
+func TestRollback(t *testing.T) {
 	for _, policy := range policies {
 		t.Run(string(policy), func(t *testing.T) {
 			t.Parallel()
 			w := newRing(t, policy)
 			w.apply(t, hold)
 			w.push(t, "v2")
-			set := w.observed(t)
+			set := w.awaitObserved(t)
 			from, to := set.CurrentRevision, set.UpdateRevision
-			w.record(t)
+			w.updateStatus(t)
 			w.apply(t, release(set, 2))
 			set = w.await(t, "one pod to be new", revisions(from, from, to))
 			w.refused(t, remove(set.Pods[2], from), unmet, "it would return with the new template")
-			w.record(t)
+			w.updateStatus(t)
 			w.apply(t, hold)
-			w.observed(t)
+			w.awaitObserved(t)
 			w.apply(t, remove(set.Pods[2], from))
 			w.await(t, "the pod to be old again", revisions(from, from, from))
 
-			// With all pods new, the controller knows the new revision alone.
+			// Once all pods are updated, the StatefulSet tracks only the new revision.
 			for _, ordinal := range []int{2, 1, 0} {
-				w.record(t)
+				w.updateStatus(t)
 				w.apply(t, release(w.observe(t), ordinal))
 				w.await(t, "a pod to be new", func(pods []decide.Pod) bool { return len(pods) == 3 && allReady(pods) && pods[ordinal].Revision == to })
 			}
-			w.record(t)
+			w.updateStatus(t)
 			w.apply(t, hold)
 			w.await(t, "the old revision to be forgotten", revisions(to, to, to))
-			w.counted(t)
-			if set = w.observed(t); set.CurrentRevision != to {
+			w.awaitCounted(t)
+			if set = w.awaitObserved(t); set.CurrentRevision != to {
 				t.Fatalf("the controller names revision %s", set.CurrentRevision)
 			}
-			// It keeps what is written there while a pod ends, as one of Cassandra does for a while.
-			w.record(t)
+			// The revision in the status must persist while a pod terminates, which takes Cassandra a while.
+			w.updateStatus(t)
 			ending := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "cassandra-1"}}
 			framework.Must(t, framework.Edit(t.Context(), w.Admin, ending, func(p *corev1.Pod) { p.Finalizers = []string{"weir.dev/drains"} }))
 			w.apply(t, remove(set.Pods[1], ""))
@@ -107,52 +107,52 @@ func TestTakenBack(t *testing.T) {
 	}
 }
 
-// TestCure: a pod in the middle gets the new template while those above it keep the old one.
-func TestCure(t *testing.T) {
+// TestRecoveryRestart checks that a pod in the middle gets the new template while those above it keep the old one.
+func TestRecoveryRestart(t *testing.T) {
 	for _, policy := range policies {
 		t.Run(string(policy), func(t *testing.T) {
 			t.Parallel()
 			w := newRing(t, policy)
 			w.apply(t, hold)
 			w.push(t, "v2")
-			set := w.observed(t)
+			set := w.awaitObserved(t)
 			from, to := set.CurrentRevision, set.UpdateRevision
-			w.record(t)
+			w.updateStatus(t)
 			w.setRevision(t, to, true)
 			w.apply(t, remove(set.Pods[0], to))
 			w.await(t, "the lowest pod to be new", revisions(to, from, from))
-			w.record(t)
+			w.updateStatus(t)
 			w.setRevision(t, from, false)
-			if set := w.observed(t); set.CurrentRevision != from || !revisions(to, from, from)(set.Pods) {
-				t.Errorf("after the cure: %+v", set)
+			if set := w.awaitObserved(t); set.CurrentRevision != from || !revisions(to, from, from)(set.Pods) {
+				t.Errorf("after the recovery restart: %+v", set)
 			}
 		})
 	}
 }
 
-// TestFormerLeader: what rests on an older record is not written.
+// TestFormerLeader checks that effects based on a stale status update are fenced.
 func TestFormerLeader(t *testing.T) {
 	w := newRing(t, appsv1.ParallelPodManagement)
 	w.push(t, "v2")
-	set := w.observed(t)
+	set := w.awaitObserved(t)
 	old := w.owner.DeepCopy()
-	w.record(t)
-	w.apply(t, hold) // A seal.
+	w.updateStatus(t)
+	w.apply(t, hold) // This write only advances the fencing token.
 	w.apply(t, decide.Effect{Kind: decide.EffectSealPod, Pod: set.Pods[1].Name, UID: set.Pods[1].UID})
 	now := w.owner
 	w.owner = old
-	w.refused(t, release(set, 2), fenced, "the StatefulSet has a newer stamp")
-	w.refused(t, remove(set.Pods[1], ""), fenced, "the pod has a newer stamp")
+	w.refused(t, release(set, 2), fenced, "the StatefulSet has a newer fencing token")
+	w.refused(t, remove(set.Pods[1], ""), fenced, "the pod has a newer fencing token")
 	w.refused(t, remove(set.Pods[2], ""), fenced, "its StatefulSet has one")
 	w.owner = now
 	framework.Must(t, w.Admin.Get(t.Context(), client.ObjectKeyFromObject(w.owner), old))
 	old.Spec.Paused = true
 	framework.Must(t, w.Admin.Update(t.Context(), old))
-	w.refused(t, release(set, 2), unmet, "somebody has edited the CassandraRollout")
+	w.refused(t, release(set, 2), unmet, "a user has edited the CassandraRollout")
 }
 
-// TestFree: a deleted CassandraRollout leaves its StatefulSets to their controller, but for
-// those whose pods would restart all at once.
+// TestFree checks that deleting a CassandraRollout ends the hold on its StatefulSets, unless that would
+// restart all their pods.
 func TestFree(t *testing.T) {
 	for version, want := range map[string]int32{"v1": 0, "v2": decide.Held} {
 		t.Run(version, func(t *testing.T) {
@@ -165,7 +165,7 @@ func TestFree(t *testing.T) {
 			w.owner.Finalizers = []string{v1alpha1.Finalizer}
 			framework.Must(t, w.Admin.Update(t.Context(), w.owner))
 			framework.Must(t, w.Admin.Delete(t.Context(), w.owner))
-			w.record(t)
+			w.updateStatus(t)
 			w.apply(t, free)
 			set := &appsv1.StatefulSet{}
 			framework.Must(t, w.Admin.Get(t.Context(), client.ObjectKey{Namespace: w.Namespace, Name: "cassandra"}, set))

@@ -1,8 +1,8 @@
-// Package statefulset tests what Weir does to the StatefulSets of a Cassandra ring, and to
-// their pods, with the real controller of StatefulSets beside it.
+// Package statefulset tests Weir's effects on a Cassandra ring's StatefulSets and pods, against the real
+// StatefulSet controller.
 //
-// It performs effects one by one, without the decisions: what is tested is that an effect
-// does to the cluster what the decisions believe of it. No Cassandra runs in the pods.
+// It applies effects one at a time, without the decision core, to check that each changes the cluster as
+// the core assumes. The pods do not run Cassandra.
 package statefulset
 
 import (
@@ -28,13 +28,13 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// patience bounds every wait for the control plane.
-const patience = 60 * time.Second
+// waitTimeout bounds every wait for the control plane.
+const waitTimeout = 60 * time.Second
 
 var environment *framework.Environment
 
 func TestMain(m *testing.M) {
-	// Pods run in name only.
+	// Pods are simulated and run no processes.
 	flags := []string{"--no-prometheus", "--no-gateway", "--nodes=1", "--bulk-nodes=1"}
 	os.Exit(framework.Main(m, "statefulset", flags, func(ctx context.Context, s *framework.Sandbox) (err error) {
 		environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutController: true})
@@ -45,10 +45,10 @@ func TestMain(m *testing.M) {
 // ring is a fixture with the StatefulSet cassandra and a CassandraRollout for it.
 type ring struct {
 	*framework.Fixture
-	// weir has the controller's name and rights, and sets writes as weir.
+	// weir is a client with the controller's identity. sets writes through it.
 	weir client.Client
 	sets *sets.Client
-	// owner as it was last recorded.
+	// owner is the CassandraRollout after the last status update.
 	owner *v1alpha1.CassandraRollout
 }
 
@@ -67,11 +67,11 @@ func newRing(t *testing.T, policy appsv1.PodManagementPolicyType) *ring {
 	framework.Must(t, w.Admin.Create(t.Context(), w.owner))
 	framework.Must(t, w.Admin.Create(t.Context(), w.statefulSet("v1", policy)))
 	w.await(t, "three pods", func(pods []decide.Pod) bool { return len(pods) == 3 && allReady(pods) })
-	w.record(t)
+	w.updateStatus(t)
 	return w
 }
 
-// statefulSet is a version of it as an operator makes it: whole, and without what others add.
+// statefulSet returns the StatefulSet at a version as an operator writes it, without fields that others add.
 func (w *ring) statefulSet(version string, policy appsv1.PodManagementPolicyType) *appsv1.StatefulSet {
 	labels, replicas := map[string]string{"app": "cassandra", v1alpha1.RolloutLabel: "shop"}, int32(3)
 	return &appsv1.StatefulSet{
@@ -91,8 +91,7 @@ func (w *ring) statefulSet(version string, policy appsv1.PodManagementPolicyType
 	}
 }
 
-// push replaces the StatefulSet by a version of it, as operators do, and waits until its
-// controller has seen that.
+// push replaces the StatefulSet as an operator would, and waits until its controller has observed the change.
 func (w *ring) push(t *testing.T, version string) {
 	t.Helper()
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "cassandra"}}
@@ -101,14 +100,14 @@ func (w *ring) push(t *testing.T, version string) {
 		made.ResourceVersion = set.ResourceVersion
 		*set = *made
 	}))
-	w.observed(t)
+	w.awaitObserved(t)
 }
 
-// observed waits until the controller has acted on the newest generation.
-func (w *ring) observed(t *testing.T) decide.Set {
+// awaitObserved waits until the controller has acted on the newest generation.
+func (w *ring) awaitObserved(t *testing.T) decide.Set {
 	t.Helper()
 	var set decide.Set
-	framework.Eventually(t, patience, "the StatefulSet's controller", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the StatefulSet's controller", func(context.Context) error {
 		set = w.observe(t)
 		if !set.Observed {
 			return errors.New("has not seen the newest generation")
@@ -118,11 +117,11 @@ func (w *ring) observed(t *testing.T) decide.Set {
 	return set
 }
 
-// counted waits until the controller's status counts the pods as they are, by the revisions
-// that it names. Then the controller has nothing more to write.
-func (w *ring) counted(t *testing.T) {
+// awaitCounted waits until the StatefulSet's status has the right pod count for each revision. Its controller
+// then has nothing more to write.
+func (w *ring) awaitCounted(t *testing.T) {
 	t.Helper()
-	framework.Eventually(t, patience, "the StatefulSet's controller to count its pods", func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "the StatefulSet's controller to count its pods", func(ctx context.Context) error {
 		facts, err := w.sets.Observe(ctx, w.owner)
 		if err != nil || len(facts.Sets) != 1 {
 			return errors.Join(err, fmt.Errorf("observed %+v", facts))
@@ -146,13 +145,13 @@ func (w *ring) counted(t *testing.T) {
 	})
 }
 
-// setRevision gives held pods a revision, and waits until the controller goes by it. It writes
-// when the controller is at rest: a status that is on its way would overwrite the revision.
-func (w *ring) setRevision(t *testing.T, revision string, raise bool) {
+// setRevision sets the revision of the held pods, and waits until the StatefulSet controller uses it. It first
+// waits for the controller to be idle, because an in-flight status update would overwrite the revision.
+func (w *ring) setRevision(t *testing.T, revision string, increase bool) {
 	t.Helper()
-	w.counted(t)
-	w.apply(t, decide.Effect{Kind: decide.EffectSetRevision, Revision: revision, Raise: raise})
-	w.counted(t)
+	w.awaitCounted(t)
+	w.apply(t, decide.Effect{Kind: decide.EffectSetRevision, Revision: revision, Raise: increase})
+	w.awaitCounted(t)
 }
 
 func (w *ring) observe(t *testing.T) decide.Set {
@@ -165,11 +164,11 @@ func (w *ring) observe(t *testing.T) decide.Set {
 	return facts.Sets[0]
 }
 
-// await pods in a state.
+// await waits until the pods meet a condition.
 func (w *ring) await(t *testing.T, what string, is func([]decide.Pod) bool) decide.Set {
 	t.Helper()
 	var set decide.Set
-	framework.Eventually(t, patience, what, func(context.Context) error {
+	framework.Eventually(t, waitTimeout, what, func(context.Context) error {
 		if set = w.observe(t); !is(set.Pods) {
 			return fmt.Errorf("the pods are %+v", set.Pods)
 		}
@@ -178,22 +177,22 @@ func (w *ring) await(t *testing.T, what string, is func([]decide.Pod) bool) deci
 	return set
 }
 
-// record writes the status, as the shell does before effects.
-func (w *ring) record(t *testing.T) {
+// updateStatus updates the status, as the reconciler does before it applies effects.
+func (w *ring) updateStatus(t *testing.T) {
 	t.Helper()
 	framework.Must(t, w.weir.Get(t.Context(), client.ObjectKeyFromObject(w.owner), w.owner))
 	w.owner.Status.Record.Seq++
 	framework.Must(t, w.weir.Status().Update(t.Context(), w.owner))
 }
 
-// apply an effect, again where only the moment is wrong.
+// apply applies an effect, retrying on transient errors.
 func (w *ring) apply(t *testing.T, effect decide.Effect) {
 	t.Helper()
 	effect.Set = "cassandra"
-	framework.Eventually(t, patience, string(effect.Kind), func(ctx context.Context) error { return w.sets.Apply(ctx, w.owner, effect) })
+	framework.Eventually(t, waitTimeout, string(effect.Kind), func(ctx context.Context) error { return w.sets.Apply(ctx, w.owner, effect) })
 }
 
-// refused performs an effect that must not be performed now.
+// refused checks that applying an effect fails with the wanted error.
 func (w *ring) refused(t *testing.T, effect decide.Effect, want error, reason string) {
 	t.Helper()
 	effect.Set = "cassandra"
@@ -202,7 +201,7 @@ func (w *ring) refused(t *testing.T, effect decide.Effect, want error, reason st
 	}
 }
 
-// release lets a pod restart with the newest template.
+// release returns the effect that restarts a pod with the newest template.
 func release(set decide.Set, ordinal int) decide.Effect {
 	return decide.Effect{
 		Kind: decide.EffectRelease, Pod: set.Pods[ordinal].Name, UID: set.Pods[ordinal].UID,
@@ -210,7 +209,7 @@ func release(set decide.Set, ordinal int) decide.Effect {
 	}
 }
 
-// remove deletes a pod that is ready, to have it return with a revision.
+// remove returns the effect that deletes a ready pod so that it is recreated at a revision.
 func remove(pod decide.Pod, revision string) decide.Effect {
 	return decide.Effect{Kind: decide.EffectDeletePod, Pod: pod.Name, UID: pod.UID, Revision: revision, Ready: true, Raise: true}
 }
@@ -219,7 +218,7 @@ func allReady(pods []decide.Pod) bool {
 	return !slices.ContainsFunc(pods, func(p decide.Pod) bool { return !p.Ready || p.Terminating })
 }
 
-// revisions of ready pods, by ordinal.
+// revisions returns a condition that is true if all pods are ready and have the given revisions, by ordinal.
 func revisions(want ...string) func([]decide.Pod) bool {
 	return func(pods []decide.Pod) bool {
 		return allReady(pods) && slices.EqualFunc(pods, want, func(p decide.Pod, revision string) bool { return p.Revision == revision })
