@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// rollBackTwice rolls back v2 and then v3, which stays the Deployment's template. The function
-// that it returns checks, after the upgrade, that both are still held under their names.
+// rollBackTwice rolls back v2 and then v3, which stays the Deployment's template. The returned function
+// checks that both are still held after the upgrade, under the same revision names.
 func rollBackTwice(t *testing.T) (expectHeld func()) {
 	t.Helper()
 	f := environment.NewFixture(t, "failed")

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// middle is the index of the step in which the upgrade finds each Rollout. Each lists three steps,
-	// and Weir adds a fourth with all the traffic.
+	// middle is the index of the step that each Rollout is at during the upgrade. Each lists three
+	// steps, and Weir adds a fourth with all the traffic.
 	middle = 1
 	// routedWeight is the weight of that step in the release through an HTTPRoute.
 	routedWeight = 30
@@ -100,15 +100,15 @@ func waitsFor(what string) framework.Condition {
 	return func(r *v1alpha1.Rollout) bool { return r.Status.WaitingFor == what }
 }
 
-// remember notes where the release stands before the upgrade.
+// remember saves the state of the release before the upgrade.
 func (r *release) remember() {
 	r.T.Helper()
 	r.before = r.Await("the middle step", framework.AtStep(middle))
 	r.stablePods, r.canaryPods = r.PodsOf(r.before.Status.Stable.Revision), r.PodsOf(r.before.Status.Canary.Revision)
 }
 
-// expectTakeover waits until the new controller has written the status, and checks that the release
-// stands where it stood.
+// expectTakeover waits until the new controller has written the status, and checks that the release has
+// not moved.
 func (r *release) expectTakeover() {
 	r.T.Helper()
 	// While a step waits, only a new generation makes the controller write.

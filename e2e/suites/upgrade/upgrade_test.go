@@ -1,7 +1,7 @@
 // Package upgrade upgrades Weir from an earlier commit to the working tree, while releases are under way.
 //
 // It needs "make previous cassandra" and root. Both controllers are the built binaries, so the ring
-// restarts at the pace that users see.
+// restarts with production timing.
 package upgrade
 
 import (
@@ -28,8 +28,8 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// TestUpgrade upgrades Weir under load, while three Rollouts and a ring are each in the middle of a
-// step. All go on from there. One is aborted and the others finish. What was rolled back stays held.
+// TestUpgrade upgrades Weir under load, while three Rollouts and a ring are each in the middle of a step. All
+// must resume from there. One is aborted and the others finish. Rolled-back versions stay held.
 func TestUpgrade(t *testing.T) {
 	expectHeld := rollBackTwice(t)
 	ring := startRing(t)
