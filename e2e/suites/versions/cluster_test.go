@@ -112,8 +112,8 @@ func uninstall(t *testing.T, s *framework.Sandbox, helm string) {
 	t.Helper()
 	const crds = "../../../charts/weir/crds"
 	run(t, s, helm, "uninstall", "weir", "--namespace=weir-system")
-	// The API server's first list of a kind fails while its cache starts. If that list is the one
-	// by which it deletes the CRD, the deletion can hang.
+	// The API server's first list of a kind fails while its cache starts. If the CRD's deletion triggers
+	// that first list, the deletion can hang.
 	kubectl(t, s, "get", "--all-namespaces", strings.Join(strings.Fields(
 		kubectl(t, s, "get", "-f", crds, "-o", "jsonpath={.items[*].metadata.name}")), ","))
 	kubectl(t, s, "delete", "-f", crds)

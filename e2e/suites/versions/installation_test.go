@@ -25,7 +25,7 @@ func admin(t *testing.T, s *framework.Sandbox) client.WithWatch {
 	return c
 }
 
-// checkInstallation checks a new installation, which has mutating policies or not.
+// checkInstallation checks a new installation, with or without mutating policies.
 func checkInstallation(t *testing.T, s *framework.Sandbox, mutating bool) {
 	t.Helper()
 	c := admin(t, s)
@@ -39,7 +39,7 @@ func checkInstallation(t *testing.T, s *framework.Sandbox, mutating bool) {
 	})
 }
 
-// checkController checks that the controller's pods are admitted, and are told the right hold mode.
+// checkController checks that the controller's pods are admitted and have the right hold mode.
 func checkController(t *testing.T, c client.WithWatch, mutating bool) {
 	t.Helper()
 	key := client.ObjectKey{Namespace: chart.Namespace, Name: chart.ReleaseName}
@@ -103,7 +103,7 @@ func checkHold(t *testing.T, s *framework.Sandbox, mutating bool) {
 			"-p", `{"spec":{"paused":false,"minReadySeconds":1}}`, "-o", "jsonpath={.spec.paused} {.metadata.managedFields[*].manager}")
 		return out, err
 	}
-	framework.Eventually(t, framework.DefaultTimeout, "the hold to be in force", func(ctx context.Context) error {
+	framework.Eventually(t, framework.DefaultTimeout, "the hold to be enforced", func(ctx context.Context) error {
 		out, err := resume(ctx, framework.Admin)
 		if mutating && strings.HasPrefix(out, "true") || !mutating && strings.Contains(fmt.Sprint(err), "spec.paused must stay true") {
 			return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// testReleases promotes a good version and rolls back a bad one under load. The controller runs beside
-// the cluster, with the permissions and policies that the manifest for older clusters has installed.
+// testReleases promotes a good version and rolls back a bad one under load. The controller runs outside
+// the cluster, with the permissions and policies of the manifest for older clusters.
 func testReleases(t *testing.T, s *framework.Sandbox) {
 	t.Helper()
 	environment, err := framework.NewEnvironment(t.Context(), s, framework.Options{WithoutMutatingPolicies: true, Installed: true})

@@ -1,5 +1,5 @@
-// Package versions installs what is published of Weir on real control planes of several Kubernetes
-// versions, with kubectl and with Helm. The sandbox cannot run Weir's image, so its pods stay pending.
+// Package versions installs Weir's published manifests and chart on real control planes of several
+// Kubernetes versions. The sandbox cannot run Weir's image, so its pods stay pending.
 package versions
 
 import (
@@ -65,7 +65,7 @@ func TestKubernetes137(t *testing.T) {
 	t.Run("manifest", func(t *testing.T) { testManifest(t, s, currentManifest, true) })
 }
 
-// testChart installs the chart into an empty cluster, and removes all of it afterwards.
+// testChart installs the chart into an empty cluster, and removes all of it afterward.
 func testChart(t *testing.T, s *framework.Sandbox, helm string, mutating bool) {
 	t.Helper()
 	run(t, s, helm, "install", "weir", packagedChart(t, "v0.1.0"), "--namespace=weir-system", "--create-namespace")
