@@ -16,8 +16,8 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// TestCache: stripped copies in informers give the same revisions as live
-// reads, for every set and at every stage.
+// TestCache checks that the informers' stripped objects yield the same revisions as live reads, for
+// every ReplicaSet and stage.
 func TestCache(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 2)
@@ -45,13 +45,13 @@ func TestCache(t *testing.T) {
 	cached := workload.New(informers, w.weir, w.weir)
 	agree := func(stage string) {
 		t.Helper()
-		framework.Eventually(t, patience, "agreement "+stage, func(ctx context.Context) error {
+		framework.Eventually(t, waitTimeout, "agreement "+stage, func(ctx context.Context) error {
 			live := w.observe(t)
 			got, err := cached.Observe(ctx, w.rollout, []string{"web"}, false)
 			if err != nil {
 				return err
 			}
-			// What a release changes is read live, when it begins.
+			// These fields come only from the live read at the start of a release.
 			got.Target.Change, got.Target.Core = live.Target.Change, live.Target.Core
 			if got.Target != live.Target || len(got.Sets) != len(live.Sets) {
 				return fmt.Errorf("target %+v with %d sets, live %+v with %d", got.Target, len(got.Sets), live.Target, len(live.Sets))
@@ -63,8 +63,8 @@ func TestCache(t *testing.T) {
 				}
 			}
 			for i, backend := range got.Backends {
-				// Whose endpoints they are cannot be told without pods, and where the ports lead
-				// matters only live. A Service that no release has marked is not in the caches.
+				// Attributing endpoints requires pods, and target ports matter only in live reads.
+				// Services that no release has labeled are not cached.
 				backend.ReadyCanary, backend.Ports = live.Backends[i].ReadyCanary, live.Backends[i].Ports
 				if backend.Exists && !reflect.DeepEqual(backend, live.Backends[i]) {
 					return fmt.Errorf("backend %+v, live %+v", backend, live.Backends[i])
@@ -85,7 +85,7 @@ func TestCache(t *testing.T) {
 	agree("after the handover")
 }
 
-// kind is an unstructured object of a kind of apps/v1.
+// kind returns an empty unstructured object of an apps/v1 kind.
 func kind(name string) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind(name))

@@ -20,11 +20,10 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// TestCanaryStaysApart: nobody adopts the canary's set, however often the
-// Deployment's controller looks; stable keeps its size and follows the
-// autoscaler; the user's Service has stable's pods alone and the twin the
-// canary's; and the canary goes with all its pods.
-func TestCanaryStaysApart(t *testing.T) {
+// TestCanaryIsIsolated checks that the Deployment never adopts the canary ReplicaSet, and that stable
+// keeps its size and follows the autoscaler. The user's Service must select only stable pods, and the
+// canary Service only canary pods. Deleting the canary removes all its pods.
+func TestCanaryIsIsolated(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 4)
 	stable := w.pods.of(t, w.rollout.Status.Stable.Revision, 4)
@@ -47,7 +46,7 @@ func TestCanaryStaysApart(t *testing.T) {
 	if kept := w.pods.survivors(stable); len(kept) < 2 {
 		t.Errorf("of %v only %v were left by scaling 4 to 6 to 4", stable, kept)
 	}
-	framework.Eventually(t, patience, "endpoints by version", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "endpoints by version", func(context.Context) error {
 		for _, b := range w.observe(t).Backends {
 			if ready := w.ready(t, b.Name); b.Canary && (b.ReadyCanary != 3 || ready != 3) || !b.Canary && (b.ReadyCanary != 0 || ready != 4) {
 				return fmt.Errorf("backend %+v", b)
@@ -63,8 +62,8 @@ func TestCanaryStaysApart(t *testing.T) {
 	w.routes.Split, w.routes.Weight = true, 100
 	w.refused(t, decide.Effect{Kind: decide.EffectDeleteCanary, Name: canary.Name}, "the canary still has weight")
 	w.routes.Weight = 0
-	framework.Eventually(t, patience, "the canary to be gone", func(ctx context.Context) error {
-		// The first time it takes the pods, and once they have gone, the set.
+	framework.Eventually(t, waitTimeout, "the canary to be gone", func(ctx context.Context) error {
+		// The first call removes the pods, and a later call removes the ReplicaSet.
 		if err := w.workload.Apply(ctx, w.basis(), decide.Effect{Kind: decide.EffectDeleteCanary, Name: canary.Name}); err != nil {
 			return err
 		}
@@ -91,8 +90,8 @@ func TestCanaryStaysApart(t *testing.T) {
 	}
 }
 
-// TestSlowPods: a canary's pods that are on their way out hold up neither the end of
-// its set nor the next canary of the same version.
+// TestSlowPods checks that terminating canary pods delay neither the deletion of their ReplicaSet nor
+// the next canary of the same version.
 func TestSlowPods(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 2)
@@ -100,8 +99,8 @@ func TestSlowPods(t *testing.T) {
 	revision := w.startRelease(t, 2)
 	canary := w.canary(t, revision)
 	slow := w.pods.of(t, revision, 2)[0]
-	w.keep(t, slow)
-	framework.Eventually(t, patience, "the set to be gone", func(ctx context.Context) error {
+	w.addFinalizer(t, slow)
+	framework.Eventually(t, waitTimeout, "the set to be gone", func(ctx context.Context) error {
 		if err := w.workload.Apply(ctx, w.basis(), decide.Effect{Kind: decide.EffectDeleteCanary, Name: canary.Name}); err != nil {
 			return err
 		}
@@ -110,21 +109,21 @@ func TestSlowPods(t *testing.T) {
 	w.apply(t, decide.Effect{Kind: decide.EffectCreateCanary, Revision: revision, Size: 1})
 	w.awaitAvailable(t, revision, 1)
 	framework.Must(t, w.Admin.Get(t.Context(), w.Key(slow), &corev1.Pod{}))
-	w.letGo(t, slow)
+	w.removeFinalizer(t, slow)
 }
 
-// finalizer keeps a pod from going.
+// finalizer blocks the deletion of a pod.
 const finalizer = "test.weir.dev/keep"
 
-// keep makes a pod stay when it is deleted.
-func (w *web) keep(t *testing.T, name string) { w.setFinalizers(t, name, []string{finalizer}) }
+// addFinalizer adds the finalizer to a pod.
+func (w *web) addFinalizer(t *testing.T, name string) { w.setFinalizers(t, name, []string{finalizer}) }
 
-// letGo lets a kept pod go.
-func (w *web) letGo(t *testing.T, name string) { w.setFinalizers(t, name, nil) }
+// removeFinalizer removes the finalizer from a pod.
+func (w *web) removeFinalizer(t *testing.T, name string) { w.setFinalizers(t, name, nil) }
 
 func (w *web) setFinalizers(t *testing.T, name string, finalizers []string) {
 	t.Helper()
-	framework.Eventually(t, patience, "finalizers of "+name, func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "finalizers of "+name, func(ctx context.Context) error {
 		pod := &corev1.Pod{}
 		if err := w.Admin.Get(ctx, w.Key(name), pod); err != nil {
 			return client.IgnoreNotFound(err)
@@ -134,9 +133,8 @@ func (w *web) setFinalizers(t *testing.T, name string, finalizers []string) {
 	})
 }
 
-// TestOwner: the canary goes with its Deployment and not with its Rollout, to
-// whose Services a route may still send traffic. What a Rollout that is gone has
-// left is removed in order.
+// TestOwner checks that the canary belongs to the Deployment and outlives the Rollout, because a route
+// may still send it traffic. The leftovers of a deleted Rollout are removed in order.
 func TestOwner(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 2)
@@ -144,8 +142,8 @@ func TestOwner(t *testing.T) {
 	revision := w.startRelease(t, 2)
 	w.awaitAvailable(t, revision, 2)
 	framework.Must(t, w.Admin.Delete(t.Context(), w.rollout, client.PropagationPolicy(metav1.DeletePropagationForeground)))
-	// In the foreground what it owns would go before it.
-	framework.Eventually(t, patience, "the Rollout to be gone", func(ctx context.Context) error {
+	// Foreground deletion would remove any objects that the Rollout owns first.
+	framework.Eventually(t, waitTimeout, "the Rollout to be gone", func(ctx context.Context) error {
 		return gone(w.Admin.Get(ctx, w.Key(w.rollout.Name), &v1alpha1.Rollout{}))
 	})
 	framework.Must(t, w.Admin.Get(t.Context(), w.Key("web-canary"), &corev1.Service{}))
@@ -153,7 +151,7 @@ func TestOwner(t *testing.T) {
 		t.Errorf("serving pods must not go with the Rollout: %+v", canary)
 	}
 	left := w.newWorkload()
-	framework.Eventually(t, patience, "what it has left to be removed", func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "what it has left to be removed", func(ctx context.Context) error {
 		if _, err := left.Forget(ctx, w.rollout.Namespace, w.rollout.Name); err != nil {
 			return err
 		}
@@ -162,12 +160,12 @@ func TestOwner(t *testing.T) {
 	service := &corev1.Service{}
 	framework.Must(t, w.Admin.Get(t.Context(), w.Key("web"), service))
 	if pin := service.Spec.Selector[workload.HashLabel]; pin != "" {
-		t.Errorf("the Service is still narrowed to %s", pin)
+		t.Errorf("the Service is still pinned to %s", pin)
 	}
 	w.pods.of(t, "", 2)
 }
 
-// TestOwnerGone: the canary's pods and Services go with the Deployment.
+// TestOwnerGone checks that the canary's pods and Services are deleted with the Deployment.
 func TestOwnerGone(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 2)
@@ -175,12 +173,12 @@ func TestOwnerGone(t *testing.T) {
 	w.startRelease(t, 2)
 	framework.Must(t, w.Admin.Delete(t.Context(), w.deployment(t), client.PropagationPolicy(metav1.DeletePropagationBackground)))
 	w.pods.of(t, "", 0)
-	framework.Eventually(t, patience, "the canary's Service to be gone", func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "the canary's Service to be gone", func(ctx context.Context) error {
 		return gone(w.Admin.Get(ctx, w.Key("web-canary"), &corev1.Service{}))
 	})
 }
 
-// gone is no error when an object does not exist.
+// gone returns nil only if err is a NotFound error.
 func gone(err error) error {
 	if err == nil {
 		return errors.New("it is there")
@@ -188,14 +186,14 @@ func gone(err error) error {
 	return client.IgnoreNotFound(err)
 }
 
-// TestPin: narrowing and widening move no endpoint that is not meant to move,
-// whatever a robot applies meanwhile.
+// TestPin checks that pinning and unpinning change only the intended endpoints, even while a GitOps tool
+// reapplies the Service.
 func TestPin(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 4)
 	stable := w.rollout.Status.Stable.Revision
 	w.pods.of(t, stable, 4)
-	framework.Eventually(t, patience, "four endpoints", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "four endpoints", func(context.Context) error {
 		if ready := w.ready(t, "web"); ready != 4 {
 			return fmt.Errorf("%d endpoints", ready)
 		}
@@ -214,7 +212,7 @@ func TestPin(t *testing.T) {
 		t.Errorf("endpoints of the user's Service came and went during the release: %v", got)
 	}
 	w.startAdopting(t)
-	framework.Eventually(t, patience, "both versions behind the wide Service", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "both versions behind the unpinned Service", func(context.Context) error {
 		if b := w.observe(t).Backends[0]; b.Revision != "" || b.Seen != "" || w.ready(t, "web") != 8 || b.ReadyCanary != 4 {
 			return fmt.Errorf("backend %+v", b)
 		}
@@ -222,12 +220,12 @@ func TestPin(t *testing.T) {
 	})
 	for _, change := range changes() {
 		if change[0] == '-' {
-			t.Errorf("widening took an endpoint away: %s", change)
+			t.Errorf("unpinning removed an endpoint: %s", change)
 		}
 	}
 }
 
-// resync applies the Service as a robot does: with force, and by replacing it.
+// resync force-applies and replaces the Service, as a GitOps tool would.
 func (w *web) resync(t *testing.T) {
 	t.Helper()
 	const manifest = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"web"},"spec":{"selector":{"app":"web"},"ports":[{"name":"http","port":80}]}}`
@@ -241,8 +239,8 @@ func (w *web) resync(t *testing.T) {
 	}
 }
 
-// watchEndpoints gives the endpoints of the user's Service that came (+) and
-// went (-) since it was last asked.
+// watchEndpoints returns a function that lists the endpoints added to (+) and removed from (-) the
+// user's Service since its last call.
 func (w *web) watchEndpoints(t *testing.T) func() []string {
 	t.Helper()
 	ofService := []client.ListOption{client.InNamespace(w.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: "web"}}
@@ -283,7 +281,7 @@ func (w *web) watchEndpoints(t *testing.T) func() []string {
 	}
 }
 
-// readyEndpoints are the pods behind a slice that take traffic.
+// readyEndpoints returns the names of the ready pods in a slice.
 func readyEndpoints(slice *discoveryv1.EndpointSlice) []string {
 	var names []string
 	for _, e := range slice.Endpoints {
@@ -294,10 +292,9 @@ func readyEndpoints(slice *discoveryv1.EndpointSlice) []string {
 	return names
 }
 
-// TestTwinInHistory: going back to a version that is in history brings a fresh
-// canary of it to all pods, since the set of history is deleted first; and the
-// history that kubectl shows goes on.
-func TestTwinInHistory(t *testing.T) {
+// TestDuplicateInHistory releases a version that is still in the Deployment's history. Its old ReplicaSet must be
+// deleted first so that the new canary is promoted, and kubectl's revision numbers must continue.
+func TestDuplicateInHistory(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 3)
 	first := w.rollout.Status.Stable.Revision
@@ -309,8 +306,8 @@ func TestTwinInHistory(t *testing.T) {
 	if facts.Target.Revision == first || facts.Target.Revision == second {
 		t.Errorf("the template of history is revision %q: its empty set must not lend its name", facts.Target.Revision)
 	}
-	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = facts.Target.Revision })
-	w.refused(t, decide.Effect{Kind: decide.EffectCreateCanary, Revision: facts.Target.Revision, Size: 1}, "its twin is there")
+	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = facts.Target.Revision })
+	w.refused(t, decide.Effect{Kind: decide.EffectCreateCanary, Revision: facts.Target.Revision, Size: 1}, "a duplicate ReplicaSet exists")
 
 	third, verified := w.release(t, "v1", 3)
 	if third != facts.Target.Revision {
@@ -324,7 +321,7 @@ func TestTwinInHistory(t *testing.T) {
 	}
 }
 
-// history are the revision numbers that kubectl rollout history shows.
+// history returns the revision numbers that kubectl rollout history shows.
 func (w *web) history(t *testing.T) []string {
 	t.Helper()
 	list := &appsv1.ReplicaSetList{}
@@ -337,16 +334,16 @@ func (w *web) history(t *testing.T) []string {
 	return numbers
 }
 
-// TestTwoCanariesAtOnce: of two controllers that create the canary at the same
-// moment, as after a change of leader, one creates it and neither fails.
+// TestTwoCanariesAtOnce lets two controllers create the canary concurrently, as after a leader change.
+// Only one may create it, and neither may fail.
 func TestTwoCanariesAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 2)
 	w.push(t, "v2")
 	revision := w.observe(t).Target.Revision
-	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = revision })
+	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = revision })
 	w.apply(t, decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: w.rollout.Status.Stable.Revision})
-	framework.Eventually(t, patience, "the pin to be seen", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the pin to be seen", func(context.Context) error {
 		if b := w.observe(t).Backends[0]; b.Seen != w.rollout.Status.Stable.Revision {
 			return fmt.Errorf("backend %+v", b)
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// TestHandOver: the pods that were verified are the Deployment's, none was
-// restarted, and its history and undo work as ever.
+// TestHandOver checks that the Deployment adopts the verified pods without restarting them, and that its
+// history and undo still work.
 func TestHandOver(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 4)
@@ -49,21 +49,20 @@ func TestHandOver(t *testing.T) {
 	if image := w.deployment(t).Spec.Template.Spec.Containers[0].Image; image != "weir.dev/shop:v1" {
 		t.Errorf("after an undo the image is %q", image)
 	}
-	// The undo is a new template, and was held. Without Weir it rolls natively:
-	// a veto that was left somewhere would keep it from that.
+	// The undo is a new template, so it was held. Without Weir it must roll natively, which a leftover
+	// handover lock would prevent.
 	undone := w.observe(t).Target.Revision
 	w.apply(t, decide.Effect{Kind: decide.EffectUnpause, Revision: undone, Size: -1})
-	framework.Eventually(t, patience, "Unlabel", func(ctx context.Context) error {
-		// Once its old set has pods again, the template has the name of that.
+	framework.Eventually(t, waitTimeout, "Unlabel", func(ctx context.Context) error {
+		// Once the old ReplicaSet has pods again, the template's revision is that ReplicaSet's hash.
 		return w.workload.Apply(ctx, w.basis(), decide.Effect{Kind: decide.EffectUnlabel, Revision: w.observe(t).Target.Revision})
 	})
 	w.awaitComplete(t, 4)
 	w.pods.of(t, first, 4)
 }
 
-// TestHandOverUnderAutoscaler: an autoscaler that writes at any moment around
-// the handover never costs a verified pod that is still wanted, and never
-// brings in a third version.
+// TestHandOverUnderAutoscaler checks that scaling at any point of the handover never deletes a verified
+// pod that is still needed, and never starts a third version.
 func TestHandOverUnderAutoscaler(t *testing.T) {
 	t.Parallel()
 	const trials = 24
@@ -85,8 +84,8 @@ func TestHandOverUnderAutoscaler(t *testing.T) {
 			time.AfterFunc(delay, func() { scaled <- w.scale(t.Context(), to) })
 			w.handOver(t, revision, nil)
 			framework.Must(t, <-scaled)
-			// A canary that was full before the autoscaler wrote is the controller's
-			// to scale by now.
+			// If the canary reached full size before the autoscaler wrote, the Deployment controller now
+			// scales it.
 			w.awaitComplete(t, to)
 			w.pods.of(t, revision, to)
 			kept := len(w.pods.survivors(verified))
@@ -103,8 +102,8 @@ func TestHandOverUnderAutoscaler(t *testing.T) {
 	}
 }
 
-// TestHandOverAfterCrash: a controller that dies after any of the writes is
-// followed by one that finishes, whatever the autoscaler did in between.
+// TestHandOverAfterCrash checks that a new controller finishes the handover after a crash at any write,
+// even if the autoscaler acts in between.
 func TestHandOverAfterCrash(t *testing.T) {
 	t.Parallel()
 	kinds := []decide.EffectKind{decide.EffectBeginHandOver, decide.EffectAdopt, decide.EffectEndHandOver}
@@ -139,12 +138,11 @@ func TestHandOverAfterCrash(t *testing.T) {
 	}
 }
 
-// settle waits until the Deployment's controller has seen the newest size, and
-// all pods that it wants are there. (Its observedGeneration does not tell: while
-// it is refused a ReplicaSet, it does not get as far as to write it.)
+// settle waits until the Deployment controller has seen the latest size and all desired pods exist. It
+// cannot use observedGeneration, which is not updated while ReplicaSet creation is rejected.
 func (w *web) settle(t *testing.T) {
 	t.Helper()
-	framework.Eventually(t, patience, "the Deployment's controller to settle", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the Deployment's controller to settle", func(context.Context) error {
 		facts := w.observe(t)
 		total := int32(0)
 		for _, set := range facts.Sets {
@@ -162,8 +160,8 @@ func (w *web) settle(t *testing.T) {
 	})
 }
 
-// TestNewTemplateInHandOver: a template that is pushed between the writes is
-// held, and what becomes of the canary follows from whether it was adopted.
+// TestNewTemplateInHandOver checks that a template pushed during the handover is held. The outcome for
+// the canary depends on whether it was already adopted.
 func TestNewTemplateInHandOver(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []decide.EffectKind{decide.EffectBeginHandOver, decide.EffectAdopt} {
@@ -208,7 +206,7 @@ func TestNewTemplateInHandOver(t *testing.T) {
 	}
 }
 
-// TestRelease after release: each leaves the Deployment as a plain one.
+// TestReleaseAfterRelease checks that each of several releases leaves a plain Deployment behind.
 func TestReleaseAfterRelease(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 3)

@@ -1,9 +1,8 @@
-// Package workload tests what Weir does to a Deployment, its ReplicaSets and
-// its Services on a real control plane, against the real controllers and
-// against people, robots and autoscalers who write at the same moments.
+// Package workload tests Weir's effects on a Deployment, its ReplicaSets and its Services on a real
+// control plane, with concurrent writes by controllers, users, GitOps tools and autoscalers.
 //
-// It performs effects one by one, without the decision core: what is tested is
-// that an effect does to the cluster what the core believes of it.
+// It applies effects one at a time, without the decision core, to check that each changes the cluster as
+// the core assumes.
 package workload
 
 import (
@@ -28,10 +27,10 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// patience bounds every wait for the control plane.
-const patience = 60 * time.Second
+// waitTimeout bounds every wait for the control plane.
+const waitTimeout = 60 * time.Second
 
-// bulk is a sandbox whose pods run in name only, without traffic.
+// bulk holds the flags for a sandbox with simulated pods and no traffic.
 var bulk = []string{"--no-prometheus", "--no-gateway", "--nodes=1", "--bulk-nodes=2"}
 
 var environment *framework.Environment
@@ -41,22 +40,22 @@ func TestMain(m *testing.M) {
 		if environment, err = framework.NewEnvironment(ctx, s, framework.Options{WithoutController: true}); err != nil {
 			return err
 		}
-		return autoscalingv1.AddToScheme(environment.Admin.Scheme()) // It has the kind Scale.
+		return autoscalingv1.AddToScheme(environment.Admin.Scheme()) // for the Scale kind
 	}))
 }
 
 // web is a fixture with a Deployment, a Service and a Rollout of that name.
 type web struct {
 	*framework.Fixture
-	// weir has the controller's name and rights.
+	// weir is a client with the controller's identity.
 	weir client.WithWatch
-	// workload is what is tested; it writes as weir.
+	// workload is the client under test. It writes through weir.
 	workload *workload.Client
-	// rollout as it was last recorded.
+	// rollout is the Rollout after the last status update.
 	rollout *v1alpha1.Rollout
-	// routes are what the routes are said to be: no gateway is needed here.
+	// routes is a fake route observation, so the tests need no gateway.
 	routes *providers.Observation
-	// pods remembers all pods of the namespace, and what became of them.
+	// pods records the history of all pods in the namespace.
 	pods *podRecorder
 }
 
@@ -85,7 +84,7 @@ func newWeb(t *testing.T, e *framework.Environment, size int32) *web {
 	if len(sets) != 1 {
 		t.Fatalf("sets %v, want one", sets)
 	}
-	w.record(t, func(status *v1alpha1.RolloutStatus) {
+	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) {
 		status.Stable.Revision = sets[0].Hash
 		status.Traffic.Services = []string{"web"}
 	})
@@ -93,10 +92,10 @@ func newWeb(t *testing.T, e *framework.Environment, size int32) *web {
 	return w
 }
 
-// newWorkload is a Client as a controller has it that has just started.
+// newWorkload returns a fresh Client, as in a controller that has just started.
 func (w *web) newWorkload() *workload.Client { return workload.New(w.weir, w.weir, w.weir) }
 
-// newDeployment is version of Deployment web, on nodes that only pretend.
+// newDeployment returns the Deployment web at a version, scheduled on simulated nodes.
 func (w *web) newDeployment(version string, size int32) *appsv1.Deployment {
 	labels := map[string]string{"app": "web"}
 	return &appsv1.Deployment{
@@ -117,7 +116,7 @@ func (w *web) newDeployment(version string, size int32) *appsv1.Deployment {
 	}
 }
 
-// newService is Service web as its user wrote it.
+// newService returns the Service web as its user wrote it.
 func (w *web) newService() *corev1.Service {
 	return &corev1.Service{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
@@ -129,8 +128,8 @@ func (w *web) newService() *corev1.Service {
 	}
 }
 
-// record writes the Rollout's status, as the shell does before effects.
-func (w *web) record(t *testing.T, edit func(*v1alpha1.RolloutStatus)) {
+// updateStatus updates the Rollout's status, as the reconciler does before it applies effects.
+func (w *web) updateStatus(t *testing.T, edit func(*v1alpha1.RolloutStatus)) {
 	t.Helper()
 	framework.Must(t, w.weir.Get(t.Context(), client.ObjectKeyFromObject(w.rollout), w.rollout))
 	edit(&w.rollout.Status)
@@ -138,7 +137,7 @@ func (w *web) record(t *testing.T, edit func(*v1alpha1.RolloutStatus)) {
 	framework.Must(t, w.weir.Status().Update(t.Context(), w.rollout))
 }
 
-// pass is what effects rest on.
+// basis returns the state that effects are checked against.
 func (w *web) basis() workload.Basis {
 	return workload.Basis{
 		Rollout:  w.rollout,
@@ -151,22 +150,22 @@ func (w *web) basis() workload.Basis {
 func (w *web) observe(t *testing.T) workload.Facts {
 	t.Helper()
 	var facts workload.Facts
-	framework.Eventually(t, patience, "facts", func(ctx context.Context) (err error) {
+	framework.Eventually(t, waitTimeout, "facts", func(ctx context.Context) (err error) {
 		facts, err = w.workload.Observe(ctx, w.rollout, []string{"web"}, true)
 		return err
 	})
 	return facts
 }
 
-// apply performs an effect, and does so again where only the moment is wrong.
+// apply applies an effect, retrying on transient errors.
 func (w *web) apply(t *testing.T, effect decide.Effect) {
 	t.Helper()
-	framework.Eventually(t, patience, string(effect.Kind), func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, string(effect.Kind), func(ctx context.Context) error {
 		return w.workload.Apply(ctx, w.basis(), effect)
 	})
 }
 
-// refused performs an effect that must not be performed now.
+// refused checks that an effect fails its precondition.
 func (w *web) refused(t *testing.T, effect decide.Effect, reason string) {
 	t.Helper()
 	if err := w.workload.Apply(t.Context(), w.basis(), effect); !errors.Is(err, workload.ErrPrecondition) {
@@ -174,7 +173,7 @@ func (w *web) refused(t *testing.T, effect decide.Effect, reason string) {
 	}
 }
 
-// push gives the Deployment the template of a version, as a robot does.
+// push updates the Deployment's template to a version, as a GitOps tool would.
 func (w *web) push(t *testing.T, version string) {
 	t.Helper()
 	framework.Must(t, framework.Edit(t.Context(), w.GitOps, &appsv1.Deployment{ObjectMeta: w.Meta("web")}, func(d *appsv1.Deployment) {
@@ -182,7 +181,7 @@ func (w *web) push(t *testing.T, version string) {
 	}))
 }
 
-// scale sets the Deployment's replicas through its scale, as an autoscaler does.
+// scale sets the replicas through the scale subresource, as an autoscaler does.
 func (w *web) scale(ctx context.Context, size int32) error {
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "web"}}
 	patch := client.RawPatch("application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, size))
@@ -197,10 +196,10 @@ func (w *web) deployment(t *testing.T) *appsv1.Deployment {
 	return d
 }
 
-// awaitComplete waits until the Deployment runs its template alone, at size.
+// awaitComplete waits until the Deployment has size pods, all with its current template.
 func (w *web) awaitComplete(t *testing.T, size int32) {
 	t.Helper()
-	d, err := framework.Await(t.Context(), w.Admin, &appsv1.DeploymentList{}, w.Key("web"), patience, func(d *appsv1.Deployment) bool {
+	d, err := framework.Await(t.Context(), w.Admin, &appsv1.DeploymentList{}, w.Key("web"), waitTimeout, func(d *appsv1.Deployment) bool {
 		return *d.Spec.Replicas == size && framework.RolledOut(d)
 	})
 	if err != nil {

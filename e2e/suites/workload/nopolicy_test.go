@@ -9,9 +9,8 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// TestWithoutMutatingPolicies: on a cluster without MutatingAdmissionPolicy the
-// Deployment stays paused between releases, so that a new template is held all
-// the same; and a pin that a robot takes away is put back.
+// TestWithoutMutatingPolicies checks that without MutatingAdmissionPolicy, the Deployment stays paused
+// between releases to hold new templates, and that Weir restores a pin that a GitOps tool removes.
 func TestWithoutMutatingPolicies(t *testing.T) {
 	t.Parallel()
 	s := framework.NewSandbox(t, "workload-nopolicy", append(bulk, "--disable-mutating-policies")...)
@@ -27,14 +26,14 @@ func TestWithoutMutatingPolicies(t *testing.T) {
 		verified := w.grow(t, revision, 3)
 
 		w.resync(t)
-		framework.Eventually(t, patience, "the robot's Service to be wide", func(context.Context) error {
+		framework.Eventually(t, waitTimeout, "the GitOps tool's Service to be unpinned", func(context.Context) error {
 			if b := w.observe(t).Backends[0]; b.Revision != "" || b.ReadyCanary != 3 {
 				return fmt.Errorf("backend %+v", b)
 			}
 			return nil
 		})
 		w.apply(t, decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: stable})
-		framework.Eventually(t, patience, "the pin to be back", func(context.Context) error {
+		framework.Eventually(t, waitTimeout, "the pin to be back", func(context.Context) error {
 			if b := w.observe(t).Backends[0]; b.Revision != stable || b.Seen != stable || w.ready(t, b.Name) != 3 || b.ReadyCanary != 0 {
 				return fmt.Errorf("backend %+v", b)
 			}

@@ -19,8 +19,7 @@ import (
 // podRecorder remembers every pod that a namespace has had.
 type podRecorder struct {
 	mutex sync.Mutex
-	// pods by name, as last seen, and those among them that are or were on their
-	// way out.
+	// pods holds the latest version of each pod by name. gone marks the terminating and deleted pods.
 	pods map[string]*corev1.Pod
 	gone map[string]bool
 	// leastReady is the lowest number of ready pods since it was last reset.
@@ -54,8 +53,8 @@ func (r *podRecorder) see(kind watch.EventType, pod *corev1.Pod) {
 	r.leastReady = min(r.leastReady, len(r.ready("")))
 }
 
-// ready are the names of the ready pods of a revision, or of all. The caller
-// holds the mutex.
+// ready returns the names of a revision's ready pods, or of all ready pods if revision is empty. The
+// caller must hold the mutex.
 func (r *podRecorder) ready(revision string) []string {
 	var names []string
 	for name, pod := range r.pods {
@@ -70,25 +69,25 @@ func (r *podRecorder) ready(revision string) []string {
 	return names
 }
 
-// reset begins a new count of the least number of ready pods.
+// reset restarts the tracking of leastReady.
 func (r *podRecorder) reset() {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.leastReady = len(r.ready(""))
 }
 
-// least is the lowest number of ready pods since reset.
+// least returns the lowest number of ready pods since reset.
 func (r *podRecorder) least() int {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	return r.leastReady
 }
 
-// of waits for size ready pods of a revision and gives their names.
+// of waits for size ready pods of a revision and returns their names.
 func (r *podRecorder) of(t *testing.T, revision string, size int32) []string {
 	t.Helper()
 	var names []string
-	framework.Eventually(t, patience, fmt.Sprintf("%d ready pods of %s", size, revision), func(context.Context) error {
+	framework.Eventually(t, waitTimeout, fmt.Sprintf("%d ready pods of %s", size, revision), func(context.Context) error {
 		r.mutex.Lock()
 		defer r.mutex.Unlock()
 		if names = r.ready(revision); len(names) != int(size) {
@@ -99,14 +98,14 @@ func (r *podRecorder) of(t *testing.T, revision string, size int32) []string {
 	return names
 }
 
-// survivors are those of the given pods that were never deleted.
+// survivors returns the named pods that were never deleted.
 func (r *podRecorder) survivors(names []string) []string {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return r.gone[name] })
 }
 
-// revisions of all pods that there ever were.
+// revisions returns the revisions of all pods seen so far.
 func (r *podRecorder) revisions() []string {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()

@@ -16,8 +16,8 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// startRelease brings a pushed template to a canary of the given size, with the
-// Service narrowed, and gives its revision.
+// startRelease pins the Service, starts a canary of the pushed template at the given size, and returns
+// its revision.
 func (w *web) startRelease(t *testing.T, size int32) string {
 	t.Helper()
 	revision := w.startCanary(t, size)
@@ -30,7 +30,7 @@ func (w *web) startCanary(t *testing.T, size int32) string {
 	t.Helper()
 	facts := w.observe(t)
 	revision := facts.Target.Revision
-	w.record(t, func(status *v1alpha1.RolloutStatus) {
+	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) {
 		status.Canary.Revision = revision
 		status.Release.Number++
 		status.Release.Stage = v1alpha1.StageProgressing
@@ -49,7 +49,7 @@ func (w *web) startCanary(t *testing.T, size int32) string {
 	return revision
 }
 
-// canary is the set of the revision.
+// canary returns the ReplicaSet of a revision.
 func (w *web) canary(t *testing.T, revision string) decide.Set {
 	t.Helper()
 	for _, set := range w.observe(t).Sets {
@@ -61,11 +61,11 @@ func (w *web) canary(t *testing.T, revision string) decide.Set {
 	return decide.Set{}
 }
 
-// awaitAvailable waits until the set of a revision has size available pods. Its controller counts
-// them some time after they are ready.
+// awaitAvailable waits until a revision's ReplicaSet reports size available pods. Its status lags behind
+// pod readiness.
 func (w *web) awaitAvailable(t *testing.T, revision string, size int32) {
 	t.Helper()
-	framework.Eventually(t, patience, fmt.Sprintf("%d available pods of %s", size, revision), func(context.Context) error {
+	framework.Eventually(t, waitTimeout, fmt.Sprintf("%d available pods of %s", size, revision), func(context.Context) error {
 		if set := w.canary(t, revision); set.Available != size {
 			return fmt.Errorf("set %+v", set)
 		}
@@ -80,15 +80,15 @@ func (w *web) grow(t *testing.T, revision string, size int32) []string {
 	return w.pods.of(t, revision, size)
 }
 
-// startAdopting records that the canary has passed, and widens the Service.
+// startAdopting records that the canary has passed, and unpins the Service.
 func (w *web) startAdopting(t *testing.T) {
 	t.Helper()
-	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Release.Stage = v1alpha1.StageAdopting })
+	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) { status.Release.Stage = v1alpha1.StageAdopting })
 	w.apply(t, decide.Effect{Kind: decide.EffectWiden, Name: "web"})
 }
 
-// nextOfHandOver is the next effect of the handover as it stands: none while it
-// waits for the Deployment's controller, and done when nothing is left to do.
+// nextOfHandOver returns the next effect of the handover. wait is true if the Deployment controller must
+// act first, and done is true if the handover is complete.
 func nextOfHandOver(facts workload.Facts, revision string) (effect decide.Effect, wait, done bool) {
 	i := slices.IndexFunc(facts.Sets, func(s decide.Set) bool { return s.Hash == revision })
 	if i < 0 {
@@ -116,8 +116,8 @@ func nextOfHandOver(facts workload.Facts, revision string) (effect decide.Effect
 	return effect, false, true
 }
 
-// handOver performs the handover to its end. crash, if not nil, is asked after
-// each effect, and ends it there by returning true.
+// handOver performs the handover. If crash is not nil, it is called after each effect, and stops the
+// handover by returning true.
 func (w *web) handOver(t *testing.T, revision string, crash func(decide.EffectKind) bool) {
 	t.Helper()
 	crashed := errors.New("crashed")
@@ -141,7 +141,7 @@ func (w *web) handOver(t *testing.T, revision string, crash func(decide.EffectKi
 		}
 		return fmt.Errorf("%s is done", effect.Kind)
 	}
-	framework.Eventually(t, patience, "handover of "+revision, func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "handover of "+revision, func(ctx context.Context) error {
 		err := step(ctx)
 		if errors.Is(err, crashed) {
 			return nil
@@ -150,7 +150,7 @@ func (w *web) handOver(t *testing.T, revision string, crash func(decide.EffectKi
 	})
 }
 
-// release brings a version to all pods without a pause between the steps.
+// release promotes a version without pausing between steps.
 func (w *web) release(t *testing.T, version string, size int32) (revision string, verified []string) {
 	t.Helper()
 	w.push(t, version)
@@ -166,7 +166,7 @@ func (w *web) release(t *testing.T, version string, size int32) (revision string
 func (w *web) finish(t *testing.T, revision string, size int32) {
 	t.Helper()
 	w.awaitComplete(t, size)
-	w.record(t, func(status *v1alpha1.RolloutStatus) {
+	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) {
 		status.Stable.Revision, status.Canary.Revision = revision, ""
 		status.Release.Stage = v1alpha1.StageIdle
 	})

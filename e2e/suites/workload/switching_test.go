@@ -53,7 +53,7 @@ func TestSwitchConformance(t *testing.T) {
 	conformance.RunSwitch(t, conformance.Switch{
 		Weir: w.weir, User: w.GitOps, Manifest: manifest, Stored: stored, Restore: w.startAdopting,
 		Decide: func(t *testing.T) conformance.Move {
-			w.record(t, func(*v1alpha1.RolloutStatus) {})
+			w.updateStatus(t, func(*v1alpha1.RolloutStatus) {})
 			basis := w.basis()
 			basis.Rollout = basis.Rollout.DeepCopy()
 			return func(c client.Client, from, to conformance.Position) error {
@@ -66,7 +66,7 @@ func TestSwitchConformance(t *testing.T) {
 		},
 		Await: func(t *testing.T, at conformance.Position) {
 			want := positions[at]
-			framework.Eventually(t, patience, "the endpoints of "+string(at), func(context.Context) error {
+			framework.Eventually(t, waitTimeout, "the endpoints of "+string(at), func(context.Context) error {
 				b, ready := w.observe(t).Backends[0], w.ready(t, "web")
 				if b.Revision != want.revision || b.Seen != want.revision || b.Outdated || ready != want.endpoints {
 					return fmt.Errorf("%+v with %d endpoints", b, ready)

@@ -19,8 +19,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// TestTrouble: what keeps a canary from running is told in the words of
-// Kubernetes.
+// TestTrouble checks that the reason why a canary cannot run is reported as Kubernetes states it.
 func TestTrouble(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
@@ -36,7 +35,7 @@ func TestTrouble(t *testing.T) {
 					ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "pods"},
 					Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourcePods: resource.MustParse("3")}},
 				}))
-				framework.Eventually(t, patience, "the quota to be counted", func(ctx context.Context) error {
+				framework.Eventually(t, waitTimeout, "the quota to be counted", func(ctx context.Context) error {
 					quota := &corev1.ResourceQuota{}
 					framework.Must(t, w.Admin.Get(ctx, w.Key("pods"), quota))
 					if used := quota.Status.Used[corev1.ResourcePods]; used.Value() != 2 {
@@ -100,7 +99,7 @@ func TestTrouble(t *testing.T) {
 				}
 			}))
 			revision := w.startCanary(t, 2)
-			framework.Eventually(t, patience, tc.reason, func(context.Context) error {
+			framework.Eventually(t, waitTimeout, tc.reason, func(context.Context) error {
 				if set := w.canary(t, revision); !tc.want(set) {
 					return fmt.Errorf("set %+v, crash %+v", set, set.Crash)
 				}
@@ -110,8 +109,8 @@ func TestTrouble(t *testing.T) {
 	}
 }
 
-// TestRevertTemplate: when a Rollout goes in the middle of a release, its
-// Deployment gets the template of stable back and restarts no pod.
+// TestRevertTemplate checks that deleting a Rollout mid-release restores the stable template without
+// restarting any pod.
 func TestRevertTemplate(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 3)
@@ -126,7 +125,7 @@ func TestRevertTemplate(t *testing.T) {
 	w.rollout.Finalizers = []string{v1alpha1.Finalizer}
 	framework.Must(t, w.Admin.Update(t.Context(), w.rollout))
 	framework.Must(t, w.Admin.Delete(t.Context(), w.rollout))
-	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Release.Stage = v1alpha1.StageRollingBack })
+	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) { status.Release.Stage = v1alpha1.StageRollingBack })
 	w.apply(t, decide.Effect{Kind: decide.EffectDeleteCanary, Name: w.canary(t, revision).Name})
 	w.pods.of(t, revision, 0)
 	w.apply(t, decide.Effect{Kind: decide.EffectRevertTemplate, Revision: stable})
@@ -143,8 +142,8 @@ func TestRevertTemplate(t *testing.T) {
 	framework.Must(t, w.Admin.Update(t.Context(), w.rollout))
 }
 
-// TestAdopter: a Deployment whose selector only excludes is found, and the
-// canary that it would adopt is not made.
+// TestAdopter checks that Weir detects a Deployment whose selector only excludes labels, and does not
+// create a canary that it would adopt.
 func TestAdopter(t *testing.T) {
 	t.Parallel()
 	w := newWeb(t, environment, 2)
@@ -156,7 +155,7 @@ func TestAdopter(t *testing.T) {
 	}}
 	framework.Must(t, w.Admin.Create(t.Context(), odd))
 	w.push(t, "v2")
-	// What is remembered of the namespace is from before the odd Deployment.
+	// The old client cached the namespace before the other Deployment existed.
 	w.workload = w.newWorkload()
 	facts := w.observe(t)
 	problem := slices.IndexFunc(facts.Problems, func(p decide.Problem) bool {
@@ -166,9 +165,9 @@ func TestAdopter(t *testing.T) {
 		t.Errorf("problems %+v", facts.Problems)
 	}
 	revision := facts.Target.Revision
-	w.record(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = revision })
+	w.updateStatus(t, func(status *v1alpha1.RolloutStatus) { status.Canary.Revision = revision })
 	w.apply(t, decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: w.rollout.Status.Stable.Revision})
-	framework.Eventually(t, patience, "the pin to be seen", func(context.Context) error {
+	framework.Eventually(t, waitTimeout, "the pin to be seen", func(context.Context) error {
 		if b := w.observe(t).Backends[0]; b.Seen != w.rollout.Status.Stable.Revision {
 			return fmt.Errorf("backend %+v", b)
 		}
@@ -176,7 +175,7 @@ func TestAdopter(t *testing.T) {
 	})
 	w.refused(t, decide.Effect{Kind: decide.EffectCreateCanary, Revision: revision, Size: 1}, "Deployment odd would adopt it")
 
-	// That it would: the Deployment's controller takes in a set with such labels.
+	// Confirm that the Deployment controller does adopt a ReplicaSet with these labels.
 	set := &appsv1.ReplicaSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: "bait", Labels: map[string]string{v1alpha1.ManagedLabel: "web"}},
 		Spec: appsv1.ReplicaSetSpec{
@@ -189,7 +188,7 @@ func TestAdopter(t *testing.T) {
 		},
 	}
 	framework.Must(t, w.Admin.Create(t.Context(), set))
-	framework.Eventually(t, patience, "the bait to be taken", func(ctx context.Context) error {
+	framework.Eventually(t, waitTimeout, "the bait to be taken", func(ctx context.Context) error {
 		framework.Must(t, w.Admin.Get(ctx, w.Key("bait"), set))
 		if metav1.GetControllerOf(set) == nil {
 			return fmt.Errorf("owners %v", set.OwnerReferences)
