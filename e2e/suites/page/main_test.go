@@ -82,21 +82,21 @@ func serve(t *testing.T, user framework.User, args ...string) (url string, end f
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.StdoutPipe()
 	framework.Must(t, err)
-	var pageErrors strings.Builder
-	cmd.Stderr = &pageErrors
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	framework.Must(t, cmd.Start())
 	line, err := bufio.NewReader(out).ReadString('\n')
 	go func() { _, _ = io.Copy(io.Discard, out) }()
 	end = sync.OnceFunc(func() {
 		stop()
-		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 0 || pageErrors.Len() > 0 {
-			t.Errorf("the command leaves with %s: %s", cmd.ProcessState, pageErrors.String())
+		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 0 || stderr.Len() > 0 {
+			t.Errorf("the command leaves with %s: %s", cmd.ProcessState, stderr.String())
 		}
 	})
 	t.Cleanup(end)
 	url, found := strings.CutPrefix(strings.TrimSpace(line), "Open ")
 	if err != nil || !found {
-		t.Fatalf("the command prints %q (%v): %s", line, err, pageErrors.String())
+		t.Fatalf("the command prints %q (%v): %s", line, err, stderr.String())
 	}
 	return url, end
 }
