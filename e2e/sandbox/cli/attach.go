@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/supervisor"
 )
 
-// copyLog copies a log, and as it grows when follow is set, until ctx ends.
+// copyLog copies log to w. If follow is set, it keeps copying until ctx is done.
 func copyLog(ctx context.Context, w io.Writer, log io.Reader, follow bool) error {
 	for {
 		if _, err := io.Copy(w, log); err != nil || !follow {
@@ -62,7 +62,7 @@ func (r *root) newKubectl() *cobra.Command {
 	return &cobra.Command{
 		Use:   "kubectl ARGS...",
 		Short: "Run kubectl with the sandbox's kubeconfig (--name must come before)",
-		// All flags are kubectl's.
+		// Pass all flags to kubectl.
 		DisableFlagParsing: true,
 		RunE: func(_ *cobra.Command, args []string) error {
 			_, info, err := r.client()

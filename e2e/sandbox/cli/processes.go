@@ -69,8 +69,8 @@ func (p *programFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&p.user, "user", "admin", "User whose kubeconfig KUBECONFIG names, unless --env sets it.")
 }
 
-// process makes a control.Process of a command line. The program sees this
-// process's environment and directory.
+// process converts a command line to a control.Process that inherits the current environment and working
+// directory.
 func (p *programFlags) process(info *cluster.Info, name string, args []string) (control.Process, error) {
 	path, err := exec.LookPath(args[0])
 	if err != nil {
@@ -87,7 +87,7 @@ func (p *programFlags) process(info *cluster.Info, name string, args []string) (
 	if _, err := os.Stat(kubeconfig); err != nil {
 		return control.Process{}, fmt.Errorf("no --user %q in the sandbox: %w", p.user, err)
 	}
-	// Later entries win: --env over the user's kubeconfig over the caller's.
+	// Later entries win, so --env overrides --user, which overrides the caller's KUBECONFIG.
 	env := append(os.Environ(), "KUBECONFIG="+kubeconfig)
 	return control.Process{Name: name, Path: path, Args: args[1:], Env: append(env, p.env...), Dir: dir}, nil
 }
@@ -117,7 +117,7 @@ func (r *root) newStart() *cobra.Command {
 	return cmd
 }
 
-// newAction makes a command that does one thing to a named process.
+// newAction returns a command that calls act on a named process.
 func (r *root) newAction(verb, short string, act func(ctx context.Context, c *control.Client, name string) error) *cobra.Command {
 	return &cobra.Command{
 		Use:   verb + " NAME",

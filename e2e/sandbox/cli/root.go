@@ -11,8 +11,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// New returns the root command. The given commands are those of parts that run
-// inside a sandbox; they are added as they are.
+// New returns the root command. It adds parts, the commands that run inside a sandbox, as subcommands.
 func New(parts ...*cobra.Command) *cobra.Command {
 	r := &root{}
 	cmd := &cobra.Command{
@@ -23,7 +22,7 @@ func New(parts ...*cobra.Command) *cobra.Command {
 			"nothing else can see. It needs Linux and no daemon, no image, no root.",
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		// So that --name works before `kubectl`, which takes all flags after it.
+		// Parse --name before `kubectl`, which consumes all later flags.
 		TraverseChildren: true,
 	}
 	cmd.PersistentFlags().StringVar(&r.name, "name", "weir", "Name of the sandbox. Several can be up at a time.")
@@ -37,7 +36,7 @@ func New(parts ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// root holds what all commands share.
+// root holds the global flags.
 type root struct{ name string }
 
 // client returns a client for the named sandbox, which must be up.
@@ -49,7 +48,7 @@ func (r *root) client() (*control.Client, *cluster.Info, error) {
 	return control.NewClient(info.Dir), info, nil
 }
 
-// ExitError carries the exit code of a program that was run to the end of ours.
+// ExitError makes the command exit with the code of a program that it ran.
 type ExitError struct{ Code int }
 
 func (e *ExitError) Error() string { return fmt.Sprintf("exit code %d", e.Code) }

@@ -12,8 +12,8 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/supervisor"
 )
 
-// newSupervise is what `up` starts in the new namespaces. The numbers are file
-// descriptors it was given.
+// newSupervise returns the command that `up` starts in the new namespaces. Its numeric flags are
+// inherited file descriptors.
 func newSupervise() *cobra.Command {
 	var dir string
 	var lifeline, owner int
