@@ -30,8 +30,7 @@ type bringUp struct {
 	started    []string
 }
 
-// run starts everything and returns when it is ready. What depends on nothing
-// starts first and loads while others are waited for.
+// run starts all components and waits until they are ready. Each starts as soon as its dependencies allow.
 func (b *bringUp) run(ctx context.Context) error {
 	opts := b.components.opts
 	config, err := b.startControlPlane(ctx, b.components)
@@ -64,8 +63,8 @@ func (b *bringUp) run(ctx context.Context) error {
 	return b.info.write()
 }
 
-// startControlPlane starts what every cluster has, and returns the
-// administrator's configuration.
+// startControlPlane starts a cluster's control plane and kubelet, and returns the administrator's client
+// configuration.
 func (b *bringUp) startControlPlane(ctx context.Context, c components) (*rest.Config, error) {
 	// The API server waits for etcd itself.
 	if err := b.start(ctx, c.etcd(), c.apiServer()); err != nil {
@@ -92,14 +91,14 @@ func (b *bringUp) start(ctx context.Context, processes ...control.Process) error
 	return nil
 }
 
-// startProxy starts kube-proxy where it can work, and notes why it cannot.
+// startProxy starts kube-proxy, or records in b.info why it cannot run.
 func (b *bringUp) startProxy(ctx context.Context) error {
 	nft, err := exec.LookPath("nft")
 	if err != nil {
 		b.info.KubeProxyReason = "nft is not installed (package nftables)"
 		return nil
 	}
-	// Whether the kernel lets this namespace have tables only a try can tell.
+	// Create a table to find out whether the kernel allows nftables in this namespace.
 	out, err := os.CreateTemp(b.info.Dir, "nft")
 	if err != nil {
 		return fmt.Errorf("cannot create a file: %w", err)
@@ -171,7 +170,7 @@ func (b *bringUp) installGateway(ctx context.Context, creator *creator) error {
 	return nil
 }
 
-// waitCluster waits until pods can be created and will be run.
+// waitCluster waits until the cluster can create and run pods.
 func (b *bringUp) waitCluster(ctx context.Context, config *rest.Config, wantNodes int) error {
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
@@ -206,7 +205,7 @@ func countReady(nodes []corev1.Node) int {
 	return n
 }
 
-// waitHTTP waits until a URL answers 200, with the kubeconfig's credentials.
+// waitHTTP polls url with the credentials of config until it returns 200.
 func (b *bringUp) waitHTTP(ctx context.Context, config *rest.Config, url string) error {
 	transport, err := rest.TransportFor(config)
 	if err != nil {
@@ -225,41 +224,39 @@ func (b *bringUp) waitHTTP(ctx context.Context, config *rest.Config, url string)
 		if err != nil {
 			return false, nil
 		}
-		// An answer that is cut off is none; there will be another.
+		// Retry if the response is truncated.
 		return r.StatusCode == http.StatusOK && r.Body.Close() == nil, nil
 	})
 }
 
-// until polls a condition and gives up early when a component has ended, since
-// nothing restarts it.
+// until polls condition. It fails early if a component exits, because nothing restarts it.
 func (b *bringUp) until(ctx context.Context, condition wait.ConditionWithContextFunc) error {
-	return wait.PollUntilContextCancel(ctx, poll, true, func(ctx context.Context) (bool, error) {
+	return wait.PollUntilContextCancel(ctx, pollInterval, true, func(ctx context.Context) (bool, error) {
 		statuses, err := b.client.Status(ctx)
 		if err != nil {
 			return false, err
 		}
 		for _, s := range statuses {
 			if s.State == control.Exited {
-				return false, &endedError{name: s.Name, code: s.ExitCode}
+				return false, &exitedError{name: s.Name, code: s.ExitCode}
 			}
 		}
 		return condition(ctx)
 	})
 }
 
-// endedError says that a component ended while the sandbox was made.
-type endedError struct {
+// exitedError reports that a component exited during startup.
+type exitedError struct {
 	name string
 	code int
 }
 
-func (e *endedError) Error() string { return fmt.Sprintf("%s ended with code %d", e.name, e.code) }
+func (e *exitedError) Error() string { return fmt.Sprintf("%s ended with code %d", e.name, e.code) }
 
-// explain adds the end of the logs that matter: that of the component that
-// ended, or of all when time ran out.
+// explain appends log tails to err: the log of the component that exited, or all logs if none did.
 func (b *bringUp) explain(err error) error {
 	names := b.started
-	var ended *endedError
+	var ended *exitedError
 	if errors.As(err, &ended) {
 		names = []string{ended.name}
 	}

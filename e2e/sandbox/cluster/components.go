@@ -24,7 +24,7 @@ type Binaries struct {
 	replaced map[string]string
 }
 
-// FindBinaries looks for the others beside the running one.
+// FindBinaries looks for the binaries in the directory of the running executable.
 func FindBinaries() (Binaries, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -67,11 +67,11 @@ type components struct {
 	binaries Binaries
 }
 
-// controlPlaneNice lets pods, proxies and load generators go first. In a real cluster they have
-// machines of their own, and a busy API server does not make their requests time out.
+// controlPlaneNice gives pods, proxies and load generators priority over the control plane. In a real
+// cluster they run on other machines, so a busy API server does not make their requests time out.
 const controlPlaneNice = 7
 
-// controlPlane returns a process of the large binary, or of the program that replaces it.
+// controlPlane returns the process for a control plane component or its replacement.
 func (c components) controlPlane(name string, args ...string) control.Process {
 	p := c.process(name, c.binaries.ControlPlane, append([]string{name}, args...)...)
 	if path, ok := c.binaries.replaced[name]; ok {
@@ -85,10 +85,8 @@ func (c components) process(name, path string, args ...string) control.Process {
 	return control.Process{Name: c.layout.prefix + name, Path: path, Args: args, Env: componentEnv(), Dir: c.layout.dir, Component: true}
 }
 
-// componentEnv is the environment of components: what they need of the
-// caller's, and none of the settings that would change them (proxies, GODEBUG,
-// coverage). Memory is plenty and processors are not, so they collect garbage
-// half as often as they would.
+// componentEnv returns a minimal environment, so that the caller's proxy, GODEBUG and coverage settings
+// do not affect components. GOGC trades memory for CPU time, which is scarcer.
 func componentEnv() []string {
 	return []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + os.TempDir(), "GOGC=200"}
 }
@@ -122,11 +120,9 @@ func (c components) apiServer() control.Process {
 		"--service-account-key-file=" + c.layout.tokenKey(),
 		"--service-account-signing-key-file=" + c.layout.tokenKey(),
 		"--kubelet-preferred-address-types=InternalIP",
-		// The kubelet's certificate is not checked, but one must be shown.
 		"--allow-privileged=true",
-		// On two cores requests take longer than in a real cluster, so more of
-		// them are in flight at the same rate. Scale tests must measure their
-		// subject, not these limits.
+		// Requests are slow on two cores, so more are in flight than in a real cluster. Raise the limits
+		// so that they do not distort scale tests.
 		"--max-requests-inflight=3000",
 		"--max-mutating-requests-inflight=1500",
 		"--profiling=true",
@@ -137,7 +133,7 @@ func (c components) apiServer() control.Process {
 			"--audit-policy-file="+c.layout.config("audit-policy.yaml"),
 			"--audit-log-path="+c.layout.path("audit.log"),
 			"--audit-log-mode=batch",
-			"--audit-log-maxsize=0", // no rotation: a count over the log must be complete
+			"--audit-log-maxsize=0", // no rotation, because tests count entries in the whole log
 		)
 	}
 	if c.opts.RuntimeConfig != "" {
@@ -145,8 +141,8 @@ func (c components) apiServer() control.Process {
 	}
 	gates := c.opts.FeatureGates
 	if c.opts.DisableMutatingPolicies {
-		// The gate turns the admission plugin off, the other two the API, by
-		// whose absence clients know.
+		// The feature gate disables only the admission plugin. Disable the two resources too, because
+		// clients use discovery to detect support.
 		const api = "admissionregistration.k8s.io/v1/mutatingadmissionpolic"
 		args = append(args, "--runtime-config="+api+"ies=false,"+api+"ybindings=false")
 		gates = strings.TrimPrefix(gates+",MutatingAdmissionPolicy=false", ",")
@@ -157,10 +153,8 @@ func (c components) apiServer() control.Process {
 	return c.controlPlane("kube-apiserver", args...)
 }
 
-// controllers are those of the controller manager that a cluster without
-// volumes, cloud or certificates needs. There is no node lifecycle controller:
-// a node in the sandbox is lost only when a test deletes it, never because the
-// machine was slow.
+// controllers lists the controllers needed in a cluster without volumes, a cloud provider or certificates. The
+// node lifecycle controller is omitted so that a slow machine never causes a node to be declared lost.
 var controllers = []string{
 	"clusterrole-aggregation-controller",
 	"cronjob-controller",
@@ -195,7 +189,7 @@ func (c components) controllerManager() control.Process {
 		"--root-ca-file="+c.layout.caCert(),
 		"--leader-elect=false",
 		"--bind-address="+c.layout.apiServerIP(),
-		// Fast enough that a controller under test is measured, not these.
+		// Raise the limits so that these controllers do not slow down the controller under test.
 		"--kube-api-qps=2000",
 		"--kube-api-burst=4000",
 		"--concurrent-deployment-syncs=20",
@@ -214,7 +208,7 @@ func (c components) scheduler() control.Process {
 
 func (c components) kubeProxy() control.Process {
 	p := c.controlPlane("kube-proxy", "--config="+c.layout.config("kube-proxy.yaml"), "--v=1")
-	p.Nice = 0 // It belongs to the nodes.
+	p.Nice = 0 // kube-proxy is part of the data plane.
 	return onOneCore(p)
 }
 

@@ -14,25 +14,25 @@ import (
 //go:embed config/*.yaml
 var configFS embed.FS
 
-// configData is what the configuration templates refer to.
+// configData is the input of the configuration templates.
 type configData struct {
 	dir            string
 	ScrapeInterval time.Duration
 }
 
-// Kubeconfig is the path of a component's kubeconfig.
+// Kubeconfig returns the path of a component's kubeconfig.
 func (d configData) Kubeconfig(user string) string { return Kubeconfig(d.dir, user, false) }
 
-// Network is all addresses of the sandbox.
+// Network returns the sandbox's address range.
 func (configData) Network() string { return supervisor.Network }
 
-// APIServerIP is where components without an address of their own listen.
+// APIServerIP returns the address shared by components that have no IP of their own.
 func (configData) APIServerIP() string { return apiServerIP }
 
-// GatewayMetrics is where the gateway serves its metrics.
+// GatewayMetrics returns the gateway's metrics address.
 func (configData) GatewayMetrics() string { return gatewayIP + ":9100" }
 
-// ControllerMetrics is where the controller under test serves its metrics.
+// ControllerMetrics returns the metrics address of the controller under test.
 func (configData) ControllerMetrics() string { return controllerIP + ":8080" }
 
 // writeConfigs writes the components' configuration files.

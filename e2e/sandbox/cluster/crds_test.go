@@ -13,12 +13,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The CRDs that are embedded are those of the modules' versions in go.mod.
+// TestCRDsMatchModules checks that the embedded CRDs match the module versions in go.mod.
 // After a new version of the Gateway API:
 // cp "$(go list -m -f '{{.Dir}}' sigs.k8s.io/gateway-api)"/config/crd/standard/<file> crds/
 // and of Istio's API:
 // cp "$(go -C ../istiod list -m -f '{{.Dir}}' istio.io/api)"/kubernetes/<file> crds/istio/
-func TestCRDsAreThoseOfTheModules(t *testing.T) {
+func TestCRDsMatchModules(t *testing.T) {
 	cases := map[string]struct {
 		reason           string
 		fs               embed.FS
@@ -63,8 +63,7 @@ func TestCRDsAreThoseOfTheModules(t *testing.T) {
 	}
 }
 
-// moduleDir returns where a module is that the go.mod in a directory requires.
-// The one that is not compiled here may have to be downloaded first.
+// moduleDir returns the directory of a module required by the go.mod in goMod, downloading it if necessary.
 func moduleDir(t *testing.T, goMod, module string) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "-C", goMod, "mod", "download", "-json", module).Output()
@@ -78,7 +77,7 @@ func moduleDir(t *testing.T, goMod, module string) string {
 	return m.Dir
 }
 
-// All embedded YAML decodes to objects that can be created.
+// TestManifests checks that every embedded object decodes and has a kind and a name.
 func TestManifests(t *testing.T) {
 	for _, pattern := range []string{"manifests/base.yaml", "manifests/gateway.yaml", "manifests/istio.yaml", "manifests/linkerd.yaml"} {
 		f, err := manifestFS.Open(pattern)

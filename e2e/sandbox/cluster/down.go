@@ -14,11 +14,11 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// pidFile holds the supervisor's process ID as seen outside.
+// pidFile holds the supervisor's PID in the host's namespace.
 const pidFile = "supervisor.pid"
 
-// Down ends a sandbox and removes its state. It returns when the last process
-// has ended. A sandbox that is not there is no error.
+// Down stops a sandbox, waits for its processes to exit and removes its state. It returns nil if the
+// sandbox does not exist.
 func Down(ctx context.Context, name string) error {
 	dir, err := Dir(name)
 	if err != nil {
@@ -32,7 +32,7 @@ func Down(ctx context.Context, name string) error {
 		return err
 	}
 	if err := control.NewClient(dir).Shutdown(ctx); err != nil && pidfd >= 0 && supervisorAlive(pidfd) {
-		// It hangs or is paused; its namespace ends with it all the same.
+		// The supervisor is hung or paused. Killing it also destroys its namespace.
 		_ = unix.PidfdSendSignal(pidfd, unix.SIGKILL, nil, 0)
 	}
 	if pidfd >= 0 {
@@ -44,8 +44,7 @@ func Down(ctx context.Context, name string) error {
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("cannot remove the sandbox's state: %w", err)
 	}
-	// The directory above is shared by all sandboxes of the user; it goes with
-	// the last one.
+	// Remove the shared parent directory if this was the user's last sandbox.
 	_ = os.Remove(filepath.Dir(dir))
 	return nil
 }
@@ -60,8 +59,7 @@ func openSupervisor(dir string) (int, error) {
 	if err != nil {
 		return -1, fmt.Errorf("cannot parse %s: %w", pidFile, err)
 	}
-	// The number may be another process's by now: a supervisor is recognised
-	// by its directory on the command line.
+	// The PID may have been reused, so check the command line for the state directory.
 	args, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	if err != nil || !strings.Contains(string(args), "--dir="+dir+"\x00") {
 		return -1, nil
@@ -81,7 +79,7 @@ func supervisorAlive(pidfd int) bool {
 	return err == nil && !ended
 }
 
-// waitEnd waits until the process of a pidfd has ended.
+// waitEnd waits for the process behind pidfd to exit.
 func waitEnd(ctx context.Context, pidfd int) error {
 	for {
 		ended, err := pollEnd(pidfd, 100)

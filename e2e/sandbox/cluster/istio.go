@@ -10,14 +10,12 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// istioCRDFS holds Istio's CRDs as its API's module ships them; a test compares
-// them with the version that istiod is built of.
+// istioCRDFS holds a copy of the CRDs in Istio's API module. A test checks that they match istiod's version.
 //
 //go:embed crds/istio/*.yaml
 var istioCRDFS embed.FS
 
-// check reports an optional binary that is wanted and not there, before
-// anything is started.
+// check returns an error if opts needs an optional binary that is missing.
 func (b Binaries) check(opts Options) error {
 	if !opts.Istio {
 		return nil
@@ -28,8 +26,8 @@ func (b Binaries) check(opts Options) error {
 	return nil
 }
 
-// istiod is Istio's control plane without what needs certificates or injects
-// containers: proxies connect in plain text, and their pods name them.
+// istiod returns the istiod process, without certificates or sidecar injection. Proxies connect in plain
+// text, and pods must declare the proxy container.
 func (c components) istiod() control.Process {
 	p := c.process("istiod", c.binaries.Istiod, "discovery",
 		"--kubeconfig="+Kubeconfig(c.layout.dir, "istiod", false),
@@ -44,23 +42,22 @@ func (c components) istiod() control.Process {
 		"--ctrlz_address="+istiodIP,
 	)
 	p.Env = append(p.Env,
-		// One name for ever, so that a restarted istiod takes its leases over at
-		// once.
+		// A fixed name lets a restarted istiod reacquire its leases immediately.
 		"POD_NAME=istiod",
 		"POD_NAMESPACE=istio-system",
 		"CLUSTER_ID=Kubernetes",
 		"ENABLE_CA_SERVER=false",
 		"XDS_AUTH=false",
-		// A filter that only Istio's build of Envoy has.
+		// This filter exists only in Istio's build of Envoy.
 		"PILOT_ENABLE_METADATA_EXCHANGE=false",
-		// Gateways of the Gateway API are the sandbox's own gateway's.
+		// The sandbox's gateway, not Istio, serves Gateway API Gateways.
 		"PILOT_ENABLE_GATEWAY_API_DEPLOYMENT_CONTROLLER=false",
 		"PILOT_ENABLE_GATEWAY_API_GATEWAYCLASS_CONTROLLER=false",
 	)
 	return p
 }
 
-// installIstio creates Istio's kinds and starts istiod.
+// installIstio installs Istio's CRDs and starts istiod.
 func (b *bringUp) installIstio(ctx context.Context, creator *creator) error {
 	if err := creator.files(ctx, istioCRDFS, "crds/istio/*.yaml"); err != nil {
 		return err

@@ -16,10 +16,10 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/supervisor"
 )
 
-// launched is a supervisor whose sandbox is not complete yet.
+// launched is a running supervisor whose sandbox is still starting.
 type launched struct {
 	cmd *exec.Cmd
-	// lifeline is the end of the pipe that the supervisor watches.
+	// lifeline is the write end of a pipe. Closing it before Detach stops the supervisor.
 	lifeline *os.File
 	ended    chan struct{}
 }
@@ -51,8 +51,8 @@ func launchIn(ctx context.Context, withPID bool, l layout, opts Options, b Binar
 	cmd.Env = componentEnv()
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = supervisor.NamespaceAttr(withPID)
-	// Either keeps Ctrl-C in the caller's terminal from the sandbox. Many kernels share the CPU among
-	// sessions first, so nice values count across the sandboxes of a test run only within one session.
+	// A new process group or session shields the sandbox from Ctrl-C. Sandboxes with an owner stay in
+	// its session, because many kernels apply nice values only within a session.
 	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = opts.OwnerPID != 0, opts.OwnerPID == 0
 	inherit := func(flag string, f *os.File) {
 		// The first extra file is descriptor 3 in the child.
@@ -81,7 +81,7 @@ func launchIn(ctx context.Context, withPID bool, l layout, opts Options, b Binar
 	return s, os.WriteFile(l.path(pidFile), []byte(strconv.Itoa(cmd.Process.Pid)), 0o600)
 }
 
-// inheritAll passes the owner's pidfd and the listeners on.
+// inheritAll passes the owner's pidfd and the listeners to the child process.
 func inheritAll(inherit func(string, *os.File), opts Options, p ports) ([]*os.File, error) {
 	var files []*os.File
 	if opts.OwnerPID != 0 {
@@ -128,7 +128,7 @@ func (s *launched) waitReady(ctx context.Context, l layout) error {
 	})
 }
 
-// release lets the sandbox live on.
+// release lets the sandbox outlive this process.
 func (s *launched) release(ctx context.Context, client *control.Client) error {
 	if err := client.Detach(ctx); err != nil {
 		return err
@@ -136,7 +136,7 @@ func (s *launched) release(ctx context.Context, client *control.Client) error {
 	return s.lifeline.Close()
 }
 
-// abandon breaks the lifeline, which ends the sandbox, and waits for that.
+// abandon closes the lifeline and waits for the sandbox to shut down.
 func (s *launched) abandon() {
 	_ = s.lifeline.Close()
 	<-s.ended

@@ -1,7 +1,5 @@
-// Package cluster makes a Kubernetes cluster out of a sandbox: it writes the
-// keys, users and configurations, starts the components through the supervisor
-// in the order they need each other, and installs what every user of the
-// sandbox expects to find.
+// Package cluster runs a Kubernetes cluster in a sandbox. It writes keys, users and configuration files,
+// starts the components in dependency order through the supervisor, and installs the default objects.
 package cluster
 
 import (
@@ -38,7 +36,7 @@ type layout struct {
 	dir string
 	// number is 0 for the first cluster of a sandbox. Regions count from 1.
 	number int
-	// prefix goes before the names of its processes.
+	// prefix is prepended to the cluster's process names.
 	prefix string
 }
 
@@ -66,8 +64,7 @@ func Kubeconfig(dir, user string, outside bool) string {
 	return filepath.Join(dir, "kubeconfigs", user+".yaml")
 }
 
-// make creates the directories. The state directory holds keys, so it is the
-// user's alone.
+// make creates the state directories. They are private because they contain keys.
 func (l layout) make() error {
 	for _, d := range []string{"pki", "config", "kubeconfigs", "logs", "etcd", "pods"} {
 		if err := os.MkdirAll(l.path(d), 0o700); err != nil {
@@ -79,8 +76,8 @@ func (l layout) make() error {
 
 var validName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`)
 
-// Dir returns the state directory of the sandbox with a name. It is short,
-// because the paths of unix sockets are limited to 107 bytes.
+// Dir returns the state directory of the named sandbox. The path is short because Unix socket paths are
+// limited to 107 bytes.
 func Dir(name string) (string, error) {
 	if !validName.MatchString(name) {
 		return "", fmt.Errorf("invalid --name %q: use 1 to 32 lower-case letters, digits and dashes", name)

@@ -12,25 +12,24 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// LinkerdDestination is the process of Linkerd's destination controller.
+// LinkerdDestination is the process name of Linkerd's destination controller.
 const LinkerdDestination = "linkerd-destination"
 
-// LinkerdAddress is where it serves proxies, inside the sandbox.
+// LinkerdAddress is the destination controller's address inside the sandbox.
 const LinkerdAddress = linkerdIP + ":8086"
 
 const (
 	linkerdIP = "10.0.0.7"
-	// linkerdAdmin is where it serves its metrics, once it serves proxies.
+	// linkerdAdmin is the controller's metrics address, which opens once it is ready.
 	linkerdAdmin = linkerdIP + ":9996"
-	// linkerdUser is the name of its kubeconfig and its user name.
+	// linkerdUser names the controller's user and kubeconfig.
 	linkerdUser = LinkerdDestination
 )
 
-// endpointsController is needed for Linkerd alone, whose controller is older than
-// EndpointSlices.
+// endpointsController is needed only because Linkerd's controller predates EndpointSlices.
 const endpointsController = "endpoints-controller"
 
-// linkerdPath is where Linkerd's binary is to be: beside the sandbox's own.
+// linkerdPath returns the path of Linkerd's binary, next to the sandbox binary.
 func (b Binaries) linkerdPath() string {
 	return filepath.Join(filepath.Dir(b.Sandbox), "sandbox-linkerd")
 }
@@ -40,12 +39,11 @@ func (c components) linkerd() control.Process {
 		"-kubeconfig="+Kubeconfig(c.layout.dir, linkerdUser, false),
 		"-addr="+LinkerdAddress,
 		"-metrics-addr="+linkerdAdmin,
-		"-disable-identity", // pods speak in the clear
+		"-disable-identity", // pods do not use TLS
 	)
 }
 
-// startLinkerd starts the destination controller once its kinds exist: it ends
-// where they do not.
+// startLinkerd starts the destination controller once its CRDs are served, because it exits without them.
 func (b *bringUp) startLinkerd(ctx context.Context, creator *creator) error {
 	if _, err := os.Stat(b.components.binaries.linkerdPath()); err != nil {
 		return fmt.Errorf("cannot find Linkerd's binary; run `make linkerd` in the sandbox's directory: %w", err)

@@ -24,8 +24,7 @@ import (
 	"k8s.io/client-go/restmapper"
 )
 
-// crdFS holds the Gateway API's CRDs as its module ships them; a test compares
-// them with the version in go.mod.
+// crdFS holds a copy of the Gateway API CRDs. A test checks that they match the version in go.mod.
 //
 //go:embed crds/*.yaml
 var crdFS embed.FS
@@ -33,9 +32,8 @@ var crdFS embed.FS
 //go:embed manifests/*.yaml
 var manifestFS embed.FS
 
-// poll is the pause between looks at something that starts. Startup is on
-// everyone's critical path, so it is short.
-const poll = 50 * time.Millisecond
+// pollInterval is the polling interval during startup. It is short because every suite waits for startup.
+const pollInterval = 50 * time.Millisecond
 
 // creator creates objects of any kind.
 type creator struct {
@@ -55,7 +53,7 @@ func newCreator(config *rest.Config) (*creator, error) {
 	return &creator{client: client, mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(d))}, nil
 }
 
-// files creates all objects of the YAML files that match.
+// files creates the objects in the YAML files that match pattern.
 func (c *creator) files(ctx context.Context, files fs.FS, pattern string) error {
 	names, err := fs.Glob(files, pattern)
 	if err != nil {
@@ -89,12 +87,12 @@ func (c *creator) files(ctx context.Context, files fs.FS, pattern string) error 
 	return nil
 }
 
-// awaitEstablished waits until discovery lists a CRD's kind. After a conflict, the API server tries
-// again only when the CRD changes, so this changes one that is late.
+// awaitEstablished waits until a CRD is established. After a conflict, the API server retries only when
+// the CRD changes, so a slow CRD is annotated to force a retry.
 func (c *creator) awaitEstablished(ctx context.Context, name string) error {
 	crds := c.client.Resource(schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"})
 	changed := time.Now()
-	return wait.PollUntilContextCancel(ctx, poll, true, func(ctx context.Context) (bool, error) {
+	return wait.PollUntilContextCancel(ctx, pollInterval, true, func(ctx context.Context) (bool, error) {
 		crd, err := crds.Get(ctx, name, metav1.GetOptions{})
 		if err != nil || isTrue(crd, "Established") {
 			return err == nil, err
@@ -120,16 +118,16 @@ func decode(r io.Reader) ([]*unstructured.Unstructured, error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(o.Object) > 0 { // a document of comments alone is empty
+		if len(o.Object) > 0 { // skip documents that contain only comments
 			objects = append(objects, o)
 		}
 	}
 }
 
-// create creates an object. It waits for a kind that a CRD has just brought.
+// create creates an object, retrying while its CRD is not yet served.
 func (c *creator) create(ctx context.Context, o *unstructured.Unstructured) error {
 	kind := o.GroupVersionKind()
-	return wait.PollUntilContextCancel(ctx, poll, true, func(ctx context.Context) (bool, error) {
+	return wait.PollUntilContextCancel(ctx, pollInterval, true, func(ctx context.Context) (bool, error) {
 		mapping, err := c.mapper.RESTMapping(kind.GroupKind(), kind.Version)
 		if meta.IsNoMatchError(err) {
 			c.mapper.Reset()

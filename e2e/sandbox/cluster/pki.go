@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// validity is longer than any sandbox lives.
+// validity is the lifetime of certificates. It exceeds that of any sandbox.
 const validity = 30 * 24 * time.Hour
 
-// writePKI makes the cluster's authority, the API server's certificate and the
-// key that signs service account tokens. The authority's key is not kept.
+// writePKI writes the CA certificate, the API server's key pair and the service account signing key. It
+// discards the CA's key.
 func writePKI(l layout) error {
 	caKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -51,7 +51,7 @@ func writePKI(l layout) error {
 			"localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc",
 			"kubernetes.default.svc." + clusterDomain,
 		},
-		// 127.0.0.1 is how it is reached from outside.
+		// Clients outside the sandbox connect through 127.0.0.1.
 		IPAddresses: []net.IP{net.ParseIP(l.apiServerIP()), net.ParseIP(kubernetesIP), net.IPv4(127, 0, 0, 1)},
 	}
 	if err := writeCertificate(l.serverCert(), server, ca, &serverKey.PublicKey, caKey); err != nil {

@@ -26,7 +26,7 @@ func validateRegions(names []string) error {
 	return nil
 }
 
-// regions returns the layouts of the further clusters.
+// regions returns the layouts of the additional clusters.
 func (l layout) regions(opts Options) []layout {
 	var all []layout
 	for i, name := range opts.Regions {
@@ -35,8 +35,8 @@ func (l layout) regions(opts Options) []layout {
 	return all
 }
 
-// startRegion starts a further cluster and waits until it runs pods. It has no
-// kube-proxy, whose tables would collide with those of the first cluster.
+// startRegion starts an additional cluster and waits until it can run pods. It omits kube-proxy, whose
+// tables would collide with the first cluster's.
 func (b *bringUp) startRegion(ctx context.Context, l layout) error {
 	c := b.components
 	c.layout, c.opts.BulkNodes = l, 0

@@ -15,9 +15,8 @@ import (
 // infoFile holds the Info of a running sandbox in its state directory.
 const infoFile = "info.json"
 
-// Up creates a sandbox and returns when all of it works. When it fails, or ctx
-// ends first, nothing is left of the sandbox but the error, which quotes the
-// log of a component that ended.
+// Up creates a sandbox and waits until it is ready. On failure or cancellation it removes the sandbox.
+// If a component exited, the error quotes its log.
 func Up(ctx context.Context, opts Options) (*Info, error) {
 	if err := validateRegions(opts.Regions); err != nil {
 		return nil, err
@@ -70,8 +69,7 @@ func Up(ctx context.Context, opts Options) (*Info, error) {
 	return info, sup.release(ctx, b.client)
 }
 
-// claim makes sure that no sandbox of that name runs, and clears what is left
-// of one that was killed.
+// claim fails if the named sandbox is running, and otherwise removes any leftover state.
 func claim(ctx context.Context, dir, name string) error {
 	if _, err := control.NewClient(dir).Status(ctx); err == nil {
 		return fmt.Errorf("sandbox %q is already up; use `sandbox down --name %s` or another --name", name, name)
@@ -157,8 +155,7 @@ func (i *Info) write() error {
 	return nil
 }
 
-// ports are listeners outside the sandbox that lead into it. They are nil for
-// parts that were left out.
+// ports holds the host listeners that forward into the sandbox. A disabled component's listener is nil.
 type ports struct {
 	apiServers                  map[layout]*net.TCPListener
 	gateway, prometheus, istiod *net.TCPListener
@@ -189,7 +186,7 @@ func openPorts(l layout, opts Options) (ports, error) {
 	return p, nil
 }
 
-// forwards pairs the listeners with the addresses they lead to.
+// forwards returns the listeners, keyed by their target address.
 func (p ports) forwards() map[string]*net.TCPListener {
 	all := map[string]*net.TCPListener{
 		gatewayIP + ":80":      p.gateway,

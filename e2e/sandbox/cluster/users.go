@@ -10,8 +10,8 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// user is somebody the API server knows by a token. The name of the kubeconfig
-// is short; the user name is what RBAC and the audit log see.
+// user is an identity that authenticates with a token. kubeconfig is a short file name, and name appears
+// in RBAC and the audit log.
 type user struct {
 	kubeconfig string
 	name       string
@@ -20,17 +20,16 @@ type user struct {
 
 const (
 	groupMasters = "system:masters"
-	// Groups of people in the sandbox's stories.
+	// Groups of the example users.
 	groupSRELeads = "sre-leads"
 	groupDevs     = "devs"
 )
 
-// users are all who can log in. Every component has a name of its own, so the
-// audit log tells who wrote what.
+// users lists all identities. Each component has its own, so that the audit log attributes every write.
 var users = []user{
 	{"admin", "admin", []string{groupMasters}},
-	// The controller under test is the service account its chart makes, so that
-	// the chart's roles and policies mean it, though it runs outside of a pod.
+	// The controller under test runs outside a pod but uses the chart's service account, so that the
+	// chart's roles and policies apply to it.
 	{"weir", "system:serviceaccount:weir-system:weir", []string{
 		"system:serviceaccounts", "system:serviceaccounts:weir-system", "system:authenticated",
 	}},
@@ -48,8 +47,8 @@ var users = []user{
 	{"gitops", "gitops", []string{groupDevs}},
 }
 
-// writeUsers makes a token for every user, and kubeconfigs with it for use
-// inside and, with the address the API server has there, outside.
+// writeUsers writes a token and two kubeconfigs for each user: one for use inside the sandbox, and one
+// that points to outsideURL.
 func writeUsers(l layout, outsideURL string) error {
 	ca, err := os.ReadFile(l.caCert())
 	if err != nil {

@@ -1,5 +1,4 @@
-# Who wrote what, without bodies. Reads are left out: they are many, and no
-# question that a test asks of the log is about them.
+# Log writes, without bodies. Reads are omitted because they are frequent and no test needs them.
 apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]

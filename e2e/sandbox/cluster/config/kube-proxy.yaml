@@ -4,8 +4,7 @@ mode: nftables
 clientConnection:
   kubeconfig: {{ .Kubeconfig "kube-proxy" }}
 hostnameOverride: node-1
-# All of the network: a client outside of it would be masqueraded, which does not
-# work on the loopback device.
+# Cover the whole network. Clients outside this range would be masqueraded, which fails on loopback.
 clusterCIDR: {{ .Network }}
 bindAddress: {{ .APIServerIP }}
 healthzBindAddress: {{ .APIServerIP }}:10256

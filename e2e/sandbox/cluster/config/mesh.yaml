@@ -1,8 +1,6 @@
-# Without certificates there is no mutual TLS. With it on, a stock Envoy would
-# wait for ever for those that Istio's agent brings, and open no listener.
+# With mutual TLS, a stock Envoy would wait forever for certificates from Istio's agent.
 enableAutoMtls: false
-# Istio's metrics come from a filter that only its build of Envoy has; without
-# a provider listeners do not name it.
+# Without a provider, listeners omit the metrics filter, which only Istio's build of Envoy has.
 defaultProviders:
   metrics: []
 enablePrometheusMerge: false

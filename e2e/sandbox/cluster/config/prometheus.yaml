@@ -2,7 +2,7 @@ global:
   scrape_interval: {{ .ScrapeInterval }}
   scrape_timeout: {{ .ScrapeInterval }}
   evaluation_interval: {{ .ScrapeInterval }}
-  # Of who has both kinds, native ones alone are stored.
+  # If a histogram is both native and classic, store only the native form.
   scrape_native_histograms: true
 scrape_configs:
 - job_name: pods

@@ -9,9 +9,8 @@ leaderElection:
 profiles:
 - schedulerName: default-scheduler
   pluginConfig:
-  # By default every pod is compared with all others of its workload, to spread
-  # them. With thousands on a few nodes that is most of the scheduler's work.
-  # Constraints that a pod states itself are kept.
+  # Disable default spreading, which dominates the scheduler's work with thousands of pods on a few nodes.
+  # A pod's own constraints still apply.
   - name: PodTopologySpread
     args:
       defaultingType: List

@@ -14,9 +14,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: sandbox-
 subjects:
 - {apiGroup: rbac.authorization.k8s.io, kind: User, name: prometheus}
 ---
-# People and the GitOps agent are developers: they edit workloads everywhere,
-# and nothing of the cluster's own. What a leader may do beyond that is for the
-# chart or the test to grant.
+# The example users and the GitOps agent may edit workloads in all namespaces, but not cluster resources.
+# The chart or the test grants sre-leads any further permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: sandbox-developers}

@@ -3,8 +3,7 @@ apiVersion: v1
 kind: Namespace
 metadata: {name: istio-system}
 ---
-# Without certificates there is no mutual TLS for an Envoy's own pod either: its
-# listener for that would wait for them for ever.
+# Disable inbound mutual TLS too, because its listener would wait forever for certificates.
 apiVersion: security.istio.io/v1
 kind: PeerAuthentication
 metadata: {name: default, namespace: istio-system}

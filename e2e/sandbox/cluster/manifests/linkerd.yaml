@@ -1,9 +1,8 @@
-# What Linkerd's destination controller reads.
+# Resources that Linkerd's destination controller needs.
 #
-# The CRD of ServiceProfile takes and keeps what that of Linkerd takes and keeps
-# (Apache-2.0, github.com/linkerd/linkerd2, charts/linkerd-crds) in v1alpha2: the
-# same fields, of the same types, of which the same are required. It is written for
-# the sandbox and not copied: there are no descriptions, nor v1alpha1.
+# The ServiceProfile CRD has the same fields, types and required fields as Linkerd's v1alpha2
+# (Apache-2.0, github.com/linkerd/linkerd2, charts/linkerd-crds). It was written for the sandbox,
+# not copied, and omits the descriptions and v1alpha1.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: serviceprofiles.linkerd.io}
@@ -80,8 +79,8 @@ spec:
                                   min: {type: integer, format: int32}
                                   max: {type: integer, format: int32}
 ---
-# The controller is from when Linkerd read TrafficSplits, too, and does not start
-# where they do not exist. Nobody is to make any: today's Linkerd knows none.
+# This old controller does not start without the TrafficSplit CRD. Do not create TrafficSplits,
+# because current Linkerd does not support them.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: trafficsplits.split.smi-spec.io}
