@@ -19,15 +19,14 @@ import (
 )
 
 func main() {
-	// Dozens of these processes run at once, and mostly wait. With a second thread, each request
-	// would wake it up in vain.
+	// Dozens of these mostly idle processes run at once. A second thread would only add a wakeup to each
+	// request.
 	runtime.GOMAXPROCS(1)
 	err := cli.New(envoy.Command(), gateway.Command(), kubelet.Command(), load.Command(), outbound.Command(cluster.LinkerdAddress), shop.Command()).Execute()
 	os.Exit(exitCode(err))
 }
 
-// exitCode prints an error and says how to end: as the program that was run
-// inside did, or with 1.
+// exitCode returns the code of an ExitError. It prints any other error and returns 1.
 func exitCode(err error) int {
 	var ran *cli.ExitError
 	switch {
