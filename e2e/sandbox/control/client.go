@@ -23,7 +23,7 @@ func NewClient(dir string) *Client {
 	return &Client{socket: filepath.Join(dir, SocketName)}
 }
 
-// Status reports all supervised processes in the order of their first start.
+// Status returns all supervised processes, ordered by first start.
 func (c *Client) Status(ctx context.Context) ([]Status, error) {
 	r, err := c.call(ctx, Request{Op: OpStatus})
 	return r.Processes, err
@@ -35,33 +35,33 @@ func (c *Client) Start(ctx context.Context, p Process) error {
 	return err
 }
 
-// StartAgain starts an ended process with the command it had before.
+// StartAgain starts an exited process with its previous command.
 func (c *Client) StartAgain(ctx context.Context, name string) error {
 	_, err := c.call(ctx, Request{Op: OpStart, Name: name})
 	return err
 }
 
-// Stop asks a process to end (SIGTERM), forces it after grace (SIGKILL), and
-// returns when it has ended. Zero grace means DefaultGrace.
+// Stop sends SIGTERM, then SIGKILL after grace, and waits for the process to exit. A zero grace means
+// DefaultGrace.
 func (c *Client) Stop(ctx context.Context, name string, grace time.Duration) error {
 	_, err := c.call(ctx, Request{Op: OpStop, Name: name, Grace: grace})
 	return err
 }
 
-// Kill ends a process with SIGKILL and returns when it has ended.
+// Kill sends SIGKILL and waits for the process to exit.
 func (c *Client) Kill(ctx context.Context, name string) error {
 	_, err := c.call(ctx, Request{Op: OpKill, Name: name})
 	return err
 }
 
-// Pause stops a process with SIGSTOP: it keeps its connections and answers
-// nothing, as a machine under heavy load or a long pause of the collector.
+// Pause sends SIGSTOP. The process keeps its connections but stops responding, as it would under heavy
+// load or in a long GC pause.
 func (c *Client) Pause(ctx context.Context, name string) error {
 	_, err := c.call(ctx, Request{Op: OpPause, Name: name})
 	return err
 }
 
-// Resume lets a paused process go on.
+// Resume continues a paused process.
 func (c *Client) Resume(ctx context.Context, name string) error {
 	_, err := c.call(ctx, Request{Op: OpResume, Name: name})
 	return err
@@ -85,21 +85,20 @@ func (c *Client) Detach(ctx context.Context) error {
 	return err
 }
 
-// Shutdown ends every process of the sandbox and removes its state. It returns
-// when the supervisor has let go of the connection, just before it exits.
+// Shutdown stops all processes and removes the sandbox's state. It returns just before the supervisor exits.
 func (c *Client) Shutdown(ctx context.Context) error {
 	_, err := c.call(ctx, Request{Op: OpShutdown})
 	return err
 }
 
-// DialContext opens a connection inside the sandbox's network. It fits
-// http.Transport and grpc's dialers. Network is tcp or udp.
+// DialContext opens a tcp or udp connection inside the sandbox's network. It can be used as an HTTP or
+// gRPC dialer.
 func (c *Client) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	return c.DialFrom(ctx, "", network, address)
 }
 
-// DialFrom is DialContext with the local IP address to dial from, which lets
-// kube-proxy and access logs tell clients apart.
+// DialFrom is like DialContext but dials from localIP, so that kube-proxy and access logs can
+// distinguish clients.
 func (c *Client) DialFrom(ctx context.Context, localIP, network, address string) (net.Conn, error) {
 	f, err := c.callForFile(ctx, Request{Op: OpDial, Network: network, Address: address, LocalAddress: localIP})
 	if err != nil {
@@ -109,8 +108,8 @@ func (c *Client) DialFrom(ctx context.Context, localIP, network, address string)
 	return net.FileConn(f)
 }
 
-// Listen listens inside the sandbox's network, so that a server in the calling
-// process (a webhook receiver, say) can be reached from there.
+// Listen listens inside the sandbox's network, so that processes there can reach a server in the calling
+// process, such as a webhook receiver.
 func (c *Client) Listen(ctx context.Context, network, address string) (net.Listener, error) {
 	f, err := c.callForFile(ctx, Request{Op: OpListen, Network: network, Address: address})
 	if err != nil {
@@ -120,9 +119,8 @@ func (c *Client) Listen(ctx context.Context, network, address string) (net.Liste
 	return net.FileListener(f)
 }
 
-// Exec runs a process inside the sandbox with the given standard files and
-// returns its exit code. SIGINT, SIGTERM and SIGHUP that the calling process
-// receives meanwhile are passed on; when ctx ends, the process is killed.
+// Exec runs a process inside the sandbox and returns its exit code. It forwards SIGINT, SIGTERM and
+// SIGHUP, and kills the process if ctx is done.
 func (c *Client) Exec(ctx context.Context, p Process, stdin, stdout, stderr *os.File) (int, error) {
 	w, err := c.connect(ctx)
 	if err != nil {
@@ -153,8 +151,8 @@ func (c *Client) Exec(ctx context.Context, p Process, stdin, stdout, stderr *os.
 	}
 }
 
-// forwardSignals passes signals on until done; the end of ctx closes the
-// connection, upon which the supervisor kills the process.
+// forwardSignals forwards signals until done is closed. If ctx is done, it closes the connection, which
+// makes the supervisor kill the process.
 func forwardSignals(ctx context.Context, w *Wire, signals <-chan os.Signal, done <-chan struct{}) {
 	for {
 		select {
@@ -180,7 +178,7 @@ func (c *Client) connect(ctx context.Context) (*Wire, error) {
 	return NewWire(conn.(*net.UnixConn)), nil
 }
 
-// call sends a request and waits for its answer.
+// call sends a request and returns the response.
 func (c *Client) call(ctx context.Context, q Request) (Response, error) {
 	r, files, err := c.roundTrip(ctx, q)
 	for _, f := range files {

@@ -1,10 +1,8 @@
-// Package control is the way into a running sandbox: the messages its
-// supervisor understands and a client that sends them.
+// Package control defines the protocol of a sandbox's supervisor and provides a client.
 //
-// A message is one JSON value on a connection to the supervisor's unix socket.
-// File descriptors travel beside it, so a caller outside the sandbox's network
-// can own a connection or a listener that lives inside: the supervisor opens
-// it and hands it over, and no byte passes through the supervisor afterwards.
+// A message is a JSON value sent over the supervisor's Unix socket, optionally with file descriptors.
+// This lets the supervisor open a connection or listener inside the sandbox's network and pass it to a
+// caller outside, which then uses it directly.
 package control
 
 import "time"
@@ -12,27 +10,27 @@ import "time"
 // SocketName is the name of the supervisor's socket in the state directory.
 const SocketName = "control.sock"
 
-// Op names what a request asks for.
+// Op is the operation of a request.
 type Op string
 
-// The requests a supervisor answers.
+// The supported operations.
 const (
 	OpStatus   Op = "status"   // report all processes
-	OpStart    Op = "start"    // start Process, or Name again as it was
+	OpStart    Op = "start"    // start Process, or Name with its previous command
 	OpSignal   Op = "signal"   // send Signal to Name
-	OpStop     Op = "stop"     // SIGTERM, after Grace SIGKILL; wait for the end
-	OpKill     Op = "kill"     // SIGKILL; wait for the end
+	OpStop     Op = "stop"     // SIGTERM, then SIGKILL after Grace; wait for exit
+	OpKill     Op = "kill"     // SIGKILL; wait for exit
 	OpPause    Op = "pause"    // SIGSTOP
 	OpResume   Op = "resume"   // SIGCONT
-	OpRestart  Op = "restart"  // stop, then start as it was
-	OpExec     Op = "exec"     // run Process attached to the three descriptors sent along
-	OpDial     Op = "dial"     // open a connection to Address and hand it over
-	OpListen   Op = "listen"   // listen on Address and hand the listener over
-	OpDetach   Op = "detach"   // the sandbox is complete: outlive the process that made it
+	OpRestart  Op = "restart"  // stop, then start with the same command
+	OpExec     Op = "exec"     // run Process with the attached stdin, stdout and stderr
+	OpDial     Op = "dial"     // dial Address and return the connection
+	OpListen   Op = "listen"   // listen on Address and return the listener
+	OpDetach   Op = "detach"   // let the sandbox outlive its creator
 	OpShutdown Op = "shutdown" // end every process, remove the state, exit
 )
 
-// Request is what a client sends.
+// Request is a message from a client to the supervisor.
 type Request struct {
 	Op      Op       `json:"op"`
 	Name    string   `json:"name,omitempty"`
@@ -41,7 +39,7 @@ type Request struct {
 	Signal int `json:"signal,omitempty"`
 	// Network is tcp or udp, for OpDial and OpListen.
 	Network string `json:"network,omitempty"`
-	// Address to dial or to listen on, host:port.
+	// Address is the host:port to dial or listen on.
 	Address string `json:"address,omitempty"`
 	// LocalAddress, when set, is the IP address to dial from.
 	LocalAddress string `json:"localAddress,omitempty"`
@@ -50,11 +48,11 @@ type Request struct {
 	Grace time.Duration `json:"grace,omitempty"`
 }
 
-// DefaultGrace is the time a process has to end after SIGTERM.
+// DefaultGrace is how long a process has to exit after SIGTERM.
 const DefaultGrace = 10 * time.Second
 
-// Response is what the supervisor answers. For OpExec there are two: one when
-// the process has started and one, with ExitCode, when it has ended.
+// Response is the supervisor's reply. OpExec gets two: one when the process starts, and one with
+// ExitCode when it exits.
 type Response struct {
 	// Error is empty on success.
 	Error     string   `json:"error,omitempty"`
@@ -71,14 +69,14 @@ type Process struct {
 	// Env is the whole environment, KEY=VALUE.
 	Env []string `json:"env,omitempty"`
 	Dir string   `json:"dir,omitempty"`
-	// Component marks the sandbox's own processes. They hold nothing worth
-	// saving, so a shutdown kills them without asking.
+	// Component marks the sandbox's own processes. They have no state to save, so a shutdown kills them
+	// immediately.
 	Component bool `json:"component,omitempty"`
 	// Nice lowers the priority of a supervised process, as nice(1) does.
 	Nice int `json:"nice,omitempty"`
 }
 
-// State is where a supervised process stands.
+// State is the run state of a supervised process.
 type State string
 
 // The states of a supervised process.
@@ -92,12 +90,12 @@ const (
 type Status struct {
 	Name  string `json:"name"`
 	State State  `json:"state"`
-	// PID as seen inside the sandbox; zero when the process has ended.
+	// PID is the process ID inside the sandbox, or zero after exit.
 	PID     int       `json:"pid,omitempty"`
 	Started time.Time `json:"started"`
 	// Starts counts how often the process was started.
 	Starts int `json:"starts"`
-	// ExitCode of an ended process; 128+N after signal N.
+	// ExitCode is set after exit. It is 128+N if signal N killed the process.
 	ExitCode int `json:"exitCode,omitempty"`
 	// CPU is the processor time used so far, user and system.
 	CPU time.Duration `json:"cpuNanoseconds,omitempty"`

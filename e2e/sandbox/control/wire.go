@@ -23,15 +23,14 @@ type Wire struct {
 	send    sync.Mutex
 }
 
-// NewWire wraps a connection. It must see the connection first: descriptors
-// that arrive during a plain read are lost.
+// NewWire wraps conn, which must not have been read yet: a plain read drops file descriptors.
 func NewWire(conn *net.UnixConn) *Wire {
 	w := &Wire{conn: conn}
 	w.decoder = json.NewDecoder(readerFunc(w.read))
 	return w
 }
 
-// Send writes one message. The files stay the caller's.
+// Send writes one message. The caller keeps ownership of files.
 func (w *Wire) Send(message any, files ...*os.File) error {
 	data, err := json.Marshal(message)
 	if err != nil {
@@ -40,8 +39,8 @@ func (w *Wire) Send(message any, files ...*os.File) error {
 	w.send.Lock()
 	defer w.send.Unlock()
 	if len(files) > 0 {
-		// Descriptors ride on one byte of their own (a space, which JSON
-		// ignores), since a long message may be split by the kernel.
+		// The kernel may split a long message, so attach the descriptors to a separate byte: a space,
+		// which JSON ignores.
 		fds := make([]int, len(files))
 		for i, f := range files {
 			fds[i] = int(f.Fd())
@@ -54,8 +53,7 @@ func (w *Wire) Send(message any, files ...*os.File) error {
 	return err
 }
 
-// Receive reads the next message and returns the files that came with it; they
-// are the caller's to close.
+// Receive reads the next message and returns the attached files, which the caller must close.
 func (w *Wire) Receive(message any) ([]*os.File, error) {
 	err := w.decoder.Decode(message)
 	files := w.pending
@@ -77,7 +75,7 @@ func (w *Wire) Close() error {
 	return w.conn.Close()
 }
 
-// read fills p and puts descriptors that came along into w.pending.
+// read reads into p and appends any received descriptors to w.pending.
 func (w *Wire) read(p []byte) (int, error) {
 	oob := make([]byte, unix.CmsgSpace(4*maxFiles))
 	n, oobn, _, _, err := w.conn.ReadMsgUnix(p, oob)

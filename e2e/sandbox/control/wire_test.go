@@ -19,7 +19,7 @@ func pair(t *testing.T) (a, b *Wire) {
 		t.Fatal(err)
 	}
 	defer func() { _ = l.Close() }()
-	dialled, err := net.Dial("unix", l.Addr().String())
+	dialed, err := net.Dial("unix", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,7 @@ func pair(t *testing.T) (a, b *Wire) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, b = NewWire(dialled.(*net.UnixConn)), NewWire(accepted)
+	a, b = NewWire(dialed.(*net.UnixConn)), NewWire(accepted)
 	t.Cleanup(func() {
 		_ = a.Close()
 		_ = b.Close()
@@ -35,14 +35,14 @@ func pair(t *testing.T) (a, b *Wire) {
 	return a, b
 }
 
-// What is sent arrives, however long it is, with files that work.
+// TestWire checks that a long message arrives intact, with usable file descriptors.
 func TestWire(t *testing.T) {
 	a, b := pair(t)
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Longer than any socket buffer, so it is split on the way.
+	// Exceed the socket buffer, so that the kernel splits the message.
 	sent := Request{Op: OpStart, Process: &Process{Path: "/bin/true", Args: []string{strings.Repeat("x", 1<<20)}}}
 	errs := make(chan error, 1)
 	go func() { errs <- a.Send(sent, r, w) }()
@@ -61,7 +61,7 @@ func TestWire(t *testing.T) {
 	if len(files) != 2 {
 		t.Fatalf("got %d files, want 2", len(files))
 	}
-	// The copies are of the same pipe, and are the receiver's own.
+	// The received descriptors must still work after the sender closes its copies.
 	_ = r.Close()
 	_ = w.Close()
 	if _, err := files[1].WriteString("through the pipe"); err != nil {
@@ -78,7 +78,7 @@ func TestWire(t *testing.T) {
 	_ = files[0].Close()
 }
 
-// Messages after the first arrive as well, in order; the end is an error.
+// TestWireSequence checks that messages arrive in order, and that Receive fails at EOF.
 func TestWireSequence(t *testing.T) {
 	a, b := pair(t)
 	for i := range 3 {
