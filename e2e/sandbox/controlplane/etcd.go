@@ -15,9 +15,8 @@ import (
 // history need about 100 MB); etcd refuses writes once it is reached.
 const etcdQuotaBytes = 4 << 30
 
-// newEtcdCommand returns a command that runs a one-member etcd until SIGTERM or
-// SIGINT. The member never calls fsync: its data survives the death of the
-// process, not that of the machine, and no disk slows a test down.
+// newEtcdCommand returns a command that runs a single-member etcd until SIGTERM or SIGINT. It never calls fsync,
+// so the disk does not slow down tests. Data survives a process crash but not a machine crash.
 func newEtcdCommand() *cobra.Command {
 	var dataDir, listenClient, listenPeer string
 	cmd := &cobra.Command{
@@ -62,8 +61,8 @@ func etcdConfig(dataDir, listenClient, listenPeer string) (*embed.Config, error)
 	cfg.UnsafeNoFsync = true
 	cfg.QuotaBackendBytes = etcdQuotaBytes
 	cfg.LogLevel = "warn"
-	// A member that was paused must not campaign at once on resume; with one
-	// member a slow election only delays the start.
+	// Keep elections short, because with one member they only delay startup, but not so short that a
+	// paused member campaigns as soon as it resumes.
 	cfg.TickMs = 50
 	cfg.ElectionMs = 500
 	return cfg, nil

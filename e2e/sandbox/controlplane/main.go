@@ -1,11 +1,8 @@
-// Command sandbox-controlplane is a whole Kubernetes control plane in one
-// binary. Its first argument says which component it is: etcd, kube-apiserver,
-// kube-controller-manager, kube-scheduler or kube-proxy. The rest of the
-// arguments are that component's own.
+// Command sandbox-controlplane is a Kubernetes control plane in one binary. The first argument selects etcd,
+// kube-apiserver, kube-controller-manager, kube-scheduler or kube-proxy, which receives the remaining arguments.
 //
-// Every component is the real one, built from its Go module; only etcd differs
-// in that it is started through its embed package with file syncs turned off.
-// One binary links what they share only once.
+// The components are built unmodified from their Go modules, except that etcd is embedded with fsync
+// disabled. A single binary links shared code only once.
 package main
 
 import (
@@ -24,7 +21,7 @@ import (
 	scheduler "k8s.io/kubernetes/cmd/kube-scheduler/app"
 )
 
-// components holds the servers by the name they are called by.
+// components maps component names to their commands.
 var components = map[string]func() *cobra.Command{
 	"etcd":                    newEtcdCommand,
 	"kube-apiserver":          apiserver.NewAPIServerCommand,

@@ -78,7 +78,7 @@ func run(config *options.KubeRouterConfig) error {
 	shared.Start(wait.NeverStop)
 	shared.WaitForCacheSync(wait.NeverStop)
 
-	// The controller sends a heartbeat before each sync, and blocks until somebody takes it.
+	// Drain the heartbeats, because the controller blocks on sending one before each sync.
 	heartbeats := make(chan *healthcheck.ControllerHeartbeat)
 	var group sync.WaitGroup
 	group.Add(1)
