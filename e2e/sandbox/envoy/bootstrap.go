@@ -11,37 +11,36 @@ import (
 	"text/template"
 )
 
-// Role is what an Envoy is in the mesh. It decides which routes istiod sends.
+// Role is an Envoy's role in the mesh. It determines which routes istiod sends.
 type Role string
 
 const (
-	// Sidecar routes the requests of a client as the mesh's rules say.
+	// Sidecar routes a client's requests according to the mesh's rules.
 	Sidecar Role = "sidecar"
-	// Gateway routes requests that come from outside the mesh, as the Gateways
-	// say that select its labels.
+	// Gateway routes requests from outside the mesh according to the Gateways that select its pod.
 	Gateway Role = "gateway"
 )
 
-// Ports of every Envoy, at the pod's address.
+// Ports that Envoy listens on at the pod's address.
 const (
 	// AdminPort answers /ready, /stats and /config_dump.
 	AdminPort = 15000
-	// MetricsPort has the series of requests, at MetricsPath.
+	// MetricsPort serves request metrics at MetricsPath.
 	MetricsPort = 15020
-	// SidecarPort is where a sidecar serves the routes of Services' port 80.
+	// SidecarPort is the sidecar's listener for requests to port 80 of any Service.
 	SidecarPort = 15080
 )
 
 // MetricsPath is where Istio's agent serves metrics.
 const MetricsPath = "/stats/prometheus"
 
-// pod is what an Envoy has to know of the pod it runs in.
+// pod identifies the pod that Envoy runs in.
 type pod struct {
 	name, namespace, ip string
 	labels              map[string]string
 }
 
-// podFromEnv reads what the sandbox's kubelet gives every container.
+// podFromEnv reads the variables that the sandbox's kubelet sets in every container.
 func podFromEnv(getenv func(string) string) (pod, error) {
 	p := pod{name: getenv("POD_NAME"), namespace: getenv("POD_NAMESPACE"), ip: getenv("POD_IP")}
 	if p.name == "" || p.namespace == "" {
@@ -58,8 +57,7 @@ func podFromEnv(getenv func(string) string) (pod, error) {
 	return p, nil
 }
 
-// route is a port and the name of istiod's route configuration that is served
-// there.
+// route binds a port to one of istiod's route configurations.
 type route struct {
 	port   uint16
 	routes string
@@ -75,7 +73,7 @@ func parseRoute(s string) (route, error) {
 	return route{port: uint16(port), routes: routes}, nil
 }
 
-// config is what a bootstrap is made of.
+// config is the input for Envoy's bootstrap configuration.
 type config struct {
 	role   Role
 	pod    pod
@@ -97,7 +95,7 @@ func toJSON(v any) (string, error) {
 	return string(data), nil
 }
 
-// address and listener are what the template sees of these.
+// address and listener are used by the bootstrap template.
 type address struct {
 	Host string
 	Port uint16
@@ -147,8 +145,8 @@ func bootstrap(c config) ([]byte, error) {
 
 func (c config) at(port uint16) address { return address{c.pod.ip, port} }
 
-// nodeID is TYPE~IP~POD.NAMESPACE~DOMAIN, from which istiod takes the pod and
-// the names that are short for it.
+// nodeID returns TYPE~IP~POD.NAMESPACE~DOMAIN. Istiod uses it to identify the pod and to expand short
+// host names.
 func (c config) nodeID() string {
 	kind := "sidecar"
 	if c.role == Gateway {
@@ -163,10 +161,9 @@ func (c config) metadata() map[string]any {
 		"NAMESPACE":    c.pod.namespace,
 		"CLUSTER_ID":   "Kubernetes",
 		"INSTANCE_IPS": c.pod.ip,
-		// Istiod serves old proxies otherwise than new ones. It takes this one
-		// for as new as itself.
+		// Istiod adapts its configuration to the proxy's version, so report istiod's own version.
 		"ISTIO_VERSION": "1.31.0",
-		// By these sourceLabels and Gateways' selectors match.
+		// Gateway selectors and sourceLabels match these labels.
 		"LABELS": c.pod.labels,
 	}
 }

@@ -1,6 +1,6 @@
-# What a stock Envoy starts with. All values are JSON, which YAML contains.
+# Envoy's bootstrap configuration. Values are inserted as JSON, which is valid YAML.
 node:
-  # By the first word istiod knows what to send.
+  # Istiod reads the proxy's role from the first part of the ID.
   id: {{json .NodeID}}
   cluster: {{json .Cluster}}
   metadata: {{json .Metadata}}
@@ -15,13 +15,11 @@ dynamic_resources:
     set_node_on_first_message_only: true
     grpc_services:
     - envoy_grpc: {cluster_name: xds-grpc}
-  # Ready is an Envoy that knows its clusters and routes, however long that
-  # takes: without a timeout of 0 it would begin to serve after 15 s without.
+  # A timeout of 0 keeps Envoy unready until it has clusters and routes. By default it gives up after 15 s.
   cds_config: {ads: {}, resource_api_version: V3, initial_fetch_timeout: 0s}
 {{- if .TCP}}
-  # Istiod's HTTP listeners name filters of Istio's own build and are refused,
-  # one by one; those for TCP and TLS work. Most are not bound, since in a mesh
-  # iptables leads to them; a Sidecar resource has them bound.
+  # Envoy rejects istiod's HTTP listeners, which use Istio-only filters, but accepts the TCP and TLS listeners.
+  # Most expect iptables redirection and bind no port unless a Sidecar resource says so.
   lds_config: {ads: {}, resource_api_version: V3, initial_fetch_timeout: 0s}
 {{- end}}
 
@@ -41,13 +39,11 @@ static_resources:
         "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
         explicit_http_config:
           http2_protocol_options:
-            # So that an istiod which stands still, or a network that lost the
-            # connection, is noticed.
+            # Detect a hung istiod or a dropped connection.
             connection_keepalive: {interval: 5s, timeout: 5s}
 
   listeners:
-  # Istiod's own HTTP listeners name filters that only Istio's build of Envoy
-  # has. Its routes do not, so a listener with them is all that is needed.
+  # Istiod's routes, unlike its HTTP listeners, work in a stock Envoy, so serve them from static listeners.
 {{- range .HTTP}}
   - name: {{json .Name}}
     address: {{template "address" .Address}}
@@ -58,7 +54,7 @@ static_resources:
           "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
           stat_prefix: {{json .Name}}
           codec_type: AUTO # HTTP/1, and HTTP/2 for gRPC
-          # Why an answer was no good is in the pod's log.
+          # Log the cause of failed requests to the pod's log.
           access_log:
           - name: envoy.access_loggers.stdout
             filter:
@@ -71,7 +67,7 @@ static_resources:
               log_format:
                 text_format_source:
                   inline_string: "%START_TIME% %REQ(:METHOD)% %REQ(:AUTHORITY)% %RESPONSE_CODE% %RESPONSE_FLAGS% %RESPONSE_CODE_DETAILS% %UPSTREAM_TRANSPORT_FAILURE_REASON% %UPSTREAM_CLUSTER% %UPSTREAM_HOST% %DURATION% ms\n"
-          # Every request, for the series that are made of them.
+          # Log every request, as the source of the metrics.
           - name: envoy.access_loggers.file
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.access_loggers.file.v3.FileAccessLog
@@ -89,8 +85,7 @@ static_resources:
             config_source: {ads: {}, resource_api_version: V3, initial_fetch_timeout: 0s}
           upgrade_configs:
           - upgrade_type: websocket
-          # Istiod's routes configure filters by these names. Under other ones
-          # their faults would be ignored without a word.
+          # Istiod's routes refer to these filter names. With other names, fault injection is silently ignored.
           http_filters:
           - name: envoy.filters.http.cors
             typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.Cors}

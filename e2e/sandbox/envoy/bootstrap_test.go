@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// env is the environment of a pod's container.
+// env returns a getenv function for a test pod.
 func env(overrides map[string]string) func(string) string {
 	values := map[string]string{
 		"POD_NAME": "client", "POD_NAMESPACE": "shop", "POD_IP": "10.244.1.4", "POD_LABELS": `{"app":"client: \"x\""}`,
@@ -19,7 +19,7 @@ func env(overrides map[string]string) func(string) string {
 	return func(name string) string { return values[name] }
 }
 
-// decoded is what the tests look at of a bootstrap.
+// decoded holds the bootstrap fields that the tests check.
 type decoded struct {
 	Node struct {
 		ID       string         `json:"id"`
@@ -84,7 +84,7 @@ func TestBootstrap(t *testing.T) {
 			},
 		},
 		"Ports": {
-			reason: "the ports that are asked for are all there are",
+			reason: "explicit ports replace the default",
 			flags:  flags{role: "sidecar", istiod: "10.0.0.6:15010", http: []string{"15080=8080", "15090=web.shop.svc.cluster.local:9000"}},
 			want: want{
 				ID: "sidecar~10.244.1.4~client.shop~shop.svc.cluster.local", Labels: labels,
@@ -136,10 +136,10 @@ func TestConfigErrors(t *testing.T) {
 		want   string
 	}{
 		"Role":      {"an unknown role is refused", flags{role: "router"}, nil, `invalid --role "router"`},
-		"Drain":     {"time does not run backwards", flags{role: "sidecar", drain: -1}, nil, "invalid --drain"},
+		"Drain":     {"a negative drain is invalid", flags{role: "sidecar", drain: -1}, nil, "invalid --drain"},
 		"NoRoutes":  {"a port needs routes", flags{role: "sidecar", http: []string{"80"}}, nil, `invalid --http "80"`},
 		"EmptyName": {"routes have a name", flags{role: "sidecar", http: []string{"80="}}, nil, `invalid --http "80="`},
-		"NoPort":    {"port 0 is none", flags{role: "sidecar", http: []string{"0=80"}}, nil, `invalid --http "0=80"`},
+		"NoPort":    {"port 0 is invalid", flags{role: "sidecar", http: []string{"0=80"}}, nil, `invalid --http "0=80"`},
 		"NoPod":     {"istiod must know the pod", flags{role: "sidecar"}, map[string]string{"POD_NAME": ""}, "invalid POD_NAME"},
 		"NoAddress": {"an address is needed to listen on", flags{role: "sidecar"}, map[string]string{"POD_IP": "x"}, `invalid POD_IP "x"`},
 		"Labels":    {"labels are strings", flags{role: "sidecar"}, map[string]string{"POD_LABELS": `{"a":1}`}, "invalid POD_LABELS"},

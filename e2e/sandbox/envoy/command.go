@@ -20,7 +20,6 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/serve"
 )
 
-// flags are the flags of the command.
 type flags struct {
 	role, istiod, binary string
 	http                 []string
@@ -28,7 +27,7 @@ type flags struct {
 	drain                time.Duration
 }
 
-// Command returns the `envoy` command, which stands for image weir.dev/envoy.
+// Command returns the `envoy` command, which implements the image weir.dev/envoy.
 func Command() *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
@@ -58,7 +57,7 @@ A sidecar serves the routes of port 80 of all Services at port 15080, a gateway 
 	return cmd
 }
 
-// run runs Envoy until it ends or ctx does.
+// run runs Envoy until it exits or ctx is done.
 func (f *flags) run(ctx context.Context) error {
 	c, err := f.config(os.Getenv)
 	if err != nil {
@@ -96,7 +95,7 @@ func (f *flags) run(ctx context.Context) error {
 	return p.stop(context.WithoutCancel(ctx), f.drain)
 }
 
-// config checks the flags.
+// config validates the flags and converts them to a config.
 func (f *flags) config(getenv func(string) string) (config, error) {
 	c := config{role: Role(f.role), istiod: f.istiod, tcp: f.tcp}
 	routes := f.http
@@ -123,7 +122,7 @@ func (f *flags) config(getenv func(string) string) (config, error) {
 	return c, err
 }
 
-// program finds Envoy.
+// program returns the path of the Envoy binary.
 func (f *flags) program() (string, error) {
 	path := f.binary
 	if path == "" {

@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// poll is the pause between looks at what is left to be answered.
-const poll = 50 * time.Millisecond
+// pollInterval is how often a drain checks for active requests.
+const pollInterval = 50 * time.Millisecond
 
 // proxy is a running Envoy.
 type proxy struct {
@@ -28,13 +28,11 @@ type proxy struct {
 	http  *http.Client
 }
 
-// requestLog is where Envoy writes a line of each request: the file that startProxy
-// hands over.
+// requestLog is the path of Envoy's access log, a pipe inherited from startProxy.
 const requestLog = "/dev/fd/3"
 
-// startProxy starts Envoy. It dies with this process, and shares its process
-// group, so that what kills the container kills it as well. Requests is what it
-// writes of each request, in lines of JSON.
+// startProxy starts Envoy and returns its access log as JSON lines. Envoy dies with this process and
+// shares its process group, so killing the container kills Envoy too.
 func startProxy(binary, bootstrap, ip string, drain time.Duration) (p *proxy, requests io.ReadCloser, err error) {
 	requests, written, err := os.Pipe()
 	if err != nil {
@@ -42,23 +40,22 @@ func startProxy(binary, bootstrap, ip string, drain time.Duration) (p *proxy, re
 	}
 	defer written.Close()       //nolint:errcheck // Envoy has it
 	cmd := exec.Command(binary, //nolint:gosec // the user's Envoy
-		"--config-yaml", bootstrap, // no file that a killed Envoy would leave behind
+		"--config-yaml", bootstrap, // inline, so that a killed Envoy leaves no file behind
 		"--concurrency", "1",
-		"--disable-hot-restart", // it would tell Envoys of one machine apart by a number
+		"--disable-hot-restart", // hot restart needs a unique base ID for each Envoy on the machine
 		"--log-level", "warning",
-		// Else a request is seen when many others have come after it, or after 10 s.
+		// By default, the access log is flushed only when the buffer fills or after 10 s.
 		"--file-flush-interval-msec", "100",
-		// Else each of istiod's routes is reported for a field that is old.
+		// Suppress a deprecated-field warning for each of istiod's routes.
 		"--component-log-level", "misc:error",
-		// From the first moment of the drain on, every answer asks the client to
-		// come back on another connection.
+		// Ask clients to reconnect as soon as the drain starts.
 		"--drain-strategy", "immediate",
 		"--drain-time-s", strconv.Itoa(int(drain.Round(time.Second).Seconds())),
 	)
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = os.Stdout, os.Stderr, []*os.File{written}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
-		_ = requests.Close() // nobody writes it
+		_ = requests.Close()
 		return nil, nil, fmt.Errorf("cannot start Envoy: %w", err)
 	}
 	p = &proxy{
@@ -67,15 +64,14 @@ func startProxy(binary, bootstrap, ip string, drain time.Duration) (p *proxy, re
 		http:  &http.Client{Timeout: 2 * time.Second},
 	}
 	go func() {
-		_ = cmd.Wait() // the state says how it ended
+		_ = cmd.Wait() // ProcessState has the result
 		close(p.ended)
 	}()
 	return p, requests, nil
 }
 
-// stop ends Envoy as a pod is to end: its endpoint is being withdrawn while
-// requests still arrive, so it goes on serving for the time of the drain, and
-// then until the last request is answered or the caller's patience ends.
+// stop shuts Envoy down gracefully. Requests still arrive while the endpoint is being removed, so Envoy
+// serves for the drain period, and then until no request is active or ctx is done.
 func (p *proxy) stop(ctx context.Context, drain time.Duration) error {
 	if err := p.drain(ctx, drain); err != nil {
 		_, _ = fmt.Fprintln(os.Stderr, "cannot drain:", err)
@@ -96,7 +92,7 @@ func (p *proxy) drain(ctx context.Context, drain time.Duration) error {
 		return nil
 	case <-time.After(drain):
 	}
-	for tick := time.Tick(poll); ; {
+	for tick := time.Tick(pollInterval); ; {
 		active, err := p.active(ctx)
 		if err != nil || active == 0 {
 			return err
@@ -109,8 +105,7 @@ func (p *proxy) drain(ctx context.Context, drain time.Duration) error {
 	}
 }
 
-// active returns the number of requests that are not answered. Those of the
-// admin interface itself are none.
+// active returns the number of requests in flight, excluding admin requests.
 func (p *proxy) active(ctx context.Context) (int, error) {
 	stats, err := p.call(ctx, http.MethodGet, "/stats?filter="+url.QueryEscape(`^http\.http-\d+\.downstream_rq_active$`))
 	if err != nil {

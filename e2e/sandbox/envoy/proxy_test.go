@@ -20,7 +20,7 @@ func TestActive(t *testing.T) {
 	}{
 		"Several": {"the requests of all listeners count", 200, "http.http-80.downstream_rq_active: 2\nhttp.http-81.downstream_rq_active: 3\n", 5, false},
 		"None":    {"no listener has a request yet", 200, "", 0, false},
-		"Garbage": {"what cannot be read is not 0", 200, "upgrade required", 0, true},
+		"Garbage": {"unparsable statistics are an error", 200, "upgrade required", 0, true},
 		"Error":   {"an error is not 0", 500, "", 0, true},
 	}
 	for name, tc := range cases {
@@ -38,7 +38,7 @@ func TestActive(t *testing.T) {
 	}
 }
 
-// The drain waits for the requests that are left, and for nothing else.
+// TestDrain checks that a drain polls only until no request is active.
 func TestDrain(t *testing.T) {
 	var calls []string
 	left := []string{"2", "1", "0"}

@@ -15,17 +15,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// unknown is what Istio writes for what it does not know.
+// unknown is Istio's placeholder for a missing label value.
 const unknown = "unknown"
 
-// telemetry makes Istio's series of requests.
+// telemetry produces Istio's request metrics.
 type telemetry struct {
 	source   prometheus.Labels
 	requests *prometheus.CounterVec
 	duration *prometheus.HistogramVec
 }
 
-// newTelemetry makes the series of a pod's requests.
+// newTelemetry registers the metrics for requests sent by source.
 func newTelemetry(registry prometheus.Registerer, source pod) *telemetry {
 	t := &telemetry{source: prometheus.Labels{
 		"reporter": "source", "source_workload": source.name, "source_workload_namespace": source.namespace,
@@ -47,7 +47,7 @@ func newTelemetry(registry prometheus.Registerer, source pod) *telemetry {
 	return t
 }
 
-// request is a line of Envoy's log. What there is none of is null or absent.
+// request is a line of Envoy's access log. Missing values are null or omitted.
 type request struct {
 	Cluster      string  `json:"cluster"`
 	ContentType  string  `json:"contentType"`
@@ -57,8 +57,7 @@ type request struct {
 	Milliseconds float64 `json:"milliseconds"`
 }
 
-// follow counts requests until the log ends, which is an error: there is none
-// without Envoy.
+// follow counts the requests in log. EOF is an error, because it means that Envoy has exited.
 func (t *telemetry) follow(log io.Reader) error {
 	lines := bufio.NewScanner(log)
 	for lines.Scan() {
@@ -74,7 +73,6 @@ func (t *telemetry) follow(log io.Reader) error {
 	return io.ErrUnexpectedEOF
 }
 
-// count counts a request.
 func (t *telemetry) count(r request) {
 	labels := prometheus.Labels{
 		"request_protocol": "http", "response_code": strconv.Itoa(r.Code), "grpc_response_status": "", "response_flags": cmp.Or(r.Flags, "-"),
@@ -91,8 +89,7 @@ func (t *telemetry) count(r request) {
 	t.duration.With(labels).Observe(r.Milliseconds)
 }
 
-// destination is the Service that one of istiod's clusters is for: its host, its name
-// and its namespace. A cluster has the name DIRECTION|PORT|SUBSET|HOST.
+// destination extracts the Service from an Istio cluster name, DIRECTION|PORT|SUBSET|HOST.
 func destination(cluster string) (host, name, namespace string) {
 	parts := strings.Split(cluster, "|")
 	host = parts[len(parts)-1]
@@ -103,7 +100,6 @@ func destination(cluster string) (host, name, namespace string) {
 	return host, words[0], words[1]
 }
 
-// metricsHandler serves the series.
 func metricsHandler(registry *prometheus.Registry) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(MetricsPath, promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))

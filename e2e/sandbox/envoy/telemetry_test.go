@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestTelemetry: lines of Envoy's log become Istio's series.
+// TestTelemetry checks that access log lines are converted to Istio's metrics.
 func TestTelemetry(t *testing.T) {
 	const shop = "outbound|80||shop-canary.pay.svc.cluster.local"
 	to := map[string]string{"destination_service": "shop-canary.pay.svc.cluster.local", "destination_service_name": "shop-canary", "destination_service_namespace": "pay"}
@@ -27,7 +27,7 @@ func TestTelemetry(t *testing.T) {
 			want: map[string]string{"request_protocol": "grpc", "response_code": "200", "grpc_response_status": "13", "response_flags": "-"},
 		},
 		"GRPCOfHTTP": {
-			reason: "Envoy translates the code of any answer into a status, which is none", line: `{"cluster":"` + shop + `","code":503,"grpcStatus":14,"flags":"UF","milliseconds":3}`,
+			reason: "Envoy's derived gRPC status is ignored for HTTP requests", line: `{"cluster":"` + shop + `","code":503,"grpcStatus":14,"flags":"UF","milliseconds":3}`,
 			want: map[string]string{"request_protocol": "http", "response_code": "503", "grpc_response_status": "", "response_flags": "UF"},
 		},
 		"NoRoute": {
@@ -44,7 +44,7 @@ func TestTelemetry(t *testing.T) {
 			source := pod{name: "caller", namespace: "shop", labels: map[string]string{"app": "till"}}
 			err := newTelemetry(registry, source).follow(strings.NewReader(tc.line + "\n" + tc.line + "\n"))
 			if err == nil {
-				t.Error("the end of the log is no error, though Envoy cannot have ended well")
+				t.Error("got no error at the end of the log")
 			}
 			want := map[string]string{"reporter": "source", "source_workload": "caller", "source_workload_namespace": "shop", "source_app": "till"}
 			for _, labels := range []map[string]string{to, tc.want} {
@@ -74,7 +74,7 @@ func TestTelemetry(t *testing.T) {
 	}
 }
 
-func TestTelemetryOfGarbage(t *testing.T) {
+func TestTelemetryRejectsInvalidLines(t *testing.T) {
 	err := newTelemetry(prometheus.NewRegistry(), pod{}).follow(strings.NewReader("upgrade required\n"))
 	if err == nil || !strings.Contains(err.Error(), "upgrade required") {
 		t.Errorf("got error %v, want one with what was read", err)
