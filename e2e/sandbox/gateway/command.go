@@ -31,7 +31,6 @@ import (
 // serves.
 const ControllerName = "weir.dev/sandbox-gateway"
 
-// flags are the flags of the command.
 type flags struct {
 	kubeconfig, listen, adminListen, address, controllerName string
 }
@@ -67,7 +66,7 @@ func (f *flags) run(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("cannot read the kubeconfig %q: %w", f.kubeconfig, err)
 	}
-	// The API server has its own limits; here the gateway's reaction time counts.
+	// Disable client-side throttling, which would delay the gateway. The API server has its own limits.
 	config.QPS = -1
 	core, err := kubernetes.NewForConfig(protobuf(config))
 	if err != nil {
@@ -84,7 +83,7 @@ func (f *flags) run(ctx context.Context, log *slog.Logger) error {
 	return f.serve(ctx, core, gw, o)
 }
 
-// protobuf is for the core kinds, which have that encoding.
+// protobuf returns a copy of config that uses protobuf, which only built-in kinds support.
 func protobuf(config *rest.Config) *rest.Config {
 	c := rest.CopyConfig(config)
 	c.AcceptContentTypes = "application/vnd.kubernetes.protobuf,application/json"
@@ -109,8 +108,8 @@ func (f *flags) options(log *slog.Logger) (options, error) {
 	}, nil
 }
 
-// serve runs the controller and the servers. Nobody can connect before the
-// first configuration is in force, so no request is refused for want of it.
+// serve runs the controller and the servers. It accepts traffic only after the first configuration is
+// applied, so that no request sees an empty table.
 func (f *flags) serve(ctx context.Context, core kubernetes.Interface, gw gatewayclient.Interface, o options) error {
 	registry := prometheus.NewRegistry()
 	p := proxy.New(registry, "sandbox_gateway")
@@ -137,7 +136,7 @@ func (f *flags) serve(ctx context.Context, core kubernetes.Interface, gw gateway
 	o.log.Info("serving", slog.String("address", f.listen))
 	ready.set()
 
-	// A server that fails while serving takes the process with it.
+	// Exit if either server fails.
 	var failure error
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
@@ -159,7 +158,7 @@ func (f *flags) serve(ctx context.Context, core kubernetes.Interface, gw gateway
 	return errors.Join(failure, data.Shutdown(last))
 }
 
-// adminHandler serves what tells of the gateway itself.
+// adminHandler serves the metrics, health and debug endpoints.
 func adminHandler(registry *prometheus.Registry, p *proxy.Proxy, ready *readiness) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true})) // It is scraped every second.
@@ -167,7 +166,7 @@ func adminHandler(registry *prometheus.Registry, p *proxy.Proxy, ready *readines
 	mux.Handle("/readyz", ready)
 	mux.HandleFunc("/debug/config", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		// An error here means that the caller has gone.
+		// This fails only if the client has disconnected.
 		_ = json.NewEncoder(w).Encode(p.Describe())
 	})
 	return mux

@@ -28,17 +28,16 @@ import (
 // serviceKey names a Service.
 type serviceKey struct{ namespace, name string }
 
-// options are what a controller has to know.
+// options configures a controller.
 type options struct {
 	controllerName gwv1.GatewayController
-	address        string // that the status of Gateways states
+	address        string // reported in the status of Gateways
 	port           gwv1.PortNumber
 	log            *slog.Logger
 }
 
-// controller keeps the data plane and the statuses as the objects in the API
-// server say. One goroutine, run, changes the data plane; others write
-// statuses, so that a slow API server does not hold up the data plane.
+// controller reconciles the data plane and the statuses with the objects in the API server. Only run changes the
+// data plane. Other goroutines write statuses, so that a slow API server does not delay routing changes.
 type controller struct {
 	options
 	proxy    *proxy.Proxy
@@ -49,13 +48,12 @@ type controller struct {
 	gw   gatewayinformers.SharedInformerFactory
 	gwv1 gatewayListers
 
-	wake  chan struct{} // has a value when there is something to do
+	wake  chan struct{} // signals pending work
 	mu    sync.Mutex
-	dirty map[serviceKey]bool // whose endpoints have changed
-	stale bool                // the table has to be made anew
+	dirty map[serviceKey]bool // Services whose endpoints have changed
+	stale bool                // the table must be rebuilt
 }
 
-// gatewayListers are the listers of Gateway API's kinds.
 type gatewayListers struct {
 	classes    gatewaylisters.GatewayClassLister
 	gateways   gatewaylisters.GatewayLister
@@ -72,7 +70,7 @@ func newController(core kubernetes.Interface, gw gatewayclient.Interface, p *pro
 		wake:  make(chan struct{}, 1),
 		dirty: map[serviceKey]bool{},
 	}
-	// Asking for a lister is what makes a factory start its informer.
+	// A factory starts only the informers that have been requested.
 	v1 := c.gw.Gateway().V1()
 	c.gwv1 = gatewayListers{
 		v1.GatewayClasses().Lister(), v1.Gateways().Lister(), v1.HTTPRoutes().Lister(), v1.GRPCRoutes().Lister(), v1.ReferenceGrants().Lister(),
@@ -82,7 +80,7 @@ func newController(core kubernetes.Interface, gw gatewayclient.Interface, p *pro
 	return c, c.watch()
 }
 
-// trim drops what the gateway has no use for from what the caches keep.
+// trim drops managed fields from cached objects.
 func trim(object any) (any, error) {
 	if o, ok := object.(metav1.Object); ok {
 		o.SetManagedFields(nil)
@@ -90,7 +88,7 @@ func trim(object any) (any, error) {
 	return object, nil
 }
 
-// watch registers what each kind of event makes necessary.
+// watch registers the event handlers.
 func (c *controller) watch() error {
 	v1, core := c.gw.Gateway().V1(), c.core.Core().V1()
 	_, err1 := c.core.Discovery().V1().EndpointSlices().Informer().AddEventHandler(onChange(c.markEndpoints))
@@ -106,14 +104,13 @@ func (c *controller) watch() error {
 	return errors.Join(err1, err2, err3, err4, err5, err6, err7, err8)
 }
 
-// onChange calls f with every object that changes, as it was and as it is.
+// onChange returns a handler that calls f with the old and new state of each changed object.
 func onChange(f func(object any)) cache.ResourceEventHandler {
 	return cache.ResourceEventHandlerFuncs{
 		AddFunc: f,
-		// The old object counts, too: a slice may be relabelled to another Service.
+		// Pass the old object too, because a slice may be relabeled to another Service.
 		UpdateFunc: func(old, now any) { f(old); f(now) },
 		DeleteFunc: func(object any) {
-			// The last known state of an object whose deletion was not seen.
 			if gone, ok := object.(cache.DeletedFinalStateUnknown); ok {
 				object = gone.Obj
 			}
@@ -122,8 +119,8 @@ func onChange(f func(object any)) cache.ResourceEventHandler {
 	}
 }
 
-// onDifference calls f when an object comes or goes, or the part of it changes
-// that part returns.
+// onDifference returns a handler that calls f when an object is added or deleted, or when the result of
+// part changes.
 func onDifference[T any](f func(), part func(T) any) cache.ResourceEventHandler {
 	return cache.ResourceEventHandlerFuncs{
 		AddFunc: func(any) { f() },
@@ -136,8 +133,8 @@ func onDifference[T any](f func(), part func(T) any) cache.ResourceEventHandler 
 	}
 }
 
-// onObject is for the kinds with a status of the gateway's: a new generation
-// changes the configuration; any change may have spoiled the status.
+// onObject returns the handler for a kind whose status the gateway writes. A new generation triggers a
+// rebuild, and any update triggers a status check.
 func onObject(c *controller, kind string) cache.ResourceEventHandler {
 	check := func(object any) {
 		if o, ok := object.(metav1.Object); ok {
@@ -147,8 +144,7 @@ func onObject(c *controller, kind string) cache.ResourceEventHandler {
 	return cache.ResourceEventHandlerFuncs{
 		AddFunc: func(any) { c.markStale() },
 		UpdateFunc: func(old, now any) {
-			// One deleted and made again while not watched has a new UID, and
-			// may have the same generation.
+			// An object recreated during a watch gap has a new UID but may have the same generation.
 			if old.(metav1.Object).GetGeneration() != now.(metav1.Object).GetGeneration() ||
 				old.(metav1.Object).GetUID() != now.(metav1.Object).GetUID() {
 				c.markStale()
@@ -180,11 +176,11 @@ func (c *controller) markEndpoints(object any) {
 func (c *controller) signal() {
 	select {
 	case c.wake <- struct{}{}:
-	default: // it is going to look anyway
+	default: // a wakeup is already pending
 	}
 }
 
-// sync starts the informers and puts the first configuration in force.
+// sync starts the informers and applies the first configuration.
 func (c *controller) sync(ctx context.Context) error {
 	c.core.Start(ctx.Done())
 	c.gw.Start(ctx.Done())
@@ -195,13 +191,13 @@ func (c *controller) sync(ctx context.Context) error {
 			return fmt.Errorf("cannot list %v: %w", kind, context.Cause(ctx))
 		}
 	}
-	// What the first listing has marked is in the first configuration.
+	// Discard the work queued by the initial list, because the rebuild covers it.
 	c.take()
 	c.rebuild()
 	return nil
 }
 
-// run follows the changes until ctx is done.
+// run applies changes until ctx is done.
 func (c *controller) run(ctx context.Context) {
 	var writing sync.WaitGroup
 	writing.Go(func() { c.statuses.run(ctx) })
@@ -212,8 +208,7 @@ func (c *controller) run(ctx context.Context) {
 			return
 		case <-c.wake:
 		}
-		// Endpoints come first: they are many, quick to change and urgent, since
-		// a pod that leaves is about to end.
+		// Update endpoints first. They change often, and a removed pod is about to exit.
 		services, stale := c.take()
 		for s := range services {
 			c.backends.refresh(s)
@@ -224,7 +219,7 @@ func (c *controller) run(ctx context.Context) {
 	}
 }
 
-// take returns what there is to do and clears it.
+// take returns and clears the pending work.
 func (c *controller) take() (map[serviceKey]bool, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -233,24 +228,23 @@ func (c *controller) take() (map[serviceKey]bool, bool) {
 	return services, stale
 }
 
-// rebuild puts a configuration in force that is made of everything known now,
-// and only then lets the statuses be written that speak of it.
+// rebuild applies a new configuration from the caches, and only then queues the status updates that report it.
 func (c *controller) rebuild() {
-	w := c.world()
+	w := c.snapshot()
 	t := translate(w)
 	c.proxy.SetTable(t.table)
-	// Only now is nothing sent to a backend that the new table does not have.
+	// Sweep after SetTable, when unused backends no longer get requests.
 	c.backends.sweep()
 	c.statuses.want(t, c.classGenerations())
 }
 
-// world reads everything from the caches. A lister of a cache does not fail.
-func (c *controller) world() *world {
-	w := &world{address: c.address, port: c.port, namespaceLabels: c.namespaceLabels}
+// snapshot reads all objects from the caches. Cache listers never fail.
+func (c *controller) snapshot() *snapshot {
+	w := &snapshot{address: c.address, port: c.port, namespaceLabels: c.namespaceLabels}
 	classes := c.classGenerations()
 	all := labels.Everything()
-	// A Gateway is the gateway's if its class is; a class that is deleted takes
-	// its Gateways out of service, whatever their status says.
+	// Serve only Gateways of this controller's classes. Deleting a class disables its Gateways,
+	// regardless of their status.
 	gateways, _ := c.gwv1.gateways.List(all)
 	for _, g := range gateways {
 		if _, ours := classes[objectKey{kind: kindGatewayClass, name: string(g.Spec.GatewayClassName)}]; ours {

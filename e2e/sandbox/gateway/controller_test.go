@@ -29,12 +29,11 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 )
 
-// patience is how long a test waits for what has to come at once.
-const patience = 30 * time.Second
+// waitTimeout limits the wait for a change that should be immediate.
+const waitTimeout = 30 * time.Second
 
-// rig is a gateway with fake clients, real servers as pods, and a real server
-// of its own.
-type rig struct {
+// testGateway is a gateway with fake API clients. The gateway and its pods are real HTTP servers.
+type testGateway struct {
 	t      *testing.T
 	core   *fake.Clientset
 	gw     *gatewayfake.Clientset
@@ -42,17 +41,17 @@ type rig struct {
 	server *httptest.Server
 }
 
-// newRig starts a gateway for Gateway infra/gw with the given objects in the
+// newTestGateway starts a gateway for Gateway infra/gw with the given objects in the
 // API server.
-func newRig(t *testing.T, route *gwv1.HTTPRoute, core ...runtime.Object) *rig {
+func newTestGateway(t *testing.T, route *gwv1.HTTPRoute, core ...runtime.Object) *testGateway {
 	t.Helper()
 	class := &gwv1.GatewayClass{
 		ObjectMeta: metav1.ObjectMeta{Name: "sandbox", Generation: 1}, Spec: gwv1.GatewayClassSpec{ControllerName: ControllerName},
 	}
-	r := &rig{
+	r := &testGateway{
 		t: t, core: fake.NewClientset(core...), gw: gatewayfake.NewSimpleClientset(class, route), proxy: proxy.New(prometheus.NewRegistry(), "sandbox_gateway"),
 	}
-	// The fake would file a Gateway that it is made with under a wrong plural.
+	// Create the Gateway separately, because the fake's constructor guesses the wrong plural.
 	if _, err := r.gw.GatewayV1().Gateways("infra").Create(t.Context(), newGateway(open("http")), metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
@@ -62,10 +61,9 @@ func newRig(t *testing.T, route *gwv1.HTTPRoute, core ...runtime.Object) *rig {
 	return r
 }
 
-// updateStatus makes the fake do what an API server does with the status of a
-// route: the rest stays as it is, and what was made of an older object is a
-// conflict.
-func (r *rig) updateStatus(action clienttesting.Action) (bool, runtime.Object, error) {
+// updateStatus imitates the status subresource: it changes only the status, and rejects a stale object
+// with a conflict.
+func (r *testGateway) updateStatus(action clienttesting.Action) (bool, runtime.Object, error) {
 	update, ok := action.(clienttesting.UpdateAction)
 	if !ok || action.GetSubresource() != "status" {
 		return false, nil, nil
@@ -88,7 +86,7 @@ func (r *rig) updateStatus(action clienttesting.Action) (bool, runtime.Object, e
 }
 
 // start runs the controller until the end of the test.
-func (r *rig) start() {
+func (r *testGateway) start() {
 	r.t.Helper()
 	c, err := newController(r.core, r.gw, r.proxy, options{
 		controllerName: ControllerName, address: "10.0.0.3", port: 80, log: slog.New(slog.DiscardHandler),
@@ -105,8 +103,8 @@ func (r *rig) start() {
 	r.t.Cleanup(func() { cancel(); running.Wait() })
 }
 
-// get asks the gateway and returns the code and the answer.
-func (r *rig) get() (int, string) {
+// get sends a request to the gateway and returns the status code and body.
+func (r *testGateway) get() (int, string) {
 	r.t.Helper()
 	response, err := http.Get(r.server.URL)
 	if err != nil {
@@ -120,10 +118,10 @@ func (r *rig) get() (int, string) {
 	return response.StatusCode, string(body)
 }
 
-// eventually polls until check returns an empty text, or fails with the last.
-func (r *rig) eventually(what string, check func() string) {
+// eventually polls until check returns "". On timeout it fails with the last result.
+func (r *testGateway) eventually(what string, check func() string) {
 	r.t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	for tick := time.Tick(2 * time.Millisecond); ; {
 		not := check()
 		if not == "" {
@@ -137,8 +135,8 @@ func (r *rig) eventually(what string, check func() string) {
 	}
 }
 
-// answers waits until the gateway answers so.
-func (r *rig) answers(code int, body string) {
+// awaitResponse waits until the gateway responds with code and, if it is not empty, body.
+func (r *testGateway) awaitResponse(code int, body string) {
 	r.t.Helper()
 	r.eventually("answer", func() string {
 		gotCode, got := r.get()
@@ -149,7 +147,7 @@ func (r *rig) answers(code int, body string) {
 	})
 }
 
-func (r *rig) route() *gwv1.HTTPRoute {
+func (r *testGateway) route() *gwv1.HTTPRoute {
 	r.t.Helper()
 	route, err := r.gw.GatewayV1().HTTPRoutes("shop").Get(r.t.Context(), "web", metav1.GetOptions{})
 	if err != nil {
@@ -158,8 +156,8 @@ func (r *rig) route() *gwv1.HTTPRoute {
 	return route
 }
 
-// update changes the route as the API server would: with a new generation.
-func (r *rig) update(change func(*gwv1.HTTPRoute)) {
+// update changes the route and increments its generation, as the API server would.
+func (r *testGateway) update(change func(*gwv1.HTTPRoute)) {
 	r.t.Helper()
 	route := r.route()
 	change(route)
@@ -169,8 +167,8 @@ func (r *rig) update(change func(*gwv1.HTTPRoute)) {
 	}
 }
 
-// pod starts a server that answers with its name, and returns its endpoint.
-func (r *rig) pod(name string) *discoveryv1.EndpointSlice {
+// pod starts a server that responds with name, and returns its EndpointSlice.
+func (r *testGateway) pod(name string) *discoveryv1.EndpointSlice {
 	r.t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, name) }))
 	r.t.Cleanup(s.Close)
@@ -178,7 +176,7 @@ func (r *rig) pod(name string) *discoveryv1.EndpointSlice {
 	return newSlice(name, name, slicePortOf("", int32(addr.Port())), endpoint(name, addr.Addr().String(), ptr.To(true)))
 }
 
-func (r *rig) setSlice(slice *discoveryv1.EndpointSlice) {
+func (r *testGateway) setSlice(slice *discoveryv1.EndpointSlice) {
 	r.t.Helper()
 	client := r.core.DiscoveryV1().EndpointSlices("shop")
 	if _, err := client.Update(r.t.Context(), slice, metav1.UpdateOptions{}); err != nil {
@@ -189,61 +187,60 @@ func (r *rig) setSlice(slice *discoveryv1.EndpointSlice) {
 }
 
 func TestControllerFollowsEndpoints(t *testing.T) {
-	r := newRig(t, newHTTPRoute("web"), newService("shop", "web"))
+	r := newTestGateway(t, newHTTPRoute("web"), newService("shop", "web"))
 	slice := r.pod("web")
 	r.start()
 	if code, _ := r.get(); code != http.StatusServiceUnavailable {
 		t.Errorf("code %d without endpoints, want 503", code)
 	}
 	r.setSlice(slice)
-	r.answers(http.StatusOK, "web")
+	r.awaitResponse(http.StatusOK, "web")
 	gone := slice.DeepCopy()
 	gone.Endpoints[0].Conditions.Ready = ptr.To(false)
 	r.setSlice(gone)
-	r.answers(http.StatusServiceUnavailable, "")
+	r.awaitResponse(http.StatusServiceUnavailable, "")
 	r.setSlice(slice)
-	r.answers(http.StatusOK, "web")
+	r.awaitResponse(http.StatusOK, "web")
 	if err := r.core.DiscoveryV1().EndpointSlices("shop").Delete(t.Context(), "web", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	r.answers(http.StatusServiceUnavailable, "")
+	r.awaitResponse(http.StatusServiceUnavailable, "")
 }
 
 func TestControllerFollowsRoutesServicesAndGateways(t *testing.T) {
-	r := newRig(t, newHTTPRoute("web"))
+	r := newTestGateway(t, newHTTPRoute("web"))
 	web, other := r.pod("web"), r.pod("other")
 	r.start()
 	r.setSlice(web)
 	r.setSlice(other)
 	if code, _ := r.get(); code != http.StatusInternalServerError {
-		t.Errorf("code %d for a Service that there is not, want 500", code)
+		t.Errorf("code %d for a missing Service, want 500", code)
 	}
 	for _, name := range []string{"web", "other"} {
 		if _, err := r.core.CoreV1().Services("shop").Create(t.Context(), newService("shop", name), metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	r.answers(http.StatusOK, "web")
+	r.awaitResponse(http.StatusOK, "web")
 	r.update(func(route *gwv1.HTTPRoute) { route.Spec.Rules[0].BackendRefs[0].Name = "other" })
-	r.answers(http.StatusOK, "other")
+	r.awaitResponse(http.StatusOK, "other")
 	if err := r.core.CoreV1().Services("shop").Delete(t.Context(), "other", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	r.answers(http.StatusInternalServerError, "")
+	r.awaitResponse(http.StatusInternalServerError, "")
 	r.eventually("condition", func() string {
-		return cmp.Diff([]said{isAccepted(), unusable("BackendNotFound")}, say(r.route().Status.Parents[0].Conditions))
+		return cmp.Diff([]conditionSummary{isAccepted(), unusable("BackendNotFound")}, summarize(r.route().Status.Parents[0].Conditions))
 	})
 	if err := r.gw.GatewayV1().Gateways("infra").Delete(t.Context(), "gw", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	r.answers(http.StatusNotFound, "")
+	r.awaitResponse(http.StatusNotFound, "")
 	r.eventually("parents", func() string { return cmp.Diff(0, len(r.route().Status.Parents)) })
 }
 
-// A status that speaks of a generation is written only once every request is
-// served as that generation says.
-func TestStatusIsWrittenAfterTheConfigurationIsInForce(t *testing.T) {
-	r := newRig(t, newHTTPRoute("web"), newService("shop", "web"), newService("shop", "other"))
+// TestStatusIsWrittenAfterApplying checks that a generation is reported only once all requests use it.
+func TestStatusIsWrittenAfterApplying(t *testing.T) {
+	r := newTestGateway(t, newHTTPRoute("web"), newService("shop", "web"), newService("shop", "other"))
 	r.setSlice(r.pod("web"))
 	r.setSlice(r.pod("other"))
 	backendOf := map[int64]string{1: "web"}
@@ -260,7 +257,7 @@ func TestStatusIsWrittenAfterTheConfigurationIsInForce(t *testing.T) {
 		defer mu.Unlock()
 		written[generation] = true
 		for range 5 {
-			// A generation that is newer still may have come into force.
+			// A newer generation may already have been applied.
 			if _, got := r.get(); got != backendOf[generation] && backendOf[generation+1] == "" {
 				t.Errorf("status of generation %d while %q answers, want %q", generation, got, backendOf[generation])
 			}
@@ -278,7 +275,7 @@ func TestStatusIsWrittenAfterTheConfigurationIsInForce(t *testing.T) {
 			route.Spec.Rules[0].BackendRefs[0].Name = gwv1.ObjectName(name)
 		})
 		if n%3 != 0 {
-			continue // some writes are to meet the next generation
+			continue // let some status writes race with the next generation
 		}
 		r.eventually("observed generation", func() string {
 			parents := r.route().Status.Parents
@@ -295,13 +292,13 @@ func TestStatusIsWrittenAfterTheConfigurationIsInForce(t *testing.T) {
 	}
 }
 
-func TestControllerWritesNothingWhenThereIsNothingToSay(t *testing.T) {
-	r := newRig(t, newHTTPRoute("web"), newService("shop", "web"))
+func TestControllerSkipsUnchangedStatuses(t *testing.T) {
+	r := newTestGateway(t, newHTTPRoute("web"), newService("shop", "web"))
 	slice := r.pod("web")
 	r.start()
 	r.setSlice(slice)
 	r.eventually("status", func() string { return cmp.Diff(1, len(r.route().Status.Parents)) })
-	// The statuses of the class and the Gateway are written, too.
+	// Also wait for the GatewayClass and Gateway statuses.
 	r.eventually("statuses", func() string {
 		class, err := r.gw.GatewayV1().GatewayClasses().Get(t.Context(), "sandbox", metav1.GetOptions{})
 		if err != nil || len(class.Status.Conditions) == 0 {
@@ -323,8 +320,8 @@ func TestControllerWritesNothingWhenThereIsNothingToSay(t *testing.T) {
 		return n
 	}
 	before := writes()
-	// Endpoints, labels and other namespaces change nothing in any status. The
-	// change of the backend that follows shows that they have been seen.
+	// Changes to endpoints, labels and other namespaces must not cause status writes. The responses
+	// below show that the controller has caught up.
 	slice.Endpoints[0].Conditions.Ready = ptr.To(false)
 	r.setSlice(slice)
 	route := r.route()
@@ -335,14 +332,14 @@ func TestControllerWritesNothingWhenThereIsNothingToSay(t *testing.T) {
 	if _, err := r.core.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "new"}}, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	r.answers(http.StatusServiceUnavailable, "")
+	r.awaitResponse(http.StatusServiceUnavailable, "")
 	slice.Endpoints[0].Conditions.Ready = ptr.To(true)
 	r.setSlice(slice)
-	r.answers(http.StatusOK, "web")
+	r.awaitResponse(http.StatusOK, "web")
 	if n := writes() - before; n != 0 {
 		t.Errorf("%d statuses written, want none", n)
 	}
-	// Someone else spoils the status: it is written again.
+	// The controller restores a status that another client has cleared.
 	route = r.route()
 	route.Status.Parents = nil
 	if _, err := r.gw.GatewayV1().HTTPRoutes("shop").UpdateStatus(t.Context(), route, metav1.UpdateOptions{}); err != nil {
@@ -352,7 +349,7 @@ func TestControllerWritesNothingWhenThereIsNothingToSay(t *testing.T) {
 }
 
 func TestOtherClassesAreLeftAlone(t *testing.T) {
-	r := newRig(t, newHTTPRoute("web"), newService("shop", "web"))
+	r := newTestGateway(t, newHTTPRoute("web"), newService("shop", "web"))
 	class, err := r.gw.GatewayV1().GatewayClasses().Get(t.Context(), "sandbox", metav1.GetOptions{})
 	if err != nil {
 		t.Fatal(err)

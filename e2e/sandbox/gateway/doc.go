@@ -1,38 +1,29 @@
-// Package gateway is the sandbox's stand-in for a Gateway API implementation:
-// one process that watches the routes and proxies their requests, so that
-// progressive delivery can be tried on real HTTP traffic without a mesh or an
-// ingress product. It is no product itself.
+// Package gateway is a Gateway API implementation for tests. One process watches routes and proxies
+// requests, so that releases can run on real HTTP traffic without a mesh or an ingress controller. It is
+// not meant for production.
 //
 // # What it does
 //
-// It serves every Gateway of every GatewayClass with its controller name, all
-// on one address. HTTPRoute: hostnames, matches by path, header, query and
-// method with the precedence that Gateway API demands, weights,
-// RequestHeaderModifier and ResponseHeaderModifier (of rules and of backends),
-// RequestMirror with percent and fraction, and timeouts. GRPCRoute: hostnames,
-// matches by method and header, weights and the same filters, over HTTP/2
-// without TLS. Backends are Services, also of other namespaces by
-// ReferenceGrant; requests go to their ready endpoints, in turn, as
-// EndpointSlices list them. The backend of a request is drawn at random by
-// weight, so that a measured share has binomial error and no other.
+// It serves all Gateways of its GatewayClasses on one address. For HTTPRoutes it supports hostnames;
+// path, header, query and method matches with the standard precedence; weights; RequestHeaderModifier
+// and ResponseHeaderModifier on rules and backends; RequestMirror with percent or fraction; and
+// timeouts. For GRPCRoutes it supports hostnames, method and header matches, weights and the same
+// filters, over HTTP/2 without TLS. Backends are Services, which a ReferenceGrant may expose from other
+// namespaces. Each request picks a backend at random by weight, so a measured share has only binomial
+// error. The backend's ready endpoints, from its EndpointSlices, are used round-robin.
 //
-// A condition of a route with the present observedGeneration is a promise kept:
-// it is written after the configuration it speaks of is in force, for every
-// request that arrives from then on. Real implementations promise less.
+// A route's conditions are written after its configuration is applied. Once observedGeneration is
+// current, every new request uses that configuration. Real implementations guarantee less.
 //
-// An endpoint that is no longer listed as ready gets no further request, and
-// requests under way to it end normally. A request is sent to a second
-// endpoint only if the first was removed while it was being connected to and
-// has got no byte of it; there are no other retries, so that a pod that fails
-// is seen to fail.
+// An unready endpoint gets no new requests, and its in-flight requests complete normally. A request
+// moves to another endpoint only if the first was removed before it received any bytes. There are no
+// other retries, so pod failures stay visible.
 //
 // # What it does not do
 //
-// TLS; RequestRedirect, URLRewrite, CORS, external authorization and
-// extensions; retries and session persistence; routes attached to Services
-// (mesh) or to ListenerSets; TCPRoute, TLSRoute and UDPRoute; backends other
-// than Services; addresses or ports of one's own for each Gateway. A route that
-// uses what it does not do is not accepted, with a message that names the
-// field, and none of its rules is in force. Listeners are not isolated from
-// each other: of all routes the most specific hostname decides.
+// It does not support TLS; RequestRedirect, URLRewrite, CORS, external authorization or extensions;
+// retries or session persistence; routes attached to Services (mesh) or ListenerSets; TCPRoute, TLSRoute
+// or UDPRoute; backends other than Services; or per-Gateway addresses and ports. A route that uses an
+// unsupported feature is rejected entirely, with a message that names the field. Listeners are not
+// isolated: the most specific hostname among all routes wins.
 package gateway

@@ -13,8 +13,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 )
 
-// backends are the backends in use, by what they stand for. They live as long
-// as a rule refers to them, so that their connections do. It is not safe for
+// backends caches each backend, with its connections, while a rule refers to it. It is not safe for
 // concurrent use.
 type backends struct {
 	slices discoverylisters.EndpointSliceLister
@@ -26,7 +25,7 @@ func newBackends(slices discoverylisters.EndpointSliceLister) *backends {
 	return &backends{slices: slices, known: map[backendKey]*proxy.Backend{}, used: map[backendKey]bool{}}
 }
 
-// get returns the backend of a key, with its present endpoints.
+// get returns the backend for key, creating it if necessary.
 func (b *backends) get(key backendKey) *proxy.Backend {
 	b.used[key] = true
 	if known, ok := b.known[key]; ok {
@@ -34,12 +33,12 @@ func (b *backends) get(key backendKey) *proxy.Backend {
 	}
 	created := proxy.NewBackend(key.h2c)
 	b.known[key] = created
-	// It is not in a table yet, so no request finds it empty.
+	// The backend is not in a table yet, so no request sees it empty.
 	created.Set(b.endpoints(key))
 	return created
 }
 
-// refresh takes over the present endpoints of a Service.
+// refresh updates the endpoints of a Service's backends.
 func (b *backends) refresh(s serviceKey) {
 	for key, known := range b.known {
 		if key.namespace == s.namespace && key.service == s.name {
@@ -48,11 +47,11 @@ func (b *backends) refresh(s serviceKey) {
 	}
 }
 
-// sweep forgets the backends that nothing has asked for since the last sweep.
+// sweep drops the backends that have not been requested since the last sweep.
 func (b *backends) sweep() {
 	for key, known := range b.known {
 		if !b.used[key] {
-			// Requests that found it in the last table still end as they began.
+			// In-flight requests from the previous table complete normally.
 			known.CloseIdle()
 			delete(b.known, key)
 		}
@@ -65,7 +64,7 @@ func (b *backends) endpoints(key backendKey) []proxy.Endpoint {
 	selector := labels.SelectorFromSet(labels.Set{discoveryv1.LabelServiceName: key.service})
 	list, err := b.slices.EndpointSlices(key.namespace).List(selector)
 	if err != nil {
-		return nil // a lister of a cache does not fail
+		return nil // cache listers never fail
 	}
 	var out []proxy.Endpoint
 	for _, slice := range list {

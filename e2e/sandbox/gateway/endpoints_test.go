@@ -53,13 +53,13 @@ func TestEndpoints(t *testing.T) {
 	}{
 		"None": {reason: "no slice, no endpoint"},
 		"Ready": {
-			reason: "ready ones, and those that say nothing",
+			reason: "ready endpoints, including those without a condition",
 			slices: []*discoveryv1.EndpointSlice{newSlice("s", "web", port,
 				endpoint("b", "10.0.0.2", nil), endpoint("a", "10.0.0.1", yes), endpoint("c", "10.0.0.3", no))},
 			want: []proxy.Endpoint{at("a", "10.0.0.1:8080"), at("b", "10.0.0.2:8080")},
 		},
 		"Terminating": {
-			reason: "one that goes gets nothing, though it still serves",
+			reason: "a terminating endpoint is excluded even while it serves",
 			slices: []*discoveryv1.EndpointSlice{newSlice("s", "web", port, terminating)},
 		},
 		"Several": {

@@ -8,8 +8,7 @@ import (
 	"sigs.k8s.io/gateway-api/pkg/features"
 )
 
-// supportedFeatures returns what a GatewayClass of the gateway's claims, in the
-// order that the API asks for.
+// supportedFeatures returns the features for a GatewayClass's status, sorted as the API requires.
 func supportedFeatures() []gwv1.SupportedFeature {
 	names := []features.FeatureName{
 		features.SupportGateway,

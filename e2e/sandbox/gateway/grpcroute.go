@@ -11,8 +11,8 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/match"
 )
 
-// fromGRPCRoute reads a GRPCRoute. A gRPC call is an HTTP request for the path
-// /SERVICE/METHOD, so its matches are matches of paths and headers.
+// fromGRPCRoute converts a GRPCRoute. A gRPC call is an HTTP request for /SERVICE/METHOD, so method
+// matches become path matches.
 func fromGRPCRoute(r *gwv1.GRPCRoute) *route {
 	out := newRoute(kindGRPCRoute, r.ObjectMeta, r.Spec.CommonRouteSpec, r.Spec.Hostnames)
 	for i := range r.Spec.Rules {
@@ -93,9 +93,8 @@ func grpcMatches(field string, list []gwv1.GRPCRouteMatch) ([]match.Match, error
 	return matches, nil
 }
 
-// grpcPath returns the path of a method. The precedence of paths is that of
-// methods: a service with a method before a service alone before a method of
-// any service.
+// grpcPath converts a method match to a path match with the same precedence: service and method first,
+// then service only, then method only.
 func grpcPath(field string, m *gwv1.GRPCMethodMatch) (match.Path, error) {
 	if m == nil {
 		return match.Prefix("/"), nil

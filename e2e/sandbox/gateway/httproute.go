@@ -9,7 +9,6 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/match"
 )
 
-// fromHTTPRoute reads an HTTPRoute.
 func fromHTTPRoute(r *gwv1.HTTPRoute) *route {
 	out := newRoute(kindHTTPRoute, r.ObjectMeta, r.Spec.CommonRouteSpec, r.Spec.Hostnames)
 	for i := range r.Spec.Rules {
@@ -43,7 +42,7 @@ func httpRule(field string, index int, r *gwv1.HTTPRouteRule) (ruleSpec, error) 
 		return rule, err
 	}
 	if r.Timeouts != nil {
-		// A request is sent to a backend once, so both timeouts cover the same.
+		// Without retries, both timeouts cover the same interval.
 		rule.timeout, err = shortest(field+".timeouts", map[string]*gwv1.Duration{
 			"request": r.Timeouts.Request, "backendRequest": r.Timeouts.BackendRequest,
 		})

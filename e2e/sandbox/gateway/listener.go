@@ -11,30 +11,29 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/match"
 )
 
-// listener is a listener of one of the Gateways, with what is attached to it.
+// listener is a Gateway listener and its attached routes.
 type listener struct {
 	gateway    types.NamespacedName
 	name       gwv1.SectionName
 	port       gwv1.PortNumber
 	hostname   string
-	kinds      []string // of routes that may attach
+	kinds      []string // route kinds that may attach
 	namespaces func(name string) bool
-	// refused and wrongKinds are the reasons of conditions that are not as they
-	// should be; empty when they are.
+	// refused is the reason why the listener is not accepted, or empty. wrongKinds is true if the
+	// listener names unsupported route kinds.
 	refused, refusedMessage string
 	wrongKinds              bool
-	// attached are the routes with the hostnames they have here.
-	attached []attachment
+	attached                []attachment
 }
 
-// attachment is a route at a listener.
+// attachment is a route and its effective hostnames on a listener.
 type attachment struct {
 	route *route
 	hosts []string
 }
 
-// newListener reads a listener. namespaceLabels returns the labels of a
-// namespace, and false if there is none of that name.
+// newListener converts a Gateway listener. namespaceLabels returns a namespace's labels, or false if it
+// does not exist.
 func newListener(g *gwv1.Gateway, l *gwv1.Listener, port gwv1.PortNumber, namespaceLabels func(string) (labels.Set, bool)) *listener {
 	out := &listener{
 		gateway: types.NamespacedName{Namespace: g.Namespace, Name: g.Name},
@@ -73,8 +72,8 @@ func routeKinds(allowed *gwv1.AllowedRoutes) (kinds []string, wrong bool) {
 	return kinds, wrong
 }
 
-// allowedNamespaces returns whether routes of a namespace may attach, or nil
-// when the selector is not valid.
+// allowedNamespaces returns a function that reports whether a namespace's routes may attach. It returns
+// nil if the selector is invalid.
 func allowedNamespaces(own string, allowed *gwv1.AllowedRoutes, namespaceLabels func(string) (labels.Set, bool)) func(string) bool {
 	from := gwv1.NamespacesFromSame
 	if allowed != nil && allowed.Namespaces != nil {
@@ -99,8 +98,7 @@ func allowedNamespaces(own string, allowed *gwv1.AllowedRoutes, namespaceLabels 
 	return func(string) bool { return false }
 }
 
-// named reports whether the parent reference is to this listener; without a
-// section or a port it is to all of the Gateway.
+// named reports whether ref selects l. A reference without a section or port selects all listeners.
 func (l *listener) named(ref gwv1.ParentReference) bool {
 	return (ref.SectionName == nil || *ref.SectionName == l.name) && (ref.Port == nil || *ref.Port == l.port)
 }
@@ -109,7 +107,7 @@ func (l *listener) allows(r *route) bool {
 	return slices.Contains(l.kinds, r.key.kind) && l.namespaces(r.key.namespace)
 }
 
-// hosts returns the hostnames for which a route gets requests here.
+// hosts returns the intersection of the route's and the listener's hostnames.
 func (l *listener) hosts(r *route) []string {
 	if len(r.hostnames) == 0 {
 		return []string{l.hostname}
@@ -128,8 +126,8 @@ func (l *listener) has(r *route) bool {
 	return slices.ContainsFunc(l.attached, func(a attachment) bool { return a.route == r })
 }
 
-// conflicting returns an attached route of another kind that has one of the
-// hosts, which Gateway API does not allow; nil if there is none.
+// conflicting returns an attached route of another kind that overlaps with hosts, or nil. Gateway API
+// forbids such an overlap.
 func (l *listener) conflicting(r *route, hosts []string) *route {
 	for _, a := range l.attached {
 		if a.route.key.kind == r.key.kind {
@@ -146,15 +144,14 @@ func (l *listener) conflicting(r *route, hosts []string) *route {
 	return nil
 }
 
-// refusal says why a parent does not accept a route.
+// refusal explains why a parent rejects a route.
 type refusal struct {
 	reason  gwv1.RouteConditionReason
 	message string
 }
 
-// attach attaches a route to the listeners that the parent reference names and
-// that take it. It returns the hostnames the route has got, or the reason why
-// it got none.
+// attach attaches r to each listener that ref selects and that accepts r. It returns the route's
+// effective hostnames, or a refusal if there are none.
 func attach(r *route, ref gwv1.ParentReference, listeners []*listener) ([]string, *refusal) {
 	no := &refusal{gwv1.RouteReasonNoMatchingParent, "the Gateway has no usable listener of that section name and port"}
 	var got []string
@@ -171,7 +168,7 @@ func attach(r *route, ref gwv1.ParentReference, listeners []*listener) ([]string
 			no = no.or(gwv1.RouteReasonNoMatchingListenerHostname, "no hostname of the route is one of the listener's")
 			continue
 		}
-		// Routes attach in order of age, so what is attached already is older.
+		// Routes attach oldest first, so the other route is older.
 		if other := l.conflicting(r, hosts); other != nil {
 			no = no.or(reasonHostnameConflict, "the older "+other.key.String()+" has a hostname of the route: use another")
 			continue
@@ -191,12 +188,11 @@ func attach(r *route, ref gwv1.ParentReference, listeners []*listener) ([]string
 	return nil, no
 }
 
-// reasonHostnameConflict is the reason of a route that may not share a hostname
-// with a route of another kind. Gateway API demands the refusal and leaves the
-// reason open; it uses this one for listeners.
+// reasonHostnameConflict rejects a route that shares a hostname with a route of another kind. Gateway
+// API defines no route reason for this, so the listener reason is reused.
 const reasonHostnameConflict = gwv1.RouteConditionReason(gwv1.ListenerReasonHostnameConflict)
 
-// or returns the refusal of the listener that came closer to taking the route.
+// or returns r or the given refusal, whichever comes from the later check in attach.
 func (r *refusal) or(reason gwv1.RouteConditionReason, message string) *refusal {
 	order := []gwv1.RouteConditionReason{
 		gwv1.RouteReasonNoMatchingParent, gwv1.RouteReasonNotAllowedByListeners,

@@ -15,11 +15,10 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 )
 
-// epoch is when the oldest object of a test was made.
+// epoch returns the creation time of a test's oldest object.
 func epoch() time.Time { return time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) }
 
-// aged makes the metadata of an object in namespace shop; age counts seconds
-// from epoch.
+// aged returns metadata for an object in namespace shop, created age seconds after epoch.
 func aged(name string, age int) metav1.ObjectMeta {
 	return metav1.ObjectMeta{
 		Namespace: "shop", Name: name, Generation: 1,
@@ -35,7 +34,7 @@ func newGateway(listeners ...gwv1.Listener) *gwv1.Gateway {
 	}
 }
 
-// open is a listener for every route.
+// open returns a listener that accepts all routes.
 func open(name string, changes ...func(*gwv1.Listener)) gwv1.Listener {
 	l := gwv1.Listener{
 		Name: gwv1.SectionName(name), Port: 80, Protocol: gwv1.HTTPProtocolType,
@@ -51,7 +50,7 @@ func hostname(h gwv1.Hostname) func(*gwv1.Listener) {
 	return func(l *gwv1.Listener) { l.Hostname = &h }
 }
 
-// parent refers to Gateway infra/gw.
+// parent returns a reference to Gateway infra/gw.
 func parent(changes ...func(*gwv1.ParentReference)) gwv1.ParentReference {
 	ref := gwv1.ParentReference{Name: "gw", Namespace: ptr.To(gwv1.Namespace("infra"))}
 	for _, change := range changes {
@@ -60,8 +59,7 @@ func parent(changes ...func(*gwv1.ParentReference)) gwv1.ParentReference {
 	return ref
 }
 
-// newHTTPRoute makes a route that sends everything to Service name at the
-// parent infra/gw.
+// newHTTPRoute returns a route on infra/gw that sends all requests to the Service of the same name.
 func newHTTPRoute(name string, changes ...func(*gwv1.HTTPRoute)) *gwv1.HTTPRoute {
 	r := &gwv1.HTTPRoute{ObjectMeta: aged(name, 0)}
 	r.Spec.ParentRefs = []gwv1.ParentReference{parent()}
@@ -107,8 +105,8 @@ func newService(namespace, name string, ports ...corev1.ServicePort) *corev1.Ser
 	}
 }
 
-// scene is a world for translate, and the backends it has made.
-type scene struct {
+// fixture holds the input objects for translate and records the backends that it creates.
+type fixture struct {
 	gateways   []*gwv1.Gateway
 	httpRoutes []*gwv1.HTTPRoute
 	grpcRoutes []*gwv1.GRPCRoute
@@ -119,10 +117,10 @@ type scene struct {
 	made map[backendKey]*proxy.Backend
 }
 
-func (s *scene) translate(t *testing.T) *translation {
+func (s *fixture) translate(t *testing.T) *translation {
 	t.Helper()
 	s.made = map[backendKey]*proxy.Backend{}
-	w := &world{address: "10.0.0.3", port: 80, gateways: s.gateways}
+	w := &snapshot{address: "10.0.0.3", port: 80, gateways: s.gateways}
 	for _, r := range s.httpRoutes {
 		w.routes = append(w.routes, fromHTTPRoute(r))
 	}
@@ -139,7 +137,7 @@ func (s *scene) translate(t *testing.T) *translation {
 	return translate(w)
 }
 
-func (s *scene) service(namespace, name string) (*corev1.Service, bool) {
+func (s *fixture) service(namespace, name string) (*corev1.Service, bool) {
 	for _, service := range s.services {
 		if service.Namespace == namespace && service.Name == name {
 			return service, true
@@ -170,13 +168,13 @@ func cut(line string) (method, url string, ok bool) {
 	return "", "", false
 }
 
-// said is a condition in short.
-type said struct{ Type, Status, Reason string }
+// conditionSummary is a condition without its message, time and generation.
+type conditionSummary struct{ Type, Status, Reason string }
 
-func say(conditions []metav1.Condition) []said {
-	var out []said
+func summarize(conditions []metav1.Condition) []conditionSummary {
+	var out []conditionSummary
 	for _, c := range conditions {
-		out = append(out, said{c.Type, string(c.Status), c.Reason})
+		out = append(out, conditionSummary{c.Type, string(c.Status), c.Reason})
 	}
 	return out
 }

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// readiness answers whether the first configuration is in force.
+// readiness is a handler that reports whether the first configuration has been applied.
 type readiness struct{ ready atomic.Bool }
 
 func (r *readiness) set() { r.ready.Store(true) }

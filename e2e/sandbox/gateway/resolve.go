@@ -9,16 +9,15 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 )
 
-// backendKey names a port of a Service and how it is spoken to.
+// backendKey identifies a Service port and its protocol.
 type backendKey struct {
 	namespace, service string
-	// port is the name of the port, empty for a Service with a single unnamed
-	// one: it is what EndpointSlices know a port by.
+	// port is the port's name, as used in EndpointSlices. It is empty for an unnamed port.
 	port string
 	h2c  bool
 }
 
-// unresolved says why a reference cannot be used.
+// unresolved explains why a reference is invalid.
 type unresolved struct {
 	reason  gwv1.RouteConditionReason
 	message string
@@ -39,8 +38,8 @@ func (s *resolver) resolve(r *route, field string, ref gwv1.BackendObjectReferen
 	if group, kind := deref(ref.Group, ""), deref(ref.Kind, "Service"); group != "" || kind != "Service" {
 		return fail(gwv1.RouteReasonInvalidKind, "kind %q of group %q is not supported: use Service", kind, group)
 	}
-	// The grant is looked for before the Service, so that nobody learns of the
-	// Services in a namespace that does not let him refer to it.
+	// Check the grant first, so that the status does not reveal which Services exist in a namespace
+	// without a grant.
 	namespace, name := deref(ref.Namespace, r.key.namespace), string(ref.Name)
 	if namespace != r.key.namespace && !s.granted(r, namespace, name) {
 		return fail(gwv1.RouteReasonRefNotPermitted, "no ReferenceGrant in namespace %q lets a %s of namespace %q refer to Service %q",
@@ -57,7 +56,7 @@ func (s *resolver) resolve(r *route, field string, ref gwv1.BackendObjectReferen
 	if !ok {
 		return fail(gwv1.RouteReasonBackendNotFound, "Service %q has no TCP port %s", name, portText(ref.Port))
 	}
-	h2c, ok := speaks(r, port)
+	h2c, ok := portProtocol(r, port)
 	if !ok {
 		return fail(gwv1.RouteReasonUnsupportedProtocol, "port %d of Service %q has appProtocol %q, which is not supported",
 			port.Port, name, *port.AppProtocol)
@@ -111,9 +110,9 @@ func portText(number *gwv1.PortNumber) string {
 	return fmt.Sprint(*number)
 }
 
-// speaks returns whether the port is spoken to in HTTP/2 without TLS, and
-// false if its protocol is not supported. Backends of a GRPCRoute always are.
-func speaks(r *route, p corev1.ServicePort) (h2c, ok bool) {
+// portProtocol reports whether the port uses HTTP/2 without TLS, as GRPCRoute backends always do. ok is false
+// if the protocol is unsupported.
+func portProtocol(r *route, p corev1.ServicePort) (h2c, ok bool) {
 	protocol := ""
 	if p.AppProtocol != nil {
 		protocol = *p.AppProtocol

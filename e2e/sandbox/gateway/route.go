@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 )
 
-// Kinds of the objects that have a status of the gateway's.
+// Kinds whose status the gateway writes.
 const (
 	kindGatewayClass = "GatewayClass"
 	kindGateway      = "Gateway"
@@ -23,12 +23,12 @@ const (
 	kindGRPCRoute    = "GRPCRoute"
 )
 
-// objectKey names an object that has a status of the gateway's.
+// objectKey identifies an object whose status the gateway writes.
 type objectKey struct{ kind, namespace, name string }
 
 func (k objectKey) String() string { return k.kind + " " + k.namespace + "/" + k.name }
 
-// route is what HTTPRoute and GRPCRoute have in common.
+// route is the common form of HTTPRoute and GRPCRoute.
 type route struct {
 	key        objectKey
 	created    metav1.Time
@@ -36,7 +36,7 @@ type route struct {
 	parents    []gwv1.ParentReference
 	hostnames  []gwv1.Hostname
 	rules      []ruleSpec
-	// unsupported says why the route cannot be accepted by any parent.
+	// unsupported, if set, explains why no parent can accept the route.
 	unsupported error
 }
 
@@ -64,8 +64,7 @@ type mirrorSpec struct {
 	numerator, denominator int64
 }
 
-// byAge orders routes as Gateway API orders them where they are equal: the
-// oldest first, then by namespace and name.
+// byAge is Gateway API's tiebreaker for routes: oldest first, then by namespace and name.
 func byAge(a, b *route) int {
 	return cmp.Or(
 		a.created.Compare(b.created.Time),
@@ -106,14 +105,14 @@ type filters struct {
 	mirrors           []mirrorSpec
 }
 
-// filter is the part of HTTPRouteFilter and GRPCRouteFilter that both have.
+// filter holds the fields common to HTTPRouteFilter and GRPCRouteFilter.
 type filter struct {
 	kind              string
 	request, response *gwv1.HTTPHeaderFilter
 	mirror            *gwv1.HTTPRequestMirrorFilter
 }
 
-// add takes in one filter; it returns an error if it is not supported.
+// add adds a filter, or returns an error if it is unsupported.
 func (f *filters) add(field string, one filter) error {
 	switch {
 	case one.kind == string(gwv1.HTTPRouteFilterRequestHeaderModifier) && one.request != nil:
@@ -162,12 +161,11 @@ func headerChange(f *gwv1.HTTPHeaderFilter) proxy.HeaderChange {
 	return c
 }
 
-// valueMatch is the part of the matches of headers and query parameters that
-// all of them have.
+// valueMatch holds the fields common to header and query parameter matches.
 type valueMatch struct{ kind, name, value string }
 
-// newValues returns conditions for matches; of several with one name only the
-// first counts, as Gateway API says. canonical makes names comparable.
+// newValues converts matches, normalizing their names with canonical. It keeps only the first match for
+// each name, as Gateway API requires.
 func newValues(field string, matches []valueMatch, canonical func(string) string) ([]match.Value, error) {
 	var list []match.Value
 	seen := map[string]bool{}
@@ -190,10 +188,10 @@ func newValues(field string, matches []valueMatch, canonical func(string) string
 	return list, nil
 }
 
-// sameName is the canonical form of names that have only one.
+// sameName is the canonical function for case-sensitive names.
 func sameName(name string) string { return name }
 
-// deref returns what p points to, or fallback.
+// deref returns *p, or fallback if p is nil.
 func deref[T ~string](p *T, fallback string) string {
 	if p == nil {
 		return fallback
@@ -201,8 +199,7 @@ func deref[T ~string](p *T, fallback string) string {
 	return string(*p)
 }
 
-// shortest returns the least of the durations that are set and not 0; 0 means
-// that none is.
+// shortest returns the shortest positive duration, or 0 if there is none.
 func shortest(field string, durations map[string]*gwv1.Duration) (time.Duration, error) {
 	var least time.Duration
 	for name, d := range durations {

@@ -88,7 +88,7 @@ func TestHTTPRules(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := &scene{
+			s := &fixture{
 				gateways:   []*gwv1.Gateway{newGateway(open("http"))},
 				httpRoutes: []*gwv1.HTTPRoute{newHTTPRoute("r", func(r *gwv1.HTTPRoute) { r.Spec.Rules = []gwv1.HTTPRouteRule{tc.rule} })},
 				services:   []*corev1.Service{newService("shop", "web")},
@@ -115,7 +115,7 @@ func TestHTTPMatches(t *testing.T) {
 		yes, no []string
 		header  []string
 	}{
-		"None":   {reason: "no match is a match", yes: []string{"GET http://a/", "POST http://a/x"}},
+		"None":   {reason: "a rule without matches accepts all requests", yes: []string{"GET http://a/", "POST http://a/x"}},
 		"Empty":  {reason: "an empty match, too", matches: []gwv1.HTTPRouteMatch{{}}, yes: []string{"GET http://a/x"}},
 		"Exact":  {reason: "exact", matches: []gwv1.HTTPRouteMatch{{Path: path(gwv1.PathMatchExact, "/x")}}, yes: []string{"GET http://a/x"}, no: []string{"GET http://a/x/y"}},
 		"Prefix": {reason: "prefix", matches: []gwv1.HTTPRouteMatch{{Path: path(gwv1.PathMatchPathPrefix, "/x")}}, yes: []string{"GET http://a/x/y"}, no: []string{"GET http://a/xy"}},
@@ -128,7 +128,7 @@ func TestHTTPMatches(t *testing.T) {
 			yes: []string{"GET http://a/x", "PUT http://a/y"}, no: []string{"GET http://a/y"},
 		},
 		"Both": {
-			reason:  "all of one",
+			reason:  "all conditions of a match must be met",
 			matches: []gwv1.HTTPRouteMatch{{Path: path(gwv1.PathMatchExact, "/x"), Method: ptr.To(gwv1.HTTPMethodPut)}},
 			yes:     []string{"PUT http://a/x"}, no: []string{"GET http://a/x", "PUT http://a/y"},
 		},
@@ -154,7 +154,7 @@ func TestHTTPMatches(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := &scene{
+			s := &fixture{
 				gateways: []*gwv1.Gateway{newGateway(open("http"))},
 				httpRoutes: []*gwv1.HTTPRoute{newHTTPRoute("r", func(r *gwv1.HTTPRoute) {
 					r.Spec.Rules = []gwv1.HTTPRouteRule{{Matches: tc.matches}}
@@ -195,7 +195,7 @@ func TestGRPCMatchesAndPrecedence(t *testing.T) {
 		"exact":          {{Method: method(exact, "shop.Shop", "Buy")}},
 		"regex":          {{Method: method(regex, "stock\\.(In|Out)", "")}},
 	}
-	s := &scene{gateways: []*gwv1.Gateway{newGateway(open("http"))}}
+	s := &fixture{gateways: []*gwv1.Gateway{newGateway(open("http"))}}
 	for name, matches := range rules {
 		s.grpcRoutes = append(s.grpcRoutes, newGRPCRoute(name, func(r *gwv1.GRPCRoute) {
 			r.Spec.Rules[0].Matches = matches
@@ -228,7 +228,7 @@ func TestGRPCMatchesAndPrecedence(t *testing.T) {
 	}
 }
 
-func TestUnsupportedRoutesAreRefusedWhole(t *testing.T) {
+func TestUnsupportedRoutesAreRejected(t *testing.T) {
 	rule := func(change func(*gwv1.HTTPRouteRule)) *gwv1.HTTPRoute {
 		return newHTTPRoute("web", func(r *gwv1.HTTPRoute) {
 			r.Spec.Rules = append(r.Spec.Rules, gwv1.HTTPRouteRule{BackendRefs: []gwv1.HTTPBackendRef{httpBackend("web")}})
@@ -290,20 +290,20 @@ func TestUnsupportedRoutesAreRefusedWhole(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := &scene{
+			s := &fixture{
 				gateways: []*gwv1.Gateway{newGateway(open("http"))}, httpRoutes: []*gwv1.HTTPRoute{tc.route},
 				services: []*corev1.Service{newService("shop", "web")},
 			}
 			tr := s.translate(t)
 			conditions := tr.routes[objectKey{kindHTTPRoute, "shop", "web"}].parents[0].conditions
-			if diff := cmp.Diff(refused("UnsupportedValue"), say(conditions)[0]); diff != "" {
+			if diff := cmp.Diff(refused("UnsupportedValue"), summarize(conditions)[0]); diff != "" {
 				t.Errorf("%s: condition (-want +got):\n%s", tc.reason, diff)
 			}
 			if got := conditions[0].Message; !strings.Contains(got, tc.want) {
 				t.Errorf("%s: message %q, want it to contain %q", tc.reason, got, tc.want)
 			}
 			if got := find(tr, "GET http://a.com/"); got != nil {
-				t.Errorf("%s: a rule is in force: %+v", tc.reason, got)
+				t.Errorf("%s: a rule is applied: %+v", tc.reason, got)
 			}
 		})
 	}

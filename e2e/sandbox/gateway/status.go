@@ -20,8 +20,7 @@ import (
 // statusWorkers is how many statuses are written at once.
 const statusWorkers = 4
 
-// statusWriter writes statuses that differ from what they are to be. It writes
-// nothing when they do not.
+// statusWriter updates statuses that differ from the desired status.
 type statusWriter struct {
 	options
 	client  gatewayclient.Interface
@@ -29,7 +28,7 @@ type statusWriter struct {
 	queue   workqueue.TypedRateLimitingInterface[objectKey]
 
 	mu sync.Mutex
-	// What each object's status is to say, of the generation that is in force.
+	// The desired statuses, for the generations that have been applied.
 	routes   map[objectKey]routeStatus
 	gateways map[objectKey]gatewayStatus
 	classes  map[objectKey]int64
@@ -42,8 +41,7 @@ func newStatusWriter(client gatewayclient.Interface, listers gatewayListers, o o
 	}
 }
 
-// want takes over what statuses are to say; the configuration they speak of is
-// in force.
+// want sets the desired statuses. The caller must already have applied t.
 func (s *statusWriter) want(t *translation, classes map[objectKey]int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,8 +67,8 @@ func (s *statusWriter) enqueueChanged(before, now map[objectKey]routeStatus) {
 	}
 }
 
-// check has the status of an object looked at: it may have been changed by
-// someone else, or the write of it may have been seen only now.
+// check queues an object for a status check. Another client may have changed the status, or the cache
+// may just have caught up with a write.
 func (s *statusWriter) check(key objectKey) { s.queue.Add(key) }
 
 // run writes statuses until ctx is done.
@@ -98,7 +96,7 @@ func (s *statusWriter) next(ctx context.Context) bool {
 	case err == nil, apierrors.IsNotFound(err):
 		s.queue.Forget(key)
 	case ctx.Err() != nil:
-		// The gateway ends; the next one writes what is missing.
+		// Shutting down. The next gateway process writes the status.
 	default:
 		// A conflict means that the object has changed since it was read.
 		if !apierrors.IsConflict(err) {
@@ -109,7 +107,7 @@ func (s *statusWriter) next(ctx context.Context) bool {
 	return true
 }
 
-// write writes the status of one object if it is not what it is to be.
+// write updates an object's status if it is out of date.
 func (s *statusWriter) write(ctx context.Context, key objectKey) error {
 	switch key.kind {
 	case kindGatewayClass:
@@ -124,8 +122,7 @@ func (s *statusWriter) write(ctx context.Context, key objectKey) error {
 	return fmt.Errorf("no status of kind %q", key.kind)
 }
 
-// wrap says whose error it is that reading or writing an object has; the object
-// is named where the error is logged. It keeps nil.
+// wrap attributes a non-nil err to the API server. The caller logs the object's name.
 func wrap(err error) error {
 	if err == nil {
 		return nil
@@ -142,8 +139,7 @@ func (s *statusWriter) writeHTTPRoute(ctx context.Context, key objectKey) error 
 	if !changed {
 		return nil
 	}
-	// The copy has the resource version of what was compared, so that a status
-	// is never written over one that has not been seen.
+	// The copy keeps the cached resource version, so the update cannot overwrite a newer status.
 	r = r.DeepCopy()
 	r.Status.Parents = parents
 	_, err = s.client.GatewayV1().HTTPRoutes(key.namespace).UpdateStatus(ctx, r, metav1.UpdateOptions{})
@@ -165,9 +161,8 @@ func (s *statusWriter) writeGRPCRoute(ctx context.Context, key objectKey) error 
 	return wrap(err)
 }
 
-// parents returns the parents that a route's status is to have, and whether
-// that is a change. Nothing is said of a generation that is not in force yet:
-// its turn comes when it is.
+// parents returns a route's desired parent statuses and reports whether they differ from have. It
+// reports no change until generation has been applied.
 func (s *statusWriter) parents(key objectKey, generation int64, have []gwv1.RouteParentStatus) ([]gwv1.RouteParentStatus, bool) {
 	s.mu.Lock()
 	want, ok := s.routes[key]
@@ -179,11 +174,10 @@ func (s *statusWriter) parents(key objectKey, generation int64, have []gwv1.Rout
 	return merged, !apiequality.Semantic.DeepEqual(have, merged)
 }
 
-// mergeParents replaces the gateway's own parents among those that a route
-// has. Those of other controllers stay as they are; conditions that have not
-// changed keep their time.
+// mergeParents replaces this controller's entries in have with want and keeps the entries of other
+// controllers. Unchanged conditions keep their transition time.
 func mergeParents(controller gwv1.GatewayController, have []gwv1.RouteParentStatus, want []parentStatus) []gwv1.RouteParentStatus {
-	// Not nil: the API requires the list, be it empty.
+	// The API requires a non-nil list.
 	merged := []gwv1.RouteParentStatus{}
 	for _, p := range have {
 		if p.ControllerName != controller {
@@ -199,14 +193,14 @@ func mergeParents(controller gwv1.GatewayController, have []gwv1.RouteParentStat
 			before = have[i].Conditions
 		}
 		merged = append(merged, gwv1.RouteParentStatus{
-			ParentRef: w.ref, ControllerName: controller, Conditions: timed(before, w.conditions),
+			ParentRef: w.ref, ControllerName: controller, Conditions: withTransitionTimes(before, w.conditions),
 		})
 	}
 	return merged
 }
 
-// timed returns the wanted conditions with the times that they changed at.
-func timed(before, want []metav1.Condition) []metav1.Condition {
+// withTransitionTimes returns want with transition times, reusing the times of unchanged conditions.
+func withTransitionTimes(before, want []metav1.Condition) []metav1.Condition {
 	var out []metav1.Condition
 	for _, c := range want {
 		if old := meta.FindStatusCondition(before, c.Type); old != nil {
@@ -235,12 +229,12 @@ func (s *statusWriter) writeGateway(ctx context.Context, key objectKey) error {
 	return wrap(err)
 }
 
-// newGatewayStatus returns the status that a Gateway is to have.
+// newGatewayStatus returns a Gateway's desired status.
 func newGatewayStatus(have gwv1.GatewayStatus, want gatewayStatus) gwv1.GatewayStatus {
 	kind := gwv1.IPAddressType
 	status := gwv1.GatewayStatus{
 		Addresses:  []gwv1.GatewayStatusAddress{{Type: &kind, Value: want.address}},
-		Conditions: timed(have.Conditions, want.conditions),
+		Conditions: withTransitionTimes(have.Conditions, want.conditions),
 	}
 	for _, l := range want.listeners {
 		one := gwv1.ListenerStatus{Name: l.name, AttachedRoutes: l.attached, SupportedKinds: []gwv1.RouteGroupKind{}}
@@ -252,7 +246,7 @@ func newGatewayStatus(have gwv1.GatewayStatus, want gatewayStatus) gwv1.GatewayS
 		if i := slices.IndexFunc(have.Listeners, func(h gwv1.ListenerStatus) bool { return h.Name == l.name }); i >= 0 {
 			before = have.Listeners[i].Conditions
 		}
-		one.Conditions = timed(before, l.conditions)
+		one.Conditions = withTransitionTimes(before, l.conditions)
 		status.Listeners = append(status.Listeners, one)
 	}
 	return status

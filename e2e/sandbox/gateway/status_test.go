@@ -53,7 +53,7 @@ func TestMergeParents(t *testing.T) {
 			merged: []gwv1.RouteParentStatus{theirs, ours(one, at(no, metav1.Now()))},
 		},
 		"Gone": {
-			reason: "a parent that the route has no more goes, a new one comes",
+			reason: "a removed parent is dropped and a new one is added",
 			have:   []gwv1.RouteParentStatus{ours(one, at(yes(1), long))},
 			want:   []parentStatus{{two, []metav1.Condition{yes(2)}}},
 			merged: []gwv1.RouteParentStatus{ours(two, at(yes(2), metav1.Now()))},
@@ -62,7 +62,7 @@ func TestMergeParents(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			got := mergeParents(ControllerName, tc.have, tc.want)
-			// New times are those of now, to the minute.
+			// Allow a minute of tolerance for new transition times.
 			sameTime := cmp.Comparer(func(a, b metav1.Time) bool { return a.Sub(b.Time).Abs() < time.Minute })
 			if diff := cmp.Diff(tc.merged, got, sameTime); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)

@@ -14,25 +14,24 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 )
 
-// world is what a configuration is made of.
-type world struct {
-	address         string // of the gateway, and its port
+// snapshot holds the objects that a configuration is built from.
+type snapshot struct {
+	address         string // the address that the gateway serves on
 	port            gwv1.PortNumber
-	gateways        []*gwv1.Gateway // of the gateway's classes
+	gateways        []*gwv1.Gateway // only Gateways of this controller's classes
 	routes          []*route
 	namespaceLabels func(string) (labels.Set, bool)
 	resolver        resolver
 }
 
-// translation is a configuration of the data plane and what there is to say of
-// the objects it was made of.
+// translation is a data plane configuration and the statuses that report it.
 type translation struct {
 	table    *proxy.Table
 	routes   map[objectKey]routeStatus
 	gateways map[objectKey]gatewayStatus
 }
 
-// routeStatus is what a route's status is to say of the gateway's parents.
+// routeStatus is a route's desired status for the parents that this controller serves.
 type routeStatus struct {
 	generation int64
 	parents    []parentStatus
@@ -44,7 +43,7 @@ type parentStatus struct {
 	conditions []metav1.Condition
 }
 
-// gatewayStatus is what a Gateway's status is to say.
+// gatewayStatus is a Gateway's desired status.
 type gatewayStatus struct {
 	generation int64
 	address    string
@@ -59,14 +58,13 @@ type listenerStatus struct {
 	conditions []metav1.Condition
 }
 
-// translate makes a configuration. The routes come out in order of age, which
-// is also the order in which they attach to listeners.
-func translate(w *world) *translation {
+// translate builds a configuration. It sorts w.routes by age and attaches them in that order.
+func translate(w *snapshot) *translation {
 	slices.SortFunc(w.routes, byAge)
 	listeners := map[types.NamespacedName][]*listener{}
 	for _, g := range w.gateways {
 		name := types.NamespacedName{Namespace: g.Namespace, Name: g.Name}
-		// Also a Gateway without listeners is the gateway's to speak of.
+		// A Gateway without listeners still needs an entry, so that its routes get a status.
 		listeners[name] = []*listener{}
 		for i := range g.Spec.Listeners {
 			l := newListener(g, &g.Spec.Listeners[i], w.port, w.namespaceLabels)
@@ -92,9 +90,8 @@ func translate(w *world) *translation {
 	return out
 }
 
-// hasAddress reports whether the Gateway asks for no address or for the one
-// that there is.
-func (w *world) hasAddress(g *gwv1.Gateway) bool {
+// hasAddress reports whether g requests no address other than the gateway's.
+func (w *snapshot) hasAddress(g *gwv1.Gateway) bool {
 	for _, a := range g.Spec.Addresses {
 		if a.Value != "" && a.Value != w.address {
 			return false
@@ -103,12 +100,11 @@ func (w *world) hasAddress(g *gwv1.Gateway) bool {
 	return true
 }
 
-// translateRoute returns the entries of a route in the table, and its status. A
-// route without a parent of the gateway's has neither.
-func (w *world) translateRoute(r *route, listeners map[types.NamespacedName][]*listener) ([]match.Entry[*proxy.Rule], routeStatus) {
+// translateRoute returns a route's table entries and status. Both are empty if this controller serves
+// none of its parents.
+func (w *snapshot) translateRoute(r *route, listeners map[types.NamespacedName][]*listener) ([]match.Entry[*proxy.Rule], routeStatus) {
 	status := routeStatus{generation: r.generation}
-	// References are resolved whether or not a parent accepts the route: the two
-	// conditions say different things.
+	// Resolve references even for a rejected route, because Accepted and ResolvedRefs are independent.
 	var hosts []string
 	rules, resolved := w.resolver.rules(r)
 	for _, ref := range r.parents {
@@ -147,8 +143,7 @@ func isGateway(ref gwv1.ParentReference) bool {
 	return deref(ref.Group, gwv1.GroupName) == gwv1.GroupName && deref(ref.Kind, kindGateway) == kindGateway
 }
 
-// rules resolves the references of all rules of a route. It returns a rule of
-// the data plane for each, and everything that cannot be used.
+// rules converts a route's rules to data plane rules. It also returns the invalid references.
 func (s *resolver) rules(r *route) ([]*proxy.Rule, []unresolved) {
 	var rules []*proxy.Rule
 	var bad []unresolved
@@ -164,8 +159,7 @@ func (s *resolver) rules(r *route) ([]*proxy.Rule, []unresolved) {
 			Kind: r.key.kind, Namespace: r.key.namespace, Route: r.key.name, Name: spec.name,
 			RequestHeaders: spec.request, ResponseHeaders: spec.response, Timeout: spec.timeout,
 		}
-		// A backend that cannot be used keeps its weight: its share of requests
-		// fails and is not given to the others.
+		// An invalid backend keeps its weight, so its share of requests fails instead of being redistributed.
 		for _, b := range spec.backends {
 			rule.Backends = append(rule.Backends, proxy.WeightedBackend{
 				Service: string(b.ref.Name), Weight: b.weight, Backend: resolve(b.field, b.ref),
@@ -182,7 +176,7 @@ func (s *resolver) rules(r *route) ([]*proxy.Rule, []unresolved) {
 	return rules, bad
 }
 
-// condition makes one without a time; that is set when it is written.
+// condition returns a condition without a transition time, which the status writer sets.
 func condition[T, R ~string](kind T, ok bool, reason R, message string, generation int64) metav1.Condition {
 	status := metav1.ConditionFalse
 	if ok {
@@ -200,8 +194,7 @@ func accepted(r *route, no *refusal) metav1.Condition {
 	return condition(gwv1.RouteConditionAccepted, true, gwv1.RouteReasonAccepted, "the route is in force", r.generation)
 }
 
-// resolvedRefs has the reason of the first reference that cannot be used, and
-// the messages of all.
+// resolvedRefs returns the ResolvedRefs condition, with the first invalid reference's reason and all messages.
 func resolvedRefs(r *route, bad []unresolved) metav1.Condition {
 	if len(bad) == 0 {
 		return condition(gwv1.RouteConditionResolvedRefs, true, gwv1.RouteReasonResolvedRefs, "all references are resolved", r.generation)
@@ -213,7 +206,7 @@ func resolvedRefs(r *route, bad []unresolved) metav1.Condition {
 	return condition(gwv1.RouteConditionResolvedRefs, false, bad[0].reason, strings.Join(messages, "; "), r.generation)
 }
 
-func (w *world) gatewayStatus(g *gwv1.Gateway, listeners []*listener) gatewayStatus {
+func (w *snapshot) gatewayStatus(g *gwv1.Gateway, listeners []*listener) gatewayStatus {
 	status := gatewayStatus{generation: g.Generation, address: w.address}
 	usable := 0
 	for _, l := range listeners {

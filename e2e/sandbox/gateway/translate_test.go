@@ -12,11 +12,13 @@ import (
 	gwv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
-func isAccepted() said { return said{"Accepted", "True", "Accepted"} }
-func isResolved() said { return said{"ResolvedRefs", "True", "ResolvedRefs"} }
+func isAccepted() conditionSummary { return conditionSummary{"Accepted", "True", "Accepted"} }
+func isResolved() conditionSummary { return conditionSummary{"ResolvedRefs", "True", "ResolvedRefs"} }
 
-func refused(reason string) said  { return said{"Accepted", "False", reason} }
-func unusable(reason string) said { return said{"ResolvedRefs", "False", reason} }
+func refused(reason string) conditionSummary { return conditionSummary{"Accepted", "False", reason} }
+func unusable(reason string) conditionSummary {
+	return conditionSummary{"ResolvedRefs", "False", reason}
+}
 
 func TestParentsAcceptRoutes(t *testing.T) {
 	section := func(name gwv1.SectionName) func(*gwv1.HTTPRoute) {
@@ -34,47 +36,47 @@ func TestParentsAcceptRoutes(t *testing.T) {
 		reason    string
 		listeners []gwv1.Listener
 		route     *gwv1.HTTPRoute
-		want      []said // of the one parent; nil: nothing is said
+		want      []conditionSummary // the parent's conditions, or nil for no status
 		served    []string
 		not       []string
 	}{
 		"Plain": {
 			reason:    "a route at a listener for all gets all requests",
 			listeners: []gwv1.Listener{open("http")}, route: newHTTPRoute("web"),
-			want: []said{isAccepted(), isResolved()}, served: []string{"GET http://any.host/x", "POST http://10.0.0.3/"},
+			want: []conditionSummary{isAccepted(), isResolved()}, served: []string{"GET http://any.host/x", "POST http://10.0.0.3/"},
 		},
 		"Hostnames": {
 			reason:    "a route gets the requests for its hostnames",
 			listeners: []gwv1.Listener{open("http")}, route: newHTTPRoute("web", hosts("a.com", "*.b.com")),
-			want:   []said{isAccepted(), isResolved()},
+			want:   []conditionSummary{isAccepted(), isResolved()},
 			served: []string{"GET http://a.com/", "GET http://x.b.com/"}, not: []string{"GET http://b.com/", "GET http://c.com/"},
 		},
 		"ListenerHostname": {
-			reason:    "a listener's hostname is the route's that has none",
+			reason:    "a route without hostnames inherits the listener's",
 			listeners: []gwv1.Listener{open("http", hostname("*.a.com"))}, route: newHTTPRoute("web"),
-			want: []said{isAccepted(), isResolved()}, served: []string{"GET http://x.a.com/"}, not: []string{"GET http://a.com/"},
+			want: []conditionSummary{isAccepted(), isResolved()}, served: []string{"GET http://x.a.com/"}, not: []string{"GET http://a.com/"},
 		},
 		"Intersection": {
 			reason:    "only hostnames that both have count",
 			listeners: []gwv1.Listener{open("http", hostname("*.a.com"))}, route: newHTTPRoute("web", hosts("x.a.com", "b.com")),
-			want: []said{isAccepted(), isResolved()}, served: []string{"GET http://x.a.com/"},
+			want: []conditionSummary{isAccepted(), isResolved()}, served: []string{"GET http://x.a.com/"},
 			not: []string{"GET http://b.com/", "GET http://y.a.com/"},
 		},
 		"NoIntersection": {
 			reason:    "no hostname in common",
 			listeners: []gwv1.Listener{open("http", hostname("a.com"))}, route: newHTTPRoute("web", hosts("b.com")),
-			want: []said{refused("NoMatchingListenerHostname"), isResolved()}, not: []string{"GET http://a.com/", "GET http://b.com/"},
+			want: []conditionSummary{refused("NoMatchingListenerHostname"), isResolved()}, not: []string{"GET http://a.com/", "GET http://b.com/"},
 		},
 		"Section": {
 			reason:    "a section name picks one listener",
 			listeners: []gwv1.Listener{open("one", hostname("one.com")), open("two", hostname("two.com"))},
 			route:     newHTTPRoute("web", section("two")),
-			want:      []said{isAccepted(), isResolved()}, served: []string{"GET http://two.com/"}, not: []string{"GET http://one.com/"},
+			want:      []conditionSummary{isAccepted(), isResolved()}, served: []string{"GET http://two.com/"}, not: []string{"GET http://one.com/"},
 		},
 		"NoSection": {
-			reason:    "a section that there is not",
+			reason:    "a missing section",
 			listeners: []gwv1.Listener{open("one")}, route: newHTTPRoute("web", section("two")),
-			want: []said{refused("NoMatchingParent"), isResolved()}, not: []string{"GET http://one.com/"},
+			want: []conditionSummary{refused("NoMatchingParent"), isResolved()}, not: []string{"GET http://one.com/"},
 		},
 		"Port": {
 			reason:    "a port that no listener has",
@@ -82,50 +84,50 @@ func TestParentsAcceptRoutes(t *testing.T) {
 			route: newHTTPRoute("web", func(r *gwv1.HTTPRoute) {
 				r.Spec.ParentRefs[0].Port = ptr.To(gwv1.PortNumber(81))
 			}),
-			want: []said{refused("NoMatchingParent"), isResolved()}, not: []string{"GET http://one.com/"},
+			want: []conditionSummary{refused("NoMatchingParent"), isResolved()}, not: []string{"GET http://one.com/"},
 		},
 		"OtherNamespace": {
 			reason:    "without allowedRoutes only routes of the Gateway's namespace may attach",
 			listeners: []gwv1.Listener{open("http", func(l *gwv1.Listener) { l.AllowedRoutes = nil })}, route: newHTTPRoute("web"),
-			want: []said{refused("NotAllowedByListeners"), isResolved()}, not: []string{"GET http://a.com/"},
+			want: []conditionSummary{refused("NotAllowedByListeners"), isResolved()}, not: []string{"GET http://a.com/"},
 		},
 		"Selector": {
 			reason: "a selector of the route's namespace",
 			listeners: []gwv1.Listener{open("http", from(gwv1.NamespacesFromSelector,
 				&metav1.LabelSelector{MatchLabels: map[string]string{"team": "shop"}}))},
-			route: newHTTPRoute("web"), want: []said{isAccepted(), isResolved()}, served: []string{"GET http://a.com/"},
+			route: newHTTPRoute("web"), want: []conditionSummary{isAccepted(), isResolved()}, served: []string{"GET http://a.com/"},
 		},
 		"SelectorOther": {
 			reason: "a selector of other namespaces",
 			listeners: []gwv1.Listener{open("http", from(gwv1.NamespacesFromSelector,
 				&metav1.LabelSelector{MatchLabels: map[string]string{"team": "other"}}))},
-			route: newHTTPRoute("web"), want: []said{refused("NotAllowedByListeners"), isResolved()}, not: []string{"GET http://a.com/"},
+			route: newHTTPRoute("web"), want: []conditionSummary{refused("NotAllowedByListeners"), isResolved()}, not: []string{"GET http://a.com/"},
 		},
 		"Kind": {
 			reason: "a listener for another kind of route",
 			listeners: []gwv1.Listener{open("http", func(l *gwv1.Listener) {
 				l.AllowedRoutes.Kinds = []gwv1.RouteGroupKind{{Kind: "GRPCRoute"}}
 			})},
-			route: newHTTPRoute("web"), want: []said{refused("NotAllowedByListeners"), isResolved()}, not: []string{"GET http://a.com/"},
+			route: newHTTPRoute("web"), want: []conditionSummary{refused("NotAllowedByListeners"), isResolved()}, not: []string{"GET http://a.com/"},
 		},
 		"OneOfTwo": {
 			reason:    "one listener that takes the route is enough",
 			listeners: []gwv1.Listener{open("other", hostname("b.com")), open("own", hostname("a.com"))},
-			route:     newHTTPRoute("web", hosts("a.com")), want: []said{isAccepted(), isResolved()}, served: []string{"GET http://a.com/"},
+			route:     newHTTPRoute("web", hosts("a.com")), want: []conditionSummary{isAccepted(), isResolved()}, served: []string{"GET http://a.com/"},
 		},
 		"UnusableListener": {
 			reason:    "a listener that is not served takes no route",
 			listeners: []gwv1.Listener{open("tls", func(l *gwv1.Listener) { l.Protocol = gwv1.HTTPSProtocolType })},
-			route:     newHTTPRoute("web"), want: []said{refused("NoMatchingParent"), isResolved()}, not: []string{"GET http://a.com/"},
+			route:     newHTTPRoute("web"), want: []conditionSummary{refused("NoMatchingParent"), isResolved()}, not: []string{"GET http://a.com/"},
 		},
 		"OtherParent": {
-			reason:    "nothing is said of Gateways that are not the gateway's",
+			reason:    "other controllers' Gateways get no status",
 			listeners: []gwv1.Listener{open("http")},
 			route:     newHTTPRoute("web", func(r *gwv1.HTTPRoute) { r.Spec.ParentRefs[0].Name = "other" }),
 			not:       []string{"GET http://a.com/"},
 		},
 		"Mesh": {
-			reason:    "nor of parents that are no Gateways",
+			reason:    "parents of other kinds get no status",
 			listeners: []gwv1.Listener{open("http")},
 			route: newHTTPRoute("web", func(r *gwv1.HTTPRoute) {
 				r.Spec.ParentRefs[0].Group, r.Spec.ParentRefs[0].Kind = ptr.To(gwv1.Group("")), ptr.To(gwv1.Kind("Service"))
@@ -135,14 +137,14 @@ func TestParentsAcceptRoutes(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := &scene{
+			s := &fixture{
 				gateways: []*gwv1.Gateway{newGateway(tc.listeners...)}, httpRoutes: []*gwv1.HTTPRoute{tc.route},
 				services: []*corev1.Service{newService("shop", "web")}, namespaces: map[string]labels.Set{"shop": {"team": "shop"}},
 			}
 			tr := s.translate(t)
-			var got []said
+			var got []conditionSummary
 			for _, p := range tr.routes[objectKey{kindHTTPRoute, "shop", "web"}].parents {
-				got = append(got, say(p.conditions)...)
+				got = append(got, summarize(p.conditions)...)
 			}
 			if diff := cmp.Diff(tc.want, got); diff != "" {
 				t.Errorf("%s: conditions (-want +got):\n%s", tc.reason, diff)
@@ -183,9 +185,9 @@ func TestReferencesAreResolved(t *testing.T) {
 		ref     gwv1.HTTPBackendRef
 		service *corev1.Service
 		grants  []*gwv1.ReferenceGrant
-		want    said
+		want    conditionSummary
 		message string
-		backend *backendKey // nil: none
+		backend *backendKey // nil if unresolved
 	}{
 		"Service": {
 			reason: "a Service of the route's namespace", ref: httpBackend("web"), service: newService("shop", "web"),
@@ -260,13 +262,13 @@ func TestReferencesAreResolved(t *testing.T) {
 			route := newHTTPRoute("web", func(r *gwv1.HTTPRoute) {
 				r.Spec.Rules[0].BackendRefs = []gwv1.HTTPBackendRef{tc.ref}
 			})
-			s := &scene{
+			s := &fixture{
 				gateways: []*gwv1.Gateway{newGateway(open("http"))}, httpRoutes: []*gwv1.HTTPRoute{route},
 				services: []*corev1.Service{tc.service}, grants: tc.grants,
 			}
 			tr := s.translate(t)
 			conditions := tr.routes[objectKey{kindHTTPRoute, "shop", "web"}].parents[0].conditions
-			if diff := cmp.Diff([]said{isAccepted(), tc.want}, say(conditions)); diff != "" {
+			if diff := cmp.Diff([]conditionSummary{isAccepted(), tc.want}, summarize(conditions)); diff != "" {
 				t.Errorf("%s: conditions (-want +got):\n%s", tc.reason, diff)
 			}
 			if got := conditions[1].Message; !strings.Contains(got, tc.message) {
@@ -284,7 +286,7 @@ func TestReferencesAreResolved(t *testing.T) {
 				got = b
 			}
 			if got != want {
-				t.Errorf("%s: the rule has not the backend %v", tc.reason, tc.backend)
+				t.Errorf("%s: the rule lacks the backend %v", tc.reason, tc.backend)
 			}
 		})
 	}
@@ -299,7 +301,7 @@ func TestAllUnusableReferencesAreNamed(t *testing.T) {
 			Type: gwv1.HTTPRouteFilterRequestMirror, RequestMirror: &gwv1.HTTPRequestMirrorFilter{BackendRef: serviceRef("shadow")},
 		}}
 	})
-	s := &scene{
+	s := &fixture{
 		gateways: []*gwv1.Gateway{newGateway(open("http"))}, httpRoutes: []*gwv1.HTTPRoute{route},
 		services: []*corev1.Service{newService("shop", "web")},
 	}
@@ -329,7 +331,7 @@ func TestOlderRouteComesFirst(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := &scene{
+			s := &fixture{
 				gateways: []*gwv1.Gateway{newGateway(open("http"))}, httpRoutes: tc.routes,
 				services: []*corev1.Service{newService("shop", "a"), newService("shop", "b")},
 			}
@@ -341,23 +343,23 @@ func TestOlderRouteComesFirst(t *testing.T) {
 }
 
 func TestKindsDoNotShareAHostname(t *testing.T) {
-	s := &scene{
+	s := &fixture{
 		gateways:   []*gwv1.Gateway{newGateway(open("http"))},
 		httpRoutes: []*gwv1.HTTPRoute{newHTTPRoute("web", func(r *gwv1.HTTPRoute) { r.Spec.Hostnames = []gwv1.Hostname{"*.a.com"} })},
 		grpcRoutes: []*gwv1.GRPCRoute{
 			newGRPCRoute("same", func(r *gwv1.GRPCRoute) {
 				r.ObjectMeta, r.Spec.Hostnames = aged("same", 1), []gwv1.Hostname{"x.a.com"}
 			}),
-			newGRPCRoute("apart", func(r *gwv1.GRPCRoute) {
-				r.ObjectMeta, r.Spec.Hostnames = aged("apart", 1), []gwv1.Hostname{"b.com"}
+			newGRPCRoute("disjoint", func(r *gwv1.GRPCRoute) {
+				r.ObjectMeta, r.Spec.Hostnames = aged("disjoint", 1), []gwv1.Hostname{"b.com"}
 			}),
 		},
-		services: []*corev1.Service{newService("shop", "web"), newService("shop", "same"), newService("shop", "apart")},
+		services: []*corev1.Service{newService("shop", "web"), newService("shop", "same"), newService("shop", "disjoint")},
 	}
 	tr := s.translate(t)
-	want := map[string]said{"web": isAccepted(), "same": refused("HostnameConflict"), "apart": isAccepted()}
-	for name, kind := range map[string]string{"web": kindHTTPRoute, "same": kindGRPCRoute, "apart": kindGRPCRoute} {
-		got := say(tr.routes[objectKey{kind, "shop", name}].parents[0].conditions)[0]
+	want := map[string]conditionSummary{"web": isAccepted(), "same": refused("HostnameConflict"), "disjoint": isAccepted()}
+	for name, kind := range map[string]string{"web": kindHTTPRoute, "same": kindGRPCRoute, "disjoint": kindGRPCRoute} {
+		got := summarize(tr.routes[objectKey{kind, "shop", name}].parents[0].conditions)[0]
 		if diff := cmp.Diff(want[name], got); diff != "" {
 			t.Errorf("route %s (-want +got):\n%s", name, diff)
 		}
@@ -368,31 +370,31 @@ func TestKindsDoNotShareAHostname(t *testing.T) {
 }
 
 func TestGatewayStatus(t *testing.T) {
-	accepts := func(reason string) said { return said{"Accepted", "True", reason} }
+	accepts := func(reason string) conditionSummary { return conditionSummary{"Accepted", "True", reason} }
 	cases := map[string]struct {
 		reason  string
 		gateway *gwv1.Gateway
-		want    []said
-		first   []said // of the first listener
+		want    []conditionSummary
+		first   []conditionSummary // the first listener's conditions
 	}{
 		"Good": {
 			reason: "served", gateway: newGateway(open("http")),
-			want:  []said{accepts("Accepted"), {"Programmed", "True", "Programmed"}},
-			first: []said{accepts("Accepted"), {"Programmed", "True", "Programmed"}, isResolved(), {"Conflicted", "False", "NoConflicts"}},
+			want:  []conditionSummary{accepts("Accepted"), {"Programmed", "True", "Programmed"}},
+			first: []conditionSummary{accepts("Accepted"), {"Programmed", "True", "Programmed"}, isResolved(), {"Conflicted", "False", "NoConflicts"}},
 		},
 		"Protocol": {
 			reason:  "one listener of two is not served",
 			gateway: newGateway(open("tls", func(l *gwv1.Listener) { l.Protocol = gwv1.HTTPSProtocolType }), open("http")),
-			want:    []said{accepts("ListenersNotValid"), {"Programmed", "True", "Programmed"}},
-			first: []said{
+			want:    []conditionSummary{accepts("ListenersNotValid"), {"Programmed", "True", "Programmed"}},
+			first: []conditionSummary{
 				{"Accepted", "False", "UnsupportedProtocol"}, {"Programmed", "False", "Invalid"}, isResolved(), {"Conflicted", "False", "NoConflicts"},
 			},
 		},
 		"Port": {
 			reason:  "no listener is served",
 			gateway: newGateway(open("http", func(l *gwv1.Listener) { l.Port = 8080 })),
-			want:    []said{{"Accepted", "False", "ListenersNotValid"}, {"Programmed", "False", "Invalid"}},
-			first: []said{
+			want:    []conditionSummary{{"Accepted", "False", "ListenersNotValid"}, {"Programmed", "False", "Invalid"}},
+			first: []conditionSummary{
 				{"Accepted", "False", "PortUnavailable"}, {"Programmed", "False", "Invalid"}, isResolved(), {"Conflicted", "False", "NoConflicts"},
 			},
 		},
@@ -401,33 +403,33 @@ func TestGatewayStatus(t *testing.T) {
 			gateway: newGateway(open("http", func(l *gwv1.Listener) {
 				l.AllowedRoutes.Kinds = []gwv1.RouteGroupKind{{Kind: "TCPRoute"}, {Kind: "HTTPRoute"}}
 			})),
-			want: []said{accepts("Accepted"), {"Programmed", "True", "Programmed"}},
-			first: []said{
+			want: []conditionSummary{accepts("Accepted"), {"Programmed", "True", "Programmed"}},
+			first: []conditionSummary{
 				accepts("Accepted"), {"Programmed", "True", "Programmed"},
 				{"ResolvedRefs", "False", "InvalidRouteKinds"}, {"Conflicted", "False", "NoConflicts"},
 			},
 		},
 		"Address": {
-			reason: "an address that the gateway has not",
+			reason: "an unavailable address",
 			gateway: func() *gwv1.Gateway {
 				g := newGateway(open("http"))
 				g.Spec.Addresses = []gwv1.GatewaySpecAddress{{Value: "10.9.9.9"}}
 				return g
 			}(),
-			want: []said{{"Accepted", "False", "UnsupportedAddress"}, {"Programmed", "False", "AddressNotUsable"}},
-			first: []said{
+			want: []conditionSummary{{"Accepted", "False", "UnsupportedAddress"}, {"Programmed", "False", "AddressNotUsable"}},
+			first: []conditionSummary{
 				{"Accepted", "False", "PortUnavailable"}, {"Programmed", "False", "Invalid"}, isResolved(), {"Conflicted", "False", "NoConflicts"},
 			},
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := &scene{gateways: []*gwv1.Gateway{tc.gateway}}
+			s := &fixture{gateways: []*gwv1.Gateway{tc.gateway}}
 			got := s.translate(t).gateways[objectKey{kindGateway, "infra", "gw"}]
-			if diff := cmp.Diff(tc.want, say(got.conditions)); diff != "" {
+			if diff := cmp.Diff(tc.want, summarize(got.conditions)); diff != "" {
 				t.Errorf("%s: conditions (-want +got):\n%s", tc.reason, diff)
 			}
-			if diff := cmp.Diff(tc.first, say(got.listeners[0].conditions)); diff != "" {
+			if diff := cmp.Diff(tc.first, summarize(got.listeners[0].conditions)); diff != "" {
 				t.Errorf("%s: conditions of the listener (-want +got):\n%s", tc.reason, diff)
 			}
 		})
@@ -441,7 +443,7 @@ func TestListenersCountRoutes(t *testing.T) {
 		}))
 	})
 	other := newHTTPRoute("other", func(r *gwv1.HTTPRoute) { r.Spec.Hostnames = []gwv1.Hostname{"two.com"} })
-	s := &scene{
+	s := &fixture{
 		gateways:   []*gwv1.Gateway{newGateway(open("one", hostname("one.com")), open("two", hostname("two.com")))},
 		httpRoutes: []*gwv1.HTTPRoute{twice, other},
 	}

@@ -21,8 +21,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// The share of requests is the weight from the moment on at which the status
-// of the route says so.
+// TestSharesFollowTheWeights checks that traffic matches the weights as soon as the route's status reports them.
 func TestSharesFollowTheWeights(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -38,7 +37,7 @@ func TestSharesFollowTheWeights(t *testing.T) {
 		from := s.shift(share{"v1", step.v1}, share{"v2", step.v2})
 		testbox.ShareIs(t, testbox.Count(t, log, from, 5*time.Second), "v2", step.want)
 	}
-	// Between two extremes not one request may be of the other version.
+	// After a switch between 0% and 100%, no request may reach the other version.
 	for range 10 {
 		testbox.ShareIs(t, countBrief(t, log, s.shift(share{"v2", 1}), 300*time.Millisecond), "v2", 1)
 		testbox.ShareIs(t, countBrief(t, log, s.shift(share{"v1", 1}), 300*time.Millisecond), "v2", 0)
@@ -46,7 +45,7 @@ func TestSharesFollowTheWeights(t *testing.T) {
 	testbox.NoneBad(t, log)
 }
 
-// Pods come and go without a failed request.
+// TestNoRequestFailsWhilePodsComeAndGo checks that scaling and restarts lose no requests.
 func TestNoRequestFailsWhilePodsComeAndGo(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -67,8 +66,8 @@ func TestNoRequestFailsWhilePodsComeAndGo(t *testing.T) {
 	testbox.NoneBad(t, log)
 }
 
-// A pod that ends without a drain fails requests, and the log shows them: the
-// gateway hides nothing, and the load generator misses nothing.
+// TestCrashesAreSeen checks that neither the gateway nor the load generator hides the failures caused by
+// a crashed pod.
 func TestCrashesAreSeen(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -116,7 +115,7 @@ func TestNoEndpointsAndNoService(t *testing.T) {
 	}
 }
 
-// A mirror gets its share of requests, and no caller an answer of it.
+// TestMirror checks that a mirror receives its share of requests, and that clients never see its responses.
 func TestMirror(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -134,13 +133,13 @@ func TestMirror(t *testing.T) {
 	testbox.NoneBad(t, log)
 	total := counted(t, "sandbox_gateway_requests_total", s.name)
 	copies := counted(t, "sandbox_gateway_mirrored_requests_total", s.name)
-	// Both grow while they are read: four deviations and what half a second adds.
+	// Allow four standard deviations, plus half a second of growth between the two reads.
 	if p := copies / total; total < 900 || p < 0.14 || p > 0.26 {
 		t.Errorf("%v copies of %v requests, want about 20 %%", copies, total)
 	}
 }
 
-// counted sums a counter of the gateway's over a namespace.
+// counted returns the sum of a gateway counter for a namespace.
 func counted(t *testing.T, name, namespace string) (sum float64) {
 	t.Helper()
 	response := admin(t, "/metrics")
@@ -158,7 +157,7 @@ func counted(t *testing.T, name, namespace string) (sum float64) {
 	return sum
 }
 
-// GRPCRoutes split calls by weight, and rolling pods loses none.
+// TestGRPCRoute checks that calls are split by weight, and that a rolling restart loses none.
 func TestGRPCRoute(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -178,9 +177,9 @@ func TestGRPCRoute(t *testing.T) {
 		if err != nil {
 			return fmt.Errorf("API server: %w", err)
 		}
-		return inForce(r.Generation, r.Status.Parents)
+		return applied(r.Generation, r.Status.Parents)
 	})
-	s.endpointsKnown()
+	s.awaitEndpoints()
 	log := s.load(100, "--protocol=grpc")
 	start := time.Now()
 	box.Restart(t, s.name, "v1")
@@ -189,8 +188,7 @@ func TestGRPCRoute(t *testing.T) {
 	testbox.NoneBad(t, log)
 }
 
-// A gateway that is killed and started again serves as before, from its first
-// request on: none is answered before its configuration is in force.
+// TestGatewayRestart checks that a restarted gateway serves no request before it has applied its configuration.
 func TestGatewayRestart(t *testing.T) {
 	s := newShop(t)
 	s.deploy("v1", 2)
@@ -199,7 +197,7 @@ func TestGatewayRestart(t *testing.T) {
 	if err := box.Control.Kill(t.Context(), "gateway"); err != nil {
 		t.Fatal(err)
 	}
-	// A load that lags could miss the whole outage.
+	// Wait for a lost request, because a lagging load generator could miss the outage.
 	testbox.Eventually(t, "a request without an answer", func(context.Context) error {
 		err := log.Refresh()
 		if err == nil && log.All().Lost().Total() == 0 {
@@ -222,7 +220,7 @@ func TestGatewayRestart(t *testing.T) {
 		return err
 	})
 	testbox.ShareIs(t, testbox.Count(t, log, first.At, 2*time.Second), "v1", 1)
-	// While it was down there was no answer at all; since, no bad one.
+	// Requests may be lost during the outage, but none may get an error response.
 	if c := log.All().Bad(); c.Total() == 0 || c.Total() != c.Lost().Total() {
 		t.Errorf("bad responses %v, want only requests without an answer", c)
 	}

@@ -29,7 +29,7 @@ import (
 type shop struct {
 	t    *testing.T
 	name string
-	// replicas of each version, as deployed.
+	// replicas holds the deployed replica count of each version.
 	replicas map[string]int
 }
 
@@ -37,8 +37,7 @@ func newShop(t *testing.T) *shop {
 	t.Helper()
 	s := &shop{t: t, name: box.Namespace(t, "shop-"), replicas: map[string]int{}}
 	t.Cleanup(func() {
-		// Without their pods the namespaces hold nothing that costs the next
-		// test time.
+		// Delete the pods, so that they do not slow down later tests.
 		err := box.Kube.AppsV1().Deployments(s.name).DeleteCollection(context.Background(), metav1.DeleteOptions{}, metav1.ListOptions{})
 		if err != nil {
 			t.Error(err)
@@ -82,7 +81,7 @@ func (s *shop) parents() gwv1.CommonRouteSpec {
 	return gwv1.CommonRouteSpec{ParentRefs: []gwv1.ParentReference{{Name: "sandbox", Namespace: ptr.To[gwv1.Namespace]("default")}}}
 }
 
-// route creates the HTTPRoute of the shop and waits until it is in force.
+// route creates the shop's HTTPRoute and waits until it is applied.
 func (s *shop) route(rule gwv1.HTTPRouteRule) {
 	s.t.Helper()
 	route := &gwv1.HTTPRoute{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Spec: gwv1.HTTPRouteSpec{
@@ -91,13 +90,12 @@ func (s *shop) route(rule gwv1.HTTPRouteRule) {
 	if _, err := box.gw.GatewayV1().HTTPRoutes(s.name).Create(s.t.Context(), route, metav1.CreateOptions{}); err != nil {
 		s.t.Fatal(err)
 	}
-	s.inForce()
-	s.endpointsKnown()
+	s.applied()
+	s.awaitEndpoints()
 }
 
-// endpointsKnown waits until the gateway has all pods of the route's backends.
-// Neither the status of a route nor that of a Deployment says so.
-func (s *shop) endpointsKnown() {
+// awaitEndpoints waits until the gateway knows all pods of the route's backends, which no status reports.
+func (s *shop) awaitEndpoints() {
 	s.t.Helper()
 	testbox.Eventually(s.t, "endpoints in the gateway", func(context.Context) error {
 		response := admin(s.t, "/debug/config")
@@ -119,8 +117,7 @@ func (s *shop) endpointsKnown() {
 	})
 }
 
-// shift changes the weights and returns the time at which the route's status
-// had said that they are in force.
+// shift changes the weights, waits until the status reports them as applied, and returns that time.
 func (s *shop) shift(shares ...share) time.Time {
 	s.t.Helper()
 	patch, err := json.Marshal([]map[string]any{{"op": "replace", "path": "/spec/rules/0/backendRefs", "value": backendRefs(shares)}})
@@ -131,24 +128,23 @@ func (s *shop) shift(shares ...share) time.Time {
 	if _, err := routes.Patch(s.t.Context(), "shop", types.JSONPatchType, patch, metav1.PatchOptions{}); err != nil {
 		s.t.Fatal(err)
 	}
-	return s.inForce()
+	return s.applied()
 }
 
-func (s *shop) inForce() time.Time {
+func (s *shop) applied() time.Time {
 	s.t.Helper()
 	testbox.Eventually(s.t, "HTTPRoute", func(ctx context.Context) error {
 		r, err := box.gw.GatewayV1().HTTPRoutes(s.name).Get(ctx, "shop", metav1.GetOptions{})
 		if err != nil {
 			return fmt.Errorf("API server: %w", err)
 		}
-		return inForce(r.Generation, r.Status.Parents)
+		return applied(r.Generation, r.Status.Parents)
 	})
 	return time.Now()
 }
 
-// inForce returns an error unless all conditions of the one parent are true
-// and of the generation.
-func inForce(generation int64, parents []gwv1.RouteParentStatus) error {
+// applied returns an error unless there is one parent and all its conditions are true for generation.
+func applied(generation int64, parents []gwv1.RouteParentStatus) error {
 	if len(parents) != 1 || len(parents[0].Conditions) != 2 {
 		return fmt.Errorf("parents %+v, want one with two conditions", parents)
 	}
@@ -168,8 +164,8 @@ func (s *shop) load(rate int, flags ...string) *load.Log {
 	}, flags...)...)
 }
 
-// countBrief is testbox.Count for a time so short that a slow gateway may answer
-// none of its requests until well after it.
+// countBrief is like testbox.Count, but first waits for a response. In a short interval, a slow gateway
+// may complete no request.
 func countBrief(t *testing.T, log *load.Log, from time.Time, over time.Duration) load.Counts {
 	t.Helper()
 	testbox.Eventually(t, "a response", func(context.Context) error {
@@ -182,7 +178,7 @@ func countBrief(t *testing.T, log *load.Log, from time.Time, over time.Duration)
 	return testbox.Count(t, log, from, over)
 }
 
-// admin gets a path of the gateway's admin port.
+// admin requests path from the gateway's admin port.
 func admin(t *testing.T, path string) *http.Response {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{DialContext: box.Control.DialContext, DisableKeepAlives: true}}
