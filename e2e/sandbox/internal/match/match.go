@@ -1,6 +1,5 @@
-// Package match finds the rule for a request as Gateway API wants it found:
-// first the most specific hostname, then, among its rules, the most specific
-// match, then the oldest route.
+// Package match finds the rule for a request using Gateway API's precedence: the most specific hostname,
+// then the most specific match, then the oldest route.
 package match
 
 import (
@@ -12,14 +11,12 @@ import (
 	"strings"
 )
 
-// Match is a set of conditions that all must hold. The zero Match, with a
-// Path of Prefix("/"), holds for every request.
+// Match is a set of conditions that a request must all satisfy. The zero Match matches every request.
 type Match struct {
 	Path Path
 	// Method is an HTTP method; empty means any.
 	Method string
-	// Headers and Query are conditions on single values; no two of them have
-	// the same name.
+	// Headers and Query match individual values. Names are unique within each list.
 	Headers, Query []Value
 }
 
@@ -29,20 +26,19 @@ type Path struct {
 	regex         *regexp.Regexp
 }
 
-// Exact holds for the very path.
+// Exact matches only the given path.
 func Exact(path string) Path { return Path{exact: path} }
 
-// Prefix holds for paths that begin with the elements of prefix: /a for /a and
-// /a/b, not for /ab. A slash at its end has no meaning.
+// Prefix matches whole path elements: /a matches /a and /a/b, but not /ab. A trailing slash is ignored.
 func Prefix(prefix string) Path { return Path{prefix: "/" + strings.Trim(prefix, "/")} }
 
-// Regex holds for paths that the expression matches as a whole.
+// Regex matches expr against the entire path.
 func Regex(expr string) (Path, error) {
 	re, err := compile(expr)
 	return Path{regex: re}, err
 }
 
-func (p Path) holds(path string) bool {
+func (p Path) matches(path string) bool {
 	switch {
 	case p.exact != "":
 		return path == p.exact
@@ -55,9 +51,8 @@ func (p Path) holds(path string) bool {
 	return ok && (rest == "" || rest[0] == '/')
 }
 
-// rank orders paths: exact ones first, then prefixes by length. Gateway API
-// leaves regular expressions to the implementation: here they come after every
-// prefix but "/".
+// rank returns a path's precedence: exact paths first, then prefixes by length. Regular expressions,
+// which Gateway API does not rank, come after every prefix except "/".
 func (p Path) rank() (exact bool, length int) {
 	const regexLength = 3
 	switch {
@@ -75,17 +70,16 @@ type Value struct {
 	regex       *regexp.Regexp
 }
 
-// ExactValue holds when the named value is there and is the given one.
+// ExactValue matches if the named value is present and equals value.
 func ExactValue(name, value string) Value { return Value{name: name, exact: value} }
 
-// RegexValue holds when the named value is there and the expression matches it
-// as a whole.
+// RegexValue matches if the named value is present and expr matches all of it.
 func RegexValue(name, expr string) (Value, error) {
 	re, err := compile(expr)
 	return Value{name: name, regex: re}, err
 }
 
-func (v Value) holds(values []string, sep string) bool {
+func (v Value) matches(values []string, sep string) bool {
 	if len(values) == 0 {
 		return false
 	}
@@ -108,27 +102,26 @@ func compile(expr string) (*regexp.Regexp, error) {
 	return re, nil
 }
 
-// holds reports whether the request satisfies all conditions. Repeated headers
-// are one, joined by commas; of a repeated query parameter the first counts.
-func (m Match) holds(r *http.Request, query url.Values) bool {
-	if m.Method != "" && m.Method != r.Method || !m.Path.holds(r.URL.Path) {
+// matches reports whether the request satisfies all conditions. Repeated headers are joined with commas.
+// Only the first value of a query parameter is used.
+func (m Match) matches(r *http.Request, query url.Values) bool {
+	if m.Method != "" && m.Method != r.Method || !m.Path.matches(r.URL.Path) {
 		return false
 	}
 	for _, h := range m.Headers {
-		if !h.holds(r.Header.Values(h.name), ",") {
+		if !h.matches(r.Header.Values(h.name), ",") {
 			return false
 		}
 	}
 	for _, q := range m.Query {
-		if !q.holds(query[q.name], "") {
+		if !q.matches(query[q.name], "") {
 			return false
 		}
 	}
 	return true
 }
 
-// compare returns a negative number when m takes precedence over o, and 0 when
-// the conditions do not tell.
+// compare returns a negative number if m takes precedence over o, and 0 for a tie.
 func (m Match) compare(o Match) int {
 	mExact, mLength := m.Path.rank()
 	oExact, oLength := o.Path.rank()

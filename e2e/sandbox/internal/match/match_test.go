@@ -25,7 +25,7 @@ func mustRegexValue(t *testing.T, name, expr string) Value {
 	return v
 }
 
-// request makes one from "METHOD URL" and headers.
+// request builds a request from "METHOD URL" and header name-value pairs.
 func request(line string, header ...string) *http.Request {
 	method, target, _ := strings.Cut(line, " ")
 	r := httptest.NewRequest(method, target, nil)
@@ -35,7 +35,7 @@ func request(line string, header ...string) *http.Request {
 	return r
 }
 
-func TestMatchHolds(t *testing.T) {
+func TestMatches(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		match  Match
@@ -43,7 +43,7 @@ func TestMatchHolds(t *testing.T) {
 		no     []*http.Request
 	}{
 		"Zero": {
-			reason: "no condition holds for everything",
+			reason: "an empty match accepts all requests",
 			yes:    []*http.Request{request("GET /"), request("POST /a/b?c=d", "X", "y")},
 		},
 		"Exact": {
@@ -59,7 +59,7 @@ func TestMatchHolds(t *testing.T) {
 			no:     []*http.Request{request("GET /carts"), request("GET /"), request("GET /x/cart")},
 		},
 		"Root": {
-			reason: "the prefix / holds for all",
+			reason: "the prefix / matches all paths",
 			match:  Match{Path: Prefix("/")},
 			yes:    []*http.Request{request("GET /"), request("GET /x")},
 		},
@@ -115,13 +115,13 @@ func TestMatchHolds(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			for _, r := range tc.yes {
-				if !tc.match.holds(r, r.URL.Query()) {
-					t.Errorf("%s: does not hold for %s %s %v", tc.reason, r.Method, r.URL, r.Header)
+				if !tc.match.matches(r, r.URL.Query()) {
+					t.Errorf("%s: does not match %s %s %v", tc.reason, r.Method, r.URL, r.Header)
 				}
 			}
 			for _, r := range tc.no {
-				if tc.match.holds(r, r.URL.Query()) {
-					t.Errorf("%s: holds for %s %s %v", tc.reason, r.Method, r.URL, r.Header)
+				if tc.match.matches(r, r.URL.Query()) {
+					t.Errorf("%s: matches %s %s %v", tc.reason, r.Method, r.URL, r.Header)
 				}
 			}
 		})
@@ -144,7 +144,7 @@ func TestFindTakesTheMostSpecificMatch(t *testing.T) {
 		}
 		return list
 	}
-	// Each match takes precedence over all after it; all hold for the request.
+	// All of these match the request. They are in order of precedence.
 	ordered := []Match{
 		{Path: Exact("/a/b"), Method: "GET"},
 		{Path: Exact("/a/b"), Headers: header("A", "B")},
@@ -167,7 +167,7 @@ func TestFindTakesTheMostSpecificMatch(t *testing.T) {
 	}
 	r := request("GET /a/b?q=1&r=1", "A", "1", "B", "1")
 	for first := range ordered {
-		// The order in which they are listed must have no effect.
+		// Add the entries in reverse, to show that their order does not matter.
 		var entries []Entry[int]
 		for i := len(ordered) - 1; i >= first; i-- {
 			entries = append(entries, Entry[int]{Match: ordered[i], Rule: i})
@@ -213,7 +213,7 @@ func TestFindTakesTheMostSpecificHost(t *testing.T) {
 		"Longer":      {reason: "the longer wildcard", host: "x.deep.example.com", path: "/", want: "deep"},
 		"NotItself":   {reason: "a wildcard needs a label", host: "deep.example.com", path: "/", want: "wild"},
 		"NotItself2":  {reason: "a wildcard needs a label", host: "example.com", path: "/", want: "com"},
-		"Any":         {reason: "no host is for all others", host: "example.org", path: "/", want: "any"},
+		"Any":         {reason: "an empty host is the default", host: "example.org", path: "/", want: "any"},
 		"Address":     {reason: "an address is a host", host: "10.0.0.3:80", path: "/", want: "any"},
 		"IPv6Address": {reason: "an address is a host", host: "[::1]:80", path: "/", want: "any"},
 	}
@@ -233,8 +233,8 @@ func TestIntersect(t *testing.T) {
 		reason, a, b, want string
 		none               bool
 	}{
-		"Any":       {reason: "no host covers all", a: "", b: "x.com", want: "x.com"},
-		"AnyWild":   {reason: "no host covers all", a: "", b: "*.com", want: "*.com"},
+		"Any":       {reason: "an empty host covers all hosts", a: "", b: "x.com", want: "x.com"},
+		"AnyWild":   {reason: "an empty host covers all hosts", a: "", b: "*.com", want: "*.com"},
 		"Both":      {reason: "all of all", a: "", b: "", want: ""},
 		"Same":      {reason: "the same, whatever the case", a: "X.com", b: "x.com", want: "x.com"},
 		"Other":     {reason: "two hosts", a: "x.com", b: "y.com", none: true},
@@ -242,7 +242,7 @@ func TestIntersect(t *testing.T) {
 		"WildDeep":  {reason: "a wildcard has any number of labels", a: "*.com", b: "a.x.com", want: "a.x.com"},
 		"WildBare":  {reason: "a wildcard has at least one label", a: "*.x.com", b: "x.com", none: true},
 		"WildWild":  {reason: "the narrower wildcard", a: "*.com", b: "*.x.com", want: "*.x.com"},
-		"WildOther": {reason: "two wildcards apart", a: "*.x.com", b: "*.y.com", none: true},
+		"WildOther": {reason: "disjoint wildcards", a: "*.x.com", b: "*.y.com", none: true},
 		"Suffix":    {reason: "labels, not characters", a: "*.x.com", b: "a.xx.com", none: true},
 	}
 	for name, tc := range cases {

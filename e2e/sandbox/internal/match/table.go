@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Entry says that requests to Host that satisfy Match are for Rule.
+// Entry maps requests for Host that satisfy Match to Rule.
 type Entry[R any] struct {
 	// Host is a hostname, a wildcard such as *.example.com, or empty for any.
 	Host  string
@@ -15,14 +15,13 @@ type Entry[R any] struct {
 	Rule  R
 }
 
-// Table finds rules. It never changes, so it is safe for concurrent use.
+// Table maps requests to rules. It is immutable and safe for concurrent use.
 type Table[R any] struct {
 	hosts map[string][]Entry[R]
 }
 
-// NewTable returns a table of entries, which are in order of their routes' age
-// and, within a route, as it lists them: that order decides between matches
-// that are equally specific.
+// NewTable returns a table of entries. Their order breaks ties, so they must be sorted by route age and
+// then by position in the route.
 func NewTable[R any](entries []Entry[R]) *Table[R] {
 	t := &Table[R]{hosts: map[string][]Entry[R]{}}
 	for _, e := range entries {
@@ -35,16 +34,15 @@ func NewTable[R any](entries []Entry[R]) *Table[R] {
 	return t
 }
 
-// Find returns the rule for a request. Only the rules of the most specific
-// hostname are considered: if none of them matches, none of a less specific
-// hostname is tried, as in proxies that have virtual hosts.
+// Find returns the rule for a request. As with virtual hosts, it considers only the most specific
+// hostname, even if none of that hostname's rules match.
 func (t *Table[R]) Find(r *http.Request) (rule R, ok bool) {
 	if len(t.hosts) == 0 {
 		return rule, false
 	}
 	query := r.URL.Query()
 	for _, e := range t.entries(hostname(r.Host)) {
-		if e.Match.holds(r, query) {
+		if e.Match.matches(r, query) {
 			return e.Rule, true
 		}
 	}
@@ -56,7 +54,7 @@ func (t *Table[R]) entries(host string) []Entry[R] {
 	if list, ok := t.hosts[host]; ok {
 		return list
 	}
-	// The longest wildcard is the one that replaces the fewest labels.
+	// Try the longest wildcard first.
 	for rest := host; ; {
 		dot := strings.IndexByte(rest, '.')
 		if dot < 0 {
@@ -95,9 +93,8 @@ func hostname(hostPort string) string {
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
-// Intersect returns the most specific hostname that both a and b cover, which
-// is one of the two, and false when there is none. The empty hostname covers
-// all.
+// Intersect returns the more specific of two overlapping hostnames, or false if they do not overlap. An
+// empty hostname matches any host.
 func Intersect(a, b string) (string, bool) {
 	a, b = strings.ToLower(a), strings.ToLower(b)
 	switch {
@@ -109,7 +106,7 @@ func Intersect(a, b string) (string, bool) {
 	return "", false
 }
 
-// covers reports whether every host that narrow stands for is one of wide.
+// covers reports whether wide matches every host that narrow matches.
 func covers(wide, narrow string) bool {
 	if wide == "" {
 		return true

@@ -9,8 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// conn counts the bytes written to a connection, which tells whether a backend
-// may have got any of a request.
+// conn counts written bytes, to detect whether a backend may have received part of a request.
 type conn struct {
 	net.Conn
 	written atomic.Int64
@@ -25,16 +24,15 @@ func (c *conn) Write(p []byte) (int, error) {
 // attempt is one request to one endpoint.
 type attempt struct {
 	endpoint *endpoint
-	body     bool // the request has one
+	body     bool // the request has a body
 	h2       bool
-	// conn is the connection in use, start what had been written to it before.
+	// conn is the connection in use, and start is its byte count before this attempt.
 	conn   *conn
 	start  int64
 	reused bool
 }
 
-// gotConn is called by net/http with the connection a request is about to be
-// sent on, and again if it retries on another one by itself.
+// gotConn is called by net/http before it sends the request on a connection, including on its internal retries.
 func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	sent := a.sent()
 	c, ours := info.Conn.(*conn)
@@ -43,30 +41,25 @@ func (a *attempt) gotConn(info httptrace.GotConnInfo) {
 	}
 	a.conn, a.start, a.reused = c, c.written.Load(), info.Reused
 	if a.h2 {
-		return // the connection is not ours alone: it cannot be closed
+		return // HTTP/2 connections are shared and must stay open
 	}
-	// Closing the connection is how to stop net/http here: writing to it
-	// fails, with nothing written. It must not send twice what a backend may
-	// have begun to serve, nor send anything to an endpoint that was removed
-	// while it was being dialed. A request with a body goes on, since net/http
-	// may begin to read the body before it finds the connection closed: it was
-	// under way when the endpoint was removed.
+	// Closing the connection stops net/http before it writes anything. This prevents a second send of
+	// the request, or a send to an endpoint that was removed during the dial. In the latter case a
+	// request with a body proceeds, because net/http might consume the body before it notices the close.
 	if sent || a.endpoint.removed.Load() && !a.body {
 		c.Close() //nolint:errcheck // the write that follows fails in any case
 	}
 }
 
-// sent reports whether the endpoint may have got a byte of the request.
+// sent reports whether the endpoint may have received part of the request.
 func (a *attempt) sent() bool { return a.conn != nil && a.conn.written.Load() != a.start }
 
-// unsent reports whether the request, body included, is as it was before the
-// attempt. Of a request with a body that is sure only if it never had a
-// connection.
+// unsent reports whether the attempt left the request and its body untouched. With a body, that is
+// certain only if no connection was made.
 func (a *attempt) unsent() bool { return a.conn == nil || !a.body && !a.sent() }
 
-// send sends a request to the endpoint. When it fails, again says whether the
-// request may be sent elsewhere: it has not left, and the endpoint has been
-// removed or had closed the connection that was chosen.
+// send sends a request to the endpoint. On failure, again is true if a retry is allowed: nothing was
+// sent, and the endpoint was removed or had closed the reused connection.
 func (e *endpoint) send(r *http.Request) (response *http.Response, again bool, err error) {
 	a := &attempt{endpoint: e, h2: e.transport.Protocols.UnencryptedHTTP2()}
 	trace := &httptrace.ClientTrace{GotConn: a.gotConn}
@@ -75,8 +68,7 @@ func (e *endpoint) send(r *http.Request) (response *http.Response, again bool, e
 	target.Scheme, target.Host = "http", e.Address.String()
 	out.URL = &target
 	if r.Body != nil && r.Body != http.NoBody {
-		// net/http closes the body after every attempt; its owner does, too,
-		// after the last.
+		// Keep net/http from closing the body between attempts. The body's owner closes it.
 		out.Body, a.body = io.NopCloser(r.Body), true
 	}
 	response, err = e.transport.RoundTrip(out)

@@ -12,19 +12,15 @@ import (
 	"time"
 )
 
-// errNoEndpoints says that a backend has no endpoint to send a request to.
 var errNoEndpoints = errors.New("no ready endpoint")
 
-// maxAttempts bounds how often one request is tried; each further attempt means
-// that an endpoint was removed just as it was chosen.
+// maxAttempts limits the retries caused by endpoints being removed just after they are picked.
 const maxAttempts = 10
 
-// reconnect is the pause of a patient backend after which it tries again to
-// connect to endpoints of which none could be.
-const reconnect = 50 * time.Millisecond
+// reconnectDelay is how long a waiting backend pauses after failing to connect to any endpoint.
+const reconnectDelay = 50 * time.Millisecond
 
-// errNotConnected says that there was no connection to send a request on, so
-// that nothing of it can have arrived.
+// errNotConnected means that no connection was made, so nothing was sent.
 var errNotConnected = errors.New("not connected")
 
 // Endpoint is a place to send requests to.
@@ -35,11 +31,10 @@ type Endpoint struct {
 	Pod string
 }
 
-// Backend is a set of endpoints that requests go to in turn. It is safe for
-// concurrent use.
+// Backend balances requests round-robin over its endpoints. It is safe for concurrent use.
 type Backend struct {
 	protocols *http.Protocols
-	patience  time.Duration
+	timeout   time.Duration
 	turn      atomic.Uint64
 	current   atomic.Pointer[[]*endpoint]
 	mu        sync.Mutex // held by Set
@@ -58,19 +53,16 @@ func NewBackend(h2c bool) *Backend {
 	return b
 }
 
-// NewPatientBackend returns a backend that does as the balancer of a mesh's
-// proxy, which knows to which endpoints it has a connection: a request goes on
-// to the next endpoint if the first cannot be connected to, and waits for that
-// time in all while there is none. Other failures it passes on.
-func NewPatientBackend(h2c bool, patience time.Duration) *Backend {
+// NewWaitingBackend returns a backend that behaves like a mesh proxy's balancer. It skips endpoints that
+// it cannot connect to, and waits up to timeout for a reachable one. It does not retry other failures.
+func NewWaitingBackend(h2c bool, timeout time.Duration) *Backend {
 	b := NewBackend(h2c)
-	b.patience = patience
+	b.timeout = timeout
 	return b
 }
 
-// Set replaces the endpoints. Those that stay keep their connections. Those
-// that are gone get no further request: idle connections to them are closed at
-// once, others after the request they serve.
+// Set replaces the endpoints. Unchanged endpoints keep their connections. Removed endpoints get no new
+// requests, and their connections are closed once idle.
 func (b *Backend) Set(endpoints []Endpoint) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -93,7 +85,7 @@ func (b *Backend) Set(endpoints []Endpoint) {
 		}
 		next = append(next, e)
 	}
-	// In this order no request chooses an endpoint that is already marked.
+	// Publish the new list first, so that no request picks an endpoint marked as removed.
 	b.current.Store(&next)
 	close(*b.changed.Swap(new(make(chan struct{}))))
 	for _, e := range gone {
@@ -101,7 +93,7 @@ func (b *Backend) Set(endpoints []Endpoint) {
 	}
 }
 
-// Endpoints returns the present endpoints.
+// Endpoints returns the current endpoints.
 func (b *Backend) Endpoints() []Endpoint {
 	var list []Endpoint
 	for _, e := range *b.current.Load() {
@@ -110,23 +102,21 @@ func (b *Backend) Endpoints() []Endpoint {
 	return list
 }
 
-// CloseIdle closes the connections that no request uses, for a backend that is
-// not going to be used any more.
+// CloseIdle closes idle connections. Call it when the backend is no longer needed.
 func (b *Backend) CloseIdle() {
 	for _, e := range *b.current.Load() {
 		e.transport.CloseIdleConnections()
 	}
 }
 
-// send sends a request to one endpoint, and to another only if the first has
-// not got a byte of it and has been removed, or could not be connected to by a
-// patient backend. It returns the endpoint that was sent to last.
+// send sends a request and returns the last endpoint tried. It tries another endpoint only if nothing
+// was sent and the first was removed or, for a waiting backend, unreachable.
 func (b *Backend) send(r *http.Request) (*http.Response, Endpoint, error) {
-	if b.patience == 0 {
+	if b.timeout == 0 {
 		return b.try(r)
 	}
-	patience := time.NewTimer(b.patience)
-	defer patience.Stop()
+	timer := time.NewTimer(b.timeout)
+	defer timer.Stop()
 	for {
 		changed := *b.changed.Load()
 		response, last, err := b.try(r)
@@ -135,8 +125,8 @@ func (b *Backend) send(r *http.Request) (*http.Response, Endpoint, error) {
 		}
 		select {
 		case <-changed:
-		case <-time.After(reconnect):
-		case <-patience.C:
+		case <-time.After(reconnectDelay):
+		case <-timer.C:
 			return nil, last, err
 		case <-r.Context().Done():
 			return nil, last, err
@@ -144,7 +134,7 @@ func (b *Backend) send(r *http.Request) (*http.Response, Endpoint, error) {
 	}
 }
 
-// try is send without the waiting.
+// try is like send but does not wait for a reachable endpoint.
 func (b *Backend) try(r *http.Request) (*http.Response, Endpoint, error) {
 	var last Endpoint
 	refused := 0
@@ -161,7 +151,7 @@ func (b *Backend) try(r *http.Request) (*http.Response, Endpoint, error) {
 			return response, last, nil
 		case r.Context().Err() != nil:
 			return nil, last, err
-		case b.patience > 0 && errors.Is(err, errNotConnected):
+		case b.timeout > 0 && errors.Is(err, errNotConnected):
 			if refused++; refused >= len(endpoints) {
 				return nil, last, err
 			}

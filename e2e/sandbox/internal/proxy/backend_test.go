@@ -41,7 +41,7 @@ func newCounter(t *testing.T, handler http.Handler) *counter {
 }
 
 func TestEndpointsTakeTurnsAndConnectionsAreKept(t *testing.T) {
-	a, b, c := newCounter(t, says("a")), newCounter(t, says("b")), newCounter(t, says("c"))
+	a, b, c := newCounter(t, respondWith("a")), newCounter(t, respondWith("b")), newCounter(t, respondWith("c"))
 	f := newFixture(t, rule(backend(t, a.Server, b.Server, c.Server)))
 	for range 30 {
 		f.get(t)
@@ -53,7 +53,7 @@ func TestEndpointsTakeTurnsAndConnectionsAreKept(t *testing.T) {
 }
 
 func TestSetKeepsConnectionsOfEndpointsThatStay(t *testing.T) {
-	a, b := newCounter(t, says("a")), newCounter(t, says("b"))
+	a, b := newCounter(t, respondWith("a")), newCounter(t, respondWith("b"))
 	set := backend(t, a.Server)
 	f := newFixture(t, rule(set))
 	f.get(t)
@@ -75,14 +75,14 @@ func TestSetKeepsConnectionsOfEndpointsThatStay(t *testing.T) {
 	}
 }
 
-// vanishing is a set of two endpoints of which the first is chosen and then
-// removed while it is dialed; dial is what the dialing comes to.
-func vanishing(t *testing.T, stays, goes *counter, dial func(usual func() (net.Conn, error)) (net.Conn, error)) *fixture {
+// removeDuringDial returns a proxy that picks the endpoint goes and removes it during the dial. dial determines
+// the result of that dial.
+func removeDuringDial(t *testing.T, stays, goes *counter, dial func(usual func() (net.Conn, error)) (net.Conn, error)) *fixture {
 	t.Helper()
 	b := NewBackend(false)
 	first, second := endpointOf(t, goes.Server, "goes"), endpointOf(t, stays.Server, "stays")
-	b.Set([]Endpoint{second, first}) // the first turn is that of index 1
-	dialInstead(b, first, func(usual func() (net.Conn, error)) (net.Conn, error) {
+	b.Set([]Endpoint{second, first}) // round-robin starts at index 1
+	wrapDialer(b, first, func(usual func() (net.Conn, error)) (net.Conn, error) {
 		b.Set([]Endpoint{second})
 		return dial(usual)
 	})
@@ -107,12 +107,12 @@ func TestEndpointRemovedWhileDialed(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			goes := newCounter(t, says("goes"))
+			goes := newCounter(t, respondWith("goes"))
 			stays := newCounter(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				body, _ := io.ReadAll(r.Body)
 				_, _ = fmt.Fprintf(w, "stays got %q", body)
 			}))
-			f := vanishing(t, stays, goes, tc.dial)
+			f := removeDuringDial(t, stays, goes, tc.dial)
 			code, body, _ := f.do(t, tc.method, tc.body)
 			if want := fmt.Sprintf("stays got %q", tc.body); code != http.StatusOK || body != want {
 				t.Errorf("%s: answer %d %q, want 200 %q", tc.reason, code, body, want)
@@ -120,7 +120,7 @@ func TestEndpointRemovedWhileDialed(t *testing.T) {
 			if n := goes.requests.Load(); n != 0 {
 				t.Errorf("%s: the removed endpoint got %d requests", tc.reason, n)
 			}
-			f.server.Close() // a request is counted when it has ended
+			f.server.Close() // wait until the requests are counted
 			if n := f.metric(t, "sandbox_gateway_requests_total", "pod", "stays", "code", "200"); n != 1 {
 				t.Errorf("%s: %v requests counted for the endpoint that answered, want 1", tc.reason, n)
 			}
@@ -129,9 +129,8 @@ func TestEndpointRemovedWhileDialed(t *testing.T) {
 }
 
 func TestNothingIsSentTwice(t *testing.T) {
-	// A backend that serves the first request of a connection and breaks the
-	// connection at the second, once it has read it. net/http, left alone,
-	// would repeat a GET on a connection used before.
+	// This backend serves a connection's first request and drops the connection after reading the
+	// second. By default, net/http would retry that GET.
 	breaks := func(t *testing.T) *counter {
 		seen := map[string]bool{}
 		var mu sync.Mutex
@@ -149,7 +148,7 @@ func TestNothingIsSentTwice(t *testing.T) {
 	for name, header := range map[string][]string{"Plain": nil, "Idempotent": {"Idempotency-Key", "1"}} {
 		t.Run(name, func(t *testing.T) {
 			s := breaks(t)
-			other := newCounter(t, says("other"))
+			other := newCounter(t, respondWith("other"))
 			b := backend(t, s.Server)
 			f := newFixture(t, rule(b))
 			if code, _, _ := f.do(t, http.MethodGet, "", header...); code != http.StatusOK {
@@ -164,7 +163,7 @@ func TestNothingIsSentTwice(t *testing.T) {
 }
 
 func TestFailureAfterSendingIsNotRetriedElsewhere(t *testing.T) {
-	other := newCounter(t, says("other"))
+	other := newCounter(t, respondWith("other"))
 	b := NewBackend(false)
 	second := endpointOf(t, other.Server, "other")
 	s := newCounter(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
@@ -182,7 +181,7 @@ func TestFailureAfterSendingIsNotRetriedElsewhere(t *testing.T) {
 }
 
 func TestRefusedByAnEndpointThatIsNotRemoved(t *testing.T) {
-	other := newCounter(t, says("other"))
+	other := newCounter(t, respondWith("other"))
 	b := NewBackend(false)
 	b.Set([]Endpoint{endpointOf(t, other.Server, "other"), endpointAt(t, closedPort(t), "down")})
 	f := newFixture(t, rule(b))
@@ -191,32 +190,31 @@ func TestRefusedByAnEndpointThatIsNotRemoved(t *testing.T) {
 	}
 }
 
-// rolling is the test of endpoints that come and go under load.
+// rolling replaces endpoints under load.
 type rolling struct {
 	t   *testing.T
 	f   *fixture
 	set *Backend
-	// epoch is the number of removals so far; every request says in which
-	// epoch it was made.
+	// epoch counts the removals so far. Each request carries its epoch in a header.
 	epoch atomic.Int64
 	// late counts requests that reached a pod removed before they were made.
 	late    atomic.Int64
 	current []Endpoint
 	callers []caller
-	ended   chan struct{} // gets a value, if there is room, when a request ends
+	ended   chan struct{} // signaled, without blocking, when a request completes
 }
 
-// caller makes one request after the other.
+// caller sends requests sequentially.
 type caller struct {
 	body     string
-	under    atomic.Int64 // the epoch of the request under way
+	inFlight atomic.Int64 // the epoch of the request in flight
 	requests atomic.Int64
 }
 
 // idle is the epoch of a caller without a request.
 const idle = 1 << 60
 
-// pod is a backend with the epoch from which on it is removed.
+// pod is a server and the epoch at which it was removed.
 type pod struct {
 	*httptest.Server
 	removed atomic.Int64
@@ -237,8 +235,8 @@ func (r *rolling) start(n int) *pod {
 	return p
 }
 
-// replace adds one pod, removes another and takes it down as soon as the
-// requests made before have ended, as a rollout with a drain does.
+// replace adds next, removes old, and stops old once earlier requests have completed, like a rollout
+// with a drain.
 func (r *rolling) replace(ctx context.Context, old, next *pod) {
 	r.current = append(r.current, endpointOf(r.t, next.Server, next.name))
 	r.set.Set(r.current)
@@ -246,7 +244,7 @@ func (r *rolling) replace(ctx context.Context, old, next *pod) {
 	r.set.Set(r.current)
 	epoch := r.epoch.Add(1)
 	old.removed.Store(epoch)
-	r.wait(ctx, func(c *caller) bool { return c.under.Load() >= epoch })
+	r.wait(ctx, func(c *caller) bool { return c.inFlight.Load() >= epoch })
 	old.CloseClientConnections()
 	old.Close()
 }
@@ -264,13 +262,12 @@ func (r *rolling) wait(ctx context.Context, done func(c *caller) bool) {
 	}
 }
 
-// ask makes one request.
 func (r *rolling) ask(ctx context.Context, c *caller) error {
-	// The epoch must be known before it is read again for the header, so that
-	// a removal in between waits for this request.
-	c.under.Store(r.epoch.Load())
+	// Publish the epoch before reading it again for the header, so that a removal in between waits for
+	// this request.
+	c.inFlight.Store(r.epoch.Load())
 	defer func() {
-		c.under.Store(idle)
+		c.inFlight.Store(idle)
 		c.requests.Add(1)
 		select {
 		case r.ended <- struct{}{}:
@@ -311,10 +308,10 @@ func TestEndpointsComeAndGoUnderLoad(t *testing.T) {
 	for i := range r.callers {
 		c := &r.callers[i]
 		c.body = strings.Repeat("x", i%2*100)
-		c.under.Store(idle)
+		c.inFlight.Store(idle)
 		running.Go(func() {
 			for ctx.Err() == nil {
-				// A request that has begun is not given up at the end.
+				// Let the last request complete when the test ends.
 				if err := r.ask(context.WithoutCancel(ctx), c); err != nil {
 					t.Errorf("a request failed: %v", err)
 					stop()
@@ -331,7 +328,7 @@ func TestEndpointsComeAndGoUnderLoad(t *testing.T) {
 			seen[&r.callers[i]] = r.callers[i].requests.Load()
 		}
 		r.replace(ctx, pods[n], next)
-		// Each round is to meet load from every caller.
+		// Make every caller complete a request in each round.
 		r.wait(ctx, func(c *caller) bool { return c.requests.Load() > seen[c] })
 	}
 	stop()

@@ -1,6 +1,6 @@
 package proxy
 
-// Description tells what is in force for one hostname and rule.
+// Description describes the applied configuration for one hostname and rule.
 type Description struct {
 	Host     string               `json:"host"`
 	Kind     string               `json:"kind"`
@@ -13,20 +13,19 @@ type Description struct {
 // BackendDescription is one backend of a rule.
 type BackendDescription struct {
 	Service string `json:"service"`
-	// Weight is of Of: of the sum of all weights, or of the denominator of a
-	// mirror.
+	// Weight/Of is the backend's share. Of is the sum of all weights, or a mirror's denominator.
 	Weight int64 `json:"weight"`
 	Of     int64 `json:"of"`
-	// Invalid says that the reference cannot be used.
+	// Invalid is true if the reference could not be resolved.
 	Invalid   bool     `json:"invalid,omitempty"`
 	Endpoints []string `json:"endpoints"`
 }
 
-// Describe tells what is in force, rule by rule.
+// Describe returns the applied rules.
 func (p *Proxy) Describe() []Description {
 	list := []Description{}
 	for e := range p.Table().All {
-		// A rule with several matches has several entries in a row or apart.
+		// A rule has one entry per match, and they need not be adjacent.
 		if d := e.Rule.Describe(e.Host); !known(list, d) {
 			list = append(list, d)
 		}
@@ -34,7 +33,7 @@ func (p *Proxy) Describe() []Description {
 	return list
 }
 
-// Describe tells what a rule does with the requests for a host.
+// Describe returns the rule's backends and mirrors for host.
 func (r *Rule) Describe(host string) Description {
 	d := Description{Host: host, Kind: r.Kind, Route: r.Namespace + "/" + r.Route, Rule: r.Name}
 	var total int64

@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/match"
 )
 
-// serve starts a server for handler, of HTTP/1.1 and of HTTP/2 without TLS.
+// serve starts a server for HTTP/1.1 and unencrypted HTTP/2.
 func serve(t *testing.T, handler http.Handler) *httptest.Server {
 	t.Helper()
 	s := httptest.NewUnstartedServer(handler)
@@ -27,14 +27,14 @@ func serve(t *testing.T, handler http.Handler) *httptest.Server {
 	return s
 }
 
-// says is a backend that answers with its name.
-func says(name string) http.Handler {
+// respondWith returns a handler that responds with name.
+func respondWith(name string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, name) })
 }
 
-// echo answers with the body of the request while it reads it.
+// echo streams the request body back to the client.
 func echo(w http.ResponseWriter, r *http.Request) {
-	_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/2 does so anyway
+	_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/2 is always full duplex
 	_, _ = io.Copy(w, r.Body)
 }
 
@@ -77,7 +77,7 @@ func backend(t *testing.T, servers ...*httptest.Server) *Backend {
 	return b
 }
 
-// rule is a rule that sends everything to one backend.
+// rule returns a rule that sends all requests to b.
 func rule(b *Backend) *Rule {
 	return &Rule{
 		Kind: "HTTPRoute", Namespace: "ns", Route: "route", Name: "0",
@@ -85,7 +85,7 @@ func rule(b *Backend) *Rule {
 	}
 }
 
-// tableOf is a table that has one rule for every request.
+// tableOf returns a table that maps all requests to r.
 func tableOf(r *Rule) *Table {
 	return match.NewTable([]match.Entry[*Rule]{{Match: match.Match{Path: match.Prefix("/")}, Rule: r}})
 }
@@ -109,7 +109,7 @@ func newFixture(t *testing.T, r *Rule) *fixture {
 	return &fixture{Proxy: p, registry: registry, server: s, client: s.Client()}
 }
 
-// do sends a request and returns the code and the body of the answer.
+// do sends a request and returns the status code, body and response.
 func (f *fixture) do(t *testing.T, method, body string, header ...string) (int, string, *http.Response) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, f.server.URL+"/path?q=1", strings.NewReader(body))
@@ -167,9 +167,8 @@ func (f *fixture) metric(t *testing.T, name string, labels ...string) float64 {
 	return sum
 }
 
-// dialInstead makes connections to the only endpoint of b for that address by
-// dial, which gets the usual way to do so.
-func dialInstead(b *Backend, at Endpoint, dial func(usual func() (net.Conn, error)) (net.Conn, error)) {
+// wrapDialer wraps an endpoint's dialer with dial, which receives the original dialer.
+func wrapDialer(b *Backend, at Endpoint, dial func(usual func() (net.Conn, error)) (net.Conn, error)) {
 	for _, e := range *b.current.Load() {
 		if e.Endpoint != at {
 			continue

@@ -41,8 +41,8 @@ func newMetrics(registry prometheus.Registerer, name string) *metrics {
 	return m
 }
 
-// answered counts a request whose answer has ended.
-func (m *metrics) answered(x *exchange) {
+// observe counts a completed request.
+func (m *metrics) observe(x *exchange) {
 	ns, route, rule, service := x.rule.Namespace, x.rule.Route, x.rule.Name, x.service()
 	m.requests.WithLabelValues(ns, route, rule, service, strconv.Itoa(x.code), x.endpoint.Pod).Inc()
 	m.duration.WithLabelValues(ns, route, service).Observe(time.Since(x.start).Seconds())

@@ -10,19 +10,17 @@ import (
 )
 
 const (
-	// maxMirrorBody is the longest body that is copied; requests with a longer
-	// one are not mirrored.
+	// maxMirrorBody is the body size above which a request is not mirrored.
 	maxMirrorBody = 1 << 20
-	// mirrorTimeout is the time that a copy has. Nobody waits for it.
+	// mirrorTimeout limits a mirrored request, which runs in the background.
 	mirrorTimeout = 10 * time.Second
-	// maxMirrors is how many copies may be under way at once. More are
-	// dropped, so that a slow mirror cannot take up the gateway's memory.
+	// maxMirrors limits the mirrored requests in flight. Excess requests are dropped, so that a slow
+	// mirror cannot exhaust memory.
 	maxMirrors = 256
 )
 
-// mirror arranges for copies of out, the request as it is about to be sent, for
-// each mirror that is drawn. Copies are sent once the whole body has been read
-// on its way to the backend: they never hold up the request itself.
+// mirror copies the outgoing request to each mirror that samples it. The copies are sent after the whole
+// body has been forwarded, so they never delay the request.
 func (p *Proxy) mirror(rule *Rule, out *http.Request) {
 	var drawn []*Mirror
 	for i := range rule.Mirrors {
@@ -51,7 +49,7 @@ func (p *Proxy) mirror(rule *Rule, out *http.Request) {
 		send(nil)
 		return
 	}
-	out.Body = &copiedBody{ReadCloser: out.Body, whole: send, tooLong: func() {
+	out.Body = &copiedBody{ReadCloser: out.Body, onEOF: send, tooLong: func() {
 		for _, m := range drawn {
 			p.metrics.mirrored(rule, m, Endpoint{}, "dropped")
 		}
@@ -76,17 +74,16 @@ func (p *Proxy) sendMirror(rule *Rule, m *Mirror, r *http.Request) {
 			return
 		}
 		defer response.Body.Close() //nolint:errcheck // the answer is of no interest
-		// Reading all of it lets the connection be used again.
+		// Drain the body so that the connection can be reused.
 		_, _ = io.Copy(io.Discard, response.Body)
 		p.metrics.mirrored(rule, m, endpoint, strconv.Itoa(response.StatusCode))
 	}()
 }
 
-// copiedBody keeps a copy of a body that is read through it and hands it over
-// at its end. A body that is not read to its end is not handed over.
+// copiedBody buffers a body as it is read, and passes the copy to onEOF if it is read completely.
 type copiedBody struct {
 	io.ReadCloser
-	whole   func(body []byte)
+	onEOF   func(body []byte)
 	tooLong func()
 
 	copied bytes.Buffer
@@ -106,7 +103,7 @@ func (b *copiedBody) Read(p []byte) (int, error) {
 		b.tooLong()
 	case err == io.EOF:
 		b.over = true
-		b.whole(b.copied.Bytes())
+		b.onEOF(b.copied.Bytes())
 	}
 	return n, err //nolint:wrapcheck // io.EOF is compared with ==
 }

@@ -11,20 +11,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// copyOf is what a mirror got.
-type copyOf struct{ Method, URI, Host, Body, Tag string }
+// mirroredRequest is a request that a mirror received.
+type mirroredRequest struct{ Method, URI, Host, Body, Tag string }
 
-// collector is a mirror that hands over what it gets.
-func collector(size int) (http.Handler, chan copyOf) {
-	got := make(chan copyOf, size)
+// collector returns a handler that sends each request to the returned channel.
+func collector(size int) (http.Handler, chan mirroredRequest) {
+	got := make(chan mirroredRequest, size)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		got <- copyOf{r.Method, r.RequestURI, r.Host, string(body), r.Header.Get("X-Tag")}
-		w.WriteHeader(http.StatusInternalServerError) // nobody is to see this
+		got <- mirroredRequest{r.Method, r.RequestURI, r.Host, string(body), r.Header.Get("X-Tag")}
+		w.WriteHeader(http.StatusInternalServerError) // the client must not see this
 	}), got
 }
 
-// mirrored is a rule with one backend that echoes and one mirror.
+// mirrored returns a rule with an echo backend and a mirror.
 func mirrored(t *testing.T, mirror *Backend, of, in int64) *Rule {
 	t.Helper()
 	r := rule(backend(t, serve(t, http.HandlerFunc(echo))))
@@ -65,14 +65,14 @@ func TestMirrorGetsWhatTheBackendGets(t *testing.T) {
 				t.Errorf("%s: the caller got %d and %d bytes, want the backend's answer", tc.reason, code, len(body))
 			}
 			host := strings.TrimPrefix(f.server.URL, "http://")
-			want := copyOf{Method: tc.method, URI: "/path?q=1", Host: host, Body: tc.body, Tag: "rule"}
+			want := mirroredRequest{Method: tc.method, URI: "/path?q=1", Host: host, Body: tc.body, Tag: "rule"}
 			if diff := cmp.Diff(want, <-got); diff != "" {
 				t.Errorf("%s: copy (-want +got):\n%s", tc.reason, diff)
 			}
 			f.await(t, "500", 1)
-			f.server.Close() // a request is counted when it has ended
+			f.server.Close() // wait until the requests are counted
 			if n := f.metric(t, "sandbox_gateway_requests_total"); n != 1 {
-				t.Errorf("%s: %v requests counted, want 1: a copy is none", tc.reason, n)
+				t.Errorf("%s: %v requests counted, want 1: copies do not count", tc.reason, n)
 			}
 		})
 	}
@@ -85,7 +85,7 @@ func TestMirrorShare(t *testing.T) {
 	for range n {
 		f.get(t)
 	}
-	// Every place for a copy is free once all copies have ended.
+	// Fill the semaphore to wait for all mirrored requests.
 	for range maxMirrors {
 		f.mirrors <- struct{}{}
 	}
@@ -97,12 +97,12 @@ func TestMirrorShare(t *testing.T) {
 	}
 }
 
-// hanging is a server that answers nothing until the end of the test.
+// hanging returns a server that does not respond until the test ends.
 func hanging(t *testing.T) *httptest.Server {
 	t.Helper()
 	stuck := make(chan struct{})
 	s := serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-stuck }))
-	t.Cleanup(func() { close(stuck) }) // before the server is closed, which waits for it
+	t.Cleanup(func() { close(stuck) }) // runs before the server's Close, which waits for handlers
 	return s
 }
 
@@ -115,7 +115,7 @@ func TestMirrorNeverTouchesTheRequest(t *testing.T) {
 		reason string
 		mirror *Backend
 		body   string
-		code   string // that the copy is counted with; empty: it is not
+		code   string // code label of the mirror metric, or empty if not counted
 	}{
 		"Invalid":     {reason: "a reference that is not valid is dropped"},
 		"NoEndpoints": {reason: "a mirror without endpoints", mirror: NewBackend(false), code: "error"},

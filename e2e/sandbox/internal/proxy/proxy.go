@@ -15,16 +15,14 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/match"
 )
 
-// Proxy answers requests by sending them to backends. It is safe for
-// concurrent use.
+// Proxy forwards requests to backends. It is safe for concurrent use.
 type Proxy struct {
 	table   atomic.Pointer[Table]
 	reverse httputil.ReverseProxy
 	metrics *metrics
-	// Answered is told of each request whose answer has ended, where it is not nil. It
-	// is set before the first request.
-	Answered func(Outcome)
-	mirrors  chan struct{} // one place for each copy under way
+	// OnResponse, if non-nil, is called after each request. Set it before serving.
+	OnResponse func(Outcome)
+	mirrors    chan struct{} // semaphore for mirrored requests in flight
 }
 
 // New returns a proxy with an empty table, which answers every request with
@@ -36,48 +34,47 @@ func New(registry prometheus.Registerer, name string) *Proxy {
 		Rewrite:        p.rewrite,
 		Transport:      roundTripper{},
 		ModifyResponse: modifyResponse,
-		ErrorHandler:   answerError,
+		ErrorHandler:   handleBackendError,
 		BufferPool:     &bufferPool{},
-		// Streams are passed on as they come.
+		// Do not buffer streaming responses.
 		FlushInterval: -1,
 	}
 	return p
 }
 
-// SetTable puts a table in force for all requests that arrive from now on.
+// SetTable applies t to all new requests.
 func (p *Proxy) SetTable(t *Table) { p.table.Store(t) }
 
-// Table returns the table in force.
+// Table returns the current table.
 func (p *Proxy) Table() *Table { return p.table.Load() }
 
-// Outcome is what became of a request.
+// Outcome is the result of a request.
 type Outcome struct {
-	// Service that was drawn, empty for none.
+	// Service is the chosen backend, if any.
 	Service string
-	// Endpoint that the request was sent to; zero when there was no connection to any.
+	// Endpoint received the request. It is zero if no connection was made.
 	Endpoint Endpoint
-	// Code that the caller got: 0 when the answer was cut short, 499 when nobody was
-	// there to get one.
+	// Code is the HTTP status code, 0 if the response was truncated, or 499 if the client disconnected.
 	Code int
-	// GRPC says that it was a call, GRPCStatus is its status.
+	// GRPC is true for a gRPC call, and GRPCStatus is the call's status.
 	GRPC       bool
 	GRPCStatus string
-	// Took is the time from the arrival of the request to the end of its answer.
+	// Took is the time from the request's arrival to the end of the response.
 	Took time.Duration
 }
 
-// exchange is one request and what becomes of it.
+// exchange tracks one request and its response.
 type exchange struct {
 	start    time.Time
 	grpc     bool
 	rule     *Rule
-	backend  *WeightedBackend // nil when none could be drawn
+	backend  *WeightedBackend // nil if no backend was chosen
 	endpoint Endpoint         // zero when the request was sent nowhere
-	// connected says that there was a connection to the endpoint.
+	// connected is true if a connection to the endpoint was made.
 	connected bool
-	response  *http.Response // of the backend; nil when there was none
-	code      int            // that the caller gets
-	status    string         // gRPC status of an answer of the gateway's own
+	response  *http.Response // the backend's response, if any
+	code      int            // HTTP status code sent to the client
+	status    string         // gRPC status, if the proxy generated the response
 }
 
 type exchangeKey struct{}
@@ -91,8 +88,7 @@ func (x *exchange) service() string {
 	return x.backend.Service
 }
 
-// grpcStatus returns the gRPC status the caller got; it is known once the
-// whole answer has been passed on.
+// grpcStatus returns the gRPC status sent to the client. It is valid once the response is complete.
 func (x *exchange) grpcStatus() string {
 	if x.response == nil || x.status != "" {
 		return x.status
@@ -103,7 +99,7 @@ func (x *exchange) grpcStatus() string {
 	return x.response.Header.Get("Grpc-Status")
 }
 
-// ServeHTTP answers one request as the table says.
+// ServeHTTP routes a request using the current table.
 func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rule, ok := p.table.Load().Find(r)
 	if !ok {
@@ -112,41 +108,38 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.Serve(w, r, rule)
 }
 
-// Serve answers one request by a rule that the caller has found; nil stands for
-// none.
+// Serve routes a request using rule. A nil rule results in a 404.
 func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	x := &exchange{
 		start: time.Now(),
 		grpc:  strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc"),
-		rule:  &Rule{}, // stands in the metrics for requests that match none
+		rule:  &Rule{}, // provides empty metric labels for unmatched requests
 	}
 	defer func() {
-		// net/http's way to cut an answer short: the backend failed in the
-		// middle of it.
+		// ReverseProxy panics to abort the response if the backend fails midway.
 		if failure := recover(); failure != nil {
 			x.code = 0
-			p.answered(x)
+			p.observe(x)
 			panic(failure)
 		}
-		p.answered(x)
+		p.observe(x)
 	}()
-	// A backend may answer before it has read the whole request. Without this
-	// net/http would take the rest of an HTTP/1 body away from it. Writers that
-	// cannot do it, as HTTP/2's, do so anyway.
+	// A backend may respond before it has read the whole request, and net/http would then discard the
+	// rest of an HTTP/1 body. HTTP/2 is always full duplex, so ignore the error.
 	_ = http.NewResponseController(w).EnableFullDuplex()
 	ctx := context.WithValue(r.Context(), exchangeKey{}, x)
 	if rule == nil {
-		answer(w, x, http.StatusNotFound, "no route matches this request")
+		writeError(w, x, http.StatusNotFound, "no route matches this request")
 		return
 	}
 	x.rule = rule
 	var ok bool
 	if x.backend, ok = rule.pick(); !ok {
-		answer(w, x, http.StatusInternalServerError, "the rule has no backend with a weight")
+		writeError(w, x, http.StatusInternalServerError, "the rule has no backend with a weight")
 		return
 	}
 	if x.backend.Backend == nil {
-		answer(w, x, http.StatusInternalServerError, "the rule refers to a backend that cannot be used")
+		writeError(w, x, http.StatusInternalServerError, "the rule refers to a backend that cannot be used")
 		return
 	}
 	if rule.Timeout > 0 {
@@ -157,10 +150,10 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	p.reverse.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// answered tells of a request whose answer has ended.
-func (p *Proxy) answered(x *exchange) {
-	p.metrics.answered(x)
-	if p.Answered == nil {
+// observe reports a completed request to the metrics and to p.OnResponse.
+func (p *Proxy) observe(x *exchange) {
+	p.metrics.observe(x)
+	if p.OnResponse == nil {
 		return
 	}
 	o := Outcome{Service: x.service(), Code: x.code, GRPC: x.grpc, Took: time.Since(x.start)}
@@ -170,14 +163,13 @@ func (p *Proxy) answered(x *exchange) {
 	if x.grpc {
 		o.GRPCStatus = x.grpcStatus()
 	}
-	p.Answered(o)
+	p.OnResponse(o)
 }
 
-// rewrite makes the request to the backend out of the caller's.
+// rewrite builds the backend request from the client's request.
 func (p *Proxy) rewrite(pr *httputil.ProxyRequest) {
 	x := exchangeOf(pr.In.Context())
-	// The path and query go on as they came, even those that net/url would
-	// write in another way.
+	// Forward the path and query verbatim, even if net/url would encode them differently.
 	pr.Out.URL.RawQuery = pr.In.URL.RawQuery
 	pr.Out.Host = pr.In.Host
 	pr.Out.Header["X-Forwarded-For"] = pr.In.Header["X-Forwarded-For"]
@@ -206,27 +198,25 @@ func modifyResponse(r *http.Response) error {
 	return nil
 }
 
-// statusClientClosed is the code that nginx made customary for requests whose
-// caller went away; nobody gets it.
+// statusClientClosed is nginx's code for a request whose client disconnected.
 const statusClientClosed = 499
 
-// answerError answers a request that no backend has answered.
-func answerError(w http.ResponseWriter, r *http.Request, err error) {
+// handleBackendError answers a request that no backend has answered.
+func handleBackendError(w http.ResponseWriter, r *http.Request, err error) {
 	x := exchangeOf(r.Context())
 	switch {
 	case errors.Is(r.Context().Err(), context.DeadlineExceeded):
-		answer(w, x, http.StatusGatewayTimeout, "the backend did not answer within the timeout of the rule")
+		writeError(w, x, http.StatusGatewayTimeout, "the backend did not answer within the timeout of the rule")
 	case r.Context().Err() != nil:
-		answer(w, x, statusClientClosed, "the caller went away")
+		writeError(w, x, statusClientClosed, "the caller went away")
 	case errors.Is(err, errNoEndpoints):
-		answer(w, x, http.StatusServiceUnavailable, "the backend has no ready endpoint")
+		writeError(w, x, http.StatusServiceUnavailable, "the backend has no ready endpoint")
 	default:
-		answer(w, x, http.StatusBadGateway, "the backend did not answer: "+err.Error())
+		writeError(w, x, http.StatusBadGateway, "the backend did not answer: "+err.Error())
 	}
 }
 
-// grpcStatus returns the gRPC status that stands for one of the gateway's own
-// codes, as the gRPC specification maps HTTP codes.
+// grpcStatus maps an HTTP code generated by the proxy to a gRPC status.
 func grpcStatus(code int) string {
 	switch code {
 	case http.StatusNotFound:
@@ -234,15 +224,15 @@ func grpcStatus(code int) string {
 	case http.StatusGatewayTimeout:
 		return "4" // deadline exceeded
 	case statusClientClosed:
-		return "1" // cancelled
+		return "1" // canceled
 	default:
-		return "14" // unavailable: GRPCRoute wants it for 500, too
+		return "14" // unavailable, which GRPCRoute also requires for 500
 	}
 }
 
-// answer is an answer of the gateway's own. A gRPC caller gets it as a status,
-// in headers only; the metrics have the HTTP code all the same.
-func answer(w http.ResponseWriter, x *exchange, code int, message string) {
+// writeError writes a response generated by the proxy. A gRPC client gets a trailers-only response, but the
+// metrics still record the HTTP code.
+func writeError(w http.ResponseWriter, x *exchange, code int, message string) {
 	x.code = code
 	if x.grpc {
 		x.status = grpcStatus(code)
@@ -255,7 +245,7 @@ func answer(w http.ResponseWriter, x *exchange, code int, message string) {
 	http.Error(w, message, code)
 }
 
-// bufferPool keeps the buffers that answers are copied through.
+// bufferPool reuses the buffers for copying responses.
 type bufferPool struct{ pool sync.Pool }
 
 const bufferSize = 32 << 10

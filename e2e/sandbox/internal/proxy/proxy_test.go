@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestAnswersOfTheGatewaysOwn(t *testing.T) {
+func TestProxyErrorResponses(t *testing.T) {
 	stuck := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	refused := NewBackend(false)
 	refused.Set([]Endpoint{endpointAt(t, closedPort(t), "p")})
@@ -47,7 +47,7 @@ func TestAnswersOfTheGatewaysOwn(t *testing.T) {
 			if got := response.Header.Get("Grpc-Status"); code != http.StatusOK || got != tc.status {
 				t.Errorf("%s: a gRPC caller got code %d and status %q, want 200 and %q", tc.reason, code, got, tc.status)
 			}
-			f.server.Close() // a request is counted when it has ended
+			f.server.Close() // wait until the requests are counted
 			if n := f.metric(t, "sandbox_gateway_requests_total", "code", fmt.Sprint(tc.code)); n != 2 {
 				t.Errorf("%s: %v requests counted with code %d, want 2", tc.reason, n, tc.code)
 			}
@@ -58,8 +58,7 @@ func TestAnswersOfTheGatewaysOwn(t *testing.T) {
 	}
 }
 
-// near reports whether k of n is what probability p gives, within six standard
-// deviations.
+// near reports whether k successes in n trials are within six standard deviations of probability p.
 func near(k, n int, p float64) bool {
 	return math.Abs(float64(k)-p*float64(n)) <= 6*math.Sqrt(float64(n)*p*(1-p))
 }
@@ -101,11 +100,10 @@ func TestPickFollowsTheWeights(t *testing.T) {
 }
 
 func TestWeightsOverHTTP(t *testing.T) {
-	// The share of a reference that is not valid is answered with 500, and not
-	// given to the others.
+	// An invalid backend's share fails with 500 instead of being redistributed.
 	r := &Rule{Backends: []WeightedBackend{
-		{Service: "stable", Weight: 70, Backend: backend(t, serve(t, says("stable")))},
-		{Service: "canary", Weight: 20, Backend: backend(t, serve(t, says("canary")))},
+		{Service: "stable", Weight: 70, Backend: backend(t, serve(t, respondWith("stable")))},
+		{Service: "canary", Weight: 20, Backend: backend(t, serve(t, respondWith("canary")))},
 		{Service: "missing", Weight: 10},
 	}}
 	f := newFixture(t, r)
@@ -118,7 +116,7 @@ func TestWeightsOverHTTP(t *testing.T) {
 		}
 		got[body]++
 	}
-	f.server.Close() // a request is counted when it has ended
+	f.server.Close() // wait until the requests are counted
 	for body, p := range map[string]float64{"stable": .7, "canary": .2, "missing": .1} {
 		if !near(got[body], n, p) {
 			t.Errorf("%s got %d of %d, want about %.0f", body, got[body], n, p*n)
@@ -184,9 +182,9 @@ func TestRequestReachesTheBackendAsItWas(t *testing.T) {
 	}
 }
 
-func TestAnswerMayComeWhileTheRequestIsSent(t *testing.T) {
+func TestFullDuplex(t *testing.T) {
 	f := newFixture(t, rule(backend(t, serve(t, http.HandlerFunc(echo)))))
-	// A rest of less than 256 KiB is what net/http would take away.
+	// Without full duplex, net/http discards an unread body of less than 256 KiB.
 	sent := strings.Repeat("0123456789", 20_000)
 	for range 20 {
 		if code, got, _ := f.do(t, http.MethodPost, sent); code != http.StatusOK || got != sent {
@@ -195,7 +193,7 @@ func TestAnswerMayComeWhileTheRequestIsSent(t *testing.T) {
 	}
 }
 
-func TestTableIsInForceAtOnce(t *testing.T) {
+func TestSetTableAppliesImmediately(t *testing.T) {
 	arrived, release := make(chan struct{}), make(chan struct{})
 	old := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		close(arrived)
@@ -203,31 +201,31 @@ func TestTableIsInForceAtOnce(t *testing.T) {
 		_, _ = io.WriteString(w, "old")
 	}))
 	f := newFixture(t, rule(backend(t, old)))
-	under := make(chan string)
+	inFlight := make(chan string)
 	go func() {
 		r, err := http.Get(f.server.URL)
 		if err != nil {
-			under <- err.Error()
+			inFlight <- err.Error()
 			return
 		}
 		defer r.Body.Close() //nolint:errcheck // it is read here
 		body, _ := io.ReadAll(r.Body)
-		under <- string(body)
+		inFlight <- string(body)
 	}()
 	<-arrived
-	f.SetTable(tableOf(rule(backend(t, serve(t, says("new"))))))
+	f.SetTable(tableOf(rule(backend(t, serve(t, respondWith("new"))))))
 	for range 20 {
 		if code, body := f.get(t); code != http.StatusOK || body != "new" {
 			t.Fatalf("after SetTable: %d %q, want the new rule", code, body)
 		}
 	}
 	close(release)
-	if got := <-under; got != "old" {
+	if got := <-inFlight; got != "old" {
 		t.Errorf("a request under way got %q, want it to end as it began", got)
 	}
 }
 
-func TestCallerThatGoesAwayIsCounted(t *testing.T) {
+func TestClientDisconnectIsCounted(t *testing.T) {
 	gone := make(chan struct{})
 	ctx, cancel := context.WithCancel(t.Context())
 	s := serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -237,13 +235,13 @@ func TestCallerThatGoesAwayIsCounted(t *testing.T) {
 	}))
 	f := newFixture(t, rule(backend(t, s)))
 	f.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil).WithContext(ctx))
-	<-gone // the backend learns of it
+	<-gone // the cancellation reaches the backend
 	if n := f.metric(t, "sandbox_gateway_requests_total", "code", "499"); n != 1 {
 		t.Errorf("%v requests counted with code 499, want 1", n)
 	}
 }
 
-func TestAnswerCutShortIsCutShortForTheCaller(t *testing.T) {
+func TestTruncatedResponseReachesClient(t *testing.T) {
 	s := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")
 		_, _ = io.WriteString(w, "half")
@@ -257,9 +255,9 @@ func TestAnswerCutShortIsCutShortForTheCaller(t *testing.T) {
 		_, err = io.ReadAll(response.Body)
 	}
 	if err == nil {
-		t.Error("the caller got a whole answer of half an answer")
+		t.Error("the client did not notice the truncated response")
 	}
-	// The server ends the request after the caller has seen the cut.
+	// Wait for the handler, which finishes after the client sees the error.
 	f.server.Close()
 	if n := f.metric(t, "sandbox_gateway_requests_total", "code", "0"); n != 1 {
 		t.Errorf("%v requests counted with code 0, want 1", n)
@@ -293,7 +291,7 @@ func TestGRPCOverHTTP2(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("protocol to the caller, to the backend, TE, status (-want +got):\n%s", diff)
 	}
-	f.server.Close() // a call is counted when it has ended
+	f.server.Close() // wait until the call is counted
 	if n := f.metric(t, "sandbox_gateway_grpc_calls_total", "status", "5", "pod", "p"); n != 1 {
 		t.Errorf("%v gRPC calls counted with status 5, want 1", n)
 	}

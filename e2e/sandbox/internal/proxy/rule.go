@@ -1,10 +1,8 @@
-// Package proxy is the data plane of the gateway and of the outbound proxy: it
-// sends requests to the endpoints of backends as rules say, which are found in a
-// table or handed over with the request.
+// Package proxy is the data plane of the gateway and the outbound proxy. It forwards each request
+// according to a rule, which comes from a table or from the caller.
 //
-// A new table is in force for every request that arrives after SetTable has
-// returned, and an endpoint gets no request that arrives after Backend.Set has
-// returned without it. Requests already under way end as they began.
+// SetTable and Backend.Set affect every request that arrives after they return. In-flight requests
+// complete with the old configuration.
 package proxy
 
 import (
@@ -15,14 +13,13 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/match"
 )
 
-// Table says which rule is for a request.
+// Table maps requests to rules.
 type Table = match.Table[*Rule]
 
-// Rule is what is done with the requests that match. It must not change once
-// it is in a table.
+// Rule describes how to handle matching requests. It must not change once it is in a table.
 type Rule struct {
-	// Kind, Namespace, Route and Name say whose rule it is; Name is its own
-	// name or, if it has none, its index. They are labels of the metrics.
+	// Kind, Namespace, Route and Name identify the rule, as in metric labels. An unnamed rule uses its
+	// index as Name.
 	Kind, Namespace, Route, Name string
 	// Backends share the requests by weight.
 	Backends []WeightedBackend
@@ -30,12 +27,11 @@ type Rule struct {
 	Mirrors []Mirror
 	// RequestHeaders and ResponseHeaders change headers.
 	RequestHeaders, ResponseHeaders HeaderChange
-	// Timeout is the time a request has from its arrival to the end of its
-	// answer; 0 means no limit.
+	// Timeout limits the whole request, including the response. Zero means no limit.
 	Timeout time.Duration
 }
 
-// WeightedBackend is one share of a rule.
+// WeightedBackend is a backend that receives a share of a rule's requests.
 type WeightedBackend struct {
 	// Service is the name of the backend in the metrics.
 	Service string
@@ -44,7 +40,7 @@ type WeightedBackend struct {
 	// Backend is nil when the reference is not valid: its share of requests is
 	// answered with 500.
 	Backend *Backend
-	// RequestHeaders and ResponseHeaders change headers after the rule's.
+	// RequestHeaders and ResponseHeaders are applied after the rule's header changes.
 	RequestHeaders, ResponseHeaders HeaderChange
 }
 
@@ -67,17 +63,17 @@ func (r *Rule) pick() (*WeightedBackend, bool) {
 	panic("unreachable: the draw is less than the sum of the weights")
 }
 
-// Mirror is a share of requests that a second backend gets copies of.
+// Mirror copies a fraction of requests to another backend.
 type Mirror struct {
 	// Service is the name of the backend in the metrics.
 	Service string
-	// Backend gets the copies; its answers are dropped.
+	// Backend receives the copies. Its responses are discarded.
 	Backend *Backend
-	// Numerator of Denominator requests are copied.
+	// Numerator/Denominator is the fraction of requests to copy.
 	Numerator, Denominator int64
 }
 
-// drawn decides, independently for each request, whether it is copied.
+// drawn decides at random whether to mirror a request.
 func (m *Mirror) drawn() bool { return rand.Int64N(m.Denominator) < m.Numerator } //nolint:gosec // a draw is no secret
 
 // HeaderChange is a list of changes to headers, made in the order of its

@@ -12,11 +12,11 @@ import (
 // Server is an HTTP server that serves in the background.
 type Server struct {
 	*http.Server
-	// Failed gets the error that ended it before its time.
+	// Failed receives the error if the server stops unexpectedly.
 	Failed chan error
 }
 
-// Start listens and serves HTTP/1 and what else is in protocols.
+// Start listens on address and serves HTTP/1 in addition to protocols.
 func Start(address string, handler http.Handler, protocols *http.Protocols) (*Server, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// Load starts the load generator inside the sandbox with the given flags, and
-// returns its log once it has a response. It goes on until the test ends.
+// Load runs the load generator inside the sandbox until the test ends. It returns the log after the
+// first response.
 func (s *Sandbox) Load(t testing.TB, name string, flags ...string) *load.Log {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "load.log")
@@ -36,13 +36,12 @@ func (s *Sandbox) Load(t testing.TB, name string, flags ...string) *load.Log {
 	return log
 }
 
-// Count waits until a load has gone on for a time since from, and returns the
-// responses to the requests that were due in it.
+// Count waits for and counts the responses to requests that were due in [from, from+over).
 func Count(t testing.TB, log *load.Log, from time.Time, over time.Duration) load.Counts {
 	t.Helper()
-	// The last requests have some time to be answered.
+	// Allow the last requests to complete.
 	const answers = 500 * time.Millisecond
-	ctx, cancel := context.WithTimeout(t.Context(), over+Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), over+Timeout)
 	defer cancel()
 	if err := log.WaitCovered(ctx, from.Add(over+answers)); err != nil {
 		t.Fatal(err)
@@ -50,14 +49,13 @@ func Count(t testing.TB, log *load.Log, from time.Time, over time.Duration) load
 	return log.DueBetween(from, from.Add(over))
 }
 
-// ShareIs fails the test if the share of a version is not what a weight of p
-// gives.
+// ShareIs fails the test if a version's share is statistically inconsistent with weight p.
 func ShareIs(t testing.TB, c load.Counts, version string, p float64) {
 	t.Helper()
 	got, of := c.Share(version)
 	low, high := load.ShareBounds(p, of, 4)
 	if p == 0 || p == 1 {
-		low, high = p, p // nothing is drawn: not one request may go astray
+		low, high = p, p // no randomness, so the share must be exact
 	}
 	if !(low <= got && got <= high) {
 		t.Errorf("share of %s is %.4f of %d, want %.4f to %.4f: %v", version, got, of, low, high, c)

@@ -1,6 +1,5 @@
-// Package testbox is what the suites that test the sandbox share: a sandbox that
-// is up, ways to it, workloads and loads in it. The suites need the built binaries
-// and the build tag e2e.
+// Package testbox provides a running sandbox, clients, workloads and load for the sandbox's own suites.
+// The suites need the built binaries and the build tag e2e.
 package testbox
 
 import (
@@ -24,22 +23,19 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// Sandbox is one that is up, and ways to it. Its methods may be called
-// concurrently.
+// Sandbox is a running sandbox and its clients. It is safe for concurrent use.
 type Sandbox struct {
 	cluster.Info
-	// Binary is the path of the sandbox's own program.
+	// Binary is the path of the sandbox executable.
 	Binary  string
 	Control *control.Client
-	// Config is the administrator's, without a limit of its own: the sandbox is
-	// there to be loaded. Kube is a client made of it.
+	// Config is the administrator's configuration, without client-side throttling. Kube uses it.
 	Config *rest.Config
 	Kube   kubernetes.Interface
 }
 
-// Main is the TestMain of a suite: it brings a sandbox up with the given flags of
-// `sandbox up`, hands it to prepare, runs the tests, takes the sandbox down and
-// returns the exit code.
+// Main implements a suite's TestMain. It runs `sandbox up` with flags, calls prepare, runs the tests,
+// stops the sandbox and returns the exit code.
 func Main(m *testing.M, name string, flags []string, prepare func(*Sandbox) error) (code int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
@@ -61,8 +57,7 @@ func Main(m *testing.M, name string, flags []string, prepare func(*Sandbox) erro
 	return m.Run()
 }
 
-// Binary is the path of the built sandbox: where WEIR_SANDBOX says, or where the
-// Makefile builds it.
+// Binary returns the path of the sandbox executable: $WEIR_SANDBOX, or the Makefile's output.
 func Binary() (string, error) {
 	path := os.Getenv("WEIR_SANDBOX")
 	if path == "" {
@@ -82,11 +77,10 @@ func Binary() (string, error) {
 	return path, nil
 }
 
-// Name makes a name of a sandbox unique by process, so that suites may run side
-// by side.
+// Name appends the PID to a sandbox name, so that suites can run concurrently.
 func Name(name string) string { return fmt.Sprintf("%s-%d", name, os.Getpid()) }
 
-// Up brings a sandbox up that ends with this process at the latest.
+// Up starts a sandbox that does not outlive this process.
 func Up(ctx context.Context, name string, flags ...string) (*Sandbox, error) {
 	binary, err := Binary()
 	if err != nil {
@@ -100,7 +94,7 @@ func Up(ctx context.Context, name string, flags ...string) (*Sandbox, error) {
 	return Open(binary, out)
 }
 
-// Open makes the ways to a sandbox of what `sandbox up --json` printed.
+// Open connects to a sandbox, given the output of `sandbox up --json`.
 func Open(binary, printed string) (*Sandbox, error) {
 	s := &Sandbox{Binary: binary}
 	err := json.Unmarshal([]byte(printed), &s.Info)
@@ -124,13 +118,12 @@ func (s *Sandbox) Down() error {
 	return err
 }
 
-// Command is a command of the sandbox's program for this sandbox.
+// Command returns a sandbox CLI command that targets s.
 func (s *Sandbox) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, s.Binary, append([]string{"--name=" + s.Name}, args...)...) //nolint:gosec // the sandbox is whose tests these are
 }
 
-// Run runs a command of the sandbox's program that has to succeed, and returns
-// its standard output.
+// Run runs a sandbox CLI command and returns its standard output. It fails the test on error.
 func (s *Sandbox) Run(t testing.TB, args ...string) string {
 	t.Helper()
 	return MustRun(t, s.Command(t.Context(), args...))
@@ -146,8 +139,7 @@ func MustRun(t testing.TB, cmd *exec.Cmd) string {
 	return out
 }
 
-// Output runs a command and returns its standard output. An error holds what it
-// printed on standard error.
+// Output runs cmd and returns its standard output. An error includes standard error.
 func Output(cmd *exec.Cmd) (string, error) {
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
@@ -157,29 +149,28 @@ func Output(cmd *exec.Cmd) (string, error) {
 	return out.String(), nil
 }
 
-// Patience is how long a condition may take on a busy machine.
-const Patience = 90 * time.Second
+// Timeout is how long to wait for a condition. It allows for a busy machine.
+const Timeout = 90 * time.Second
 
-// Eventually asks until the answer is no error. When that takes longer than
-// Patience it fails the test with the last error.
-func Eventually(t testing.TB, what string, ask func(context.Context) error) {
+// Eventually polls until check returns nil. After Timeout, it fails the test with the last error.
+func Eventually(t testing.TB, what string, check func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	defer cancel()
 	var last error
 	for tick := time.Tick(50 * time.Millisecond); ; {
-		err := ask(ctx)
+		err := check(ctx)
 		if err == nil {
 			return
 		}
-		// That time is over is not what was wrong.
+		// Do not replace the real error with a deadline error.
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
 		select {
 		case <-tick:
 		case <-ctx.Done():
-			t.Fatalf("%s: not within %s: %v", what, Patience, last)
+			t.Fatalf("%s: not within %s: %v", what, Timeout, last)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (s *Sandbox) Namespace(t testing.TB, prefix string) string {
 	return namespace.Name
 }
 
-// HTTPProbe asks for a path every second.
+// HTTPProbe returns a probe that requests path every second.
 func HTTPProbe(path string, port intstr.IntOrString) *corev1.Probe {
 	return &corev1.Probe{
 		PeriodSeconds: 1,
@@ -34,19 +34,18 @@ func HTTPProbe(path string, port intstr.IntOrString) *corev1.Probe {
 	}
 }
 
-// Shop is a container of the demo app, on port 8080.
+// Shop returns a container that runs the demo app on port 8080.
 func Shop(version string, env ...corev1.EnvVar) corev1.Container {
 	return corev1.Container{
 		Name: "shop", Image: "weir.dev/shop:" + version,
-		// Few pods come and go at a time, and the tests wait for each.
+		// Shorten the drain, because tests wait for each pod and replace only a few at a time.
 		Env:            append([]corev1.EnvVar{{Name: "DRAIN", Value: "3s"}}, env...),
 		Ports:          []corev1.ContainerPort{{ContainerPort: 8080}},
 		ReadinessProbe: HTTPProbe("/healthz", intstr.FromInt32(8080)),
 	}
 }
 
-// Deploy creates a Deployment whose pods have label app with its name. It does
-// not wait for them.
+// Deploy creates a Deployment whose pods are labeled app=name. It does not wait for them.
 func (s *Sandbox) Deploy(t testing.TB, namespace, name string, replicas int32, container corev1.Container) {
 	t.Helper()
 	labels := map[string]string{"app": name}
@@ -64,7 +63,7 @@ func (s *Sandbox) Deploy(t testing.TB, namespace, name string, replicas int32, c
 	}
 }
 
-// Expose creates a Service whose port 80 is port 8080 of the pods with label app.
+// Expose creates a Service that maps port 80 to port 8080 of app's pods.
 func (s *Sandbox) Expose(t testing.TB, namespace, name, app string) {
 	t.Helper()
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.ServiceSpec{
@@ -75,14 +74,13 @@ func (s *Sandbox) Expose(t testing.TB, namespace, name, app string) {
 	}
 }
 
-// Scale gives a Deployment of Deploy a number of replicas and waits for them.
+// Scale scales a Deployment created by Deploy and waits for its pods.
 func (s *Sandbox) Scale(t testing.TB, namespace, name string, replicas int) {
 	t.Helper()
 	s.patch(t, namespace, name, fmt.Sprintf(`{"spec":{"replicas":%d}}`, replicas))
 }
 
-// Restart rolls a Deployment of Deploy to new pods, as kubectl rollout restart
-// does, and waits for them.
+// Restart restarts a Deployment created by Deploy, like kubectl rollout restart, and waits for its pods.
 func (s *Sandbox) Restart(t testing.TB, namespace, name string) {
 	t.Helper()
 	s.patch(t, namespace, name, fmt.Sprintf(`{"spec":{"template":{"metadata":{"annotations":{"restarted":%q}}}}}`, time.Now().String()))
@@ -97,8 +95,7 @@ func (s *Sandbox) patch(t testing.TB, namespace, name, patch string) {
 	s.RolledOut(t, namespace, name)
 }
 
-// RolledOut waits until a Deployment of Deploy is what it is to be: its new pods
-// available, its old ones gone.
+// RolledOut waits until a Deployment created by Deploy has all new pods available and no old pods.
 func (s *Sandbox) RolledOut(t testing.TB, namespace, name string) {
 	t.Helper()
 	Eventually(t, "Deployment "+name, func(ctx context.Context) error {
@@ -110,7 +107,7 @@ func (s *Sandbox) RolledOut(t testing.TB, namespace, name string) {
 		if st.ObservedGeneration != d.Generation || st.UpdatedReplicas != want || st.AvailableReplicas != want || st.Replicas != want {
 			return fmt.Errorf("%d of %d updated, %d available of %d", st.UpdatedReplicas, want, st.AvailableReplicas, st.Replicas)
 		}
-		// Pods that end are in no status, but in the list.
+		// The counts above omit terminating pods.
 		pods, err := s.Kube.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: "app=" + name})
 		if err != nil {
 			return fmt.Errorf("cannot list its pods: %w", err)
