@@ -8,9 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// addresses hands out the pod addresses of one node. An address that was given
-// back is used again as late as possible, so that a client which still knows a
-// dead pod's address gets a refusal and not another pod.
+// addresses allocates a node's pod IPs. It reuses a released IP as late as possible, so that a client
+// with a stale address is refused instead of reaching another pod.
 type addresses struct {
 	mu    sync.Mutex
 	pods  netip.Prefix
@@ -28,10 +27,10 @@ func newAddresses(pods netip.Prefix) *addresses {
 	}
 }
 
-// first skips the network's own address and the one a bridge would have.
+// first returns the first pod IP, skipping the network and bridge addresses.
 func first(pods netip.Prefix) netip.Addr { return pods.Addr().Next().Next() }
 
-// get returns the address of a pod, a new one at its first call.
+// get returns a pod's address, allocating it on the first call.
 func (a *addresses) get(uid types.UID) (netip.Addr, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -40,7 +39,7 @@ func (a *addresses) get(uid types.UID) (netip.Addr, error) {
 	}
 	ip := a.next
 	for {
-		// The address after the last in use is the broadcast address.
+		// Wrap around before the broadcast address.
 		following := ip.Next()
 		if !a.pods.Contains(following.Next()) {
 			following = first(a.pods)
@@ -57,7 +56,7 @@ func (a *addresses) get(uid types.UID) (netip.Addr, error) {
 	}
 }
 
-// reserve gives a pod the address it has had, unless another pod has it.
+// reserve restores a pod's previous address, unless another pod has it.
 func (a *addresses) reserve(uid types.UID, text string) {
 	ip, err := netip.ParseAddr(text)
 	if err != nil || !a.pods.Contains(ip) {
@@ -75,7 +74,6 @@ func (a *addresses) take(uid types.UID, ip netip.Addr) {
 	a.of[uid] = ip
 }
 
-// release gives a pod's address back.
 func (a *addresses) release(uid types.UID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

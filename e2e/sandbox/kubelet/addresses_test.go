@@ -12,7 +12,7 @@ func TestAddresses(t *testing.T) {
 	// A range for five pods: 10.0.0.2 to 10.0.0.6.
 	type step struct {
 		get, release types.UID
-		reserve      string // with get: the address the pod had
+		reserve      string // the pod's previous address, reserved before get
 		want         string // "" means there is none left
 	}
 	cases := map[string]struct {

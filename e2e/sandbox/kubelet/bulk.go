@@ -22,20 +22,19 @@ const (
 	neverReadyAnnotation = "weir.dev/ready"
 )
 
-// bulk plays pods on bulk nodes. A pod needs one write to be ready and one to
-// be gone.
+// bulk simulates the pods on bulk nodes, with one write to make a pod ready and one to delete it.
 type bulk struct {
 	client kubernetes.Interface
-	nodes  map[string]*playedNode
+	nodes  map[string]*managedNode
 	queue  workqueue.TypedRateLimitingInterface[string]
 }
 
-func newBulk(client kubernetes.Interface, nodes map[string]*playedNode) *bulk {
+func newBulk(client kubernetes.Interface, nodes map[string]*managedNode) *bulk {
 	limiter := workqueue.NewTypedItemExponentialFailureRateLimiter[string](20*time.Millisecond, 5*time.Second)
 	return &bulk{client: client, nodes: nodes, queue: workqueue.NewTypedRateLimitingQueue(limiter)}
 }
 
-// run starts the workers. They end with ctx.
+// run starts the workers, which stop when ctx is done.
 func (b *bulk) run(ctx context.Context, store cache.Store) {
 	context.AfterFunc(ctx, b.queue.ShutDown)
 	for range bulkWorkers {
@@ -53,8 +52,7 @@ func (b *bulk) add(pod *corev1.Pod) {
 	}
 }
 
-// work handles one pod from the queue. It reports false when there will be no
-// more.
+// work handles one queued pod. It returns false once the queue is shut down.
 func (b *bulk) work(ctx context.Context, store cache.Store) bool {
 	key, closing := b.queue.Get()
 	if closing {
@@ -71,7 +69,7 @@ func (b *bulk) work(ctx context.Context, store cache.Store) bool {
 	case err == nil, apierrors.IsNotFound(err):
 		b.queue.Forget(key)
 	case apierrors.IsConflict(err):
-		// The pod has changed; by the next try the watch has brought it.
+		// The cached pod is stale. Retry after the watch catches up.
 		b.queue.AddRateLimited(key)
 	default:
 		log.Printf("cannot write pod %s: %v", key, err)
@@ -97,12 +95,12 @@ func (b *bulk) sync(ctx context.Context, pod *corev1.Pod) error {
 	}
 	updated := pod.DeepCopy()
 	updated.Status = bulkStatus(pod, n.address.String(), ip.String())
-	// A whole update in protobuf costs the API server half of a patch.
+	// A protobuf update costs the API server half as much as a patch.
 	_, err = b.client.CoreV1().Pods(pod.Namespace).UpdateStatus(ctx, updated, metav1.UpdateOptions{})
 	return err
 }
 
-// bulkStatus is the status of a pod all of whose containers run.
+// bulkStatus returns a status in which all containers are running.
 func bulkStatus(pod *corev1.Pod, hostIP, podIP string) corev1.PodStatus {
 	now := metav1.Now()
 	ready := corev1.ConditionTrue

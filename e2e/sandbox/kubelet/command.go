@@ -13,8 +13,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// apiPort is where the kubelet serves the API server. It listens on all
-// addresses, so each cluster needs its own port.
+// apiPort returns the port of the kubelet API. The kubelet listens on all addresses, so each cluster
+// needs its own port.
 func apiPort(cluster int) int { return 10250 + 100*cluster }
 
 // Command returns the `kubelet` command, which `sandbox up` starts.

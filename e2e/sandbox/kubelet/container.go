@@ -13,9 +13,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// The back-off of the real kubelet: the first restart is immediate, the second
-// waits firstBackoff, each one after twice as long; a container that ran for
-// backoffReset starts afresh.
+// As in the real kubelet, the first restart is immediate, the second waits firstBackoff, and the delay
+// then doubles. It resets after a container has run for backoffReset.
 const (
 	firstBackoff = 10 * time.Second
 	maxBackoff   = 5 * time.Minute
@@ -23,10 +22,10 @@ const (
 )
 
 const (
-	// syncDelay is the pause between two tries to start a container.
+	// syncDelay is the delay between attempts to start a container.
 	syncDelay = time.Second
-	// crashLoopShown is the last part of a back-off. The real kubelet reports CrashLoopBackOff only
-	// when it next syncs the pod, which is often not before then.
+	// crashLoopShown is how long CrashLoopBackOff is shown at the end of a back-off. The real kubelet
+	// reports it only at the next pod sync, which is often that late.
 	crashLoopShown = 3 * time.Second
 )
 
@@ -35,7 +34,7 @@ type container struct {
 	worker *worker
 	spec   *corev1.Container
 	init   bool
-	// ended is the end of the latest run, until the next one begins. Only run and what it calls use it.
+	// ended is the result of the latest run, until the next run begins. Only the run goroutine uses it.
 	ended *corev1.ContainerStateTerminated
 
 	mu             sync.Mutex
@@ -45,8 +44,7 @@ type container struct {
 	startedOnce    chan struct{} // closed when started for the first time
 }
 
-// newContainer makes a container, which goes on from the state an earlier
-// kubelet reported.
+// newContainer returns a container that resumes from the status reported by a previous kubelet.
 func newContainer(w *worker, spec *corev1.Container, init bool, reported []corev1.ContainerStatus) *container {
 	c := &container{worker: w, spec: spec, init: init, startedOnce: make(chan struct{})}
 	reason := "ContainerCreating"
@@ -62,8 +60,7 @@ func newContainer(w *worker, spec *corev1.Container, init bool, reported []corev
 	return c
 }
 
-// restore takes over a reported state. A container that was running died with
-// the earlier kubelet.
+// restore loads a reported status. A container that was running died with the previous kubelet.
 func (c *container) restore(r corev1.ContainerStatus) {
 	c.restarts, c.last = r.RestartCount, r.LastTerminationState
 	switch {
@@ -83,8 +80,7 @@ func (c *container) restore(r corev1.ContainerStatus) {
 	c.ended = c.state.Terminated
 }
 
-// sidecar reports whether this is an init container that runs beside the main
-// ones.
+// sidecar reports whether c is an init container that keeps running with the main containers.
 func (c *container) sidecar() bool {
 	return c.init && isSidecar(c.spec)
 }
@@ -93,8 +89,8 @@ func isSidecar(init *corev1.Container) bool {
 	return init.RestartPolicy != nil && *init.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
-// again reports whether a container that ended with code is to be restarted.
-func (c *container) again(code int32) bool {
+// shouldRestart reports whether to restart the container after it exits with code.
+func (c *container) shouldRestart(code int32) bool {
 	policy := c.worker.current().Spec.RestartPolicy
 	switch {
 	case c.sidecar():
@@ -108,11 +104,10 @@ func (c *container) again(code int32) bool {
 	}
 }
 
-// run runs the container, again and again as its policy says, until it is done
-// or stop ends.
+// run runs the container and restarts it according to its policy, until it finishes or stop is done.
 func (c *container) run(stop context.Context) {
 	defer c.finish()
-	if c.ended != nil && !c.again(c.ended.ExitCode) {
+	if c.ended != nil && !c.shouldRestart(c.ended.ExitCode) {
 		return
 	}
 	clock, backoff := c.worker.kubelet.clock, time.Duration(0)
@@ -123,14 +118,14 @@ func (c *container) run(stop context.Context) {
 			c.retry(stop, failure)
 			continue
 		}
-		if stop.Err() != nil || !c.again(c.ended.ExitCode) {
+		if stop.Err() != nil || !c.shouldRestart(c.ended.ExitCode) {
 			return
 		}
 		if clock.Since(began) > backoffReset {
 			backoff = 0
 		}
-		// The real kubelet kills an unhealthy container and starts the next one in a single sync, so
-		// no status shows the end. That sync counts the back-off from the end of the run before.
+		// The real kubelet kills and restarts an unhealthy container in one sync, so no status shows it
+		// as terminated. That sync measures the back-off from the end of the previous run.
 		if unhealthy && previous == nil {
 			continue
 		}
@@ -141,7 +136,8 @@ func (c *container) run(stop context.Context) {
 	}
 }
 
-// retry reports why the container could not be created, and waits for the next try. That is no restart.
+// retry reports why the container could not be created, and waits for the next attempt. This does not
+// count as a restart.
 func (c *container) retry(stop context.Context, failure *startError) {
 	if c.state.Waiting == nil || c.state.Waiting.Reason != failure.retryReason() {
 		c.wait(stop, syncDelay, failure.reason, failure.Error())
@@ -151,7 +147,7 @@ func (c *container) retry(stop context.Context, failure *startError) {
 
 // backOff reports the end of a run, and waits for the restart.
 func (c *container) backOff(stop context.Context, backoff time.Duration, failure *startError) {
-	c.showEnd()
+	c.setTerminated()
 	if failure != nil {
 		c.wait(stop, syncDelay, failure.reason, failure.Error())
 	}
@@ -165,7 +161,7 @@ func (c *container) backOff(stop context.Context, backoff time.Duration, failure
 	}
 }
 
-// wait reports that the container waits for a reason, and returns after a period.
+// wait sets the container's state to Waiting and sleeps for period.
 func (c *container) wait(stop context.Context, period time.Duration, reason, message string) {
 	c.set(func() {
 		c.state, c.started, c.ready = waiting(reason, message), false, false
@@ -176,7 +172,7 @@ func (c *container) wait(stop context.Context, period time.Duration, reason, mes
 	c.pause(stop, period)
 }
 
-// pause reports false if stop ends before a period is over.
+// pause sleeps for period. It returns false if stop is done first.
 func (c *container) pause(stop context.Context, period time.Duration) bool {
 	timer := c.worker.kubelet.clock.NewTimer(period)
 	defer timer.Stop()
@@ -188,8 +184,8 @@ func (c *container) pause(stop context.Context, period time.Duration) bool {
 	}
 }
 
-// showEnd reports the end of the latest run.
-func (c *container) showEnd() {
+// setTerminated sets the container's state to Terminated.
+func (c *container) setTerminated() {
 	c.set(func() { c.state, c.started, c.ready = corev1.ContainerState{Terminated: c.ended}, false, false })
 }
 
@@ -206,8 +202,8 @@ func (c *container) begin(state corev1.ContainerState) {
 	})
 }
 
-// runOnce runs the container's program once, with its probes, and sets c.ended. It reports whether a
-// probe had the program killed, or why the program could not be started.
+// runOnce runs the container once, with its probes, and sets c.ended. It reports whether a failed probe
+// killed the container, or why it could not start.
 func (c *container) runOnce(stop context.Context) (killed bool, failure *startError) {
 	log, err := c.openLog()
 	if err != nil {
@@ -229,7 +225,7 @@ func (c *container) runOnce(stop context.Context) (killed bool, failure *startEr
 	c.begin(corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: began}})
 	c.event(corev1.EventTypeNormal, "Started", "Started container "+c.spec.Name)
 
-	// Probes of readiness go on while the container terminates.
+	// Readiness probes continue while the container terminates.
 	life, endLife := context.WithCancel(context.Background())
 	unhealthy := make(chan time.Duration, 1)
 	var probes sync.WaitGroup
@@ -253,8 +249,8 @@ func (c *container) runOnce(stop context.Context) (killed bool, failure *startEr
 
 func (c *container) now() metav1.Time { return metav1.NewTime(c.worker.kubelet.clock.Now()) }
 
-// terminate asks the program to end, after its preStop hook, and returns when it
-// has or when grace is over; the caller kills what is left.
+// terminate runs the preStop hook, sends SIGTERM and waits, for at most grace in total. The caller kills
+// any remaining processes.
 func (c *container) terminate(p *process, grace time.Duration) {
 	ctx, cancel := context.WithTimeout(c.worker.kill, grace)
 	defer cancel()
@@ -263,14 +259,13 @@ func (c *container) terminate(p *process, grace time.Duration) {
 			c.event(corev1.EventTypeWarning, "FailedPreStopHook", err.Error())
 		}
 	}
-	p.askToEnd()
+	p.sendTerm()
 	select {
 	case <-p.ended:
 	case <-ctx.Done():
 	}
 }
 
-// runHook runs a lifecycle hook.
 func (c *container) runHook(ctx context.Context, hook *corev1.LifecycleHandler, p *process) error {
 	switch {
 	case hook.Sleep != nil:
@@ -305,12 +300,12 @@ func (c *container) openLog() (*os.File, error) {
 	return f, nil
 }
 
-// logPath is the log of the run after so many restarts.
+// logPath returns the log file of the run with the given restart count.
 func (c *container) logPath(restarts int32) string {
 	return filepath.Join(c.worker.podDir(), c.spec.Name, fmt.Sprintf("%d.log", restarts))
 }
 
-// set changes the container's state and has it reported.
+// set calls change under the lock and triggers a status update.
 func (c *container) set(change func()) {
 	c.mu.Lock()
 	change()
@@ -328,7 +323,7 @@ func (c *container) set(change func()) {
 // finish reports the last run of a container that will not run again.
 func (c *container) finish() {
 	if c.ended != nil {
-		c.showEnd()
+		c.setTerminated()
 	}
 }
 
@@ -339,8 +334,7 @@ func (c *container) succeeded() bool {
 	return c.state.Terminated != nil && c.state.Terminated.ExitCode == 0
 }
 
-// waitStarted waits until the container is started for the first time. It
-// reports false when stop ended before.
+// waitStarted waits for the container's first start. It returns false if stop is done first.
 func (c *container) waitStarted(stop context.Context) bool {
 	select {
 	case <-c.startedOnce:
@@ -358,7 +352,7 @@ func waiting(reason, message string) corev1.ContainerState {
 	return corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: message}}
 }
 
-// terminatedState has no signal, because container runtimes report only the exit code.
+// terminatedState leaves Signal unset, because container runtimes report only the exit code.
 func terminatedState(code int, began, ended metav1.Time) *corev1.ContainerStateTerminated {
 	t := &corev1.ContainerStateTerminated{ExitCode: int32(code), Reason: "Error", StartedAt: began, FinishedAt: ended}
 	if code == 0 {

@@ -16,7 +16,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// environment is the environment of a container.
 type environment struct{ values map[string]string }
 
 func (e environment) list() []string {
@@ -27,10 +26,8 @@ func (e environment) list() []string {
 	return list
 }
 
-// environment resolves a container's variables. Before them come those every
-// container has here: POD_IP, since a program must listen on it, the tag of the
-// image as VERSION for the demo app, and the pod's labels for a proxy, which it
-// would find in a volume elsewhere.
+// environment resolves a container's variables on top of the sandbox's defaults. These include POD_IP to listen
+// on, the image tag as VERSION for the demo app, and POD_LABELS, which a real proxy would read from a volume.
 func (w *worker) environment(ctx context.Context, spec *corev1.Container) (environment, error) {
 	pod := w.current()
 	_, tag := splitImage(spec.Image)
@@ -91,8 +88,7 @@ func (w *worker) addAll(ctx context.Context, e environment, namespace string, fr
 	return err
 }
 
-// value resolves one variable. It reports false for an optional one that is not
-// there.
+// value resolves one variable. It returns false if an optional variable is missing.
 func (w *worker) value(ctx context.Context, pod *corev1.Pod, spec *corev1.Container, s *corev1.EnvVarSource) (string, bool, error) {
 	var data map[string]string
 	var key string
@@ -215,8 +211,7 @@ func resourceField(spec *corev1.Container, s *corev1.ResourceFieldSelector) (str
 
 func ceil(a, b int64) int64 { return (a + b - 1) / b }
 
-// expand replaces $(NAME) by the variable's value. $$ stands for $, and what
-// names no variable stays as it is.
+// expand replaces $(NAME) with the variable's value and $$ with $. It leaves unknown references unchanged.
 func expand(s string, lookup func(string) (string, bool)) string {
 	var out strings.Builder
 	for {

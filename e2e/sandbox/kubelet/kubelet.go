@@ -24,18 +24,18 @@ import (
 type kubelet struct {
 	client   kubernetes.Interface
 	programs programs
-	dir      string // of the containers' logs
+	dir      string // directory for container logs
 	events   record.EventRecorder
-	nodes    map[string]*playedNode
+	nodes    map[string]*managedNode
 	bulk     *bulk
-	clock    clock.Clock // of restarts
+	clock    clock.Clock // times the restart back-off
 
 	mu      sync.Mutex
 	workers map[types.UID]*worker
 }
 
-// playedNode is a node with what is in use of it.
-type playedNode struct {
+// managedNode is a node and its allocated pod IPs.
+type managedNode struct {
 	node
 	addresses *addresses
 }
@@ -46,11 +46,11 @@ func newKubelet(client kubernetes.Interface, nodes []node, programs programs, di
 		programs: programs,
 		dir:      dir,
 		clock:    clock.RealClock{},
-		nodes:    map[string]*playedNode{},
+		nodes:    map[string]*managedNode{},
 		workers:  map[types.UID]*worker{},
 	}
 	for _, n := range nodes {
-		k.nodes[n.name] = &playedNode{node: n, addresses: newAddresses(n.pods)}
+		k.nodes[n.name] = &managedNode{node: n, addresses: newAddresses(n.pods)}
 	}
 	k.bulk = newBulk(client, k.nodes)
 	return k
@@ -72,8 +72,7 @@ func (k *kubelet) run(ctx context.Context) error {
 	if !cache.WaitForCacheSync(ctx.Done(), informer.HasSynced) {
 		return ctx.Err()
 	}
-	// Addresses of pods that exist already (the kubelet was restarted) are
-	// theirs before any new pod gets one.
+	// After a kubelet restart, reserve the IPs of existing pods before allocating new ones.
 	for _, o := range informer.GetStore().List() {
 		pod := o.(*corev1.Pod)
 		if n, ok := k.nodes[pod.Spec.NodeName]; ok {
@@ -98,8 +97,7 @@ func (k *kubelet) run(ctx context.Context) error {
 	return nil
 }
 
-// register registers all nodes, and goes on trying while the API server is
-// away: a kubelet that is restarted then must not give up.
+// register registers all nodes. It retries, because the kubelet may restart while the API server is down.
 func (k *kubelet) register(ctx context.Context) error {
 	var lastErr error
 	err := wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {
@@ -117,13 +115,13 @@ func (k *kubelet) register(ctx context.Context) error {
 	return nil
 }
 
-// newInformer watches all pods that have a node.
+// newInformer returns an informer for all scheduled pods.
 func (k *kubelet) newInformer() cache.SharedIndexInformer {
 	assigned := fields.OneTermNotEqualSelector("spec.nodeName", "").String()
 	lw := cache.NewFilteredListWatchFromClient(k.client.CoreV1().RESTClient(), "pods", metav1.NamespaceAll,
 		func(o *metav1.ListOptions) { o.FieldSelector = assigned })
 	informer := cache.NewSharedIndexInformer(lw, &corev1.Pod{}, 0, nil)
-	// Nobody here reads managed fields, and they are half of a pod.
+	// Managed fields are unused here and make up half of a pod's size.
 	_ = informer.SetTransform(stripManagedFields)
 	return informer
 }
@@ -135,7 +133,7 @@ func stripManagedFields(o any) (any, error) {
 	return o, nil
 }
 
-// sync passes a pod's present state to the one that runs it.
+// sync passes a pod's current state to its worker.
 func (k *kubelet) sync(pod *corev1.Pod) {
 	n, ok := k.nodes[pod.Spec.NodeName]
 	if !ok {
@@ -156,7 +154,7 @@ func (k *kubelet) sync(pod *corev1.Pod) {
 	go w.run()
 }
 
-// remove ends a pod whose object is gone: it was deleted by force.
+// remove kills a pod whose object is gone, as after a forced deletion.
 func (k *kubelet) remove(pod *corev1.Pod) {
 	n, ok := k.nodes[pod.Spec.NodeName]
 	if !ok {

@@ -19,8 +19,8 @@ import (
 	"time"
 )
 
-// serve answers the API server when it asks for logs or forwards a port.
-// All nodes' addresses are local, so one listener is enough.
+// serve serves logs and port forwarding to the API server. All node addresses are local, so one listener
+// is enough.
 func (k *kubelet) serve(ctx context.Context, port int) error {
 	cert, err := selfSigned()
 	if err != nil {
@@ -60,9 +60,8 @@ func selfSigned() (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
 
-// handleLogs answers with a container's log. Of the options of kubectl logs it
-// knows --previous, --follow, --tail and --limit-bytes; programs write no times,
-// so those about times have no effect.
+// handleLogs serves a container's log. It supports --previous, --follow, --tail and --limit-bytes. Logs
+// have no timestamps, so time options are ignored.
 func (k *kubelet) handleLogs(w http.ResponseWriter, r *http.Request) {
 	worker, ok := k.find(r.PathValue("namespace"), r.PathValue("pod"))
 	if !ok {
@@ -95,7 +94,7 @@ func (k *kubelet) handleLogs(w http.ResponseWriter, r *http.Request) {
 	stream(r.Context(), w, from, query.Get("follow") == "true" && follow)
 }
 
-// stream copies the log, as long as it grows if follow is set.
+// stream copies a log to w. If follow is set, it keeps copying until ctx is done.
 func stream(ctx context.Context, w http.ResponseWriter, from io.Reader, follow bool) {
 	for {
 		if _, err := io.Copy(w, from); err != nil {
@@ -108,7 +107,6 @@ func stream(ctx context.Context, w http.ResponseWriter, from io.Reader, follow b
 	}
 }
 
-// container finds a container of the pod by name.
 func (w *worker) container(name string) *container {
 	for _, c := range slices.Concat(w.init, w.main) {
 		if c.spec.Name == name {
@@ -118,8 +116,7 @@ func (w *worker) container(name string) *container {
 	return nil
 }
 
-// log opens the container's present log, or that of the run before. The log of
-// a run that has ended does not grow.
+// log opens the log of the current or previous run. grows is true if that run is still active.
 func (c *container) log(previous bool) (f *os.File, grows bool, err error) {
 	c.mu.Lock()
 	run, running := c.restarts, c.state.Running != nil
@@ -140,7 +137,7 @@ func seekTail(f *os.File, lines int) error {
 	if err != nil {
 		return fmt.Errorf("cannot read log: %w", err)
 	}
-	const most = 1 << 20 // no one asks for a longer tail
+	const most = 1 << 20 // maximum size of a tail
 	from := max(0, end-most)
 	data := make([]byte, end-from)
 	if _, err := f.ReadAt(data, from); err != nil && !errors.Is(err, io.EOF) {

@@ -12,30 +12,30 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// bulkKey labels and taints nodes for pods that only pretend to run.
+// bulkKey is the label and taint key of bulk nodes.
 const bulkKey = "weir.dev/bulk"
 
 const (
 	podsPerNode     = 110
 	podsPerBulkNode = 1000
-	// maxBulkNodes is how many ranges of bulkBits fit into bulkRange.
+	// maxBulkNodes is the number of /21 ranges in 10.200.0.0/13.
 	maxBulkNodes = 256
 )
 
-// node is one of the nodes this kubelet plays.
+// node is a node that this kubelet simulates.
 type node struct {
 	name string
 	bulk bool
 	// address and port are where the node's kubelet is reached.
 	address netip.Addr
 	port    int
-	// pods is the range of its pods' addresses.
+	// pods is the node's pod CIDR.
 	pods netip.Prefix
 }
 
-// makeNodes lays out the nodes: node k has 10.0.1.k and pods in 10.244.k.0/24;
-// bulk node k has 10.0.64.k (going on in 10.0.65) and a /21 of 10.200.0.0/13.
-// In a region, the number of the cluster is added to the second byte.
+// makeNodes assigns node addresses. Node k has 10.0.1.k and pods in 10.244.k.0/24. Bulk node k has
+// 10.0.64.k (overflowing into 10.0.65) and a /21 of 10.200.0.0/13. In a region, the cluster number is
+// added to the second byte.
 func makeNodes(cluster, count, bulk int) ([]node, error) {
 	if count < 0 || count > 200 {
 		return nil, fmt.Errorf("invalid --nodes %d: want 0 to 200", count)
@@ -64,8 +64,8 @@ func makeNodes(cluster, count, bulk int) ([]node, error) {
 	return nodes, nil
 }
 
-// register creates the node, or brings an existing one up to date, and reports
-// it ready. There is no heartbeat: no controller in the sandbox asks for one.
+// register creates or updates the Node and marks it ready. It sends no heartbeats, because no controller
+// in the sandbox checks them.
 func (n node) register(ctx context.Context, client kubernetes.Interface) error {
 	object := n.object()
 	created, err := client.CoreV1().Nodes().Create(ctx, object, metav1.CreateOptions{})
@@ -75,8 +75,7 @@ func (n node) register(ctx context.Context, client kubernetes.Interface) error {
 	if err != nil {
 		return fmt.Errorf("cannot register node %s: %w", n.name, err)
 	}
-	// The API server taints a new node as not ready, for a controller that
-	// does not run here to take back.
+	// Remove the API server's not-ready taint, because the node lifecycle controller does not run here.
 	created.Spec.Taints = object.Spec.Taints
 	updated, err := client.CoreV1().Nodes().Update(ctx, created, metav1.UpdateOptions{})
 	if err != nil {
@@ -108,7 +107,7 @@ func (n node) object() *corev1.Node {
 		o.Spec.Taints = []corev1.Taint{{Key: bulkKey, Effect: corev1.TaintEffectNoSchedule}}
 	}
 	resources := corev1.ResourceList{
-		// Far more than the machine has: pods share it as they please.
+		// Report far more than the machine has, so that resources never limit scheduling.
 		corev1.ResourceCPU:              resource.MustParse("1000"),
 		corev1.ResourceMemory:           resource.MustParse("4Ti"),
 		corev1.ResourceEphemeralStorage: resource.MustParse("4Ti"),

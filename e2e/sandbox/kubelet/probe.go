@@ -17,18 +17,16 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// eagerPeriod is the pause between readiness probes before the first success,
-// when the probe's own period is longer. The real kubelet waits its period; a
-// sandbox that did would spend most of a test's time there.
+// eagerPeriod caps the readiness probe period until the first success. Waiting the full period, as the
+// real kubelet does, would dominate test time.
 const eagerPeriod = 250 * time.Millisecond
 
-// listenTime is what a program gets before its first probe. Without it every
-// start would be reported as an unhealthy one.
+// listenTime is the minimum delay before the first probe. Without it, every start would cause an
+// Unhealthy event.
 const listenTime = 100 * time.Millisecond
 
-// probe runs the container's probes until life ends (readiness) or stop ends
-// (startup and liveness). When the container must be restarted, the grace for it
-// is sent to unhealthy.
+// probe runs the readiness probe until life is done, and the startup and liveness probes until stop is
+// done. To request a restart, it sends the grace period to unhealthy.
 func (c *container) probe(life, stop context.Context, p *process, unhealthy chan<- time.Duration) {
 	alive, cancel := context.WithCancel(life)
 	defer cancel()
@@ -86,15 +84,13 @@ func (c *container) probe(life, stop context.Context, p *process, unhealthy chan
 type prober struct {
 	kind  string
 	probe *corev1.Probe
-	// eager probers look more often until the first success, and do not
-	// complain before it.
+	// eager makes the prober poll faster and emit no events until the first success.
 	eager               bool
 	successes, failures int32
 	passed              bool
 }
 
-// count takes a result and reports whether it is the one that meets the
-// threshold of successes or of failures.
+// count records a result and reports whether it just reached the success or failure threshold.
 func (r *prober) count(err error) (decided bool) {
 	if err == nil {
 		r.successes, r.failures, r.passed = r.successes+1, 0, true
@@ -108,7 +104,7 @@ func (r *prober) count(err error) (decided bool) {
 	return r.failures == threshold
 }
 
-// period is the pause before the next probe.
+// period returns the delay before the next probe.
 func (r *prober) period() time.Duration {
 	period := seconds(r.probe.PeriodSeconds, 10)
 	if r.eager && !r.passed {
@@ -117,8 +113,8 @@ func (r *prober) period() time.Duration {
 	return period
 }
 
-// watch probes until ctx ends or decided, which is called whenever a threshold
-// is met, reports false.
+// watch runs a probe and calls decided whenever a threshold is reached. It stops when ctx is done or
+// decided returns false.
 func (c *container) watch(ctx context.Context, p *process, r *prober, decided func(ok bool) bool) {
 	if !sleep(ctx, max(seconds(r.probe.InitialDelaySeconds, 0), listenTime)) {
 		return
@@ -126,7 +122,7 @@ func (c *container) watch(ctx context.Context, p *process, r *prober, decided fu
 	for {
 		err := c.probeOnce(ctx, p, r.probe)
 		if ctx.Err() != nil {
-			return // the result is the end's, not the program's
+			return // ignore the result of a canceled probe
 		}
 		if err != nil && (r.passed || !r.eager) {
 			c.event(corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe failed: %v", r.kind, err))
@@ -147,7 +143,7 @@ func seconds(n, unset int32) time.Duration {
 	return time.Duration(n) * time.Second
 }
 
-// sleep reports false when ctx ended first.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -174,8 +170,7 @@ func (c *container) probeOnce(ctx context.Context, p *process, probe *corev1.Pro
 	}
 }
 
-// probeClient opens a connection a probe, as the real kubelet does, and takes
-// any certificate.
+// probeClient opens a new connection for each probe and accepts any certificate, like the real kubelet.
 var probeClient = &http.Client{
 	Transport: &http.Transport{
 		DisableKeepAlives: true,

@@ -10,15 +10,14 @@ import (
 )
 
 func TestProberCount(t *testing.T) {
-	// Results are written as + and -, decisions as the same signs or a dot for
-	// none.
+	// + is a success and - a failure. In want, a dot means that no threshold was reached.
 	cases := map[string]struct {
 		reason        string
 		probe         corev1.Probe
 		results, want string
 	}{
 		"Defaults": {
-			reason:  "one success is enough, failures take three in a row; each is said once",
+			reason:  "one success is enough, failures take three in a row; each is reported once",
 			results: "+---+-", want: "+..-+.",
 		},
 		"Interrupted": {
@@ -31,7 +30,7 @@ func TestProberCount(t *testing.T) {
 			results: "+-++-", want: ".-.+-",
 		},
 		"Steady": {
-			reason:  "what goes on decides nothing new",
+			reason:  "repeated results are not reported again",
 			results: "++++-----", want: "+.....-..",
 		},
 	}

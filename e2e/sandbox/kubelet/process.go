@@ -9,12 +9,11 @@ import (
 	"syscall"
 )
 
-// process is a running program of a container.
+// process is a container's running process.
 type process struct {
 	cmd   *exec.Cmd
 	ended chan struct{}
-	// code is set when ended is closed. After a signal N it is 128+N, as shells
-	// and runtimes have it.
+	// code is the exit code, valid once ended is closed. It is 128+N after signal N.
 	code int
 }
 
@@ -45,12 +44,11 @@ func startProcess(path string, args, env []string, dir string, log io.Writer) (*
 	return p, nil
 }
 
-// askToEnd sends SIGTERM to the program itself, as a container runtime does to
-// process 1.
-func (p *process) askToEnd() { _ = p.cmd.Process.Signal(syscall.SIGTERM) }
+// sendTerm sends SIGTERM to the main process only, as a container runtime does.
+func (p *process) sendTerm() { _ = p.cmd.Process.Signal(syscall.SIGTERM) }
 
-// killAll kills the program and what it started, and waits for it. Children
-// outlive a program that ended by itself, so it is called in any case.
+// killAll kills the process group and waits for the main process. Call it even after a normal exit,
+// because children may remain.
 func (p *process) killAll() {
 	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 	<-p.ended
@@ -80,7 +78,7 @@ func truncate(s string, most int) string {
 	return s
 }
 
-// directory makes sure a pod's directory exists; programs start there.
+// directory creates a container's working directory and returns its path.
 func directory(path string) (string, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return "", fmt.Errorf("cannot create the pod's directory: %w", err)

@@ -12,17 +12,17 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Images of the sandbox itself.
+// Built-in images.
 const (
 	shopImage    = "weir.dev/shop"    // the demo app
 	envoyImage   = "weir.dev/envoy"   // a proxy of Istio's mesh
-	missingImage = "weir.dev/missing" // cannot be pulled, ever
+	missingImage = "weir.dev/missing" // always fails to pull
 )
 
-// linkerdImage is the stand-in for Linkerd's proxy.
+// linkerdImage runs the test double for Linkerd's proxy.
 const linkerdImage = "weir.dev/linkerd-outbound"
 
-// programs knows which program stands for an image.
+// programs maps images to the programs that implement them.
 type programs struct {
 	// sandbox is the path of the sandbox's own binary.
 	sandbox string
@@ -33,16 +33,16 @@ type programs struct {
 // reasonRunError is the reason of a container that was created, but whose program cannot be started.
 const reasonRunError = "RunContainerError"
 
-// startError says why a container could not be started.
+// startError explains why a container could not start.
 type startError struct {
-	// reason is what the container's waiting state says at first.
+	// reason is the initial reason of the Waiting state.
 	reason string
 	err    error
 }
 
 func (e *startError) Error() string { return e.err.Error() }
 
-// retryReason is what the waiting state says until the next try.
+// retryReason returns the Waiting reason to show until the next attempt.
 func (e *startError) retryReason() string {
 	if e.reason == "ErrImagePull" {
 		return "ImagePullBackOff"
@@ -50,8 +50,7 @@ func (e *startError) retryReason() string {
 	return e.reason
 }
 
-// command returns the program of a container and its arguments: the container's
-// command if it has one, else what stands for its image.
+// command returns the container's command, or else the program for its image, with arguments.
 func (p programs) command(spec *corev1.Container) (path string, args []string, failure *startError) {
 	name, _ := splitImage(spec.Image)
 	if name == missingImage {
@@ -103,7 +102,7 @@ func (w *worker) start(ctx context.Context, spec *corev1.Container, log *os.File
 		value, ok := env.values[name]
 		return value, ok
 	}
-	args = slices.Clone(args) // they may be the cached pod's
+	args = slices.Clone(args) // do not modify the cached pod
 	for i := range args {
 		args[i] = expand(args[i], lookup)
 	}
@@ -120,7 +119,7 @@ func (w *worker) start(ctx context.Context, spec *corev1.Container, log *os.File
 	return p, nil
 }
 
-// podDir is where the pod's logs are and where its programs start.
+// podDir returns the directory for the pod's logs and working directories.
 func (w *worker) podDir() string {
 	pod := w.current()
 	return filepath.Join(w.kubelet.dir, pod.Namespace+"_"+pod.Name+"_"+string(pod.UID))

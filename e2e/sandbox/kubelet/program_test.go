@@ -50,7 +50,7 @@ func TestCommand(t *testing.T) {
 			want:      want{reason: "ErrImagePull"},
 		},
 		"Unknown": {
-			reason:    "an image that stands for nothing cannot be pulled",
+			reason:    "an image without a program cannot be pulled",
 			container: corev1.Container{Image: "nginx"},
 			want:      want{reason: "ErrImagePull"},
 		},
@@ -60,7 +60,7 @@ func TestCommand(t *testing.T) {
 			want:      want{reason: "RunContainerError"},
 		},
 		"Linkerd": {
-			reason:    "the stand-in for Linkerd's proxy is the sandbox's own",
+			reason:    "the test double for Linkerd's proxy is built in",
 			container: corev1.Container{Image: "weir.dev/linkerd-outbound"},
 			want:      want{path: "/bin/sandbox", args: []string{"outbound"}},
 		},
@@ -104,8 +104,8 @@ func TestExpand(t *testing.T) {
 		"Unknown":      {"$(C)", "$(C)", "an unknown reference stays"},
 		"Escaped":      {"$$(A)", "$(A)", "two dollars make one, and no reference"},
 		"NotRecursive": {"$(B)", "$(A)", "values are not expanded again"},
-		"Lone":         {"a$b$", "a$b$", "a dollar without parenthesis is a dollar"},
-		"Open":         {"$(A", "$(A", "an open reference is none"},
+		"BareDollar":   {"a$b$", "a$b$", "a dollar without parenthesis is a dollar"},
+		"Open":         {"$(A", "$(A", "an unclosed reference is left unchanged"},
 		"Shell":        {"$A ${A}", "$A ${A}", "shell variables are the shell's"},
 	}
 	for name, tc := range cases {

@@ -20,8 +20,8 @@ import (
 // lifetime is how long the recorded containers ran before they failed.
 const lifetime = 12 * time.Second
 
-// TestRecordedFaults runs the pods that were recorded on a real node, and expects the same statuses
-// in the same order. The other faults need volumes, limits, sysctls or postStart hooks.
+// TestRecordedFaults checks that pods recorded on a real node go through the same statuses here. It
+// omits faults that need volumes, limits, sysctls or postStart hooks.
 func TestRecordedFaults(t *testing.T) {
 	for _, fault := range []string{"command", "crash-later", "image", "init", "liveness", "liveness-only", "secret-env", "sidecar"} {
 		t.Run(fault, func(t *testing.T) {
@@ -42,15 +42,15 @@ func TestRecordedFaults(t *testing.T) {
 	}
 }
 
-// A steppedPod goes on only when its test has seen its status, so that the test misses none.
+// A steppedPod advances only after the test has observed its status, so that no status is missed.
 type steppedPod struct {
 	t      *testing.T
 	worker *worker
 	clock  *testingclock.FakeClock
-	// dir is where the containers run. They become ready when it has the file ready, and fail when it
-	// has the file fail.
+	// dir is the containers' working directory. Creating the file "ready" there makes them ready, and
+	// "fail" makes them fail.
 	dir string
-	// seen are the summaries of its statuses.
+	// seen holds the summaries of the observed statuses.
 	seen []string
 	// failed is the number of runs that the test has made fail.
 	failed int32
@@ -93,7 +93,7 @@ func startPod(t *testing.T, spec corev1.PodSpec) *steppedPod {
 	return p
 }
 
-// await lets the pod go on until it has a status.
+// await advances the pod until its status matches summary.
 func (p *steppedPod) await(summary string) {
 	p.t.Helper()
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && len(p.seen) < 30; time.Sleep(5 * time.Millisecond) {

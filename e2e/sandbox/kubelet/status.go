@@ -18,8 +18,7 @@ import (
 )
 
 const (
-	// writeTimeout bounds one write, so that a paused API server is tried
-	// again when it is back.
+	// writeTimeout limits each write, so that a write to a paused API server is retried.
 	writeTimeout = 5 * time.Second
 	// writeRetry is the pause after a failed write.
 	writeRetry = 500 * time.Millisecond
@@ -43,21 +42,21 @@ func (w *worker) report() {
 			}
 			sent = &status
 		}
-		if w.over() {
+		if w.deletable() {
 			w.write(w.delete)
 			return
 		}
 	}
 }
 
-// over reports whether the pod is to be deleted and nothing of it runs.
-func (w *worker) over() bool {
+// deletable reports whether the pod is being deleted and all its containers have exited.
+func (w *worker) deletable() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.ended && w.pod.DeletionTimestamp != nil
 }
 
-// write tries until it succeeds. It reports false when the object is gone.
+// write retries do until it succeeds. It returns false if the pod is gone.
 func (w *worker) write(do func(ctx context.Context) error) bool {
 	for {
 		ctx, cancel := context.WithTimeout(w.kill, writeTimeout)
@@ -66,7 +65,7 @@ func (w *worker) write(do func(ctx context.Context) error) bool {
 		switch {
 		case err == nil:
 			return true
-		case apierrors.IsNotFound(err), apierrors.IsConflict(err): // another pod of the name is a conflict
+		case apierrors.IsNotFound(err), apierrors.IsConflict(err): // a conflict means that the pod was replaced
 			return false
 		}
 		log.Printf("cannot write pod %s: %v", w.current().Name, err)
@@ -85,7 +84,7 @@ func (w *worker) patch(ctx context.Context, status corev1.PodStatus) error {
 	if err != nil {
 		return fmt.Errorf("cannot encode status: %w", err)
 	}
-	// A strategic merge leaves conditions of others alone.
+	// A strategic merge patch preserves conditions set by other controllers.
 	_, err = w.kubelet.client.CoreV1().Pods(pod.Namespace).Patch(ctx, pod.Name,
 		types.StrategicMergePatchType, data, metav1.PatchOptions{}, "status")
 	return err
@@ -99,8 +98,7 @@ func (w *worker) delete(ctx context.Context) error {
 	})
 }
 
-// status makes the pod's status. The times of unchanged conditions are taken
-// from the status before.
+// status returns the pod's status. Unchanged conditions keep their transition times.
 func (w *worker) status(before *corev1.PodStatus) corev1.PodStatus {
 	w.mu.Lock()
 	pod, initialized, ended := w.pod, w.initialized, w.ended
@@ -166,11 +164,11 @@ func (c *container) status() corev1.ContainerStatus {
 	return s
 }
 
-// phase sums the containers up.
+// phase derives the pod's phase from its containers.
 func phase(s corev1.PodStatus, initialized, ended bool) corev1.PodPhase {
 	if ended {
-		// How a sidecar ends says nothing about the pod, and after an init container that has
-		// failed the others have not run.
+		// Check only the main containers. Sidecar exit codes do not matter, and if an init container
+		// failed, the main containers never ran.
 		for _, c := range s.ContainerStatuses {
 			if t := c.State.Terminated; t == nil || t.ExitCode != 0 {
 				return corev1.PodFailed
@@ -189,7 +187,7 @@ func phase(s corev1.PodStatus, initialized, ended bool) corev1.PodPhase {
 	return corev1.PodRunning
 }
 
-// conditions makes the conditions that are the kubelet's to set.
+// conditions returns the pod conditions that the kubelet owns.
 func conditions(pod *corev1.Pod, s corev1.PodStatus, initialized bool) []corev1.PodCondition {
 	containers := condition(corev1.ContainersReady, true, "", "")
 	switch unready := unready(pod, s); {

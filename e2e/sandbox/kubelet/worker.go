@@ -10,30 +10,28 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// worker runs one pod from its first sight to its end. One goroutine walks
-// through its life (run), one reports its status (report), and one each runs a
-// container.
+// worker manages one pod. It has a goroutine for the lifecycle (run), one for status updates (report),
+// and one per container.
 type worker struct {
 	kubelet *kubelet
-	node    *playedNode
+	node    *managedNode
 	ip      netip.Addr
 	ipErr   error
 	started metav1.Time
 	init    []*container
 	main    []*container
 
-	// stop ends when the pod is to terminate in an orderly way, kill when its
-	// processes must go at once.
+	// stop is canceled to terminate the pod gracefully, and kill to terminate it immediately.
 	stop, kill         context.Context
 	stopNow, killNow   context.CancelFunc
-	changed            chan struct{} // something to report
+	changed            chan struct{} // signals a status change
 	done               chan struct{} // closed when no process is left
 	mu                 sync.Mutex
 	pod                *corev1.Pod
 	initialized, ended bool
 }
 
-func newWorker(k *kubelet, n *playedNode, pod *corev1.Pod) *worker {
+func newWorker(k *kubelet, n *managedNode, pod *corev1.Pod) *worker {
 	w := &worker{
 		kubelet: k,
 		node:    n,
@@ -60,8 +58,7 @@ func newWorker(k *kubelet, n *playedNode, pod *corev1.Pod) *worker {
 	return w
 }
 
-// update takes note of a change to the pod: of its deletion, or of a condition
-// that a readiness gate waits for.
+// update handles a change to the pod, such as its deletion or a readiness gate's condition.
 func (w *worker) update(pod *corev1.Pod) {
 	w.mu.Lock()
 	w.pod = pod
@@ -72,7 +69,7 @@ func (w *worker) update(pod *corev1.Pod) {
 	w.notify()
 }
 
-// forget ends the pod at once, without a report: its object is gone.
+// forget kills a pod whose object is gone, without a status update.
 func (w *worker) forget() {
 	w.killNow()
 	w.stopNow()
@@ -84,8 +81,7 @@ func (w *worker) current() *corev1.Pod {
 	return w.pod
 }
 
-// notify asks for a report. Requests that come while one is written make one
-// more together.
+// notify requests a status update. Requests made during a write are coalesced.
 func (w *worker) notify() {
 	select {
 	case w.changed <- struct{}{}:
@@ -93,7 +89,7 @@ func (w *worker) notify() {
 	}
 }
 
-// grace is how long a container may take to end.
+// grace returns the pod's termination grace period.
 func (w *worker) grace() time.Duration {
 	pod := w.current()
 	seconds := int64(30)
@@ -106,7 +102,7 @@ func (w *worker) grace() time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-// run walks through the pod's life.
+// run drives the pod's lifecycle.
 func (w *worker) run() {
 	go w.report()
 	w.notify()
@@ -126,16 +122,15 @@ func terminal(phase corev1.PodPhase) bool {
 	return phase == corev1.PodSucceeded || phase == corev1.PodFailed
 }
 
-// restoreEnded takes over a pod that had ended before the kubelet started.
+// restoreEnded adopts a pod that finished before the kubelet started.
 func (w *worker) restoreEnded() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.initialized = true
 }
 
-// runContainers runs the init containers one after another, then the others
-// together. Sidecars are init containers that go on until the others have
-// ended.
+// runContainers runs the init containers in order, then the main containers concurrently. Sidecars keep
+// running until the main containers exit.
 func (w *worker) runContainers() {
 	sidecarStop, stopSidecars := context.WithCancel(w.stop)
 	var sidecars, main sync.WaitGroup

@@ -1,5 +1,4 @@
-// Package recorded reads the pod statuses that the suite e2e/suites/node has recorded from a real
-// kubelet, and compares others with them.
+// Package recorded reads and compares the pod statuses that e2e/suites/node recorded from a real kubelet.
 package recorded
 
 import (
@@ -14,13 +13,13 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// A Pod is a pod with a fault, and some of the statuses that it had, in order.
+// A Pod is a faulty pod's spec and selected statuses, in order.
 type Pod struct {
 	Spec     corev1.PodSpec `json:"spec"`
 	Statuses []Status       `json:"statuses"`
 }
 
-// A Status is a status of a Pod.
+// A Status is a named snapshot of a Pod's status.
 type Status struct {
 	Name   string           `json:"name"`
 	Status corev1.PodStatus `json:"status"`
@@ -52,7 +51,7 @@ func Read(root, fault string) (*Pod, error) {
 func Summary(s *corev1.PodStatus) string {
 	var conditions []string
 	for _, c := range s.Conditions {
-		if c.Type != corev1.PodScheduled || c.Status != corev1.ConditionTrue { // That one is the scheduler's.
+		if c.Type != corev1.PodScheduled || c.Status != corev1.ConditionTrue { // The scheduler sets PodScheduled.
 			conditions = append(conditions, strings.TrimSuffix(fmt.Sprintf("%s=%s/%s", c.Type, c.Status, c.Reason), "/"))
 		}
 	}
