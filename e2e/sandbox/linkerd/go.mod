@@ -2,6 +2,7 @@ module github.com/weir-dev/weir/e2e/sandbox/linkerd
 
 go 1.26.7
 
+// Pinned to April 2020 because no later version has been tested here. Weir itself does not import this module.
 require github.com/linkerd/linkerd2 v0.5.1-0.20200402173539-fee70c064bc0
 
 require (

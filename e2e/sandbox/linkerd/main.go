@@ -1,9 +1,9 @@
-// Command sandbox-linkerd is Linkerd's destination controller, which tells
-// proxies how to share the requests for a Service and where its endpoints are.
+// Command sandbox-linkerd is Linkerd's destination controller, which streams a Service's traffic split
+// and endpoints to proxies.
 //
-// It is the real one, of April 2020. Later versions make the same weights of a
-// ServiceProfile's dstOverrides. Unlike them it reads the endpoints of Services
-// from Endpoints and not from EndpointSlices, and weights from TrafficSplits, too.
+// This is the upstream code from April 2020. Later versions derive the same weights from a
+// ServiceProfile's dstOverrides. Unlike them, this version reads Endpoints instead of EndpointSlices,
+// and also reads TrafficSplits.
 package main
 
 import (
