@@ -20,7 +20,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
 )
 
-// Reasons of requests without a whole answer.
+// Reasons why a request got no complete response.
 const (
 	ReasonTimeout    = "timeout"
 	ReasonRefused    = "connection refused"
@@ -34,13 +34,13 @@ const (
 type client struct {
 	cfg       Config
 	transport *http.Transport
-	// jars are those of the sessions, url is whose cookies they keep.
+	// jars holds one cookie jar per session. Cookies are stored under url.
 	jars []*cookiejar.Jar
 	url  *url.URL
 }
 
 func newClient(cfg Config) (*client, error) {
-	// The rest of a request is checked here once; it cannot fail later.
+	// Validate the target once, so that request cannot fail later.
 	if _, err := http.NewRequest(http.MethodGet, cfg.Target, nil); err != nil {
 		return nil, fmt.Errorf("invalid target %q: %w", cfg.Target, err)
 	}
@@ -87,7 +87,6 @@ func choosePortOnConnect(_, _ string, socket syscall.RawConn) error {
 	return errors.Join(err, refused)
 }
 
-// makeJars makes a cookie jar for each session.
 func (c *client) makeJars() error {
 	target, err := url.Parse(c.cfg.Target)
 	if err != nil {
@@ -107,7 +106,7 @@ func (c *client) makeJars() error {
 	return nil
 }
 
-// jar of a session, nil for none.
+// jar returns a session's cookie jar, or nil for session 0.
 func (c *client) jar(session int) *cookiejar.Jar {
 	if session == 0 {
 		return nil
@@ -115,8 +114,8 @@ func (c *client) jar(session int) *cookiejar.Jar {
 	return c.jars[session-1]
 }
 
-// send sends one request and reads the whole answer. It uses the transport
-// itself, not http.Client, so that redirects are not followed.
+// send sends one request and reads the whole response. It bypasses http.Client so that redirects are not
+// followed.
 func (c *client) send(ctx context.Context, session int) Key {
 	request, jar := c.request(ctx), c.jar(session)
 	if jar != nil {
@@ -150,9 +149,8 @@ func (c *client) send(ctx context.Context, session int) Key {
 	return k
 }
 
-// request makes a request that net/http does not send a second time. It does
-// so silently when a kept connection breaks, but only if it can get the body
-// again; a body of its own type without GetBody is one that it cannot.
+// request returns a request that net/http cannot retry. net/http silently retries when a reused
+// connection breaks, but not if the request has a body without GetBody.
 func (c *client) request(ctx context.Context) *http.Request {
 	method, content := http.MethodGet, []byte(nil)
 	if c.cfg.Protocol == GRPC {
@@ -175,13 +173,12 @@ func (c *client) request(ctx context.Context) *http.Request {
 	return request
 }
 
-// onlyOnce is a request body that net/http knows nothing about.
+// onlyOnce hides a body's type, so that net/http does not set GetBody.
 type onlyOnce struct{ io.Reader }
 
 func (onlyOnce) Close() error { return nil }
 
-// reason puts an error into a few words that are the same for every request
-// that failed alike; the error's own text has port numbers in it.
+// reason maps err to a Reason constant. Error texts cannot be grouped, because they contain port numbers.
 func reason(err error) string {
 	var timeout net.Error
 	switch {
@@ -193,7 +190,7 @@ func reason(err error) string {
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return ReasonReset
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed),
-		// net/http does not export this one.
+		// net/http does not export this error.
 		strings.Contains(err.Error(), "server closed idle connection"):
 		return ReasonClosed
 	default:
@@ -201,7 +198,7 @@ func reason(err error) string {
 	}
 }
 
-// grpcCode returns the code and reason of a gRPC answer, from its status.
+// grpcCode converts a response's gRPC status to an HTTP code and a reason.
 func grpcCode(response *http.Response) (code int, why string) {
 	status := response.Trailer.Get("Grpc-Status")
 	if status == "" {
@@ -223,7 +220,7 @@ func grpcCode(response *http.Response) (code int, why string) {
 func httpCode(status string) int {
 	switch status {
 	case "1":
-		return 499 // cancelled
+		return 499 // canceled
 	case "3", "9", "11":
 		return http.StatusBadRequest
 	case "4":

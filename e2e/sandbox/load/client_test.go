@@ -17,7 +17,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
 )
 
-// newTestClient returns the client of a load on target.
+// newTestClient returns a client for cfg, with defaults applied.
 func newTestClient(t *testing.T, cfg Config) *client {
 	t.Helper()
 	cfg.Rate = 1
@@ -33,8 +33,7 @@ func newTestClient(t *testing.T, cfg Config) *client {
 	return c
 }
 
-// serveRaw answers each connection with what answer writes, byte by byte under
-// the test's control. It returns the address and a counter of requests.
+// serveRaw starts a server that lets answer write raw responses. It returns the URL and a request counter.
 func serveRaw(t *testing.T, answer func(n int, conn net.Conn) (keep bool)) (string, *atomic.Int64) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -66,10 +65,10 @@ func serveRaw(t *testing.T, answer func(n int, conn net.Conn) (keep bool)) (stri
 	return "http://" + listener.Addr().String(), requests
 }
 
-// write writes to a connection. That it cannot is for the other end to see.
+// write writes to c. It ignores errors, which the client will detect.
 func write(c net.Conn, text ...string) { _, _ = io.WriteString(c, strings.Join(text, "")) }
 
-func TestSendTellsHowARequestEnded(t *testing.T) {
+func TestSendResults(t *testing.T) {
 	const head = "HTTP/1.1 200 OK\r\nX-Version: v1\r\nX-Pod: p\r\nContent-Length: 10\r\n\r\n"
 	cases := map[string]struct {
 		reason string
@@ -92,7 +91,7 @@ func TestSendTellsHowARequestEnded(t *testing.T) {
 			want:   Key{Code: 302},
 		},
 		"Cut": {
-			reason: "an answer cut short is none, but who gave it is known",
+			reason: "a truncated response is lost but keeps its version and pod",
 			answer: func(c net.Conn) { write(c, head, "0123") },
 			want:   Key{Version: "v1", Pod: "p", Reason: ReasonIncomplete},
 		},
@@ -129,7 +128,7 @@ func TestSendTimeouts(t *testing.T) {
 	}{
 		"NoAnswer": {reason: "no answer came in time", want: Key{Reason: ReasonTimeout}},
 		"NoBody": {
-			reason: "the answer was not whole in time",
+			reason: "the body did not arrive in time",
 			answer: "HTTP/1.1 200 OK\r\nX-Version: v1\r\nContent-Length: 10\r\n\r\n",
 			want:   Key{Version: "v1", Reason: ReasonTimeout},
 		},
@@ -169,8 +168,8 @@ func TestSendRefused(t *testing.T) {
 }
 
 func TestSendDoesNotRetryOnAKeptConnection(t *testing.T) {
-	// The first request is answered and its connection kept; the second finds
-	// it broken. net/http would send it again, unseen.
+	// The second request reuses the first one's connection, which then breaks. By default, net/http
+	// would silently retry it.
 	target, requests := serveRaw(t, func(n int, c net.Conn) bool {
 		if n == 1 {
 			write(c, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
@@ -188,7 +187,7 @@ func TestSendDoesNotRetryOnAKeptConnection(t *testing.T) {
 	}
 }
 
-func TestSendSendsWhatTheConfigSays(t *testing.T) {
+func TestSendUsesConfig(t *testing.T) {
 	type seen struct {
 		Method, Host, Path, Remote, Version, Body string
 		Length                                    int64
@@ -271,7 +270,7 @@ func TestSendGRPC(t *testing.T) {
 			want:    Key{Version: "v2", Pod: "p", Code: 500, Reason: "grpc status 13"},
 		},
 		"Unavailable": {reason: "unavailable is 503", handler: trailer("14"), want: Key{Code: 503, Reason: "grpc status 14"}},
-		"NoStatus":    {reason: "an answer without a status is not whole", handler: trailer(""), want: Key{Reason: ReasonIncomplete}},
+		"NoStatus":    {reason: "a response without a status is incomplete", handler: trailer(""), want: Key{Reason: ReasonIncomplete}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// options are the flags of the command.
 type options struct {
 	Config
 	headers               []string
@@ -102,7 +101,7 @@ func (o *options) run(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 	if o.out == "-" {
-		return nil // the log has the totals; a summary would spoil it
+		return nil // the log has the totals, and a summary would corrupt it
 	}
 	return o.summarize(g, out)
 }
@@ -121,7 +120,6 @@ func (o *options) config() (Config, error) {
 	return cfg, nil
 }
 
-// openLog opens the file that the log goes to.
 func openLog(path string, out io.Writer) (io.WriteCloser, error) {
 	switch path {
 	case "":

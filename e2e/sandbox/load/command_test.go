@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
 )
 
-// execute runs the command and returns what it printed.
+// execute runs the command and returns its output.
 func execute(ctx context.Context, args ...string) (string, error) {
 	var out bytes.Buffer
 	cmd := Command()
@@ -51,7 +51,7 @@ func TestCommandCountsEveryResponse(t *testing.T) {
 	if log.Totals().Sent+log.Totals().Unsent != 200 || log.Totals().Sent != log.Totals().Responses {
 		t.Errorf("totals %+v, want 200 arrivals and every request ended", log.Totals())
 	}
-	// What the server itself counted is the measure of what was sent.
+	// The counts must match the server's own metrics.
 	if diff := cmp.Diff(served(t, server.URL), got.Counts.byVersionAndCode(), cmpopts.IgnoreFields(Key{}, "Version")); diff != "" {
 		t.Errorf("counts (-server +load):\n%s", diff)
 	}
@@ -116,7 +116,7 @@ func TestCommandControl(t *testing.T) {
 		}
 		response, err := control.Get("http://load/snapshot")
 		if err != nil {
-			continue // it does not listen yet
+			continue // not listening yet
 		}
 		if err := json.NewDecoder(response.Body).Decode(&got); err != nil {
 			t.Fatal(err)
@@ -153,7 +153,7 @@ func TestCommandRefusesBadFlags(t *testing.T) {
 		"NaN":       {reason: "NaN is no rate", args: []string{"--target=http://x", "--rate=NaN"}, want: "invalid rate NaN"},
 		"RateLimit": {reason: "the rate is bounded", args: []string{"--target=http://x", "--rate=1e9"}, want: "invalid rate 1e+09"},
 		"Duration":  {reason: "the time is bounded", args: []string{"--target=http://x", "--rate=1", "--duration=999h"}, want: "invalid duration"},
-		"Timeout":   {reason: "time runs forward", args: []string{"--target=http://x", "--rate=1", "--timeout=-1s"}, want: "invalid timeout"},
+		"Timeout":   {reason: "a negative timeout is invalid", args: []string{"--target=http://x", "--rate=1", "--timeout=-1s"}, want: "invalid timeout"},
 		"InFlight":  {reason: "a bound is positive", args: []string{"--target=http://x", "--rate=1", "--max-in-flight=-1"}, want: "invalid max-in-flight"},
 		"Arrivals":  {reason: "two kinds of arrivals", args: []string{"--target=http://x", "--rate=1", "--arrivals=odd"}, want: `invalid arrivals "odd"`},
 		"Protocol":  {reason: "two protocols", args: []string{"--target=http://x", "--rate=1", "--protocol=udp"}, want: `invalid protocol "udp"`},

@@ -8,30 +8,27 @@ import (
 	"time"
 )
 
-// Arrivals is how the times between requests are chosen.
+// Arrivals selects how requests are spaced.
 type Arrivals string
 
 const (
 	// Even arrivals are all 1/rate apart.
 	Even Arrivals = "even"
-	// Poisson arrivals are independent of each other, as those of many users
-	// are: the times between them are exponential, 1/rate on average.
+	// Poisson arrivals model independent users. Intervals are exponential with mean 1/rate.
 	Poisson Arrivals = "poisson"
 )
 
-// Protocol is what is sent.
+// Protocol is the protocol of the requests.
 type Protocol string
 
 const (
 	// HTTP sends HTTP/1.1 GET requests.
 	HTTP Protocol = "http"
-	// GRPC sends unary gRPC calls with an empty message, over HTTP/2 without
-	// TLS, to the method that the path of the target names.
+	// GRPC sends empty unary calls over HTTP/2 without TLS. The target's path names the method.
 	GRPC Protocol = "grpc"
 )
 
-// Bounds of a load. They keep a wrong figure in a script from taking the
-// machine down or running for ever.
+// Limits and defaults, which keep a typo from overloading the machine or running forever.
 const (
 	MaxRate            = 20_000
 	MaxSessions        = 100_000
@@ -43,7 +40,7 @@ const (
 
 // Config describes a load.
 type Config struct {
-	// Name tells this load from others; it has no effect.
+	// Name identifies the load in its log.
 	Name string
 	// Target is the URL to request, http://HOST[:PORT]/PATH.
 	Target string
@@ -53,39 +50,34 @@ type Config struct {
 	Header http.Header
 	// Protocol is HTTP unless set.
 	Protocol Protocol
-	// Rate is the mean number of arrivals a second.
+	// Rate is the mean number of requests per second.
 	Rate float64
 	// Arrivals is Even unless set; Seed makes Poisson arrivals repeatable.
 	Arrivals Arrivals
 	Seed     uint64
-	// Duration is for how long requests are sent; 0 means DefaultDuration.
+	// Duration is how long to send requests; 0 means DefaultDuration.
 	Duration time.Duration
-	// Timeout is the time that one request has, from when it is sent; 0 means
-	// DefaultTimeout.
+	// Timeout limits each request, from when it is sent; 0 means DefaultTimeout.
 	Timeout time.Duration
 	// MaxInFlight is how many requests may be unanswered at once; 0 means
 	// DefaultMaxInFlight.
 	MaxInFlight int
 	// Bind is the local address to send from; empty leaves it to the system.
 	Bind string
-	// Sessions is the number of users whose requests these are, by turns, each with a
-	// cookie jar of their own; 0 means that nobody keeps cookies. A user's next request
-	// does not wait for their last answer, so that there ought to be more of them than
+	// Sessions is the number of simulated users, who take turns and each have a cookie jar; 0 disables
+	// cookies. A user does not wait for the previous response, so Sessions should exceed the number of
 	// requests in flight.
 	Sessions int
-	// NewConnections opens a connection for every request, as callers do that
-	// come once. Otherwise connections are kept and used again.
+	// NewConnections opens a connection for each request instead of reusing connections.
 	NewConnections bool
-	// Await is how long the load waits at most for a first good answer before it
-	// begins. What is sent until then is in no count: a new Service answers when the
-	// last node has heard of it, which is not what a load is to measure.
+	// Await is the maximum wait for a first successful response before the load starts. Earlier requests
+	// are not counted, which excludes the time that a new Service takes to reach all nodes.
 	Await time.Duration
 	// Pick chooses the address of each new connection. Nil means the target's.
 	Pick func() (address string, err error)
 }
 
-// withDefaults returns the configuration with nothing left unset, or an error
-// that names the field, the value and what is allowed.
+// withDefaults applies the defaults and validates the result.
 func (c Config) withDefaults() (Config, error) {
 	setDefault(&c.Protocol, HTTP)
 	setDefault(&c.Arrivals, Even)
@@ -96,7 +88,7 @@ func (c Config) withDefaults() (Config, error) {
 	switch {
 	case err != nil || target.Scheme != "http" || target.Host == "":
 		return c, fmt.Errorf("invalid target %q: want http://HOST[:PORT]/PATH", c.Target)
-	// Written so that NaN, too, is refused.
+	// The negated form also rejects NaN.
 	case !(c.Rate > 0 && c.Rate <= MaxRate):
 		return c, fmt.Errorf("invalid rate %v: want more than 0 and at most %d a second", c.Rate, MaxRate)
 	case c.Duration < 0 || c.Duration > MaxDuration:

@@ -18,19 +18,18 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// errNoEndpoints is what a Service without ready endpoints answers, as
-// kube-proxy rejects connections to it.
+// errNoEndpoints imitates kube-proxy rejecting connections to a Service without ready endpoints.
 var errNoEndpoints = errors.New("the Service has no ready endpoints")
 
-// endpoints chooses a ready endpoint of one Service for each new connection, at
-// random, as kube-proxy does. It stands in for kube-proxy where that cannot run.
+// endpoints picks a random ready endpoint of a Service for each new connection. It replaces kube-proxy
+// on machines that cannot run it.
 type endpoints struct {
 	slices   discoverylisters.EndpointSliceNamespaceLister
 	selector labels.Selector
 }
 
-// watchEndpoints follows the endpoints of service, NAMESPACE/NAME, until ctx
-// ends, and returns when they are known.
+// watchEndpoints watches the endpoints of service (NAMESPACE/NAME) until ctx is done. It returns after
+// the initial sync.
 func watchEndpoints(ctx context.Context, kubeconfig, service string) (*endpoints, error) {
 	namespace, name, ok := strings.Cut(service, "/")
 	if !ok {

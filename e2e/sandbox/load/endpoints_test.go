@@ -38,7 +38,7 @@ func TestPickReadyEndpoints(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		slices []*discoveryv1.EndpointSlice
-		want   []string // nil: an error
+		want   []string // nil expects an error
 	}{
 		"None":     {reason: "no slice, no endpoint"},
 		"NotReady": {reason: "none is ready", slices: []*discoveryv1.EndpointSlice{slice("a", "web", ptr.To[int32](80), "!10.0.0.1")}},
@@ -70,7 +70,7 @@ func TestPickReadyEndpoints(t *testing.T) {
 				}
 				return
 			}
-			// A draw of 100 leaves out one of two once in 2^99 times.
+			// The chance that 100 picks miss one of two endpoints is 2^-99.
 			var got []string
 			for range 100 {
 				address, err := e.pick()
@@ -114,7 +114,7 @@ func TestPickIsAskedForEachConnection(t *testing.T) {
 func TestWatchEndpointsRefusesBadArguments(t *testing.T) {
 	cases := map[string]struct{ reason, kubeconfig, service, want string }{
 		"Service":    {reason: "a Service has a namespace", service: "web", want: `invalid endpoints "web"`},
-		"Kubeconfig": {reason: "a kubeconfig that there is not", kubeconfig: "/does/not/exist", service: "shop/web", want: "cannot read the kubeconfig"},
+		"Kubeconfig": {reason: "a missing kubeconfig", kubeconfig: "/does/not/exist", service: "shop/web", want: "cannot read the kubeconfig"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -11,12 +11,11 @@ import (
 	"time"
 )
 
-// maxLag is how late an arrival may be sent. When the process was held up for
-// longer (a paused machine, say), what was due meanwhile is counted as unsent
-// rather than sent in one burst that nobody asked for.
+// maxLag is how late a request may be sent. After a longer stall, such as a paused machine, overdue
+// requests are counted as unsent instead of being sent in a burst.
 const maxLag = time.Second
 
-// awaitInterval is the time between requests that look for a first good answer.
+// awaitInterval is the polling interval while waiting for the first successful response.
 const awaitInterval = 50 * time.Millisecond
 
 // Generator sends one load. Make one with New and call Run once.
@@ -24,19 +23,18 @@ type Generator struct {
 	cfg    Config
 	client sender
 	record *recorder
-	// session sent the last request.
+	// session is the session of the last request.
 	session int
 	stop    context.CancelFunc
-	done    context.Context // is done when the load is to stop early
+	done    context.Context // canceled by Stop
 }
 
-// sender sends one request of a session, 0 for none, and tells how it ended.
+// sender sends one request for a session (0 for none) and returns the result.
 type sender interface {
 	send(ctx context.Context, session int) Key
 }
 
-// New returns a generator that is going to write its log to log. The header is
-// written at once, and the times of the log count from now.
+// New returns a generator that writes to log. It writes the header and starts the log's clock immediately.
 func New(cfg Config, log io.Writer) (*Generator, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -56,10 +54,8 @@ func newGenerator(cfg Config, client sender, log io.Writer) *Generator {
 	return g
 }
 
-// Run sends requests until the duration has passed, ctx is done or Stop is
-// called, then waits for those in flight, which have the timeout to end, and
-// completes the log. An error is one of writing the log, never one of a
-// request; it ends the run.
+// Run sends requests until the duration elapses, ctx is done or Stop is called. It then waits for in-flight
+// requests and completes the log. Run fails only if it cannot write the log; failed requests are not errors.
 func (g *Generator) Run(ctx context.Context) (Totals, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -74,7 +70,7 @@ func (g *Generator) Run(ctx context.Context) (Totals, error) {
 	return g.record.close()
 }
 
-// await sends requests, which do not count, until one has a good answer.
+// await sends uncounted requests until one succeeds.
 func (g *Generator) await(ctx context.Context) {
 	if g.cfg.Await == 0 {
 		return
@@ -98,13 +94,13 @@ func (g *Generator) await(ctx context.Context) {
 	}
 }
 
-// Stop ends the run early. It may be called at any time, from anywhere.
+// Stop ends the run early. It may be called at any time from any goroutine.
 func (g *Generator) Stop() { g.stop() }
 
-// Snapshot returns what has been counted so far.
+// Snapshot returns the counts so far.
 func (g *Generator) Snapshot() (Counts, Totals) { return g.record.snapshot() }
 
-// flush writes the log as it grows.
+// flush periodically writes completed buckets to the log.
 func (g *Generator) flush(ctx context.Context, fail func()) {
 	tick := time.NewTicker(BucketSize)
 	defer tick.Stop()
@@ -121,12 +117,12 @@ func (g *Generator) flush(ctx context.Context, fail func()) {
 	}
 }
 
-// arrive sends a request for each arrival and returns when the last has ended.
+// arrive sends a request for each arrival and waits for all of them to complete.
 func (g *Generator) arrive(ctx context.Context, arrivals iter.Seq[time.Time]) {
 	var inFlight sync.WaitGroup
 	defer inFlight.Wait()
 	slots := make(chan struct{}, g.cfg.MaxInFlight)
-	// A request that was sent is not given up because the run ends.
+	// Let in-flight requests complete after the run ends.
 	base := context.WithoutCancel(ctx)
 	for due := range arrivals {
 		if time.Since(due) > maxLag {
@@ -150,7 +146,7 @@ func (g *Generator) arrive(ctx context.Context, arrivals iter.Seq[time.Time]) {
 	}
 }
 
-// nextSession is whose turn it is, 0 where there are no sessions.
+// nextSession returns the next session round-robin, or 0 if there are no sessions.
 func (g *Generator) nextSession() int {
 	if g.cfg.Sessions == 0 {
 		return 0
@@ -159,18 +155,17 @@ func (g *Generator) nextSession() int {
 	return g.session
 }
 
-// times yields the time of each arrival when it has come, until the duration has
-// passed or ctx is done. The times are a schedule fixed by rate and seed: a late one does not delay
-// those after it.
+// times yields each arrival time when it is due, until the duration elapses or ctx is done. The rate and
+// seed fix the schedule, so a late arrival does not delay later ones.
 func (g *Generator) times(ctx context.Context) iter.Seq[time.Time] {
-	// The second word only has to differ from a seed of 0.
+	// The second seed is an arbitrary nonzero constant.
 	random := rand.New(rand.NewPCG(g.cfg.Seed, 0x9e3779b97f4a7c15)) //nolint:gosec // arrivals are no secret
 	return func(yield func(time.Time) bool) {
 		timer := time.NewTimer(0)
 		defer timer.Stop()
 		start, after := time.Now(), 0.0 // in units of 1/rate
 		for {
-			// The next time at a very low rate may be beyond what a Duration holds.
+			// At a very low rate, the offset could overflow a Duration.
 			offset := time.Duration(min(after/g.cfg.Rate, MaxDuration.Seconds()) * float64(time.Second))
 			due := start.Add(min(offset, g.cfg.Duration))
 			timer.Reset(time.Until(due))
@@ -192,21 +187,20 @@ func (g *Generator) times(ctx context.Context) iter.Seq[time.Time] {
 	}
 }
 
-// snapshot is what the control endpoint answers.
+// snapshot is the response to GET /snapshot.
 type snapshot struct {
 	Totals Totals    `json:"totals"`
 	Counts Counts    `json:"counts"`
 	At     time.Time `json:"at"`
 }
 
-// Handler returns the control endpoint of a running load: GET /snapshot
-// answers the counts so far, POST /stop ends the run.
+// Handler returns the control API. GET /snapshot returns the counts so far, and POST /stop ends the run.
 func (g *Generator) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /snapshot", func(w http.ResponseWriter, _ *http.Request) {
 		counts, totals := g.Snapshot()
 		w.Header().Set("Content-Type", "application/json")
-		// An error here means that the caller has gone.
+		// This fails only if the client has disconnected.
 		_ = json.NewEncoder(w).Encode(snapshot{Totals: totals, Counts: counts, At: time.Now()})
 	})
 	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {

@@ -15,8 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// script is a sender whose nth request takes and returns what it says. It
-// notes when each was sent.
+// script is a fake sender that records send times. answer returns the nth request's latency and result.
 type script struct {
 	answer func(n int) (time.Duration, Key)
 
@@ -44,7 +43,7 @@ func always(took time.Duration, k Key) func(int) (time.Duration, Key) {
 
 func good() Key { return Key{Version: "v1", Pod: "p", Code: 200} }
 
-// run runs a load in the bubble of the test and reads its log back.
+// run runs a load in the test's synctest bubble and parses its log.
 func run(t *testing.T, cfg Config, s sender) (*Log, *bytes.Buffer) {
 	t.Helper()
 	cfg.Target = "http://shop.test"
@@ -95,7 +94,7 @@ func TestArrivals(t *testing.T) {
 			want:   Totals{Sent: 100, Responses: 100},
 		},
 		"TooManyInFlight": {
-			reason: "an answer takes 3 s, so the first 40 of 100 keep all the places",
+			reason: "an answer takes 3 s, so the first 40 of 100 fill all slots",
 			cfg:    Config{Rate: 100, Duration: time.Second, Timeout: 10 * time.Second, MaxInFlight: 40},
 			want:   Totals{Sent: 40, Unsent: 60, Responses: 40},
 		},
@@ -144,8 +143,7 @@ func TestPoissonArrivals(t *testing.T) {
 	if n := len(first); n < 9500 || n > 10500 {
 		t.Errorf("%d arrivals in 100 s at 100 a second, want about 10000", n)
 	}
-	// The times between arrivals of a Poisson process vary as much as they are
-	// long: the square of their variation is 1, that of even arrivals 0.
+	// The squared coefficient of variation of the intervals is 1 for Poisson arrivals and 0 for even ones.
 	var sum, squares float64
 	for i := 1; i < len(first); i++ {
 		gap := (first[i] - first[i-1]).Seconds()
@@ -178,7 +176,7 @@ func TestLateArrivalsAreNotSentInABurst(t *testing.T) {
 	})
 }
 
-func TestHeldUpArrivalsKeepTheirSchedule(t *testing.T) {
+func TestStalledArrivalsKeepTheirSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg, err := Config{Target: "http://shop.test", Rate: 10}.withDefaults()
 		if err != nil {
@@ -190,7 +188,7 @@ func TestHeldUpArrivalsKeepTheirSchedule(t *testing.T) {
 		for at := range g.times(t.Context()) {
 			due = append(due, at.Sub(start))
 			if len(due) == 2 {
-				time.Sleep(350 * time.Millisecond) // of the bubble's clock: the loop is held up
+				time.Sleep(350 * time.Millisecond) // stall the loop on the fake clock
 			}
 			if len(due) == 7 {
 				break
@@ -259,7 +257,7 @@ func TestRunEndsEarly(t *testing.T) {
 	}
 }
 
-// full is a disk that is full after some bytes.
+// full is a writer that fails after left bytes.
 type full struct{ left int }
 
 func (f *full) Write(p []byte) (int, error) {
@@ -286,15 +284,14 @@ func TestRunFailsWhenTheLogCannotBeWritten(t *testing.T) {
 	})
 }
 
-// TestAwait: a load that waits for a first good answer counts from then on, and
-// one that has waited in vain counts all the same.
+// TestAwait checks that counting starts after the first successful response, or when the wait times out.
 func TestAwait(t *testing.T) {
 	cases := map[string]struct {
 		reason       string
 		badFor, want int
 	}{
 		"Answered": {"three requests were refused before", 3, 0},
-		"InVain":   {"of the 40 requests that are refused the first 21 are not counted", 40, 19},
+		"TimedOut": {"of the 40 requests that are refused the first 21 are not counted", 40, 19},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

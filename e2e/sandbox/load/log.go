@@ -14,10 +14,9 @@ import (
 	"time"
 )
 
-// Log is what a generator has logged, in memory. It is not safe for concurrent
-// use.
+// Log is an in-memory copy of a generator's log. It is not safe for concurrent use.
 type Log struct {
-	// Header says which load this is.
+	// Header identifies the load.
 	Header Header
 
 	path      string
@@ -29,15 +28,13 @@ type Log struct {
 	end       *Totals
 }
 
-// Open reads the log at path, which may still be written. Refresh reads what
-// has been added since.
+// Open reads the log at path. If the log is still growing, call Refresh to read more.
 func Open(path string) (*Log, error) {
 	l := &Log{path: path}
 	return l, l.Refresh()
 }
 
-// Refresh reads what the file has gained. A last line that is not whole yet is
-// left for the next time.
+// Refresh reads new lines from the file. It leaves an incomplete last line for the next call.
 func (l *Log) Refresh() error {
 	f, err := os.Open(l.path)
 	if err != nil {
@@ -53,7 +50,7 @@ func (l *Log) Refresh() error {
 	return nil
 }
 
-// read adds all whole lines of r.
+// read adds all complete lines of r.
 func (l *Log) read(r io.Reader) error {
 	in := bufio.NewReaderSize(r, 1<<20)
 	for {
@@ -72,7 +69,7 @@ func (l *Log) read(r io.Reader) error {
 	}
 }
 
-// add takes in one line.
+// add parses and adds one line.
 func (l *Log) add(text []byte) error {
 	var one line
 	if err := json.Unmarshal(text, &one); err != nil {
@@ -117,21 +114,17 @@ func (l *Log) addBucket(b *bucket) error {
 	return nil
 }
 
-// Covered returns the time up to which everything is known: all responses
-// before it have been read.
+// Covered returns the time before which all responses have been read.
 func (l *Log) Covered() time.Time { return l.covered }
 
-// Ended reports whether the generator came to its end; if not, it still runs
-// or was killed.
+// Ended reports whether the generator finished. If not, it is still running or was killed.
 func (l *Log) Ended() bool { return l.end != nil }
 
-// Totals returns the numbers of everything read. Once the log has ended, Sent
-// equals Responses. Of a generator that was killed, the difference is the
-// number of requests in flight then, whose fate is not known.
+// Totals returns the totals so far. Sent equals Responses once the log has ended. If the generator was
+// killed, the difference is the number of requests that were in flight.
 func (l *Log) Totals() Totals { return l.totals }
 
-// Responses returns all responses in order of time. The slice is the log's
-// own: do not change it.
+// Responses returns all responses in time order. The caller must not modify the slice.
 func (l *Log) Responses() []Response { return slices.Clip(l.responses) }
 
 // Between counts the responses that ended in [from, to).

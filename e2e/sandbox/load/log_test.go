@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// release is a load at 10 a second, 10 ms an answer: v1 alone for a second,
-// then half v2, whose second answer is an error, then a request that is lost.
+// release scripts a release with 10 ms responses. The first ten come from v1, and the rest alternate
+// with v2. The second response of v2 is an error, and one later request is lost.
 func release(n int) (time.Duration, Key) {
 	const took = 10 * time.Millisecond
 	switch {
@@ -30,7 +30,7 @@ func release(n int) (time.Duration, Key) {
 	}
 }
 
-// withRelease runs that load, 20 requests, and hands its log to check.
+// withRelease runs 20 requests of the release script and passes the log to check.
 func withRelease(t *testing.T, check func(log *Log, text []byte)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -85,7 +85,7 @@ func TestFirstAndLast(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		after  time.Duration
-		want   time.Duration // since the start; 0: none
+		want   time.Duration // offset from the start, or 0 for no match
 	}{
 		"First":       {reason: "the error of v2", after: 0, want: 1310 * time.Millisecond},
 		"AtTheTime":   {reason: "after includes the time itself", after: 1310 * time.Millisecond, want: 1310 * time.Millisecond},
@@ -114,7 +114,7 @@ func TestFirstAndLast(t *testing.T) {
 
 func TestBucketCountsAgreeWithResponses(t *testing.T) {
 	withRelease(t, func(_ *Log, text []byte) {
-		// The line that people read of the bucket with the error.
+		// The summary of the bucket that contains the error.
 		const want = `"counts":[{"version":"v2","code":500,"n":1}]`
 		if !bytes.Contains(text, []byte(want)) {
 			t.Errorf("no %s in the log:\n%s", want, text)
@@ -139,7 +139,7 @@ func TestLogOfAKilledGenerator(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// It was killed in the middle of a line: header and ten buckets are whole.
+		// Truncate the log in mid-line, after the header and ten buckets.
 		cut := bytes.Join(lines[:11], nil)
 		write(append(bytes.Clone(cut), lines[11][:20]...))
 		log, err := Open(path)
@@ -155,7 +155,7 @@ func TestLogOfAKilledGenerator(t *testing.T) {
 		if diff := cmp.Diff(Totals{Sent: 10, Responses: 10}, log.Totals()); diff != "" {
 			t.Errorf("totals (-want +got):\n%s", diff)
 		}
-		// It was not killed after all, only slow: the rest comes.
+		// Write the rest, as if the generator had only been slow.
 		write(text)
 		if err := log.WaitCovered(t.Context(), log.Header.Started.Add(time.Hour)); err != nil {
 			t.Fatal(err)
@@ -166,7 +166,7 @@ func TestLogOfAKilledGenerator(t *testing.T) {
 	})
 }
 
-func TestReadRefusesWhatIsNoLog(t *testing.T) {
+func TestReadRejectsInvalidLog(t *testing.T) {
 	const header = `{"header":{"name":"x","target":"t","rate":1,"started":"2026-01-01T00:00:00Z"}}` + "\n"
 	cases := map[string]struct{ reason, text string }{
 		"NoHeader":   {reason: "the header comes first", text: `{"end":{"sent":0,"unsent":0,"responses":0}}` + "\n"},
@@ -234,9 +234,9 @@ func TestShareBounds(t *testing.T) {
 	}{
 		"Half":  {reason: "one deviation is 5 % of 100 at one half", p: .5, of: 100, low: .4, high: .6},
 		"Sure":  {reason: "a sure share has no error", p: 1, of: 100, low: 1, high: 1},
-		"Never": {reason: "what never is drawn is never seen", p: 0, of: 1000, low: 0, high: 0},
+		"Never": {reason: "probability 0 allows no hits", p: 0, of: 1000, low: 0, high: 0},
 		"Few":   {reason: "one single draw can go either way", p: .5, of: 1, low: 0, high: 1},
-		"Rare":  {reason: "of an expected half a response, 3 come with 1.4 %, 2 with 9 %", p: .001, of: 500, low: 0, high: .004},
+		"Rare":  {reason: "with a mean of 0.5, P(X >= 3) is 1.4% and P(X >= 2) is 9%", p: .001, of: 500, low: 0, high: .004},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// BucketSize is the time that one line of the log stands for.
+// BucketSize is the interval that one log line covers.
 const BucketSize = 100 * time.Millisecond
 
-// Totals are the numbers of a whole run, or of a run so far.
+// Totals counts the requests of a run.
 type Totals struct {
 	// Sent is the number of requests sent, answered or not.
 	Sent int `json:"sent"`
@@ -23,7 +23,7 @@ type Totals struct {
 	Responses int `json:"responses"`
 }
 
-// Header is the first line of a log: which load this was.
+// Header is the first line of a log. It identifies the load.
 type Header struct {
 	Name    string    `json:"name"`
 	Target  string    `json:"target"`
@@ -39,7 +39,7 @@ type line struct {
 	End    *Totals `json:"end,omitempty"`
 }
 
-// bucket is what happened in the BucketSize from Start on.
+// bucket holds the events in [Start, Start+BucketSize).
 type bucket struct {
 	Start     time.Time `json:"start"`
 	Sent      int       `json:"sent"`
@@ -56,21 +56,20 @@ type entry struct {
 	Key
 }
 
-// recorder counts what the generator does and writes the log. It gives every
-// event its time under one lock, so that the events in the log are in order of
-// time. It is safe for concurrent use.
+// recorder counts requests and writes the log. It timestamps events under a lock, so that the log is in
+// time order. It is safe for concurrent use.
 type recorder struct {
 	start time.Time
 
 	mu     sync.Mutex
 	counts Counts
 	totals Totals
-	// pending are the buckets that are not written yet, oldest first; all but
-	// the last are over. next is the index of the first one.
+	// pending holds the unwritten buckets, oldest first. Only the last is still open. next is the index
+	// of pending[0] in the log.
 	pending []*bucket
 	next    int
 
-	// The writer's own; see flush.
+	// Used only by the goroutine that calls flush and close.
 	enc *json.Encoder
 	err error
 }
@@ -81,9 +80,8 @@ func newRecorder(h Header, w io.Writer) *recorder {
 	return r
 }
 
-// at returns the present bucket and time; r.mu is held. Times are the start's
-// plus what the monotonic clock says has passed, so a step of the wall clock
-// does not disorder them.
+// at returns the current bucket and time. r.mu must be held. It uses the monotonic clock, so that a wall
+// clock change cannot reorder events.
 func (r *recorder) at() (*bucket, time.Time) {
 	since := time.Since(r.start)
 	index := int(since / BucketSize)
@@ -103,7 +101,7 @@ func (r *recorder) sent() {
 	r.totals.Sent++
 }
 
-// unsent counts an arrival that is not going to be sent.
+// unsent counts a skipped request.
 func (r *recorder) unsent() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,7 +110,7 @@ func (r *recorder) unsent() {
 	r.totals.Unsent++
 }
 
-// ended records the end, now, of a request of a session that was due at due.
+// ended records a request that has just completed.
 func (r *recorder) ended(due time.Time, session int, k Key) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -127,14 +125,14 @@ func (r *recorder) ended(due time.Time, session int, k Key) {
 	r.totals.Responses++
 }
 
-// flush writes the buckets that are over and reports the first error of any
-// write so far. Only one goroutine may call flush and close.
+// flush writes the completed buckets and returns the first write error so far. Only one goroutine may
+// call flush and close.
 func (r *recorder) flush() error {
 	r.write(r.take(func(pending int) int { return pending - 1 })...)
 	return r.err
 }
 
-// close writes what is left and the totals.
+// close writes the remaining buckets and the totals.
 func (r *recorder) close() (Totals, error) {
 	r.write(r.take(func(pending int) int { return pending })...)
 	_, totals := r.snapshot()
@@ -149,7 +147,7 @@ func (r *recorder) snapshot() (Counts, Totals) {
 	return r.counts.Where(func(Key) bool { return true }), r.totals
 }
 
-// take removes the oldest of the pending buckets, as many as howMany says.
+// take removes and returns the oldest howMany(len(r.pending)) buckets.
 func (r *recorder) take(howMany func(pending int) int) []line {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -164,14 +162,14 @@ func (r *recorder) take(howMany func(pending int) int) []line {
 	return lines
 }
 
-// write is called without the lock: a slow disk must not hold up requests.
+// write must be called without the lock, so that a slow disk does not delay requests.
 func (r *recorder) write(lines ...line) {
 	for _, l := range lines {
 		if l.Bucket != nil {
 			l.Bucket.Counts = summarize(l.Bucket.Responses)
 		}
 		if r.err != nil {
-			return // one error is enough: the run is about to end
+			return // keep the first error, which ends the run
 		}
 		if err := r.enc.Encode(l); err != nil {
 			r.err = fmt.Errorf("cannot write the log: %w", err)

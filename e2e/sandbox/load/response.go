@@ -9,41 +9,37 @@ import (
 	"time"
 )
 
-// Response is the end of one request: an answer, or the lack of one.
+// Response is the result of one request, even if the server did not respond.
 type Response struct {
-	// At is when the last byte of the answer had come, or the request failed.
+	// At is when the last byte arrived or the request failed.
 	At time.Time
 	// Latency is the time from when the request was due until At.
 	Latency time.Duration
-	// Session is the number of the user, from 1; 0 where there are no sessions.
+	// Session is the 1-based user number, or 0 if there are no sessions.
 	Session int
-	// Version and Pod are what the demo app said of itself; empty when the
-	// answer is not the app's, but the gateway's own, or there is none.
+	// Version and Pod come from the demo app's headers. They are empty if the app did not respond, as
+	// with a gateway error.
 	Version, Pod string
-	// Code is the HTTP status code; of a gRPC call that failed, the HTTP code
-	// that stands for its status; 0 when there was no whole answer.
+	// Code is the HTTP status code, the HTTP equivalent of a gRPC error, or 0 if no complete response arrived.
 	Code int
-	// Reason says in a few fixed words why there was none, or which gRPC
-	// status stands behind Code. It is empty for ordinary answers.
+	// Reason explains a Code of 0, or names the gRPC error. Otherwise it is empty.
 	Reason string
 }
 
-// Bad reports whether the user of this request got no good answer: none at
-// all, or one with a code of 400 or above.
+// Bad reports whether the request was lost or got a code of 400 or above.
 func (r Response) Bad() bool { return badCode(r.Code) }
 
-// Lost reports whether the request got no whole answer.
+// Lost reports whether the request got no complete response.
 func (r Response) Lost() bool { return r.Code == 0 }
 
-// DueAt is when the request was due to be sent, which is when it was sent
-// unless the generator was held up.
+// DueAt returns when the request was scheduled. It was sent then, unless the generator stalled.
 func (r Response) DueAt() time.Time { return r.At.Add(-r.Latency) }
 
 func (r Response) key() Key { return Key{r.Version, r.Pod, r.Code, r.Reason} }
 
 func badCode(code int) bool { return code < 200 || code >= 400 }
 
-// Key is what responses are counted by; its fields are those of Response.
+// Key groups responses for counting. Its fields are documented on Response.
 type Key struct {
 	Version string `json:"version,omitempty"`
 	Pod     string `json:"pod,omitempty"`
@@ -51,7 +47,7 @@ type Key struct {
 	Reason  string `json:"reason,omitempty"`
 }
 
-// Counts are numbers of responses. The nil map is a valid, empty one.
+// Counts holds the number of responses per Key. A nil map is valid and empty.
 type Counts map[Key]int
 
 // Where returns the counts whose key satisfies match.
@@ -73,7 +69,7 @@ func (c Counts) Of(version string) Counts {
 // Bad returns the counts of bad responses; see Response.Bad.
 func (c Counts) Bad() Counts { return c.Where(func(k Key) bool { return badCode(k.Code) }) }
 
-// Lost returns the counts of requests without a whole answer.
+// Lost returns the counts of requests without a complete response.
 func (c Counts) Lost() Counts { return c.Where(func(k Key) bool { return k.Code == 0 }) }
 
 // Total returns the number of responses.
@@ -85,19 +81,16 @@ func (c Counts) Total() int {
 	return total
 }
 
-// Share returns the share of version among the responses that some version
-// gave, and their number. Answers that no version gave, such as the gateway's
-// own, are in neither. The share of no responses is NaN.
+// Share returns version's share of the responses that have a version, and the number of those responses.
+// Gateway errors, for example, have no version. If of is 0, share is NaN.
 func (c Counts) Share(version string) (share float64, of int) {
 	of = c.Where(func(k Key) bool { return k.Version != "" }).Total()
 	return float64(c.Of(version).Total()) / float64(of), of
 }
 
-// ShareBounds returns the range that the measured share of `of` responses
-// keeps to when each is drawn with probability p. Beyond either end the
-// binomial distribution leaves no more than the normal one does beyond z
-// standard deviations: the tails are summed exactly, since for a small p the
-// normal distribution promises far less than what chance brings.
+// ShareBounds returns the expected range of a measured share, given `of` responses with probability p
+// each. Each tail is at most as likely as z standard deviations of a normal distribution. It sums the
+// binomial tails exactly, because the normal approximation is far too tight for a small p.
 func ShareBounds(p float64, of int, z float64) (low, high float64) {
 	rare := math.Erfc(z/math.Sqrt2) / 2
 	most := atMost(p, of, rare)
@@ -105,8 +98,7 @@ func ShareBounds(p float64, of int, z float64) (low, high float64) {
 	return float64(least) / float64(of), float64(most) / float64(of)
 }
 
-// atMost returns the smallest number of hits that n draws of probability p
-// exceed with a probability of at most rare.
+// atMost returns the smallest k with P(X > k) <= rare, where X is Binomial(n, p).
 func atMost(p float64, n int, rare float64) int {
 	if p <= 0 {
 		return 0
@@ -125,7 +117,7 @@ func atMost(p float64, n int, rare float64) int {
 	return 0
 }
 
-// xlogy returns x·ln(y), which is 0 for an x of 0 whatever y is.
+// xlogy returns x·ln(y), or 0 if x is 0.
 func xlogy(x, y float64) float64 {
 	if x == 0 {
 		return 0
@@ -168,7 +160,7 @@ func (c Counts) byVersionAndCode() []count {
 	return sum.sorted()
 }
 
-// UnmarshalJSON reads what MarshalJSON writes.
+// UnmarshalJSON parses the output of MarshalJSON.
 func (c *Counts) UnmarshalJSON(data []byte) error {
 	var list []count
 	if err := json.Unmarshal(data, &list); err != nil {

@@ -11,16 +11,16 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/shop"
 )
 
-// TestSessionsKeepCookies: each user's cookies are their own, and the log tells users
-// apart. A server gives whoever comes without a cookie the other of two versions.
+// TestSessionsKeepCookies checks that each session has its own cookies and is logged separately. The
+// server assigns new users to two versions alternately.
 func TestSessionsKeepCookies(t *testing.T) {
-	var strangers atomic.Int64
+	var newUsers atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		version := []string{"v1", "v2"}[strangers.Load()%2]
+		version := []string{"v1", "v2"}[newUsers.Load()%2]
 		if cookie, err := r.Cookie("version"); err == nil {
 			version = cookie.Value
 		} else {
-			strangers.Add(1)
+			newUsers.Add(1)
 			http.SetCookie(w, &http.Cookie{Name: "version", Value: version, Path: "/", MaxAge: 60})
 		}
 		w.Header().Set(shop.VersionHeader, version)
@@ -36,7 +36,7 @@ func TestSessionsKeepCookies(t *testing.T) {
 		t.Fatal(err)
 	}
 	users := log.UsersBetween(time.Time{}, time.Now())
-	if got := strangers.Load(); got != 10 || len(users) != 10 {
+	if got := newUsers.Load(); got != 10 || len(users) != 10 {
 		t.Errorf("%d requests came without a cookie, from %d users, want one of each of 10", got, len(users))
 	}
 	versions := map[string]int{}
