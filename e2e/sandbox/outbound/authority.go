@@ -8,12 +8,11 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// serviceSuffix ends the names of all Services.
+// serviceSuffix is the DNS suffix of Services.
 const serviceSuffix = ".svc.cluster.local"
 
-// canonical returns the one form of an authority that all its forms mean, in
-// lower case, without the dot at the end of the name, with the port. It returns
-// false for what is no Service's.
+// canonical normalizes an authority: lowercase, no trailing dot and an explicit port. It returns false
+// if the authority does not name a Service.
 func canonical(authority string) (string, bool) {
 	name, port, err := net.SplitHostPort(authority)
 	if err != nil {
@@ -31,23 +30,21 @@ func canonical(authority string) (string, bool) {
 	return name + ":" + port, true
 }
 
-// profileOf returns namespace and name of the ServiceProfile that a canonical
-// authority has.
+// profileOf returns the ServiceProfile of a canonical authority.
 func profileOf(authority string) (namespace, name string) {
 	name, _, _ = strings.Cut(authority, ":")
 	_, namespace, _ = strings.Cut(strings.TrimSuffix(name, serviceSuffix), ".")
 	return namespace, name
 }
 
-// share is a target with what it weighs.
+// share is a weighted target.
 type share struct {
 	authority string // canonical
 	weight    int64
 }
 
-// shares are what the targets of an authority come to. As in Linkerd's proxy,
-// those without weight are left out, and without any the authority itself is
-// the target.
+// shares returns an authority's effective targets. Like Linkerd's proxy, it drops targets with zero
+// weight and falls back to the authority itself if none remain.
 func shares(authority string, targets []destination.Target) []share {
 	var list []share
 	for _, t := range targets {
@@ -62,8 +59,7 @@ func shares(authority string, targets []destination.Target) []share {
 	return list
 }
 
-// serviceOf returns namespace and name of the Service that a canonical authority is
-// of.
+// serviceOf returns the Service of a canonical authority.
 func serviceOf(authority string) (namespace, name string) {
 	namespace, name = profileOf(authority)
 	name, _, _ = strings.Cut(name, ".")

@@ -11,9 +11,9 @@ import (
 func TestCanonical(t *testing.T) {
 	const web = "web.shop.svc.cluster.local"
 	cases := map[string]struct{ reason, authority, want string }{
-		"Full":          {"it is that already", web + ":80", web + ":80"},
+		"Full":          {"a canonical authority is unchanged", web + ":80", web + ":80"},
 		"DefaultPort":   {"80 is the port of HTTP", web, web + ":80"},
-		"OtherPort":     {"ports are kept apart", web + ":8080", web + ":8080"},
+		"OtherPort":     {"the port is preserved", web + ":8080", web + ":8080"},
 		"Dot":           {"an absolute name is the same", web + ".:80", web + ":80"},
 		"DotNoPort":     {"an absolute name is the same", web + ".", web + ":80"},
 		"UpperCase":     {"names have no case", "Web.Shop.SVC.cluster.local", web + ":80"},
@@ -54,10 +54,10 @@ func TestShares(t *testing.T) {
 	}{
 		"None":    {"without a profile nothing is overridden", nil, self},
 		"Two":     {"weights are as they came", []destination.Target{{Authority: stable, Weight: 9000}, {Authority: canary, Weight: 1000}}, []share{{stable, 9000}, {canary, 1000}}},
-		"Zero":    {"what has no weight gets nothing", []destination.Target{{Authority: stable, Weight: 10000}, {Authority: canary}}, []share{{stable, 10000}}},
+		"Zero":    {"a target with zero weight is dropped", []destination.Target{{Authority: stable, Weight: 10000}, {Authority: canary}}, []share{{stable, 10000}}},
 		"AllZero": {"no weight at all is no override", []destination.Target{{Authority: stable}, {Authority: canary}}, self},
-		"Forms":   {"forms of an authority are one", []destination.Target{{Authority: "stable.shop.svc.cluster.local.", Weight: 1}}, []share{{stable, 1}}},
-		"Invalid": {"what is no authority is passed over", []destination.Target{{Authority: "stable", Weight: 1}, {Authority: canary, Weight: 1}}, []share{{canary, 1}}},
+		"Forms":   {"authorities are normalized", []destination.Target{{Authority: "stable.shop.svc.cluster.local.", Weight: 1}}, []share{{stable, 1}}},
+		"Invalid": {"an invalid authority is skipped", []destination.Target{{Authority: "stable", Weight: 1}, {Authority: canary, Weight: 1}}, []share{{canary, 1}}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

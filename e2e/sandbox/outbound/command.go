@@ -22,28 +22,27 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// The ports that it listens on unless told otherwise are those of Linkerd's proxy.
+// The default ports match Linkerd's proxy.
 const (
 	defaultPort      = "4140"
 	defaultAdminPort = "4191"
 )
 
-// lastRequests is how long requests may take that are under way at the very end.
-const lastRequests = 10 * time.Second
+// shutdownTimeout is how long to wait for in-flight requests after the drain.
+const shutdownTimeout = 10 * time.Second
 
-// Config says where the proxy listens and whom it asks.
+// Config configures the proxy.
 type Config struct {
-	// Listen is the address for requests, AdminListen that of /ready, /metrics
-	// and /debug/config, which tells the weights in force.
+	// Listen is the address for proxied requests. AdminListen serves /ready, /metrics and /debug/config,
+	// which shows the applied weights.
 	Listen, AdminListen string
 	// Destination is the address of the destination controller.
 	Destination string
-	// Drain is how long it goes on serving once it is asked to stop.
+	// Drain is how long the proxy keeps serving after it is asked to stop.
 	Drain time.Duration
 }
 
-// FromEnv reads the configuration through getenv; destinationAddress is where
-// the controller is unless that says otherwise.
+// FromEnv reads the configuration through getenv. destinationAddress is the default for DESTINATION.
 func FromEnv(getenv func(string) string, destinationAddress string) (Config, error) {
 	or := func(name, fallback string) string {
 		if v := getenv(name); v != "" {
@@ -65,8 +64,7 @@ func FromEnv(getenv func(string) string, destinationAddress string) (Config, err
 	}, nil
 }
 
-// Command returns the `outbound` command, configured by environment variables
-// alone, as the container of a pod is.
+// Command returns the `outbound` command, which is configured only by environment variables.
 func Command(destinationAddress string) *cobra.Command {
 	return &cobra.Command{
 		Use:   "outbound",
@@ -92,7 +90,7 @@ what it does not do. It is configured by its environment:
 	}
 }
 
-// Run serves until ctx is done, and goes on for cfg.Drain.
+// Run serves until ctx is done, and then for cfg.Drain.
 func Run(ctx context.Context, cfg Config, log *slog.Logger) error {
 	var dialer net.Dialer
 	client, err := destination.New(cfg.Destination, dialer.DialContext, log)
@@ -101,7 +99,7 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger) error {
 	}
 	defer client.Close() //nolint:errcheck // nothing is left to do with the error
 	registry := prometheus.NewRegistry()
-	// Also while it drains it must hear of endpoints that go.
+	// Keep watching endpoints during the drain.
 	following, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	p := New(following, client, registry)
@@ -122,7 +120,7 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger) error {
 	return wait(ctx, cfg, handler, data, admin)
 }
 
-// wait waits for the end and makes it a gentle one.
+// wait blocks until a server fails, or shuts down gracefully once ctx is done.
 func wait(ctx context.Context, cfg Config, handler *draining, data, admin *serve.Server) error {
 	done, end := ctx.Done(), (<-chan time.Time)(nil)
 	for {
@@ -135,7 +133,7 @@ func wait(ctx context.Context, cfg Config, handler *draining, data, admin *serve
 			handler.began.Store(true)
 			done, end = nil, time.After(cfg.Drain)
 		case <-end:
-			last, stop := context.WithTimeout(context.WithoutCancel(ctx), lastRequests)
+			last, stop := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 			defer stop()
 			if err := data.Shutdown(last); err != nil {
 				return fmt.Errorf("cannot finish the last requests: %w", errors.Join(err, data.Close()))
@@ -145,30 +143,29 @@ func wait(ctx context.Context, cfg Config, handler *draining, data, admin *serve
 	}
 }
 
-// draining closes each connection after its next answer once draining began.
-// Closing idle ones at once would race with requests that are on their way.
+// draining closes each connection after its next response once the drain has begun. Closing idle
+// connections immediately would race with incoming requests.
 type draining struct {
 	next  http.Handler
 	began atomic.Bool
 }
 
 func (d *draining) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// In HTTP/2 the header would make net/http refuse the calls that are on
-	// their way on the same connection.
+	// In HTTP/2, this header would make net/http refuse calls already sent on the connection.
 	if d.began.Load() && r.ProtoMajor == 1 {
 		w.Header().Set("Connection", "close")
 	}
 	d.next.ServeHTTP(w, r)
 }
 
-// adminHandler serves what tells of the proxy itself.
+// adminHandler serves the metrics, readiness and debug endpoints.
 func adminHandler(registry *prometheus.Registry, p *Proxy) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	mux.HandleFunc("/ready", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) })
 	mux.HandleFunc("/debug/config", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		// An error here means that the caller has gone.
+		// This fails only if the client has disconnected.
 		_ = json.NewEncoder(w).Encode(p.Describe())
 	})
 	return mux

@@ -30,7 +30,7 @@ func TestFromEnv(t *testing.T) {
 			want:   Config{"10.244.1.1:80", "10.244.1.1:81", "10.0.0.9:1", 0},
 		},
 		"NoDuration": {reason: "a duration has a unit", env: map[string]string{"DRAIN": "6"}, fails: true},
-		"Negative":   {reason: "time does not go back", env: map[string]string{"DRAIN": "-1s"}, fails: true},
+		"Negative":   {reason: "a negative drain is invalid", env: map[string]string{"DRAIN": "-1s"}, fails: true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestAdmin(t *testing.T) {
 		for {
 			answer, err := http.Get("http://" + cfg.AdminListen + path)
 			if err != nil {
-				continue // it does not listen yet
+				continue // not listening yet
 			}
 			if err := answer.Body.Close(); err != nil || answer.StatusCode != http.StatusOK {
 				t.Errorf("%s: code %d, error %v", path, answer.StatusCode, err)
@@ -68,7 +68,7 @@ func TestAdmin(t *testing.T) {
 	}
 }
 
-// freeAddress returns an address that nobody listens on.
+// freeAddress returns an unused local address.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -81,8 +81,7 @@ func freeAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// A request that is under way when the proxy is asked to stop gets its answer,
-// and so does one that comes while it drains.
+// TestDrain checks that in-flight requests and requests that arrive during the drain succeed.
 func TestDrain(t *testing.T) {
 	arrived, answerNow := make(chan struct{}), make(chan struct{})
 	handler := &draining{next: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

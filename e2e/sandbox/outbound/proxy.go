@@ -15,24 +15,22 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// Patience is how long a request waits for somewhere to go. It is the time after
-// which Linkerd's balancer fails fast.
-const Patience = 3 * time.Second
+// FailFastTimeout is how long a request waits for an endpoint, as in Linkerd's balancer.
+const FailFastTimeout = 3 * time.Second
 
-// Source tells where requests go; a destination.Client does. Its methods call
-// update, one call after the other, until ctx ends.
+// Source streams routing updates. destination.Client implements it. Its methods call update sequentially
+// until ctx is done.
 type Source interface {
 	FollowTargets(ctx context.Context, authority string, update func([]destination.Target))
 	FollowEndpoints(ctx context.Context, authority string, update func([]destination.Endpoint))
 }
 
-// Proxy sends requests where a Source says. It is safe for concurrent use.
+// Proxy routes requests according to a Source. It is safe for concurrent use.
 type Proxy struct {
-	data     *proxy.Proxy
-	source   Source
-	patience time.Duration
-	// ctx ends what is followed. Requests come and go, and what they made the
-	// proxy follow stays, so it cannot be theirs.
+	data    *proxy.Proxy
+	source  Source
+	timeout time.Duration
+	// ctx bounds the watches, which outlive the requests that start them.
 	ctx context.Context
 
 	mu        sync.Mutex
@@ -44,21 +42,21 @@ type Proxy struct {
 // registered with registry.
 func New(ctx context.Context, source Source, registry prometheus.Registerer) *Proxy {
 	data := proxy.New(registry, "sandbox_outbound")
-	data.Answered = newResponses(registry).count
+	data.OnResponse = newResponses(registry).count
 	return &Proxy{
-		data: data, source: source, patience: Patience, ctx: ctx,
+		data: data, source: source, timeout: FailFastTimeout, ctx: ctx,
 		logicals: map[string]*logical{}, concretes: map[string]*concrete{},
 	}
 }
 
-// logical is an authority that callers name.
+// logical is an authority as requested by clients, before the traffic split.
 type logical struct {
 	authority string
 	rules     atomic.Pointer[rules]
 	ready     chan struct{} // closed when there are rules
 }
 
-// rules say where requests go, by the protocol they come in.
+// rules holds one routing rule per protocol.
 type rules struct{ http1, http2 *proxy.Rule }
 
 // of returns the rule for a request.
@@ -69,7 +67,7 @@ func (s *rules) of(r *http.Request) *proxy.Rule {
 	return s.http1
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP routes a request by its Host header.
 func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	authority, ok := canonical(r.Host)
 	if !ok {
@@ -78,7 +76,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	l := p.logical(authority)
 	if l.rules.Load() == nil {
-		ctx, stop := context.WithTimeout(r.Context(), p.patience)
+		ctx, stop := context.WithTimeout(r.Context(), p.timeout)
 		defer stop()
 		await(ctx, l.ready)
 	}
@@ -86,20 +84,19 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.data.Serve(w, r, current.of(r))
 		return
 	}
-	// Nobody has said where the request is to go.
+	// No targets arrived in time. An empty backend fails the request with 503.
 	p.data.Serve(w, r, newRule(authority, []proxy.WeightedBackend{{Service: authority, Weight: 1, Backend: proxy.NewBackend(false)}}))
 }
 
 // await waits until a channel is closed or ctx ends.
-func await(ctx context.Context, heard <-chan struct{}) {
+func await(ctx context.Context, resolved <-chan struct{}) {
 	select {
-	case <-heard:
+	case <-resolved:
 	case <-ctx.Done():
 	}
 }
 
-// logical returns what is known of an authority that callers name, and begins
-// to follow it.
+// logical returns the state of a logical authority, and starts watching it on first use.
 func (p *Proxy) logical(authority string) *logical {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -107,14 +104,13 @@ func (p *Proxy) logical(authority string) *logical {
 	if !ok {
 		l = &logical{authority: authority, ready: make(chan struct{})}
 		p.logicals[authority] = l
-		go p.source.FollowTargets(p.ctx, authority, func(targets []destination.Target) { p.adopt(l, targets) })
+		go p.source.FollowTargets(p.ctx, authority, func(targets []destination.Target) { p.applyTargets(l, targets) })
 	}
 	return l
 }
 
-// adopt puts new targets in force, once it is known where their endpoints are:
-// until then, requests go where they went.
-func (p *Proxy) adopt(l *logical, targets []destination.Target) {
+// applyTargets applies new targets once their endpoints are known. Until then, requests use the old targets.
+func (p *Proxy) applyTargets(l *logical, targets []destination.Target) {
 	var http1, http2 []proxy.WeightedBackend
 	var all []*concrete
 	for _, s := range shares(l.authority, targets) {
@@ -123,10 +119,10 @@ func (p *Proxy) adopt(l *logical, targets []destination.Target) {
 		http1 = append(http1, proxy.WeightedBackend{Service: s.authority, Weight: s.weight, Backend: c.http1})
 		http2 = append(http2, proxy.WeightedBackend{Service: s.authority, Weight: s.weight, Backend: c.http2})
 	}
-	ctx, stop := context.WithTimeout(p.ctx, p.patience)
+	ctx, stop := context.WithTimeout(p.ctx, p.timeout)
 	defer stop()
 	for _, c := range all {
-		await(ctx, c.heard)
+		await(ctx, c.resolved)
 	}
 	first := l.rules.Swap(&rules{http1: newRule(l.authority, http1), http2: newRule(l.authority, http2)}) == nil
 	if first {
@@ -139,7 +135,7 @@ func newRule(authority string, backends []proxy.WeightedBackend) *proxy.Rule {
 	return &proxy.Rule{Kind: "ServiceProfile", Namespace: namespace, Route: name, Name: "dstOverrides", Backends: backends}
 }
 
-// Describe tells what is in force for each authority that callers have named.
+// Describe returns the applied rule for each authority that clients have requested.
 func (p *Proxy) Describe() []proxy.Description {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -152,23 +148,22 @@ func (p *Proxy) Describe() []proxy.Description {
 	return list
 }
 
-// concrete is an authority that requests are sent to.
+// concrete is an authority that receives requests after the traffic split.
 type concrete struct {
 	http1, http2 *proxy.Backend
-	heard        chan struct{} // closed when its endpoints are known
+	resolved     chan struct{} // closed when its endpoints are known
 	once         sync.Once
 }
 
-// concrete returns what is known of an authority that requests are sent to, and
-// begins to follow it.
+// concrete returns the state of a concrete authority, and starts watching it on first use.
 func (p *Proxy) concrete(authority string) *concrete {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c, ok := p.concretes[authority]
 	if !ok {
 		c = &concrete{
-			http1: proxy.NewPatientBackend(false, p.patience), http2: proxy.NewPatientBackend(true, p.patience),
-			heard: make(chan struct{}),
+			http1: proxy.NewWaitingBackend(false, p.timeout), http2: proxy.NewWaitingBackend(true, p.timeout),
+			resolved: make(chan struct{}),
 		}
 		p.concretes[authority] = c
 		go p.source.FollowEndpoints(p.ctx, authority, c.set)
@@ -176,7 +171,7 @@ func (p *Proxy) concrete(authority string) *concrete {
 	return c
 }
 
-// set puts new endpoints in force.
+// set applies new endpoints.
 func (c *concrete) set(endpoints []destination.Endpoint) {
 	var list []proxy.Endpoint
 	for _, e := range endpoints {
@@ -184,5 +179,5 @@ func (c *concrete) set(endpoints []destination.Endpoint) {
 	}
 	c.http1.Set(list)
 	c.http2.Set(list)
-	c.once.Do(func() { close(c.heard) })
+	c.once.Do(func() { close(c.resolved) })
 }

@@ -23,7 +23,7 @@ const (
 	canary = "canary.shop.svc.cluster.local:80"
 )
 
-// source says what a test sets, and is silent until then.
+// source is a fake Source that streams only the updates that the test sends.
 type source struct {
 	mu        sync.Mutex
 	targets   map[string]chan []destination.Target
@@ -34,8 +34,7 @@ func newSource() *source {
 	return &source{targets: map[string]chan []destination.Target{}, endpoints: map[string]chan []destination.Endpoint{}}
 }
 
-// channel returns the channel of an authority. Its next message replaces one
-// that nobody has taken yet.
+// channel returns an authority's channel, which buffers one message.
 func channel[M any](s *source, of map[string]chan M, authority string) chan M {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,13 +63,13 @@ func (s *source) FollowEndpoints(ctx context.Context, authority string, update f
 	follow(ctx, channel(s, s.endpoints, authority), update)
 }
 
-// split says the weights of the stable and the canary Service.
+// split sends the weights of the stable and canary Services.
 func (s *source) split(stableWeight, canaryWeight uint32) {
 	channel(s, s.targets, web) <- []destination.Target{{Authority: stable, Weight: stableWeight}, {Authority: canary, Weight: canaryWeight}}
 }
 
-// locate says where the endpoints of an authority are.
-func (s *source) locate(authority string, servers ...*httptest.Server) {
+// setEndpoints sends an authority's endpoints.
+func (s *source) setEndpoints(authority string, servers ...*httptest.Server) {
 	var list []destination.Endpoint
 	for _, server := range servers {
 		list = append(list, destination.Endpoint{Address: netip.MustParseAddrPort(server.Listener.Addr().String())})
@@ -78,7 +77,7 @@ func (s *source) locate(authority string, servers ...*httptest.Server) {
 	channel(s, s.endpoints, authority) <- list
 }
 
-// serveHTTP starts a server of HTTP/1.1 and of HTTP/2 without TLS.
+// serveHTTP starts a server for HTTP/1.1 and unencrypted HTTP/2.
 func serveHTTP(t *testing.T, handler http.Handler) *httptest.Server {
 	t.Helper()
 	s := httptest.NewUnstartedServer(handler)
@@ -90,32 +89,31 @@ func serveHTTP(t *testing.T, handler http.Handler) *httptest.Server {
 	return s
 }
 
-// says is a server that answers with its name and what it was asked.
-func says(t *testing.T, name string) *httptest.Server {
+// namedServer starts a server that responds with name and the request's protocol and host.
+func namedServer(t *testing.T, name string) *httptest.Server {
 	return serveHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, name+" "+r.Proto+" "+r.Host)
 	}))
 }
 
-// rig is a proxy with a source that the test speaks for.
-type rig struct {
+// fixture is a proxy with a fake source.
+type fixture struct {
 	*source
 	url      string
 	registry *prometheus.Registry
 }
 
-func newRig(t *testing.T, patience time.Duration) *rig {
+func newFixture(t *testing.T, timeout time.Duration) *fixture {
 	t.Helper()
 	s := newSource()
 	registry := prometheus.NewRegistry()
 	p := New(t.Context(), s, registry)
-	p.patience = patience
-	return &rig{source: s, url: serveHTTP(t, p).URL, registry: registry}
+	p.timeout = timeout
+	return &fixture{source: s, url: serveHTTP(t, p).URL, registry: registry}
 }
 
-// ask sends a request for an authority and returns the code and body of the
-// answer.
-func (r *rig) ask(t *testing.T, authority string, h2 bool) (int, string) {
+// ask sends a request for authority and returns the status code and body.
+func (r *fixture) ask(t *testing.T, authority string, h2 bool) (int, string) {
 	t.Helper()
 	q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, r.url, nil)
 	if err != nil {
@@ -144,11 +142,11 @@ type answer struct {
 	Body string
 }
 
-func TestRequestsGoWhereTheSourceSays(t *testing.T) {
-	r := newRig(t, time.Minute)
-	r.locate(web, says(t, "web"))
-	r.locate(stable, says(t, "stable"))
-	r.locate(canary, says(t, "canary"))
+func TestRequestsFollowSource(t *testing.T) {
+	r := newFixture(t, time.Minute)
+	r.setEndpoints(web, namedServer(t, "web"))
+	r.setEndpoints(stable, namedServer(t, "stable"))
+	r.setEndpoints(canary, namedServer(t, "canary"))
 	channel(r.source, r.targets, web) <- nil // no profile
 	steps := []struct {
 		reason    string
@@ -170,9 +168,9 @@ func TestRequestsGoWhereTheSourceSays(t *testing.T) {
 }
 
 func TestSharesFollowTheWeights(t *testing.T) {
-	r := newRig(t, time.Minute)
-	r.locate(stable, says(t, "stable"))
-	r.locate(canary, says(t, "canary"))
+	r := newFixture(t, time.Minute)
+	r.setEndpoints(stable, namedServer(t, "stable"))
+	r.setEndpoints(canary, namedServer(t, "canary"))
 	r.split(7000, 3000)
 	const of = 1000
 	got := 0
@@ -187,10 +185,10 @@ func TestSharesFollowTheWeights(t *testing.T) {
 	}
 }
 
-// Until the endpoints of a new target are known, requests go where they went.
+// TestNewTargetsWaitForTheirEndpoints checks that the old targets apply until the new ones' endpoints are known.
 func TestNewTargetsWaitForTheirEndpoints(t *testing.T) {
-	r := newRig(t, time.Minute)
-	r.locate(stable, says(t, "stable"))
+	r := newFixture(t, time.Minute)
+	r.setEndpoints(stable, namedServer(t, "stable"))
 	r.split(10000, 0)
 	r.ask(t, web, false)
 	r.split(0, 10000)
@@ -199,7 +197,7 @@ func TestNewTargetsWaitForTheirEndpoints(t *testing.T) {
 			t.Fatalf("answer %d %q while nothing is known of the canary, want that of the stable one", code, body)
 		}
 	}
-	r.locate(canary, says(t, "canary"))
+	r.setEndpoints(canary, namedServer(t, "canary"))
 	for {
 		code, body := r.ask(t, web, false)
 		if code != http.StatusOK {
@@ -211,19 +209,19 @@ func TestNewTargetsWaitForTheirEndpoints(t *testing.T) {
 	}
 }
 
-func TestPatienceEnds(t *testing.T) {
+func TestFailFastTimeout(t *testing.T) {
 	cases := map[string]struct {
 		reason string
-		say    func(r *rig)
+		setup  func(r *fixture)
 	}{
-		"NoProfile":   {"the source is silent", func(*rig) {}},
-		"Unknown":     {"nothing is known of the endpoints", func(r *rig) { r.split(10000, 0) }},
-		"NoEndpoints": {"there are none", func(r *rig) { r.locate(stable); r.split(10000, 0) }},
+		"NoProfile":   {"the source is silent", func(*fixture) {}},
+		"Unknown":     {"nothing is known of the endpoints", func(r *fixture) { r.split(10000, 0) }},
+		"NoEndpoints": {"there are none", func(r *fixture) { r.setEndpoints(stable); r.split(10000, 0) }},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, 50*time.Millisecond)
-			tc.say(r)
+			r := newFixture(t, 50*time.Millisecond)
+			tc.setup(r)
 			if code, body := r.ask(t, web, false); code != http.StatusServiceUnavailable {
 				t.Errorf("%s: answer %d %q, want 503", tc.reason, code, body)
 			}

@@ -11,10 +11,10 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/proxy"
 )
 
-// statusClientClosed is the code of requests whose caller went away.
+// statusClientClosed is the code of a request whose client disconnected.
 const statusClientClosed = 499
 
-// responses are Linkerd's series of the answers that a caller's proxy got.
+// responses holds Linkerd's outbound response metrics.
 type responses struct {
 	total   *prometheus.CounterVec
 	latency *prometheus.HistogramVec
@@ -35,7 +35,7 @@ func newResponses(registry prometheus.Registerer) *responses {
 	return r
 }
 
-// count counts an answer of an endpoint.
+// count records a response from an endpoint.
 func (r *responses) count(o proxy.Outcome) {
 	if !o.Endpoint.Address.IsValid() || o.Code == statusClientClosed {
 		return
@@ -50,9 +50,8 @@ func (r *responses) count(o proxy.Outcome) {
 	r.total.WithLabelValues(append(labels, o.GRPCStatus, classification)...).Inc()
 }
 
-// failed tells whether an outcome is a failure as Linkerd's proxy sees it where
-// nobody has told it otherwise: of gRPC the statuses unknown, deadline exceeded,
-// permission denied, internal, unavailable and data loss.
+// failed reports whether Linkerd classifies o as a failure by default. For gRPC, the failures are
+// Unknown, DeadlineExceeded, PermissionDenied, Internal, Unavailable and DataLoss.
 func failed(o proxy.Outcome) bool {
 	if o.GRPC && o.Code == http.StatusOK {
 		return slices.Contains([]string{"2", "4", "7", "13", "14", "15"}, o.GRPCStatus)

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// counts are the values of response_total, by some of its labels.
+// counts returns response_total by direction, Service and classification.
 func counts(t *testing.T, registry *prometheus.Registry) map[string]float64 {
 	t.Helper()
 	families, err := registry.Gather()
@@ -37,8 +37,7 @@ func counts(t *testing.T, registry *prometheus.Registry) map[string]float64 {
 	return found
 }
 
-// timed is how many answers are in response_latency_ms, and how many milliseconds all
-// of them took.
+// timed returns the count and sum of response_latency_ms.
 func timed(t *testing.T, registry *prometheus.Registry) (number uint64, sum float64) {
 	t.Helper()
 	families, err := registry.Gather()
@@ -65,13 +64,13 @@ func TestClassification(t *testing.T) {
 		want    string
 	}{
 		"Answer":       {"an answer", proxy.Outcome{Endpoint: sent, Code: 200}, success},
-		"NotFound":     {"what the caller got wrong is no failure", proxy.Outcome{Endpoint: sent, Code: 404}, success},
-		"Error":        {"5xx is one", proxy.Outcome{Endpoint: sent, Code: 500}, failure},
-		"Cut":          {"so is an answer that was cut short", proxy.Outcome{Endpoint: sent}, failure},
-		"GRPC":         {"a call tells by its status", proxy.Outcome{Endpoint: sent, Code: 200, GRPC: true, GRPCStatus: "13"}, failure},
-		"GRPCNotFound": {"which may be the caller's mistake", proxy.Outcome{Endpoint: sent, Code: 200, GRPC: true, GRPCStatus: "5"}, success},
-		"CallerLeft":   {"nobody was there for an answer", proxy.Outcome{Endpoint: sent, Code: 499}, ""},
-		"NoEndpoint":   {"what went to no endpoint is not counted", proxy.Outcome{Code: 503}, ""},
+		"NotFound":     {"a client error is not a failure", proxy.Outcome{Endpoint: sent, Code: 404}, success},
+		"Error":        {"5xx is a failure", proxy.Outcome{Endpoint: sent, Code: 500}, failure},
+		"Cut":          {"a truncated response is a failure", proxy.Outcome{Endpoint: sent}, failure},
+		"GRPC":         {"a gRPC call is classified by its status", proxy.Outcome{Endpoint: sent, Code: 200, GRPC: true, GRPCStatus: "13"}, failure},
+		"GRPCNotFound": {"a gRPC client error is not a failure", proxy.Outcome{Endpoint: sent, Code: 200, GRPC: true, GRPCStatus: "5"}, success},
+		"CallerLeft":   {"a canceled request is not counted", proxy.Outcome{Endpoint: sent, Code: 499}, ""},
+		"NoEndpoint":   {"a request without an endpoint is not counted", proxy.Outcome{Code: 503}, ""},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -92,25 +91,24 @@ func TestClassification(t *testing.T) {
 	}
 }
 
-// TestResponses: what is counted of requests is by the target that was drawn, and
-// nothing of those that could not be connected.
+// TestResponses checks that responses are counted by target, and that connection failures are not counted.
 func TestResponses(t *testing.T) {
-	r := newRig(t, 50*time.Millisecond)
-	r.locate(canary, serveHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })))
+	r := newFixture(t, 50*time.Millisecond)
+	r.setEndpoints(canary, serveHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })))
 	r.split(0, 10000)
 	for range 3 {
 		if code, _ := r.ask(t, web, false); code != http.StatusBadGateway {
 			t.Fatalf("answer %d, want that of the canary", code)
 		}
 	}
-	closed := says(t, "stable")
+	closed := namedServer(t, "stable")
 	closed.Close()
 	channel(r.source, r.endpoints, stable) <- []destination.Endpoint{{Address: netip.MustParseAddrPort(closed.Listener.Addr().String())}}
 	r.split(10000, 0)
 	for end := time.Now().Add(10 * time.Second); ; {
 		code, body := r.ask(t, web, false)
 		if code == http.StatusBadGateway && body != "" {
-			break // The proxy's own answer has a body.
+			break // Only the proxy's own 502 has a body.
 		}
 		if time.Now().After(end) {
 			t.Fatalf("answer %d, want one of the proxy", code)

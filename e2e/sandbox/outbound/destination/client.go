@@ -1,7 +1,5 @@
-// Package destination asks Linkerd's destination controller what it tells the
-// proxies of a mesh: by which weights the requests for an authority are shared,
-// and where the endpoints of an authority are. The outbound proxy does what it
-// hears from it; tests see with it what the controller streams.
+// Package destination is a client for Linkerd's destination controller, which streams the traffic split and
+// endpoints of an authority. The outbound proxy uses it for routing, and tests use it to inspect the streams.
 //
 // The authority of a Service is NAME.NAMESPACE.svc.cluster.local:PORT.
 package destination
@@ -19,15 +17,13 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// The pauses between attempts to connect, and between streams. A test that
-// restarts the controller waits for them.
+// Reconnect back-off for connections and streams. It is short because tests restart the controller.
 const (
 	firstPause = 50 * time.Millisecond
 	maxPause   = time.Second
 )
 
-// Dialer opens connections. DialContext of a net.Dialer is one, and that of a
-// control.Client, which dials inside a sandbox.
+// Dialer opens connections, like the DialContext method of net.Dialer or control.Client.
 type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Client is a client of one destination controller. It is safe for concurrent
@@ -38,8 +34,8 @@ type Client struct {
 	log  *slog.Logger
 }
 
-// New returns a client for the controller at an address. It connects when it is
-// used, and again whenever the connection breaks; log hears of that.
+// New returns a client for the controller at address. It connects on first use, and logs and reconnects
+// if the connection breaks.
 func New(address string, dial Dialer, log *slog.Logger) (*Client, error) {
 	pauses := backoff.Config{BaseDelay: firstPause, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxPause}
 	conn, err := grpc.NewClient("passthrough:///"+address,
@@ -53,7 +49,7 @@ func New(address string, dial Dialer, log *slog.Logger) (*Client, error) {
 	return &Client{conn: conn, api: pb.NewDestinationClient(conn), log: log}, nil
 }
 
-// Close ends all that goes on.
+// Close closes the connection and its streams.
 func (c *Client) Close() error {
 	if err := c.conn.Close(); err != nil {
 		return fmt.Errorf("cannot close the connection: %w", err)
@@ -61,24 +57,23 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Targets returns the targets that the controller streams for an authority at
-// present.
+// Targets returns an authority's current targets.
 func (c *Client) Targets(ctx context.Context, authority string) ([]Target, error) {
 	return c.AwaitTargets(ctx, authority, func([]Target) bool { return true })
 }
 
-// AwaitTargets follows an authority until the controller streams targets that
-// match, and returns them. When ctx ends first, the error tells the last ones.
+// AwaitTargets waits until an authority's targets satisfy match, and returns them. If ctx is done first,
+// the error includes the last targets.
 func (c *Client) AwaitTargets(ctx context.Context, authority string, match func([]Target) bool) ([]Target, error) {
 	following, stop := context.WithCancel(ctx)
 	defer stop()
 	var last []Target
-	heard, matched := false, false
+	received, matched := false, false
 	c.FollowTargets(following, authority, func(targets []Target) {
 		if matched {
 			return
 		}
-		last, heard, matched = targets, true, match(targets)
+		last, received, matched = targets, true, match(targets)
 		if matched {
 			stop()
 		}
@@ -86,18 +81,17 @@ func (c *Client) AwaitTargets(ctx context.Context, authority string, match func(
 	switch {
 	case matched:
 		return last, nil
-	case !heard:
+	case !received:
 		return nil, fmt.Errorf("the destination controller says nothing of %s: %w", authority, ctx.Err())
 	default:
 		return nil, fmt.Errorf("the destination controller streams %v for %s: %w", last, authority, ctx.Err())
 	}
 }
 
-// FollowTargets calls update with the targets of an authority and whenever they
-// change, until ctx ends. While there is no connection it makes none up: nothing
-// is called.
+// FollowTargets calls update with an authority's targets, initially and on each change, until ctx is
+// done. It does not call update while disconnected.
 func (c *Client) FollowTargets(ctx context.Context, authority string, update func([]Target)) {
-	c.follow(ctx, "profile of "+authority, func(ctx context.Context, heard func()) error {
+	c.follow(ctx, "profile of "+authority, func(ctx context.Context, received func()) error {
 		stream, err := c.api.GetProfile(ctx, request(authority), grpc.WaitForReady(true))
 		if err != nil {
 			return fmt.Errorf("cannot ask: %w", err)
@@ -107,17 +101,16 @@ func (c *Client) FollowTargets(ctx context.Context, authority string, update fun
 			if err != nil {
 				return fmt.Errorf("the stream ended: %w", err)
 			}
-			heard()
+			received()
 			update(targets(profile))
 		}
 	})
 }
 
-// FollowEndpoints calls update with the endpoints of an authority and whenever
-// they change, until ctx ends. While there is no connection nothing is called;
-// what the next one says replaces all that the last one said.
+// FollowEndpoints is like FollowTargets for endpoints. After a reconnect, the new stream replaces all
+// earlier endpoints.
 func (c *Client) FollowEndpoints(ctx context.Context, authority string, update func([]Endpoint)) {
-	c.follow(ctx, "endpoints of "+authority, func(ctx context.Context, heard func()) error {
+	c.follow(ctx, "endpoints of "+authority, func(ctx context.Context, received func()) error {
 		stream, err := c.api.Get(ctx, request(authority), grpc.WaitForReady(true))
 		if err != nil {
 			return fmt.Errorf("cannot ask: %w", err)
@@ -128,7 +121,7 @@ func (c *Client) FollowEndpoints(ctx context.Context, authority string, update f
 			if err != nil {
 				return fmt.Errorf("the stream ended: %w", err)
 			}
-			heard()
+			received()
 			known.apply(u)
 			update(known.list())
 		}
@@ -139,9 +132,8 @@ func request(authority string) *pb.GetDestination {
 	return &pb.GetDestination{Scheme: "k8s", Path: authority}
 }
 
-// follow runs one stream after the other until ctx ends. The pause between them
-// grows as long as no stream says anything.
-func (c *Client) follow(ctx context.Context, what string, stream func(ctx context.Context, heard func()) error) {
+// follow reopens a stream until ctx is done. It backs off until a stream delivers a message.
+func (c *Client) follow(ctx context.Context, what string, stream func(ctx context.Context, received func()) error) {
 	pause := firstPause
 	for {
 		err := stream(ctx, func() { pause = firstPause })

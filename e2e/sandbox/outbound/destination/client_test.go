@@ -17,14 +17,14 @@ import (
 
 const authority = "web.shop.svc.cluster.local:80"
 
-// controller is a destination controller that says what a test hands it.
+// controller is a fake destination controller that streams messages from channels.
 type controller struct {
 	pb.UnimplementedDestinationServer
 	profiles chan *pb.DestinationProfile
 	updates  chan *pb.Update
 }
 
-// next takes what is to be said next. Nil ends the stream with an error.
+// next returns the next message. A nil message ends the stream with an error.
 func next[M any](ctx context.Context, messages <-chan *M) (*M, error) {
 	select {
 	case <-ctx.Done():
@@ -102,7 +102,7 @@ func TestAwaitTargetsOverStreams(t *testing.T) {
 	}
 }
 
-func TestAwaitTargetsTellsTheLast(t *testing.T) {
+func TestAwaitTargetsReportsLastTargets(t *testing.T) {
 	c, client := start(t)
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
@@ -112,7 +112,7 @@ func TestAwaitTargetsTellsTheLast(t *testing.T) {
 		return false
 	})
 	if err == nil || !strings.Contains(err.Error(), "7}") {
-		t.Errorf("error %v, want one that tells the weight", err)
+		t.Errorf("error %v, want one that includes the weight", err)
 	}
 }
 
@@ -121,12 +121,12 @@ func TestAwaitTargetsOfASilentController(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer stop()
 	if _, err := client.Targets(ctx, authority); err == nil || !strings.Contains(err.Error(), "nothing") {
-		t.Errorf("error %v, want one that says that nothing was heard", err)
+		t.Errorf("error %v, want one that reports that nothing was received", err)
 	}
 }
 
-// What a new stream says is all there is: endpoints that went away while there
-// was no stream must not stay.
+// TestEndpointsAfterABrokenStream checks that a reconnect drops the endpoints that were removed while
+// disconnected.
 func TestEndpointsAfterABrokenStream(t *testing.T) {
 	c, client := start(t)
 	go func() {

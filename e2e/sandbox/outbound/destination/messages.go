@@ -11,15 +11,15 @@ import (
 	pbnet "github.com/linkerd/linkerd2-proxy-api/go/net"
 )
 
-// Target is an authority that gets a share of the requests for another one.
+// Target receives a share of an authority's requests.
 type Target struct {
-	// Authority is as the ServiceProfile has it.
+	// Authority is copied unchanged from the ServiceProfile.
 	Authority string
-	// Weight is 1000 for each 100m of the ServiceProfile's: 10000 for 1.
+	// Weight is the ServiceProfile's weight times 10000, so 100m is 1000.
 	Weight uint32
 }
 
-// targets are the dstOverrides of a profile.
+// targets returns the dstOverrides of a profile.
 func targets(profile *pb.DestinationProfile) []Target {
 	var list []Target
 	for _, o := range profile.GetDstOverrides() {
@@ -28,7 +28,7 @@ func targets(profile *pb.DestinationProfile) []Target {
 	return list
 }
 
-// Endpoint is where requests for an authority may go.
+// Endpoint is an address that serves an authority.
 type Endpoint struct {
 	// Address is the IP and port.
 	Address netip.AddrPort
@@ -36,10 +36,9 @@ type Endpoint struct {
 	Pod string
 }
 
-// endpoints are those that one stream has told, with the names of their pods.
+// endpoints maps the addresses received on one stream to pod names.
 type endpoints map[netip.AddrPort]string
 
-// apply takes in a message of the stream.
 func (e endpoints) apply(u *pb.Update) {
 	switch {
 	case u.GetNoEndpoints() != nil:
@@ -71,7 +70,7 @@ func (e endpoints) list() []Endpoint {
 	return list
 }
 
-// address reads an address, and tells whether it is one.
+// address converts a and reports whether it is valid.
 func address(a *pbnet.TcpAddress) (netip.AddrPort, bool) {
 	if a.GetPort() == 0 || a.GetPort() > math.MaxUint16 {
 		return netip.AddrPort{}, false

@@ -36,12 +36,12 @@ func TestEndpoints(t *testing.T) {
 		"Added":     {"in order of their addresses", []*pb.Update{add(two), add(one)}, []string{"10.244.1.1:8080", "10.244.1.2:8080"}},
 		"Repeated":  {"an endpoint is there once", []*pb.Update{add(one), add(one)}, []string{"10.244.1.1:8080"}},
 		"Removed":   {"others stay", []*pb.Update{add(one, two), remove(one)}, []string{"10.244.1.2:8080"}},
-		"Unknown":   {"what is not there can be removed", []*pb.Update{add(one), remove(two)}, []string{"10.244.1.1:8080"}},
+		"Unknown":   {"removing an unknown endpoint has no effect", []*pb.Update{add(one), remove(two)}, []string{"10.244.1.1:8080"}},
 		"None":      {"all are gone at once", []*pb.Update{add(one, two), none}, nil},
 		"IPv6":      {"two halves make an address", []*pb.Update{add(six)}, []string{"[fd00::7]:80"}},
 		"OtherPort": {"a port makes another endpoint", []*pb.Update{add(one, ipv4(0x0af40101, 80))}, []string{"10.244.1.1:80", "10.244.1.1:8080"}},
-		"NoPort":    {"an address without a port is none", []*pb.Update{add(ipv4(0x0af40101, 0), ipv4(0x0af40101, 1<<16))}, nil},
-		"NoIP":      {"a port without an address is none", []*pb.Update{add(&pbnet.TcpAddress{Port: 80})}, nil},
+		"NoPort":    {"an address without a port is ignored", []*pb.Update{add(ipv4(0x0af40101, 0), ipv4(0x0af40101, 1<<16))}, nil},
+		"NoIP":      {"a port without an address is ignored", []*pb.Update{add(&pbnet.TcpAddress{Port: 80})}, nil},
 		"Nothing":   {"a message of a later version is passed over", []*pb.Update{add(one), {}}, []string{"10.244.1.1:8080"}},
 	}
 	for name, tc := range cases {
@@ -54,7 +54,7 @@ func TestEndpoints(t *testing.T) {
 			for _, e := range known.list() {
 				got = append(got, e.Address.String())
 				if e.Pod != "web" {
-					t.Errorf("%s: endpoint %v has not the name of its pod", tc.reason, e)
+					t.Errorf("%s: endpoint %v lacks its pod name", tc.reason, e)
 				}
 			}
 			if diff := cmp.Diff(tc.want, got); diff != "" {

@@ -10,9 +10,8 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// InForce returns the targets by which a proxy shares the requests for an
-// authority that arrive from now on; none when it has not been asked for that
-// authority yet. The address is that of the proxy's admin port.
+// InForce returns the targets that the proxy at adminAddress applies to new requests for authority. It
+// returns none until the proxy has received such a request.
 func InForce(ctx context.Context, dial destination.Dialer, adminAddress, authority string) ([]destination.Target, error) {
 	host, ok := canonical(authority)
 	if !ok {
