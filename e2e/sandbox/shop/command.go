@@ -14,20 +14,18 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// ExitError asks the caller of Command to leave the process with Code. The
-// shop returns it when CRASH_AFTER has passed.
+// ExitError asks the caller to exit with Code. Run returns it when CRASH_AFTER elapses.
 type ExitError struct {
 	// Code is the process exit code.
 	Code int
 }
 
-// Error says what happened and with which code the process leaves.
+// Error implements error.
 func (e *ExitError) Error() string {
 	return fmt.Sprintf("crashing as CRASH_AFTER asks, with exit code %d", e.Code)
 }
 
-// Command returns the `shop` command: the demo app, configured by environment
-// variables alone, as the container of a pod is.
+// Command returns the `shop` command, which is configured only by environment variables.
 func Command() *cobra.Command {
 	return &cobra.Command{
 		Use:   "shop",
@@ -43,8 +41,7 @@ func Command() *cobra.Command {
 			defer stop()
 			err = Run(ctx, cfg)
 			if crash := new(ExitError); errors.As(err, &crash) {
-				// A crash has no clean-up: the process is gone at once, with
-				// connections open, as a container that dies is.
+				// Exit immediately with connections open, like a crashing container.
 				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), crash.Error())
 				os.Exit(crash.Code)
 			}
@@ -73,9 +70,8 @@ const commandHelp = `Run the demo app. It listens on $POD_IP:$PORT and is config
   EXIT_CODE     exit code of that crash (default 1)
   DRAIN         time it goes on serving after SIGTERM (default 6s)`
 
-// Run serves until ctx is done, goes on serving for cfg.Drain with keep-alives
-// turned off, and returns nil. It returns an *ExitError when cfg.CrashAfter has
-// passed, without any clean-up but closing its listener.
+// Run serves until ctx is done, then drains for cfg.Drain with keep-alives disabled. If cfg.CrashAfter
+// elapses, it returns an *ExitError without draining.
 func Run(ctx context.Context, cfg Config) error {
 	if cfg.CrashAfter != nil && *cfg.CrashAfter == 0 {
 		return &ExitError{Code: cfg.ExitCode}
@@ -111,9 +107,8 @@ func serve(ctx context.Context, cfg Config, listener net.Listener) error {
 	case <-ctx.Done():
 	}
 
-	// The endpoint is being withdrawn while requests still arrive. Connections
-	// are closed one by one, each after an answer that says so: closing idle
-	// ones at once would race with a request that is already on its way.
+	// Requests still arrive while the endpoint is being removed. Close each connection after its next
+	// response, because closing idle connections immediately would race with incoming requests.
 	app.drain()
 	select {
 	case err := <-failed:

@@ -8,39 +8,35 @@ import (
 	"time"
 )
 
-// Config says what the shop answers and how it behaves. FromEnv makes one from
-// environment variables; the help of Command lists them.
+// Config configures the shop. FromEnv reads it from the variables listed in the command's help.
 type Config struct {
-	// Version, Pod and Revision are stated in every answer.
+	// Version, Pod and Revision are included in every response.
 	Version, Pod, Revision string
 	// PodIP and Port are the address to listen on.
 	PodIP, Port string
 	// ErrorRate is the share of requests, 0 to 1, that are answered with 500.
 	ErrorRate float64
-	// ErrorsAbove is how many requests a second it takes without those errors.
+	// ErrorsAbove is the number of requests per second above which ErrorRate applies.
 	ErrorsAbove int64
 	// OutageFile makes half of the requests fail while it exists.
 	OutageFile string
-	// Latency is the mean time an answer takes; Jitter is the most it varies
-	// either way, evenly distributed.
+	// Response times are uniformly distributed in Latency ± Jitter.
 	Latency, Jitter time.Duration
-	// Spread, where it is not 0, makes the time lognormal instead: Latency is its median,
-	// and Spread its geometric standard deviation. Two thirds of the answers take from
-	// Latency/Spread to Latency*Spread.
+	// Spread, if nonzero, makes response times lognormal, with median Latency and geometric standard
+	// deviation Spread. Two thirds fall between Latency/Spread and Latency*Spread.
 	Spread float64
-	// Even spreads errors and latencies evenly over the requests, instead of drawing them.
+	// Even spreads errors and latencies evenly over the requests instead of randomly.
 	Even bool
 	// StartDelay is the time from start until the shop reports ready.
 	StartDelay time.Duration
-	// NeverReady keeps the shop from ever reporting ready. It serves all the
-	// same: readiness is for the caller to respect.
+	// NeverReady makes the readiness check always fail. The shop still serves requests.
 	NeverReady bool
 	// CrashAfter is the time from start until the process exits with ExitCode;
 	// nil means never.
 	CrashAfter *time.Duration
-	// ExitCode is the exit code of that crash, 0 to 255.
+	// ExitCode is the exit code for CrashAfter, 0 to 255.
 	ExitCode int
-	// Drain is how long the shop goes on serving once it is asked to stop.
+	// Drain is how long the shop keeps serving after it is asked to stop.
 	Drain time.Duration
 }
 
@@ -99,7 +95,7 @@ func (p *parser) fail(name, value, want string) {
 func (p *parser) share(name string) float64 {
 	value := p.or(name, "0")
 	f, err := strconv.ParseFloat(value, 64)
-	// The comparison is written so that NaN, too, is refused.
+	// The negated form also rejects NaN.
 	if err != nil || !(f >= 0 && f <= 1) {
 		p.fail(name, value, "a number from 0 to 1, such as 0.05")
 		return 0
@@ -146,8 +142,8 @@ func (p *parser) exitCode(name string) int {
 	return n
 }
 
-// latency reads "20ms" or "20ms+/-5ms", or what lognormal reads. Without a stated
-// jitter it is a tenth of the mean, so that latencies are never all the same.
+// latency parses "20ms", "20ms+/-5ms" or "20ms*/1.5". The default jitter is a tenth of the mean, so that
+// latencies always vary.
 func (p *parser) latency(name string) (mean, jitter time.Duration, spread float64) {
 	value := p.or(name, "0s")
 	if median, factor, ok := strings.Cut(value, "*/"); ok {
@@ -171,14 +167,14 @@ func (p *parser) latency(name string) (mean, jitter time.Duration, spread float6
 	return mean, jitter, 0
 }
 
-// maxSpread keeps the slowest of a million answers within a day.
+// maxSpread keeps the slowest of a million responses under a day.
 const maxSpread = 10
 
 // lognormal reads the parts of "20ms*/1.5".
 func (p *parser) lognormal(name, value, median, factor string) (time.Duration, float64) {
 	middle, err := time.ParseDuration(median)
 	spread, err2 := strconv.ParseFloat(factor, 64)
-	// The comparison is written so that NaN, too, is refused.
+	// The negated form also rejects NaN.
 	if err != nil || err2 != nil || middle < 0 || !(spread >= 1 && spread <= maxSpread) {
 		p.fail(name, value, "a median and a factor from 1 to 10, such as 20ms*/1.5")
 		return 0, 0

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// env is an environment for FromEnv.
+// env returns a getenv function for name-value pairs.
 func env(pairs ...string) func(string) string {
 	return func(name string) string {
 		for i := 0; i < len(pairs); i += 2 {
@@ -86,7 +86,7 @@ func TestFromEnvRefuses(t *testing.T) {
 		"Unit":       {reason: "a time has a unit", name: "START_DELAY", value: "3"},
 		"Latency":    {reason: "a latency is a time", name: "LATENCY", value: "fast"},
 		"Jitter":     {reason: "a jitter is a time", name: "LATENCY", value: "20ms+/-much"},
-		"LongJitter": {reason: "no answer takes less than nothing", name: "LATENCY", value: "20ms+/-30ms"},
+		"LongJitter": {reason: "the jitter cannot exceed the mean", name: "LATENCY", value: "20ms+/-30ms"},
 		"Median":     {reason: "a median is a time", name: "LATENCY", value: "*/1.5"},
 		"Factor":     {reason: "a factor is a number", name: "LATENCY", value: "20ms*/5ms"},
 		"NaNFactor":  {reason: "NaN is no factor", name: "LATENCY", value: "20ms*/NaN"},

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// meter counts requests by the second.
+// meter counts requests per second.
 type meter struct {
 	mutex                   sync.Mutex
 	second, current, before int64
 }
 
-// add counts a request, and returns how many there were in the second before, or in this one if that is more.
+// add counts a request and returns the larger of the counts for this second and the previous one.
 func (m *meter) add(at time.Time) int64 {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -23,7 +23,7 @@ func (m *meter) add(at time.Time) int64 {
 	return max(m.before, m.current)
 }
 
-// errorRate is the share of bad answers for a request that arrives at a time.
+// errorRate returns the probability that a request arriving at the given time fails.
 func (a *App) errorRate(at time.Time) float64 {
 	if a.cfg.OutageFile != "" {
 		if _, err := os.Stat(a.cfg.OutageFile); err == nil {

@@ -12,7 +12,7 @@ const (
 	grpcInternal = 13
 )
 
-// maxGRPCRequest bounds what the shop reads of a call: it has no use for it.
+// maxGRPCRequest limits how much of a request body is read and discarded.
 const maxGRPCRequest = 1 << 20
 
 // answerGRPC answers a unary call to any method. The message is empty (five

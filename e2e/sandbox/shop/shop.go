@@ -2,13 +2,11 @@
 // error rate and latency come from its environment, so that a "bad release" is
 // a change of environment in a Deployment.
 //
-// Every path answers JSON with version, pod and revision, and the same in the
-// headers X-Version and X-Pod. /healthz is its readiness and /metrics its
-// Prometheus metrics (http_requests_total by code and the histogram
-// http_request_duration_seconds, native as well as classic); neither counts as a
-// request. Requests with content type application/grpc are answered as a unary gRPC
-// call would be, with the version in the metadata, so that GRPCRoutes can be tried
-// without code generated for a service.
+// Every path returns the version, pod and revision as JSON, and sets X-Version and X-Pod. The
+// exceptions, which are not counted as requests, are /healthz for readiness and /metrics, which serves
+// http_requests_total by code and http_request_duration_seconds as a native and classic histogram.
+// Requests with content type application/grpc get a unary gRPC response with the version in the
+// metadata, so GRPCRoutes can be tested without generated code.
 package shop
 
 import (
@@ -25,8 +23,7 @@ import (
 )
 
 const (
-	// VersionHeader and PodHeader are set on every answer of the shop, and as
-	// gRPC metadata: they tell who served a request.
+	// VersionHeader names the version that served an HTTP or gRPC request.
 	VersionHeader = "X-Version"
 	// PodHeader names the pod that answered.
 	PodHeader = "X-Pod"
@@ -59,15 +56,13 @@ func New(cfg Config) *App {
 			Name:    "http_request_duration_seconds",
 			Help:    "Time from the arrival of a request to the end of its answer.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
-			// As a native histogram, each bucket is a tenth wider than the one before, and this
-			// many of them reach from ten microseconds to ten seconds.
+			// With each bucket 10% wider than the last, 160 buckets cover 10 µs to 10 s.
 			NativeHistogramBucketFactor:     1.1,
 			NativeHistogramMaxBucketNumber:  160,
 			NativeHistogramMinResetDuration: time.Hour,
 		}),
 	}
-	// A counter that appears only with the first error has no rate before it:
-	// both codes exist from the start.
+	// Initialize both counters, because rate() misses the first increment of a new series.
 	a.requests.WithLabelValues("200")
 	a.requests.WithLabelValues("500")
 	registry := prometheus.NewRegistry()
@@ -78,17 +73,16 @@ func New(cfg Config) *App {
 	return a
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP implements http.Handler.
 func (a *App) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// In HTTP/2 the header would make net/http refuse the calls that are on
-	// their way on the same connection, so there connections stay open.
+	// In HTTP/2, this header would make net/http refuse calls already sent on the connection.
 	if a.draining.Load() && r.ProtoMajor == 1 {
 		w.Header().Set("Connection", "close")
 	}
 	a.mux.ServeHTTP(w, r)
 }
 
-// drain makes the app close each connection after its next answer.
+// drain makes the app close each connection after its next response.
 func (a *App) drain() { a.draining.Store(true) }
 
 func (a *App) health(w http.ResponseWriter, _ *http.Request) {
@@ -102,17 +96,17 @@ func (a *App) health(w http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// answer is every other path. An error keeps the same delay, headers and body
-// as a success: nothing but the code tells them apart.
+// answer handles all paths except /healthz and /metrics. An error differs from a success only in its
+// status code.
 func (a *App) answer(w http.ResponseWriter, r *http.Request) {
 	start := time.Now()
-	fate, share := a.draws.next()
+	outcome, share := a.draws.next()
 	code := http.StatusOK
-	if fate < a.errorRate(start) {
+	if outcome < a.errorRate(start) {
 		code = http.StatusInternalServerError
 	}
 	if !wait(r, a.delay(share)) {
-		return // the caller is gone: there is no answer to count
+		return // the client disconnected, so there is no response to count
 	}
 	w.Header().Set(VersionHeader, a.cfg.Version)
 	w.Header().Set(PodHeader, a.cfg.Pod)
@@ -125,7 +119,7 @@ func (a *App) answer(w http.ResponseWriter, r *http.Request) {
 	a.requests.WithLabelValues(strconv.Itoa(code)).Inc()
 }
 
-// body is the JSON answer of every path.
+// body is the JSON response body.
 type body struct {
 	Version  string `json:"version"`
 	Pod      string `json:"pod"`
@@ -135,11 +129,11 @@ type body struct {
 func (a *App) answerJSON(w http.ResponseWriter, code int) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	// An error here means that the caller has gone; nothing can be told it.
+	// This fails only if the client has disconnected.
 	_ = json.NewEncoder(w).Encode(body{Version: a.cfg.Version, Pod: a.cfg.Pod, Revision: a.cfg.Revision})
 }
 
-// delay is the time than which this share of the answers takes less.
+// delay returns the given quantile of the configured latency distribution.
 func (a *App) delay(share float64) time.Duration {
 	if a.cfg.Spread > 0 {
 		return time.Duration(float64(a.cfg.Latency) * math.Pow(a.cfg.Spread, normal(share)))
@@ -147,7 +141,7 @@ func (a *App) delay(share float64) time.Duration {
 	return a.cfg.Latency + time.Duration((2*share-1)*float64(a.cfg.Jitter))
 }
 
-// wait sleeps for d and reports whether the caller is still there.
+// wait sleeps for d and reports whether the client is still connected.
 func wait(r *http.Request, d time.Duration) bool {
 	if d <= 0 {
 		return true

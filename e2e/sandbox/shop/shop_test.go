@@ -18,7 +18,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// get asks the app for a path.
 func get(app http.Handler, path string, header ...string) *http.Response {
 	r := httptest.NewRequest(http.MethodGet, path, nil)
 	for i := 0; i < len(header); i += 2 {
@@ -46,7 +45,7 @@ func TestAnswer(t *testing.T) {
 		body   string
 	}{
 		"Good": {
-			reason: "an answer says who gave it",
+			reason: "a response names its version and pod",
 			cfg:    Config{Version: "v1", Pod: "p"}, code: 200, body: `{"version":"v1","pod":"p"}`,
 		},
 		"Revision": {
@@ -54,7 +53,7 @@ func TestAnswer(t *testing.T) {
 			cfg:    Config{Version: "v1", Pod: "p", Revision: "abc"}, code: 200, body: `{"version":"v1","pod":"p","revision":"abc"}`,
 		},
 		"Bad": {
-			reason: "an error says who gave it, too",
+			reason: "an error also names its version and pod",
 			cfg:    Config{Version: "v2", Pod: "q", ErrorRate: 1}, code: 500, body: `{"version":"v2","pod":"q"}`,
 		},
 	}
@@ -127,7 +126,7 @@ func TestHealth(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				app := New(tc.cfg)
-				time.Sleep(tc.after) // of the bubble's clock
+				time.Sleep(tc.after) // advances the fake clock
 				if got := get(app, "/healthz").StatusCode; got != tc.want {
 					t.Errorf("%s: code %d, want %d", tc.reason, got, tc.want)
 				}
@@ -146,15 +145,15 @@ func TestLatency(t *testing.T) {
 			took := time.Since(start)
 			low, high = min(low, took), max(high, took)
 		}
-		// Within the bounds, and making use of nearly all of them.
+		// The latencies must stay in the range and cover nearly all of it.
 		if low < 15*time.Millisecond || low > 16*time.Millisecond || high > 25*time.Millisecond || high < 24*time.Millisecond {
 			t.Errorf("answers took %s to %s, want 15ms to 25ms", low, high)
 		}
 	})
 }
 
-// TestLognormalLatency: half of the answers take longer than the median, and one in six
-// longer than that times the spread.
+// TestLognormalLatency checks that half of the latencies exceed the median, and a sixth exceed the
+// median times the spread.
 func TestLognormalLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 20_000
@@ -174,7 +173,7 @@ func TestLognormalLatency(t *testing.T) {
 				beyondMedian++
 			}
 		}
-		// Six standard deviations around what is beyond 0, 1 and 2 of the normal distribution.
+		// Compare with the normal tails beyond 0, 1 and 2 sigma, allowing six standard errors.
 		for _, c := range []struct{ got, want float64 }{{beyondMedian / n, .5}, {beyondSpread / n, .1587}, {beyondBoth / n, .0228}} {
 			if math.Abs(c.got-c.want) > 6*math.Sqrt(c.want*(1-c.want)/n) {
 				t.Errorf("%.4f of the answers took longer, want about %.4f", c.got, c.want)
@@ -183,8 +182,8 @@ func TestLognormalLatency(t *testing.T) {
 	})
 }
 
-// TestEven: any hundred answers in a row have their share of errors and of slow answers,
-// and of those that are both.
+// TestEven checks that every 100 consecutive responses have the expected shares of errors, slow
+// responses and slow errors.
 func TestEven(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		app := New(Config{ErrorRate: 0.2, Latency: 20 * time.Millisecond, Spread: 1.5, Even: true})
@@ -211,7 +210,7 @@ func TestEven(t *testing.T) {
 	})
 }
 
-// TestNativeHistogram: who asks for it gets fine buckets beside the classic ones.
+// TestNativeHistogram checks that the histogram has both native and classic buckets.
 func TestNativeHistogram(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		app := New(Config{Latency: 20 * time.Millisecond, Spread: 2})
@@ -232,7 +231,7 @@ func TestNativeHistogram(t *testing.T) {
 	})
 }
 
-func TestRequestGivenUpIsNotCounted(t *testing.T) {
+func TestCanceledRequestIsNotCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		app := New(Config{Latency: time.Minute})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -244,7 +243,7 @@ func TestRequestGivenUpIsNotCounted(t *testing.T) {
 	})
 }
 
-// start serves cfg on a loopback port and returns its URL and how it ended.
+// start serves cfg on a loopback port. It returns the URL and a channel for serve's result.
 func start(ctx context.Context, t *testing.T, cfg Config) (string, <-chan error) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -272,8 +271,7 @@ func TestDrainServesOnWithoutKeepAlive(t *testing.T) {
 		t.Error("the connection was closed before the drain")
 	}
 	stop()
-	// The drain begins a moment after stop; from then on every answer closes
-	// its connection, until the end of the drain.
+	// The drain starts shortly after stop. Every response then closes its connection.
 	for deadline := time.Now().Add(300 * time.Millisecond); !ask(); {
 		if time.Now().After(deadline) {
 			t.Fatal("connections are still kept while draining")
