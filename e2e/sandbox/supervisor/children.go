@@ -12,10 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// children starts and reaps processes. Those started here are waited for by
-// their own goroutine; orphans that the kernel hands to the supervisor are
-// reaped by reapOrphans. The lock keeps the two apart: no child can start and
-// end unseen between the moment it exists and the moment it is known.
+// children starts and reaps processes. Each started child has a goroutine that waits for it, and
+// reapOrphans reaps the rest. mu keeps reapOrphans from reaping a new child before it is added to known.
 type children struct {
 	mu    sync.Mutex
 	known map[int]bool
@@ -62,7 +60,7 @@ func (c *children) wait(cmd *exec.Cmd) int {
 	return 0
 }
 
-// reapOrphans never returns.
+// reapOrphans reaps adopted processes as they exit. It never returns.
 func (c *children) reapOrphans() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGCHLD)
@@ -76,8 +74,8 @@ func (c *children) reapOrphans() {
 	}
 }
 
-// reapOne reaps one ended orphan. It reports false when there is none, or when
-// the first ended child is one that somebody else waits for.
+// reapOne reaps one exited orphan. It returns false if there is none, or if the next exited child
+// belongs to wait.
 func (c *children) reapOne() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,12 +1,8 @@
-// Package supervisor is the one process that holds a sandbox together. It lives
-// in namespaces of its own (network, processes, mounts and, when the caller is
-// not root, users), prepares the network there, starts processes on request and
-// reports on them. It restarts nothing by itself: a test that kills a component
-// wants it dead.
+// Package supervisor implements the root process of a sandbox. It runs in new network, PID and mount namespaces,
+// plus a user namespace if the caller is not root. It sets up the network, starts processes on request and
+// reports their status. It never restarts a process automatically, because tests kill components on purpose.
 //
-// The supervisor is process 1 of its process namespace. When it ends, for
-// whatever reason, the kernel kills all that was started inside, so no sandbox
-// can leave a process behind. Where process namespaces cannot be used (a
-// container that hides parts of /proc) it does without, marks its children to
-// die with it, and adopts and kills orphans itself.
+// The supervisor is PID 1 in its namespace, so the kernel kills all sandbox processes when it exits. If
+// PID namespaces are unusable, as in a container that masks parts of /proc, it relies on parent-death
+// signals and adopts and kills orphans itself.
 package supervisor

@@ -17,9 +17,8 @@ const ExitNoProcMount = 42
 
 var errNoProcMount = errors.New("cannot mount /proc in the sandbox's process namespace")
 
-// NamespaceAttr returns the attributes that put a child into the sandbox's
-// namespaces. withPID asks for a process namespace too. A caller that is not
-// root gets a user namespace in which it is root; nothing else is needed.
+// NamespaceAttr returns the attributes that start a child in new namespaces, including a PID namespace
+// if withPID is set. A non-root caller also gets a user namespace, so it needs no privileges.
 func NamespaceAttr(withPID bool) *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	if withPID {
@@ -33,8 +32,8 @@ func NamespaceAttr(withPID bool) *syscall.SysProcAttr {
 	return attr
 }
 
-// Network is every address the sandbox uses. All of it is made local, so any
-// process can listen on any address in it without further setup.
+// Network is the sandbox's address range. The whole range is local, so processes can listen on any of
+// its addresses.
 const Network = "10.0.0.0/8"
 
 // setUpNetwork brings up the loopback device and makes Network local to it.
@@ -64,9 +63,8 @@ func setUpNetwork() error {
 	return nil
 }
 
-// setUpProcesses makes sure that orphans of the sandbox end up as children of
-// this process. As process 1 it also needs a /proc that shows its namespace;
-// the mount is private, so the machine's own /proc is untouched.
+// setUpProcesses makes this process adopt the sandbox's orphans. As PID 1, it also mounts /proc for its
+// namespace. The mount is private and does not affect the host.
 func setUpProcesses() error {
 	if os.Getpid() != 1 {
 		if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {

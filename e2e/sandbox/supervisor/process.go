@@ -13,8 +13,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// process is one supervised process over all its starts. Its fields are guarded
-// by mu; a start and the end of one are the only changes.
+// process is a supervised process across restarts. mu guards its fields.
 type process struct {
 	mu      sync.Mutex
 	spec    control.Process
@@ -29,8 +28,7 @@ type process struct {
 
 var errNotRunning = errors.New("not running")
 
-// start runs the process. Output goes to the end of its log, so that the log
-// shows all starts.
+// start starts the process and appends its output to the log of earlier runs.
 func (p *process) start(children *children) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,7 +54,7 @@ func (p *process) start(children *children) error {
 		return fmt.Errorf("cannot start: %w", err)
 	}
 	if p.spec.Nice != 0 {
-		// By group, because each thread has its own value. It fails only if the process has ended.
+		// Set the priority for the group, because it is per thread. This fails only if the process has exited.
 		_ = syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, p.spec.Nice)
 	}
 	done := make(chan struct{})
@@ -72,14 +70,14 @@ func (p *process) start(children *children) error {
 	return nil
 }
 
-// childAttr gives each process a group of its own, so a signal for the
-// supervisor's group does not reach it, and ties its life to the supervisor's.
+// childAttr makes a child die with the supervisor. A separate process group shields it from signals sent
+// to the supervisor's group.
 func childAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// signal sends sig to the process alone: pausing the kubelet must not pause the
-// containers it started.
+// signal sends sig to the process but not its children, so that pausing the kubelet does not pause its
+// containers.
 func (p *process) signal(sig syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -95,9 +93,8 @@ func (p *process) signal(sig syscall.Signal) error {
 	return nil
 }
 
-// stop ends the process and waits until it has ended: SIGTERM first, SIGKILL
-// after grace. With zero grace SIGKILL comes at once. Stopping an ended process
-// is no error.
+// stop sends SIGTERM, then SIGKILL after grace, and waits for the process to exit. A zero grace kills
+// immediately. stop does nothing if the process is not running.
 func (p *process) stop(grace time.Duration) {
 	p.mu.Lock()
 	cmd, done := p.cmd, p.done
@@ -107,7 +104,7 @@ func (p *process) stop(grace time.Duration) {
 	}
 	if grace > 0 {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
-		_ = cmd.Process.Signal(syscall.SIGCONT) // a paused process acts on nothing else
+		_ = cmd.Process.Signal(syscall.SIGCONT) // a paused process cannot handle SIGTERM
 		select {
 		case <-done:
 			return
@@ -118,7 +115,6 @@ func (p *process) stop(grace time.Duration) {
 	<-done
 }
 
-// status reports the process as it is now.
 func (p *process) status() control.Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,8 +135,7 @@ func (p *process) status() control.Status {
 		s.State = control.Paused
 	}
 	s.PID = p.cmd.Process.Pid
-	// The process may end between the look at p.cmd and this one; its usage
-	// is then left at zero.
+	// Usage stays zero if the process has just exited.
 	s.CPU, s.RSS, _ = usage(s.PID)
 	return s
 }

@@ -14,8 +14,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// server answers control requests. Processes are kept for the life of the
-// sandbox, also after they ended, so that they can be started again.
+// server handles control requests. It remembers exited processes so that they can be restarted.
 type server struct {
 	dir      string
 	children *children
@@ -39,7 +38,7 @@ func (s *server) serve(l *net.UnixListener) {
 	}
 }
 
-// handle answers one request, the only one on its connection.
+// handle serves the single request on a connection.
 func (s *server) handle(w *control.Wire) {
 	defer func() { _ = w.Close() }()
 	var q control.Request
@@ -121,8 +120,7 @@ func (s *server) act(p *process, q control.Request) error {
 	}
 }
 
-// startProcess starts a new process, or an ended one again: with its old
-// command, or with a new one under the old name.
+// startProcess starts a new process or restarts an exited one, optionally with a new command.
 func (s *server) startProcess(q control.Request) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -248,8 +246,8 @@ func open(q control.Request) (*os.File, error) {
 	return f.File()
 }
 
-// stopAll ends every process: what the user started in an orderly way (it may
-// write a profile or coverage data at its end), the components at once.
+// stopAll stops the user's processes gracefully, so that they can write profiles or coverage data, and
+// then kills the components.
 func (s *server) stopAll() {
 	s.mu.Lock()
 	s.closing = true

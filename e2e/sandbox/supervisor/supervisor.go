@@ -20,30 +20,28 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
-// Config is what a supervisor is started with.
+// Config configures a supervisor.
 type Config struct {
 	// Dir is the state directory. The supervisor removes it when it ends.
 	Dir string
-	// Lifeline is the reading end of a pipe whose writing end the creator
-	// holds. If it closes before the creator says detach, the creator has
-	// died and the unfinished sandbox goes with it.
+	// Lifeline is the read end of a pipe from the creating process. If it closes before a detach
+	// request, the creator has died and the sandbox shuts down.
 	Lifeline *os.File
-	// Owner is a pidfd, or nil. The sandbox ends when that process ends.
+	// Owner is an optional pidfd. The sandbox shuts down when that process exits.
 	Owner *os.File
 	// Forwards are listeners opened outside the namespace.
 	Forwards []Forward
 }
 
-// Forward serves connections from outside with an address inside.
+// Forward forwards connections from a host listener to an address inside the sandbox.
 type Forward struct {
 	Listener net.Listener
 	// Address is host:port inside the sandbox.
 	Address string
 }
 
-// Run sets up the namespace and serves until it is told to shut down, by
-// request, by signal, or by the death of the owner. It then ends all processes
-// and removes the state directory.
+// Run sets up the namespace and serves until a shutdown request, a signal or the owner's exit. It then
+// stops all processes and removes the state directory.
 func Run(cfg Config) error {
 	if err := setUpProcesses(); err != nil {
 		return err
@@ -83,13 +81,12 @@ func Run(cfg Config) error {
 	if err := os.RemoveAll(cfg.Dir); err != nil {
 		return fmt.Errorf("cannot remove the state: %w", err)
 	}
-	// The directory above is shared by the user's sandboxes and goes with the
-	// last one.
+	// Remove the shared parent directory if this was the user's last sandbox.
 	_ = os.Remove(filepath.Dir(cfg.Dir))
 	return nil
 }
 
-// watchCreator shuts the sandbox down when the lifeline breaks too early.
+// watchCreator shuts the sandbox down if the lifeline closes before a detach request.
 func watchCreator(lifeline *os.File, detached <-chan struct{}, shutdown context.CancelCauseFunc) {
 	_, _ = io.Copy(io.Discard, lifeline)
 	select {
@@ -99,8 +96,8 @@ func watchCreator(lifeline *os.File, detached <-chan struct{}, shutdown context.
 	}
 }
 
-// watchOwner shuts the sandbox down when the owner ends: a pidfd becomes
-// readable then, from whichever namespace one looks.
+// watchOwner shuts the sandbox down when the owner exits. A pidfd becomes readable on exit, even across
+// namespaces.
 func watchOwner(pidfd *os.File, shutdown context.CancelCauseFunc) {
 	fds := []unix.PollFd{{Fd: int32(pidfd.Fd()), Events: unix.POLLIN}}
 	for {
@@ -113,9 +110,7 @@ func watchOwner(pidfd *os.File, shutdown context.CancelCauseFunc) {
 	}
 }
 
-// killOrphans ends what stopAll left: children of processes that have ended.
-// As process 1 the kernel does it when we exit. Otherwise they are children of
-// ours (we adopt orphans), and are killed until none is left.
+// killOrphans kills the adopted processes that remain after stopAll. For PID 1, the kernel does this on exit.
 func killOrphans() {
 	if os.Getpid() == 1 {
 		return
@@ -150,7 +145,7 @@ func childPIDs() []int {
 	return pids
 }
 
-// serve copies between each connection and a new one to the inside.
+// serve forwards each accepted connection to f.Address.
 func (f Forward) serve() {
 	for {
 		outside, err := f.Listener.Accept()
@@ -186,5 +181,5 @@ func Pipe(a, b net.Conn) {
 	_ = b.Close()
 }
 
-// IsNoProcMount reports whether Run failed for want of a /proc of its own.
+// IsNoProcMount reports whether Run failed because it could not mount /proc.
 func IsNoProcMount(err error) bool { return errors.Is(err, errNoProcMount) }

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// clockTick is the unit of times in /proc. It is 100 a second on every
-// architecture Go runs on.
+// clockTick is the time unit of /proc. It is the same on every architecture that Go supports.
 const clockTick = time.Second / 100
 
 // usage reads a process's CPU time and resident memory in bytes from /proc.
@@ -22,10 +21,9 @@ func usage(pid int) (cpu time.Duration, rss int64, err error) {
 	return parseStat(data)
 }
 
-// parseStat takes utime, stime and rss out of the text of /proc/PID/stat.
+// parseStat extracts utime, stime and rss from the contents of /proc/PID/stat.
 func parseStat(data []byte) (cpu time.Duration, rss int64, err error) {
-	// The second field, the command's name, may hold spaces and parentheses;
-	// counting starts after the last one.
+	// The command name in field 2 may contain spaces and parentheses, so split after the last ')'.
 	end := bytes.LastIndexByte(data, ')')
 	if end < 0 {
 		return 0, 0, errors.New("no command name")

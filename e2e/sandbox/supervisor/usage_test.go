@@ -47,7 +47,7 @@ func TestParseStat(t *testing.T) {
 	}
 }
 
-// The kernel's own file can be read.
+// TestUsage checks that usage can parse the real /proc.
 func TestUsage(t *testing.T) {
 	_, rss, err := usage(os.Getpid())
 	if err != nil || rss < 1<<20 {
