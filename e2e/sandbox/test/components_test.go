@@ -26,7 +26,6 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/testbox"
 )
 
-// state returns the state of a process.
 func state(t *testing.T, s *testbox.Sandbox, name string) control.Status {
 	t.Helper()
 	statuses, err := s.Control.Status(t.Context())
@@ -42,10 +41,11 @@ func state(t *testing.T, s *testbox.Sandbox, name string) control.Status {
 	return control.Status{}
 }
 
-// faults is a sandbox whose components are ill-treated.
+// faults is a sandbox whose components the tests pause and kill.
 type faults struct{ *testbox.Sandbox }
 
-// Faults need a sandbox of their own: nobody else can work in it meanwhile.
+// TestFaults checks recovery from component failures. It has its own sandbox, so that it does not
+// disrupt other tests.
 func TestFaults(t *testing.T) {
 	box, err := testbox.Up(t.Context(), "faults", append(small, "--disable-mutating-policies")...)
 	if err != nil {
@@ -65,8 +65,7 @@ func TestFaults(t *testing.T) {
 	t.Run("killed kubelet", s.testKillKubelet)
 }
 
-// Without MutatingAdmissionPolicy the API server does not serve it, and the rest
-// of its group goes on.
+// testNoMutatingPolicies checks that disabling MutatingAdmissionPolicy leaves the rest of its API group served.
 func (s faults) testNoMutatingPolicies(t *testing.T) {
 	list, err := s.Kube.Discovery().ServerResourcesForGroupVersion("admissionregistration.k8s.io/v1")
 	if err != nil {
@@ -137,8 +136,7 @@ func (s faults) testStopControllers(t *testing.T) {
 	})
 }
 
-// Pods die with their kubelet. Started again, it restarts them, on the addresses
-// they had.
+// testKillKubelet checks that pods die with the kubelet and restart with the same IP.
 func (s faults) testKillKubelet(t *testing.T) {
 	mark := t.TempDir() + "/survivor"
 	pods := s.Kube.CoreV1().Pods("default")
@@ -185,7 +183,7 @@ func (s faults) waitAPI(t *testing.T) {
 
 func TestProgramOfTheUser(t *testing.T) {
 	t.Parallel()
-	// It ends in an orderly way only if it gets SIGTERM.
+	// The script exits with code 3 only if it receives SIGTERM.
 	script := `trap 'echo bye $GREETING; exit 3' TERM; echo $KUBECONFIG; while :; do sleep 0.05; done`
 	shared.Run(t, "start", "mine", "--user=weir", "--env=GREETING=hello", "--", "sh", "-c", script)
 	testbox.Eventually(t, "first line", func(ctx context.Context) error {
@@ -219,7 +217,7 @@ func TestExec(t *testing.T) {
 	}
 }
 
-// kubectl works from outside, as each of the users.
+// TestUsers checks that the outside kubeconfigs authenticate with the expected groups.
 func TestUsers(t *testing.T) {
 	t.Parallel()
 	cases := []struct {
@@ -239,7 +237,7 @@ func TestUsers(t *testing.T) {
 	}
 }
 
-// A process outside can own connections and listeners inside.
+// TestNetwork checks that a process outside the sandbox can dial and listen inside it.
 func TestNetwork(t *testing.T) {
 	t.Parallel()
 	const address = "10.0.9.9:8080"
@@ -258,10 +256,10 @@ func TestNetwork(t *testing.T) {
 		return shared.Control.DialFrom(ctx, "10.244.250.7", network, addr)
 	}
 	if diff := cmp.Diff("10.244.250.7", httpGet(t, dial, "http://"+address)); diff != "" {
-		t.Errorf("client's address, dialled from outside (-want +got):\n%s", diff)
+		t.Errorf("client's address, dialed from outside (-want +got):\n%s", diff)
 	}
 	if diff := cmp.Diff("10.244.250.8", shared.Run(t, "exec", "--", "curl", "-s", "--interface", "10.244.250.8", "http://"+address)); diff != "" {
-		t.Errorf("client's address, dialled inside (-want +got):\n%s", diff)
+		t.Errorf("client's address, dialed inside (-want +got):\n%s", diff)
 	}
 	forward := shared.Command(t.Context(), "forward", address)
 	out, err := forward.StdoutPipe()
@@ -299,7 +297,7 @@ func httpGet(t *testing.T, dial func(ctx context.Context, network, addr string) 
 	return string(body)
 }
 
-// The audit log names the one that wrote.
+// TestAudit checks that the audit log attributes a write to its user.
 func TestAudit(t *testing.T) {
 	t.Parallel()
 	name := "audited"

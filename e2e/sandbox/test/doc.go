@@ -1,6 +1,5 @@
-// Package test holds the tests of the sandbox itself: they bring sandboxes up
-// with the built binaries (`make all` in the directory above) and look at them
-// from outside, as users do.
+// Package test holds black-box tests of the sandbox. Build the binaries with `make all` in the parent
+// directory, then run:
 //
 //	go test -tags e2e ./test
 package test

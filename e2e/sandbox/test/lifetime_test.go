@@ -21,10 +21,10 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/testbox"
 )
 
-// small leaves out all that a test of the sandbox's life does not need.
+// small holds the flags for a minimal sandbox.
 var small = []string{"--nodes=1", "--no-prometheus", "--no-gateway", "--no-audit"}
 
-// However a sandbox ends, it leaves no process and no file behind.
+// TestNothingIsLeft checks that no process or file remains, however the sandbox ends.
 func TestNothingIsLeft(t *testing.T) {
 	cases := []struct {
 		name   string
@@ -38,7 +38,7 @@ func TestNothingIsLeft(t *testing.T) {
 				if err := s.Down(); err != nil {
 					t.Fatal(err)
 				}
-				// There is nothing to wait for.
+				// Down is synchronous, so check without waiting.
 				if left := processesWith(t, s.Dir); len(left) > 0 {
 					t.Errorf("processes left when down returned: %q", left)
 				}
@@ -99,10 +99,10 @@ func TestNothingIsLeft(t *testing.T) {
 	}
 }
 
-// leaveOrphan starts a process inside that would rather stay.
+// leaveOrphan starts a detached process in the sandbox that ignores termination signals.
 func leaveOrphan(t *testing.T, s *testbox.Sandbox) {
 	t.Helper()
-	mark := "orphan" + s.Dir // its $0
+	mark := "orphan" + s.Dir // passed as $0, to identify the process
 	script := `setsid sh -c 'trap "" TERM HUP INT; while :; do sleep 1; done' ` + mark + ` >/dev/null 2>&1 &`
 	s.Run(t, "exec", "--", "sh", "-c", script)
 	testbox.Eventually(t, "the orphan", func(context.Context) error {
@@ -113,17 +113,15 @@ func leaveOrphan(t *testing.T, s *testbox.Sandbox) {
 	})
 }
 
-// Where parts of /proc are hidden, as in most containers, the kernel allows no
-// process namespace with a /proc of its own. The sandbox then does without, and
-// still leaves nothing.
+// TestHiddenProc checks that the sandbox cleans up without a PID namespace. The kernel refuses to mount
+// a new /proc if parts of the old one are masked, as in most containers.
 func TestHiddenProc(t *testing.T) {
 	binary, err := testbox.Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
 	name := testbox.Name("hidden")
-	// What is mounted over in the outer namespace cannot be uncovered in the
-	// inner one; that is what makes the kernel refuse.
+	// The inner namespace may not uncover the outer one's mounts, so it cannot mount /proc.
 	script := `mount --bind /dev/null /proc/keys && exec unshare -Urm "$@"`
 	args := append([]string{"-Urm", "sh", "-c", script, "sh", binary, "up", "--json", "--name=" + name}, small...)
 	out := testbox.MustRun(t, exec.CommandContext(t.Context(), "unshare", args...))
@@ -152,7 +150,7 @@ func TestHiddenProc(t *testing.T) {
 	}
 }
 
-// A caller that dies before its sandbox is complete takes it along.
+// TestUnfinished checks that a sandbox shuts down if `up` is killed during startup.
 func TestUnfinished(t *testing.T) {
 	binary, err := testbox.Binary()
 	if err != nil {
@@ -180,7 +178,7 @@ func TestUnfinished(t *testing.T) {
 	waitNoProcess(t, dir)
 }
 
-// A sandbox needs no rights: as root the test gives them up.
+// TestUnprivileged checks that a sandbox works without root. If run as root, it switches to the user nobody.
 func TestUnprivileged(t *testing.T) {
 	var credential *syscall.Credential
 	if os.Getuid() == 0 {
@@ -220,8 +218,7 @@ func waitNoProcess(t *testing.T, dir string) {
 	})
 }
 
-// upAs brings a sandbox up as another user, who needs binaries that everybody
-// may read.
+// upAs starts a sandbox as the given user, or as the current user if credential is nil.
 func upAs(t *testing.T, credential *syscall.Credential, name string, flags ...string) *testbox.Sandbox {
 	t.Helper()
 	binary, err := testbox.Binary()
@@ -242,7 +239,7 @@ func upAs(t *testing.T, credential *syscall.Credential, name string, flags ...st
 	return s
 }
 
-// publish links the binaries into a directory that everybody may enter.
+// publish copies the binaries to a world-readable directory.
 func publish(t *testing.T, binary string) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "weir-sandbox-bin-")

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/testbox"
 )
 
-// shared is the sandbox that tests use which leave its components alone.
+// shared is the sandbox for tests that do not disrupt components.
 var shared *testbox.Sandbox
 
 func TestMain(m *testing.M) {
@@ -20,5 +20,5 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// errNotYet says that a condition does not hold yet.
+// errNotYet means that a polled condition is still false.
 var errNotYet = errors.New("not yet")

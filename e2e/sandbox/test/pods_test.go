@@ -56,13 +56,13 @@ func create(t *testing.T, p *corev1.Pod) {
 	})
 }
 
-// summary is what most tests look at.
+// summary holds the pod status fields that most tests compare.
 type summary struct {
 	Phase    corev1.PodPhase
 	Ready    bool
-	Waiting  string // reason
-	Exit     int32  // exit code of the present or else of the last state
-	Reason   string // of the same state
+	Waiting  string // reason of the Waiting state
+	Exit     int32  // exit code of the latest termination
+	Reason   string // reason of the latest termination
 	Restarts int32
 }
 
@@ -89,7 +89,7 @@ func summarize(p *corev1.Pod) summary {
 	return s
 }
 
-// waitPod waits until a pod's summary is as wanted.
+// waitPod waits until a pod's summary equals want.
 func waitPod(t *testing.T, name string, want summary) *corev1.Pod {
 	t.Helper()
 	var p *corev1.Pod
@@ -139,7 +139,7 @@ func TestPodStates(t *testing.T) {
 		},
 		{
 			name:   "missing image",
-			reason: "an image that cannot be pulled is tried for ever",
+			reason: "an image that cannot be pulled is retried forever",
 			pod: pod("missing-image", "", func(p *corev1.Pod) {
 				p.Spec.Containers[0].Image, p.Spec.Containers[0].Command = "weir.dev/missing:v1", nil
 			}),
@@ -254,11 +254,11 @@ func TestReadinessGate(t *testing.T) {
 			return
 		}
 	}
-	t.Errorf("the kubelet dropped a condition of somebody else; conditions: %v", p.Status.Conditions)
+	t.Errorf("the kubelet dropped another controller's condition; conditions: %v", p.Status.Conditions)
 }
 
-// A pod is deleted in order: preStop hook, SIGTERM, the end of its program, then
-// its object. What it wrote on the way tells.
+// TestTermination checks the order of a deletion: preStop hook, SIGTERM, process exit, then removal of
+// the object.
 func TestTermination(t *testing.T) {
 	cases := []struct {
 		name   string
@@ -329,7 +329,7 @@ func TestTermination(t *testing.T) {
 	}
 }
 
-// A pod deleted by force loses its processes, too.
+// TestForcedDeletion checks that a forced deletion kills the pod's processes.
 func TestForcedDeletion(t *testing.T) {
 	t.Parallel()
 	mark := t.TempDir() + "/forced"
@@ -350,8 +350,7 @@ func TestForcedDeletion(t *testing.T) {
 	})
 }
 
-// processesWith lists the command lines of the machine's processes that contain
-// a text.
+// processesWith returns all command lines on the machine that contain text.
 func processesWith(t *testing.T, text string) []string {
 	t.Helper()
 	entries, err := os.ReadDir("/proc")

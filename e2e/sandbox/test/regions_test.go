@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/internal/testbox"
 )
 
-// A region runs its own pods, on its own addresses.
+// TestRegions checks that a region runs its own pods in its own address range.
 func TestRegions(t *testing.T) {
 	box, err := testbox.Up(t.Context(), "regions", append(small, "--regions=us")...)
 	if err != nil {

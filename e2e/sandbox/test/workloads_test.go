@@ -58,7 +58,7 @@ func waitAvailable(t *testing.T, name string, want int32) {
 	})
 }
 
-// The demo app runs behind a Service, states its version and is scraped.
+// TestShop checks that the demo app is reachable through a Service and the gateway, and is scraped.
 func TestShop(t *testing.T) {
 	t.Parallel()
 	deploy(t, "shop", 2, corev1.PodSpec{Containers: []corev1.Container{{
@@ -133,8 +133,7 @@ spec:
   - backendRefs: [{name: shop, port: 80}]
 `
 
-// waitVersion waits until a command prints the shop's answer, with the tag of
-// its image as the version.
+// waitVersion waits until command prints a shop response whose version is the image tag.
 func waitVersion(t *testing.T, command func(ctx context.Context) *exec.Cmd) {
 	t.Helper()
 	testbox.Eventually(t, "answer of the shop", func(ctx context.Context) error {
@@ -153,7 +152,7 @@ func waitVersion(t *testing.T, command func(ctx context.Context) *exec.Cmd) {
 	})
 }
 
-// Bulk pods come and go by the hundred; those told so never get ready.
+// TestBulk checks that hundreds of bulk pods can be created and deleted, and that annotated pods stay unready.
 func TestBulk(t *testing.T) {
 	t.Parallel()
 	spec := corev1.PodSpec{

@@ -1,5 +1,3 @@
-// Package linkerd holds the end-to-end tests of what the sandbox has of Linkerd:
-// its destination controller, a proxy that obeys it, real pods and the load
-// generator as judge. They need the built sandbox, Linkerd's binary (`make linkerd`
-// in the sandbox's directory) and the build tag e2e.
+// Package linkerd tests Linkerd's destination controller and the outbound proxy with real pods and the
+// load generator. It needs the built sandbox, `make linkerd` and the build tag e2e.
 package linkerd

@@ -14,11 +14,11 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// box is the sandbox of the tests.
+// box is the sandbox that all tests share.
 var box struct {
 	*testbox.Sandbox
 	dynamic dynamic.Interface
-	// linkerd hears what the destination controller tells proxies.
+	// linkerd is a client of the destination controller.
 	linkerd *destination.Client
 }
 

@@ -24,8 +24,8 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/outbound/destination"
 )
 
-// mesh is a namespace with two versions of the demo app, each behind a Service of
-// its own, the Service web that callers name, and a proxy that they call through.
+// mesh is a namespace with two versions of the demo app, a Service for each, the client-facing Service
+// web, and an outbound proxy.
 type mesh struct {
 	t         *testing.T
 	namespace string
@@ -61,7 +61,7 @@ func (m *mesh) podIP(app string) string {
 	return pods.Items[0].Status.PodIP
 }
 
-// authority is that of a Service.
+// authority returns a Service's authority.
 func (m *mesh) authority(service string) string {
 	return service + "." + m.namespace + ".svc.cluster.local:80"
 }
@@ -71,7 +71,7 @@ func (m *mesh) profiles() dynamic.ResourceInterface {
 	return box.dynamic.Resource(kind).Namespace(m.namespace)
 }
 
-// profileName is the name that the ServiceProfile of web must have.
+// profileName returns the name that Linkerd requires for web's ServiceProfile.
 func (m *mesh) profileName() string { return "web." + m.namespace + ".svc.cluster.local" }
 
 func (m *mesh) overrides(stable, canary string) map[string]any {
@@ -105,44 +105,42 @@ func (m *mesh) patch(stable, canary string) {
 	}
 }
 
-// targets are the two Services with weights.
+// targets returns the stable and canary Services with the given weights.
 func (m *mesh) targets(stable, canary uint32) []destination.Target {
 	return []destination.Target{{Authority: m.authority("stable"), Weight: stable}, {Authority: m.authority("canary"), Weight: canary}}
 }
 
-// arrives waits until the controller streams targets and the proxy obeys them,
-// and returns when that was.
-func (m *mesh) arrives(streamed, inForce []destination.Target) time.Time {
+// awaitTargets waits until the controller streams the targets and the proxy applies them, and returns that time.
+func (m *mesh) awaitTargets(streamed, applied []destination.Target) time.Time {
 	m.t.Helper()
 	began := time.Now()
-	ctx, stop := context.WithTimeout(m.t.Context(), testbox.Patience)
+	ctx, stop := context.WithTimeout(m.t.Context(), testbox.Timeout)
 	defer stop()
 	_, err := box.linkerd.AwaitTargets(ctx, m.authority("web"), func(got []destination.Target) bool { return cmp.Equal(streamed, got) })
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	heard := time.Since(began)
-	testbox.Eventually(m.t, "targets in force in the proxy", func(ctx context.Context) error {
+	streamDelay := time.Since(began)
+	testbox.Eventually(m.t, "targets applied in the proxy", func(ctx context.Context) error {
 		got, err := outbound.InForce(ctx, box.Control.DialContext, m.proxyIP+":4191", m.authority("web"))
-		if diff := cmp.Diff(inForce, got); err == nil && diff != "" {
+		if diff := cmp.Diff(applied, got); err == nil && diff != "" {
 			err = errors.New(diff)
 		}
 		return err
 	})
-	m.t.Logf("streamed after %s, in force after %s", heard.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
+	m.t.Logf("streamed after %s, applied after %s", streamDelay.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
 	return time.Now()
 }
 
-// load starts a load on web through the proxy and returns its log. It counts from
-// the first good answer, since the proxy hears of ready pods some time later.
+// load sends load to web through the proxy and returns its log. Counting starts at the first success,
+// because the proxy learns of ready pods with a delay.
 func (m *mesh) load(protocol load.Protocol, rate int) *load.Log {
 	m.t.Helper()
 	return box.Load(m.t, string(protocol)+"-"+m.namespace, "--protocol="+string(protocol), "--await=30s",
 		"--target=http://"+m.proxyIP+":4140/shop.Shop/Buy", "--host=web."+m.namespace+".svc.cluster.local", "--rate="+strconv.Itoa(rate))
 }
 
-// shareIs measures the canary's share of the requests that were due for a time
-// since from, and fails the test if it is not what a weight of p gives.
+// shareIs fails the test unless the canary's share in the 2.5 s after from is consistent with weight p.
 func (m *mesh) shareIs(log *load.Log, from time.Time, p float64) {
 	m.t.Helper()
 	testbox.ShareIs(m.t, testbox.Count(m.t, log, from, 2500*time.Millisecond), "canary", p)

@@ -1,3 +1,2 @@
-// Package mesh tests the sandbox's optional parts, Istio's control plane and
-// Envoy, with requests that real proxies route by rules in the API server.
+// Package mesh tests the optional istiod and Envoy by sending requests through real proxies.
 package mesh

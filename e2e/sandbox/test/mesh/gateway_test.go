@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/e2e/sandbox/load"
 )
 
-// edge is a Gateway of Istio, its Envoys, and their Service.
+// edge defines an Istio Gateway with its Envoys, Service and VirtualService.
 const edge = `
 apiVersion: v1
 kind: Service
@@ -59,13 +59,13 @@ spec:
     - {destination: {host: canary}, weight: 25}
 `
 
-// A VirtualService bound to a Gateway routes what comes from outside the mesh,
-// and new Envoys take the old ones' place without losing a request.
+// TestGateway checks that a Gateway's VirtualService routes external traffic, and that replacing the
+// Envoys loses no requests.
 func TestGateway(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t)
 	m.apply(edge)
-	box.Run(t, "kubectl", "-n", m.name, "rollout", "status", "deployment/edge", "--timeout="+testbox.Patience.String())
+	box.Run(t, "kubectl", "-n", m.name, "rollout", "status", "deployment/edge", "--timeout="+testbox.Timeout.String())
 	ips := strings.Fields(m.get("pod", `{.items[?(@.metadata.labels.istio)].status.podIP}`))
 	if len(ips) != 2 {
 		t.Fatalf("Envoys at %v, want two", ips)
@@ -90,7 +90,7 @@ func TestGateway(t *testing.T) {
 		}
 		return nil
 	})
-	m.goesOn(log, time.Second)
+	m.runWithoutFailures(log, time.Second)
 	for _, pod := range []string{"stable", "canary"} {
 		if log.All().Of(pod).Total() == 0 {
 			t.Errorf("%s had no request: %v", pod, log.All())

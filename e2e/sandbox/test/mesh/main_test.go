@@ -17,7 +17,7 @@ var box *testbox.Sandbox
 func TestMain(m *testing.M) {
 	os.Exit(testbox.Main(m, "mesh", []string{"--istio", "--no-prometheus", "--no-gateway"}, func(s *testbox.Sandbox) error {
 		box = s
-		// Of istiod `up` says so itself.
+		// `up` checks for istiod, but not for Envoy.
 		if _, err := os.Stat(filepath.Join(filepath.Dir(s.Binary), "sandbox-envoy")); err != nil {
 			return fmt.Errorf("cannot find Envoy; run `make envoy` in the sandbox's directory: %w", err)
 		}

@@ -34,7 +34,7 @@ func newMesh(t *testing.T) *mesh {
 	m := &mesh{t: t, name: "mesh-" + strings.ToLower(strings.NewReplacer("/", "-").Replace(t.Name())), client: newClient()}
 	box.Run(t, "kubectl", "create", "namespace", m.name)
 	t.Cleanup(func() {
-		// Without its pods a namespace holds nothing that costs the next test time.
+		// Delete the pods, so that they do not slow down later tests.
 		cmd := box.Command(context.Background(), "kubectl", "-n", m.name, "delete", "deployment,pod", "--all", "--grace-period=1", "--wait=false")
 		if _, err := testbox.Output(cmd); err != nil {
 			t.Error(err)
@@ -63,18 +63,17 @@ spec:
 `)
 	m.podsReady()
 	m.sidecar = m.podIP("client")
-	m.reaches("stable")
-	m.reaches("canary")
+	m.awaitReachable("stable")
+	m.awaitReachable("canary")
 	return m
 }
 
-// reaches waits until the sidecar has the endpoint of a version's own Service,
-// which comes some time after the pod is ready.
-func (m *mesh) reaches(version string) {
+// awaitReachable waits until the sidecar can reach a version's Service, which lags behind pod readiness.
+func (m *mesh) awaitReachable(version string) {
 	m.t.Helper()
 	r := m.web("/")
 	r.host = version
-	m.answered(r, load.Key{Version: version, Code: 200})
+	m.awaitResponse(r, load.Key{Version: version, Code: 200})
 }
 
 // newClient makes a client inside the sandbox's network.
@@ -82,8 +81,7 @@ func newClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: box.Control.DialContext}, Timeout: 5 * time.Second}
 }
 
-// service is the manifest of a Service on every port that istiod reads a
-// protocol from.
+// service returns the manifest of a Service with an HTTP, a gRPC, a TCP and a TLS port.
 func service(name, selector string) string {
 	return fmt.Sprintf(`
 apiVersion: v1
@@ -114,8 +112,7 @@ spec:
 `, version)
 }
 
-// apply applies manifests in the mesh's namespace. NAMESPACE in them is its
-// name.
+// apply applies manifests in the mesh's namespace, substituting its name for NAMESPACE.
 func (m *mesh) apply(manifests string) {
 	m.t.Helper()
 	cmd := box.Command(m.t.Context(), "kubectl", "-n", m.name, "apply", "-f", "-")
@@ -136,16 +133,16 @@ func (m *mesh) podIP(pod string) string {
 
 func (m *mesh) podsReady() {
 	m.t.Helper()
-	box.Run(m.t, "kubectl", "-n", m.name, "wait", "--for=condition=Ready", "pod", "--all", "--timeout="+testbox.Patience.String())
+	box.Run(m.t, "kubectl", "-n", m.name, "wait", "--for=condition=Ready", "pod", "--all", "--timeout="+testbox.Timeout.String())
 }
 
-// request is what a client asks of a proxy.
+// request is an HTTP request to a proxy.
 type request struct {
 	address, host, path string
 	header              http.Header
 }
 
-// web is a request to Service web through the sidecar.
+// web returns a request for Service web through the sidecar.
 func (m *mesh) web(path string, header ...string) request {
 	r := request{address: m.sidecar + ":15080", host: "web", path: path, header: http.Header{}}
 	for i := 0; i+1 < len(header); i += 2 {
@@ -170,9 +167,9 @@ func (m *mesh) send(ctx context.Context, r request) (load.Key, error) {
 	return load.Key{Version: response.Header.Get(shop.VersionHeader), Code: response.StatusCode}, err
 }
 
-// answered waits until a request gets an answer, and gets it again and again:
-// without a rule a Service's own pods give it by chance.
-func (m *mesh) answered(r request, want load.Key) {
+// awaitResponse waits until r gets the wanted response 20 times in a row. A single match could be chance,
+// because web balances over both versions by default.
+func (m *mesh) awaitResponse(r request, want load.Key) {
 	m.t.Helper()
 	testbox.Eventually(m.t, r.host+r.path, func(ctx context.Context) error {
 		for range 20 {
@@ -202,7 +199,7 @@ func (m *mesh) count(n int, r request) load.Counts {
 	return counts
 }
 
-// all fails the test unless all answers are alike.
+// all fails the test unless every response matches want.
 func (m *mesh) all(c load.Counts, want load.Key) {
 	m.t.Helper()
 	if c[want] != c.Total() {
@@ -210,8 +207,7 @@ func (m *mesh) all(c load.Counts, want load.Key) {
 	}
 }
 
-// shareIs fails the test if the share of a version is not what a weight of p
-// gives, or an answer is bad.
+// shareIs fails the test if a version's share is inconsistent with weight p, or if any request failed.
 func (m *mesh) shareIs(c load.Counts, version string, p float64) {
 	m.t.Helper()
 	testbox.ShareIs(m.t, c, version, p)
@@ -220,17 +216,16 @@ func (m *mesh) shareIs(c load.Counts, version string, p float64) {
 	}
 }
 
-// load starts a load and returns its log once it has had a first good answer.
+// load starts a load and returns its log after the first successful response.
 func (m *mesh) load(rate int, flags ...string) *load.Log {
 	m.t.Helper()
 	return box.Load(m.t, "load-"+m.name, append([]string{"--rate=" + strconv.Itoa(rate), "--await=30s"}, flags...)...)
 }
 
-// goesOn waits until a load has gone on for a time, and fails the test if any
-// answer was bad.
-func (m *mesh) goesOn(log *load.Log, over time.Duration) {
+// runWithoutFailures lets a load run for the given duration, and fails the test if any request has failed.
+func (m *mesh) runWithoutFailures(log *load.Log, over time.Duration) {
 	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), over+testbox.Patience)
+	ctx, cancel := context.WithTimeout(m.t.Context(), over+testbox.Timeout)
 	defer cancel()
 	if err := log.WaitCovered(ctx, time.Now().Add(over)); err != nil {
 		m.t.Fatal(err)

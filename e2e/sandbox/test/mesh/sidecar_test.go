@@ -26,11 +26,11 @@ import (
 func TestVirtualService(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t)
-	// The mirrored server is no version of web, so that it has no other requests.
+	// Keep the mirror out of Service web, so that it receives only mirrored requests.
 	m.apply(service("shadow", "version: shadow") + shopPod("shadow"))
 	box.Run(t, "kubectl", "-n", m.name, "label", "--overwrite", "pod/shadow", "app=shadow")
 	m.podsReady()
-	m.reaches("shadow")
+	m.awaitReachable("shadow")
 	m.apply(`
 apiVersion: networking.istio.io/v1
 kind: VirtualService
@@ -59,8 +59,8 @@ spec:
   - route: [{destination: {host: stable}}]
 `)
 	stable, canary := load.Key{Version: "stable", Code: 200}, load.Key{Version: "canary", Code: 200}
-	m.answered(m.web("/", "X-User", "tester"), canary)
-	m.answered(m.web("/mirror"), stable)
+	m.awaitResponse(m.web("/", "X-User", "tester"), canary)
+	m.awaitResponse(m.web("/mirror"), stable)
 
 	m.all(m.count(50, m.web("/", "X-User", "tester")), canary)
 	m.all(m.count(50, m.web("/", "Cookie", "a=b;user=tester")), canary)
@@ -105,7 +105,7 @@ func (m *mesh) served(pod string) int {
 	return n
 }
 
-// An HTTPRoute whose parent is a Service is the mesh's, and its status says so.
+// TestHTTPRoute checks that Istio accepts and applies an HTTPRoute whose parent is a Service.
 func TestHTTPRoute(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t)
@@ -126,13 +126,13 @@ spec:
 		testbox.Eventually(t, "status", func(context.Context) error {
 			return accepted(m.get("httproute/web", "{.status.parents}"), generation+1)
 		})
-		// The rule of this generation tells that it is in force.
-		m.answered(m.web("/", "X-Weight", strconv.Itoa(weight)), load.Key{Version: "canary", Code: 200})
+		// The header rule is unique to this generation, so a match proves that it is applied.
+		m.awaitResponse(m.web("/", "X-Weight", strconv.Itoa(weight)), load.Key{Version: "canary", Code: 200})
 		m.shareIs(m.count(1000, m.web("/")), "canary", float64(weight)/100)
 	}
 }
 
-// accepted returns an error unless the one parent accepts the generation.
+// accepted returns an error unless the route's only parent has accepted generation.
 func accepted(parents string, generation int) error {
 	var list []struct {
 		Conditions []struct {
@@ -154,7 +154,7 @@ func accepted(parents string, generation int) error {
 	return fmt.Errorf("parents %s, want Accepted of generation %d", parents, generation)
 }
 
-// gRPC calls are routed as HTTP requests are, over HTTP/2.
+// TestGRPC checks that HTTP routes also split gRPC calls.
 func TestGRPC(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t)
@@ -173,17 +173,16 @@ spec:
     - {destination: {host: canary, port: {number: 9000}}, weight: 30}
 `)
 	target := "--target=http://" + m.sidecar + ":15090/shop.Shop/Buy"
-	// Not a call, but it tells that the rules are there.
-	m.answered(request{address: m.sidecar + ":15090", host: "web:9000", path: "/", header: http.Header{"X-User": {"tester"}}},
+	// Use a plain HTTP request to wait for the rules.
+	m.awaitResponse(request{address: m.sidecar + ":15090", host: "web:9000", path: "/", header: http.Header{"X-User": {"tester"}}},
 		load.Key{Version: "canary", Code: 200})
 	log := m.load(500, target, "--host=web:9000", "--protocol=grpc")
 	from := time.Now()
-	m.goesOn(log, 3*time.Second)
+	m.runWithoutFailures(log, 3*time.Second)
 	m.shareIs(log.DueBetween(from, from.Add(2*time.Second)), "canary", 0.3)
 }
 
-// Weights of TCP and TLS connections, through listeners of istiod's own that a
-// Sidecar resource binds.
+// TestTCP checks the weights of TCP and TLS routes, using istiod's listeners bound by a Sidecar resource.
 func TestTCP(t *testing.T) {
 	t.Parallel()
 	m := newMesh(t)
@@ -220,7 +219,7 @@ spec:
     hosts: [./web.NAMESPACE.svc.cluster.local]
   - hosts: ["*/*"]
 `, m.sidecar))
-	// A connection of its own for every request, since connections are routed.
+	// Weights apply per connection, so do not reuse connections.
 	m.client.Transport = &http.Transport{DialContext: box.Control.DialContext, DisableKeepAlives: true}
 	tcp := request{address: m.sidecar + ":9001", host: "any", path: "/"}
 	testbox.Eventually(t, "listeners", func(ctx context.Context) error {
@@ -229,7 +228,7 @@ spec:
 		}
 		before := m.connections(9443)
 		m.handshake("web." + m.name + ".svc.cluster.local")
-		// Until the VirtualService is in force, the listeners lead to web itself.
+		// Until the VirtualService is applied, the listeners route to web itself.
 		if after := m.connections(9443); after["stable"]+after["canary"] == before["stable"]+before["canary"] {
 			return fmt.Errorf("a connection for TLS led to neither version: %v", after)
 		}
@@ -253,8 +252,8 @@ spec:
 	m.shareIs(c, "canary", 0.4)
 }
 
-// handshake begins TLS with a server name. The demo app does not speak TLS and
-// refuses, in one way or another: whom it reached, the sidecar's statistics tell.
+// handshake starts a TLS handshake with serverName. It fails, because the demo app has no TLS, but the
+// sidecar's statistics show which Service it reached.
 func (m *mesh) handshake(serverName string) {
 	m.t.Helper()
 	conn, err := box.Control.DialContext(m.t.Context(), "tcp", net.JoinHostPort(m.sidecar, "9443"))
@@ -296,9 +295,8 @@ func (m *mesh) connections(port int) map[string]int {
 	return counts
 }
 
-// knows waits until istiod lists the proxy of a pod. It tells that to callers at
-// the loopback address alone.
-func (m *mesh) knows(pod string) {
+// awaitProxy waits until istiod lists a pod's proxy. The debug endpoint serves only loopback clients.
+func (m *mesh) awaitProxy(pod string) {
 	m.t.Helper()
 	client := &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -324,8 +322,8 @@ func (m *mesh) knows(pod string) {
 	})
 }
 
-// Proxies route on while istiod is away, and hear of changes when it is back.
-// It is not parallel, since all proxies of the sandbox are served by it.
+// TestIstiodKilled checks that proxies keep routing while istiod is down and catch up afterward. It is
+// not parallel, because all tests share istiod.
 func TestIstiodKilled(t *testing.T) {
 	m := newMesh(t)
 	route := func(version string) {
@@ -340,23 +338,23 @@ spec:
 `, version))
 	}
 	route("stable")
-	m.knows("client")
-	m.answered(m.web("/"), load.Key{Version: "stable", Code: 200})
+	m.awaitProxy("client")
+	m.awaitResponse(m.web("/"), load.Key{Version: "stable", Code: 200})
 	log := m.load(200, "--target=http://"+m.sidecar+":15080/", "--host=web")
 
 	if err := box.Control.Kill(t.Context(), "istiod"); err != nil {
 		t.Fatal(err)
 	}
 	route("canary")
-	m.goesOn(log, 2*time.Second)
+	m.runWithoutFailures(log, 2*time.Second)
 	m.all(m.count(20, m.web("/")), load.Key{Version: "stable", Code: 200})
 
 	if err := box.Control.StartAgain(t.Context(), "istiod"); err != nil {
 		t.Fatal(err)
 	}
-	m.answered(m.web("/"), load.Key{Version: "canary", Code: 200})
-	m.knows("client")
-	m.goesOn(log, 500*time.Millisecond)
+	m.awaitResponse(m.web("/"), load.Key{Version: "canary", Code: 200})
+	m.awaitProxy("client")
+	m.runWithoutFailures(log, 500*time.Millisecond)
 	statuses, err := box.Control.Status(t.Context())
 	if err != nil {
 		t.Fatal(err)
