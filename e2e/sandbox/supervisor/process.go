@@ -136,7 +136,7 @@ func (p *process) status() control.Status {
 	}
 	s.PID = p.cmd.Process.Pid
 	// Usage stays zero if the process has just exited.
-	s.CPU, s.RSS, _ = usage(s.PID)
+	s.CPU, s.RSS, _ = usage("/proc", s.PID)
 	return s
 }
 
