@@ -1,7 +1,9 @@
 package workload
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -16,7 +18,7 @@ import (
 
 // twin is the canary's Service of Service web, as Weir makes it.
 func twin(edit ...func(*corev1.Service)) *corev1.Service {
-	s := newBackend(service(), rollout(), "web-canary", revisionOf(podTemplate("v2")))
+	s := described().NewCanary(service(), "web-canary", revisionOf(podTemplate("v2")))
 	s.Annotations[v1alpha1.SeqAnnotation] = "6"
 	for _, e := range edit {
 		e(s)
@@ -250,5 +252,95 @@ func TestProblems(t *testing.T) {
 				t.Errorf("%s (-want +got):\n%s", tc.reason, diff)
 			}
 		})
+	}
+}
+
+// TestTurnWarning: without routes nobody meets the new version before the promotion, which is said.
+func TestTurnWarning(t *testing.T) {
+	r := rollout()
+	facts := Facts{Backends: []decide.Backend{{Name: "web", Apart: true}, {Name: "admin"}}}
+	r.Spec.Traffic = nil
+	if len(turnWarnings(r, facts)) != 1 {
+		t.Errorf("warnings %q", turnWarnings(r, facts))
+	}
+	r.Spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
+	if len(turnWarnings(r, facts)) != 0 {
+		t.Errorf("with routes the canary has a Service of its own: %q", turnWarnings(r, facts))
+	}
+}
+
+// TestOtherServices: Services beside the routes that select the workload's pods are narrowed,
+// too, but for those by which pods find each other, and those that others need.
+func TestOtherServices(t *testing.T) {
+	called := func(name string, edit ...func(*corev1.Service)) *corev1.Service {
+		s := service(edit...)
+		s.Name, s.UID = name, ""
+		return s
+	}
+	// It sleeps, and is to have its Service when it wakes up.
+	worker := deployment(func(d *appsv1.Deployment) {
+		d.Name, d.UID, d.Spec.Replicas = "worker", "worker", new(int32)
+		d.Spec.Selector.MatchLabels = map[string]string{"app": "worker"}
+		d.Spec.Template.Labels = map[string]string{"app": "worker", "part-of": "shop"}
+	})
+	web := deployment(func(d *appsv1.Deployment) { d.Spec.Template.Labels["part-of"] = "shop" })
+	facts := observe(t, rollout(), web, owned(stableHash, "v1", 4), service(), called("internal"),
+		called("peers", func(s *corev1.Service) { s.Spec.PublishNotReadyAddresses = true }),
+		called("cart", func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "cart"} }),
+		called("theirs", func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.ManagedLabel: "other"} }),
+		called("released", func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.RolloutLabel: "other"} }),
+		called("everyone", func(s *corev1.Service) { s.Spec.Selector = map[string]string{"part-of": "shop"} }), worker)
+	if diff := cmp.Diff([2][]string{{"web"}, {"internal"}}, [2][]string{facts.Services(), facts.Beside()}); diff != "" {
+		t.Errorf("Services behind the routes, and beside them (-want +got):\n%s", diff)
+	}
+}
+
+// TestServiceGone: a Service that was there when the release began is missed.
+func TestServiceGone(t *testing.T) {
+	facts := observe(t, rollout(), deployment(), owned(stableHash, "v1", 4), twin())
+	if len(facts.Backends) != 2 || facts.Backends[0].Name != "web" || facts.Backends[0].Exists {
+		t.Errorf("a Service that is gone is not missed: %+v", facts.Backends)
+	}
+}
+
+// TestPrunedService: a Service beside the routes that is gone is looked for as long as a tool may
+// need to make it anew, and its twin is known as one without a Service.
+func TestPrunedService(t *testing.T) {
+	const returnTime = 30 * time.Second
+	internal := service(func(s *corev1.Service) { s.Name, s.UID = "internal", "" })
+	left := twin()
+	left.Name, left.UID = CanaryServiceName("internal"), "left"
+	c, api := newTestClient(t, rollout(), deployment(), owned(stableHash, "v1", 4), service(), twin(), left)
+	missed := func(after time.Duration) bool {
+		t.Helper()
+		c.now = func() time.Time { return epoch.Add(after) }
+		facts, err := c.Observe(t.Context(), rollout(), []string{"web"}, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(facts.Beside()) > 0 && facts.Beside()[0] != internal.Name {
+			t.Errorf("Services beside the routes are %q", facts.Beside())
+		}
+		orphan := slices.ContainsFunc(facts.Backends, func(b decide.Backend) bool { return b.Canary && b.Orphan })
+		gone := slices.ContainsFunc(facts.Backends, func(b decide.Backend) bool { return !b.Canary && !b.Exists })
+		if orphan == (len(facts.Beside()) > 0) {
+			t.Errorf("after %s the twin is without a Service: %t", after, orphan)
+		}
+		return gone
+	}
+	if !missed(0) || !missed(returnTime/2) || missed(returnTime) {
+		t.Errorf("a Service that is gone has to be looked for during %s", returnTime)
+	}
+	if err := api.Create(t.Context(), internal); err != nil {
+		t.Fatal(err)
+	}
+	if missed(2 * returnTime) {
+		t.Error("a Service that is there again is missed")
+	}
+	if err := api.Delete(t.Context(), internal); err != nil {
+		t.Fatal(err)
+	}
+	if !missed(3 * returnTime) {
+		t.Error("a Service that is gone for the second time is not looked for")
 	}
 }

@@ -28,7 +28,7 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if err := s.noTwin(effect.Revision); err != nil {
 		return err
 	}
-	if err := c.checkPinned(ctx, basis); err != nil {
+	if err := c.services(basis).CheckPinned(ctx); err != nil {
 		return err
 	}
 	if names, err := c.adopters(ctx, basis.Rollout); err != nil || len(names) > 0 {
@@ -142,7 +142,7 @@ func (c *Client) scaleCanary(ctx context.Context, basis Basis, effect decide.Eff
 			return unmet("ReplicaSet %q has stamp %d of an earlier term", canary.Name, stamp)
 		}
 		if basis.Rollout.Status.Release.Stage != v1alpha1.StageAdopting {
-			if err := c.checkPinned(ctx, basis); err != nil {
+			if err := c.services(basis).CheckPinned(ctx); err != nil {
 				return err
 			}
 		}
@@ -175,7 +175,7 @@ func (c *Client) deleteCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if err != nil || canary.DeletionTimestamp != nil {
 		return err
 	}
-	if err := c.checkNoTraffic(ctx, basis, canary.Labels[HashLabel]); err != nil {
+	if err := c.services(basis).CheckNoTraffic(ctx, canary.Labels[HashLabel]); err != nil {
 		return err
 	}
 	if replicas(canary.Spec.Replicas) > 0 {

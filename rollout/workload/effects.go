@@ -15,6 +15,7 @@ import (
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/internal/services"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -54,9 +55,11 @@ func Handles(kind decide.EffectKind) bool {
 	return ok
 }
 
+type performer func(*Client, context.Context, Basis, decide.Effect) error
+
 // performers are the effects; see decide.EffectKind for what must be true
 // before each.
-var performers = map[decide.EffectKind]func(*Client, context.Context, Basis, decide.Effect) error{
+var performers = map[decide.EffectKind]performer{
 	decide.EffectLabel:          (*Client).label,
 	decide.EffectUnlabel:        (*Client).unlabel,
 	decide.EffectPause:          (*Client).pause,
@@ -64,10 +67,10 @@ var performers = map[decide.EffectKind]func(*Client, context.Context, Basis, dec
 	decide.EffectRevertTemplate: (*Client).revertTemplate,
 	decide.EffectPin:            (*Client).pin,
 	decide.EffectWiden:          (*Client).widen,
-	decide.EffectEnsureBackend:  (*Client).ensureBackend,
-	decide.EffectDeleteBackend:  (*Client).deleteBackend,
-	decide.EffectShowPreview:    (*Client).showPreview,
-	decide.EffectDeletePreview:  (*Client).deletePreview,
+	decide.EffectEnsureBackend:  onServices((*services.Client).EnsureCanary),
+	decide.EffectDeleteBackend:  onServices((*services.Client).DeleteCanary),
+	decide.EffectShowPreview:    onServices((*services.Client).EnsurePreview),
+	decide.EffectDeletePreview:  onServices((*services.Client).DeletePreview),
 	decide.EffectStartJob:       (*Client).startJob,
 	decide.EffectSuspendJob:     (*Client).suspendJob,
 	decide.EffectDeleteJob:      (*Client).deleteJob,

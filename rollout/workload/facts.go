@@ -8,12 +8,14 @@ import (
 	"golang.org/x/sync/errgroup"
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
 // Facts are what Observe found: the parts of decide.Input that this package
@@ -27,6 +29,8 @@ type Facts struct {
 	Problems []decide.Problem
 	Failures []decide.PodFailure
 	Restart  decide.Restart
+	// RevisionLabel is the pod label whose value is the revision.
+	RevisionLabel string
 
 	// snapshot that they were taken from, nil if from the caches.
 	snapshot *snapshot
@@ -69,7 +73,10 @@ func (f Facts) Beside() []string {
 // An ErrPrecondition says that something changed while it was read: read again.
 func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind []string, live bool) (Facts, error) {
 	var s *snapshot
-	var inFront services
+	observer := &services.Observer{Reader: c.cached, Missed: c.missed, Now: c.now}
+	if live {
+		observer.Reader = c.live
+	}
 	var jobs []gate.Job
 	reads, readCtx := errgroup.WithContext(ctx)
 	reads.Go(func() (err error) {
@@ -81,7 +88,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		return err
 	})
 	reads.Go(func() (err error) {
-		inFront, err = c.readServices(readCtx, rollout, live)
+		observer.Services, err = services.List(readCtx, observer.Reader, rollout)
 		return err
 	})
 	reads.Go(func() (err error) {
@@ -91,18 +98,19 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	if err := reads.Wait(); err != nil {
 		return Facts{}, err //nolint:wrapcheck // they say what could not be read
 	}
-	s.services = inFront
+	observer.Workload = s.describe()
+	observer.Sharer = func(ctx context.Context, selector labels.Set) (string, error) { return c.sharer(ctx, s, selector) }
 	c.readEvents(ctx, s)
-	facts := Facts{Target: s.targetFacts(), Sets: s.setFacts(), Jobs: jobs}
+	facts := Facts{Target: s.targetFacts(), Sets: s.setFacts(), Jobs: jobs, RevisionLabel: HashLabel}
 	if s.target != nil && (live || vetoed(s.target)) {
 		// Caches have what it takes to tell only for workloads in a handover.
 		facts.Target.ActsPaused = c.actsPaused(s.target)
 	}
-	found, err := c.observeServices(ctx, s, slices.Concat(behind, switchedNames(rollout)))
+	found, err := observer.Observe(ctx, behind)
 	if err != nil {
 		return Facts{}, err
 	}
-	facts.Backends, facts.Preview = found.backends, found.previewFacts
+	facts.Backends, facts.Preview = found.Backends, found.Preview
 	if !live {
 		c.rememberLook(s, facts.Sets)
 		return facts, nil
@@ -118,7 +126,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 		return Facts{}, err
 	}
 	facts.snapshot = s
-	facts.Problems, err = c.problems(ctx, s, found)
+	facts.Problems, err = c.problems(ctx, s, observer, found)
 	if err != nil {
 		return Facts{}, err
 	}

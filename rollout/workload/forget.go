@@ -12,7 +12,11 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/fence"
+	"github.com/weir-dev/weir/rollout/internal/services"
 )
+
+// anyDeployment describes the workload of a deleted Rollout. Only the revision label is still known.
+var anyDeployment = services.Workload{RevisionLabel: HashLabel}
 
 // Forget removes what is left of a Rollout that does not exist any more, and to
 // whose canary no route sends traffic: first the sets that nobody has adopted,
@@ -22,16 +26,16 @@ import (
 // Somebody has taken the Rollout's finalizer off, or a process that was stopped has
 // written too late.
 func (c *Client) Forget(ctx context.Context, namespace, rollout string) (bool, error) {
-	var services corev1.ServiceList
-	if err := c.live.List(ctx, &services, client.InNamespace(namespace), client.MatchingLabels{v1alpha1.RolloutLabel: rollout}); err != nil {
+	var labeled corev1.ServiceList
+	if err := c.live.List(ctx, &labeled, client.InNamespace(namespace), client.MatchingLabels{v1alpha1.RolloutLabel: rollout}); err != nil {
 		return false, fmt.Errorf("cannot list the Services of Rollout %q: %w", rollout, err)
 	}
-	gone, err := c.forgetSets(ctx, namespace, rollout, services.Items)
+	gone, err := c.forgetSets(ctx, namespace, rollout, labeled.Items)
 	if err != nil || !gone {
 		return false, err
 	}
-	for i := range services.Items {
-		if err := c.forgetService(ctx, &services.Items[i], rollout); err != nil {
+	for i := range labeled.Items {
+		if err := c.forgetService(ctx, &labeled.Items[i], rollout); err != nil {
 			return false, err
 		}
 	}
@@ -40,7 +44,7 @@ func (c *Client) Forget(ctx context.Context, namespace, rollout string) (bool, e
 
 // forgetSets deletes the sets that Weir made for a Rollout, as deleteCanary does. It is
 // true when there is none.
-func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, services []corev1.Service) (bool, error) {
+func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, labeled []corev1.Service) (bool, error) {
 	var sets appsv1.ReplicaSetList
 	if err := c.live.List(ctx, &sets, client.InNamespace(namespace), client.MatchingLabels{v1alpha1.ManagedLabel: rollout}); err != nil {
 		return false, fmt.Errorf("cannot list the ReplicaSets of Rollout %q: %w", rollout, err)
@@ -54,12 +58,12 @@ func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, serv
 		}
 		gone = false
 		var err error
-		dependent := slices.IndexFunc(services, func(s corev1.Service) bool {
-			return s.Labels[v1alpha1.ManagedLabel] == "" && pinOf(&s) == set.Labels[HashLabel]
+		dependent := slices.IndexFunc(labeled, func(s corev1.Service) bool {
+			return s.Labels[v1alpha1.ManagedLabel] == "" && anyDeployment.PinOf(&s) == set.Labels[HashLabel]
 		})
 		switch {
 		case dependent >= 0: // Its callers need the other pods before these go.
-			err = c.forgetService(ctx, &services[dependent], rollout)
+			err = c.forgetService(ctx, &labeled[dependent], rollout)
 		case leaving:
 		case replicas(set.Spec.Replicas) > 0:
 			before := set.DeepCopy()
@@ -84,6 +88,24 @@ func (c *Client) forgetService(ctx context.Context, service *corev1.Service, rol
 	if err := c.leaveFor(ctx, service); err != nil {
 		return err
 	}
-	unpin(service)
+	anyDeployment.ClearPin(service)
 	return client.IgnoreNotFound(c.fence.Patch(ctx, fence.NoOwner, before, service)) //nolint:wrapcheck // it says what could not be changed
+}
+
+// leaveFor has a Service that is held, and whose Rollout is gone, fit the version to which its
+// workload goes on by itself: where that was resumed, the one with which it was written.
+func (c *Client) leaveFor(ctx context.Context, service *corev1.Service) error {
+	if _, apart := service.Annotations[v1alpha1.HeldAnnotation]; !apart {
+		return nil
+	}
+	list := &appsv1.DeploymentList{}
+	if err := c.live.List(ctx, list, client.InNamespace(service.Namespace)); err != nil {
+		return fmt.Errorf("cannot list the Deployments of namespace %q: %w", service.Namespace, err)
+	}
+	for i := range list.Items {
+		if d := &list.Items[i]; !d.Spec.Paused {
+			anyDeployment.RestoreOverrides(service, &d.Spec.Template)
+		}
+	}
+	return nil
 }

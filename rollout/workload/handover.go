@@ -45,10 +45,10 @@ func (c *Client) beginHandOver(ctx context.Context, basis Basis, effect decide.E
 	if err := s.checkSize(effect.Revision); err != nil {
 		return err
 	}
-	if err := c.checkUsersOwn(ctx, basis); err != nil {
+	if err := c.services(basis).CheckRoutesRestored(ctx); err != nil {
 		return err
 	}
-	if err := c.checkGivenBack(ctx, basis); err != nil {
+	if err := c.services(basis).CheckSelectCanary(ctx); err != nil {
 		return err
 	}
 	before := s.target.DeepCopy()

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/services"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
@@ -214,7 +215,7 @@ func pinned(revision string) func(*corev1.Service) {
 // slice is an EndpointSlice of a Service with the pods as ready endpoints,
 // showing the pin.
 func slice(service, pin string, pods ...client.Object) *discoveryv1.EndpointSlice {
-	labels := map[string]string{discoveryv1.LabelServiceName: service, discoveryv1.LabelManagedBy: sliceManager}
+	labels := map[string]string{discoveryv1.LabelServiceName: service, discoveryv1.LabelManagedBy: "endpointslice-controller.k8s.io"}
 	if pin != "" {
 		labels[v1alpha1.PinLabel] = pin
 	}
@@ -242,3 +243,6 @@ func raw(t *testing.T, obj runtime.Object) *unstructured.Unstructured {
 	}
 	return &unstructured.Unstructured{Object: content}
 }
+
+// described returns the default Rollout's input for package services.
+func described() *services.Workload { return (&snapshot{rollout: rollout()}).describe() }

@@ -20,6 +20,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/services"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -49,7 +50,7 @@ func (c *Client) observeJobs(ctx context.Context, rollout *v1alpha1.Rollout, liv
 			return nil, fmt.Errorf("cannot list the Jobs of Rollout %q: %w", rollout.Name, err)
 		}
 		for i := range list.Items {
-			if job := &list.Items[i]; ownedBy(job, rollout) && job.DeletionTimestamp == nil {
+			if job := &list.Items[i]; services.OwnedBy(job, rollout) && job.DeletionTimestamp == nil {
 				fact := jobFacts(job)
 				// A release may end on cached facts, and its message is not written again.
 				if release := &rollout.Status.Release; release.Stage == v1alpha1.StageProgressing && fact.Release == release.Number &&
@@ -183,11 +184,11 @@ func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batc
 	job := &batchv1.Job{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: rollout.Namespace, Name: name, Labels: template.Labels, Annotations: with(template.Annotations, about),
-			OwnerReferences: []metav1.OwnerReference{ownerOf(rollout)},
+			OwnerReferences: []metav1.OwnerReference{services.OwnerReference(rollout)},
 		},
 		Spec: template.Spec,
 	}
-	setLabel(job, v1alpha1.ManagedLabel, rollout.Name)
+	metav1.SetMetaDataLabel(&job.ObjectMeta, v1alpha1.ManagedLabel, rollout.Name)
 	job.Spec.TTLSecondsAfterFinished, job.Spec.Suspend = nil, nil
 	job.Spec.Template.Annotations = with(job.Spec.Template.Annotations, about)
 	// Kubernetes deletes the pod, and its log, when a container has restarted in place too often
@@ -248,7 +249,7 @@ func (c *Client) liveJob(ctx context.Context, basis Basis, name string) (*batchv
 		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("cannot read Job %q: %w", name, err)
-	case !ownedBy(job, basis.Rollout):
+	case !services.OwnedBy(job, basis.Rollout):
 		return nil, unmet("Job %q was not made by Weir for this Rollout", name)
 	}
 	if err := basis.check(job); err != nil {

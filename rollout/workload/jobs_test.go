@@ -18,6 +18,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
 // tested is a Rollout whose step runs the CronJob api-smoke.
@@ -102,7 +103,7 @@ func TestNewJob(t *testing.T) {
 	if job.Spec.Template.Annotations["a"] != "b" || job.Labels["team"] != "shop" {
 		t.Error("the template of the CronJob is not kept")
 	}
-	if job.Spec.TTLSecondsAfterFinished != nil || !ownedBy(job, r) || metav1.GetControllerOfNoCopy(job) != nil {
+	if job.Spec.TTLSecondsAfterFinished != nil || !services.OwnedBy(job, r) || metav1.GetControllerOfNoCopy(job) != nil {
 		t.Error("somebody else than Weir may delete it")
 	}
 }

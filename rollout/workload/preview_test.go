@@ -6,7 +6,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -16,8 +15,8 @@ import (
 // shown is the preview Service of a Rollout, narrowed to a revision or wide, as Weir
 // makes it.
 func shown(revision string, edit ...func(*corev1.Service)) *corev1.Service {
-	s := newPreview([]*corev1.Service{service()}, rollout(), "web-preview")
-	narrow(s, revision)
+	s := described().NewPreview([]*corev1.Service{service()}, "web-preview")
+	described().SetPin(s, revision)
 	s.Annotations = map[string]string{v1alpha1.SeqAnnotation: "6"}
 	for _, e := range edit {
 		e(s)
@@ -140,39 +139,5 @@ func TestPreviewFacts(t *testing.T) {
 				t.Errorf("%s: the problems are %+v", tc.reason, facts.Problems)
 			}
 		})
-	}
-}
-
-// TestPreviewObject: a preview has the ports of all Services, and none of their labels.
-func TestPreviewObject(t *testing.T) {
-	web := service(func(s *corev1.Service) { s.Labels = map[string]string{"monitored": "true"} })
-	grpc := service(func(s *corev1.Service) {
-		s.Name = "web-grpc"
-		s.Spec.Ports = []corev1.ServicePort{
-			{Port: 9000, NodePort: 30090}, {Name: "other", Port: 80, Protocol: web.Spec.Ports[0].Protocol}, {Name: "http", Port: 8081},
-		}
-	})
-	got := newPreview([]*corev1.Service{web, grpc}, rollout(), "web-preview")
-	want := metav1.ObjectMeta{
-		Namespace: namespace, Name: "web-preview", Labels: map[string]string{v1alpha1.ManagedLabel: "web", v1alpha1.RolloutLabel: "web"},
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: "weir.dev/v1alpha1", Kind: "Rollout", Name: "web", UID: rollout().UID}},
-	}
-	if diff := cmp.Diff(want, got.ObjectMeta); diff != "" {
-		t.Errorf("metadata (-want +got):\n%s", diff)
-	}
-	ports := []corev1.ServicePort{{Name: "http", Port: 80}, {Name: "port-9000", Port: 9000}}
-	if diff := cmp.Diff(ports, got.Spec.Ports); diff != "" {
-		t.Errorf("ports (-want +got):\n%s", diff)
-	}
-}
-
-// TestNarrowWithoutSelector: a preview whose selector somebody took away is narrowed as
-// any other.
-func TestNarrowWithoutSelector(t *testing.T) {
-	t.Parallel()
-	service := &corev1.Service{}
-	narrow(service, "wb")
-	if got := service.Spec.Selector[HashLabel]; got != "wb" {
-		t.Errorf("selects revision %q", got)
 	}
 }

@@ -3,7 +3,6 @@ package workload
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -13,11 +12,12 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
 // problems are what keeps a release of this workload from working. Each names
 // the field, the value and the remedy; their order is fixed.
-func (c *Client) problems(ctx context.Context, s *snapshot, found frontage) ([]decide.Problem, error) {
+func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.Observer, found services.Observation) ([]decide.Problem, error) {
 	if s.target == nil {
 		name := s.rollout.Spec.WorkloadRef.Name
 		return []decide.Problem{{
@@ -39,13 +39,8 @@ func (c *Client) problems(ctx context.Context, s *snapshot, found frontage) ([]d
 	if err != nil {
 		return nil, err
 	}
-	problems := slices.Concat(volumes, DeploymentProblems(s.target), adopting, mutations)
-	if switched(s.rollout) {
-		switching, err := c.switchProblems(ctx, s, found)
-		return slices.Concat(problems, switching, s.previewProblems(found)), err
-	}
-	problems = append(problems, s.serviceProblems(found)...)
-	return append(problems, s.previewProblems(found)...), nil
+	ofServices, err := observer.Problems(ctx, found)
+	return slices.Concat(volumes, DeploymentProblems(s.target), adopting, mutations, ofServices), err
 }
 
 // DeploymentProblems are fields of a Deployment that no canary can live with.
@@ -99,48 +94,6 @@ func (c *Client) adopterProblems(ctx context.Context, s *snapshot) ([]decide.Pro
 	return []decide.Problem{unsupported("spec.workloadRef",
 		"the selector of Deployment %s requires no label and would match the canary's ReplicaSet: add a required label to it",
 		quoted(names))}, nil
-}
-
-// serviceProblems are Services that cannot be split.
-func (s *snapshot) serviceProblems(found frontage) []decide.Problem {
-	var problems []decide.Problem
-	traffic := s.rollout.Spec.Traffic
-	if traffic == nil {
-		return nil
-	}
-	for _, ref := range traffic.ServiceRefs {
-		if !slices.ContainsFunc(found.backends, func(b decide.Backend) bool { return b.Name == ref.Name }) {
-			problems = append(problems, decide.Problem{
-				Reason: v1alpha1.ReasonInvalidSpec,
-				Field:  "spec.traffic.serviceRefs",
-				Message: fmt.Sprintf("Service %q is not a backend of these routes that selects the pods of Deployment %q: correct the name, or leave serviceRefs out",
-					ref.Name, s.target.Name),
-			})
-		}
-	}
-	if len(found.backends) == 0 && len(traffic.ServiceRefs) == 0 {
-		problems = append(problems, decide.Problem{
-			Reason: v1alpha1.ReasonInvalidSpec,
-			Field:  "spec.traffic.routeRefs",
-			Message: fmt.Sprintf("no backend of these routes is a Service that selects the pods of Deployment %q: correct routeRefs, or the selector of the Service",
-				s.target.Name),
-		})
-	}
-	for _, name := range found.taken {
-		problems = append(problems, unsupported("spec.traffic.routeRefs",
-			"Service %q exists and was not made by Weir, which needs the name for the canary: rename it", name))
-	}
-	for _, name := range slices.Sorted(maps.Keys(found.left)) {
-		problems = append(problems, unsupported("spec.traffic.routeRefs",
-			"the selector of Service %q, %s, does not match the new template of Deployment %q: change the selector or the template's labels", name, found.left[name], s.target.Name))
-	}
-	for _, name := range slices.Sorted(maps.Keys(found.strangers)) {
-		problems = append(problems, unsupported("spec.traffic.otherCallers",
-			"Service %q also selects pod %q, which does not belong to Deployment %q and would lose its traffic during a release: narrow the Service's selector, "+
-				"or set otherCallers to Shared, with which the canary gets its share of the Service's pods on top of each step's weight",
-			name, found.strangers[name], s.target.Name))
-	}
-	return problems
 }
 
 // unsupported is a Problem of a workload that cannot be released in steps.

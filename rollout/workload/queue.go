@@ -4,7 +4,6 @@ import (
 	"context"
 	"strconv"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
@@ -20,10 +19,10 @@ func (c *Client) checkPausedAdoption(ctx context.Context, basis Basis, s *snapsh
 	if t := s.target; !t.Spec.Paused || t.Status.ObservedGeneration < t.Generation {
 		return unmet("Deployment %q is not paused, or its controller has not seen that yet", t.Name)
 	}
-	if err := c.checkUsersOwn(ctx, basis); err != nil {
+	if err := c.services(basis).CheckRoutesRestored(ctx); err != nil {
 		return err
 	}
-	return c.checkGivenBack(ctx, basis)
+	return c.services(basis).CheckSelectCanary(ctx)
 }
 
 // keepSize keeps a paused Deployment from taking pods of a set that it adopts.
@@ -37,20 +36,4 @@ func (s *snapshot) keepSize(set *metav1.ObjectMeta) {
 		surge, _ = intstr.GetScaledValueFromIntOrPercent(rolling.MaxSurge, size, true) // The API server has validated it.
 	}
 	metav1.SetMetaDataAnnotation(set, maxReplicasAnnotation, strconv.Itoa(size+surge))
-}
-
-// missesCanary reports whether a Service, as its user wrote it, has a selector or a port that fits
-// the workload's template and not the canary's.
-func (s *snapshot) missesCanary(service *corev1.Service) bool {
-	newest, canary := s.templateOf(""), s.templateOf(s.rollout.Status.Canary.Revision)
-	if newest == nil || canary == nil {
-		return false
-	}
-	written := writtenOf(service)
-	for _, port := range written.ports {
-		if listens(newest, port) && !listens(canary, port) {
-			return true
-		}
-	}
-	return matches(written.selector, newest) && !matches(written.selector, canary)
 }

@@ -16,12 +16,13 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/services"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
 // surgeName returns the name of the ReplicaSet that adds one stable pod during a restart.
 func surgeName(rollout *v1alpha1.Rollout) string {
-	return bounded(rollout.Spec.WorkloadRef.Name, "-weir-restart", validation.DNS1123SubdomainMaxLength)
+	return services.BoundedName(rollout.Spec.WorkloadRef.Name, "-weir-restart", validation.DNS1123SubdomainMaxLength)
 }
 
 // observeRestart reads how far a requested restart has come.
@@ -33,7 +34,7 @@ func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restar
 	}
 	surge := &appsv1.ReplicaSet{}
 	switch err := c.live.Get(ctx, key(s.rollout, surgeName(s.rollout)), surge); {
-	case err == nil && ownedBy(surge, s.rollout):
+	case err == nil && services.OwnedBy(surge, s.rollout):
 		r.Surge, r.SurgeAvailable = surge.Spec.Template.Labels[HashLabel], surge.Status.AvailableReplicas > 0
 	case client.IgnoreNotFound(err) != nil:
 		return r, fmt.Errorf("cannot read ReplicaSet %q: %w", surgeName(s.rollout), err)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/workload/template"
@@ -88,4 +90,21 @@ func revisionNumber(annotations map[string]string) int64 {
 		return 0
 	}
 	return n
+}
+
+// templateOf is the template of a revision, or the workload's if that is empty or of it; nil
+// when there is none.
+func (s *snapshot) templateOf(revision string) *corev1.PodTemplateSpec {
+	if s.target == nil {
+		return nil
+	}
+	if revision == "" || revision == s.revision(s.digest) {
+		return &s.target.Spec.Template
+	}
+	for _, set := range s.sets {
+		if set.hash() == revision {
+			return &set.Spec.Template
+		}
+	}
+	return nil
 }

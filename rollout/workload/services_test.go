@@ -3,9 +3,7 @@ package workload
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -25,6 +23,7 @@ func TestServiceEffects(t *testing.T) {
 		s.Labels = map[string]string{"team": "shop"}
 		s.Annotations = map[string]string{"prometheus.io/port": "9090"}
 	}
+	digest := described().NewCanary(service(changed), "web-canary", v2).Annotations["weir.dev/copied"]
 	pinPatch := `{"metadata":{"annotations":{"weir.dev/seq":"10"},"labels":{"weir.dev/pin":"7d9f8c5b4","weir.dev/rollout":"web"},` +
 		`"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"7d9f8c5b4"}}}`
 	cases := map[string]effectCase{
@@ -97,7 +96,7 @@ func TestServiceEffects(t *testing.T) {
 			},
 			routes: &split, effect: ensure,
 			want: []string{`patch web-canary {"metadata":{"annotations":{"prometheus.io/port":"9090","prometheus.io/scrape":null,` +
-				`"weir.dev/copied":"` + copied(service(changed), rollout()).digest() + `","weir.dev/seq":"10"},"labels":{"team":"shop"},"resourceVersion":"999"}}`},
+				`"weir.dev/copied":"` + digest + `","weir.dev/seq":"10"},"labels":{"team":"shop"},"resourceVersion":"999"}}`},
 		},
 		"EnsureMoves": {
 			reason: "The twin of an earlier canary moves to this one while no traffic goes to it.",
@@ -142,39 +141,28 @@ func TestServiceEffects(t *testing.T) {
 	}
 }
 
-// TestTwinObject: what the canary's Service looks like.
-func TestTwinObject(t *testing.T) {
-	distribution := "PreferSameZone"
-	protocol := "kubernetes.io/h2c"
+// The canary's Service can turn to the stable pods, and monitoring then does not find them twice.
+func TestTwinOfStable(t *testing.T) {
+	v2 := revisionOf(podTemplate("v2"))
+	r := rollout(func(r *v1alpha1.Rollout) { r.Status.Canary.Revision = v2 })
 	user := service(func(s *corev1.Service) {
-		s.Labels = map[string]string{"monitored": "true"}
-		s.Annotations = map[string]string{"prometheus.io/scrape": "true"}
-		s.Spec.Type = corev1.ServiceTypeLoadBalancer
-		s.Spec.Ports[0].AppProtocol = &protocol
-		s.Spec.TrafficDistribution = &distribution
-		s.Spec.ClusterIP = corev1.ClusterIPNone
+		s.Labels, s.Annotations = map[string]string{"team": "shop"}, map[string]string{"prometheus.io/port": "9090"}
 	})
-	got := newBackend(user, rollout(), "web-canary", "w123456789")
-	want := &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: namespace, Name: "web-canary",
-			Labels: map[string]string{
-				"monitored": "true", v1alpha1.ManagedLabel: "web", v1alpha1.RolloutLabel: "web", v1alpha1.PinLabel: "w123456789",
-			},
-			Annotations:     map[string]string{"prometheus.io/scrape": "true", copiedAnnotation: copied(user, rollout()).digest()},
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "Deployment", Name: "web", UID: "target-uid"}},
-		},
-		Spec: corev1.ServiceSpec{
-			ClusterIP:           corev1.ClusterIPNone,
-			Selector:            map[string]string{"app": "web", HashLabel: "w123456789"},
-			Ports:               []corev1.ServicePort{{Name: "http", Port: 80, AppProtocol: &protocol}},
-			TrafficDistribution: &distribution,
-		},
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("the twin (-want +got):\n%s", diff)
-	}
-	if _, leaked := user.Spec.Selector[HashLabel]; leaked || user.Spec.Ports[0].NodePort != 30080 {
-		t.Error("the user's Service must not change with its twin")
+	c, api := newTestClient(t, r, deployment(), owned(stableHash, "v1", 4), user)
+	basis := Basis{Rollout: r, Services: []string{"web"}, Routes: routesAre(usersOwn)}
+	for _, revision := range []string{v2, stableHash, v2} {
+		if err := c.Apply(t.Context(), basis, decide.Effect{Kind: decide.EffectEnsureBackend, Name: "web-canary", Revision: revision}); err != nil {
+			t.Fatal(err)
+		}
+		twin := &corev1.Service{}
+		if err := api.Get(t.Context(), key(r, "web-canary"), twin); err != nil {
+			t.Fatal(err)
+		}
+		if twin.Spec.Selector[HashLabel] != revision || twin.Labels[v1alpha1.PinLabel] != revision || twin.Labels[v1alpha1.ManagedLabel] != r.Name {
+			t.Errorf("for revision %s, the selector is %v and the labels are %v", revision, twin.Spec.Selector, twin.Labels)
+		}
+		if want := revision == v2; (twin.Labels["team"] != "") != want || (twin.Annotations["prometheus.io/port"] != "") != want {
+			t.Errorf("for revision %s, the labels are %v and the annotations are %v", revision, twin.Labels, twin.Annotations)
+		}
 	}
 }

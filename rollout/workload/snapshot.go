@@ -50,8 +50,6 @@ type snapshot struct {
 	events   map[types.UID][]corev1.Event
 	failures []failure
 	crashed  podstatus.Trouble
-	// services of the namespace, by name; only for Facts.
-	services services
 }
 
 // scope says which pods a snapshot has. Pods are most of what there is to read of

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -21,12 +20,5 @@ func TestRemovedFromServiceRefs(t *testing.T) {
 	facts, err := c.Observe(t.Context(), r, nil, true)
 	if err != nil || !slices.Equal(facts.Services(), []string{"web"}) || !slices.Equal(facts.Beside(), []string{"removed"}) {
 		t.Errorf("switched %v, beside %v, error %v", facts.Services(), facts.Beside(), err)
-	}
-}
-
-func TestPeerServiceIsRefused(t *testing.T) {
-	problems := SwitchProblems(service(func(s *corev1.Service) { s.Spec.PublishNotReadyAddresses = true }))
-	if len(problems) != 1 || !strings.Contains(problems[0].Message, "publishNotReadyAddresses") {
-		t.Errorf("got %+v", problems)
 	}
 }

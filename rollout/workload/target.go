@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -32,10 +30,10 @@ func (c *Client) label(ctx context.Context, basis Basis, effect decide.Effect) e
 		return unmet("Deployment %q has the label %s of Rollout %q", target.Name, v1alpha1.RolloutLabel, other)
 	}
 	before := target.DeepCopy()
-	setLabel(target, v1alpha1.RolloutLabel, basis.Rollout.Name)
+	metav1.SetMetaDataLabel(&target.ObjectMeta, v1alpha1.RolloutLabel, basis.Rollout.Name)
 	delete(target.Labels, v1alpha1.ReadyWhenLabel)
 	if effect.ReadyWhenPromoted {
-		setLabel(target, v1alpha1.ReadyWhenLabel, string(v1alpha1.ReadyWhenPromoted))
+		metav1.SetMetaDataLabel(&target.ObjectMeta, v1alpha1.ReadyWhenLabel, string(v1alpha1.ReadyWhenPromoted))
 	}
 	if before.Labels[v1alpha1.RolloutLabel] == "" && target.Spec.Paused && target.Annotations[v1alpha1.PausedByAnnotation] == "" {
 		// Where no policy keeps the label, somebody may have dropped both with a write of their own.
@@ -207,14 +205,4 @@ func (c *Client) target(ctx context.Context, basis Basis) (*appsv1.Deployment, e
 		return nil, fmt.Errorf("cannot read Deployment %q: %w", basis.Rollout.Spec.WorkloadRef.Name, err)
 	}
 	return target, nil
-}
-
-// setLabel sets a label.
-func setLabel(obj client.Object, key, value string) {
-	labels := obj.GetLabels()
-	if labels == nil {
-		labels = map[string]string{}
-	}
-	labels[key] = value
-	obj.SetLabels(labels)
 }

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
 // Warnings are sentences about objects beside the workload that do not stop a
@@ -35,7 +36,7 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 
 // sharedWarnings returns a warning if the routes' stable backend includes the canary's pods.
 func sharedWarnings(rollout *v1alpha1.Rollout) []string {
-	if !shared(rollout) {
+	if !services.Shared(rollout) {
 		return nil
 	}
 	return []string{"spec.traffic.otherCallers is Shared, so the canary gets its share of the Service's pods on top of each step's weight, " +
@@ -47,7 +48,7 @@ func sharedWarnings(rollout *v1alpha1.Rollout) []string {
 func turnWarnings(rollout *v1alpha1.Rollout, facts Facts) []string {
 	var warnings []string
 	for _, b := range facts.Backends {
-		if switched(rollout) && b.Apart {
+		if services.Switched(rollout) && b.Apart {
 			warnings = append(warnings, fmt.Sprintf(
 				"Service %q was changed to a port or label that only the new version has, so it cannot select both versions and switches all at once: use a named port and labels that both have", b.Name))
 		}

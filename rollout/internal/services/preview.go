@@ -1,4 +1,4 @@
-package workload
+package services
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/fence"
 )
 
 // preview is the preview Service of a Rollout, as one pass read it.
@@ -28,21 +29,21 @@ type preview struct {
 // findPreview finds the preview Service, under the name that is recorded and under the one
 // that the spec has: most often they are the same. At rest it may have another: a create of an
 // older process may land late.
-func (s *snapshot) findPreview() preview {
-	wanted := s.rollout.Spec.PreviewServiceName()
-	found := preview{name: cmp.Or(s.rollout.Status.Traffic.PreviewService, wanted)}
-	if service := s.services[found.name]; s.made(service) {
+func (o *Observer) findPreview() preview {
+	wanted := o.Rollout.Spec.PreviewServiceName()
+	found := preview{name: cmp.Or(o.Rollout.Status.Traffic.PreviewService, wanted)}
+	if service := o.Services[found.name]; o.made(service) {
 		found.made = service
 	}
-	if service := s.services[wanted]; service != nil {
-		found.taken = !s.made(service)
+	if service := o.Services[wanted]; service != nil {
+		found.taken = !o.made(service)
 	}
-	if s.rollout.Status.Release.Stage.UnderWay() {
+	if o.Rollout.Status.Release.Stage.UnderWay() {
 		return found
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.services)) {
-		service := s.services[name]
-		if s.made(service) && ownedBy(service, s.rollout) && name != found.name && name != wanted {
+	for _, name := range slices.Sorted(maps.Keys(o.Services)) {
+		service := o.Services[name]
+		if o.made(service) && OwnedBy(service, o.Rollout) && name != found.name && name != wanted {
 			found.name, found.made = name, service
 			return found
 		}
@@ -50,31 +51,31 @@ func (s *snapshot) findPreview() preview {
 	return found
 }
 
-// ownedBy tells what goes with the Rollout, as its preview Service does, from what goes with the
+// OwnedBy tells what goes with the Rollout, as its preview Service does, from what goes with the
 // workload.
-func ownedBy(obj metav1.Object, rollout *v1alpha1.Rollout) bool {
+func OwnedBy(obj metav1.Object, rollout *v1alpha1.Rollout) bool {
 	return slices.ContainsFunc(obj.GetOwnerReferences(), func(o metav1.OwnerReference) bool { return o.UID == rollout.UID })
 }
 
 // previewFacts are the facts of the preview Service, nil without one.
-func (s *snapshot) previewFacts(found preview, slicesOf endpointSlicesOf) *decide.Backend {
+func (w *Workload) previewFacts(found preview, slicesOf EndpointSlices) *decide.Backend {
 	if found.name == "" {
 		return nil
 	}
 	fact := decide.Backend{Name: found.name}
 	if found.made != nil {
-		fact = s.backend(found.made, slicesOf[found.name])
+		fact = w.backend(found.made, slicesOf[found.name])
 	}
 	return &fact
 }
 
 // previewProblems say why the preview Service cannot have its name.
-func (s *snapshot) previewProblems(found frontage) []decide.Problem {
-	name := s.rollout.Spec.PreviewServiceName()
+func (w *Workload) previewProblems(found Observation) []decide.Problem {
+	name := w.Rollout.Spec.PreviewServiceName()
 	message := ""
 	switch {
 	case name == "":
-	case slices.ContainsFunc(found.backends, func(b decide.Backend) bool { return b.Name == name }):
+	case slices.ContainsFunc(found.Backends, func(b decide.Backend) bool { return b.Name == name }):
 		message = "previewServiceName %q is already used by a backend of these routes or by its canary Service: give the preview a name of its own"
 	case found.preview.taken:
 		message = "previewServiceName: Service %q exists and was not made by Weir for this Rollout: give the preview another name, or delete the Service"
@@ -87,45 +88,45 @@ func (s *snapshot) previewProblems(found frontage) []decide.Problem {
 	}}
 }
 
-// showPreview makes the preview Service or brings it up to date. One that is there
+// EnsurePreview makes the preview Service or brings it up to date. One that is there
 // is turned also where the user's Services, from which it has its ports, are not.
-func (c *Client) showPreview(ctx context.Context, basis Basis, effect decide.Effect) error {
-	users, err := c.users(ctx, basis)
+func (c *Client) EnsurePreview(ctx context.Context, effect decide.Effect) error {
+	users, err := c.users(ctx)
 	if err != nil {
 		return err
 	}
-	have, err := c.fenced(ctx, basis, effect.Name)
+	have, err := c.Get(ctx, effect.Name)
 	switch {
 	case apierrors.IsNotFound(err) && len(users) == 0:
-		return unmet("there is no Service of which Service %q could have the ports", effect.Name)
+		return fence.Unmet("there is no Service of which Service %q could have the ports", effect.Name)
 	case apierrors.IsNotFound(err):
-		want := newPreview(users, basis.Rollout, effect.Name)
-		narrow(want, effect.Revision)
-		basis.stamp(want)
-		return c.fence.Create(ctx, basis.confirm, want)
+		want := c.NewPreview(users, effect.Name)
+		c.SetPin(want, effect.Revision)
+		fence.Stamp(want, c.Rollout.Status.Record.Seq)
+		return c.Fence.Create(ctx, c.Confirm, want)
 	case err != nil:
 		return err
-	case have.Labels[v1alpha1.ManagedLabel] != basis.Rollout.Name:
-		return unmet("Service %q was not made by Weir for this Rollout", have.Name)
+	case have.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name:
+		return fence.Unmet("Service %q was not made by Weir for this Rollout", have.Name)
 	}
 	before := have.DeepCopy()
 	if len(users) > 0 {
-		want := newPreview(users, basis.Rollout, effect.Name)
+		want := c.NewPreview(users, effect.Name)
 		have.Spec.Selector, have.Spec.Ports = want.Spec.Selector, want.Spec.Ports
 		have.OwnerReferences = want.OwnerReferences
 	}
-	narrow(have, effect.Revision)
-	basis.stamp(have)
-	return c.patch(ctx, basis, before, have)
+	c.SetPin(have, effect.Revision)
+	fence.Stamp(have, c.Rollout.Status.Record.Seq)
+	return c.Fence.Patch(ctx, c.Confirm, before, have)
 }
 
 // users are the user's Services that are there and select pods, by name. One that
 // selects none any more says nothing of the workload's.
-func (c *Client) users(ctx context.Context, basis Basis) ([]*corev1.Service, error) {
+func (c *Client) users(ctx context.Context) ([]*corev1.Service, error) {
 	var out []*corev1.Service
-	for _, name := range slices.Sorted(slices.Values(basis.Services)) {
+	for _, name := range slices.Sorted(slices.Values(c.Routed)) {
 		service := &corev1.Service{}
-		err := c.live.Get(ctx, key(basis.Rollout, name), service)
+		err := c.Reader.Get(ctx, c.key(name), service)
 		switch {
 		case apierrors.IsNotFound(err):
 		case err != nil:
@@ -138,40 +139,22 @@ func (c *Client) users(ctx context.Context, basis Basis) ([]*corev1.Service, err
 	return out, nil
 }
 
-// newPreview is a preview Service that takes all pods of the workload: a Service
+// NewPreview is a preview Service that takes all pods of the workload: a Service
 // like the first of the user's, with the ports of all. Their labels and annotations
 // are left to them: monitoring that finds Services by either would scrape each pod
 // twice, between releases too. It goes with the Rollout.
-func newPreview(users []*corev1.Service, rollout *v1alpha1.Rollout, name string) *corev1.Service {
-	service := newBackend(users[0], rollout, name, "")
-	service.Labels = map[string]string{v1alpha1.ManagedLabel: rollout.Name, v1alpha1.RolloutLabel: rollout.Name}
+func (w *Workload) NewPreview(users []*corev1.Service, name string) *corev1.Service {
+	service := w.NewCanary(users[0], name, "")
+	service.Labels = map[string]string{v1alpha1.ManagedLabel: w.Rollout.Name, v1alpha1.RolloutLabel: w.Rollout.Name}
 	service.Annotations = nil
-	service.OwnerReferences = []metav1.OwnerReference{ownerOf(rollout)}
+	service.OwnerReferences = []metav1.OwnerReference{OwnerReference(w.Rollout)}
 	service.Spec.Ports = portsOf(users)
 	return service
 }
 
-// ownerOf what goes with the Rollout.
-func ownerOf(rollout *v1alpha1.Rollout) metav1.OwnerReference {
+// OwnerReference what goes with the Rollout.
+func OwnerReference(rollout *v1alpha1.Rollout) metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: v1alpha1.KindRollout, Name: rollout.Name, UID: rollout.UID}
-}
-
-// narrow a Service to the pods of a revision; of all of the workload, if that is
-// empty.
-func narrow(service *corev1.Service, revision string) {
-	if revision == "" {
-		delete(service.Spec.Selector, HashLabel)
-		delete(service.Labels, v1alpha1.PinLabel)
-		return
-	}
-	if service.Spec.Selector == nil {
-		service.Spec.Selector = map[string]string{}
-	}
-	service.Spec.Selector[HashLabel] = revision
-	if revision == v1alpha1.PinBoth {
-		delete(service.Spec.Selector, HashLabel)
-	}
-	setLabel(service, v1alpha1.PinLabel, revision)
 }
 
 // portsOf are the ports of several Services. Of two with one number or one name the
@@ -195,17 +178,17 @@ func portsOf(services []*corev1.Service) []corev1.ServicePort {
 	return out
 }
 
-// deletePreview deletes the preview Service.
-func (c *Client) deletePreview(ctx context.Context, basis Basis, effect decide.Effect) error {
-	have, err := c.fenced(ctx, basis, effect.Name)
+// DeletePreview deletes the preview Service.
+func (c *Client) DeletePreview(ctx context.Context, effect decide.Effect) error {
+	have, err := c.Get(ctx, effect.Name)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if have.Labels[v1alpha1.ManagedLabel] != basis.Rollout.Name {
-		return unmet("Service %q was not made by Weir for this Rollout", have.Name)
+	if have.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name {
+		return fence.Unmet("Service %q was not made by Weir for this Rollout", have.Name)
 	}
-	return c.fence.Delete(ctx, basis.confirm, have, metav1.DeletePropagationBackground)
+	return c.Fence.Delete(ctx, c.Confirm, have, metav1.DeletePropagationBackground)
 }

@@ -1,8 +1,10 @@
-package workload
+package services
 
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,14 +17,70 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// switched is true if the selectors of Services carry the weight, without a route.
-func switched(rollout *v1alpha1.Rollout) bool {
+// Problems returns the reasons why the observed Services cannot take part in a release.
+func (o *Observer) Problems(ctx context.Context, found Observation) ([]decide.Problem, error) {
+	if Switched(o.Rollout) {
+		problems, err := o.switchProblems(ctx, found)
+		return append(problems, o.previewProblems(found)...), err
+	}
+	return append(o.serviceProblems(found), o.previewProblems(found)...), nil
+}
+
+// serviceProblems are Services that cannot be split.
+func (w *Workload) serviceProblems(found Observation) []decide.Problem {
+	var problems []decide.Problem
+	traffic := w.Rollout.Spec.Traffic
+	if traffic == nil {
+		return nil
+	}
+	for _, ref := range traffic.ServiceRefs {
+		if !slices.ContainsFunc(found.Backends, func(b decide.Backend) bool { return b.Name == ref.Name }) {
+			problems = append(problems, decide.Problem{
+				Reason: v1alpha1.ReasonInvalidSpec,
+				Field:  "spec.traffic.serviceRefs",
+				Message: fmt.Sprintf("Service %q is not a backend of these routes that selects the pods of %s: correct the name, or leave serviceRefs out",
+					ref.Name, w.title()),
+			})
+		}
+	}
+	if len(found.Backends) == 0 && len(traffic.ServiceRefs) == 0 {
+		problems = append(problems, decide.Problem{
+			Reason: v1alpha1.ReasonInvalidSpec,
+			Field:  "spec.traffic.routeRefs",
+			Message: fmt.Sprintf("no backend of these routes is a Service that selects the pods of %s: correct routeRefs, or the selector of the Service",
+				w.title()),
+		})
+	}
+	for _, name := range found.taken {
+		problems = append(problems, unsupported("spec.traffic.routeRefs",
+			"Service %q exists and was not made by Weir, which needs the name for the canary: rename it", name))
+	}
+	for _, name := range slices.Sorted(maps.Keys(found.left)) {
+		problems = append(problems, unsupported("spec.traffic.routeRefs",
+			"the selector of Service %q, %s, does not match the new template of %s: change the selector or the template's labels", name, found.left[name], w.title()))
+	}
+	for _, name := range slices.Sorted(maps.Keys(found.strangers)) {
+		problems = append(problems, unsupported("spec.traffic.otherCallers",
+			"Service %q also selects pod %q, which does not belong to %s and would lose its traffic during a release: narrow the Service's selector, "+
+				"or set otherCallers to Shared, with which the canary gets its share of the Service's pods on top of each step's weight",
+			name, found.strangers[name], w.title()))
+	}
+	return problems
+}
+
+// unsupported is a Problem of a workload that cannot be released in steps.
+func unsupported(field, format string, args ...any) decide.Problem {
+	return decide.Problem{Reason: v1alpha1.ReasonUnsupported, Field: field, Message: fmt.Sprintf(format, args...)}
+}
+
+// Switched is true if the selectors of Services carry the weight, without a route.
+func Switched(rollout *v1alpha1.Rollout) bool {
 	return rollout.Spec.Provider() == v1alpha1.ProviderService
 }
 
 // switchedNames are the names of those Services.
 func switchedNames(rollout *v1alpha1.Rollout) []string {
-	if !switched(rollout) {
+	if !Switched(rollout) {
 		return nil
 	}
 	var names []string
@@ -30,27 +88,6 @@ func switchedNames(rollout *v1alpha1.Rollout) []string {
 		names = append(names, ref.Name)
 	}
 	return names
-}
-
-// pinOf is the revision that a Service selects: v1alpha1.PinBoth if Weir has widened it for a
-// release, and empty if it is not pinned.
-func pinOf(service *corev1.Service) string {
-	hash := service.Spec.Selector[HashLabel]
-	if hash == "" && service.Labels[v1alpha1.PinLabel] == v1alpha1.PinBoth {
-		return v1alpha1.PinBoth
-	}
-	return hash
-}
-
-// checkCanarySize makes sure that the canary has exactly so many pods, all of them available.
-func (s *snapshot) checkCanarySize(size int32) error {
-	for _, set := range s.sets {
-		if set.hash() == s.rollout.Status.Canary.Revision && set.DeletionTimestamp == nil &&
-			set.size() == size && set.Status.Replicas <= size && set.Status.AvailableReplicas >= size {
-			return nil
-		}
-	}
-	return unmet("the canary does not have exactly %d available pods", size)
 }
 
 const (
@@ -84,8 +121,8 @@ func slowBalancer(service, cause string) decide.Problem {
 }
 
 // switchProblems are the reasons why the Services in serviceRefs cannot be switched.
-func (c *Client) switchProblems(ctx context.Context, s *snapshot, found frontage) ([]decide.Problem, error) {
-	bindings, err := c.targetGroupBindings(ctx, s.rollout)
+func (o *Observer) switchProblems(ctx context.Context, found Observation) ([]decide.Problem, error) {
+	bindings, err := o.targetGroupBindings(ctx, o.Rollout)
 	if err != nil {
 		return nil, err
 	}
@@ -93,18 +130,18 @@ func (c *Client) switchProblems(ctx context.Context, s *snapshot, found frontage
 	invalid := func(format string, args ...any) {
 		problems = append(problems, decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Field: serviceRefsField, Message: fmt.Sprintf(format, args...)})
 	}
-	for _, name := range switchedNames(s.rollout) {
-		switch service := s.services[name]; {
-		case service == nil && s.rollout.Status.Release.Stage.UnderWay():
+	for _, name := range switchedNames(o.Rollout) {
+		switch service := o.Services[name]; {
+		case service == nil && o.Rollout.Status.Release.Stage.UnderWay():
 			// The release waits for it, since tools that replace by force create it again at once.
 		case service == nil:
 			invalid("Service %q does not exist in this namespace: create it, or correct %s", name, serviceRefsField)
-		case !s.selectedBy(service) || found.left[name] != "":
-			invalid("Service %q does not select the pods of the current template of Deployment %q: correct its selector, or %s", name, s.target.Name, serviceRefsField)
+		case !o.selectedBy(service) || found.left[name] != "":
+			invalid("Service %q does not select the pods of the current template of %s: correct its selector, or %s", name, o.title(), serviceRefsField)
 		case found.strangers[name] != "":
 			problems = append(problems, unsupported(serviceRefsField,
-				"Service %q also selects pod %q, which does not belong to Deployment %q and would lose its traffic: narrow the selector, or remove spec.traffic",
-				name, found.strangers[name], s.target.Name))
+				"Service %q also selects pod %q, which does not belong to %s and would lose its traffic: narrow the selector, or remove spec.traffic",
+				name, found.strangers[name], o.title()))
 		case bindings[name] != "":
 			problems = append(problems, slowBalancer(name, fmt.Sprintf("is the target of TargetGroupBinding %q", bindings[name])))
 		default:
@@ -117,14 +154,14 @@ func (c *Client) switchProblems(ctx context.Context, s *snapshot, found frontage
 // targetGroupBindings are the names of the bindings by which AWS load balancers send to pods
 // directly, by the name of their Service. They are read only between releases, so that no rollback
 // waits for another API.
-func (c *Client) targetGroupBindings(ctx context.Context, rollout *v1alpha1.Rollout) (map[string]string, error) {
+func (o *Observer) targetGroupBindings(ctx context.Context, rollout *v1alpha1.Rollout) (map[string]string, error) {
 	bindings := map[string]string{}
 	if rollout.Status.Release.Stage.UnderWay() {
 		return bindings, nil
 	}
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(schema.GroupVersionKind{Group: "elbv2.k8s.aws", Version: "v1beta1", Kind: "TargetGroupBindingList"})
-	err := c.live.List(ctx, list, client.InNamespace(rollout.Namespace))
+	err := o.Reader.List(ctx, list, client.InNamespace(rollout.Namespace))
 	if err != nil && !meta.IsNoMatchError(err) && !apierrors.IsNotFound(err) {
 		return nil, fmt.Errorf("cannot list the TargetGroupBindings of namespace %q: %w", rollout.Namespace, err)
 	}

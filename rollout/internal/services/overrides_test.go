@@ -1,18 +1,14 @@
-package workload
+package services
 
 import (
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // probed has a template's pods probed at a port, which they so are known to listen at.
@@ -35,20 +31,6 @@ func leading(port string, selector map[string]string) *corev1.Service {
 			s.Spec.Selector = selector
 		}
 	})
-}
-
-// TestTurnWarning: without routes nobody meets the new version before the promotion, which is said.
-func TestTurnWarning(t *testing.T) {
-	r := rollout()
-	facts := Facts{Backends: []decide.Backend{{Name: "web", Apart: true}, {Name: "admin"}}}
-	r.Spec.Traffic = nil
-	if len(turnWarnings(r, facts)) != 1 {
-		t.Errorf("warnings %q", turnWarnings(r, facts))
-	}
-	r.Spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
-	if len(turnWarnings(r, facts)) != 0 {
-		t.Errorf("with routes the canary has a Service of its own: %q", turnWarnings(r, facts))
-	}
 }
 
 // TestFit: what a Service has for each version while a new template is held.
@@ -142,14 +124,14 @@ func TestFit(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			d, stable := deployment(), owned(stableHash, "v1", 4)
-			for change, template := range map[*func(template)]template{&tc.newest: &d.Spec.Template, &tc.stable: &stable.Spec.Template} {
+			newest, stable := podTemplate("v2"), podTemplate("v1")
+			for change, template := range map[*func(template)]template{&tc.newest: &newest, &tc.stable: &stable} {
 				if *change != nil {
 					(*change)(template)
 				}
 			}
 			r := rollout(func(r *v1alpha1.Rollout) { r.Status.Traffic.Ports = []string{tc.remembered} })
-			s := &snapshot{rollout: r, live: true, target: d, digest: "newest-template", sets: []set{{ReplicaSet: stable, owner: decide.OwnerTarget, digest: "stable-template"}}}
+			s := withTemplates(r, &newest, stableHash, &stable)
 			text := func(f front) string {
 				leads := f.ports["80/TCP"]
 				return selectorText(f.selector) + " " + leads.String()
@@ -164,17 +146,17 @@ func TestFit(t *testing.T) {
 // TestHeldService follows a Service that a push has turned from the moment that it is narrowed
 // to the end of the release, against a tool that writes it again and again.
 func TestHeldService(t *testing.T) {
-	canary := revisionOf(podTemplate("v2"))
-	d, old := deployment(), owned(stableHash, "v1", 4)
-	probed(&d.Spec.Template, 9090)
-	d.Spec.Template.Labels["version"] = "2"
-	probed(&old.Spec.Template, 8080)
+	canary := canaryHash
+	newest, old := podTemplate("v2"), podTemplate("v1")
+	probed(&newest, 9090)
+	newest.Labels["version"] = "2"
+	probed(&old, 8080)
 	r := rollout(func(r *v1alpha1.Rollout) { r.Status.Traffic.Ports = []string{"web:80/TCP=8080"} })
-	s := &snapshot{rollout: r, live: true, target: d, digest: "newest-template", sets: []set{{ReplicaSet: old, owner: decide.OwnerTarget, digest: "stable-template"}}}
+	s := withTemplates(r, &newest, stableHash, &old)
 	web := leading("9090", map[string]string{"app": "web", "version": "2"})
 	narrowTo := func(revision string) {
-		s.fit(web, revision).put(web, s.fit(web, ""))
-		web.Spec.Selector[HashLabel] = revision
+		testWorkload.put(web, s.fit(web, revision), s.fit(web, ""))
+		web.Spec.Selector[revisionLabel] = revision
 	}
 	want := func(when, selector, port, held string) {
 		t.Helper()
@@ -186,98 +168,48 @@ func TestHeldService(t *testing.T) {
 
 	narrowTo(stableHash)
 	held := "selector app=web,version=2 app=web;80/TCP 9090 8080"
-	want("narrowed to stable", "app=web,pod-template-hash="+stableHash, "8080", held)
-	if wrongIn(web) {
+	want("narrowed to stable", "app=web,revision="+stableHash, "8080", held)
+	if testWorkload.wrongIn(web) {
 		t.Error("what Weir has written is wrong")
 	}
 	web.Spec.Ports[0].TargetPort = intstr.FromInt32(9090)
-	if !wrongIn(web) {
+	if !testWorkload.wrongIn(web) {
 		t.Error("it is not seen that a tool has written the port again")
 	}
 	narrowTo(stableHash)
-	want("after a tool has written it again", "app=web,pod-template-hash="+stableHash, "8080", held)
+	want("after a tool has written it again", "app=web,revision="+stableHash, "8080", held)
 	narrowTo(canary)
-	want("turned to the canary", "app=web,pod-template-hash="+canary+",version=2", "9090", "")
+	want("turned to the canary", "app=web,revision="+canary+",version=2", "9090", "")
 
 	narrowTo(stableHash)
-	d.Spec.Template, s.digest = old.Spec.Template, "stable-template" // The push was taken back, and the Service is as it was before.
+	newest, s.Templates[stableHash] = old, &newest // The push was taken back, and the Service is as it was before.
 	left := s.fit(web, "")
-	left.put(web, left)
-	unpin(web)
+	testWorkload.put(web, left, left)
+	testWorkload.ClearPin(web)
 	want("after a revert", "app=web", "8080", "")
 }
 
-// TestOtherServices: Services beside the routes that select the workload's pods are narrowed,
-// too, but for those by which pods find each other, and those that others need.
-func TestOtherServices(t *testing.T) {
-	called := func(name string, edit ...func(*corev1.Service)) *corev1.Service {
-		s := service(edit...)
-		s.Name, s.UID = name, ""
-		return s
-	}
-	// It sleeps, and is to have its Service when it wakes up.
-	worker := deployment(func(d *appsv1.Deployment) {
-		d.Name, d.UID, d.Spec.Replicas = "worker", "worker", new(int32)
-		d.Spec.Selector.MatchLabels = map[string]string{"app": "worker"}
-		d.Spec.Template.Labels = map[string]string{"app": "worker", "part-of": "shop"}
-	})
-	web := deployment(func(d *appsv1.Deployment) { d.Spec.Template.Labels["part-of"] = "shop" })
-	facts := observe(t, rollout(), web, owned(stableHash, "v1", 4), service(), called("internal"),
-		called("peers", func(s *corev1.Service) { s.Spec.PublishNotReadyAddresses = true }),
-		called("cart", func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": "cart"} }),
-		called("theirs", func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.ManagedLabel: "other"} }),
-		called("released", func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.RolloutLabel: "other"} }),
-		called("everyone", func(s *corev1.Service) { s.Spec.Selector = map[string]string{"part-of": "shop"} }), worker)
-	if diff := cmp.Diff([2][]string{{"web"}, {"internal"}}, [2][]string{facts.Services(), facts.Beside()}); diff != "" {
-		t.Errorf("Services behind the routes, and beside them (-want +got):\n%s", diff)
-	}
-}
-
-// TestServiceGone: a Service that was there when the release began is missed.
-func TestServiceGone(t *testing.T) {
-	facts := observe(t, rollout(), deployment(), owned(stableHash, "v1", 4), twin())
-	if len(facts.Backends) != 2 || facts.Backends[0].Name != "web" || facts.Backends[0].Exists {
-		t.Errorf("a Service that is gone is not missed: %+v", facts.Backends)
-	}
-}
-
-// TestPrunedService: a Service beside the routes that is gone is looked for as long as a tool may
-// need to make it anew, and its twin is known as one without a Service.
-func TestPrunedService(t *testing.T) {
-	internal := service(func(s *corev1.Service) { s.Name, s.UID = "internal", "" })
-	left := twin()
-	left.Name, left.UID = CanaryServiceName("internal"), "left"
-	c, api := newTestClient(t, rollout(), deployment(), owned(stableHash, "v1", 4), service(), twin(), left)
-	missed := func(after time.Duration) bool {
-		t.Helper()
-		c.now = func() time.Time { return epoch.Add(after) }
-		facts, err := c.Observe(t.Context(), rollout(), []string{"web"}, true)
-		if err != nil {
-			t.Fatal(err)
+// TestMissesCanary: a Service misses the canary if it was written for a port or label that only a
+// newer template has.
+func TestMissesCanary(t *testing.T) {
+	newest, canary := podTemplate("v2"), podTemplate("v1")
+	probed(&newest, 9090)
+	probed(&canary, 8080)
+	newest.Labels["version"] = "3"
+	r := rollout(func(r *v1alpha1.Rollout) { r.Status.Canary.Revision = "wc" })
+	s := withTemplates(r, &newest, "wc", &canary)
+	for name, tc := range map[string]struct {
+		port     string
+		selector map[string]string
+		want     bool
+	}{
+		"Unchanged":   {"8080", nil, false},
+		"UnknownPort": {"7070", nil, false},
+		"NewPort":     {"9090", nil, true},
+		"NewLabel":    {"8080", map[string]string{"app": "web", "version": "3"}, true},
+	} {
+		if got := s.userFact(leading(tc.port, tc.selector), nil).MissesCanary; got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
 		}
-		if len(facts.Beside()) > 0 && facts.Beside()[0] != internal.Name {
-			t.Errorf("Services beside the routes are %q", facts.Beside())
-		}
-		orphan := slices.ContainsFunc(facts.Backends, func(b decide.Backend) bool { return b.Canary && b.Orphan })
-		gone := slices.ContainsFunc(facts.Backends, func(b decide.Backend) bool { return !b.Canary && !b.Exists })
-		if orphan == (len(facts.Beside()) > 0) {
-			t.Errorf("after %s the twin is without a Service: %t", after, orphan)
-		}
-		return gone
-	}
-	if !missed(0) || !missed(returnTime/2) || missed(returnTime) {
-		t.Errorf("a Service that is gone has to be looked for during %s", returnTime)
-	}
-	if err := api.Create(t.Context(), internal); err != nil {
-		t.Fatal(err)
-	}
-	if missed(2 * returnTime) {
-		t.Error("a Service that is there again is missed")
-	}
-	if err := api.Delete(t.Context(), internal); err != nil {
-		t.Fatal(err)
-	}
-	if !missed(3 * returnTime) {
-		t.Error("a Service that is gone for the second time is not looked for")
 	}
 }

@@ -1,4 +1,4 @@
-package workload
+package services
 
 import (
 	"context"
@@ -12,18 +12,19 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/fence"
 )
 
 // sliceManager marks the EndpointSlices of the endpoint controller. Others may
 // make slices for a Service too, and theirs do not show what it has acted on.
 const sliceManager = "endpointslice-controller.k8s.io"
 
-// endpointSlicesOf are EndpointSlices by the name of their Service.
-type endpointSlicesOf map[string][]discoveryv1.EndpointSlice
+// EndpointSlices are EndpointSlices by the name of their Service.
+type EndpointSlices map[string][]discoveryv1.EndpointSlice
 
 // endpointSlices reads the EndpointSlices of Services. The caches hold only those
 // of releases under way, and of previews.
-func (c *Client) endpointSlices(ctx context.Context, s *snapshot, names []string) (endpointSlicesOf, error) {
+func (w *Workload) endpointSlices(ctx context.Context, reader client.Reader, names []string) (EndpointSlices, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -31,15 +32,12 @@ func (c *Client) endpointSlices(ctx context.Context, s *snapshot, names []string
 	if err != nil {
 		return nil, fmt.Errorf("cannot select EndpointSlices: %w", err)
 	}
-	reader, selector := c.live, labels.NewSelector().Add(*ofServices)
-	if !s.live {
-		reader = c.cached
-	}
+	selector := labels.NewSelector().Add(*ofServices)
 	list := &discoveryv1.EndpointSliceList{}
-	if err := reader.List(ctx, list, client.InNamespace(s.rollout.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
+	if err := reader.List(ctx, list, client.InNamespace(w.Rollout.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
 		return nil, fmt.Errorf("cannot list EndpointSlices of %v: %w", names, err)
 	}
-	byService := endpointSlicesOf{}
+	byService := EndpointSlices{}
 	for _, slice := range list.Items {
 		if slice.Labels[discoveryv1.LabelManagedBy] == sliceManager {
 			name := slice.Labels[discoveryv1.LabelServiceName]
@@ -71,17 +69,17 @@ func seen(endpointSlices []discoveryv1.EndpointSlice) string {
 
 // countReady counts the ready endpoints of a Service that are of the canary: pods,
 // not addresses, which in dual-stack clusters are two for a pod.
-func (s *snapshot) countReady(fact *decide.Backend, endpointSlices []discoveryv1.EndpointSlice) {
-	canary := s.rollout.Status.Canary.Revision
+func (w *Workload) countReady(fact *decide.Backend, endpointSlices []discoveryv1.EndpointSlice) {
+	canary := w.Rollout.Status.Canary.Revision
 	if canary == "" {
 		return
 	}
 	ready := readyPods(endpointSlices)
-	if !s.live && fact.Revision == canary && fact.Seen == canary {
+	if !w.Live && fact.Revision == canary && fact.Seen == canary {
 		fact.ReadyCanary = int32(len(ready)) // Caches have no pods, but the selector admits no other.
 	}
-	for i := range s.pods {
-		if _, ok := ready[s.pods[i].UID]; ok && s.pods[i].Labels[HashLabel] == canary {
+	for i := range w.Pods {
+		if _, ok := ready[w.Pods[i].UID]; ok && w.Pods[i].Labels[w.RevisionLabel] == canary {
 			fact.ReadyCanary++
 		}
 	}
@@ -99,4 +97,26 @@ func readyPods(endpointSlices []discoveryv1.EndpointSlice) map[types.UID]string 
 		}
 	}
 	return pods
+}
+
+// CanaryEndpoints reads the EndpointSlices of the canary Services that the routes use.
+func (c *Client) CanaryEndpoints(ctx context.Context) (EndpointSlices, error) {
+	names := make([]string, 0, len(c.Routed))
+	for _, service := range c.Routed {
+		names = append(names, CanaryName(service))
+	}
+	return c.endpointSlices(ctx, c.Reader, names)
+}
+
+// CheckCanaryEndpoints checks that the canary Service of each named Service has a ready canary pod.
+func (w *Workload) CheckCanaryEndpoints(names []string, slicesOf EndpointSlices) error {
+	for _, service := range names {
+		name, twin := CanaryName(service), decide.Backend{}
+		w.countReady(&twin, slicesOf[name])
+		// The pin is on the endpoints of Weir's Services alone.
+		if twin.ReadyCanary == 0 || seen(slicesOf[name]) != w.Rollout.Status.Canary.Revision {
+			return fence.Unmet("Service %q has no ready endpoint", name)
+		}
+	}
+	return nil
 }

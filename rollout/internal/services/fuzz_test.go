@@ -1,4 +1,4 @@
-package workload
+package services
 
 import (
 	"testing"
@@ -20,17 +20,17 @@ func FuzzHeldAnnotation(f *testing.F) {
 		service := &corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{v1alpha1.HeldAnnotation: annotation}},
 			Spec: corev1.ServiceSpec{
-				Selector: map[string]string{"app": "web", HashLabel: "abc"},
+				Selector: map[string]string{"app": "web", revisionLabel: "abc"},
 				Ports:    []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080)}},
 			},
 		}
-		written := writtenOf(service)
-		frontOf(service).put(service, written)
-		if again := writtenOf(service); !again.equal(written) {
+		written := testWorkload.writtenOf(service)
+		testWorkload.put(service, testWorkload.frontOf(service), written)
+		if again := testWorkload.writtenOf(service); !again.equal(written) {
 			t.Errorf("%q is read as %v, and after a write as %v", annotation, written, again)
 		}
-		written.put(service, written)
-		if left, ok := service.Annotations[v1alpha1.HeldAnnotation]; ok || service.Spec.Selector[HashLabel] != "abc" {
+		testWorkload.put(service, written, written)
+		if left, ok := service.Annotations[v1alpha1.HeldAnnotation]; ok || service.Spec.Selector[revisionLabel] != "abc" {
 			t.Errorf("%q leaves the annotation %q and the selector %v", annotation, left, service.Spec.Selector)
 		}
 	})

@@ -1,4 +1,4 @@
-package workload
+package services
 
 import (
 	"fmt"
@@ -43,8 +43,8 @@ func leadsTo(p *corev1.ServicePort) intstr.IntOrString {
 }
 
 // frontOf is what a Service has.
-func frontOf(service *corev1.Service) front {
-	f := front{selector: withoutHash(service.Spec.Selector), ports: map[string]intstr.IntOrString{}}
+func (w *Workload) frontOf(service *corev1.Service) front {
+	f := front{selector: w.withoutHash(service.Spec.Selector), ports: map[string]intstr.IntOrString{}}
 	for i := range service.Spec.Ports {
 		f.ports[portKey(&service.Spec.Ports[i])] = leadsTo(&service.Spec.Ports[i])
 	}
@@ -87,8 +87,8 @@ func selectorText(selector labels.Set) string {
 
 // writtenOf is what the user wrote of a Service. What is in place of it counts for that as long
 // as nobody has written something else.
-func writtenOf(service *corev1.Service) front {
-	f := frontOf(service)
+func (w *Workload) writtenOf(service *corev1.Service) front {
+	f := w.frontOf(service)
 	for _, h := range heldIn(service) {
 		if h.what != selectorEntry {
 			if have, ok := f.ports[h.what]; ok && have.String() == h.inPlace {
@@ -105,8 +105,8 @@ func writtenOf(service *corev1.Service) front {
 
 // wrongIn tells whether somebody has written again what Weir had put something else in the
 // place of.
-func wrongIn(service *corev1.Service) bool {
-	f := frontOf(service)
+func (w *Workload) wrongIn(service *corev1.Service) bool {
+	f := w.frontOf(service)
 	return slices.ContainsFunc(heldIn(service), func(h held) bool {
 		if h.what == selectorEntry {
 			return selectorText(f.selector) == h.written
@@ -117,8 +117,8 @@ func wrongIn(service *corev1.Service) bool {
 }
 
 // put a front into a Service, and keep what the user wrote where that is something else.
-func (f front) put(service *corev1.Service, written front) {
-	hash, pinned := service.Spec.Selector[HashLabel]
+func (w *Workload) put(service *corev1.Service, f, written front) {
+	hash, pinned := service.Spec.Selector[w.RevisionLabel]
 	var kept []string
 	note := func(what, written, inPlace string) {
 		if written != inPlace {
@@ -128,7 +128,7 @@ func (f front) put(service *corev1.Service, written front) {
 	note(selectorEntry, selectorText(written.selector), selectorText(f.selector))
 	service.Spec.Selector = maps.Clone(f.selector)
 	if pinned {
-		service.Spec.Selector[HashLabel] = hash
+		service.Spec.Selector[w.RevisionLabel] = hash
 	}
 	for i := range service.Spec.Ports {
 		p := &service.Spec.Ports[i]
@@ -171,17 +171,17 @@ func listens(t *corev1.PodTemplateSpec, port intstr.IntOrString) bool {
 // is something else only where the templates show it: the new one has what was written, the
 // stable one has not, and has what the Service had when it became stable. So a Service that is
 // only odd stays as it is.
-func (s *snapshot) fit(service *corev1.Service, revision string) front {
+func (w *Workload) fit(service *corev1.Service, revision string) front {
 	if revision == v1alpha1.PinBoth {
-		revision = s.rollout.Status.Stable.Revision // If it cannot fit both, stable has to serve.
+		revision = w.Rollout.Status.Stable.Revision // If it cannot fit both, stable has to serve.
 	}
-	written := writtenOf(service)
-	newest, of := s.templateOf(""), s.templateOf(revision)
+	written := w.writtenOf(service)
+	newest, of := w.templateOf(""), w.templateOf(revision)
 	if newest == nil || of == nil {
 		return written
 	}
-	out := front{selector: s.fitSelector(service, written.selector, of), ports: maps.Clone(written.ports)}
-	had := s.hadPorts(service)
+	out := front{selector: w.fitSelector(service, written.selector, of), ports: maps.Clone(written.ports)}
+	had := w.hadPorts(service)
 	for key, leads := range written.ports {
 		if listens(of, leads) || of != newest && !listens(newest, leads) {
 			continue
@@ -201,12 +201,12 @@ func (s *snapshot) fit(service *corev1.Service, revision string) front {
 
 // fitSelector is a selector with the labels of a template's pods, if it is made for those of
 // the other version. One that takes the pods of neither is somebody else's.
-func (s *snapshot) fitSelector(service *corev1.Service, written labels.Set, of *corev1.PodTemplateSpec) labels.Set {
-	other := s.templateOf("")
+func (w *Workload) fitSelector(service *corev1.Service, written labels.Set, of *corev1.PodTemplateSpec) labels.Set {
+	other := w.templateOf("")
 	if of == other {
-		other = s.templateOf(s.rollout.Status.Stable.Revision)
+		other = w.templateOf(w.Rollout.Status.Stable.Revision)
 	}
-	inPlace := withoutHash(service.Spec.Selector)
+	inPlace := w.withoutHash(service.Spec.Selector)
 	switch {
 	case matches(written, of):
 		return written
@@ -215,7 +215,7 @@ func (s *snapshot) fitSelector(service *corev1.Service, written labels.Set, of *
 	case other == nil || !matches(written, other):
 		return written
 	}
-	out := s.ownLabels(of)
+	out := w.ownLabels(of)
 	for key := range written {
 		if value, ok := of.Labels[key]; ok {
 			out[key] = value
@@ -227,13 +227,10 @@ func (s *snapshot) fitSelector(service *corev1.Service, written labels.Set, of *
 // ownLabels are labels that pods of a template have and those of other workloads have not: what
 // the Deployment selects by, which never changes. So no Service is left without a selector when
 // the hash goes, nor with what all pods of an application have.
-func (s *snapshot) ownLabels(of *corev1.PodTemplateSpec) labels.Set {
-	out := labels.Set{}
-	if selector := s.target.Spec.Selector; selector != nil {
-		maps.Copy(out, selector.MatchLabels)
-	}
+func (w *Workload) ownLabels(of *corev1.PodTemplateSpec) labels.Set {
+	out := labels.Merge(nil, w.MatchLabels)
 	if len(out) == 0 { // It selects by expressions, which a Service cannot.
-		out = withoutHash(of.Labels)
+		out = w.withoutHash(of.Labels)
 	}
 	return out
 }
@@ -250,15 +247,15 @@ type hadPort struct {
 }
 
 // hadPorts are where the ports of a Service are known to have led.
-func (s *snapshot) hadPorts(service *corev1.Service) map[string][]hadPort {
+func (w *Workload) hadPorts(service *corev1.Service) map[string][]hadPort {
 	out := map[string][]hadPort{}
 	if _, ok := service.Annotations[v1alpha1.HeldAnnotation]; ok {
-		for key, leads := range frontOf(service).ports {
+		for key, leads := range w.frontOf(service).ports {
 			out[key] = append(out[key], hadPort{leads: leads})
 		}
 	}
 	var lines []string
-	for _, line := range s.rollout.Status.Traffic.Ports {
+	for _, line := range w.Rollout.Status.Traffic.Ports {
 		if name, port, _ := strings.Cut(line, ":"); name == service.Name {
 			lines = append(lines, port)
 		}
@@ -274,8 +271,8 @@ func (s *snapshot) hadPorts(service *corev1.Service) map[string][]hadPort {
 }
 
 // portLines say where the ports of a Service lead, as status.traffic.ports does.
-func portLines(service *corev1.Service) []string {
-	ports := frontOf(service).ports
+func (w *Workload) portLines(service *corev1.Service) []string {
+	ports := w.frontOf(service).ports
 	out := make([]string, 0, len(ports))
 	for _, key := range slices.Sorted(maps.Keys(ports)) {
 		leads := ports[key]
@@ -284,19 +281,26 @@ func portLines(service *corev1.Service) []string {
 	return out
 }
 
-// templateOf is the template of a revision, or the workload's if that is empty or of it; nil
-// when there is none.
-func (s *snapshot) templateOf(revision string) *corev1.PodTemplateSpec {
-	if s.target == nil {
-		return nil
+// missesCanary reports whether a Service, as its user wrote it, has a selector or a port that fits
+// the workload's template and not the canary's.
+func (w *Workload) missesCanary(service *corev1.Service) bool {
+	newest, canary := w.templateOf(""), w.templateOf(w.Rollout.Status.Canary.Revision)
+	if newest == nil || canary == nil {
+		return false
 	}
-	if revision == "" || revision == s.revision(s.digest) {
-		return &s.target.Spec.Template
-	}
-	for _, set := range s.sets {
-		if set.hash() == revision {
-			return &set.Spec.Template
+	written := w.writtenOf(service)
+	for _, port := range written.ports {
+		if listens(newest, port) && !listens(canary, port) {
+			return true
 		}
 	}
-	return nil
+	return matches(written.selector, newest) && !matches(written.selector, canary)
+}
+
+// RestoreOverrides gives a Service back the selector and target ports that its user wrote, if that
+// selector matches the pods of a template.
+func (w *Workload) RestoreOverrides(service *corev1.Service, t *corev1.PodTemplateSpec) {
+	if written := w.writtenOf(service); matches(written.selector, t) {
+		w.put(service, written, written)
+	}
 }

@@ -1,4 +1,4 @@
-package workload
+package services
 
 import (
 	"os"
@@ -11,12 +11,11 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // TestPushesPage does to the Services of docs/pushes.md what the page says of them.
 func TestPushesPage(t *testing.T) {
-	text, err := os.ReadFile("../../docs/pushes.md")
+	text, err := os.ReadFile("../../../docs/pushes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,16 +41,14 @@ func TestPushesPage(t *testing.T) {
 		}
 		old, had := read(before)
 		newest, pushed := read(push)
-		stable := owned(stableHash, "v1", 1)
-		stable.Spec.Template = old.Spec.Template
 		r := rollout(func(r *v1alpha1.Rollout) {
-			for _, line := range portLines(&had) {
+			for _, line := range testWorkload.portLines(&had) {
 				r.Status.Traffic.Ports = append(r.Status.Traffic.Ports, pushed.Name+":"+line)
 			}
 		})
-		s := &snapshot{rollout: r, live: true, target: &newest, digest: "newest-template", sets: []set{{ReplicaSet: stable, owner: decide.OwnerTarget, digest: "stable-template"}}}
+		s := withTemplates(r, &newest.Spec.Template, stableHash, &old.Spec.Template)
 		lead := func(f front) string { p := f.ports["80/TCP"]; return p.String() }
-		got := [3]string{lead(frontOf(&had)), lead(s.fit(&pushed, stableHash)), lead(s.fit(&pushed, ""))}
+		got := [3]string{lead(testWorkload.frontOf(&had)), lead(s.fit(&pushed, stableHash)), lead(s.fit(&pushed, ""))}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("example %d (-want +got):\n%s", i+1, diff)
 		}

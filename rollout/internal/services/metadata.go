@@ -1,4 +1,4 @@
-package workload
+package services
 
 import (
 	"crypto/sha256"
@@ -62,10 +62,10 @@ type metadata struct {
 //
 // Where the user's Service selects the canary's pods as well, monitoring finds them there.
 // By a second Service they would be scraped twice, and each request counted as two.
-func copied(user *corev1.Service, rollout *v1alpha1.Rollout) metadata {
-	twice := shared(rollout) || rollout.Status.Release.Stage == v1alpha1.StageAdopting
+func (w *Workload) copied(user *corev1.Service) metadata {
+	twice := Shared(w.Rollout) || w.Rollout.Status.Release.Stage == v1alpha1.StageAdopting
 	return metadata{
-		written: writtenOf(user),
+		written: w.writtenOf(user),
 		labels: only(user.Labels, func(key, value string) bool {
 			return copiedLabel(key, value) && (!twice || inDomain(key, steering))
 		}),
@@ -125,8 +125,8 @@ func (m metadata) digest() string {
 
 // outdated is true if the canary's Service has taken over something else than what the
 // user's has now.
-func outdated(user, twin *corev1.Service, rollout *v1alpha1.Rollout) bool {
-	return twin.Annotations[copiedAnnotation] != copied(user, rollout).digest()
+func (w *Workload) outdated(user, twin *corev1.Service) bool {
+	return twin.Annotations[copiedAnnotation] != w.copied(user).digest()
 }
 
 // annotateTwin gives the canary's Service the annotations that it should have, and leaves

@@ -1,4 +1,4 @@
-package workload
+package services
 
 import (
 	"maps"
@@ -75,7 +75,8 @@ func TestCopied(t *testing.T) {
 			if tc.rollout == nil {
 				tc.rollout = rollout()
 			}
-			got := copied(service(func(s *corev1.Service) { s.Labels, s.Annotations = tc.labels, tc.annotations }), tc.rollout)
+			s := workload(tc.rollout)
+			got := s.copied(service(func(s *corev1.Service) { s.Labels, s.Annotations = tc.labels, tc.annotations }))
 			if diff := cmp.Diff(all(tc.wantLabels), got.labels); diff != "" {
 				t.Errorf("%s Labels (-want +got):\n%s", tc.reason, diff)
 			}
@@ -99,17 +100,17 @@ func all(of ...map[string]string) map[string]string {
 // somebody writes to either what is not taken over.
 func TestOutdated(t *testing.T) {
 	labelled := service(func(s *corev1.Service) { s.Labels = map[string]string{"team": "shop"} })
-	have := newBackend(labelled, rollout(), "web-canary", stableHash)
-	if outdated(labelled, have, rollout()) {
+	have := testWorkload.NewCanary(labelled, "web-canary", stableHash)
+	if testWorkload.outdated(labelled, have) {
 		t.Error("a twin that was just made is outdated")
 	}
 	labelled.Labels[v1alpha1.PinLabel] = stableHash
 	have.Annotations["example.com/status"] = "of this very Service"
-	if outdated(labelled, have, rollout()) {
+	if testWorkload.outdated(labelled, have) {
 		t.Error("a pin on the one and a status on the other make the twin outdated")
 	}
 	labelled.Labels["team"] = "checkout"
-	if !outdated(labelled, have, rollout()) {
+	if !testWorkload.outdated(labelled, have) {
 		t.Error("another label of the user's does not make the twin outdated")
 	}
 }
