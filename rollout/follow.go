@@ -14,7 +14,7 @@ func (r *Reconciler) follow(o *observation) {
 	status := &rollout.Status
 	if subject, ok := analysis.StableSubject(rollout, o.templates); ok {
 		subject.Requests = o.requests
-		r.Pods.Follow(name, pods.Release{Number: status.Release.Number, Canary: status.Stable.Revision})
+		r.Pods.Follow(name, pods.Release{Number: status.Release.Number, Canary: status.Stable.Revision, RevisionLabel: o.facts.RevisionLabel})
 		r.Analyses.Follow(name, subject)
 		return
 	}
@@ -23,7 +23,7 @@ func (r *Reconciler) follow(o *observation) {
 		r.Analyses.Forget(name)
 		return
 	}
-	release := pods.Release{Number: status.Release.Number, Canary: status.Canary.Revision}
+	release := pods.Release{Number: status.Release.Number, Canary: status.Canary.Revision, RevisionLabel: o.facts.RevisionLabel}
 	if len(o.templates) > 0 {
 		release.Stable = status.Stable.Revision // Only metrics need to know its pods.
 	}

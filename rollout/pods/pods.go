@@ -26,9 +26,6 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// hashLabel tells the pods of one version from those of another.
-const hashLabel = "pod-template-hash"
-
 // maxNames bounds what is remembered of one version. A version whose pods are
 // replaced more often than that has failed by other means.
 const maxNames = 1000
@@ -39,6 +36,8 @@ type Release struct {
 	Number int64
 	// Stable and Canary are revisions. Stable may be empty.
 	Stable, Canary string
+	// RevisionLabel is the pod label whose value is the revision. It is required.
+	RevisionLabel string
 }
 
 // Watcher follows the pods of releases. Its methods may be called from several
@@ -162,7 +161,7 @@ func (w *Watcher) run(f *followed) {
 	if f.release.Stable != "" {
 		revisions = append(revisions, f.release.Stable)
 	}
-	wanted, err := labels.NewRequirement(hashLabel, selection.In, revisions)
+	wanted, err := labels.NewRequirement(f.release.RevisionLabel, selection.In, revisions)
 	if err != nil {
 		// Revisions are label values by their making. Were one not, there would
 		// be no pods of it either.
@@ -262,7 +261,7 @@ func (f *followed) see(obj any, gone bool) error {
 	if !ok {
 		return fmt.Errorf("cannot follow pods of %s: got a %T", f.owner, obj)
 	}
-	now := pod{revision: p.Labels[hashLabel], state: state(p, gone), gone: gone, born: p.CreationTimestamp.Time}
+	now := pod{revision: p.Labels[f.release.RevisionLabel], state: state(p, gone), gone: gone, born: p.CreationTimestamp.Time}
 	now.ended = gone || p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
 	f.mutex.Lock()
 	old, known := f.seen[p.Name]

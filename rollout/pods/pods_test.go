@@ -19,6 +19,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
+const hashLabel = "revision"
+
 var web = v1alpha1.RolloutKey(types.NamespacedName{Namespace: "shop", Name: "web"})
 
 // newPod is a running pod of a revision.
@@ -76,7 +78,7 @@ func TestTrouble(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			calls := 0
 			f := &followed{
-				owner: web, release: Release{Number: 1, Stable: "a", Canary: "w1"},
+				owner: web, release: Release{RevisionLabel: hashLabel, Number: 1, Stable: "a", Canary: "w1"},
 				seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) { calls++ },
 			}
 			if tc.before != nil {
@@ -100,7 +102,7 @@ func TestTrouble(t *testing.T) {
 }
 
 func TestNamesKeepThoseThatAreGone(t *testing.T) {
-	f := &followed{owner: web, release: Release{Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
+	f := &followed{owner: web, release: Release{RevisionLabel: hashLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
 	if _, _, ok := f.names(); ok {
 		t.Error("before the first list nothing is known")
 	}
@@ -135,7 +137,7 @@ func TestNamesKeepThoseThatAreGone(t *testing.T) {
 // TestPodsThatNeverRan: an evicted pod has no metrics, and its successor has them.
 func TestPodsThatNeverRan(t *testing.T) {
 	evicted := func(p *corev1.Pod) { p.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted"} }
-	f := &followed{owner: web, release: Release{Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
+	f := &followed{owner: web, release: Release{RevisionLabel: hashLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
 	for _, err := range []error{
 		f.Replace([]any{newPod("preempted", "w1", waiting("ContainerCreating")), newPod("evicted", "w1", evicted), newPod("served", "w1")}, ""),
 		f.Add(newPod("starting", "w1", waiting("ContainerCreating"))),
@@ -152,7 +154,7 @@ func TestPodsThatNeverRan(t *testing.T) {
 }
 
 func TestNamesAreBoundedByVersion(t *testing.T) {
-	f := &followed{owner: web, release: Release{Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
+	f := &followed{owner: web, release: Release{RevisionLabel: hashLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
 	var pods []any
 	for i := range maxNames + 1 {
 		pods = append(pods, newPod(fmt.Sprintf("s%d", i), "a"))
@@ -173,7 +175,7 @@ func TestWatch(t *testing.T) {
 	}
 	trouble := make(chan v1alpha1.Key, 10)
 	w := New(c, func(rollout v1alpha1.Key) { trouble <- rollout })
-	w.Follow(web, Release{Number: 1, Stable: "a", Canary: "w1"})
+	w.Follow(web, Release{RevisionLabel: hashLabel, Number: 1, Stable: "a", Canary: "w1"})
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- w.Start(ctx) }()
@@ -208,14 +210,14 @@ func TestWatch(t *testing.T) {
 	if !ok || !slices.Equal(stable, []string{"s1"}) || !slices.Equal(canary, []string{"c1", "c2"}) {
 		t.Errorf("pods of both versions are known: got %v, %v, %t", stable, canary, ok)
 	}
-	w.Follow(web, Release{Number: 2, Stable: "w1", Canary: "w2"})
+	w.Follow(web, Release{RevisionLabel: hashLabel, Number: 2, Stable: "w1", Canary: "w2"})
 	if _, _, ok := w.Names(web); ok {
 		if _, canary, _ := w.Names(web); len(canary) > 0 {
 			t.Errorf("another release begins anew: got %v", canary)
 		}
 	}
 	another := v1alpha1.Key{Kind: "Another", NamespacedName: web.NamespacedName}
-	w.Follow(another, Release{Number: 1, Canary: "x"})
+	w.Follow(another, Release{RevisionLabel: hashLabel, Number: 1, Canary: "x"})
 	w.Forget(web)
 	if _, _, ok := w.Names(web); ok {
 		t.Error("what is forgotten has no pods")
