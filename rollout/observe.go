@@ -153,14 +153,11 @@ func (r *Reconciler) observeRoutes(ctx context.Context, o *observation, live boo
 		}
 		left := len(o.target.Routes)
 		for _, cause := range causes(err) {
-			var missing *providers.NotFoundError
-			var unsupported *providers.UnsupportedError
-			switch {
-			case errors.As(cause, &missing):
+			if missing, ok := errors.AsType[*providers.NotFoundError](cause); ok {
 				o.dropRoute(missing)
-			case errors.As(cause, &unsupported):
+			} else if unsupported, ok := errors.AsType[*providers.UnsupportedError](cause); ok {
 				o.problem(v1alpha1.ReasonUnsupported, "spec.traffic.routeRefs", unsupported.Error())
-			default:
+			} else {
 				return seen, fmt.Errorf("cannot read the routes: %w", err)
 			}
 		}
