@@ -14,44 +14,40 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
-// Client writes the objects of one cluster. Its methods may be called from several
-// goroutines.
+// Client makes fenced writes to one cluster. It is safe for concurrent use.
 type Client struct {
-	// Live reads from the API server, Writer writes.
+	// Live reads from the API server, bypassing the cache.
 	Live   client.Reader
 	Writer client.Client
 }
 
-// A Confirmation is asked right before a write, when the object to write has been
-// read. With an error nothing is written. See Client.Confirm.
+// A Confirmation runs after an object is read and just before it is written. An error cancels the write.
+// See [Client.Confirm].
 type Confirmation func(context.Context) error
 
-// NoOwner confirms every write. It is for what is left of an owner that does not exist
-// any more.
+// NoOwner confirms every write. Use it to clean up after a deleted owner.
 func NoOwner(context.Context) error { return nil }
 
-// Confirm makes sure that nobody has recorded anything, or edited the owner, since it
-// was read or written as it is here.
+// Confirm checks that owner still has the same UID and resourceVersion on the API server.
 func (c *Client) Confirm(ctx context.Context, owner client.Object) error {
 	kind, err := c.Writer.GroupVersionKindFor(owner)
 	if err != nil {
 		return fmt.Errorf("cannot tell the kind of %q: %w", owner.GetName(), err)
 	}
-	// Its metadata suffice, and the API server sends them in its compact encoding.
+	// The metadata is enough, and the API server can send it as protobuf.
 	now := &metav1.PartialObjectMetadata{}
 	now.SetGroupVersionKind(kind)
 	if err := c.Live.Get(ctx, client.ObjectKeyFromObject(owner), now); err != nil {
 		return fmt.Errorf("cannot read %s %q: %w", kind.Kind, owner.GetName(), Missing(err))
 	}
 	if now.UID != owner.GetUID() || now.ResourceVersion != owner.GetResourceVersion() {
-		return Unmet("%s %q changed since its record", kind.Kind, now.Name)
+		return Unmet("%s %q changed since the decision", kind.Kind, now.Name)
 	}
 	return nil
 }
 
-// Patch writes the difference between two states of an object, on condition that the
-// object is still as it was read. Fields that this client library does not know are
-// not in the difference, and stay.
+// Patch writes the difference between before and after, unless the object has changed since it was read.
+// It preserves fields that this client library does not know.
 func (c *Client) Patch(ctx context.Context, confirm Confirmation, before, after client.Object) error {
 	if err := confirm(ctx); err != nil {
 		return err
@@ -59,7 +55,7 @@ func (c *Client) Patch(ctx context.Context, confirm Confirmation, before, after 
 	if err := c.Writer.Patch(ctx, after, Difference(before), client.FieldOwner(ownership.Controller)); err != nil {
 		return fmt.Errorf("cannot change %q: %w", after.GetName(), err)
 	}
-	return c.giveBack(ctx, before.GetManagedFields(), after)
+	return c.restoreManagers(ctx, before.GetManagedFields(), after)
 }
 
 // PatchStatus is Patch for the status of an object.
@@ -73,25 +69,24 @@ func (c *Client) PatchStatus(ctx context.Context, confirm Confirmation, before, 
 	return nil
 }
 
-// Difference is the patch to an object as it was read, with its resourceVersion as the
-// condition.
+// Difference returns a merge patch against before that requires the same resourceVersion.
 func Difference(before client.Object) client.Patch {
-	return lean{client.MergeFromWithOptions(unmanaged(before), client.MergeFromWithOptimisticLock{})}
+	return leanPatch{client.MergeFromWithOptions(withoutManagedFields(before), client.MergeFromWithOptimisticLock{})}
 }
 
-// lean is a patch that leaves managed fields out of the comparison: nobody changes them, and
-// to render and read them takes longer than all of the rest.
-type lean struct{ client.Patch }
+// leanPatch is a patch that ignores managedFields. Callers never change them, and they take longer to encode
+// and decode than the rest of the object.
+type leanPatch struct{ client.Patch }
 
 // Data implements client.Patch.
-func (p lean) Data(after client.Object) ([]byte, error) {
-	return p.Patch.Data(unmanaged(after)) //nolint:wrapcheck // it is the patch
+func (p leanPatch) Data(after client.Object) ([]byte, error) {
+	return p.Patch.Data(withoutManagedFields(after)) //nolint:wrapcheck // it is the patch
 }
 
-// unmanaged is the object without its managed fields. It shares all else with the object.
-func unmanaged(obj client.Object) client.Object {
+// withoutManagedFields returns a shallow copy of obj without managedFields.
+func withoutManagedFields(obj client.Object) client.Object {
 	if _, ok := obj.(runtime.Unstructured); ok {
-		return obj // Its content is one map, which cannot be shared in part.
+		return obj // A shallow copy would share the map that contains managedFields.
 	}
 	shared := reflect.New(reflect.TypeOf(obj).Elem())
 	shared.Elem().Set(reflect.ValueOf(obj).Elem())
@@ -103,8 +98,8 @@ func unmanaged(obj client.Object) client.Object {
 	return out
 }
 
-// Replace writes an object as a whole, on condition that it is still as it was read.
-// It must have every field, so it is unstructured.
+// Replace updates an object, unless it has changed since it was read. Pass an unstructured object to
+// preserve unknown fields.
 func (c *Client) Replace(ctx context.Context, confirm Confirmation, obj client.Object) error {
 	if err := confirm(ctx); err != nil {
 		return err
@@ -113,19 +108,19 @@ func (c *Client) Replace(ctx context.Context, confirm Confirmation, obj client.O
 	if err := c.Writer.Update(ctx, obj, client.FieldOwner(ownership.Controller)); err != nil {
 		return fmt.Errorf("cannot change %q: %w", obj.GetName(), err)
 	}
-	return c.giveBack(ctx, managed, obj)
+	return c.restoreManagers(ctx, managed, obj)
 }
 
-// giveBack leaves the fields of an object that was written to those who managed them
-// before, if it is a user's. Nobody applies ReplicaSets.
-func (c *Client) giveBack(ctx context.Context, managed []metav1.ManagedFieldsEntry, written client.Object) error {
+// restoreManagers returns the written fields of a user's object to their previous field managers. It skips
+// ReplicaSets, which users do not apply.
+func (c *Client) restoreManagers(ctx context.Context, managed []metav1.ManagedFieldsEntry, written client.Object) error {
 	if _, ok := written.(*appsv1.ReplicaSet); ok || written.GetLabels()[v1alpha1.ManagedLabel] != "" {
 		return nil
 	}
 	return ownership.GiveBack(ctx, c.Live, c.Writer, managed, written) //nolint:wrapcheck // it says what could not be done
 }
 
-// Create makes an object. No stamp can fence that: the confirmation is all.
+// Create creates an object. A new object has no fencing token to compare, so only confirm guards the write.
 func (c *Client) Create(ctx context.Context, confirm Confirmation, obj client.Object) error {
 	if err := confirm(ctx); err != nil {
 		return err
@@ -136,7 +131,7 @@ func (c *Client) Create(ctx context.Context, confirm Confirmation, obj client.Ob
 	return nil
 }
 
-// Delete removes an object on condition that it is still as it was read.
+// Delete deletes an object, unless it has changed since it was read.
 func (c *Client) Delete(ctx context.Context, confirm Confirmation, obj client.Object, propagation metav1.DeletionPropagation) error {
 	if err := confirm(ctx); err != nil {
 		return err

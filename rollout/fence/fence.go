@@ -1,20 +1,15 @@
-// Package fence writes objects for an owner in such a way that a process which was
-// stopped for a while, and has lost its lease since, cannot write what only its
-// outdated record allowed.
+// Package fence keeps a process that has stalled and lost its lease from acting on an outdated decision.
 //
-// The owner is an object whose status holds a numbered record of what was decided.
-// Whoever wants to write an object
+// Each write is made for an owner: an object whose status contains the latest decision and its sequence
+// number. That number is the fencing token. To write an object, the caller
 //
 //  1. reads it,
-//  2. makes sure that it has no newer stamp than the record (Check),
-//  3. sets the stamp of the record on it (Stamp),
-//  4. and hands both states to the Client, which makes sure that the record is still
-//     the newest (Confirm) and then writes on condition that the object is as it was
-//     read.
+//  2. checks that the object has no newer token ([Check]),
+//  3. sets the token ([SetToken]), and
+//  4. passes it to a [Client], which confirms that the owner is unchanged and writes by compare-and-swap.
 //
-// In any other order something could change between the reads and the write, unseen.
-// A write with the stamp alone is a seal: older writes that are still on their way
-// fail.
+// In any other order, a change between the reads and the write could go unnoticed. Writing only the
+// token fences an object: older writes that are still in flight then fail.
 package fence
 
 import (
@@ -29,22 +24,19 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// ErrPrecondition says that something which must be true before the write is not
-// true of the live objects. Nothing was written; the caller must read anew and
-// decide again.
+// ErrPrecondition means that the live objects do not meet a precondition. Nothing was written, and the
+// caller must read and decide again.
 var ErrPrecondition = errors.New("precondition does not hold")
 
-// ErrFenced says that the object has a newer stamp than the record on which the
-// write rests. Nothing was written.
+// ErrFenced means that the object has a newer fencing token than the writer. Nothing was written.
 var ErrFenced = providers.ErrFenced
 
-// Unmet is an ErrPrecondition that says which.
+// Unmet returns an ErrPrecondition with a formatted explanation.
 func Unmet(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrPrecondition, fmt.Sprintf(format, args...))
 }
 
-// Missing makes an ErrPrecondition of an error about an object that does not exist,
-// and returns others as they are.
+// Missing wraps a NotFound error in ErrPrecondition. It returns other errors unchanged.
 func Missing(err error) error {
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%w: %w", ErrPrecondition, err)
@@ -52,16 +44,16 @@ func Missing(err error) error {
 	return err
 }
 
-// Check returns an ErrFenced if the object has a newer stamp than the record seq.
+// Check returns ErrFenced if the object's fencing token is newer than seq.
 func Check(obj metav1.Object, seq int64) error {
-	if stamp := StampOf(obj); stamp > seq {
-		return fmt.Errorf("%w: %q has stamp %d, the record is %d", ErrFenced, obj.GetName(), stamp, seq)
+	if token := TokenOf(obj); token > seq {
+		return fmt.Errorf("%w: %q has fencing token %d, newer than %d", ErrFenced, obj.GetName(), token, seq)
 	}
 	return nil
 }
 
-// Stamp sets the number of the record on the object.
-func Stamp(obj metav1.Object, seq int64) {
+// SetToken sets the object's fencing token to seq.
+func SetToken(obj metav1.Object, seq int64) {
 	annotations := obj.GetAnnotations()
 	if annotations == nil {
 		annotations = map[string]string{}
@@ -70,8 +62,8 @@ func Stamp(obj metav1.Object, seq int64) {
 	obj.SetAnnotations(annotations)
 }
 
-// StampOf returns the object's stamp; 0 if it has none.
-func StampOf(obj metav1.Object) int64 {
+// TokenOf returns the object's fencing token, or 0 if it has none.
+func TokenOf(obj metav1.Object) int64 {
 	seq, err := strconv.ParseInt(obj.GetAnnotations()[v1alpha1.SeqAnnotation], 10, 64)
 	if err != nil {
 		return 0

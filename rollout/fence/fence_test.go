@@ -19,9 +19,9 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// newWorld is an API server with an owner, here a ConfigMap, and a StatefulSet that
-// is written for it.
-func newWorld(t *testing.T) (fence.Client, *corev1.ConfigMap, *appsv1.StatefulSet) {
+// newFixture returns a client for a fake API server, a ConfigMap that acts as the owner, and a StatefulSet
+// to write.
+func newFixture(t *testing.T) (fence.Client, *corev1.ConfigMap, *appsv1.StatefulSet) {
 	t.Helper()
 	owner := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "ring", UID: "1"}}
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "cassandra", UID: "2"}}
@@ -34,12 +34,12 @@ func newWorld(t *testing.T) (fence.Client, *corev1.ConfigMap, *appsv1.StatefulSe
 	return fence.Client{Live: api, Writer: api}, owner, set
 }
 
-// writes are all ways to write an existing or a new object.
+// writes has one entry for each write method of Client.
 var writes = map[string]func(context.Context, fence.Client, fence.Confirmation, *appsv1.StatefulSet) error{
 	"Patch": func(ctx context.Context, c fence.Client, confirm fence.Confirmation, set *appsv1.StatefulSet) error {
 		before := set.DeepCopy()
 		set.Spec.Replicas = ptr.To[int32](3)
-		fence.Stamp(set, 7)
+		fence.SetToken(set, 7)
 		return c.Patch(ctx, confirm, before, set)
 	},
 	"PatchStatus": func(ctx context.Context, c fence.Client, confirm fence.Confirmation, set *appsv1.StatefulSet) error {
@@ -59,7 +59,7 @@ var writes = map[string]func(context.Context, fence.Client, fence.Confirmation, 
 	},
 }
 
-// version of all that a write could have changed.
+// version returns the names and resourceVersions of all StatefulSets.
 func version(t *testing.T, c fence.Client) string {
 	t.Helper()
 	var sets appsv1.StatefulSetList
@@ -73,11 +73,11 @@ func version(t *testing.T, c fence.Client) string {
 	return out
 }
 
-// TestOutdatedRecord: nothing is written once somebody else has recorded.
-func TestOutdatedRecord(t *testing.T) {
+// TestOutdatedOwner checks that every write fails after the owner has changed.
+func TestOutdatedOwner(t *testing.T) {
 	for name, write := range writes {
 		t.Run(name, func(t *testing.T) {
-			c, owner, set := newWorld(t)
+			c, owner, set := newFixture(t)
 			confirm := func(ctx context.Context) error { return c.Confirm(ctx, owner) }
 			newer := owner.DeepCopy()
 			newer.Data = map[string]string{"record": "8"}
@@ -86,27 +86,27 @@ func TestOutdatedRecord(t *testing.T) {
 			}
 			before := version(t, c)
 			if err := write(t.Context(), c, confirm, set.DeepCopy()); !errors.Is(err, fence.ErrPrecondition) {
-				t.Errorf("on an outdated record the error is %v, want ErrPrecondition", err)
+				t.Errorf("on an outdated owner the error is %v, want ErrPrecondition", err)
 			}
 			if after := version(t, c); after != before {
-				t.Errorf("on an outdated record %q became %q", before, after)
+				t.Errorf("on an outdated owner %q became %q", before, after)
 			}
 			owner = newer
 			if err := write(t.Context(), c, confirm, set); err != nil {
-				t.Errorf("on the newest record: %v", err)
+				t.Errorf("on the newest owner: %v", err)
 			}
 			if after := version(t, c); after == before {
-				t.Errorf("on the newest record nothing was written")
+				t.Errorf("on the newest owner nothing was written")
 			}
 		})
 	}
 }
 
-// TestChangedObject: what others have written since the read stays.
+// TestChangedObject checks that a write fails if the object changed after it was read.
 func TestChangedObject(t *testing.T) {
 	for _, name := range []string{"Patch", "PatchStatus", "Replace", "Delete"} {
 		t.Run(name, func(t *testing.T) {
-			c, owner, set := newWorld(t)
+			c, owner, set := newFixture(t)
 			overtaken := func(ctx context.Context) error {
 				theirs := set.DeepCopy()
 				theirs.Spec.ServiceName = "theirs"
@@ -123,7 +123,7 @@ func TestChangedObject(t *testing.T) {
 }
 
 func TestConfirmOwnerIsGone(t *testing.T) {
-	c, owner, _ := newWorld(t)
+	c, owner, _ := newFixture(t)
 	if err := c.Writer.Delete(t.Context(), owner.DeepCopy()); err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestConfirmOwnerIsGone(t *testing.T) {
 	}
 }
 
-// TestDifference: the managed fields of an object take no part in a patch, and stay with it.
+// TestDifference checks that a patch omits managedFields and does not remove them from the objects.
 func TestDifference(t *testing.T) {
 	managed := []metav1.ManagedFieldsEntry{{Manager: "kubectl", FieldsV1: metav1.NewFieldsV1(`{"f:spec":{}}`)}}
 	typed := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: "cassandra", ResourceVersion: "7", ManagedFields: managed}}
@@ -154,7 +154,7 @@ func TestDifference(t *testing.T) {
 		if !ok {
 			t.Fatalf("%T is no object", before)
 		}
-		fence.Stamp(after, 9)
+		fence.SetToken(after, 9)
 		patch, err := fence.Difference(before).Data(after)
 		if want := `{"metadata":{"annotations":{"weir.dev/seq":"9"},"resourceVersion":"7"}}`; err != nil || string(patch) != want {
 			t.Errorf("the patch of a %T is %s with error %v, want %s", before, patch, err, want)
@@ -165,15 +165,15 @@ func TestDifference(t *testing.T) {
 	}
 }
 
-func TestStamp(t *testing.T) {
+func TestToken(t *testing.T) {
 	set := &appsv1.StatefulSet{}
-	if stamp := fence.StampOf(set); stamp != 0 {
-		t.Errorf("without a stamp got %d", stamp)
+	if token := fence.TokenOf(set); token != 0 {
+		t.Errorf("without a fencing token got %d", token)
 	}
-	fence.Stamp(set, 7)
+	fence.SetToken(set, 7)
 	for seq, want := range map[int64]error{6: fence.ErrFenced, 7: nil, 8: nil} {
 		if err := fence.Check(set, seq); !errors.Is(err, want) {
-			t.Errorf("record %d on stamp 7: got %v, want %v", seq, err, want)
+			t.Errorf("seq %d on fencing token 7: got %v, want %v", seq, err, want)
 		}
 	}
 }
