@@ -16,14 +16,14 @@ import (
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
-// Approvals are those of an owner of the given kind, oldest first.
+// Approvals returns the Approvals for an owner of the given kind, oldest first.
 func Approvals(ctx context.Context, reader client.Reader, kind string, owner client.Object) ([]v1alpha1.Approval, error) {
 	list := &v1alpha1.ApprovalList{}
 	if err := reader.List(ctx, list, client.InNamespace(owner.GetNamespace())); err != nil {
 		return nil, fmt.Errorf("cannot list Approvals: %w", err)
 	}
-	// The policy weir-approvals has asked RBAC about the kind and the name, so that they
-	// count no less than the UID: the UID alone would be anybody's word.
+	// The weir-approvals policy authorizes the approver by kind and name, so both must match. Any user
+	// could fill in the UID.
 	mine := slices.DeleteFunc(list.Items, func(a v1alpha1.Approval) bool {
 		of := &a.Spec.TargetRef
 		return of.Kind != kind || of.Name != owner.GetName() || of.UID != owner.GetUID()
@@ -37,9 +37,9 @@ func Approvals(ctx context.Context, reader client.Reader, kind string, owner cli
 	return mine, nil
 }
 
-// Answer says in the status of Approvals whether they counted. That is said once, so it
-// must not rest on an outdated owner: confirm is asked first. It is best effort, since the
-// next pass has the same to say. wrote is told of every write.
+// Answer writes to the status of each Approval whether it counted. An answer is final, so it first calls
+// confirm to check that the owner is current. It only logs errors, because the next reconcile tries
+// again. It calls wrote with the result of each write.
 func Answer(ctx context.Context, writer client.Client, confirm fence.Confirmation, now metav1.Time,
 	approvals []v1alpha1.Approval, answers []gate.Answer, wrote func(error)) {
 	if len(answers) == 0 {
@@ -47,7 +47,7 @@ func Answer(ctx context.Context, writer client.Client, confirm fence.Confirmatio
 	}
 	logger := log.FromContext(ctx).V(1)
 	if err := confirm(ctx); err != nil {
-		logger.Info("Cannot answer Approvals, the next pass will", "cause", err.Error())
+		logger.Info("Cannot answer Approvals, the next reconcile will", "cause", err.Error())
 		return
 	}
 	for _, answer := range answers {
@@ -67,7 +67,7 @@ func Answer(ctx context.Context, writer client.Client, confirm fence.Confirmatio
 		err := writer.Status().Update(ctx, approval)
 		wrote(err)
 		if err != nil {
-			logger.Info("Cannot answer an Approval, the next pass will", "approval", approval.Name, "cause", err.Error())
+			logger.Info("Cannot answer an Approval, the next reconcile will", "approval", approval.Name, "cause", err.Error())
 		}
 	}
 }

@@ -14,26 +14,23 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// ErrGone says that the owner does not exist, as the API server says.
+// ErrGone means that a live read did not find the owner.
 var ErrGone = errors.New("the owner does not exist")
 
-// Owners reads and writes the owners of one kind: the objects in whose status decisions
-// are recorded. It keeps each as it was written last, until the cache has that: a pass
-// that begins before the echo of a write has arrived rests on the write. The zero value
-// is ready for use, also from several goroutines.
+// Owners reads and writes the owners of one kind. An owner is an object whose status records decisions.
+// Owners keeps each written object until the cache catches up, so a reconcile always sees earlier
+// writes. The zero value is ready to use and safe for concurrent use.
 type Owners[T client.Object] struct {
 	mutex   sync.Mutex
 	written map[types.NamespacedName]T
 }
 
-// Read an owner into the given object, and return that or the newer one that was written.
-// That it is not in the cache means nothing: then it is read live. Without a cache it is
-// read live, too.
+// Read reads an owner and returns it, or the last written version if that is newer. It reads live if
+// cache is nil or does not have the owner.
 //
-// A pass that rests on live reads of everything else may have the owner from the cache:
-// its record is a compare-and-swap on the owner as it was read, and so is, without a
-// record, the confirmation before each effect. An outdated copy costs a pass, and changes
-// nothing; after that the owner is read live.
+// A cached owner is safe even if everything else is read live, because the status update and the
+// confirmation before each effect both compare its resourceVersion. A stale copy only causes a retry,
+// which reads the owner live.
 func (o *Owners[T]) Read(ctx context.Context, cache, live client.Reader, name types.NamespacedName, into T) (T, error) {
 	if cache != nil {
 		err := cache.Get(ctx, name, into)
@@ -53,8 +50,8 @@ func (o *Owners[T]) Read(ctx context.Context, cache, live client.Reader, name ty
 	return into, nil
 }
 
-// Record writes the status of an owner, on condition that nobody has written the owner
-// since it was read. The owner may not be changed after that.
+// Record updates an owner's status, unless the owner has changed since it was read. The caller must not
+// modify owner afterward.
 func (o *Owners[T]) Record(ctx context.Context, writer client.Client, owner T) error {
 	if err := writer.Status().Update(ctx, owner); err != nil {
 		return fmt.Errorf("cannot record the decision: %w", err)
@@ -63,9 +60,8 @@ func (o *Owners[T]) Record(ctx context.Context, writer client.Client, owner T) e
 	return nil
 }
 
-// SetFinalizer adds or removes a finalizer with a function of package controllerutil, and
-// returns the owner as it is then: with another resourceVersion, on which the rest of the
-// pass rests.
+// SetFinalizer applies set, which is controllerutil.AddFinalizer or RemoveFinalizer. It returns the
+// updated owner, which the rest of the reconcile must use.
 func (o *Owners[T]) SetFinalizer(ctx context.Context, writer client.Client, owner T, set func(client.Object, string) bool, finalizer string) (T, error) {
 	changed, ok := owner.DeepCopyObject().(T)
 	if !ok || !set(changed, finalizer) {
@@ -78,7 +74,7 @@ func (o *Owners[T]) SetFinalizer(ctx context.Context, writer client.Client, owne
 	return changed, nil
 }
 
-// keep an owner that was written just now.
+// keep remembers an owner that was just written.
 func (o *Owners[T]) keep(owner T) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -88,14 +84,14 @@ func (o *Owners[T]) keep(owner T) {
 	o.written[client.ObjectKeyFromObject(owner)] = owner
 }
 
-// Forget an owner that is gone.
+// Forget drops the remembered copy of a deleted owner.
 func (o *Owners[T]) Forget(name types.NamespacedName) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	delete(o.written, name)
 }
 
-// newest is what was written, if that is newer than what the cache has.
+// newest returns the last written version of an owner if it is newer than cached, and otherwise cached.
 func (o *Owners[T]) newest(cached T) T {
 	name := client.ObjectKeyFromObject(cached)
 	o.mutex.Lock()

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 )
 
-// owner of any kind: a Pod has a status, too.
+// owner returns a Pod to use as an owner. Any kind with a status would do.
 func owner(uid, version string) *corev1.Pod {
 	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web", UID: types.UID(uid), ResourceVersion: version}}
 }
@@ -26,11 +26,11 @@ func TestNewest(t *testing.T) {
 		remembersAfter  bool
 	}{
 		"Nothing":  {"what was not written is what the cache has", nil, owner("a", "7"), "7", false},
-		"Behind":   {"until the echo of a write arrives, it is what was written", owner("a", "10"), owner("a", "9"), "10", true},
-		"Echo":     {"after that, it is what the cache has", owner("a", "10"), owner("a", "10"), "10", false},
+		"Behind":   {"the written version wins until the cache catches up", owner("a", "10"), owner("a", "9"), "10", true},
+		"CaughtUp": {"after that, it is what the cache has", owner("a", "10"), owner("a", "10"), "10", false},
 		"Ahead":    {"others write too", owner("a", "10"), owner("a", "11"), "11", false},
 		"Other":    {"an owner of the same name is another one", owner("a", "10"), owner("b", "9"), "9", false},
-		"NoNumber": {"versions that cannot be compared tell nothing", owner("a", "10"), owner("a", "x"), "x", false},
+		"NoNumber": {"the cache wins if the versions cannot be compared", owner("a", "10"), owner("a", "x"), "x", false},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -48,7 +48,7 @@ func TestNewest(t *testing.T) {
 	}
 }
 
-// TestOwners: what is written is read at once, though the cache does not have it yet.
+// TestOwners checks that Read returns a write before the cache has it.
 func TestOwners(t *testing.T) {
 	build := func() client.Client {
 		return fake.NewClientBuilder().WithScheme(clientgoscheme.Scheme).WithObjects(owner("a", "1")).WithStatusSubresource(&corev1.Pod{}).Build()
@@ -69,17 +69,17 @@ func TestOwners(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := read().Status.Message; got != "recorded" {
-		t.Errorf("after the record the status is %q", got)
+		t.Errorf("after the status update the status is %q", got)
 	}
-	held, err := o.SetFinalizer(t.Context(), live, read(), controllerutil.AddFinalizer, "weir.dev/test")
-	if err != nil || len(held.Finalizers) != 1 || len(read().Finalizers) != 1 {
-		t.Errorf("the finalizers are %v, and read again %v: %v", held.Finalizers, read().Finalizers, err)
+	finalized, err := o.SetFinalizer(t.Context(), live, read(), controllerutil.AddFinalizer, "weir.dev/test")
+	if err != nil || len(finalized.Finalizers) != 1 || len(read().Finalizers) != 1 {
+		t.Errorf("the finalizers are %v, and read again %v: %v", finalized.Finalizers, read().Finalizers, err)
 	}
-	if same, err := o.SetFinalizer(t.Context(), live, held, controllerutil.AddFinalizer, "weir.dev/test"); err != nil || same != held {
+	if same, err := o.SetFinalizer(t.Context(), live, finalized, controllerutil.AddFinalizer, "weir.dev/test"); err != nil || same != finalized {
 		t.Errorf("a finalizer that is there is written again: %v", err)
 	}
 	if err := o.Record(t.Context(), live, recorded); err == nil {
-		t.Error("a record on an outdated owner is written")
+		t.Error("a status update on an outdated owner is written")
 	}
 	o.Forget(name)
 	if _, err := o.Read(t.Context(), nil, live, types.NamespacedName{Namespace: "shop", Name: "gone"}, &corev1.Pod{}); !errors.Is(err, ErrGone) {

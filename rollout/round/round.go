@@ -1,6 +1,5 @@
-// Package round is what every controller of releases does around a decision: it reads
-// the owner, whose status holds the record, repeats a pass while others write at the same
-// time, records by compare-and-swap, and answers Approvals.
+// Package round implements the parts of a reconcile that all release controllers share: reading the
+// owner, retrying after conflicts, updating the status and answering Approvals.
 package round
 
 import (
@@ -16,20 +15,19 @@ import (
 )
 
 const (
-	// MaxAttempts bounds the passes that follow each other at once when somebody else
-	// writes at the same time. After that the queue's back-off takes over.
+	// MaxAttempts limits the immediate attempts after conflicts. Then the work queue's backoff takes over.
 	MaxAttempts = 5
-	// MinWake keeps a timer that has just run out from making a busy loop.
+	// MinWake is the shortest requeue delay. It keeps an expired timer from causing a busy loop.
 	MinWake = 10 * time.Millisecond
-	// MaxAge of a decision that is recorded.
+	// MaxAge is how old a decision may be when it is recorded.
 	MaxAge = 10 * time.Second
 )
 
-// Repeat makes a pass, and further ones at once while others write at the same time.
-// again says that the one before came to nothing: what the caches have may be outdated.
-func Repeat(ctx context.Context, pass func(again bool) error) error {
+// Repeat calls reconcileOnce, and retries at once after a conflict. again is true on a retry, when the
+// caches may be stale.
+func Repeat(ctx context.Context, reconcileOnce func(again bool) error) error {
 	for attempt := 1; ; attempt++ {
-		err := pass(attempt > 1)
+		err := reconcileOnce(attempt > 1)
 		if !IsRace(err) || attempt == MaxAttempts {
 			return err
 		}
@@ -37,15 +35,14 @@ func Repeat(ctx context.Context, pass func(again bool) error) error {
 	}
 }
 
-// IsRace reports whether an error means that the world moved on since it was read, so that
-// reading and deciding again is the answer.
+// IsRace reports whether err means that an object changed after it was read. The caller should read and
+// decide again.
 func IsRace(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) ||
 		errors.Is(err, fence.ErrPrecondition) || errors.Is(err, fence.ErrFenced)
 }
 
-// CheckAge refuses to record a decision that is old: the times in a status are those of
-// its decision. A process that was stopped since then decides anew.
+// CheckAge rejects a decision that is older than MaxAge, because it would put stale times in the status.
 func CheckAge(decided, now time.Time) error {
 	if age := now.Sub(decided); age > MaxAge {
 		return fence.Unmet("the decision is %s old", age)
@@ -53,8 +50,7 @@ func CheckAge(decided, now time.Time) error {
 	return nil
 }
 
-// Next asks for another pass at the time at which a decision can change by time alone;
-// for none if that is zero.
+// Next returns a result that requeues at wake, or does not requeue if wake is zero.
 func Next(wake, now time.Time) reconcile.Result {
 	if wake.IsZero() {
 		return reconcile.Result{}

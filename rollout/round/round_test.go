@@ -20,28 +20,28 @@ import (
 func TestRepeat(t *testing.T) {
 	broken := errors.New("broken")
 	cases := map[string]struct {
-		reason string
-		errs   []error
-		passes int
-		want   error
+		reason   string
+		errs     []error
+		attempts int
+		want     error
 	}{
-		"Done":    {"a pass that ends well is the only one", []error{nil}, 1, nil},
-		"Meeting": {"when somebody else has written, the next pass follows at once", []error{fence.Unmet("changed"), fence.ErrFenced, nil}, 3, nil},
-		"Broken":  {"another error is for the queue", []error{broken}, 1, broken},
-		"Forever": {"what never works out is for the queue, too", []error{fence.ErrPrecondition}, round.MaxAttempts, fence.ErrPrecondition},
+		"Done":     {"a reconcile that ends well is the only one", []error{nil}, 1, nil},
+		"Conflict": {"when somebody else has written, the next reconcile follows at once", []error{fence.Unmet("changed"), fence.ErrFenced, nil}, 3, nil},
+		"Broken":   {"another error is for the queue", []error{broken}, 1, broken},
+		"Forever":  {"what never works out is for the queue, too", []error{fence.ErrPrecondition}, round.MaxAttempts, fence.ErrPrecondition},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			passes := 0
+			attempts := 0
 			err := round.Repeat(t.Context(), func(again bool) error {
-				if again != (passes > 0) {
-					t.Errorf("pass %d: again is %t", passes+1, again)
+				if again != (attempts > 0) {
+					t.Errorf("reconcile %d: again is %t", attempts+1, again)
 				}
-				passes++
-				return tc.errs[min(passes, len(tc.errs))-1]
+				attempts++
+				return tc.errs[min(attempts, len(tc.errs))-1]
 			})
-			if !errors.Is(err, tc.want) || passes != tc.passes {
-				t.Errorf("%s: got %v after %d passes, want %v after %d", tc.reason, err, passes, tc.want, tc.passes)
+			if !errors.Is(err, tc.want) || attempts != tc.attempts {
+				t.Errorf("%s: got %v after %d reconciles, want %v after %d", tc.reason, err, attempts, tc.want, tc.attempts)
 			}
 		})
 	}
@@ -56,7 +56,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// TestApprovals: of two owners with one name, an Approval is about one.
+// TestApprovals checks that Approvals are matched by kind and UID, and answered only for a current owner.
 func TestApprovals(t *testing.T) {
 	scheme := runtime.NewScheme()
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
