@@ -1,9 +1,7 @@
-// Package pods follows the pods of releases under way.
+// Package pods watches the pods of releases in progress. An idle Rollout needs no watch.
 //
-// It keeps no copy of them. It remembers which pods each version had, those
-// that are gone among them, since their metrics count as long as the release
-// lasts; and it calls when a pod of the canary gets into trouble, so that a
-// release reacts at once and no idle Rollout costs a watch.
+// It does not cache pods. It remembers the pod names of each revision, including deleted pods, whose metrics
+// count until the release ends. It also reports failing canary pods, so that the release reacts at once.
 package pods
 
 import (
@@ -26,13 +24,13 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// maxNames bounds what is remembered of one version. A version whose pods are
-// replaced more often than that has failed by other means.
+// maxNames limits the pods remembered per revision. A revision that replaces more pods has already
+// failed other checks.
 const maxNames = 1000
 
-// Release names the versions whose pods are followed.
+// Release identifies the revisions whose pods are watched.
 type Release struct {
-	// Number of the release. Another number begins anew.
+	// Number is the release number. A different number restarts the watch.
 	Number int64
 	// Stable and Canary are revisions. Stable may be empty.
 	Stable, Canary string
@@ -40,24 +38,23 @@ type Release struct {
 	RevisionLabel string
 }
 
-// Watcher follows the pods of releases. Its methods may be called from several
-// goroutines.
+// Watcher watches the pods of releases. It is safe for concurrent use.
 type Watcher struct {
 	client client.WithWatch
-	called func(owner v1alpha1.Key)
+	notify func(owner v1alpha1.Key)
 
 	mutex    sync.Mutex
 	ctx      context.Context
 	followed map[v1alpha1.Key]*followed
-	// troubled are the owners of releases in trouble that Trouble has not told of yet.
+	// troubled contains the owners with a change that Trouble has not reported yet.
 	troubled map[v1alpha1.Key]struct{}
 }
 
-// New makes a Watcher. called is called when a pod of the canary of a release
-// cannot start, has restarted or goes away; it must not block.
-func New(c client.WithWatch, called func(owner v1alpha1.Key)) *Watcher {
+// New returns a Watcher that calls notify when a canary pod cannot start, restarts or is deleted. notify
+// must not block.
+func New(c client.WithWatch, notify func(owner v1alpha1.Key)) *Watcher {
 	return &Watcher{
-		client: c, called: called,
+		client: c, notify: notify,
 		followed: map[v1alpha1.Key]*followed{}, troubled: map[v1alpha1.Key]struct{}{},
 	}
 }
@@ -74,8 +71,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 	return nil
 }
 
-// Follow the pods of a release from now on. Following the same again costs
-// nothing.
+// Follow starts watching the pods of a release. It does nothing if they are already watched.
 func (w *Watcher) Follow(owner v1alpha1.Key, release Release) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
@@ -87,7 +83,7 @@ func (w *Watcher) Follow(owner v1alpha1.Key, release Release) {
 	}
 	f := &followed{
 		owner: owner, release: release, trouble: w.trouble,
-		seen: map[string]pod{}, number: map[string]int{}, stop: func() {},
+		seen: map[string]pod{}, counts: map[string]int{}, stop: func() {},
 	}
 	w.followed[owner] = f
 	if w.ctx != nil {
@@ -95,7 +91,7 @@ func (w *Watcher) Follow(owner v1alpha1.Key, release Release) {
 	}
 }
 
-// Forget the pods of an owner's release.
+// Forget stops watching the pods of an owner's release.
 func (w *Watcher) Forget(owner v1alpha1.Key) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
@@ -106,9 +102,8 @@ func (w *Watcher) Forget(owner v1alpha1.Key) {
 	delete(w.troubled, owner)
 }
 
-// Trouble tells whether a pod of the canary got into trouble, or out of it,
-// since it was last asked. Who learns of it must look for himself: what became
-// of the pods meanwhile is for the API server to say.
+// Trouble reports whether a canary pod has failed or recovered since the last call. The caller must read
+// the current state of the pods from the API server.
 func (w *Watcher) Trouble(owner v1alpha1.Key) bool {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
@@ -117,8 +112,7 @@ func (w *Watcher) Trouble(owner v1alpha1.Key) bool {
 	return ok
 }
 
-// TellAgain takes back that Trouble has told of a release, for whoever could not
-// look.
+// TellAgain makes the next call to Trouble return true. Use it if the pods could not be read.
 func (w *Watcher) TellAgain(owner v1alpha1.Key) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
@@ -127,7 +121,7 @@ func (w *Watcher) TellAgain(owner v1alpha1.Key) {
 	}
 }
 
-// trouble notes it and calls.
+// trouble marks an owner for Trouble and calls notify.
 func (w *Watcher) trouble(owner v1alpha1.Key) {
 	w.mutex.Lock()
 	_, ok := w.followed[owner]
@@ -136,13 +130,12 @@ func (w *Watcher) trouble(owner v1alpha1.Key) {
 	}
 	w.mutex.Unlock()
 	if ok {
-		w.called(owner)
+		w.notify(owner)
 	}
 }
 
-// Names of the pods of both versions that were seen in this release: those that are there
-// first, and the oldest of them first.
-// ok is false while they have not been listed yet.
+// Names returns the pods of both revisions seen during the release: existing pods first, then oldest
+// first. ok is false until the pods have been listed.
 func (w *Watcher) Names(owner v1alpha1.Key) (stable, canary []string, ok bool) {
 	w.mutex.Lock()
 	f := w.followed[owner]
@@ -153,7 +146,7 @@ func (w *Watcher) Names(owner v1alpha1.Key) (stable, canary []string, ok bool) {
 	return f.names()
 }
 
-// run watches for one release. The caller holds the mutex.
+// run starts the watch for one release. The caller must hold the mutex.
 func (w *Watcher) run(f *followed) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	f.stop = cancel
@@ -163,8 +156,7 @@ func (w *Watcher) run(f *followed) {
 	}
 	wanted, err := labels.NewRequirement(f.release.RevisionLabel, selection.In, revisions)
 	if err != nil {
-		// Revisions are label values by their making. Were one not, there would
-		// be no pods of it either.
+		// No pod can have an invalid label, so there is nothing to watch.
 		return
 	}
 	selector := labels.NewSelector().Add(*wanted)
@@ -190,8 +182,7 @@ func (w *Watcher) run(f *followed) {
 	go reflector.RunWithContext(ctx)
 }
 
-// followed is what is remembered of the pods of one release. It is the store of
-// a reflector.
+// followed is the reflector store that tracks the pods of one release.
 type followed struct {
 	owner   v1alpha1.Key
 	release Release
@@ -201,22 +192,22 @@ type followed struct {
 	mutex  sync.Mutex
 	listed bool
 	seen   map[string]pod
-	// number of those seen, by revision.
-	number map[string]int
+	// counts counts the pods in seen by revision.
+	counts map[string]int
 }
 
-// pod is what is remembered of one pod.
+// pod is the tracked state of one pod.
 type pod struct {
 	revision string
-	// state changes when the pod gets into trouble, or out of it.
+	// state changes when the pod fails or recovers.
 	state string
 	gone  bool
-	// ran says that a container has run at some time, and ended that none will any more.
+	// ran is true if a container has ever run. ended is true if no container will run again.
 	ran, ended bool
-	born       time.Time
+	created    time.Time
 }
 
-// rank puts pods that are gone behind the others.
+// rank sorts deleted pods last.
 func (p pod) rank() int {
 	if p.gone {
 		return 1
@@ -225,13 +216,13 @@ func (p pod) rank() int {
 }
 
 // Add implements toolscache.ReflectorStore.
-func (f *followed) Add(obj any) error { return f.see(obj, false) }
+func (f *followed) Add(obj any) error { return f.track(obj, false) }
 
 // Update implements toolscache.ReflectorStore.
-func (f *followed) Update(obj any) error { return f.see(obj, false) }
+func (f *followed) Update(obj any) error { return f.track(obj, false) }
 
 // Delete implements toolscache.ReflectorStore.
-func (f *followed) Delete(obj any) error { return f.see(obj, true) }
+func (f *followed) Delete(obj any) error { return f.track(obj, true) }
 
 // Resync implements toolscache.ReflectorStore.
 func (f *followed) Resync() error { return nil }
@@ -240,12 +231,12 @@ func (f *followed) Resync() error { return nil }
 func (f *followed) Replace(objs []any, _ string) error {
 	f.mutex.Lock()
 	for name, p := range f.seen {
-		p.gone, p.ended = true, true // Unless it is listed.
+		p.gone, p.ended = true, true // The loop below resets this for listed pods.
 		f.seen[name] = p
 	}
 	f.mutex.Unlock()
 	for _, obj := range objs {
-		if err := f.see(obj, false); err != nil {
+		if err := f.track(obj, false); err != nil {
 			return err
 		}
 	}
@@ -255,41 +246,40 @@ func (f *followed) Replace(objs []any, _ string) error {
 	return nil
 }
 
-// see remembers a pod and calls when its trouble has changed.
-func (f *followed) see(obj any, gone bool) error {
+// track stores a pod's state and reports a change in a canary pod.
+func (f *followed) track(obj any, gone bool) error {
 	p, ok := obj.(*corev1.Pod)
 	if !ok {
 		return fmt.Errorf("cannot follow pods of %s: got a %T", f.owner, obj)
 	}
-	now := pod{revision: p.Labels[f.release.RevisionLabel], state: state(p, gone), gone: gone, born: p.CreationTimestamp.Time}
+	now := pod{revision: p.Labels[f.release.RevisionLabel], state: state(p, gone), gone: gone, created: p.CreationTimestamp.Time}
 	now.ended = gone || p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
 	f.mutex.Lock()
 	old, known := f.seen[p.Name]
 	now.ran = old.ran || slices.ContainsFunc(p.Status.ContainerStatuses, hasRun)
-	if !known && f.number[now.revision] < maxNames {
-		f.number[now.revision]++
+	if !known && f.counts[now.revision] < maxNames {
+		f.counts[now.revision]++
 		known = true
 	}
 	if known {
 		f.seen[p.Name] = now
 	}
 	f.mutex.Unlock()
-	// A new pod without trouble tells nothing that its ReplicaSet does not.
+	// A new, healthy pod is not reported, because its controller's status already shows it.
 	if now.revision == f.release.Canary && now.state != old.state {
 		f.trouble(f.owner)
 	}
 	return nil
 }
 
-// hasRun tells whether a container runs, or ever did.
+// hasRun reports whether a container has ever run.
 func hasRun(c corev1.ContainerStatus) bool {
 	ended := c.State.Terminated
 	return c.State.Running != nil || c.RestartCount > 0 || ended != nil && !ended.StartedAt.IsZero()
 }
 
-// names are the pods of both versions: those that are there first, and the oldest first, so
-// that whoever looks at some of many has the same ones for long. Pods that ended before they
-// ran, such as evicted ones, have no metrics that anybody could miss.
+// names implements [Watcher.Names]. Its order keeps a sample of the first pods stable over time. It
+// omits pods that ended before they ran, such as evicted pods, because they have no metrics.
 func (f *followed) names() (stable, canary []string, ok bool) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
@@ -304,13 +294,13 @@ func (f *followed) names() (stable, canary []string, ok bool) {
 	}
 	for _, names := range [][]string{stable, canary} {
 		slices.SortFunc(names, func(a, b string) int {
-			return cmp.Or(f.seen[a].rank()-f.seen[b].rank(), f.seen[a].born.Compare(f.seen[b].born), cmp.Compare(a, b))
+			return cmp.Or(f.seen[a].rank()-f.seen[b].rank(), f.seen[a].created.Compare(f.seen[b].created), cmp.Compare(a, b))
 		})
 	}
 	return stable, canary, f.listed
 }
 
-// state tells troubles apart; it is empty for a pod that has none.
+// state returns a summary of a pod's failures for comparison, or "" for a healthy pod.
 func state(p *corev1.Pod, gone bool) string {
 	if gone {
 		return "gone"
@@ -319,7 +309,7 @@ func state(p *corev1.Pod, gone bool) string {
 	if p.DeletionTimestamp != nil {
 		s += "terminating "
 	}
-	if p.Status.Phase == corev1.PodFailed { // A pod that the kubelet refuses has no status of containers.
+	if p.Status.Phase == corev1.PodFailed { // A pod that the kubelet rejects has no container statuses.
 		s += "failed "
 	}
 	for _, c := range p.Status.Conditions {
@@ -329,19 +319,19 @@ func state(p *corev1.Pod, gone bool) string {
 	}
 	for _, statuses := range [][]corev1.ContainerStatus{p.Status.InitContainerStatuses, p.Status.ContainerStatuses} {
 		for i := range statuses {
-			s += container(&statuses[i])
+			s += containerState(&statuses[i])
 		}
 	}
 	return s
 }
 
-// container tells the troubles of a container apart.
-func container(c *corev1.ContainerStatus) string {
+// containerState returns a summary of a container's failures, or "".
+func containerState(c *corev1.ContainerStatus) string {
 	s := ""
 	if c.RestartCount > 0 {
 		s += fmt.Sprintf("%s restarts=%d ", c.Name, c.RestartCount)
 	}
-	// Every pod waits for its images and its init containers: those are no news.
+	// Waiting for images and init containers is normal.
 	if w := c.State.Waiting; w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing" {
 		s += c.Name + " " + w.Reason + " "
 	}

@@ -19,13 +19,13 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-const hashLabel = "revision"
+const revisionLabel = "revision"
 
 var web = v1alpha1.RolloutKey(types.NamespacedName{Namespace: "shop", Name: "web"})
 
-// newPod is a running pod of a revision.
+// newPod returns a running pod of a revision.
 func newPod(name, revision string, with ...func(*corev1.Pod)) *corev1.Pod {
-	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, Labels: map[string]string{hashLabel: revision}}}
+	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, Labels: map[string]string{revisionLabel: revision}}}
 	p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "app", State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
 	for _, f := range with {
 		f(p)
@@ -61,25 +61,25 @@ func TestTrouble(t *testing.T) {
 		gone   bool
 		calls  int
 	}{
-		"New":           {reason: "a pod without trouble is no news", after: newPod("p", "w1"), calls: 0},
+		"New":           {reason: "a healthy pod is not reported", after: newPod("p", "w1"), calls: 0},
 		"Starting":      {reason: "every pod waits for its image", after: newPod("p", "w1", waiting("ContainerCreating")), calls: 0},
 		"Crash":         {reason: "a restart is trouble", before: newPod("p", "w1"), after: newPod("p", "w1", restarted(1)), calls: 1},
-		"CrashAgain":    {reason: "so is every further one", before: newPod("p", "w1", restarted(1)), after: newPod("p", "w1", restarted(2)), calls: 1},
-		"Refused":       {reason: "so is a pod that the kubelet refuses", before: newPod("p", "w1"), after: newPod("p", "w1", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed }), calls: 1},
-		"Same":          {reason: "an update that changes no trouble is no news", before: newPod("p", "w1", restarted(1)), after: newPod("p", "w1", restarted(1)), calls: 0},
+		"CrashAgain":    {reason: "every further restart is reported", before: newPod("p", "w1", restarted(1)), after: newPod("p", "w1", restarted(2)), calls: 1},
+		"Refused":       {reason: "a pod that the kubelet rejects is reported", before: newPod("p", "w1"), after: newPod("p", "w1", func(p *corev1.Pod) { p.Status.Phase = corev1.PodFailed }), calls: 1},
+		"Same":          {reason: "an unchanged failure is not reported again", before: newPod("p", "w1", restarted(1)), after: newPod("p", "w1", restarted(1)), calls: 0},
 		"Image":         {reason: "an image that cannot be pulled is trouble", after: newPod("p", "w1", waiting("ImagePullBackOff")), calls: 1},
 		"Unschedulable": {reason: "a pod that no node takes is trouble", after: newPod("p", "w1", unschedulable), calls: 1},
-		"Scheduled":     {reason: "its end is news too", before: newPod("p", "w1", unschedulable), after: newPod("p", "w1"), calls: 1},
-		"Terminating":   {reason: "a pod on its way out is news", before: newPod("p", "w1"), after: newPod("p", "w1", terminating), calls: 1},
-		"Gone":          {reason: "a pod that is gone is news", before: newPod("p", "w1"), after: newPod("p", "w1"), gone: true, calls: 1},
+		"Scheduled":     {reason: "a recovery is reported", before: newPod("p", "w1", unschedulable), after: newPod("p", "w1"), calls: 1},
+		"Terminating":   {reason: "a terminating pod is reported", before: newPod("p", "w1"), after: newPod("p", "w1", terminating), calls: 1},
+		"Gone":          {reason: "a deleted pod is reported", before: newPod("p", "w1"), after: newPod("p", "w1"), gone: true, calls: 1},
 		"Stable":        {reason: "the stable version's troubles are its own", before: newPod("p", "a"), after: newPod("p", "a", restarted(1)), calls: 0},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			calls := 0
 			f := &followed{
-				owner: web, release: Release{RevisionLabel: hashLabel, Number: 1, Stable: "a", Canary: "w1"},
-				seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) { calls++ },
+				owner: web, release: Release{RevisionLabel: revisionLabel, Number: 1, Stable: "a", Canary: "w1"},
+				seen: map[string]pod{}, counts: map[string]int{}, trouble: func(v1alpha1.Key) { calls++ },
 			}
 			if tc.before != nil {
 				if err := f.Replace([]any{tc.before}, ""); err != nil {
@@ -101,8 +101,8 @@ func TestTrouble(t *testing.T) {
 	}
 }
 
-func TestNamesKeepThoseThatAreGone(t *testing.T) {
-	f := &followed{owner: web, release: Release{RevisionLabel: hashLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
+func TestNamesKeepDeletedPods(t *testing.T) {
+	f := &followed{owner: web, release: Release{RevisionLabel: revisionLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, counts: map[string]int{}, trouble: func(v1alpha1.Key) {}}
 	if _, _, ok := f.names(); ok {
 		t.Error("before the first list nothing is known")
 	}
@@ -120,9 +120,9 @@ func TestNamesKeepThoseThatAreGone(t *testing.T) {
 	if diff := cmp.Diff([][]string{{"s"}, {"a", "c", "b"}}, [][]string{stable, canary}); diff != "" || !ok {
 		t.Errorf("pods that are gone served too: -want, +got:\n%s", diff)
 	}
-	old, young := newPod("z", "a"), newPod("t", "a")
-	young.CreationTimestamp = metav1.Now()
-	if err := f.Replace([]any{young, old}, ""); err != nil {
+	old, recent := newPod("z", "a"), newPod("t", "a")
+	recent.CreationTimestamp = metav1.Now()
+	if err := f.Replace([]any{recent, old}, ""); err != nil {
 		t.Fatal(err)
 	}
 	stable, canary, _ = f.names()
@@ -134,10 +134,10 @@ func TestNamesKeepThoseThatAreGone(t *testing.T) {
 	}
 }
 
-// TestPodsThatNeverRan: an evicted pod has no metrics, and its successor has them.
+// TestPodsThatNeverRan checks that pods that ended before they ran are omitted, because they have no metrics.
 func TestPodsThatNeverRan(t *testing.T) {
 	evicted := func(p *corev1.Pod) { p.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted"} }
-	f := &followed{owner: web, release: Release{RevisionLabel: hashLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
+	f := &followed{owner: web, release: Release{RevisionLabel: revisionLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, counts: map[string]int{}, trouble: func(v1alpha1.Key) {}}
 	for _, err := range []error{
 		f.Replace([]any{newPod("preempted", "w1", waiting("ContainerCreating")), newPod("evicted", "w1", evicted), newPod("served", "w1")}, ""),
 		f.Add(newPod("starting", "w1", waiting("ContainerCreating"))),
@@ -154,7 +154,7 @@ func TestPodsThatNeverRan(t *testing.T) {
 }
 
 func TestNamesAreBoundedByVersion(t *testing.T) {
-	f := &followed{owner: web, release: Release{RevisionLabel: hashLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, number: map[string]int{}, trouble: func(v1alpha1.Key) {}}
+	f := &followed{owner: web, release: Release{RevisionLabel: revisionLabel, Stable: "a", Canary: "w1"}, seen: map[string]pod{}, counts: map[string]int{}, trouble: func(v1alpha1.Key) {}}
 	var pods []any
 	for i := range maxNames + 1 {
 		pods = append(pods, newPod(fmt.Sprintf("s%d", i), "a"))
@@ -175,7 +175,7 @@ func TestWatch(t *testing.T) {
 	}
 	trouble := make(chan v1alpha1.Key, 10)
 	w := New(c, func(rollout v1alpha1.Key) { trouble <- rollout })
-	w.Follow(web, Release{RevisionLabel: hashLabel, Number: 1, Stable: "a", Canary: "w1"})
+	w.Follow(web, Release{RevisionLabel: revisionLabel, Number: 1, Stable: "a", Canary: "w1"})
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- w.Start(ctx) }()
@@ -186,7 +186,7 @@ func TestWatch(t *testing.T) {
 		}
 	}()
 
-	<-c.watching // The fake client does not tell a watch what has happened since the list.
+	<-c.watching // The fake client drops events between the list and the watch.
 	crashed := newPod("c2", "w1", restarted(1))
 	if err := c.Create(ctx, crashed); err != nil {
 		t.Fatal(err)
@@ -200,24 +200,24 @@ func TestWatch(t *testing.T) {
 		t.Fatal("a crash of the canary calls: no call within 30 s")
 	}
 	if !w.Trouble(web) || w.Trouble(web) {
-		t.Error("trouble is told once")
+		t.Error("Trouble must return true exactly once")
 	}
 	w.TellAgain(web)
 	if !w.Trouble(web) {
-		t.Error("trouble that nobody could look at is told again")
+		t.Error("Trouble must return true after TellAgain")
 	}
 	stable, canary, ok := w.Names(web)
 	if !ok || !slices.Equal(stable, []string{"s1"}) || !slices.Equal(canary, []string{"c1", "c2"}) {
 		t.Errorf("pods of both versions are known: got %v, %v, %t", stable, canary, ok)
 	}
-	w.Follow(web, Release{RevisionLabel: hashLabel, Number: 2, Stable: "w1", Canary: "w2"})
+	w.Follow(web, Release{RevisionLabel: revisionLabel, Number: 2, Stable: "w1", Canary: "w2"})
 	if _, _, ok := w.Names(web); ok {
 		if _, canary, _ := w.Names(web); len(canary) > 0 {
 			t.Errorf("another release begins anew: got %v", canary)
 		}
 	}
 	another := v1alpha1.Key{Kind: "Another", NamespacedName: web.NamespacedName}
-	w.Follow(another, Release{RevisionLabel: hashLabel, Number: 1, Canary: "x"})
+	w.Follow(another, Release{RevisionLabel: revisionLabel, Number: 1, Canary: "x"})
 	w.Forget(web)
 	if _, _, ok := w.Names(web); ok {
 		t.Error("what is forgotten has no pods")
@@ -227,8 +227,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// noBookmarks says what the fake client cannot do, so that the reflector lists
-// and then watches.
+// noBookmarks makes the reflector list and then watch, because the fake client does not support streaming lists.
 type noBookmarks struct {
 	client.WithWatch
 	watching chan struct{}
