@@ -18,17 +18,15 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// canarySuffix ends the names of the canary's Services.
 const canarySuffix = "-canary"
 
-// CanaryName is the name of the Service that selects the canary's pods
-// beside the user's Service of the given name. A name that would be too long
-// is cut, and made unique by a hash of the whole.
+// CanaryName returns the name of the canary Service for a user's Service.
 func CanaryName(service string) string {
 	return BoundedName(service, canarySuffix, validation.DNS1035LabelMaxLength)
 }
 
-// BoundedName appends a suffix to a name, within limit characters.
+// BoundedName appends a suffix to a name. If the result would exceed limit, it truncates the name and
+// adds a hash to keep it unique.
 func BoundedName(name, suffix string, limit int) string {
 	if len(name)+len(suffix) <= limit {
 		return name + suffix
@@ -38,10 +36,9 @@ func BoundedName(name, suffix string, limit int) string {
 	return name[:limit-len(suffix)-len(mark)] + mark + suffix
 }
 
-// EnsureCanary makes the canary's twin of a user's Service, or brings it up to
-// date.
+// EnsureCanary creates or updates the canary Service for a user's Service.
 func (c *Client) EnsureCanary(ctx context.Context, effect decide.Effect) error {
-	user, err := c.userOf(ctx, effect.Name)
+	user, err := c.userService(ctx, effect.Name)
 	if err != nil {
 		return err
 	}
@@ -57,8 +54,8 @@ func (c *Client) EnsureCanary(ctx context.Context, effect decide.Effect) error {
 		hideFromMonitoring(want)
 	}
 	fit := w.fit(user, effect.Revision)
-	c.put(want, fit, fit)
-	fence.Stamp(want, c.Rollout.Status.Record.Seq)
+	c.setTargeting(want, fit, fit)
+	fence.SetToken(want, c.Rollout.Status.Record.Seq)
 	have, err := c.Get(ctx, effect.Name)
 	if apierrors.IsNotFound(err) {
 		return c.Fence.Create(ctx, c.Confirm, want)
@@ -78,35 +75,35 @@ func (c *Client) EnsureCanary(ctx context.Context, effect decide.Effect) error {
 	have.Spec.Selector = want.Spec.Selector
 	have.Spec.Ports = want.Spec.Ports
 	have.Labels = want.Labels
-	annotateTwin(have, want.Annotations)
+	syncAnnotations(have, want.Annotations)
 	have.OwnerReferences = want.OwnerReferences
-	fence.Stamp(have, c.Rollout.Status.Record.Seq)
+	fence.SetToken(have, c.Rollout.Status.Record.Seq)
 	return c.Fence.Patch(ctx, c.Confirm, before, have)
 }
 
-// hideFromMonitoring removes what monitoring finds a twin by, which would scrape the pods of the
-// user's Service twice.
-func hideFromMonitoring(twin *corev1.Service) {
-	kept := append([]string{v1alpha1.GroupVersion.Group}, steering...)
-	twin.Labels = only(twin.Labels, func(key, _ string) bool { return inDomain(key, kept) })
-	twin.Annotations = only(twin.Annotations, func(key, _ string) bool { return !scraped(key) })
+// hideFromMonitoring removes the metadata that monitoring discovers a Service by, so that pods behind
+// the user's Service are not scraped twice.
+func hideFromMonitoring(canary *corev1.Service) {
+	kept := append([]string{v1alpha1.GroupVersion.Group}, routingDomains...)
+	canary.Labels = filter(canary.Labels, func(key, _ string) bool { return inDomain(key, kept) })
+	canary.Annotations = filter(canary.Annotations, func(key, _ string) bool { return !scraped(key) })
 }
 
-// openNodePorts makes the twin of a NodePort Service one as well, if the gateway needs that.
-// Otherwise an untested version must not be reachable from outside the cluster.
-func (c *Client) openNodePorts(ctx context.Context, user, twin *corev1.Service) error {
+// openNodePorts gives the canary Service node ports if the user's Service is a NodePort Service and the
+// gateway needs them. Otherwise an untested version must not be reachable from outside the cluster.
+func (c *Client) openNodePorts(ctx context.Context, user, canary *corev1.Service) error {
 	if user.Spec.Type != corev1.ServiceTypeNodePort || c.Routes == nil {
 		return nil
 	}
 	routes, err := c.Routes(ctx)
 	if routes.NodePorts {
-		twin.Spec.Type, twin.Spec.ExternalTrafficPolicy = user.Spec.Type, user.Spec.ExternalTrafficPolicy
+		canary.Spec.Type, canary.Spec.ExternalTrafficPolicy = user.Spec.Type, user.Spec.ExternalTrafficPolicy
 	}
 	return err
 }
 
-// userOf reads the user's Service of which name is the twin.
-func (c *Client) userOf(ctx context.Context, name string) (*corev1.Service, error) {
+// userService reads the user's Service that corresponds to the named canary Service.
+func (c *Client) userService(ctx context.Context, name string) (*corev1.Service, error) {
 	for _, user := range slices.Concat(c.Routed, c.Unrouted) {
 		if CanaryName(user) == name {
 			service := &corev1.Service{}
@@ -119,24 +116,22 @@ func (c *Client) userOf(ctx context.Context, name string) (*corev1.Service, erro
 			return service, nil
 		}
 	}
-	return nil, fence.Unmet("Service %q is not the twin of any of %q", name, c.Routed)
+	return nil, fence.Unmet("Service %q is not the canary Service of any of %q", name, c.Routed)
 }
 
-// NewCanary is the canary's twin of a user's Service: the same ports and ways
-// of delivery, inside the cluster only, and of the pods those of one revision.
+// NewCanary builds a canary Service: a cluster-internal copy of the user's Service that selects one revision.
 func (w *Workload) NewCanary(user *corev1.Service, name, revision string) *corev1.Service {
-	selector := w.withoutHash(user.Spec.Selector)
+	selector := w.withoutRevision(user.Spec.Selector)
 	selector[w.RevisionLabel] = revision
 	taken := w.copied(user)
-	twin := &corev1.Service{
+	canary := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace:   w.Rollout.Namespace,
 			Name:        name,
 			Labels:      taken.labels,
 			Annotations: taken.annotations,
-			// It goes with the workload, as the canary's pods do. A route may still
-			// send traffic to it when the Rollout is deleted in the foreground, or
-			// by force.
+			// The workload owns the Service, as it owns the canary's pods. A route may still use the
+			// Service after a foreground or forced deletion of the Rollout.
 			OwnerReferences: []metav1.OwnerReference{w.Owner},
 		},
 		Spec: corev1.ServiceSpec{
@@ -150,39 +145,39 @@ func (w *Workload) NewCanary(user *corev1.Service, name, revision string) *corev
 			IPFamilyPolicy:           user.Spec.IPFamilyPolicy,
 		},
 	}
-	twin.Annotations[copiedAnnotation] = taken.digest() // Of these maps, before there is anything of Weir's in them.
-	twin.Labels[v1alpha1.ManagedLabel] = w.Rollout.Name
-	twin.Labels[v1alpha1.RolloutLabel] = w.Rollout.Name
-	twin.Labels[v1alpha1.PinLabel] = revision
+	canary.Annotations[copiedAnnotation] = taken.digest() // Hash the maps before adding Weir's entries.
+	canary.Labels[v1alpha1.ManagedLabel] = w.Rollout.Name
+	canary.Labels[v1alpha1.RolloutLabel] = w.Rollout.Name
+	canary.Labels[v1alpha1.PinLabel] = revision
 	if user.Spec.ClusterIP == corev1.ClusterIPNone {
-		twin.Spec.ClusterIP = corev1.ClusterIPNone
+		canary.Spec.ClusterIP = corev1.ClusterIPNone
 	}
 	for _, port := range user.Spec.Ports {
 		port.NodePort = 0
-		twin.Spec.Ports = append(twin.Spec.Ports, port)
+		canary.Spec.Ports = append(canary.Spec.Ports, port)
 	}
-	return twin
+	return canary
 }
 
-// DeleteCanary deletes the canary's twin of a Service.
+// DeleteCanary deletes a canary Service. It fails while the routes are split.
 func (c *Client) DeleteCanary(ctx context.Context, effect decide.Effect) error {
-	twin, err := c.Get(ctx, effect.Name)
+	canary, err := c.Get(ctx, effect.Name)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if twin.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name {
-		return fence.Unmet("Service %q was not made by Weir for this Rollout", twin.Name)
+	if canary.Labels[v1alpha1.ManagedLabel] != c.Rollout.Name {
+		return fence.Unmet("Service %q was not made by Weir for this Rollout", canary.Name)
 	}
 	if err := c.CheckRoutesRestored(ctx); err != nil {
 		return err
 	}
-	return c.Fence.Delete(ctx, c.Confirm, twin, metav1.DeletePropagationBackground)
+	return c.Fence.Delete(ctx, c.Confirm, canary, metav1.DeletePropagationBackground)
 }
 
-// checkNoWeight makes sure that the routes send nothing to the canary.
+// checkNoWeight checks that the routes send no traffic to the canary.
 func (c *Client) checkNoWeight(ctx context.Context) error {
 	if c.Routes == nil {
 		return nil
@@ -192,15 +187,14 @@ func (c *Client) checkNoWeight(ctx context.Context) error {
 		return err
 	}
 	if routes.Exposes() || !routes.Processed {
-		return fence.Unmet("the routes send %s to the canary, beside the weight %t, processed %t",
+		return fence.Unmet("the routes send %s to the canary, routing rules %t, processed %t",
 			v1alpha1.FormatWeight(routes.Weight), routes.Extras || routes.Stray, routes.Processed)
 	}
 	return nil
 }
 
-// CheckNoTraffic makes sure that the routes send nothing to the pods of a hash.
-// What they send to the canary's Services is of no concern to a set of another
-// release, which a process that was stopped has made too late.
+// CheckNoTraffic checks that the routes send no traffic to the pods of a revision. A stalled process may
+// have left pods of an earlier release, which get traffic only if a canary Service selects them.
 func (c *Client) CheckNoTraffic(ctx context.Context, hash string) error {
 	serves := c.checkNoWeight(ctx)
 	if serves == nil || !errors.Is(serves, fence.ErrPrecondition) || hash == c.Rollout.Status.Canary.Revision {
@@ -220,8 +214,8 @@ func (c *Client) CheckNoTraffic(ctx context.Context, hash string) error {
 	return nil
 }
 
-// CheckRoutesRestored makes sure that every route is as its user wrote it, and that
-// the data plane has taken note of that: no backend of Weir's is referred to.
+// CheckRoutesRestored checks that no route refers to a canary Service, and that the data plane has
+// applied the routes.
 func (c *Client) CheckRoutesRestored(ctx context.Context) error {
 	if c.Routes == nil {
 		return nil

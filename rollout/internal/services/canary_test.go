@@ -12,8 +12,8 @@ import (
 	"github.com/weir-dev/weir/providers"
 )
 
-// TestTwinObject: what the canary's Service looks like.
-func TestTwinObject(t *testing.T) {
+// TestNewCanary checks every field of a new canary Service.
+func TestNewCanary(t *testing.T) {
 	distribution := "PreferSameZone"
 	protocol := "kubernetes.io/h2c"
 	user := service(func(s *corev1.Service) {
@@ -42,15 +42,16 @@ func TestTwinObject(t *testing.T) {
 		},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("the twin (-want +got):\n%s", diff)
+		t.Errorf("the canary Service (-want +got):\n%s", diff)
 	}
 	if _, leaked := user.Spec.Selector[revisionLabel]; leaked || user.Spec.Ports[0].NodePort != 30080 {
-		t.Error("the user's Service must not change with its twin")
+		t.Error("the user's Service must not change with its canary Service")
 	}
 }
 
-// TestNodePortTwin: the canary gets node ports of its own only if the user's Service has some and the gateway needs them.
-func TestNodePortTwin(t *testing.T) {
+// TestCanaryNodePorts checks that the canary Service gets node ports only if the user's Service has them
+// and the gateway needs them.
+func TestCanaryNodePorts(t *testing.T) {
 	for _, tc := range []struct {
 		needed     bool
 		user, want corev1.ServiceType
@@ -60,12 +61,12 @@ func TestNodePortTwin(t *testing.T) {
 		{true, corev1.ServiceTypeClusterIP, ""},
 	} {
 		user := service(func(s *corev1.Service) { s.Spec.Type = tc.user })
-		twin := testWorkload.NewCanary(user, "web-canary", "w123456789")
+		canary := testWorkload.NewCanary(user, "web-canary", "w123456789")
 		c := Client{Routes: func(context.Context) (providers.Observation, error) {
 			return providers.Observation{NodePorts: tc.needed}, nil
 		}}
-		if err := c.openNodePorts(t.Context(), user, twin); err != nil || twin.Spec.Type != tc.want || twin.Spec.Ports[0].NodePort != 0 {
-			t.Errorf("%+v: got %+v, error %v", tc, twin.Spec, err)
+		if err := c.openNodePorts(t.Context(), user, canary); err != nil || canary.Spec.Type != tc.want || canary.Spec.Ports[0].NodePort != 0 {
+			t.Errorf("%+v: got %+v, error %v", tc, canary.Spec, err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestPushesPage does to the Services of docs/pushes.md what the page says of them.
+// TestPushesPage checks that the example Services in docs/pushes.md behave as documented.
 func TestPushesPage(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/pushes.md")
 	if err != nil {
@@ -21,7 +21,7 @@ func TestPushesPage(t *testing.T) {
 	}
 	_, section, _ := strings.Cut(string(text), "\n## Services\n")
 	blocks := strings.Split(section, "```")
-	// Where the Service leads: before the push, and in the release for stable and for the new version.
+	// Each row has the target port before the push, for the stable version, and for the new version.
 	for i, want := range [][3]string{{"8080", "8080", "9090"}, {"http", "http", "http"}} {
 		push := strings.TrimPrefix(blocks[2*i+1], "yaml\n")
 		before := push
@@ -47,8 +47,8 @@ func TestPushesPage(t *testing.T) {
 			}
 		})
 		s := withTemplates(r, &newest.Spec.Template, stableHash, &old.Spec.Template)
-		lead := func(f front) string { p := f.ports["80/TCP"]; return p.String() }
-		got := [3]string{lead(testWorkload.frontOf(&had)), lead(s.fit(&pushed, stableHash)), lead(s.fit(&pushed, ""))}
+		lead := func(f targeting) string { p := f.ports["80/TCP"]; return p.String() }
+		got := [3]string{lead(testWorkload.targetingOf(&had)), lead(s.fit(&pushed, stableHash)), lead(s.fit(&pushed, ""))}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("example %d (-want +got):\n%s", i+1, diff)
 		}

@@ -15,15 +15,15 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// sliceManager marks the EndpointSlices of the endpoint controller. Others may
-// make slices for a Service too, and theirs do not show what it has acted on.
+// sliceManager identifies the slices of the EndpointSlice controller. Slices from other managers do not
+// show whether a pin is applied.
 const sliceManager = "endpointslice-controller.k8s.io"
 
-// EndpointSlices are EndpointSlices by the name of their Service.
+// EndpointSlices maps Service names to their EndpointSlices.
 type EndpointSlices map[string][]discoveryv1.EndpointSlice
 
-// endpointSlices reads the EndpointSlices of Services. The caches hold only those
-// of releases under way, and of previews.
+// endpointSlices reads the EndpointSlices of the named Services. The cache has them only for releases in
+// progress and for preview Services.
 func (w *Workload) endpointSlices(ctx context.Context, reader client.Reader, names []string) (EndpointSlices, error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -47,11 +47,10 @@ func (w *Workload) endpointSlices(ctx context.Context, reader client.Reader, nam
 	return byService, nil
 }
 
-// seen is the revision that the endpoint controller has acted on, empty when
-// its slices do not agree. Narrowing a Service to the pods that it has anyway
-// changes no endpoint; but the controller copies the labels of the Service to
-// its slices, and that it does only after it has read the Service anew.
-func seen(endpointSlices []discoveryv1.EndpointSlice) string {
+// appliedPin returns the pin that the EndpointSlice controller has applied, or "" if the slices disagree. A
+// pin may change no endpoint, but the controller also copies the Service's labels to the slices, which
+// proves that it has seen the change.
+func appliedPin(endpointSlices []discoveryv1.EndpointSlice) string {
 	if len(endpointSlices) == 0 {
 		return ""
 	}
@@ -62,13 +61,13 @@ func seen(endpointSlices []discoveryv1.EndpointSlice) string {
 		}
 	}
 	if first == v1alpha1.PinOff {
-		return "" // a person widened the Service
+		return "" // A user has unpinned the Service.
 	}
 	return first
 }
 
-// countReady counts the ready endpoints of a Service that are of the canary: pods,
-// not addresses, which in dual-stack clusters are two for a pod.
+// countReady counts the ready canary pods behind a Service. It counts pods because a dual-stack pod has
+// two addresses.
 func (w *Workload) countReady(fact *decide.Backend, endpointSlices []discoveryv1.EndpointSlice) {
 	canary := w.Rollout.Status.Canary.Revision
 	if canary == "" {
@@ -76,7 +75,7 @@ func (w *Workload) countReady(fact *decide.Backend, endpointSlices []discoveryv1
 	}
 	ready := readyPods(endpointSlices)
 	if !w.Live && fact.Revision == canary && fact.Seen == canary {
-		fact.ReadyCanary = int32(len(ready)) // Caches have no pods, but the selector admits no other.
+		fact.ReadyCanary = int32(len(ready)) // The cache has no pods, but the selector matches only the canary.
 	}
 	for i := range w.Pods {
 		if _, ok := ready[w.Pods[i].UID]; ok && w.Pods[i].Labels[w.RevisionLabel] == canary {
@@ -85,7 +84,7 @@ func (w *Workload) countReady(fact *decide.Backend, endpointSlices []discoveryv1
 	}
 }
 
-// readyPods are the pods behind the ready endpoints, with their names.
+// readyPods returns the names of the pods behind ready endpoints, by UID.
 func readyPods(endpointSlices []discoveryv1.EndpointSlice) map[types.UID]string {
 	pods := map[types.UID]string{}
 	for i := range endpointSlices {
@@ -111,10 +110,10 @@ func (c *Client) CanaryEndpoints(ctx context.Context) (EndpointSlices, error) {
 // CheckCanaryEndpoints checks that the canary Service of each named Service has a ready canary pod.
 func (w *Workload) CheckCanaryEndpoints(names []string, slicesOf EndpointSlices) error {
 	for _, service := range names {
-		name, twin := CanaryName(service), decide.Backend{}
-		w.countReady(&twin, slicesOf[name])
-		// The pin is on the endpoints of Weir's Services alone.
-		if twin.ReadyCanary == 0 || seen(slicesOf[name]) != w.Rollout.Status.Canary.Revision {
+		name, canary := CanaryName(service), decide.Backend{}
+		w.countReady(&canary, slicesOf[name])
+		// The pin label proves that the endpoints belong to Weir's Service.
+		if canary.ReadyCanary == 0 || appliedPin(slicesOf[name]) != w.Rollout.Status.Canary.Revision {
 			return fence.Unmet("Service %q has no ready endpoint", name)
 		}
 	}

@@ -24,12 +24,12 @@ func FuzzHeldAnnotation(f *testing.F) {
 				Ports:    []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080)}},
 			},
 		}
-		written := testWorkload.writtenOf(service)
-		testWorkload.put(service, testWorkload.frontOf(service), written)
-		if again := testWorkload.writtenOf(service); !again.equal(written) {
+		written := testWorkload.userTargeting(service)
+		testWorkload.setTargeting(service, testWorkload.targetingOf(service), written)
+		if again := testWorkload.userTargeting(service); !again.equal(written) {
 			t.Errorf("%q is read as %v, and after a write as %v", annotation, written, again)
 		}
-		testWorkload.put(service, written, written)
+		testWorkload.setTargeting(service, written, written)
 		if left, ok := service.Annotations[v1alpha1.HeldAnnotation]; ok || service.Spec.Selector[revisionLabel] != "abc" {
 			t.Errorf("%q leaves the annotation %q and the selector %v", annotation, left, service.Spec.Selector)
 		}

@@ -33,7 +33,7 @@ func withTemplates(r *v1alpha1.Rollout, newest *corev1.PodTemplateSpec, revision
 	return w
 }
 
-// rollout of Deployment web, with routes.
+// rollout returns a progressing Rollout for Deployment web, with one route.
 func rollout(edit ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	r := &v1alpha1.Rollout{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web", UID: "rollout-uid", ResourceVersion: "7"},
@@ -56,7 +56,6 @@ func rollout(edit ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	return r
 }
 
-// podTemplate of one version.
 func podTemplate(version string) corev1.PodTemplateSpec {
 	return corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web"}},
@@ -64,7 +63,7 @@ func podTemplate(version string) corev1.PodTemplateSpec {
 	}
 }
 
-// service web, wide unless edited.
+// service returns Service web, which is unpinned by default.
 func service(edit ...func(*corev1.Service)) *corev1.Service {
 	s := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web", UID: "service-uid"},

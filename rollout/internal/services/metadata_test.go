@@ -10,10 +10,10 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestCopied: whoever finds the user's Service finds the canary's, but for those who deploy,
-// and for what there can be only once.
+// TestCopied checks that metadata is copied to the canary Service, except for tracking metadata and
+// claims on unique resources.
 func TestCopied(t *testing.T) {
-	// The labels of a chart that `helm create` has made, as Argo CD and Flux apply it.
+	// These are the default labels of a chart from `helm create`.
 	chart := map[string]string{
 		"app.kubernetes.io/name": "web", "app.kubernetes.io/instance": "shop", "app.kubernetes.io/version": "1.2.3",
 		"app.kubernetes.io/managed-by": "Helm", "helm.sh/chart": "web-0.1.0",
@@ -64,7 +64,7 @@ func TestCopied(t *testing.T) {
 			annotations: all(scraping, proxies), wantAnnotes: proxies,
 		},
 		"Adopting": {
-			reason:  "So it has when the canary's pods become those of the workload.",
+			reason:  "During adoption, the user's Service also selects the canary's pods.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageAdopting }),
 			labels:  all(chart, mesh), wantLabels: mesh,
 			annotations: all(scraping, proxies), wantAnnotes: proxies,
@@ -87,7 +87,7 @@ func TestCopied(t *testing.T) {
 	}
 }
 
-// all entries of maps.
+// all merges maps.
 func all(of ...map[string]string) map[string]string {
 	out := map[string]string{}
 	for _, m := range of {
@@ -96,21 +96,20 @@ func all(of ...map[string]string) map[string]string {
 	return out
 }
 
-// TestOutdated: the canary's Service is behind when the user's changes, and not when
-// somebody writes to either what is not taken over.
+// TestOutdated checks that only changes to copied metadata make the canary Service outdated.
 func TestOutdated(t *testing.T) {
-	labelled := service(func(s *corev1.Service) { s.Labels = map[string]string{"team": "shop"} })
-	have := testWorkload.NewCanary(labelled, "web-canary", stableHash)
-	if testWorkload.outdated(labelled, have) {
-		t.Error("a twin that was just made is outdated")
+	labeled := service(func(s *corev1.Service) { s.Labels = map[string]string{"team": "shop"} })
+	have := testWorkload.NewCanary(labeled, "web-canary", stableHash)
+	if testWorkload.outdated(labeled, have) {
+		t.Error("a canary Service that was just made is outdated")
 	}
-	labelled.Labels[v1alpha1.PinLabel] = stableHash
+	labeled.Labels[v1alpha1.PinLabel] = stableHash
 	have.Annotations["example.com/status"] = "of this very Service"
-	if testWorkload.outdated(labelled, have) {
-		t.Error("a pin on the one and a status on the other make the twin outdated")
+	if testWorkload.outdated(labeled, have) {
+		t.Error("a pin on the one and a status on the other make the canary Service outdated")
 	}
-	labelled.Labels["team"] = "checkout"
-	if !testWorkload.outdated(labelled, have) {
-		t.Error("another label of the user's does not make the twin outdated")
+	labeled.Labels["team"] = "checkout"
+	if !testWorkload.outdated(labeled, have) {
+		t.Error("another label of the user's does not make the canary Service outdated")
 	}
 }

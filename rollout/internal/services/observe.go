@@ -22,31 +22,31 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// Observation is what stands in front of a workload, as one pass read it.
+// Observation is the state of a workload's Services in one reconcile.
 type Observation struct {
 	Backends []decide.Backend
-	// taken are names of twins that a Service of somebody else has.
+	// taken lists the canary Service names that other Services already use.
 	taken []string
-	// preview Service, if one is asked for or was made, and its facts.
+	// preview is the preview Service, if it is requested or exists. Preview contains its facts.
 	preview preview
 	Preview *decide.Backend
-	// left are Services whose selectors take no pod of the newest version, with what they
-	// ask for.
-	left map[string]string
-	// strangers are pods of others that the user's Services select, by Service.
-	strangers map[string]string
+	// mismatched maps each Service that does not select the newest template to its selector.
+	mismatched map[string]string
+	// foreignPods maps each Service that also selects another workload's pods to one of those pods.
+	foreignPods map[string]string
 }
 
-// pair is a Service of the user's and its twin; either may be missing.
+// pair is a user's Service and its canary Service. Either may be nil.
 type pair struct {
-	name       string
-	user, twin *corev1.Service
-	// gone says that the user's was there when the release began. beside says that it is
-	// not behind the routes.
-	gone, beside bool
+	name         string
+	user, canary *corev1.Service
+	// gone is true if the user's Service was deleted during the release. unrouted is true if Weir does
+	// not split its traffic.
+	gone, unrouted bool
 }
 
-// List reads the Services of the Rollout's namespace.
+// List returns the Services in the Rollout's namespace by name. The cache contains only Services that
+// take part in a release.
 func List(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout) (map[string]*corev1.Service, error) {
 	list := &corev1.ServiceList{}
 	if err := reader.List(ctx, list, client.InNamespace(rollout.Namespace)); err != nil {
@@ -59,12 +59,12 @@ func List(ctx context.Context, reader client.Reader, rollout *v1alpha1.Rollout) 
 	return found, nil
 }
 
-// Observe finds the user's Services, the canary's twin of each, the preview, and the
-// endpoints behind them.
+// Observe returns the facts of the user's Services, their canary Services and the preview Service. names
+// lists the backends of the routes.
 func (o *Observer) Observe(ctx context.Context, names []string) (Observation, error) {
-	found := Observation{strangers: map[string]string{}, left: map[string]string{}}
+	found := Observation{foreignPods: map[string]string{}, mismatched: map[string]string{}}
 	names = slices.Concat(names, switchedNames(o.Rollout))
-	pairs := append(o.pairs(names), o.besides(names)...)
+	pairs := append(o.pairs(names), o.unroutedPairs(names)...)
 	found.preview = o.findPreview()
 	slicesOf, err := o.endpointSlices(ctx, o.Reader, serviceNames(pairs, found.preview))
 	if err != nil {
@@ -75,159 +75,156 @@ func (o *Observer) Observe(ctx context.Context, names []string) (Observation, er
 	return found, err
 }
 
-// serviceNames are the names of all Services whose endpoints matter.
+// serviceNames returns the names of the Services whose endpoints must be read.
 func serviceNames(pairs []pair, shown preview) []string {
 	var names []string
 	for _, p := range pairs {
 		names = append(names, p.name, CanaryName(p.name))
 	}
-	if shown.made != nil {
-		names = append(names, shown.made.Name)
+	if shown.managed != nil {
+		names = append(names, shown.managed.Name)
 	}
 	return names
 }
 
-// observePairs adds the facts of the user's Services and of their twins.
+// observePairs adds the facts of the user's Services and their canary Services to found.
 func (o *Observer) observePairs(ctx context.Context, pairs []pair, slicesOf EndpointSlices, found *Observation) error {
 	slices.SortFunc(pairs, func(a, b pair) int { return cmp.Compare(a.name, b.name) })
-	var twins []decide.Backend
+	var canaries []decide.Backend
 	for _, p := range pairs {
-		stranger, left := "", false
+		foreignPod, skip := "", false
 		if p.user != nil {
-			if p.twin != nil {
-				o.Missed.Remove(p.twin.UID)
+			if p.canary != nil {
+				o.Missed.Remove(p.canary.UID)
 			}
 			fact := o.userFact(p.user, slicesOf[p.name])
 			var err error
-			if stranger, err = o.stranger(ctx, p, fact.Apart, slicesOf[p.name]); err != nil {
+			if foreignPod, err = o.foreignPod(ctx, p, fact.Apart, slicesOf[p.name]); err != nil {
 				return err
 			}
-			if stranger != "" && !p.beside {
-				found.strangers[p.name] = stranger
+			if foreignPod != "" && !p.unrouted {
+				found.foreignPods[p.name] = foreignPod
 			}
-			if asks := o.writtenOf(p.user).selector; o.Live && !p.beside && o.selectedBy(p.user) && !matches(asks, o.templateOf("")) {
-				found.left[p.name] = selectorText(asks)
+			if asks := o.userTargeting(p.user).selector; o.Live && !p.unrouted && o.selectedBy(p.user) && !matches(asks, o.templateOf("")) {
+				found.mismatched[p.name] = selectorText(asks)
 			}
-			fact.Beside, fact.Mixed = p.beside, stranger != ""
-			left = p.beside && stranger != "" // Others have it, too, and no route depends on it.
-			if !left {
+			fact.Beside, fact.Mixed = p.unrouted, foreignPod != ""
+			skip = p.unrouted && foreignPod != "" // Other workloads share it, and no route depends on it.
+			if !skip {
 				found.Backends = append(found.Backends, fact)
 			}
 		}
-		if p.user == nil && p.gone && o.mayReturn(p) {
-			found.Backends = append(found.Backends, decide.Backend{Name: p.name, Beside: p.beside})
+		if p.user == nil && p.gone && o.mayBeRecreated(p) {
+			found.Backends = append(found.Backends, decide.Backend{Name: p.name, Beside: p.unrouted})
 		}
-		if !routed(o.Rollout) || left && !o.made(p.twin) {
+		if !routed(o.Rollout) || skip && !o.managed(p.canary) {
 			continue
 		}
-		twin := decide.Backend{Name: CanaryName(p.name)}
-		if o.made(p.twin) {
-			twin = o.backend(p.twin, slicesOf[p.twin.Name])
-			twin.Outdated = p.user != nil && !left && o.outdated(p.user, p.twin)
-		} else if p.twin != nil {
-			found.taken = append(found.taken, p.twin.Name)
+		canary := decide.Backend{Name: CanaryName(p.name)}
+		if o.managed(p.canary) {
+			canary = o.backend(p.canary, slicesOf[p.canary.Name])
+			canary.Outdated = p.user != nil && !skip && o.outdated(p.user, p.canary)
+		} else if p.canary != nil {
+			found.taken = append(found.taken, p.canary.Name)
 		}
-		twin.Canary, twin.Beside, twin.Orphan = true, p.beside, p.beside && (p.user == nil || left)
-		twins = append(twins, twin)
+		canary.Canary, canary.Beside, canary.Orphan = true, p.unrouted, p.unrouted && (p.user == nil || skip)
+		canaries = append(canaries, canary)
 	}
-	found.Backends = append(found.Backends, twins...)
+	found.Backends = append(found.Backends, canaries...)
 	return nil
 }
 
-// returnTime is how long a Service beside the routes is looked for once it is gone. Tools that
-// replace by force make it again at once; what a push prunes does not come back.
-const returnTime = 30 * time.Second
+// recreateTimeout is how long to wait for a deleted unrouted Service. A forced replace recreates it at once,
+// but a pruned Service never comes back.
+const recreateTimeout = 30 * time.Second
 
-// mayReturn tells whether to look for a Service that is gone. Without one behind the routes
-// there is no release; nothing depends on any other.
-func (o *Observer) mayReturn(p pair) bool {
-	if !p.beside {
+// mayBeRecreated reports whether to keep waiting for a deleted Service. A release cannot work without a
+// routed Service, so that wait has no limit.
+func (o *Observer) mayBeRecreated(p pair) bool {
+	if !p.unrouted {
 		return true
 	}
 	now := o.Now()
-	since, ok := o.Missed.Get(p.twin.UID)
+	since, ok := o.Missed.Get(p.canary.UID)
 	if !ok {
 		since = now
-		o.Missed.Add(p.twin.UID, since)
+		o.Missed.Add(p.canary.UID, since)
 	}
 	missed, ok := since.(time.Time)
-	return ok && now.Sub(missed) < returnTime
+	return ok && now.Sub(missed) < recreateTimeout
 }
 
-// routed is true if routes carry the split, or carry what is left of one.
+// routed reports whether the Rollout uses routes, or still has routes to restore.
 func routed(rollout *v1alpha1.Rollout) bool {
 	return rollout.Spec.Traffic != nil && !Switched(rollout) || len(rollout.Status.Traffic.Routes) > 0
 }
 
-// pairs are the user's Services behind the routes, by name: those of the
-// given names that select its pods and that spec.traffic.serviceRefs does not
-// leave out, and those that a release has left narrowed or with a twin, whatever
-// they select now. Whether a Service selects the workload cannot be told from
-// the caches, which hold no templates: there, only the second kind is found,
-// with those that the status names.
+// pairs returns the routed Services, sorted by name. Of the Services in names and in the status, it
+// keeps those that select the workload's pods and that spec.traffic.serviceRefs allows. It also keeps
+// those that are still pinned or have a canary Service, whatever they select. Cached reads have no
+// templates, so they skip the selector check.
 func (o *Observer) pairs(names []string) []pair {
 	known, stage := o.Rollout.Status.Traffic.Services, o.Rollout.Status.Release.Stage
 	names = slices.Concat(names, known)
 	slices.Sort(names)
 	var out []pair
 	for _, name := range slices.Compact(names) {
-		user, twin := o.Services[name], o.Services[CanaryName(name)]
-		gone := user == nil && (o.made(twin) || slices.Contains(known, name) && (stage.UnderWay() || stage == v1alpha1.StageAborted))
-		if user != nil && (o.made(user) || !o.inFront(user)) {
+		user, canary := o.Services[name], o.Services[CanaryName(name)]
+		gone := user == nil && (o.managed(canary) || slices.Contains(known, name) && (stage.UnderWay() || stage == v1alpha1.StageAborted))
+		if user != nil && (o.managed(user) || !o.isRouted(user)) {
 			user = nil
 		}
 		// The status may still name a Service that has been removed from serviceRefs.
 		removed := Switched(o.Rollout) && !o.wanted(name)
 		gone = gone && !removed
-		if user != nil || gone || o.made(twin) {
-			out = append(out, pair{name: name, user: user, twin: twin, gone: gone, beside: removed})
+		if user != nil || gone || o.managed(canary) {
+			out = append(out, pair{name: name, user: user, canary: canary, gone: gone, unrouted: removed})
 		}
 	}
 	return out
 }
 
-// besides are the user's other Services that select the workload's pods: callers inside the
-// cluster may use them. Those that publish pods which are not ready are left out. By such
-// Services pods find each other.
-func (o *Observer) besides(names []string) []pair {
+// unroutedPairs returns the user's other Services that select the workload's pods, which callers in the cluster may
+// use. It omits Services with publishNotReadyAddresses, because pods use them to discover peers.
+func (o *Observer) unroutedPairs(names []string) []pair {
 	for _, name := range slices.Concat(names, o.Rollout.Status.Traffic.Services) {
 		names = append(names, name, CanaryName(name))
 	}
 	var out []pair
 	for name, service := range o.Services {
-		if user := strings.TrimSuffix(name, canarySuffix); o.made(service) && CanaryName(user) == name && o.Services[user] == nil && !slices.Contains(names, user) {
-			out = append(out, pair{name: user, twin: service, gone: true, beside: true})
+		if user := strings.TrimSuffix(name, canarySuffix); o.managed(service) && CanaryName(user) == name && o.Services[user] == nil && !slices.Contains(names, user) {
+			out = append(out, pair{name: user, canary: service, gone: true, unrouted: true})
 			continue
 		}
-		twin := o.Services[CanaryName(name)]
+		canary := o.Services[CanaryName(name)]
 		mine := service.Labels[v1alpha1.RolloutLabel] == o.Rollout.Name
 		switch {
-		case slices.Contains(names, name), service.Labels[v1alpha1.ManagedLabel] != "", twin != nil && !o.made(twin):
-		case !mine && service.Labels[v1alpha1.RolloutLabel] != "": // It is in a release of another workload.
+		case slices.Contains(names, name), service.Labels[v1alpha1.ManagedLabel] != "", canary != nil && !o.managed(canary):
+		case !mine && service.Labels[v1alpha1.RolloutLabel] != "": // Another Rollout has pinned it.
 		case mine, o.Live && o.selectedBy(service) && !service.Spec.PublishNotReadyAddresses:
-			out = append(out, pair{name: name, user: service, twin: twin, beside: true})
+			out = append(out, pair{name: name, user: service, canary: canary, unrouted: true})
 		}
 	}
 	return out
 }
 
-// inFront is true for a Service of the user's whose callers are split.
-func (w *Workload) inFront(service *corev1.Service) bool {
+// isRouted reports whether Weir splits the traffic of a user's Service.
+func (w *Workload) isRouted(service *corev1.Service) bool {
 	if !w.Live || service.Labels[v1alpha1.RolloutLabel] == w.Rollout.Name {
 		return true
 	}
 	return w.selectedBy(service) && w.wanted(service.Name)
 }
 
-// made is true for a Service that Weir made for the Rollout.
-func (w *Workload) made(service *corev1.Service) bool {
+// managed reports whether Weir created the Service for this Rollout.
+func (w *Workload) managed(service *corev1.Service) bool {
 	return service != nil && service.Labels[v1alpha1.ManagedLabel] == w.Rollout.Name
 }
 
-// selectedBy is true if the Service selects the workload's pods, of the newest or the stable
-// version. A Service without a selector selects none.
+// selectedBy reports whether the Service selects the pods of the newest or the stable template. A
+// Service without a selector selects no pods.
 func (w *Workload) selectedBy(service *corev1.Service) bool {
-	selector := w.withoutHash(service.Spec.Selector)
+	selector := w.withoutRevision(service.Spec.Selector)
 	if w.Template == nil || len(service.Spec.Selector) == 0 {
 		return false
 	}
@@ -235,15 +232,15 @@ func (w *Workload) selectedBy(service *corev1.Service) bool {
 	return matches(selector, w.Template) || stable != nil && matches(selector, stable)
 }
 
-// withoutHash copies a selector, but for the hash of one version.
-func (w *Workload) withoutHash(selector map[string]string) labels.Set {
+// withoutRevision returns a copy of a selector without the revision label.
+func (w *Workload) withoutRevision(selector map[string]string) labels.Set {
 	out := labels.Set{}
 	maps.Copy(out, selector)
 	delete(out, w.RevisionLabel)
 	return out
 }
 
-// wanted is true unless spec.traffic.serviceRefs leaves the Service out.
+// wanted reports whether spec.traffic.serviceRefs is empty or names the Service.
 func (w *Workload) wanted(name string) bool {
 	traffic := w.Rollout.Spec.Traffic
 	if traffic == nil || len(traffic.ServiceRefs) == 0 {
@@ -252,28 +249,28 @@ func (w *Workload) wanted(name string) bool {
 	return slices.ContainsFunc(traffic.ServiceRefs, func(ref v1alpha1.ServiceReference) bool { return ref.Name == name })
 }
 
-// backend are the facts of one Service.
+// backend returns the facts that all kinds of Services have.
 func (w *Workload) backend(service *corev1.Service, endpointSlices []discoveryv1.EndpointSlice) decide.Backend {
 	fact := decide.Backend{
 		Name:     service.Name,
 		Exists:   true,
 		Revision: w.PinOf(service),
-		Seen:     seen(endpointSlices),
-		Stamp:    fence.StampOf(service),
+		Seen:     appliedPin(endpointSlices),
+		Stamp:    fence.TokenOf(service),
 	}
 	if w.hasLostPin(service) {
-		fact.Seen = "" // The slices have a copy of a label that is wrong.
+		fact.Seen = "" // The EndpointSlices only show the stale pin label.
 	}
 	w.countReady(&fact, endpointSlices)
 	return fact
 }
 
-// userFact are the facts of one of the user's Services.
+// userFact returns the facts of a user's Service.
 func (w *Workload) userFact(service *corev1.Service, endpointSlices []discoveryv1.EndpointSlice) decide.Backend {
 	fact := w.backend(service, endpointSlices)
 	if !w.Live {
 		_, fact.Apart = service.Annotations[v1alpha1.HeldAnnotation]
-		fact.Outdated = w.hasLostPin(service) || w.wrongIn(service)
+		fact.Outdated = w.hasLostPin(service) || w.hasLostOverride(service)
 		return fact
 	}
 	fact.Ports, fact.MissesCanary = w.portLines(service), w.missesCanary(service)
@@ -283,23 +280,22 @@ func (w *Workload) userFact(service *corev1.Service, endpointSlices []discoveryv
 	if stable := w.Rollout.Status.Stable.Revision; stable != "" {
 		fact.Apart = !w.fit(service, stable).equal(w.fit(service, ""))
 	}
-	fact.Outdated = w.hasLostPin(service) || fact.Revision != "" && !w.frontOf(service).equal(w.fit(service, fact.Revision))
+	fact.Outdated = w.hasLostPin(service) || fact.Revision != "" && !w.targetingOf(service).equal(w.fit(service, fact.Revision))
 	return fact
 }
 
-// stranger is a pod behind a Service that is not of the workload, if there is one. Narrowing
-// the Service to a revision would take them out, so the caller must know. Only
-// a wide Service can have any.
+// foreignPod returns the name of another workload's pod behind an unpinned Service, or "". Pinning the
+// Service would cut off that pod's traffic.
 //
-// Of a Service beside the routes it may be another Deployment, which need not have pods now: it
-// would miss the Service when it gets some. One behind the routes has to be narrowed, and a
-// Deployment that stays at zero is no reason to refuse a release.
-func (o *Observer) stranger(ctx context.Context, p pair, apart bool, endpointSlices []discoveryv1.EndpointSlice) (string, error) {
-	narrowed := apart || Switched(o.Rollout) || routed(o.Rollout) && !Shared(o.Rollout)
+// For an unrouted Service, it may instead return the name of another workload that the Service selects,
+// even without pods, because that workload needs the Service when it scales up. A routed Service must be
+// pinned, and a workload without pods is no reason to refuse the release.
+func (o *Observer) foreignPod(ctx context.Context, p pair, incompatible bool, endpointSlices []discoveryv1.EndpointSlice) (string, error) {
+	narrowed := incompatible || Switched(o.Rollout) || routed(o.Rollout) && !Shared(o.Rollout)
 	if !o.Live || o.Template == nil || !narrowed || o.PinOf(p.user) != "" {
 		return "", nil
 	}
-	if p.beside {
+	if p.unrouted {
 		if sharer, err := o.Sharer(ctx, p.user.Spec.Selector); err != nil || sharer != "" {
 			return sharer, err
 		}
@@ -308,7 +304,7 @@ func (o *Observer) stranger(ctx context.Context, p pair, apart bool, endpointSli
 	if len(pods) == 0 {
 		return "", nil
 	}
-	ours, err := o.podMetadata(ctx)
+	ours, err := o.podUIDs(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -316,16 +312,16 @@ func (o *Observer) stranger(ctx context.Context, p pair, apart bool, endpointSli
 		if ours[uid] {
 			continue
 		}
-		// The list may be a moment younger or older than the endpoints.
-		if stranger, err := o.isStranger(ctx, pods[uid]); err != nil || stranger {
+		// The pod list and the endpoints may be out of sync, so check the pod itself.
+		if foreignPod, err := o.isForeignPod(ctx, pods[uid]); err != nil || foreignPod {
 			return pods[uid], err
 		}
 	}
 	return "", nil
 }
 
-// isStranger is true for a pod that is there and not of the workload.
-func (o *Observer) isStranger(ctx context.Context, name string) (bool, error) {
+// isForeignPod reports whether a pod exists and does not belong to the workload.
+func (o *Observer) isForeignPod(ctx context.Context, name string) (bool, error) {
 	pod := &metav1.PartialObjectMetadata{}
 	pod.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Pod"))
 	err := o.Reader.Get(ctx, o.key(name), pod)
@@ -338,9 +334,8 @@ func (o *Observer) isStranger(ctx context.Context, name string) (bool, error) {
 	return !o.Selector.Matches(labels.Set(pod.Labels)), nil
 }
 
-// podMetadata lists the pods of the workload, of all revisions: their metadata
-// suffice.
-func (o *Observer) podMetadata(ctx context.Context) (map[types.UID]bool, error) {
+// podUIDs returns the UIDs of the workload's pods, across all revisions.
+func (o *Observer) podUIDs(ctx context.Context) (map[types.UID]bool, error) {
 	list := &metav1.PartialObjectMetadataList{}
 	list.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("PodList"))
 	if err := o.Reader.List(ctx, list, client.InNamespace(o.Rollout.Namespace), client.MatchingLabelsSelector{Selector: o.Selector}); err != nil {
@@ -353,8 +348,8 @@ func (o *Observer) podMetadata(ctx context.Context) (map[types.UID]bool, error) 
 	return found, nil
 }
 
-// Shared is true if callers beside the routes may meet the canary, so that the
-// user's Services are not narrowed.
+// Shared reports whether callers that bypass the routes may reach the canary. The user's Services then
+// stay unpinned.
 func Shared(rollout *v1alpha1.Rollout) bool {
 	traffic := rollout.Spec.Traffic
 	return traffic != nil && traffic.OtherCallers == v1alpha1.OtherCallersShared

@@ -13,19 +13,19 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// A push may turn a Service to what only its new version has: a port at which the old one does
-// not listen, or a label that its pods lack. As long as one version alone has the Service, it is
-// written as that version needs it, and an annotation keeps what its user wrote.
+// A push may change a Service to a port or label that only the new version has. While such a Service is
+// pinned, Weir overrides its selector and target ports to fit the pinned revision. It saves the user's
+// values in v1alpha1.HeldAnnotation.
 
-// front is what of a Service depends on the version behind it.
-type front struct {
-	// selector without the hash of a revision.
+// targeting holds a Service's selector and target ports.
+type targeting struct {
+	// selector excludes the revision label.
 	selector labels.Set
-	// ports are where each port leads, by number and protocol.
+	// ports maps each portKey to its target port.
 	ports map[string]intstr.IntOrString
 }
 
-// portKey tells the ports of a Service apart.
+// portKey identifies a Service port, as in "80/TCP".
 func portKey(p *corev1.ServicePort) string {
 	protocol := p.Protocol
 	if protocol == "" {
@@ -34,50 +34,48 @@ func portKey(p *corev1.ServicePort) string {
 	return fmt.Sprintf("%d/%s", p.Port, protocol)
 }
 
-// leadsTo is where a port of a Service leads.
-func leadsTo(p *corev1.ServicePort) intstr.IntOrString {
+// targetPort returns the target port, which defaults to the Service port.
+func targetPort(p *corev1.ServicePort) intstr.IntOrString {
 	if p.TargetPort == (intstr.IntOrString{}) {
 		return intstr.FromInt32(p.Port)
 	}
 	return p.TargetPort
 }
 
-// frontOf is what a Service has.
-func (w *Workload) frontOf(service *corev1.Service) front {
-	f := front{selector: w.withoutHash(service.Spec.Selector), ports: map[string]intstr.IntOrString{}}
+// targetingOf returns a Service's current selector and target ports.
+func (w *Workload) targetingOf(service *corev1.Service) targeting {
+	f := targeting{selector: w.withoutRevision(service.Spec.Selector), ports: map[string]intstr.IntOrString{}}
 	for i := range service.Spec.Ports {
-		f.ports[portKey(&service.Spec.Ports[i])] = leadsTo(&service.Spec.Ports[i])
+		f.ports[portKey(&service.Spec.Ports[i])] = targetPort(&service.Spec.Ports[i])
 	}
 	return f
 }
 
-// equal tells whether two are the same.
-func (f front) equal(other front) bool {
+func (f targeting) equal(other targeting) bool {
 	return maps.Equal(f.selector, other.selector) && maps.Equal(f.ports, other.ports)
 }
 
-// selectorEntry is the entry of the annotation that is about the selector; the others are
-// about ports, by their keys.
+// selectorEntry is the key of the selector's override. Port overrides use portKey.
 const selectorEntry = "selector"
 
-// held is one entry of the annotation: what the user wrote, and what is in its place.
-type held struct{ what, written, inPlace string }
+// override is one entry of the annotation: a key, the user's value and Weir's replacement.
+type override struct{ what, written, inPlace string }
 
-// heldIn reads the annotation of a Service.
-func heldIn(service *corev1.Service) []held {
-	var out []held
+// overridesOf parses the overrides in a Service's annotation.
+func overridesOf(service *corev1.Service) []override {
+	var out []override
 	for entry := range strings.SplitSeq(service.Annotations[v1alpha1.HeldAnnotation], ";") {
 		if words := strings.Fields(entry); len(words) == 3 {
-			out = append(out, held{words[0], words[1], words[2]})
+			out = append(out, override{words[0], words[1], words[2]})
 		}
 	}
 	return out
 }
 
-// noLabels stands for a selector that asks for nothing but the hash.
+// noLabels represents a selector that has only the revision label.
 const noLabels = "-"
 
-// selectorText writes a selector as one word.
+// selectorText formats a selector as a nonempty string without spaces.
 func selectorText(selector labels.Set) string {
 	if len(selector) == 0 {
 		return noLabels
@@ -85,11 +83,11 @@ func selectorText(selector labels.Set) string {
 	return selector.String()
 }
 
-// writtenOf is what the user wrote of a Service. What is in place of it counts for that as long
-// as nobody has written something else.
-func (w *Workload) writtenOf(service *corev1.Service) front {
-	f := w.frontOf(service)
-	for _, h := range heldIn(service) {
+// userTargeting returns the selector and target ports as the user wrote them. It undoes each override that
+// is still in place.
+func (w *Workload) userTargeting(service *corev1.Service) targeting {
+	f := w.targetingOf(service)
+	for _, h := range overridesOf(service) {
 		if h.what != selectorEntry {
 			if have, ok := f.ports[h.what]; ok && have.String() == h.inPlace {
 				f.ports[h.what] = intstr.Parse(h.written)
@@ -103,21 +101,20 @@ func (w *Workload) writtenOf(service *corev1.Service) front {
 	return f
 }
 
-// wrongIn tells whether somebody has written again what Weir had put something else in the
-// place of.
-func (w *Workload) wrongIn(service *corev1.Service) bool {
-	f := w.frontOf(service)
-	return slices.ContainsFunc(heldIn(service), func(h held) bool {
+// hasLostOverride reports whether an overridden field has been set back to the user's value.
+func (w *Workload) hasLostOverride(service *corev1.Service) bool {
+	f := w.targetingOf(service)
+	return slices.ContainsFunc(overridesOf(service), func(h override) bool {
 		if h.what == selectorEntry {
 			return selectorText(f.selector) == h.written
 		}
-		leads, ok := f.ports[h.what]
-		return ok && leads.String() == h.written
+		target, ok := f.ports[h.what]
+		return ok && target.String() == h.written
 	})
 }
 
-// put a front into a Service, and keep what the user wrote where that is something else.
-func (w *Workload) put(service *corev1.Service, f, written front) {
+// setTargeting applies f to a Service, and saves the user's values in the annotation where they differ.
+func (w *Workload) setTargeting(service *corev1.Service, f, written targeting) {
 	hash, pinned := service.Spec.Selector[w.RevisionLabel]
 	var kept []string
 	note := func(what, written, inPlace string) {
@@ -132,12 +129,12 @@ func (w *Workload) put(service *corev1.Service, f, written front) {
 	}
 	for i := range service.Spec.Ports {
 		p := &service.Spec.Ports[i]
-		leads := f.ports[portKey(p)]
-		if leads != leadsTo(p) {
-			p.TargetPort = leads
+		target := f.ports[portKey(p)]
+		if target != targetPort(p) {
+			p.TargetPort = target
 		}
 		old := written.ports[portKey(p)]
-		note(portKey(p), old.String(), leads.String())
+		note(portKey(p), old.String(), target.String())
 	}
 	if len(kept) == 0 {
 		delete(service.Annotations, v1alpha1.HeldAnnotation)
@@ -149,8 +146,7 @@ func (w *Workload) put(service *corev1.Service, f, written front) {
 	service.Annotations[v1alpha1.HeldAnnotation] = strings.Join(kept, ";")
 }
 
-// listens tells whether a template says that its pods listen at a port, by its number or its
-// name: among the ports of a container, or where it is probed.
+// listens reports whether a template declares a port, by number or name, as a container port or in a probe.
 func listens(t *corev1.PodTemplateSpec, port intstr.IntOrString) bool {
 	return slices.ContainsFunc(slices.Concat(t.Spec.Containers, t.Spec.InitContainers), func(c corev1.Container) bool {
 		if slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
@@ -165,33 +161,32 @@ func listens(t *corev1.PodTemplateSpec, port intstr.IntOrString) bool {
 	})
 }
 
-// fit is what a Service has to have for the pods of a revision.
+// fit returns the selector and target ports that a Service needs to reach the pods of a revision.
 //
-// For the version of the workload's template that is what the user wrote. For the stable one it
-// is something else only where the templates show it: the new one has what was written, the
-// stable one has not, and has what the Service had when it became stable. So a Service that is
-// only odd stays as it is.
-func (w *Workload) fit(service *corev1.Service, revision string) front {
+// The newest revision normally gets the user's values. The stable revision gets a different port only if
+// the newest template declares the user's port, and the stable template instead declares the Service's
+// previous port. A Service that fits neither template stays unchanged.
+func (w *Workload) fit(service *corev1.Service, revision string) targeting {
 	if revision == v1alpha1.PinBoth {
-		revision = w.Rollout.Status.Stable.Revision // If it cannot fit both, stable has to serve.
+		revision = w.Rollout.Status.Stable.Revision // If the Service cannot fit both revisions, stable wins.
 	}
-	written := w.writtenOf(service)
+	written := w.userTargeting(service)
 	newest, of := w.templateOf(""), w.templateOf(revision)
 	if newest == nil || of == nil {
 		return written
 	}
-	out := front{selector: w.fitSelector(service, written.selector, of), ports: maps.Clone(written.ports)}
-	had := w.hadPorts(service)
-	for key, leads := range written.ports {
-		if listens(of, leads) || of != newest && !listens(newest, leads) {
+	out := targeting{selector: w.fitSelector(service, written.selector, of), ports: maps.Clone(written.ports)}
+	had := w.knownPorts(service)
+	for key, target := range written.ports {
+		if listens(of, target) || of != newest && !listens(newest, target) {
 			continue
 		}
 		for _, other := range had[key] {
-			if other.remembered && of == newest { // That is of an older version.
+			if other.remembered && of == newest { // The port in the status belongs to an older revision.
 				continue
 			}
-			if listens(of, other.leads) {
-				out.ports[key] = other.leads
+			if listens(of, other.target) {
+				out.ports[key] = other.target
 				break
 			}
 		}
@@ -199,14 +194,14 @@ func (w *Workload) fit(service *corev1.Service, revision string) front {
 	return out
 }
 
-// fitSelector is a selector with the labels of a template's pods, if it is made for those of
-// the other version. One that takes the pods of neither is somebody else's.
+// fitSelector adapts a selector to a template if it was written for the other revision. A selector that
+// matches neither revision is meant for another workload and stays unchanged.
 func (w *Workload) fitSelector(service *corev1.Service, written labels.Set, of *corev1.PodTemplateSpec) labels.Set {
 	other := w.templateOf("")
 	if of == other {
 		other = w.templateOf(w.Rollout.Status.Stable.Revision)
 	}
-	inPlace := w.withoutHash(service.Spec.Selector)
+	inPlace := w.withoutRevision(service.Spec.Selector)
 	switch {
 	case matches(written, of):
 		return written
@@ -224,34 +219,34 @@ func (w *Workload) fitSelector(service *corev1.Service, written labels.Set, of *
 	return out
 }
 
-// ownLabels are labels that pods of a template have and those of other workloads have not: what
-// the Deployment selects by, which never changes. So no Service is left without a selector when
-// the hash goes, nor with what all pods of an application have.
+// ownLabels returns the labels that distinguish the workload's pods, taken from its immutable selector.
+// They keep an unpinned Service from having an empty selector, or one that matches other workloads.
 func (w *Workload) ownLabels(of *corev1.PodTemplateSpec) labels.Set {
 	out := labels.Merge(nil, w.MatchLabels)
-	if len(out) == 0 { // It selects by expressions, which a Service cannot.
-		out = w.withoutHash(of.Labels)
+	if len(out) == 0 { // The workload uses only matchExpressions, which Services do not support.
+		out = w.withoutRevision(of.Labels)
 	}
 	return out
 }
 
-// matches tells whether a selector takes the pods of a template.
+// matches reports whether a selector matches the pods of a template.
 func matches(selector labels.Set, t *corev1.PodTemplateSpec) bool {
 	return selector.AsSelector().Matches(labels.Set(t.Labels))
 }
 
-// hadPort is where a port of a Service has led: now, or when the stable version became that.
-type hadPort struct {
-	leads      intstr.IntOrString
+// knownPort is a candidate target port. remembered is true if it comes from the Rollout's status.
+type knownPort struct {
+	target     intstr.IntOrString
 	remembered bool
 }
 
-// hadPorts are where the ports of a Service are known to have led.
-func (w *Workload) hadPorts(service *corev1.Service) map[string][]hadPort {
-	out := map[string][]hadPort{}
+// knownPorts returns, by portKey, the current target ports of an overridden Service, and the target ports
+// recorded for the stable revision.
+func (w *Workload) knownPorts(service *corev1.Service) map[string][]knownPort {
+	out := map[string][]knownPort{}
 	if _, ok := service.Annotations[v1alpha1.HeldAnnotation]; ok {
-		for key, leads := range w.frontOf(service).ports {
-			out[key] = append(out[key], hadPort{leads: leads})
+		for key, target := range w.targetingOf(service).ports {
+			out[key] = append(out[key], knownPort{target: target})
 		}
 	}
 	var lines []string
@@ -261,22 +256,22 @@ func (w *Workload) hadPorts(service *corev1.Service) map[string][]hadPort {
 		}
 	}
 	for _, line := range lines {
-		key, leads, _ := strings.Cut(line, "=")
+		key, target, _ := strings.Cut(line, "=")
 		if len(lines) == 1 && len(service.Spec.Ports) == 1 {
-			key = portKey(&service.Spec.Ports[0]) // Callers may know it by another number now.
+			key = portKey(&service.Spec.Ports[0]) // The Service's only port may have been renumbered.
 		}
-		out[key] = append(out[key], hadPort{leads: intstr.Parse(leads), remembered: true})
+		out[key] = append(out[key], knownPort{target: intstr.Parse(target), remembered: true})
 	}
 	return out
 }
 
-// portLines say where the ports of a Service lead, as status.traffic.ports does.
+// portLines formats a Service's target ports for status.traffic.ports.
 func (w *Workload) portLines(service *corev1.Service) []string {
-	ports := w.frontOf(service).ports
+	ports := w.targetingOf(service).ports
 	out := make([]string, 0, len(ports))
 	for _, key := range slices.Sorted(maps.Keys(ports)) {
-		leads := ports[key]
-		out = append(out, key+"="+leads.String())
+		target := ports[key]
+		out = append(out, key+"="+target.String())
 	}
 	return out
 }
@@ -288,7 +283,7 @@ func (w *Workload) missesCanary(service *corev1.Service) bool {
 	if newest == nil || canary == nil {
 		return false
 	}
-	written := w.writtenOf(service)
+	written := w.userTargeting(service)
 	for _, port := range written.ports {
 		if listens(newest, port) && !listens(canary, port) {
 			return true
@@ -300,7 +295,7 @@ func (w *Workload) missesCanary(service *corev1.Service) bool {
 // RestoreOverrides gives a Service back the selector and target ports that its user wrote, if that
 // selector matches the pods of a template.
 func (w *Workload) RestoreOverrides(service *corev1.Service, t *corev1.PodTemplateSpec) {
-	if written := w.writtenOf(service); matches(written.selector, t) {
-		w.put(service, written, written)
+	if written := w.userTargeting(service); matches(written.selector, t) {
+		w.setTargeting(service, written, written)
 	}
 }

@@ -16,21 +16,22 @@ import (
 
 // Pin restricts a user's Service, as returned by [Client.Get], to the pods of a revision, and adapts its
 // selector and target ports to them. The caller checks that those pods can take the traffic.
+// The pin label makes the pin policy protect the selector, and shows up in the EndpointSlices.
 func (c *Client) Pin(ctx context.Context, service *corev1.Service, revision string) error {
 	if c.Template != nil && !c.selectedBy(service) && (!Switched(c.Rollout) || c.PinOf(service) == "") {
 		return fence.Unmet("Service %q does not select the pods of %s", service.Name, c.title())
 	}
 	before := service.DeepCopy()
-	c.put(service, c.fit(service, revision), c.fit(service, ""))
+	c.setTargeting(service, c.fit(service, revision), c.fit(service, ""))
 	metav1.SetMetaDataLabel(&service.ObjectMeta, v1alpha1.RolloutLabel, c.Rollout.Name)
 	c.SetPin(service, revision)
 	if Switched(c.Rollout) {
-		fence.Stamp(service, c.Rollout.Status.Record.Seq) // Even if nothing else changes, so that a switch in flight fails.
+		fence.SetToken(service, c.Rollout.Status.Record.Seq) // Always write the token, so that a switch in flight fails.
 	}
 	if equality.Semantic.DeepEqual(before, service) {
 		return nil
 	}
-	fence.Stamp(service, c.Rollout.Status.Record.Seq)
+	fence.SetToken(service, c.Rollout.Status.Record.Seq)
 	return c.Fence.Patch(ctx, c.Confirm, before, service)
 }
 
@@ -42,13 +43,13 @@ func (c *Client) Unpin(ctx context.Context, effect decide.Effect) error {
 		return err
 	}
 	before := service.DeepCopy()
-	if _, apart := service.Annotations[v1alpha1.HeldAnnotation]; apart {
+	if _, incompatible := service.Annotations[v1alpha1.HeldAnnotation]; incompatible {
 		w, err := c.ReadWorkload(ctx)
 		if err != nil {
 			return err
 		}
-		left := w.fit(service, effect.Revision)
-		c.put(service, left, left)
+		final := w.fit(service, effect.Revision)
+		c.setTargeting(service, final, final)
 	}
 	c.ClearPin(service)
 	if equality.Semantic.DeepEqual(before, service) {
@@ -57,8 +58,8 @@ func (c *Client) Unpin(ctx context.Context, effect decide.Effect) error {
 	return c.Fence.Patch(ctx, c.Confirm, before, service)
 }
 
-// PinOf is the revision that a Service selects: v1alpha1.PinBoth if Weir has widened it for a
-// release, and empty if it is not pinned.
+// PinOf returns the revision that a Service is pinned to, v1alpha1.PinBoth if a release has it select
+// both revisions, or "" if it is unpinned.
 func (w *Workload) PinOf(service *corev1.Service) string {
 	hash := service.Spec.Selector[w.RevisionLabel]
 	if hash == "" && service.Labels[v1alpha1.PinLabel] == v1alpha1.PinBoth {
@@ -67,8 +68,8 @@ func (w *Workload) PinOf(service *corev1.Service) string {
 	return hash
 }
 
-// SetPin a Service to the pods of a revision; of all of the workload, if that is
-// empty.
+// SetPin sets a Service's selector and pin label to a revision, in memory. The empty revision selects
+// all revisions.
 func (w *Workload) SetPin(service *corev1.Service, revision string) {
 	if revision == "" {
 		delete(service.Spec.Selector, w.RevisionLabel)
@@ -85,15 +86,15 @@ func (w *Workload) SetPin(service *corev1.Service, revision string) {
 	metav1.SetMetaDataLabel(&service.ObjectMeta, v1alpha1.PinLabel, revision)
 }
 
-// hasLostPin reports whether a tool has written the selector of a Service as it is in Git, and
-// left the label that stands for its pin.
+// hasLostPin reports whether a Service has the pin label but no revision in its selector. That happens
+// when a tool reapplies the selector from Git.
 func (w *Workload) hasLostPin(service *corev1.Service) bool {
 	label := service.Labels[v1alpha1.PinLabel]
 	return label != "" && label != v1alpha1.PinOff && w.PinOf(service) == ""
 }
 
-// ClearPin takes the pin and every mark of Weir's off a Service of the user's. What it has of
-// the version that it was narrowed to, it keeps.
+// ClearPin removes the pin and Weir's metadata from a Service, in memory. Overridden ports and selector
+// labels keep their values.
 func (w *Workload) ClearPin(service *corev1.Service) {
 	delete(service.Annotations, v1alpha1.HeldAnnotation)
 	delete(service.Labels, v1alpha1.PinLabel)
@@ -102,39 +103,37 @@ func (w *Workload) ClearPin(service *corev1.Service) {
 	delete(service.Spec.Selector, w.RevisionLabel)
 }
 
-// CheckPinned makes sure that no caller beside the routes can meet the canary:
-// every Service of the user's is narrowed to another version, and the endpoint
-// controller has acted on it.
+// CheckPinned checks that callers that bypass the routes cannot reach the canary. Each of the user's
+// Services must be pinned to another revision, and its EndpointSlices must show the pin.
 func (c *Client) CheckPinned(ctx context.Context) error {
 	status, names := &c.Rollout.Status, c.Routed
 	switch {
 	case Switched(c.Rollout):
 		if decide.AllowedWeight(status) > 0 {
-			names = nil // These may select the canary.
+			names = nil // Switched Services may now select the canary.
 		}
 	case c.Routes == nil || Shared(c.Rollout):
 		return nil
 	}
 	if status.Record.StandIn == status.Canary.Revision && status.Record.StandIn != "" {
-		return nil // They are to meet it, since nobody else serves them.
+		return nil // The canary is the fallback revision, so it must serve all callers.
 	}
-	// That is stable, unless the workload has started another set in its place.
-	return c.checkNarrowed(ctx, names, func(revision string) bool {
+	// Accept any other revision, because the workload may be running one in place of stable.
+	return c.checkPins(ctx, names, func(revision string) bool {
 		return revision != "" && revision != v1alpha1.PinBoth && revision != status.Canary.Revision
 	})
 }
 
-// CheckSelectCanary makes sure that every Service of the user's takes the canary's pods: it is
-// wide, or has turned to them.
+// CheckSelectCanary checks that each of the user's Services is either unpinned or pinned to the canary.
 func (c *Client) CheckSelectCanary(ctx context.Context) error {
-	return c.checkNarrowed(ctx, c.Routed, func(revision string) bool {
+	return c.checkPins(ctx, c.Routed, func(revision string) bool {
 		return revision == "" || revision == c.Rollout.Status.Canary.Revision
 	})
 }
 
-// checkNarrowed makes sure that every Service of the user's is narrowed to a revision that fits,
-// and that its endpoints show it. The revision of a wide Service is empty.
-func (c *Client) checkNarrowed(ctx context.Context, routedNames []string, fits func(revision string) bool) error {
+// checkPins checks that the pins of the named and the unrouted Services satisfy fits and appear in
+// their EndpointSlices. An unpinned Service has the empty revision.
+func (c *Client) checkPins(ctx context.Context, routedNames []string, fits func(revision string) bool) error {
 	names := slices.Concat(routedNames, c.Unrouted)
 	slicesOf, err := c.endpointSlices(ctx, c.Reader, names)
 	if err != nil {
@@ -145,14 +144,14 @@ func (c *Client) checkNarrowed(ctx context.Context, routedNames []string, fits f
 		if err := c.Reader.Get(ctx, c.key(name), service); err != nil {
 			return fmt.Errorf("cannot read Service %q: %w", name, err)
 		}
-		if have, shown := c.PinOf(service), seen(slicesOf[name]); have != shown || !fits(have) {
-			return fence.Unmet("Service %q is narrowed to %q and its endpoints to %q, which does not fit the release", name, have, shown)
+		if have, shown := c.PinOf(service), appliedPin(slicesOf[name]); have != shown || !fits(have) {
+			return fence.Unmet("Service %q is pinned to %q and its endpoints to %q, which does not fit the release", name, have, shown)
 		}
 	}
 	return nil
 }
 
-// Get reads a Service that has no newer stamp than the pass.
+// Get reads a Service. It returns fence.ErrFenced if the Service has a newer fencing token than the Rollout.
 func (c *Client) Get(ctx context.Context, name string) (*corev1.Service, error) {
 	service := &corev1.Service{}
 	if err := c.Reader.Get(ctx, c.key(name), service); err != nil {

@@ -16,60 +16,58 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// preview is the preview Service of a Rollout, as one pass read it.
+// preview is the observed state of a Rollout's preview Service.
 type preview struct {
-	// name that the status has, or else the spec, empty for none, or that of a stray;
-	// made is the Service of that name, nil if Weir has not made it.
-	name string
-	made *corev1.Service
-	// taken says that another Service has the name that the spec asks for.
+	// name comes from the status, the spec or a leftover Service, and is empty if there is no preview.
+	// managed is the Service with that name, or nil if Weir has not created it.
+	name    string
+	managed *corev1.Service
+	// taken is true if another Service has the name that the spec asks for.
 	taken bool
 }
 
-// findPreview finds the preview Service, under the name that is recorded and under the one
-// that the spec has: most often they are the same. At rest it may have another: a create of an
-// older process may land late.
+// findPreview looks up the preview Service by the names in the status and the spec. Between releases it
+// also finds leftovers with other names, which a previous leader may have created late.
 func (o *Observer) findPreview() preview {
 	wanted := o.Rollout.Spec.PreviewServiceName()
 	found := preview{name: cmp.Or(o.Rollout.Status.Traffic.PreviewService, wanted)}
-	if service := o.Services[found.name]; o.made(service) {
-		found.made = service
+	if service := o.Services[found.name]; o.managed(service) {
+		found.managed = service
 	}
 	if service := o.Services[wanted]; service != nil {
-		found.taken = !o.made(service)
+		found.taken = !o.managed(service)
 	}
 	if o.Rollout.Status.Release.Stage.UnderWay() {
 		return found
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Services)) {
 		service := o.Services[name]
-		if o.made(service) && OwnedBy(service, o.Rollout) && name != found.name && name != wanted {
-			found.name, found.made = name, service
+		if o.managed(service) && OwnedBy(service, o.Rollout) && name != found.name && name != wanted {
+			found.name, found.managed = name, service
 			return found
 		}
 	}
 	return found
 }
 
-// OwnedBy tells what goes with the Rollout, as its preview Service does, from what goes with the
-// workload.
+// OwnedBy reports whether the Rollout is an owner of obj.
 func OwnedBy(obj metav1.Object, rollout *v1alpha1.Rollout) bool {
 	return slices.ContainsFunc(obj.GetOwnerReferences(), func(o metav1.OwnerReference) bool { return o.UID == rollout.UID })
 }
 
-// previewFacts are the facts of the preview Service, nil without one.
+// previewFacts returns the facts of the preview Service, or nil if there is none.
 func (w *Workload) previewFacts(found preview, slicesOf EndpointSlices) *decide.Backend {
 	if found.name == "" {
 		return nil
 	}
 	fact := decide.Backend{Name: found.name}
-	if found.made != nil {
-		fact = w.backend(found.made, slicesOf[found.name])
+	if found.managed != nil {
+		fact = w.backend(found.managed, slicesOf[found.name])
 	}
 	return &fact
 }
 
-// previewProblems say why the preview Service cannot have its name.
+// previewProblems returns a problem if the preview Service's name is already in use.
 func (w *Workload) previewProblems(found Observation) []decide.Problem {
 	name := w.Rollout.Spec.PreviewServiceName()
 	message := ""
@@ -88,21 +86,21 @@ func (w *Workload) previewProblems(found Observation) []decide.Problem {
 	}}
 }
 
-// EnsurePreview makes the preview Service or brings it up to date. One that is there
-// is turned also where the user's Services, from which it has its ports, are not.
+// EnsurePreview creates or updates the preview Service. It can repin an existing preview even if the
+// user's Services, which supply the ports, are gone.
 func (c *Client) EnsurePreview(ctx context.Context, effect decide.Effect) error {
-	users, err := c.users(ctx)
+	userServices, err := c.userServices(ctx)
 	if err != nil {
 		return err
 	}
 	have, err := c.Get(ctx, effect.Name)
 	switch {
-	case apierrors.IsNotFound(err) && len(users) == 0:
+	case apierrors.IsNotFound(err) && len(userServices) == 0:
 		return fence.Unmet("there is no Service of which Service %q could have the ports", effect.Name)
 	case apierrors.IsNotFound(err):
-		want := c.NewPreview(users, effect.Name)
+		want := c.NewPreview(userServices, effect.Name)
 		c.SetPin(want, effect.Revision)
-		fence.Stamp(want, c.Rollout.Status.Record.Seq)
+		fence.SetToken(want, c.Rollout.Status.Record.Seq)
 		return c.Fence.Create(ctx, c.Confirm, want)
 	case err != nil:
 		return err
@@ -110,19 +108,18 @@ func (c *Client) EnsurePreview(ctx context.Context, effect decide.Effect) error 
 		return fence.Unmet("Service %q was not made by Weir for this Rollout", have.Name)
 	}
 	before := have.DeepCopy()
-	if len(users) > 0 {
-		want := c.NewPreview(users, effect.Name)
+	if len(userServices) > 0 {
+		want := c.NewPreview(userServices, effect.Name)
 		have.Spec.Selector, have.Spec.Ports = want.Spec.Selector, want.Spec.Ports
 		have.OwnerReferences = want.OwnerReferences
 	}
 	c.SetPin(have, effect.Revision)
-	fence.Stamp(have, c.Rollout.Status.Record.Seq)
+	fence.SetToken(have, c.Rollout.Status.Record.Seq)
 	return c.Fence.Patch(ctx, c.Confirm, before, have)
 }
 
-// users are the user's Services that are there and select pods, by name. One that
-// selects none any more says nothing of the workload's.
-func (c *Client) users(ctx context.Context) ([]*corev1.Service, error) {
+// userServices reads the user's routed Services, sorted by name. It skips those that are missing or have no selector.
+func (c *Client) userServices(ctx context.Context) ([]*corev1.Service, error) {
 	var out []*corev1.Service
 	for _, name := range slices.Sorted(slices.Values(c.Routed)) {
 		service := &corev1.Service{}
@@ -139,26 +136,25 @@ func (c *Client) users(ctx context.Context) ([]*corev1.Service, error) {
 	return out, nil
 }
 
-// NewPreview is a preview Service that takes all pods of the workload: a Service
-// like the first of the user's, with the ports of all. Their labels and annotations
-// are left to them: monitoring that finds Services by either would scrape each pod
-// twice, between releases too. It goes with the Rollout.
-func (w *Workload) NewPreview(users []*corev1.Service, name string) *corev1.Service {
-	service := w.NewCanary(users[0], name, "")
+// NewPreview builds an unpinned preview Service, owned by the Rollout. It copies the spec of the first
+// Service and the ports of all. It copies no labels or annotations, because monitoring would then scrape
+// each pod twice, even between releases.
+func (w *Workload) NewPreview(userServices []*corev1.Service, name string) *corev1.Service {
+	service := w.NewCanary(userServices[0], name, "")
 	service.Labels = map[string]string{v1alpha1.ManagedLabel: w.Rollout.Name, v1alpha1.RolloutLabel: w.Rollout.Name}
 	service.Annotations = nil
 	service.OwnerReferences = []metav1.OwnerReference{OwnerReference(w.Rollout)}
-	service.Spec.Ports = portsOf(users)
+	service.Spec.Ports = portsOf(userServices)
 	return service
 }
 
-// OwnerReference what goes with the Rollout.
+// OwnerReference returns a non-controller owner reference to the Rollout.
 func OwnerReference(rollout *v1alpha1.Rollout) metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: v1alpha1.KindRollout, Name: rollout.Name, UID: rollout.UID}
 }
 
-// portsOf are the ports of several Services. Of two with one number or one name the
-// first counts. A port needs no name only where it is alone.
+// portsOf merges the ports of several Services. If numbers or names collide, the first port wins.
+// Unnamed ports get a name, which a Service with several ports requires.
 func portsOf(services []*corev1.Service) []corev1.ServicePort {
 	var out []corev1.ServicePort
 	for _, service := range services {

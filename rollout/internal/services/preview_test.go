@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestPreviewObject: a preview has the ports of all Services, and none of their labels.
+// TestPreviewObject checks that a preview Service has the ports of all Services and none of their labels.
 func TestPreviewObject(t *testing.T) {
 	web := service(func(s *corev1.Service) { s.Labels = map[string]string{"monitored": "true"} })
 	grpc := service(func(s *corev1.Service) {
@@ -33,9 +33,8 @@ func TestPreviewObject(t *testing.T) {
 	}
 }
 
-// TestNarrowWithoutSelector: a preview whose selector somebody took away is narrowed as
-// any other.
-func TestNarrowWithoutSelector(t *testing.T) {
+// TestPinWithoutSelector checks that a Service whose selector was removed can be pinned.
+func TestPinWithoutSelector(t *testing.T) {
 	t.Parallel()
 	service := &corev1.Service{}
 	testWorkload.SetPin(service, "wb")

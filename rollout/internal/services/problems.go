@@ -26,7 +26,7 @@ func (o *Observer) Problems(ctx context.Context, found Observation) ([]decide.Pr
 	return append(o.serviceProblems(found), o.previewProblems(found)...), nil
 }
 
-// serviceProblems are Services that cannot be split.
+// serviceProblems reports Services whose traffic cannot be split.
 func (w *Workload) serviceProblems(found Observation) []decide.Problem {
 	var problems []decide.Problem
 	traffic := w.Rollout.Spec.Traffic
@@ -55,30 +55,29 @@ func (w *Workload) serviceProblems(found Observation) []decide.Problem {
 		problems = append(problems, unsupported("spec.traffic.routeRefs",
 			"Service %q exists and was not made by Weir, which needs the name for the canary: rename it", name))
 	}
-	for _, name := range slices.Sorted(maps.Keys(found.left)) {
+	for _, name := range slices.Sorted(maps.Keys(found.mismatched)) {
 		problems = append(problems, unsupported("spec.traffic.routeRefs",
-			"the selector of Service %q, %s, does not match the new template of %s: change the selector or the template's labels", name, found.left[name], w.title()))
+			"the selector of Service %q, %s, does not match the new template of %s: change the selector or the template's labels", name, found.mismatched[name], w.title()))
 	}
-	for _, name := range slices.Sorted(maps.Keys(found.strangers)) {
+	for _, name := range slices.Sorted(maps.Keys(found.foreignPods)) {
 		problems = append(problems, unsupported("spec.traffic.otherCallers",
 			"Service %q also selects pod %q, which does not belong to %s and would lose its traffic during a release: narrow the Service's selector, "+
 				"or set otherCallers to Shared, with which the canary gets its share of the Service's pods on top of each step's weight",
-			name, found.strangers[name], w.title()))
+			name, found.foreignPods[name], w.title()))
 	}
 	return problems
 }
 
-// unsupported is a Problem of a workload that cannot be released in steps.
 func unsupported(field, format string, args ...any) decide.Problem {
 	return decide.Problem{Reason: v1alpha1.ReasonUnsupported, Field: field, Message: fmt.Sprintf(format, args...)}
 }
 
-// Switched is true if the selectors of Services carry the weight, without a route.
+// Switched reports whether the Rollout shifts traffic by switching Service selectors instead of routes.
 func Switched(rollout *v1alpha1.Rollout) bool {
 	return rollout.Spec.Provider() == v1alpha1.ProviderService
 }
 
-// switchedNames are the names of those Services.
+// switchedNames returns the names of the Services whose selectors are switched.
 func switchedNames(rollout *v1alpha1.Rollout) []string {
 	if !Switched(rollout) {
 		return nil
@@ -92,12 +91,12 @@ func switchedNames(rollout *v1alpha1.Rollout) []string {
 
 const (
 	serviceRefsField = "spec.traffic.serviceRefs"
-	// negStatus marks a Service whose pods are in a network endpoint group of GKE. The annotation
-	// cloud.google.com/neg does not tell: GKE puts it on most Services.
+	// negStatus marks a Service whose pods are in a GKE network endpoint group. cloud.google.com/neg is
+	// no indicator, because GKE sets it on most Services.
 	negStatus = "cloud.google.com/neg-status"
 )
 
-// SwitchProblems are the settings of a Service that make it unsafe to switch its selector.
+// SwitchProblems returns the settings of a Service that make it unsafe to switch its selector.
 func SwitchProblems(service *corev1.Service) []decide.Problem {
 	switch {
 	case service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal:
@@ -113,14 +112,14 @@ func SwitchProblems(service *corev1.Service) []decide.Problem {
 	}
 }
 
-// slowBalancer is the problem of a Service whose load balancer tracks pods or nodes itself.
+// slowBalancer returns the problem for a Service whose load balancer tracks pods or nodes itself.
 func slowBalancer(service, cause string) decide.Problem {
 	return unsupported(serviceRefsField,
 		"Service %q %s, so its load balancer needs seconds to follow a new selector and requests would fail at the switch: use an HTTPRoute in spec.traffic.routeRefs, or remove spec.traffic",
 		service, cause)
 }
 
-// switchProblems are the reasons why the Services in serviceRefs cannot be switched.
+// switchProblems returns the reasons why the Services in serviceRefs cannot be switched.
 func (o *Observer) switchProblems(ctx context.Context, found Observation) ([]decide.Problem, error) {
 	bindings, err := o.targetGroupBindings(ctx, o.Rollout)
 	if err != nil {
@@ -133,15 +132,15 @@ func (o *Observer) switchProblems(ctx context.Context, found Observation) ([]dec
 	for _, name := range switchedNames(o.Rollout) {
 		switch service := o.Services[name]; {
 		case service == nil && o.Rollout.Status.Release.Stage.UnderWay():
-			// The release waits for it, since tools that replace by force create it again at once.
+			// Wait for the Service, because a forced replace recreates it at once.
 		case service == nil:
 			invalid("Service %q does not exist in this namespace: create it, or correct %s", name, serviceRefsField)
-		case !o.selectedBy(service) || found.left[name] != "":
+		case !o.selectedBy(service) || found.mismatched[name] != "":
 			invalid("Service %q does not select the pods of the current template of %s: correct its selector, or %s", name, o.title(), serviceRefsField)
-		case found.strangers[name] != "":
+		case found.foreignPods[name] != "":
 			problems = append(problems, unsupported(serviceRefsField,
 				"Service %q also selects pod %q, which does not belong to %s and would lose its traffic: narrow the selector, or remove spec.traffic",
-				name, found.strangers[name], o.title()))
+				name, found.foreignPods[name], o.title()))
 		case bindings[name] != "":
 			problems = append(problems, slowBalancer(name, fmt.Sprintf("is the target of TargetGroupBinding %q", bindings[name])))
 		default:
@@ -151,9 +150,8 @@ func (o *Observer) switchProblems(ctx context.Context, found Observation) ([]dec
 	return problems, nil
 }
 
-// targetGroupBindings are the names of the bindings by which AWS load balancers send to pods
-// directly, by the name of their Service. They are read only between releases, so that no rollback
-// waits for another API.
+// targetGroupBindings maps Service names to the AWS TargetGroupBindings that send traffic directly to
+// their pods. It reads them only between releases, so that a rollback never waits for another API.
 func (o *Observer) targetGroupBindings(ctx context.Context, rollout *v1alpha1.Rollout) (map[string]string, error) {
 	bindings := map[string]string{}
 	if rollout.Status.Release.Stage.UnderWay() {
