@@ -12,15 +12,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// canaryTolerance is a tolerance for scaling down with which a HorizontalPodAutoscaler
-// never adds pods because of the canary's. It asks for the ratio of the metric to its
-// target times all pods that the workload's selector matches, which are at most twice
-// those of the workload. Below a ratio of one half that is no more than the workload
-// has, and from there up to the target the tolerance keeps the size.
+// canaryTolerance is the scale-down tolerance at which canary pods never make a HorizontalPodAutoscaler
+// scale up. The autoscaler multiplies the ratio of metric to target by the number of selected pods,
+// which the canary at most doubles. Below a ratio of 0.5, the result does not exceed the current size.
+// From 0.5 to 1, the tolerance keeps the size.
 var canaryTolerance = resource.MustParse("500m")
 
-// autoscalerWarnings are about HorizontalPodAutoscalers that may scale the workload up
-// for no other reason than that a canary is there.
+// autoscalerWarnings warns about HorizontalPodAutoscalers that may scale up only because a canary exists.
 func (c *Client) autoscalerWarnings(ctx context.Context, target *appsv1.Deployment) ([]string, error) {
 	autoscalers := &autoscalingv2.HorizontalPodAutoscalerList{}
 	if err := c.live.List(ctx, autoscalers, client.InNamespace(target.Namespace)); err != nil {
@@ -43,22 +41,21 @@ func (c *Client) autoscalerWarnings(ctx context.Context, target *appsv1.Deployme
 	return warnings, nil
 }
 
-// scales says whether an autoscaler is for a Deployment.
+// scales reports whether an autoscaler targets a Deployment.
 func scales(autoscaler *autoscalingv2.HorizontalPodAutoscaler, target *appsv1.Deployment) bool {
 	ref := autoscaler.Spec.ScaleTargetRef
 	return ref.Name == target.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == deploymentKind.GroupKind()
 }
 
-// toleratesCanary says whether an autoscaler has the tolerance that a canary takes.
+// toleratesCanary reports whether an autoscaler's scale-down tolerance is at least canaryTolerance.
 func toleratesCanary(autoscaler *autoscalingv2.HorizontalPodAutoscaler) bool {
 	behavior := autoscaler.Spec.Behavior
 	return behavior != nil && behavior.ScaleDown != nil && behavior.ScaleDown.Tolerance != nil &&
 		behavior.ScaleDown.Tolerance.Cmp(canaryTolerance) >= 0
 }
 
-// perPod names a metric for which the wanted size goes by the number of pods, though
-// the metric need not fall when there are more, and says what to write instead. It is
-// empty for all others: those share out a load, or divide it by a target for each pod.
+// perPod returns the name of a metric and a suggested replacement if the autoscaler multiplies the
+// metric by the pod count, although more pods need not reduce it. Otherwise it returns empty strings.
 func perPod(metric *autoscalingv2.MetricSpec) (name, instead string) {
 	const otherResource, otherTarget = "scale on CPU alone", "use averageValue"
 	switch {
@@ -75,8 +72,8 @@ func perPod(metric *autoscalingv2.MetricSpec) (name, instead string) {
 	}
 }
 
-// orTolerate is the other remedy, where it is one. The tolerance is for all metrics of
-// an autoscaler: one that follows a load would follow it too late.
+// orTolerate returns the advice to set a tolerance, or "" if any metric tracks load. The tolerance
+// applies to all metrics, so it would delay the response to load.
 func orTolerate(autoscaler *autoscalingv2.HorizontalPodAutoscaler) string {
 	for i := range autoscaler.Spec.Metrics {
 		if name, _ := perPod(&autoscaler.Spec.Metrics[i]); name == "" {

@@ -12,10 +12,9 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// maxReplicas of the tests' autoscalers.
 const maxReplicas = 100
 
-// autoscaler of Deployment web.
+// autoscaler returns a HorizontalPodAutoscaler for Deployment web.
 func autoscaler(metrics ...autoscalingv2.MetricSpec) *autoscalingv2.HorizontalPodAutoscaler {
 	return &autoscalingv2.HorizontalPodAutoscaler{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web"},
@@ -74,7 +73,8 @@ func pods() autoscalingv2.MetricSpec {
 	}}
 }
 
-// A release warns of exactly those autoscalers that the canary alone can make scale up.
+// TestAutoscalerWarnings checks that a warning appears exactly if the canary alone can make the
+// autoscaler scale up.
 func TestAutoscalerWarnings(t *testing.T) {
 	const (
 		head     = `HorizontalPodAutoscaler "web" scales on `
@@ -88,18 +88,17 @@ func TestAutoscalerWarnings(t *testing.T) {
 	cases := map[string]struct {
 		reason     string
 		autoscaler *autoscalingv2.HorizontalPodAutoscaler
-		// metric is the ratio to its target that the autoscaler sees, given that of
-		// the release's start. Those of another workload are not simulated.
+		// metric simulates the autoscaler's metric. It is nil for autoscalers of other workloads.
 		metric metric
 		want   []string
 	}{
 		"Memory": {"Each pod uses its own memory.", autoscaler(utilization(corev1.ResourceMemory)), constant,
 			[]string{head + "memory" + counts + "scale on CPU alone" + tolerate}},
-		"MemoryOfContainer": {"So does each container.", autoscaler(containerUtilization(corev1.ResourceMemory)), constant,
+		"MemoryOfContainer": {"Each container uses its own memory.", autoscaler(containerUtilization(corev1.ResourceMemory)), constant,
 			[]string{head + `memory of container "web"` + counts + "scale on CPU alone" + tolerate}},
 		"External": {"A value is one for all pods.", autoscaler(external(value())), constant,
 			[]string{head + `the value of metric "backlog"` + counts + "use averageValue" + tolerate}},
-		"Object": {"Whoever measures it.", autoscaler(object(value())), constant,
+		"Object": {"Object metrics behave like external metrics.", autoscaler(object(value())), constant,
 			[]string{head + `the value of metric "waiting"` + counts + "use averageValue" + tolerate}},
 		"MemoryAndCPU": {"CPU would be followed too late with a tolerance.", autoscaler(utilization(corev1.ResourceCPU), utilization(corev1.ResourceMemory)), constant,
 			[]string{head + "memory" + counts + "scale on CPU alone"}},
@@ -107,12 +106,12 @@ func TestAutoscalerWarnings(t *testing.T) {
 			[]string{head + "memory" + counts + "scale on CPU alone" + tolerate}},
 		"Tolerance":       {"With it no canary matters.", tolerant("0.5", autoscaler(utilization(corev1.ResourceMemory))), constant, nil},
 		"CPU":             {"More pods have less to do each.", autoscaler(utilization(corev1.ResourceCPU)), sharedLoad, nil},
-		"CPUOfContainer":  {"So do their containers.", autoscaler(containerUtilization(corev1.ResourceCPU)), sharedLoad, nil},
-		"Pods":            {"So it is with requests.", autoscaler(pods()), sharedLoad, nil},
+		"CPUOfContainer":  {"More pods reduce the CPU usage of each container.", autoscaler(containerUtilization(corev1.ResourceCPU)), sharedLoad, nil},
+		"Pods":            {"More pods reduce the requests per pod.", autoscaler(pods()), sharedLoad, nil},
 		"ExternalAverage": {"A load is divided by a target for each pod.", autoscaler(external(averageValue())), totalLoad, nil},
-		"ObjectAverage":   {"Whoever measures it.", autoscaler(object(averageValue())), totalLoad, nil},
+		"ObjectAverage":   {"Object metrics behave like external metrics.", autoscaler(object(averageValue())), totalLoad, nil},
 		"OfOthers":        {"An autoscaler of another Deployment is no concern.", other, nil, nil},
-		"OfAnotherKind":   {"Nor is one of a StatefulSet of the same name.", set, nil, nil},
+		"OfAnotherKind":   {"An autoscaler of a StatefulSet with the same name is ignored.", set, nil, nil},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -142,24 +141,24 @@ func TestAutoscalerWarnings(t *testing.T) {
 	}
 }
 
-// metric gives what an autoscaler wants by a load, in pods that it takes, and the ratio
-// that its tolerance is for. Size is the workload's, all includes the canary's pods.
+// metric returns the desired replicas and the ratio of metric to target for a load, measured in pods.
+// size is the Deployment's size, and all includes the canary's pods.
 type metric func(load float64, size, all int32) (wanted, ratio float64)
 
-// constant is a metric that each pod brings along. Its load is that of ten pods.
+// constant is a metric that more pods do not reduce, such as memory. It meets its target at a load of 10.
 func constant(load float64, _, all int32) (wanted, ratio float64) {
 	return load / 10 * float64(all), load / 10
 }
 
-// sharedLoad is a metric of pods that have a load in common.
+// sharedLoad is a metric that is spread across all pods, such as CPU.
 func sharedLoad(load float64, _, all int32) (wanted, ratio float64) { return load, load / float64(all) }
 
-// totalLoad is a load as a whole, which the autoscaler divides by the workload's pods.
+// totalLoad is a total that the autoscaler divides by the Deployment's size.
 func totalLoad(load float64, size, _ int32) (wanted, ratio float64) {
 	return load, load / float64(size)
 }
 
-// sync is one pass of the HorizontalPodAutoscaler's controller.
+// sync simulates one sync of the HorizontalPodAutoscaler controller and returns the new size.
 func (m metric) sync(load float64, size, canary int32, down float64) int32 {
 	const up = 0.1
 	wanted, ratio := m(load, size, size+canary)
@@ -169,8 +168,7 @@ func (m metric) sync(load float64, size, canary int32, down float64) int32 {
 	return min(max(int32(math.Ceil(wanted)), 1), maxReplicas)
 }
 
-// grows says whether an autoscaler scales up beside a canary at any step of a release,
-// though the load stays the same and the workload has enough pods for it.
+// grows reports whether a canary of any size makes the autoscaler add unneeded pods under constant load.
 func grows(m metric, down float64) bool {
 	const syncs = 50
 	for load := 1.0; load <= 11; load += 0.25 {

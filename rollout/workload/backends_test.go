@@ -16,8 +16,8 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// twin is the canary's Service of Service web, as Weir makes it.
-func twin(edit ...func(*corev1.Service)) *corev1.Service {
+// canaryService returns the canary Service for Service web.
+func canaryService(edit ...func(*corev1.Service)) *corev1.Service {
 	s := described().NewCanary(service(), "web-canary", revisionOf(podTemplate("v2")))
 	s.Annotations[v1alpha1.SeqAnnotation] = "6"
 	for _, e := range edit {
@@ -42,8 +42,8 @@ func TestBackends(t *testing.T) {
 		want     []decide.Backend
 		problems []string
 	}{
-		"Wide": {
-			reason:  "A wide Service has endpoints of both versions.",
+		"Unpinned": {
+			reason:  "An unpinned Service has endpoints of both versions.",
 			rollout: rollout(),
 			objs:    []client.Object{service(), slice("web", "", append(stablePods, canaryPods...)...)},
 			want:    []decide.Backend{{Name: "web", Exists: true, ReadyCanary: 2}, absent},
@@ -55,10 +55,10 @@ func TestBackends(t *testing.T) {
 			want:    []decide.Backend{{Name: "web", Exists: true, Revision: stableHash}, absent},
 		},
 		"Split": {
-			reason:  "A narrowed Service and the canary's twin.",
+			reason:  "A pinned Service and the canary Service.",
 			rollout: rollout(),
 			objs: []client.Object{
-				service(pinned(stableHash)), slice("web", stableHash, stablePods...), twin(), slice("web-canary", v2, canaryPods...),
+				service(pinned(stableHash)), slice("web", stableHash, stablePods...), canaryService(), slice("web-canary", v2, canaryPods...),
 			},
 			want: []decide.Backend{
 				{Name: "web", Exists: true, Revision: stableHash, Seen: stableHash},
@@ -66,7 +66,7 @@ func TestBackends(t *testing.T) {
 			},
 		},
 		"Off": {
-			reason:  "A Service that a person has widened is wide, label or not.",
+			reason:  "A Service that a user has unpinned counts as unpinned despite its label.",
 			rollout: rollout(),
 			objs: []client.Object{
 				service(func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.PinLabel: v1alpha1.PinOff} }),
@@ -97,8 +97,8 @@ func TestBackends(t *testing.T) {
 			objs:     []client.Object{service(func(s *corev1.Service) { s.Spec.Selector = nil })},
 			problems: []string{"spec.traffic.routeRefs"},
 		},
-		"LeftNarrowed": {
-			reason: "A Service that a release has narrowed is to be widened, whatever it selects now.",
+		"LeftPinned": {
+			reason: "A Service that a release has pinned is to be unpinned, whatever it selects now.",
 			rollout: rollout(func(r *v1alpha1.Rollout) {
 				r.Spec.Traffic.ServiceRefs = []v1alpha1.ServiceReference{{Name: "web"}}
 			}),
@@ -108,7 +108,7 @@ func TestBackends(t *testing.T) {
 			want: []decide.Backend{{Name: "web", Exists: true, Revision: stableHash, Seen: stableHash}, absent},
 		},
 		"WrongServiceRef": {
-			reason: "A name in serviceRefs that is no backend is told, with the field.",
+			reason: "A name in serviceRefs that is no backend is reported, with the field.",
 			rollout: rollout(func(r *v1alpha1.Rollout) {
 				r.Spec.Traffic.ServiceRefs = []v1alpha1.ServiceReference{{Name: "wbe"}}
 			}),
@@ -116,27 +116,27 @@ func TestBackends(t *testing.T) {
 			problems: []string{"spec.traffic.serviceRefs"},
 		},
 		"Taken": {
-			reason:   "A Service of the user's that has the twin's name is not taken over.",
+			reason:   "A Service of the user's that has the canary Service's name is not taken over.",
 			rollout:  rollout(),
 			objs:     []client.Object{service(), service(func(s *corev1.Service) { s.Name = "web-canary" })},
 			want:     []decide.Backend{{Name: "web", Exists: true}, absent},
 			problems: []string{"spec.traffic.routeRefs"},
 		},
-		"Strangers": {
+		"ForeignPods": {
 			reason:   "A Service that also selects pods of others would lose them.",
 			rollout:  rollout(),
 			objs:     []client.Object{foreign, service(), slice("web", "", append(stablePods, foreign)...)},
 			want:     []decide.Backend{{Name: "web", Exists: true, Mixed: true}, absent},
 			problems: []string{"spec.traffic.otherCallers"},
 		},
-		"StrangersGone": {
-			reason:  "An endpoint whose pod is gone already is not a stranger.",
+		"ForeignPodsGone": {
+			reason:  "An endpoint of a deleted pod does not count as foreign.",
 			rollout: rollout(),
 			objs:    []client.Object{service(), slice("web", "", append(stablePods, foreign)...)},
 			want:    []decide.Backend{{Name: "web", Exists: true}, absent},
 		},
-		"StrangersShared": {
-			reason:  "A Service that is not narrowed loses nobody.",
+		"ForeignPodsShared": {
+			reason:  "An unpinned Service loses no endpoints.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Spec.Traffic.OtherCallers = v1alpha1.OtherCallersShared }),
 			objs:    []client.Object{foreign, service(), slice("web", "", append(stablePods, foreign)...)},
 			want:    []decide.Backend{{Name: "web", Exists: true, ReadyOthers: 5}, absent},
@@ -159,9 +159,9 @@ func TestBackends(t *testing.T) {
 	}
 }
 
-// TestTargetGone: the Services of a workload that is gone are still widened.
+// TestTargetGone checks that the Services of a deleted Deployment are still found, so that they can be unpinned.
 func TestTargetGone(t *testing.T) {
-	facts := observe(t, rollout(), service(pinned(stableHash)), twin())
+	facts := observe(t, rollout(), service(pinned(stableHash)), canaryService())
 	want := []decide.Backend{
 		{Name: "web", Exists: true, Revision: stableHash},
 		{Name: "web-canary", Canary: true, Exists: true, Revision: revisionOf(podTemplate("v2")), Stamp: 6},
@@ -229,7 +229,7 @@ func TestProblems(t *testing.T) {
 			objs:   []client.Object{deployment(claimed), claim(corev1.ReadWriteMany)},
 		},
 		"MissingVolume": {
-			reason: "A claim that does not exist is for the pods to tell.",
+			reason: "The pods report a missing claim.",
 			objs:   []client.Object{deployment(claimed)},
 		},
 		"Adopter": {
@@ -255,29 +255,29 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// TestTurnWarning: without routes nobody meets the new version before the promotion, which is said.
-func TestTurnWarning(t *testing.T) {
+// TestIncompatibleWarning checks that an incompatible Service causes a warning only without routes.
+func TestIncompatibleWarning(t *testing.T) {
 	r := rollout()
 	facts := Facts{Backends: []decide.Backend{{Name: "web", Apart: true}, {Name: "admin"}}}
 	r.Spec.Traffic = nil
-	if len(turnWarnings(r, facts)) != 1 {
-		t.Errorf("warnings %q", turnWarnings(r, facts))
+	if len(incompatibleWarnings(r, facts)) != 1 {
+		t.Errorf("warnings %q", incompatibleWarnings(r, facts))
 	}
 	r.Spec.Traffic = &v1alpha1.Traffic{RouteRefs: []v1alpha1.RouteReference{{Kind: "HTTPRoute", Name: "web"}}}
-	if len(turnWarnings(r, facts)) != 0 {
-		t.Errorf("with routes the canary has a Service of its own: %q", turnWarnings(r, facts))
+	if len(incompatibleWarnings(r, facts)) != 0 {
+		t.Errorf("with routes the canary has a Service of its own: %q", incompatibleWarnings(r, facts))
 	}
 }
 
-// TestOtherServices: Services beside the routes that select the workload's pods are narrowed,
-// too, but for those by which pods find each other, and those that others need.
-func TestOtherServices(t *testing.T) {
+// TestUnroutedServices checks that unrouted Services are pinned too, unless they serve peer discovery or
+// other workloads.
+func TestUnroutedServices(t *testing.T) {
 	called := func(name string, edit ...func(*corev1.Service)) *corev1.Service {
 		s := service(edit...)
 		s.Name, s.UID = name, ""
 		return s
 	}
-	// It sleeps, and is to have its Service when it wakes up.
+	// The worker is scaled to zero, but needs its Service when it scales up.
 	worker := deployment(func(d *appsv1.Deployment) {
 		d.Name, d.UID, d.Spec.Replicas = "worker", "worker", new(int32)
 		d.Spec.Selector.MatchLabels = map[string]string{"app": "worker"}
@@ -290,27 +290,27 @@ func TestOtherServices(t *testing.T) {
 		called("theirs", func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.ManagedLabel: "other"} }),
 		called("released", func(s *corev1.Service) { s.Labels = map[string]string{v1alpha1.RolloutLabel: "other"} }),
 		called("everyone", func(s *corev1.Service) { s.Spec.Selector = map[string]string{"part-of": "shop"} }), worker)
-	if diff := cmp.Diff([2][]string{{"web"}, {"internal"}}, [2][]string{facts.Services(), facts.Beside()}); diff != "" {
-		t.Errorf("Services behind the routes, and beside them (-want +got):\n%s", diff)
+	if diff := cmp.Diff([2][]string{{"web"}, {"internal"}}, [2][]string{facts.Services(), facts.Unrouted()}); diff != "" {
+		t.Errorf("routed and unrouted Services (-want +got):\n%s", diff)
 	}
 }
 
-// TestServiceGone: a Service that was there when the release began is missed.
+// TestServiceGone checks that a Service deleted during a release is reported as missing.
 func TestServiceGone(t *testing.T) {
-	facts := observe(t, rollout(), deployment(), owned(stableHash, "v1", 4), twin())
+	facts := observe(t, rollout(), deployment(), owned(stableHash, "v1", 4), canaryService())
 	if len(facts.Backends) != 2 || facts.Backends[0].Name != "web" || facts.Backends[0].Exists {
 		t.Errorf("a Service that is gone is not missed: %+v", facts.Backends)
 	}
 }
 
-// TestPrunedService: a Service beside the routes that is gone is looked for as long as a tool may
-// need to make it anew, and its twin is known as one without a Service.
+// TestPrunedService checks that a deleted unrouted Service is reported as missing for a limited time,
+// and its canary Service as orphaned.
 func TestPrunedService(t *testing.T) {
-	const returnTime = 30 * time.Second
+	const recreateTimeout = 30 * time.Second
 	internal := service(func(s *corev1.Service) { s.Name, s.UID = "internal", "" })
-	left := twin()
+	left := canaryService()
 	left.Name, left.UID = CanaryServiceName("internal"), "left"
-	c, api := newTestClient(t, rollout(), deployment(), owned(stableHash, "v1", 4), service(), twin(), left)
+	c, api := newTestClient(t, rollout(), deployment(), owned(stableHash, "v1", 4), service(), canaryService(), left)
 	missed := func(after time.Duration) bool {
 		t.Helper()
 		c.now = func() time.Time { return epoch.Add(after) }
@@ -318,29 +318,29 @@ func TestPrunedService(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(facts.Beside()) > 0 && facts.Beside()[0] != internal.Name {
-			t.Errorf("Services beside the routes are %q", facts.Beside())
+		if len(facts.Unrouted()) > 0 && facts.Unrouted()[0] != internal.Name {
+			t.Errorf("unrouted Services are %q", facts.Unrouted())
 		}
 		orphan := slices.ContainsFunc(facts.Backends, func(b decide.Backend) bool { return b.Canary && b.Orphan })
 		gone := slices.ContainsFunc(facts.Backends, func(b decide.Backend) bool { return !b.Canary && !b.Exists })
-		if orphan == (len(facts.Beside()) > 0) {
-			t.Errorf("after %s the twin is without a Service: %t", after, orphan)
+		if orphan == (len(facts.Unrouted()) > 0) {
+			t.Errorf("after %s the canary Service is without a Service: %t", after, orphan)
 		}
 		return gone
 	}
-	if !missed(0) || !missed(returnTime/2) || missed(returnTime) {
-		t.Errorf("a Service that is gone has to be looked for during %s", returnTime)
+	if !missed(0) || !missed(recreateTimeout/2) || missed(recreateTimeout) {
+		t.Errorf("a deleted Service must be reported as missing for %s", recreateTimeout)
 	}
 	if err := api.Create(t.Context(), internal); err != nil {
 		t.Fatal(err)
 	}
-	if missed(2 * returnTime) {
+	if missed(2 * recreateTimeout) {
 		t.Error("a Service that is there again is missed")
 	}
 	if err := api.Delete(t.Context(), internal); err != nil {
 		t.Fatal(err)
 	}
-	if !missed(3 * returnTime) {
-		t.Error("a Service that is gone for the second time is not looked for")
+	if !missed(3 * recreateTimeout) {
+		t.Error("a Service that was deleted again is not reported as missing")
 	}
 }

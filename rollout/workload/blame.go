@@ -14,11 +14,11 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// What keeps pods from running is either the cluster's doing, and another version would
-// fare no better, or that of their template. The first is waited for, and the second
-// fails a release at its deadline. Kubernetes tells them apart only in words.
+// Pods fail to run either because of the cluster or because of their template. A release waits for the
+// cluster, where no other version would do better, but fails at its deadline for a bad template.
+// Kubernetes distinguishes the two only in message text.
 
-// createFailure is the condition of a set whose pods cannot be created; nil when they can.
+// createFailure returns a ReplicaSet's ReplicaFailure condition if it is true, or nil.
 func createFailure(rs *appsv1.ReplicaSet) *appsv1.ReplicaSetCondition {
 	for i := range rs.Status.Conditions {
 		if c := &rs.Status.Conditions[i]; c.Type == appsv1.ReplicaSetReplicaFailure && c.Status == corev1.ConditionTrue {
@@ -28,13 +28,13 @@ func createFailure(rs *appsv1.ReplicaSet) *appsv1.ReplicaSetCondition {
 	return nil
 }
 
-// exceededQuota is part of each refusal by a ResourceQuota that is used up.
+// exceededQuota appears in every rejection by an exhausted ResourceQuota.
 const exceededQuota = "exceeded quota"
 
-// isOfCluster says whether a pod was refused for something that passes: a quota that is used
-// up, or a webhook or an API server in trouble. A ServiceAccount that does not exist, Pod
-// Security and other policies refuse the template, as long as it is as it is.
-func isOfCluster(refusal string) bool {
+// isClusterFault reports whether a pod was rejected for a temporary reason, such as an exhausted quota or a
+// failing webhook or API server. A missing ServiceAccount, Pod Security and other policies reject the
+// template until it changes.
+func isClusterFault(refusal string) bool {
 	if strings.Contains(refusal, exceededQuota) {
 		return !isAboveQuota(refusal)
 	}
@@ -46,8 +46,8 @@ func isOfCluster(refusal string) bool {
 	return true
 }
 
-// wouldRefuseStable reports whether a new stable pod would get the same refusal as a pod of a set:
-// the two differ only in what they run and in metadata, and the refusal is about neither.
+// wouldRefuseStable reports whether a new stable pod would be rejected too. That is the case if the
+// templates differ only in what they run and in metadata, and the refusal mentions neither.
 func (s *snapshot) wouldRefuseStable(of set, refusal string) bool {
 	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
 	if !ok {
@@ -66,8 +66,8 @@ func (s *snapshot) wouldRefuseStable(of set, refusal string) bool {
 	return !isNamed && equality.Semantic.DeepEqual(withoutProgram(&ours.Spec), withoutProgram(&theirs.Spec))
 }
 
-// withoutNames returns a refusal without the names of a set, its namespace and its containers.
-// That an application is called image-resizer does not make a refusal one of its image.
+// withoutNames removes the names of the ReplicaSet, its namespace and its containers from a refusal.
+// Otherwise a name such as image-resizer would look like a complaint about the image.
 func withoutNames(refusal string, of set) string {
 	pairs := []string{of.Name, " ", "/" + of.Namespace + "/", " ", strconv.Quote(of.Namespace), " "}
 	for _, c := range containers(&of.Spec.Template.Spec) {
@@ -101,7 +101,7 @@ func withoutProgram(spec *corev1.PodSpec) *corev1.PodSpec {
 	return out
 }
 
-// pullsAsStable reports whether stable has an image of the same repository, and the same credentials as a set.
+// pullsAsStable reports whether the stable revision pulls from the same repository with the same credentials.
 func (s *snapshot) pullsAsStable(of set, image string) bool {
 	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
 	if !ok {
@@ -123,10 +123,10 @@ func containers(spec *corev1.PodSpec) []corev1.Container {
 	return slices.Concat(spec.InitContainers, spec.Containers)
 }
 
-// quotas finds the amounts in the refusal of a quota.
+// quotas matches the amounts in a rejection by a ResourceQuota.
 var quotas = regexp.MustCompile(`requested: (\S+), used: \S+, limited: (\S+)`)
 
-// isAboveQuota says whether a single pod asks for more than the whole quota has.
+// isAboveQuota reports whether a single pod requests more than the entire quota.
 func isAboveQuota(refusal string) bool {
 	found := quotas.FindStringSubmatch(refusal)
 	if found == nil {
@@ -141,7 +141,7 @@ func isAboveQuota(refusal string) bool {
 	return false
 }
 
-// amounts reads a list such as cpu=1,memory=2Gi.
+// amounts parses a list such as cpu=1,memory=2Gi.
 func amounts(list string) map[string]resource.Quantity {
 	found := map[string]resource.Quantity{}
 	for _, part := range strings.Split(list, ",") {
@@ -153,8 +153,7 @@ func amounts(list string) map[string]resource.Quantity {
 	return found
 }
 
-// unschedulable is the condition of a pod that no node takes; nil when one does, or when the
-// scheduler has not tried.
+// unschedulable returns the PodScheduled condition of an unschedulable pod, or nil.
 func unschedulable(pod *corev1.Pod) *corev1.PodCondition {
 	for i := range pod.Status.Conditions {
 		if c := &pod.Status.Conditions[i]; c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable {
@@ -164,9 +163,9 @@ func unschedulable(pod *corev1.Pod) *corev1.PodCondition {
 	return nil
 }
 
-// whyUntouched says who has yet to act on a pod that no kubelet has seen. It returns "" for other
-// pods, and for those that the scheduler has tried.
-func whyUntouched(pod *corev1.Pod) string {
+// pendingReason describes what a pod that no kubelet has seen is waiting for. It returns "" for other
+// pods and for unschedulable pods.
+func pendingReason(pod *corev1.Pod) string {
 	switch {
 	case pod.Status.Phase != corev1.PodPending || pod.Status.StartTime != nil || len(pod.Status.ContainerStatuses) > 0 || unschedulable(pod) != nil:
 		return ""
@@ -179,7 +178,8 @@ func whyUntouched(pod *corev1.Pod) string {
 	}
 }
 
-// isPlacedAsStable reports whether a set's pods depend on the same scheduler, gates and named node as stable's.
+// isPlacedAsStable reports whether a ReplicaSet has the same scheduler, scheduling gates and nodeName as
+// the stable revision.
 func (s *snapshot) isPlacedAsStable(of set) bool {
 	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
 	if !ok {
@@ -189,24 +189,24 @@ func (s *snapshot) isPlacedAsStable(of set) bool {
 	return ours.SchedulerName == theirs.SchedulerName && ours.NodeName == theirs.NodeName && slices.Equal(ours.SchedulingGates, theirs.SchedulingGates)
 }
 
-// hasRoomTaken says whether a pod that no node takes would fit if others made room. The
-// scheduler says so when it looks for pods that it could preempt.
-func hasRoomTaken(message string) bool {
+// nodesAreFull reports whether an unschedulable pod would fit if other pods made room, according to the
+// scheduler's message.
+func nodesAreFull(message string) bool {
 	if strings.Contains(message, "reemption is not helpful") {
 		return strings.Contains(message, "No preemption victims found")
 	}
 	return strings.Contains(message, "Insufficient ") || strings.Contains(message, "Too many pods")
 }
 
-// asksAsStable says whether a version asks of the nodes what stable does: one that no node
-// takes then is not to blame.
-func (s *snapshot) asksAsStable(of set) bool {
+// schedulesAsStable reports whether a ReplicaSet has the same scheduling constraints as the stable revision.
+// If so, its template is not to blame for unschedulable pods.
+func (s *snapshot) schedulesAsStable(of set) bool {
 	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
-	return ok && equality.Semantic.DeepEqual(demands(&of.Spec.Template.Spec), demands(&stable.Spec.Template.Spec))
+	return ok && equality.Semantic.DeepEqual(schedulingFields(&of.Spec.Template.Spec), schedulingFields(&stable.Spec.Template.Spec))
 }
 
-// demands are the parts of a pod's spec that decide which nodes take it.
-func demands(spec *corev1.PodSpec) corev1.PodSpec {
+// schedulingFields returns the parts of a pod spec that affect scheduling.
+func schedulingFields(spec *corev1.PodSpec) corev1.PodSpec {
 	out := corev1.PodSpec{
 		NodeName: spec.NodeName, NodeSelector: spec.NodeSelector, Affinity: spec.Affinity, Tolerations: spec.Tolerations,
 		SchedulerName: spec.SchedulerName, PriorityClassName: spec.PriorityClassName, RuntimeClassName: spec.RuntimeClassName,
@@ -224,7 +224,6 @@ func demands(spec *corev1.PodSpec) corev1.PodSpec {
 	return out
 }
 
-// hostPorts are the ports that a container wants of its node.
 func hostPorts(ports []corev1.ContainerPort) (taken []corev1.ContainerPort) {
 	for _, p := range ports {
 		if p.HostPort != 0 {

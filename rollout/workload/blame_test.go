@@ -15,7 +15,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// readyIs gives a pod that started at epoch a readiness that has been so since some time after.
+// readyIs makes a pod start at epoch and reach the given readiness after a delay.
 func readyIs(status corev1.ConditionStatus, after time.Duration) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		p.CreationTimestamp, p.Status.StartTime = metav1.NewTime(epoch), ptr.To(metav1.NewTime(epoch))
@@ -23,15 +23,15 @@ func readyIs(status corev1.ConditionStatus, after time.Duration) func(*corev1.Po
 	}
 }
 
-// served makes a pod that was ready for a while, and is not any more.
+// served marks a pod as previously ready and now unready.
 func served(p *corev1.Pod) { readyIs(corev1.ConditionFalse, time.Minute)(p) }
 
-// ended gives a pod a container that has ended some time after epoch, and so many times before.
+// ended gives a pod a container with the given restart count that last terminated at epoch plus after.
 func ended(after time.Duration, restarts int32) func(*corev1.Pod) {
 	return endedAfter(after, after/time.Duration(restarts+1), restarts)
 }
 
-// endedAfter is the same of a container that was up for some time before.
+// endedAfter is like ended, but also sets how long the container's last run lasted.
 func endedAfter(after, up time.Duration, restarts int32) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		at := corev1.ContainerStateTerminated{
@@ -41,7 +41,7 @@ func endedAfter(after, up time.Duration, restarts int32) func(*corev1.Pod) {
 	}
 }
 
-func TestIsOfCluster(t *testing.T) {
+func TestIsClusterFault(t *testing.T) {
 	cases := map[string]struct {
 		refusal string
 		want    bool
@@ -59,15 +59,15 @@ func TestIsOfCluster(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if got := isOfCluster(tc.refusal); got != tc.want {
+			if got := isClusterFault(tc.refusal); got != tc.want {
 				t.Errorf("%s: got %t", tc.refusal, got)
 			}
 		})
 	}
 }
 
-// TestUnschedulable: a pod that no node takes is held by the cluster where nodes are full, or
-// where stable asks for the same, and else by its template.
+// TestUnschedulable checks that the cluster is blamed if the nodes are full or stable has the same
+// constraints, and the template otherwise.
 func TestUnschedulable(t *testing.T) {
 	const (
 		full    = "0/3 nodes are available: 3 Insufficient cpu. preemption: 0/3 nodes are available: 3 No preemption victims found for incoming pod."
@@ -104,8 +104,7 @@ func TestUnschedulable(t *testing.T) {
 	}
 }
 
-// TestLacksImage: an image that no pod of the version can get is the version's fault, and one
-// that others have the registry's.
+// TestLacksImage checks that a failed image pull is blamed on the version unless another of its pods is ready.
 func TestLacksImage(t *testing.T) {
 	waits := func(p *corev1.Pod) {
 		readyIs(corev1.ConditionFalse, 0)(p)
@@ -118,12 +117,12 @@ func TestLacksImage(t *testing.T) {
 		waits(pods[1].(*corev1.Pod))
 		got := canaryOf(t, append(pods, deployment(), canary)...)
 		if (got.Obstacle != "") != cluster || (got.Stuck == "") != cluster {
-			t.Errorf("beside a pod whose readiness is %s: obstacle %q, stuck %q", others, got.Obstacle, got.Stuck)
+			t.Errorf("with another pod whose readiness is %s: obstacle %q, stuck %q", others, got.Obstacle, got.Stuck)
 		}
 	}
 }
 
-// canaryOf observes a workload, and gives its canary's set.
+// canaryOf observes the objects and returns the facts of the canary ReplicaSet.
 func canaryOf(t *testing.T, objs ...client.Object) decide.Set {
 	t.Helper()
 	for _, s := range observe(t, rollout(), objs...).Sets {
@@ -135,8 +134,7 @@ func canaryOf(t *testing.T, objs ...client.Object) decide.Set {
 	return decide.Set{}
 }
 
-// TestCrashes: a pod that only fails to start is no evidence yet, and neither is what stable's
-// pods do, too.
+// TestCrashes checks that a crash does not count if the pod was never ready or the stable pods crash too.
 func TestCrashes(t *testing.T) {
 	starting := readyIs(corev1.ConditionFalse, 0)
 	cases := map[string]struct {
@@ -184,11 +182,11 @@ func TestCrashes(t *testing.T) {
 			faltering: true, after: 24 * time.Hour,
 		},
 		"NodeLost": {
-			reason: "nor is a pod whose node is lost: its containers were ready to the last",
+			reason: "a pod on a lost node has not crashed",
 			canary: []func(*corev1.Pod){served, func(p *corev1.Pod) { p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "web", Ready: true}} }},
 		},
 		"Evicted": {
-			reason: "nor one that is evicted",
+			reason: "an evicted pod has not crashed",
 			canary: []func(*corev1.Pod){served, ended(time.Minute, 4), func(p *corev1.Pod) {
 				p.Status.Conditions = append(p.Status.Conditions, corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue})
 			}},
@@ -213,7 +211,8 @@ func TestCrashes(t *testing.T) {
 	}
 }
 
-// Only without the scheduler is it the template's fault if a pod does not fit its node.
+// TestRefusedForLackOfRoom checks that a pod that does not fit its node counts as a failure only if the
+// template sets nodeName.
 func TestRefusedForLackOfRoom(t *testing.T) {
 	for node, want := range map[string]bool{"": false, "node-1": true} {
 		stable, canary := owned(stableHash, "v1", 1), canarySet(1)
@@ -245,8 +244,7 @@ func TestEvictionExplainsMost(t *testing.T) {
 	}
 }
 
-// TestStalled: pods are late by what they wait for themselves, and not as long as others get
-// ready.
+// TestStalled checks that a stall begins with the longest wait, and restarts whenever a pod becomes ready.
 func TestStalled(t *testing.T) {
 	cases := map[string]struct {
 		reason string

@@ -16,7 +16,7 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// createCanary makes the canary's ReplicaSet from the workload's template.
+// createCanary creates the canary ReplicaSet from the Deployment's template.
 func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.decisionReads(ctx, basis)
 	if err != nil {
@@ -25,14 +25,14 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if err := s.templateIs(effect.Revision); err != nil {
 		return err
 	}
-	if err := s.noTwin(effect.Revision); err != nil {
+	if err := s.checkNoDuplicate(effect.Revision); err != nil {
 		return err
 	}
 	if err := c.services(basis).CheckPinned(ctx); err != nil {
 		return err
 	}
 	if names, err := c.adopters(ctx, basis.Rollout); err != nil || len(names) > 0 {
-		return orUnmet(err, "the selector of Deployment %s would take in the canary", quoted(names))
+		return orUnmet(err, "the selector of Deployment %s would adopt the canary", quoted(names))
 	}
 	full := s.whole
 	if full == nil {
@@ -52,7 +52,7 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if err := c.linkToStable(ctx, s, canary); err != nil {
 		return err
 	}
-	basis.stamp(canary)
+	basis.setToken(canary)
 	err = c.fence.Create(ctx, basis.confirm, canary)
 	if apierrors.IsAlreadyExists(err) {
 		return c.checkCanary(ctx, basis, canary.GetName(), s.digest)
@@ -60,15 +60,14 @@ func (c *Client) createCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if err != nil {
 		return err
 	}
-	// What is not remembered is computed when it is needed.
+	// Cache the digest. If this fails, it is computed on demand.
 	_, _ = c.digests.OfWhole(canary)
 	return nil
 }
 
-// noTwin makes sure that the workload has no other set with its template. Its
-// controller takes the oldest of equal sets for its own, and would move the
-// canary's pods there after the handover.
-func (s *snapshot) noTwin(revision string) error {
+// checkNoDuplicate checks that no other ReplicaSet has the Deployment's template. The Deployment controller
+// prefers the oldest match, and would replace the canary's pods after the handover.
+func (s *snapshot) checkNoDuplicate(revision string) error {
 	for _, set := range s.sets {
 		canary := set.owner != decide.OwnerTarget && set.hash() == revision
 		if !canary && set.digest == s.digest {
@@ -78,8 +77,8 @@ func (s *snapshot) noTwin(revision string) error {
 	return nil
 }
 
-// checkCanary makes sure that the set which has the canary's name is the canary,
-// made by an earlier attempt or by another controller a moment ago.
+// checkCanary checks that an existing ReplicaSet with the canary's name is the canary. An earlier
+// attempt or another process may have created it.
 func (c *Client) checkCanary(ctx context.Context, basis Basis, name, digest string) error {
 	s, err := c.readLive(ctx, basis.Rollout, noPods)
 	if err != nil {
@@ -107,8 +106,8 @@ func (s *snapshot) newCanary(full *unstructured.Unstructured, revision string, s
 	canary := &unstructured.Unstructured{Object: map[string]any{
 		"spec": map[string]any{
 			"replicas": int64(size),
-			// The Deployment would set its own at the adoption, and count the pods
-			// as not available until they are that old again.
+			// Otherwise the Deployment would set this on adoption, and the pods would count as
+			// unavailable until it has elapsed.
 			"minReadySeconds": int64(s.target.Spec.MinReadySeconds),
 			"selector":        rawSelector,
 			"template":        map[string]any(t.WithHash(revision)),
@@ -127,7 +126,6 @@ func (s *snapshot) newCanary(full *unstructured.Unstructured, revision string, s
 	return canary, nil
 }
 
-// scaleCanary sets the size of the canary.
 func (c *Client) scaleCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
 	canary, err := c.canary(ctx, basis, effect.Name)
 	if err != nil {
@@ -138,8 +136,8 @@ func (c *Client) scaleCanary(ctx context.Context, basis Basis, effect decide.Eff
 		return unmet("ReplicaSet %q has size %d, from which %d is not the change that was decided", canary.Name, have, effect.Size)
 	}
 	if effect.Raise {
-		if stamp := fence.StampOf(canary); stamp < basis.Rollout.Status.Record.TermSeq {
-			return unmet("ReplicaSet %q has stamp %d of an earlier term", canary.Name, stamp)
+		if token := fence.TokenOf(canary); token < basis.Rollout.Status.Record.TermSeq {
+			return unmet("ReplicaSet %q has fencing token %d from an earlier term", canary.Name, token)
 		}
 		if basis.Rollout.Status.Release.Stage != v1alpha1.StageAdopting {
 			if err := c.services(basis).CheckPinned(ctx); err != nil {
@@ -149,24 +147,24 @@ func (c *Client) scaleCanary(ctx context.Context, basis Basis, effect decide.Eff
 	}
 	before := canary.DeepCopy()
 	canary.Spec.Replicas = &effect.Size
-	basis.stamp(canary)
+	basis.setToken(canary)
 	return c.patch(ctx, basis, before, canary)
 }
 
-// sealCanary only stamps the canary, so that older writes in flight fail.
-func (c *Client) sealCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
+// fenceCanary writes only the fencing token to the canary, so that older writes in flight fail.
+func (c *Client) fenceCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
 	canary, err := c.canary(ctx, basis, effect.Name)
 	if err != nil {
 		return err
 	}
 	before := canary.DeepCopy()
-	basis.stamp(canary)
+	basis.setToken(canary)
 	return c.patch(ctx, basis, before, canary)
 }
 
-// deleteCanary takes the canary's pods, and the set once all of them are on their way out.
-// In the foreground the set would stay until the last one has ended, which may take an hour,
-// or for ever where its node is lost; and a set of that name could not be made again.
+// deleteCanary scales the canary to zero, and deletes it in a later call once all its pods are
+// terminating. Foreground deletion would block the ReplicaSet's name until the last pod is gone, which
+// can take an hour, or forever on a lost node.
 func (c *Client) deleteCanary(ctx context.Context, basis Basis, effect decide.Effect) error {
 	canary, err := c.canary(ctx, basis, effect.Name)
 	if apierrors.IsNotFound(err) {
@@ -181,17 +179,17 @@ func (c *Client) deleteCanary(ctx context.Context, basis Basis, effect decide.Ef
 	if replicas(canary.Spec.Replicas) > 0 {
 		before := canary.DeepCopy()
 		canary.Spec.Replicas = new(int32)
-		basis.stamp(canary)
+		basis.setToken(canary)
 		return c.patch(ctx, basis, before, canary)
 	}
 	if !empty(canary) {
-		return nil // Its controller is about to take the pods.
+		return nil // The ReplicaSet controller is about to delete the pods.
 	}
 	return c.fence.Delete(ctx, basis.confirm, canary, metav1.DeletePropagationBackground)
 }
 
-// canary reads a ReplicaSet that Weir made for the Rollout and that nobody has
-// adopted.
+// canary returns a ReplicaSet that Weir created for the Rollout. It fails if the ReplicaSet is adopted
+// or fenced.
 func (c *Client) canary(ctx context.Context, basis Basis, name string) (*appsv1.ReplicaSet, error) {
 	rs, err := c.replicaSet(ctx, basis, name)
 	if err != nil {
@@ -203,8 +201,7 @@ func (c *Client) canary(ctx context.Context, basis Basis, name string) (*appsv1.
 	return rs, basis.check(rs)
 }
 
-// replicaSet is a ReplicaSet of the Rollout, as it was read for the decision or is
-// now.
+// replicaSet returns a ReplicaSet from the decision's snapshot, or else from the API server.
 func (c *Client) replicaSet(ctx context.Context, basis Basis, name string) (*appsv1.ReplicaSet, error) {
 	if basis.decided != nil {
 		if set, ok := basis.decided.named(name); ok {
@@ -214,7 +211,7 @@ func (c *Client) replicaSet(ctx context.Context, basis Basis, name string) (*app
 	return c.liveSet(ctx, basis, name)
 }
 
-// liveSet reads a ReplicaSet of the Rollout.
+// liveSet reads a ReplicaSet from the API server.
 func (c *Client) liveSet(ctx context.Context, basis Basis, name string) (*appsv1.ReplicaSet, error) {
 	rs := &appsv1.ReplicaSet{}
 	if err := c.live.Get(ctx, key(basis.Rollout, name), rs); err != nil {
@@ -223,7 +220,7 @@ func (c *Client) liveSet(ctx context.Context, basis Basis, name string) (*appsv1
 	return rs, nil
 }
 
-// orUnmet is err, or else an ErrPrecondition.
+// orUnmet returns err, or an ErrPrecondition if err is nil.
 func orUnmet(err error, format string, args ...any) error {
 	if err != nil {
 		return err

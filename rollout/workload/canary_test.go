@@ -21,13 +21,13 @@ func TestCreateCanary(t *testing.T) {
 	ready := []client.Object{owned(stableHash, "v1", 4), service(pinned(stableHash)), slice("web", stableHash)}
 	cases := map[string]effectCase{
 		"Create": {
-			reason: "The canary is made when no caller beside the routes can meet it.",
-			objs:   append(ready, deployment()), routes: &usersOwn, effect: create,
+			reason: "The canary is created once callers that bypass the routes cannot reach it.",
+			objs:   append(ready, deployment()), routes: &unsplit, effect: create,
 			want: []string{"create web-" + v2},
 		},
 		"Again": {
 			reason: "A canary that is there was made by an earlier attempt.",
-			objs:   append(ready, deployment(), canarySet(1)), routes: &usersOwn, effect: create,
+			objs:   append(ready, deployment(), canarySet(1)), routes: &unsplit, effect: create,
 			want: []string{"create web-" + v2},
 		},
 		"Taken": {
@@ -35,23 +35,23 @@ func TestCreateCanary(t *testing.T) {
 			objs: append(ready, deployment(), canarySet(1, func(rs *appsv1.ReplicaSet) {
 				rs.Labels = map[string]string{"app": "cart"}
 			})),
-			routes: &usersOwn, effect: create,
+			routes: &unsplit, effect: create,
 			want: []string{"create web-" + v2}, err: ErrPrecondition,
 		},
-		"Wide": {
-			reason: "A wide Service would select the canary's pods.",
+		"Unpinned": {
+			reason: "An unpinned Service would select the canary's pods.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), service(), slice("web", "")},
-			routes: &usersOwn, effect: create, err: ErrPrecondition,
+			routes: &unsplit, effect: create, err: ErrPrecondition,
 		},
-		"Twin": {
+		"Duplicate": {
 			reason: "The workload's controller would prefer an older set with the same template.",
 			objs:   append(ready, deployment(), owned("6b5c4d8f9", "v2", 0)),
-			routes: &usersOwn, effect: create, err: ErrPrecondition,
+			routes: &unsplit, effect: create, err: ErrPrecondition,
 		},
 		"OtherTemplate": {
 			reason: "The template was changed since.",
 			objs:   append(ready, deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") })),
-			routes: &usersOwn, effect: create, err: ErrPrecondition,
+			routes: &unsplit, effect: create, err: ErrPrecondition,
 		},
 		"Adopter": {
 			reason: "A Deployment whose selector only excludes would adopt the canary at once.",
@@ -61,7 +61,7 @@ func TestCreateCanary(t *testing.T) {
 					{Key: "app", Operator: metav1.LabelSelectorOpDoesNotExist},
 				}}
 			})),
-			routes: &usersOwn, effect: create, err: ErrPrecondition,
+			routes: &unsplit, effect: create, err: ErrPrecondition,
 		},
 	}
 	for name, tc := range cases {
@@ -69,12 +69,12 @@ func TestCreateCanary(t *testing.T) {
 	}
 }
 
-// TestCanaryObject: what the canary's set looks like.
+// TestCanaryObject checks every field of a new canary ReplicaSet.
 func TestCanaryObject(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	d := deployment(func(d *appsv1.Deployment) {
 		d.Spec.MinReadySeconds = 7
-		d.Annotations = map[string]string{template.RevisionAnnotation: "7"} // of a set that is gone
+		d.Annotations = map[string]string{template.RevisionAnnotation: "7"} // The ReplicaSet with this number is gone.
 		d.Spec.Selector.MatchExpressions = []metav1.LabelSelectorRequirement{{Key: "app", Operator: metav1.LabelSelectorOpExists}}
 	})
 	old := owned("6b5c4d8f9", "v0", 0, func(rs *appsv1.ReplicaSet) { rs.Annotations = map[string]string{template.RevisionAnnotation: "4"} })
@@ -83,7 +83,7 @@ func TestCanaryObject(t *testing.T) {
 	if err := api.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "web"}, r); err != nil {
 		t.Fatal(err)
 	}
-	basis := Basis{Rollout: r, Services: []string{"web"}, Routes: routesAre(usersOwn)}
+	basis := Basis{Rollout: r, Services: []string{"web"}, Routes: routesAre(unsplit)}
 	if err := c.Apply(t.Context(), basis, decide.Effect{Kind: decide.EffectCreateCanary, Revision: v2, Size: 2}); err != nil {
 		t.Fatal(err)
 	}
@@ -112,31 +112,32 @@ func TestCanaryObject(t *testing.T) {
 	}
 }
 
-// A Service keeps the canary out with any other revision, such as one that runs in place of stable.
+// TestCreateBehindService checks that the canary can be created if the Service is pinned to any other
+// revision, not only to stable.
 func TestCreateBehindService(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	for revision, want := range map[string]bool{"6b5c4d8f9": true, v2: false} {
 		c, api := newTestClient(t, rollout(), deployment(), owned(stableHash, "v1", 0), service(pinned(revision)), slice("web", revision))
-		basis := Basis{Rollout: &v1alpha1.Rollout{}, Services: []string{"web"}, Routes: routesAre(usersOwn)}
+		basis := Basis{Rollout: &v1alpha1.Rollout{}, Services: []string{"web"}, Routes: routesAre(unsplit)}
 		if err := api.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: "web"}, basis.Rollout); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.Apply(t.Context(), basis, decide.Effect{Kind: decide.EffectCreateCanary, Revision: v2, Size: 2}); (err == nil) != want {
-			t.Errorf("narrowed to %s: got %v, want a canary: %t", revision, err, want)
+			t.Errorf("pinned to %s: got %v, want a canary: %t", revision, err, want)
 		}
 	}
 }
 
-func TestDeleteAndSeal(t *testing.T) {
+func TestDeleteAndFence(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	remove := decide.Effect{Kind: decide.EffectDeleteCanary, Name: "web-" + v2}
-	seal := decide.Effect{Kind: decide.EffectSealCanary, Name: "web-" + v2}
-	twinEffect := decide.Effect{Kind: decide.EffectDeleteTwin, Name: "web-6b5c4d8f9"}
+	fenceEffect := decide.Effect{Kind: decide.EffectSealCanary, Name: "web-" + v2}
+	deleteDuplicate := decide.Effect{Kind: decide.EffectDeleteTwin, Name: "web-6b5c4d8f9"}
 	empty := owned("6b5c4d8f9", "v2", 0)
 	notAccepted := providers.Observation{Split: true}
 	later := revisionOf(podTemplate("v3"))
 	release3 := rollout(func(r *v1alpha1.Rollout) { r.Status.Canary.Revision = later })
-	narrowTo := func(hash string) func(*corev1.Service) {
+	pinTo := func(hash string) func(*corev1.Service) {
 		return func(s *corev1.Service) { s.Spec.Selector[HashLabel] = hash }
 	}
 	resized := `patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"replicas":0}}`
@@ -152,7 +153,7 @@ func TestDeleteAndSeal(t *testing.T) {
 			want: []string{"delete web-" + v2 + " Background"},
 		},
 		"DeleteNotYetEmpty": {
-			reason: "Pods that are not on their way out might meet callers once the Services are wide.",
+			reason: "Pods that are not on their way out might meet callers once the Services are unpinned.",
 			objs: []client.Object{canarySet(0, func(rs *appsv1.ReplicaSet) {
 				rs.Status.Replicas = 2
 			})},
@@ -179,17 +180,17 @@ func TestDeleteAndSeal(t *testing.T) {
 			reason: "Pods that still get traffic stay.",
 			objs:   []client.Object{canarySet(2)}, routes: &split, effect: remove, err: ErrPrecondition,
 		},
-		"DeleteStray": {
+		"DeleteLeftover": {
 			reason: "The traffic of the release under way does not keep a set that was made too late.",
-			objs:   []client.Object{canarySet(2), twin(narrowTo(later))}, routes: &split, effect: remove, rollout: release3,
+			objs:   []client.Object{canarySet(2), canaryService(pinTo(later))}, routes: &split, effect: remove, rollout: release3,
 			want: []string{resized},
 		},
-		"DeleteStrayServing": {
+		"DeleteLeftoverServing": {
 			reason: "The canary's Service has not changed hands yet.",
-			objs:   []client.Object{canarySet(2), twin()}, routes: &split, effect: remove, rollout: release3, err: ErrPrecondition,
+			objs:   []client.Object{canarySet(2), canaryService()}, routes: &split, effect: remove, rollout: release3, err: ErrPrecondition,
 		},
 		"DeleteNotAccepted": {
-			reason: "A weight of 0 that the data plane has not taken is not in force.",
+			reason: "A weight of 0 does not count until the data plane has applied it.",
 			objs:   []client.Object{canarySet(2)}, routes: &notAccepted, effect: remove, err: ErrPrecondition,
 		},
 		"DeleteAdopted": {
@@ -197,49 +198,49 @@ func TestDeleteAndSeal(t *testing.T) {
 			objs:   []client.Object{owned(v2, "v2", 4)}, routes: &zero, effect: remove, err: ErrPrecondition,
 		},
 		"DeleteOfOther": {
-			reason: "Nor is the canary of another Rollout.",
+			reason: "Another Rollout's canary is not deleted.",
 			objs: []client.Object{canarySet(2, func(rs *appsv1.ReplicaSet) {
 				rs.Labels[v1alpha1.ManagedLabel] = "other"
 			})},
 			routes: &zero, effect: remove, err: ErrPrecondition,
 		},
-		"Seal": {
-			reason: "A seal changes the stamp alone.",
-			objs:   []client.Object{canarySet(2)}, effect: seal,
+		"Fence": {
+			reason: "Fencing changes only the token.",
+			objs:   []client.Object{canarySet(2)}, effect: fenceEffect,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"}}`},
 		},
-		"SealFenced": {
-			reason: "A newer stamp stays.",
+		"FenceFenced": {
+			reason: "A newer fencing token stays.",
 			objs: []client.Object{canarySet(2, func(rs *appsv1.ReplicaSet) {
 				rs.Annotations[v1alpha1.SeqAnnotation] = "11"
 			})},
-			effect: seal, err: ErrFenced,
+			effect: fenceEffect, err: ErrFenced,
 		},
-		"Twin": {
+		"Duplicate": {
 			reason: "An empty set of history is deleted.",
-			objs:   []client.Object{deployment(), empty}, effect: twinEffect,
+			objs:   []client.Object{deployment(), empty}, effect: deleteDuplicate,
 			want: []string{"delete web-6b5c4d8f9 Background"},
 		},
-		"TwinWithPods": {
+		"DuplicateWithPods": {
 			reason: "A set whose pods are not all on their way out is not empty.",
 			objs: []client.Object{deployment(), owned("6b5c4d8f9", "v2", 0, func(rs *appsv1.ReplicaSet) {
 				rs.Status.Replicas = 1
 			})},
-			effect: twinEffect, err: ErrPrecondition,
+			effect: deleteDuplicate, err: ErrPrecondition,
 		},
-		"TwinNotObserved": {
+		"DuplicateNotObserved": {
 			reason: "A set whose controller has not acted on its size yet may still have pods.",
 			objs: []client.Object{deployment(), owned("6b5c4d8f9", "v2", 0, func(rs *appsv1.ReplicaSet) {
 				rs.Generation = 2
 			})},
-			effect: twinEffect, err: ErrPrecondition,
+			effect: deleteDuplicate, err: ErrPrecondition,
 		},
-		"TwinInUse": {
+		"DuplicateInUse": {
 			reason: "A set with a size is in use.",
-			objs:   []client.Object{deployment(), owned("6b5c4d8f9", "v2", 1)}, effect: twinEffect, err: ErrPrecondition,
+			objs:   []client.Object{deployment(), owned("6b5c4d8f9", "v2", 1)}, effect: deleteDuplicate, err: ErrPrecondition,
 		},
-		"TwinOfWeir": {
-			reason: "An empty canary is no twin.",
+		"DuplicateOfWeir": {
+			reason: "An empty canary is not a duplicate ReplicaSet.",
 			objs:   []client.Object{deployment(), canarySet(0)},
 			effect: decide.Effect{Kind: decide.EffectDeleteTwin, Name: "web-" + v2}, err: ErrPrecondition,
 		},

@@ -7,8 +7,8 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// change says what the workload's template changes, for people. The caches hold no
-// templates, and a release starts on live reads only.
+// change describes how the Deployment's template differs from the stable template. That needs live
+// reads, which a starting release always has.
 func (s *snapshot) change() v1alpha1.ReleaseChange {
 	change := v1alpha1.ReleaseChange{ChangeRef: s.target.Annotations[v1alpha1.ChangeRefAnnotation]}
 	if !s.live {

@@ -25,7 +25,7 @@ func TestImageChanges(t *testing.T) {
 		from, to *corev1.PodSpec
 		want     string
 	}{
-		"Tag":        {"people know versions by their tags", pod("web", "registry:5000/shop/web:1.4.2"), pod("web", "registry:5000/shop/web:1.5.0"), "web 1.4.2 to 1.5.0"},
+		"Tag":        {"users know versions by their tags", pod("web", "registry:5000/shop/web:1.4.2"), pod("web", "registry:5000/shop/web:1.5.0"), "web 1.4.2 to 1.5.0"},
 		"TagDigest":  {"also where a tool has added the digest", pod("web", "web:1"+one), pod("web", "web:2"+two), "web 1 to 2"},
 		"Repushed":   {"one tag with two digests is two versions", pod("web", "web:main"+one), pod("web", "web:main"+two), "web sha256:111111111111 to sha256:222222222222"},
 		"NoTag":      {"no tag means latest", pod("web", "localhost:5000/web"), pod("web", "localhost:5000/web:2"), "web latest to 2"},
@@ -42,7 +42,7 @@ func TestImageChanges(t *testing.T) {
 	}
 }
 
-// A release is told apart from the stable version, whatever else is in the history.
+// TestChange checks that a change is described relative to the stable revision, not to older ReplicaSets.
 func TestChange(t *testing.T) {
 	named := deployment(func(d *appsv1.Deployment) {
 		d.Annotations = map[string]string{v1alpha1.ChangeRefAnnotation: "3f2a91c"}
@@ -57,7 +57,8 @@ func TestChange(t *testing.T) {
 	}
 }
 
-// A change of anything but an image is named without its value, which may be secret.
+// TestChangeOfSettings checks that changes other than images are listed without their values, which may
+// be secret.
 func TestChangeOfSettings(t *testing.T) {
 	type pod = corev1.PodTemplateSpec
 	const secret = "hunter2"

@@ -14,13 +14,13 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// ErrPrecondition and ErrFenced say that nothing was written: see package fence.
+// These errors mean that nothing was written. See package fence.
 var (
 	ErrPrecondition = fence.ErrPrecondition
 	ErrFenced       = fence.ErrFenced
 )
 
-// HashLabel is the label by which pods of one revision are told from those of another.
+// HashLabel is the pod label whose value is the revision.
 const HashLabel = template.HashLabel
 
 var (
@@ -28,57 +28,52 @@ var (
 	replicaSetKind = appsv1.SchemeGroupVersion.WithKind("ReplicaSet")
 )
 
-// Client observes workloads and performs effects on them. Its methods may be
-// called from several goroutines, for different Rollouts at the same time.
+// Client observes workloads and performs effects on them. It is safe for concurrent use with different Rollouts.
 type Client struct {
-	// RunsJobs says that gates may run Jobs. Set it before the first call.
+	// RunsJobs is true if gates may run Jobs. Set it before the first call.
 	RunsJobs bool
 	// ReadLog reads the log of a Job's pod. Without it, no log is saved.
 	ReadLog func(context.Context, *corev1.Pod, *corev1.PodLogOptions) ([]byte, error)
 
-	cached client.Reader
-	live   client.Reader
-	fence  fence.Client
-	// digests of templates.
+	cached  client.Reader
+	live    client.Reader
+	fence   fence.Client
 	digests *template.Digests
-	// known remembers the neighbours in a namespace.
+	// known caches the neighbors of each namespace.
 	known *lru.Cache
-	// resumed remembers since when a Deployment has been seen resumed, by UID and
-	// generation.
+	// resumed stores when a Deployment was first seen resumed, by UID and generation.
 	resumed *lru.Cache
-	// looked remembers when the pods of a stable version were looked at, by the UID of the Rollout.
-	looked *lru.Cache
-	// missed remembers since when a Service beside the routes is gone, by the UID of its twin.
+	// stableChecks stores the last check of the stable pods, by Rollout UID.
+	stableChecks *lru.Cache
+	// missed is the state for services.Observer.Missed.
 	missed *lru.Cache
-	// written are workloads and sets as they were written last, by UID.
+	// written stores the last written version of Deployments and ReplicaSets, by UID.
 	written *lru.Cache
-	// refused remembers why the API server has refused a Job, by its name.
+	// refused stores why the API server rejected a Job, by Job name.
 	refused *lru.Cache
-	// looking joins those who want the adopters of a namespace at the same time.
-	looking singleflight.Group
-	now     func() time.Time
+	// neighborReads merges concurrent requests for the neighbors of a namespace.
+	neighborReads singleflight.Group
+	now           func() time.Time
 }
 
-// New makes a Client. cached reads from informers, which may be filtered, late
-// and, for Deployments and ReplicaSets, stripped by package template; live asks the
-// API server; writer writes.
+// New returns a Client. cached reads from informers, which may be filtered, stale or stripped by package
+// template. live reads from the API server.
 func New(cached, live client.Reader, writer client.Client) *Client {
 	return &Client{
-		cached:  cached,
-		live:    live,
-		fence:   fence.Client{Live: live, Writer: writer},
-		digests: template.NewDigests(live),
-		known:   lru.New(maxNamespaces),
-		resumed: lru.New(template.MaxDigests),
-		looked:  lru.New(maxWritten),
-		missed:  lru.New(maxWritten),
-		written: lru.New(maxWritten),
-		refused: lru.New(maxWritten),
-		now:     time.Now,
+		cached:       cached,
+		live:         live,
+		fence:        fence.Client{Live: live, Writer: writer},
+		digests:      template.NewDigests(live),
+		known:        lru.New(maxNamespaces),
+		resumed:      lru.New(template.MaxDigests),
+		stableChecks: lru.New(maxWritten),
+		missed:       lru.New(maxWritten),
+		written:      lru.New(maxWritten),
+		refused:      lru.New(maxWritten),
+		now:          time.Now,
 	}
 }
 
-// unmet is an ErrPrecondition that says which.
 func unmet(format string, args ...any) error {
 	return fence.Unmet(format, args...)
 }
@@ -87,7 +82,7 @@ func unmet(format string, args ...any) error {
 // owner. Register it with IndexOwners for ReplicaSets.
 const OwnerIndex = "metadata.ownerReferences.uid"
 
-// IndexOwners gives the UIDs of an object's owners.
+// IndexOwners returns the UIDs of an object's owners.
 func IndexOwners(obj client.Object) []string {
 	owners := obj.GetOwnerReferences()
 	uids := make([]string, 0, len(owners))

@@ -91,7 +91,8 @@ func TestUntouchedPods(t *testing.T) {
 	}
 }
 
-// A newer template in the workload does not hide that the canary's was changed.
+// TestMutatedCanary checks that a mutated canary template is detected even if the Deployment has a newer
+// template.
 func TestMutatedCanary(t *testing.T) {
 	for _, version := range []string{"v2", "v3"} {
 		for _, isMutated := range []bool{false, true} {

@@ -16,14 +16,13 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
-// A new template often names a new ConfigMap or Secret, and whoever brings the two takes the old
-// one away: kustomize names them by their content, and GitOps tools prune. From then on the stable
-// version cannot start a pod, for the whole release, and after a rollback for as long as nobody
-// pushes. Weir puts nothing back: that would take the right to write every ConfigMap, and to read
-// every Secret, of the cluster. It says beforehand what only the stable version needs, and later
-// what its pods lack.
+// A new template often comes with a new ConfigMap or Secret, and the old one is deleted: kustomize names
+// them by content, and GitOps tools prune. The stable revision then cannot start pods during the
+// release, or after a rollback until the next push. Weir does not restore these objects, because it
+// would need to write every ConfigMap and read every Secret. Instead it warns about objects that only
+// the stable revision needs, and reports what its pods are missing.
 
-// needs are the names of what a pod needs to start, by kind.
+// needs contains the names of the objects that a pod needs to start, by kind.
 type needs map[string]map[string]bool
 
 func (n needs) add(kind, name string, optional *bool) {
@@ -36,7 +35,7 @@ func (n needs) add(kind, name string, optional *bool) {
 	n[kind][name] = true
 }
 
-// The kinds of what pods need.
+// Kinds of objects that pods depend on.
 const (
 	kindConfigMap      = "ConfigMap"
 	kindSecret         = "Secret"
@@ -44,7 +43,6 @@ const (
 	kindClaim          = "PersistentVolumeClaim"
 )
 
-// needsOf a template's pods.
 func needsOf(t *corev1.PodTemplateSpec) needs {
 	n := needs{}
 	n.add(kindServiceAccount, t.Spec.ServiceAccountName, nil)
@@ -78,7 +76,7 @@ func needsOf(t *corev1.PodTemplateSpec) needs {
 	return n
 }
 
-// addVolume adds what a volume is made from.
+// addVolume adds the objects that a volume refers to.
 func (n needs) addVolume(v *corev1.VolumeSource) {
 	switch {
 	case v.ConfigMap != nil:
@@ -99,8 +97,8 @@ func (n needs) addVolume(v *corev1.VolumeSource) {
 	}
 }
 
-// stableNeeds are what the stable version needs and the newest template does not name, by kind
-// and name: whoever brings that may take them away. There are none while there is one template.
+// stableNeeds returns the kind and name of each object that the stable template needs and the newest
+// template does not. A deployment tool may prune these objects.
 func (s *snapshot) stableNeeds() []string {
 	stable, newest := s.templateOf(s.rollout.Status.Stable.Revision), s.templateOf("")
 	if s.rollout.Status.Stable.Revision == "" || stable == nil || stable == newest {
@@ -118,15 +116,15 @@ func (s *snapshot) stableNeeds() []string {
 	return needed
 }
 
-// lookAtStable finds out why the stable version lacks pods while another one is held. Only pods
-// that have not started are read, and a few of them: what one lacks the others do, too.
-func (c *Client) lookAtStable(ctx context.Context, s *snapshot, facts []decide.Set) error {
+// checkStablePods finds out why the stable revision is short of pods while a newer template is held. It
+// reads only a few pending pods, because they all wait for the same thing.
+func (c *Client) checkStablePods(ctx context.Context, s *snapshot, facts []decide.Set) error {
 	stable := s.rollout.Status.Stable.Revision
 	at := slices.IndexFunc(facts, func(f decide.Set) bool { return f.Owner == decide.OwnerTarget && f.Hash == stable })
 	if at < 0 || facts[at].Available >= facts[at].Size || s.templateOf(stable) == s.templateOf("") {
 		return nil
 	}
-	pods, err := c.listPods(ctx, s, stable, client.MatchingFields{phaseField: string(corev1.PodPending)}, client.Limit(fewWaiting))
+	pods, err := c.listPods(ctx, s, stable, client.MatchingFields{phaseField: string(corev1.PodPending)}, client.Limit(pendingSample))
 	if err != nil {
 		return err
 	}
@@ -142,33 +140,33 @@ func (c *Client) lookAtStable(ctx context.Context, s *snapshot, facts []decide.S
 		}
 		isNew := s.read.Sub(pod.CreationTimestamp.Time) < startTime
 		facts[at].Starting = facts[at].Starting || isNew
-		facts[at].Stuck = cmp.Or(facts[at].Stuck, lacks(pod))
+		facts[at].Stuck = cmp.Or(facts[at].Stuck, startFailure(pod))
 		if !isNew && podstatus.IsCreating(pod) {
 			facts[at].Stuck = cmp.Or(facts[at].Stuck, s.mountText())
 		}
 	}
-	c.looked.Add(s.rollout.UID, look{at: s.read, revision: stable, starting: facts[at].Starting})
+	c.stableChecks.Add(s.rollout.UID, stableCheck{at: s.read, revision: stable, starting: facts[at].Starting})
 	return nil
 }
 
 const (
-	// phaseField is a field of pods by which the API server selects.
+	// phaseField is the field selector key for a pod's phase.
 	phaseField = "status.phase"
-	// fewWaiting pods tell what keeps a version from starting.
-	fewWaiting = 20
+	// pendingSample is how many pending pods are sampled.
+	pendingSample = 20
 )
 
-// look is when the pods of a stable version were looked at, and whether some were starting.
-type look struct {
+// stableCheck is the time and result of a call to checkStablePods.
+type stableCheck struct {
 	at       time.Time
 	revision string
 	starting bool
 }
 
-// rememberLook adds to the facts when the pods of the stable version were looked at.
-func (c *Client) rememberLook(s *snapshot, facts []decide.Set) {
-	v, _ := c.looked.Get(s.rollout.UID)
-	last, ok := v.(look)
+// addLastStableCheck adds the last check of the stable pods to cached facts.
+func (c *Client) addLastStableCheck(s *snapshot, facts []decide.Set) {
+	v, _ := c.stableChecks.Get(s.rollout.UID)
+	last, ok := v.(stableCheck)
 	for i := range facts {
 		if f := &facts[i]; ok && f.Owner == decide.OwnerTarget && f.Hash == last.revision {
 			f.LookedAt, f.Starting = last.at, last.starting
@@ -176,7 +174,7 @@ func (c *Client) rememberLook(s *snapshot, facts []decide.Set) {
 	}
 }
 
-// mountText names what volumes may wait for.
+// mountText returns a message that lists the objects that unmounted volumes may be waiting for, or "".
 func (s *snapshot) mountText() string {
 	if needed := s.stableNeeds(); len(needed) > 0 {
 		return "its volumes are not mounted: check that these exist: " + strings.Join(needed, ", ")
@@ -184,12 +182,12 @@ func (s *snapshot) mountText() string {
 	return ""
 }
 
-// startTime is how long a pod gets to show why it does not start.
+// startTime is how long a pending pod counts as still starting.
 const startTime = 2 * time.Minute
 
-// lacks says what keeps a pod's container from being made, as the kubelet says it, such as a
-// Secret that does not exist. It does not name the pod, since the next one will lack the same.
-func lacks(pod *corev1.Pod) string {
+// startFailure returns the kubelet's reason for not creating a container, such as a missing Secret. It omits
+// the pod's name, because every new pod will fail the same way.
+func startFailure(pod *corev1.Pod) string {
 	switch t := podstatus.Waiting(pod, nil); {
 	case t == nil || !t.Ended.IsZero():
 		return ""
@@ -200,7 +198,7 @@ func lacks(pod *corev1.Pod) string {
 	}
 }
 
-// needWarnings are about what only the stable version needs: it may go with the push.
+// needWarnings warns about objects that only the stable revision needs, because the push may prune them.
 func (s *snapshot) needWarnings() []string {
 	needed := s.stableNeeds()
 	if len(needed) == 0 {

@@ -10,8 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// configured gives a template's container the environment of a ConfigMap and a Secret, and a
-// volume of more of them.
+// configured makes a template depend on versioned ConfigMaps and a Secret, through variables and a volume.
 func configured(t *corev1.PodTemplateSpec, version string) {
 	t.Spec.ServiceAccountName = "web"
 	t.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "registry"}}
@@ -29,7 +28,7 @@ func configured(t *corev1.PodTemplateSpec, version string) {
 	}}}}}
 }
 
-// TestNeedWarnings: what may go with the push, and only stable needs, is told when a release begins.
+// TestNeedWarnings checks the warning about objects that only the stable revision needs.
 func TestNeedWarnings(t *testing.T) {
 	d := deployment(func(d *appsv1.Deployment) { configured(&d.Spec.Template, "v2") })
 	old := owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) { configured(&rs.Spec.Template, "v1") })
@@ -44,7 +43,7 @@ func TestNeedWarnings(t *testing.T) {
 	}
 }
 
-// TestStableLacksSecret: a Secret that is gone is told by the first pod that needs it.
+// TestStableLacksSecret checks that a missing Secret is reported as soon as a stable pod needs it.
 func TestStableLacksSecret(t *testing.T) {
 	old := owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) { rs.Status.AvailableReplicas = 3 })
 	waiting := podsOf(old, 1, func(p *corev1.Pod) {
@@ -62,8 +61,8 @@ func TestStableLacksSecret(t *testing.T) {
 	}
 }
 
-// TestStableLacksVolume: the kubelet says nothing in the pod of a volume that cannot be made, so
-// after a while it is told what that may be.
+// TestStableLacksVolume checks that likely causes are listed if a stable pod waits too long for its
+// volumes. The pod's status gives no reason.
 func TestStableLacksVolume(t *testing.T) {
 	d := deployment(func(d *appsv1.Deployment) { configured(&d.Spec.Template, "v2") })
 	old := owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) {
@@ -98,8 +97,8 @@ func TestStableLacksVolume(t *testing.T) {
 	}
 }
 
-// TestLookIsRemembered: the caches have no pods, but what was seen of them is known for a while.
-func TestLookIsRemembered(t *testing.T) {
+// TestStableCheckIsRemembered checks that cached facts include the last live check of the stable pods.
+func TestStableCheckIsRemembered(t *testing.T) {
 	old := owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) { rs.Status.AvailableReplicas = 3 })
 	starting := podsOf(old, 1, func(p *corev1.Pod) {
 		p.CreationTimestamp.Time = epoch
@@ -111,11 +110,11 @@ func TestLookIsRemembered(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !live && len(facts.Sets) > 0 && facts.Sets[0].LookedAt.IsZero() != (c.looked.Len() == 0) {
-			t.Errorf("the look at %s is not remembered: %+v", epoch, facts.Sets[0])
+		if !live && len(facts.Sets) > 0 && facts.Sets[0].LookedAt.IsZero() != (c.stableChecks.Len() == 0) {
+			t.Errorf("the check at %s is not remembered: %+v", epoch, facts.Sets[0])
 		}
 	}
-	if c.looked.Len() != 1 {
-		t.Error("nobody has looked")
+	if c.stableChecks.Len() != 1 {
+		t.Error("the stable pods were not checked")
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// TestCachedSetDigest: an API server that is newer than this client library
-// writes fields into templates which the typed ReplicaSets of the caches lack.
+// TestCachedSetDigest checks when a cached ReplicaSet is read again for template fields that this client
+// library does not know.
 func TestCachedSetDigest(t *testing.T) {
 	sum := func(obj client.Object, unknown string) string {
 		t.Helper()
@@ -31,7 +31,7 @@ func TestCachedSetDigest(t *testing.T) {
 	stable := owned(stableHash, "v1", 4)
 	known, full := sum(stable, ""), sum(stable, "new")
 	read := func(d *template.Digests) { d.Remember(stable, full) }
-	// readBefore is that the set was read at an earlier generation, with other known fields or not.
+	// readBefore simulates a read at an earlier generation, when the typed template had the digest known.
 	readBefore := func(known string) func(d *template.Digests) {
 		return func(d *template.Digests) {
 			earlier := stable.DeepCopy()
@@ -60,8 +60,8 @@ func TestCachedSetDigest(t *testing.T) {
 			remembered: readBefore("other"), want: sum(stable, ""), reads: 1,
 		},
 		"Release":  {reason: "In a release it is read once.", stage: v1alpha1.StageProgressing, want: known, reads: 1},
-		"Idle":     {reason: "At rest nothing is lowered, and nothing is read.", stage: v1alpha1.StageIdle, want: known},
-		"IdleRead": {reason: "But what was read counts.", stage: v1alpha1.StageIdle, remembered: read, want: full},
+		"Idle":     {reason: "An idle Rollout needs no read.", stage: v1alpha1.StageIdle, want: known},
+		"IdleRead": {reason: "An idle Rollout still uses a cached full digest.", stage: v1alpha1.StageIdle, remembered: read, want: full},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -84,8 +84,7 @@ func TestCachedSetDigest(t *testing.T) {
 	}
 }
 
-// TestRereadDigests: what is remembered of a template is not believed where it
-// makes two versions of one.
+// TestRereadDigests checks that a stale digest does not make an unchanged template look new.
 func TestRereadDigests(t *testing.T) {
 	r := rollout()
 	d := deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v1") })

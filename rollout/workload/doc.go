@@ -1,30 +1,25 @@
-// Package workload reads and writes a Deployment, its ReplicaSets and pods, and
-// the Services in front of them, on behalf of one Rollout.
+// Package workload reads and writes a Rollout's Deployment, ReplicaSets, pods and Jobs. It uses package
+// services for the Services.
 //
-// Observe turns the objects into the facts on which decisions rest. Apply
-// performs one effect of a decision: it reads the object live, checks what must
-// be true of it, and writes by compare-and-swap, stamped with the number of the
-// record. Nothing here decides.
+// Observe turns the objects into facts for package decide. Apply performs one effect: it reads the
+// object live, checks the preconditions, and writes the change and the fencing token by
+// compare-and-swap. This package makes no decisions.
 //
-// # How a canary comes to be and becomes the workload's own
+// # Creating and handing over the canary
 //
-// The Deployment is paused while a release is under way: its controller scales
-// but never rolls. The canary is a ReplicaSet of Weir's own. Its pods carry the
-// labels of the workload, so that Services, budgets and autoscalers see them;
-// the ReplicaSet's own labels match no selector, so that nobody adopts it.
-// One owner reference, not as controller, lets it go with the Deployment.
+// During a release the Deployment is paused, so its controller scales but does not roll. Weir creates
+// the canary ReplicaSet. Its pods have the workload's labels, so Services, disruption budgets and
+// autoscalers see them. The ReplicaSet's own labels match no selector, so no Deployment adopts it. A
+// non-controller owner reference lets it be garbage collected with the Deployment.
 //
-// At the promotion the Deployment is unpaused in the same write that puts the
-// annotation weir.dev/handover on it. An admission policy refuses every
-// ReplicaSet with that annotation, and the Deployment's controller copies it to
-// each one it makes: so it can adopt, but not roll. Then the canary's
-// ReplicaSet gets the labels of the selector and is adopted with its pods as
-// they are; when it is, the annotation goes. To adopt into a paused Deployment
-// instead would let its controller scale proportionally, and delete pods that
-// have passed.
+// On promotion, one write resumes the Deployment and sets the handover lock, the annotation
+// weir.dev/handover. The Deployment controller copies the annotation to new ReplicaSets, and an
+// admission policy rejects those, so the controller can adopt but not roll. Weir then labels the canary
+// to match the selector, and removes the lock once the canary and its pods are adopted. A paused
+// Deployment would scale the adopted ReplicaSet proportionally and delete tested pods.
 //
 // # Templates
 //
-// Pod templates are compared and copied as the API server wrote them, in
-// unstructured form: see package template, also for what that asks of the caches.
+// Pod templates are compared and copied in unstructured form. Package template explains why, and what
+// this requires of the caches.
 package workload

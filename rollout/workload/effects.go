@@ -19,37 +19,34 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// Basis is what the effects of one decision rest on.
+// Basis is the state that the effects of one decision are checked against.
 type Basis struct {
-	// Rollout as it was recorded: its resourceVersion is that of the newest write
-	// of the caller, and status.record.seq the stamp.
+	// Rollout is the version that the caller last read or wrote. Its status.record.seq is the fencing token.
 	Rollout *v1alpha1.Rollout
-	// Services are the user's Services whose callers are split: Facts.Services.
+	// Services names the user's Services whose traffic is split. See [Facts.Services].
 	Services []string
-	// Beside are the user's other Services that select the workload's pods: Facts.Beside.
+	// Beside names the user's unrouted Services. See [Facts.Unrouted].
 	Beside []string
-	// Routes reads live what the routes send to the canary; nil without routes.
+	// Routes reads the routes live. It is nil if the Rollout has none.
 	Routes func(context.Context) (providers.Observation, error)
-	// Facts are what the decision rests on, if they were read live and nothing
-	// was done since that could change them.
+	// Facts is the input of the decision, or nil if an effect may have made it stale. Only live facts
+	// are reused.
 	Facts *Facts
-	// Recorded is when the pass began to write the Rollout as it is here, zero if
-	// it has not written it.
+	// Recorded is when this reconcile began its last write of the Rollout, or zero if it made none.
 	Recorded time.Time
 
-	// confirm is asked between the read of an object and the write of it. raise
-	// says that the effect raises.
-	confirm func(context.Context) error
-	raise   bool
-	// decided is what Facts were taken from, as long as an effect may rest on it.
+	// confirm runs between reading an object and writing it. increase is true if the effect increases exposure.
+	confirm  func(context.Context) error
+	increase bool
+	// decided is the snapshot behind Facts, or nil if it cannot be reused.
 	decided *snapshot
 }
 
-// seq is the stamp of every write of the pass.
+// seq returns the fencing token for this reconcile's writes.
 func (b Basis) seq() int64 { return b.Rollout.Status.Record.Seq }
 
-// Handles is true for the effects that Apply performs: all but those on routes
-// and on the Rollout itself.
+// Handles reports whether Apply performs a kind of effect. It performs all except those on routes and on
+// the Rollout.
 func Handles(kind decide.EffectKind) bool {
 	_, ok := performers[kind]
 	return ok
@@ -57,8 +54,7 @@ func Handles(kind decide.EffectKind) bool {
 
 type performer func(*Client, context.Context, Basis, decide.Effect) error
 
-// performers are the effects; see decide.EffectKind for what must be true
-// before each.
+// performers implements the effects. See decide.EffectKind for their preconditions.
 var performers = map[decide.EffectKind]performer{
 	decide.EffectLabel:          (*Client).label,
 	decide.EffectUnlabel:        (*Client).unlabel,
@@ -66,7 +62,7 @@ var performers = map[decide.EffectKind]performer{
 	decide.EffectUnpause:        (*Client).unpause,
 	decide.EffectRevertTemplate: (*Client).revertTemplate,
 	decide.EffectPin:            (*Client).pin,
-	decide.EffectWiden:          (*Client).widen,
+	decide.EffectWiden:          (*Client).unpin,
 	decide.EffectEnsureBackend:  onServices((*services.Client).EnsureCanary),
 	decide.EffectDeleteBackend:  onServices((*services.Client).DeleteCanary),
 	decide.EffectShowPreview:    onServices((*services.Client).EnsurePreview),
@@ -76,9 +72,9 @@ var performers = map[decide.EffectKind]performer{
 	decide.EffectDeleteJob:      (*Client).deleteJob,
 	decide.EffectCreateCanary:   (*Client).createCanary,
 	decide.EffectScaleCanary:    (*Client).scaleCanary,
-	decide.EffectSealCanary:     (*Client).sealCanary,
+	decide.EffectSealCanary:     (*Client).fenceCanary,
 	decide.EffectDeleteCanary:   (*Client).deleteCanary,
-	decide.EffectDeleteTwin:     (*Client).deleteTwin,
+	decide.EffectDeleteTwin:     (*Client).deleteDuplicate,
 	decide.EffectShrinkSet:      (*Client).shrinkSet,
 	decide.EffectExpelSet:       (*Client).expelSet,
 	decide.EffectRestart:        (*Client).restart,
@@ -88,23 +84,20 @@ var performers = map[decide.EffectKind]performer{
 	decide.EffectBeginHandOver:  (*Client).beginHandOver,
 	decide.EffectAdopt:          (*Client).adopt,
 	decide.EffectEndHandOver:    (*Client).endHandOver,
-	decide.EffectUnveto:         (*Client).unveto,
+	decide.EffectUnveto:         (*Client).unlockSet,
 }
 
-// Apply performs one effect. It may be repeated: an effect that is in place
-// already writes nothing. The error is an ErrPrecondition or ErrFenced, with
-// nothing written; or a conflict or another error of the API server.
+// Apply performs one effect, and is idempotent. It returns ErrPrecondition or ErrFenced if it refused to
+// write, or an API error such as a conflict.
 //
-// Each write is confirmed: the object to write is read first, then the Rollout,
-// and then the object is written on condition that it is as it was read. In any
-// other order a process that was stopped for a while could write what a record
-// of its past allowed.
+// For each write, it reads the object, confirms that the Rollout is unchanged, and then writes by
+// compare-and-swap. In any other order, a stalled process could act on an outdated decision.
 func (c *Client) Apply(ctx context.Context, basis Basis, effect decide.Effect) error {
 	perform, ok := performers[effect.Kind]
 	if !ok {
 		return fmt.Errorf("effect %q is not one on the workload or its Services", effect.Kind)
 	}
-	basis.raise = effect.Raise
+	basis.increase = effect.Raise
 	basis.confirm = func(ctx context.Context) error {
 		if effect.Raise {
 			return c.ConfirmRaise(ctx, basis)
@@ -117,14 +110,13 @@ func (c *Client) Apply(ctx context.Context, basis Basis, effect decide.Effect) e
 	return fence.Missing(perform(c, ctx, basis, effect))
 }
 
-// Confirm makes sure that nobody has recorded anything, or edited the Rollout,
-// since the pass did.
+// Confirm checks that the Rollout has not changed since this reconcile read or wrote it.
 func (c *Client) Confirm(ctx context.Context, basis Basis) error {
 	return c.fence.Confirm(ctx, basis.Rollout)
 }
 
-// ConfirmRaise is Confirm for effects that raise. In addition, the Rollout is
-// not being deleted, and the workload's template is still the canary's or the queued one.
+// ConfirmRaise is Confirm for effects that increase exposure. It also checks that the Rollout is not
+// being deleted, and that the Deployment still has the canary's or the queued template.
 func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
 	canary := basis.Rollout.Status.Canary.Revision
 	target, err := c.target(ctx, basis)
@@ -136,7 +128,7 @@ func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
 		return err
 	}
 	if template.Revision(digest) != canary || target.DeletionTimestamp != nil {
-		// The name of a template may also be that of a set which has it.
+		// The revision may instead be named after a ReplicaSet that has the template.
 		s, err := c.readLive(ctx, basis.Rollout, noPods)
 		if err != nil {
 			return err
@@ -149,19 +141,18 @@ func (c *Client) ConfirmRaise(ctx context.Context, basis Basis) error {
 			return err
 		}
 	}
-	return c.confirmKept(ctx, basis)
+	return c.confirmNotDeleted(ctx, basis)
 }
 
-// confirmKept is Confirm for a Rollout that is not being deleted.
-func (c *Client) confirmKept(ctx context.Context, basis Basis) error {
+// confirmNotDeleted is like Confirm, but also fails if the Rollout is being deleted.
+func (c *Client) confirmNotDeleted(ctx context.Context, basis Basis) error {
 	if basis.Rollout.DeletionTimestamp != nil {
 		return unmet("the Rollout is being deleted")
 	}
 	return c.Confirm(ctx, basis)
 }
 
-// templateIs makes sure that the workload is there and its template is of the
-// revision.
+// templateIs checks that the Deployment exists and has the template of a revision.
 func (s *snapshot) templateIs(revision string) error {
 	if s.target == nil {
 		return unmet("Deployment %q does not exist", s.rollout.Spec.WorkloadRef.Name)
@@ -175,7 +166,7 @@ func (s *snapshot) templateIs(revision string) error {
 	return nil
 }
 
-// named finds a set by name.
+// named returns the ReplicaSet with the given name.
 func (s *snapshot) named(name string) (set, bool) {
 	for _, set := range s.sets {
 		if set.Name == name {
@@ -185,11 +176,10 @@ func (s *snapshot) named(name string) (set, bool) {
 	return set{}, false
 }
 
-// check refuses objects with a newer stamp than the pass.
+// check returns ErrFenced if obj has a newer fencing token than this reconcile.
 func (b Basis) check(obj metav1.Object) error { return fence.Check(obj, b.seq()) }
 
-// stamp sets the stamp of the pass on an object.
-func (b Basis) stamp(obj metav1.Object) { fence.Stamp(obj, b.seq()) }
+func (b Basis) setToken(obj metav1.Object) { fence.SetToken(obj, b.seq()) }
 
 // patch writes the difference between two states of an object.
 func (c *Client) patch(ctx context.Context, basis Basis, before, after client.Object) error {
@@ -206,9 +196,8 @@ func (c *Client) patch(ctx context.Context, basis Basis, before, after client.Ob
 	return nil
 }
 
-// patchAgain writes a workload once more if only its status has changed since it was read.
-// Its controller writes that with every pod, and no effect rests on it alone. It returns the
-// workload as it was before the write.
+// patchAgain retries a patch of the Deployment if only its status has changed. The status changes with every
+// pod, and no effect depends on it alone. patchAgain returns the Deployment as it was before the write.
 func (c *Client) patchAgain(ctx context.Context, basis Basis, before client.Object, after *appsv1.Deployment, conflict error) (client.Object, error) {
 	now, err := c.target(ctx, basis)
 	switch {

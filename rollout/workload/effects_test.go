@@ -24,7 +24,7 @@ type writes struct {
 	requests []string
 }
 
-// record wraps an API server.
+// record wraps a client to record its writes.
 func record(api client.WithWatch) *writes {
 	w := &writes{}
 	w.WithWatch = interceptor.NewClient(api, interceptor.Funcs{
@@ -50,38 +50,37 @@ func record(api client.WithWatch) *writes {
 				return errors.New("a deletion needs preconditions on UID and resourceVersion")
 			}
 			w.requests = append(w.requests, fmt.Sprintf("delete %s %s", obj.GetName(), *o.PropagationPolicy))
-			o.Preconditions = nil // The fake API server does not know them.
+			o.Preconditions = nil // The fake API server does not support preconditions.
 			return api.Delete(ctx, obj, &client.DeleteOptions{PropagationPolicy: o.PropagationPolicy})
 		},
 	})
 	return w
 }
 
-// routesAre answers for the routes.
+// routesAre returns a Basis.Routes function that always reports o.
 func routesAre(o providers.Observation) func(context.Context) (providers.Observation, error) {
 	return func(context.Context) (providers.Observation, error) { return o, nil }
 }
 
 var (
-	usersOwn = providers.Observation{Accepted: true, Processed: true}
-	split    = providers.Observation{Split: true, Weight: 500, LowestWeight: 500, Accepted: true, Processed: true}
-	zero     = providers.Observation{Split: true, Accepted: true, Processed: true}
+	unsplit = providers.Observation{Accepted: true, Processed: true}
+	split   = providers.Observation{Split: true, Weight: 500, LowestWeight: 500, Accepted: true, Processed: true}
+	zero    = providers.Observation{Split: true, Accepted: true, Processed: true}
 )
 
-// effectCase is one effect on one state of the world.
+// effectCase is a test case that applies one effect to a set of objects.
 type effectCase struct {
 	reason  string
 	rollout *v1alpha1.Rollout
 	objs    []client.Object
 	routes  *providers.Observation
 	effect  decide.Effect
-	// want are the writes; with err there must be none.
+	// want lists the expected write requests.
 	want []string
 	err  error
 }
 
-// run performs the effect, and then again: what is in place is not written
-// twice, unless again says so.
+// run applies the effect and checks the error and the writes.
 func (tc effectCase) run(t *testing.T) {
 	t.Helper()
 	r := tc.rollout
@@ -123,41 +122,41 @@ func TestEffectsAreComplete(t *testing.T) {
 	}
 }
 
-func TestRaise(t *testing.T) {
+func TestIncrease(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	up := decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Size: 3, Raise: true}
 	pinnedAndSeen := []client.Object{service(pinned(stableHash)), slice("web", stableHash)}
-	world := func(objs ...client.Object) []client.Object {
+	objects := func(objs ...client.Object) []client.Object {
 		return append(append([]client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2)}, pinnedAndSeen...), objs...)
 	}
 	cases := map[string]effectCase{
 		"Up": {
-			reason: "The canary grows while every Service is narrowed.",
-			objs:   world(), routes: &zero, effect: up,
+			reason: "The canary grows while every Service is pinned.",
+			objs:   objects(), routes: &zero, effect: up,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"replicas":3}}`},
 		},
 		"NotPinned": {
-			reason: "Callers beside the routes must not meet the canary.",
+			reason: "Callers that bypass the routes must not reach the canary.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2), service(), slice("web", "")},
 			routes: &zero, effect: up, err: ErrPrecondition,
 		},
 		"PinNotSeen": {
-			reason: "Narrowing is not in force before the endpoint controller has acted on it.",
+			reason: "A pin does not count until the EndpointSlice controller has applied it.",
 			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2), service(pinned(stableHash)), slice("web", "")},
 			routes: &zero, effect: up, err: ErrPrecondition,
 		},
 		"Shared": {
-			reason:  "With otherCallers Shared nothing is narrowed.",
+			reason:  "With otherCallers Shared nothing is pinned.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Spec.Traffic.OtherCallers = v1alpha1.OtherCallersShared }),
 			objs:    []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2), service(), slice("web", "")},
 			routes:  &zero, effect: up,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"replicas":3}}`},
 		},
 		"Adopting": {
-			reason:  "While adopting, Services are wide by design.",
+			reason:  "While adopting, Services are unpinned by design.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageAdopting }),
 			objs:    []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2), service(), slice("web", "")},
-			routes:  &usersOwn, effect: up,
+			routes:  &unsplit, effect: up,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"replicas":3}}`},
 		},
 		"NewTemplate": {
@@ -168,22 +167,22 @@ func TestRaise(t *testing.T) {
 			routes: &zero, effect: up, err: ErrPrecondition,
 		},
 		"Deleting": {
-			reason: "Nothing is raised for a Rollout that is being deleted.",
+			reason: "Exposure does not increase for a Rollout that is being deleted.",
 			rollout: rollout(func(r *v1alpha1.Rollout) {
 				r.DeletionTimestamp = &metav1.Time{Time: epoch}
 				r.Finalizers = []string{v1alpha1.Finalizer}
 			}),
-			objs: world(), routes: &zero, effect: up, err: ErrPrecondition,
+			objs: objects(), routes: &zero, effect: up, err: ErrPrecondition,
 		},
 		"EarlierTerm": {
-			reason:  "A set that this controller has not stamped yet may be written by its predecessor.",
+			reason:  "A set that this controller has not fenced yet may be written by its predecessor.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Record.TermSeq = 9 }),
-			objs:    world(), routes: &zero, effect: up, err: ErrPrecondition,
+			objs:    objects(), routes: &zero, effect: up, err: ErrPrecondition,
 		},
 		"Fenced": {
-			reason:  "A set with a newer stamp is another controller's.",
+			reason:  "A set with a newer fencing token is another controller's.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Record.Seq, r.Status.Record.TermSeq = 7, 0 }),
-			objs:    world(), routes: &zero, effect: up, err: ErrFenced,
+			objs:    objects(), routes: &zero, effect: up, err: ErrFenced,
 		},
 		"Adopted": {
 			reason: "A set that the workload owns is its controller's to scale.",
@@ -198,9 +197,9 @@ func TestRaise(t *testing.T) {
 			objs:   append([]client.Object{deployment(), owned(stableHash, "v1", 4)}, pinnedAndSeen...),
 			routes: &zero, effect: up, err: ErrPrecondition,
 		},
-		"NotARaise": {
-			reason: "An effect that was not checked as a raise must not raise.",
-			objs:   world(), routes: &zero, err: ErrPrecondition,
+		"NotAnIncrease": {
+			reason: "An effect that was not checked as an increase must not scale up.",
+			objs:   objects(), routes: &zero, err: ErrPrecondition,
 			effect: decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Size: 3},
 		},
 		"Down": {
@@ -215,11 +214,11 @@ func TestRaise(t *testing.T) {
 	}
 }
 
-// TestRecordMovedOn: nothing is written on a record that is not the newest.
-func TestRecordMovedOn(t *testing.T) {
+// TestStaleRollout checks that no effect writes if the Rollout is stale.
+func TestStaleRollout(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	objs := []client.Object{
-		rollout(), deployment(), owned(stableHash, "v1", 4), owned("6b5c4d8f9", "v0", 0), canarySet(2), service(), slice("web", ""), twin(),
+		rollout(), deployment(), owned(stableHash, "v1", 4), owned("6b5c4d8f9", "v0", 0), canarySet(2), service(), slice("web", ""), canaryService(),
 	}
 	basis := Basis{
 		Rollout: rollout(func(r *v1alpha1.Rollout) {
@@ -227,20 +226,20 @@ func TestRecordMovedOn(t *testing.T) {
 			r.Spec.Traffic.OtherCallers = v1alpha1.OtherCallersShared
 		}),
 		Services: []string{"web"},
-		Routes:   routesAre(usersOwn),
+		Routes:   routesAre(unsplit),
 	}
 	cases := map[string]struct{ effect decide.Effect }{
-		"Label":         {effect: decide.Effect{Kind: decide.EffectLabel}},
-		"Unpause":       {effect: decide.Effect{Kind: decide.EffectUnpause, Revision: v2, Size: -1}},
-		"Pin":           {effect: decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: stableHash}},
-		"EnsureBackend": {effect: decide.Effect{Kind: decide.EffectEnsureBackend, Name: "web-canary", Revision: v2}},
-		"DeleteBackend": {effect: decide.Effect{Kind: decide.EffectDeleteBackend, Name: "web-canary"}},
-		"CreateCanary":  {effect: decide.Effect{Kind: decide.EffectCreateCanary, Revision: v2, Size: 1}},
-		"ScaleCanary":   {effect: decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Size: 3, Raise: true}},
-		"Shrink":        {effect: decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Size: 1}},
-		"DeleteCanary":  {effect: decide.Effect{Kind: decide.EffectDeleteCanary, Name: "web-" + v2}},
-		"DeleteTwin":    {effect: decide.Effect{Kind: decide.EffectDeleteTwin, Name: "web-6b5c4d8f9"}},
-		"SealCanary":    {effect: decide.Effect{Kind: decide.EffectSealCanary, Name: "web-" + v2}},
+		"Label":           {effect: decide.Effect{Kind: decide.EffectLabel}},
+		"Unpause":         {effect: decide.Effect{Kind: decide.EffectUnpause, Revision: v2, Size: -1}},
+		"Pin":             {effect: decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: stableHash}},
+		"EnsureBackend":   {effect: decide.Effect{Kind: decide.EffectEnsureBackend, Name: "web-canary", Revision: v2}},
+		"DeleteBackend":   {effect: decide.Effect{Kind: decide.EffectDeleteBackend, Name: "web-canary"}},
+		"CreateCanary":    {effect: decide.Effect{Kind: decide.EffectCreateCanary, Revision: v2, Size: 1}},
+		"ScaleCanary":     {effect: decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Size: 3, Raise: true}},
+		"Shrink":          {effect: decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Size: 1}},
+		"DeleteCanary":    {effect: decide.Effect{Kind: decide.EffectDeleteCanary, Name: "web-" + v2}},
+		"DeleteDuplicate": {effect: decide.Effect{Kind: decide.EffectDeleteTwin, Name: "web-6b5c4d8f9"}},
+		"FenceCanary":     {effect: decide.Effect{Kind: decide.EffectSealCanary, Name: "web-" + v2}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -249,14 +248,14 @@ func TestRecordMovedOn(t *testing.T) {
 			c.fence.Writer = w
 			err := c.Apply(t.Context(), basis, tc.effect)
 			if !errors.Is(err, ErrPrecondition) || len(w.requests) > 0 {
-				t.Errorf("%s on an old record: error %v, writes %v", tc.effect.Kind, err, w.requests)
+				t.Errorf("%s on a stale Rollout: error %v, writes %v", tc.effect.Kind, err, w.requests)
 			}
 		})
 	}
 }
 
-// TestConfirmOrder: whatever happens after the read of the object that is to be
-// written makes the write fail, be it to the object or to the record.
+// TestConfirmOrder checks that the Rollout is confirmed between the read and the write of an object, so
+// that a change to either fails the write.
 func TestConfirmOrder(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	r := rollout(func(r *v1alpha1.Rollout) { r.Spec.Traffic.OtherCallers = v1alpha1.OtherCallersShared })

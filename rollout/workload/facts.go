@@ -18,8 +18,7 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
-// Facts are what Observe found: the parts of decide.Input that this package
-// knows of.
+// Facts contains the parts of decide.Input that Observe reads.
 type Facts struct {
 	Target   decide.Target
 	Sets     []decide.Set
@@ -32,11 +31,11 @@ type Facts struct {
 	// RevisionLabel is the pod label whose value is the revision.
 	RevisionLabel string
 
-	// snapshot that they were taken from, nil if from the caches.
+	// snapshot is the source of live facts. It is nil for cached facts.
 	snapshot *snapshot
 }
 
-// Services are the user's Services whose callers are split.
+// Services returns the names of the user's Services whose traffic is split.
 func (f Facts) Services() []string {
 	var names []string
 	for _, b := range f.Backends {
@@ -47,9 +46,10 @@ func (f Facts) Services() []string {
 	return names
 }
 
-// Beside are the user's other Services that are narrowed for a release: with routes all that
-// select the workload's pods, without only those that fit one version at a time.
-func (f Facts) Beside() []string {
+// Unrouted returns the names of the user's other Services that a release pins. With routes, these are all
+// that select the workload's pods. Without routes, they are those that cannot serve both versions at
+// once or are already pinned.
+func (f Facts) Unrouted() []string {
 	routed := slices.ContainsFunc(f.Backends, func(b decide.Backend) bool { return b.Canary })
 	var names []string
 	for _, b := range f.Backends {
@@ -60,17 +60,15 @@ func (f Facts) Beside() []string {
 	return names
 }
 
-// Observe reads the workload of a Rollout. behind are the Services that were
-// found behind its routes; those that do not select the workload's pods are
-// left out of the Facts. Without routes it is empty, and spec.traffic.serviceRefs takes its place.
+// Observe reads a Rollout's workload. behind names the backend Services of the routes; Observe ignores
+// those that do not select the workload's pods. Without routes, behind is empty and
+// spec.traffic.serviceRefs is used instead.
 //
-// With live everything is read from the API server; of the pods, those of the
-// canary. Without, the Facts come
-// from the informers and are less: no pods, so no crashes, obstacles, ready
-// endpoints or terminating pods; only those sets and Services that the caches
-// hold; and no Problems. Target.Hold is the caller's to fill in.
+// If live is true, Observe reads from the API server, including the canary's pods. Otherwise it returns
+// only the cached ReplicaSets and Services, without Problems or facts that need pods, such as crashes
+// and obstacles. The caller must set Target.Hold.
 //
-// An ErrPrecondition says that something changed while it was read: read again.
+// ErrPrecondition means that an object changed during the read, and the caller should retry.
 func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind []string, live bool) (Facts, error) {
 	var s *snapshot
 	observer := &services.Observer{Reader: c.cached, Missed: c.missed, Now: c.now}
@@ -102,8 +100,8 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	observer.Sharer = func(ctx context.Context, selector labels.Set) (string, error) { return c.sharer(ctx, s, selector) }
 	c.readEvents(ctx, s)
 	facts := Facts{Target: s.targetFacts(), Sets: s.setFacts(), Jobs: jobs, RevisionLabel: HashLabel}
-	if s.target != nil && (live || vetoed(s.target)) {
-		// Caches have what it takes to tell only for workloads in a handover.
+	if s.target != nil && (live || hasHandoverLock(s.target)) {
+		// The cache keeps a Deployment's conditions only during a handover.
 		facts.Target.ActsPaused = c.actsPaused(s.target)
 	}
 	found, err := observer.Observe(ctx, behind)
@@ -112,13 +110,13 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	}
 	facts.Backends, facts.Preview = found.Backends, found.Preview
 	if !live {
-		c.rememberLook(s, facts.Sets)
+		c.addLastStableCheck(s, facts.Sets)
 		return facts, nil
 	}
-	if err := c.lookAtStable(ctx, s, facts.Sets); err != nil {
+	if err := c.checkStablePods(ctx, s, facts.Sets); err != nil {
 		return Facts{}, err
 	}
-	if err := c.excuseCrashes(ctx, s, facts.Sets); err != nil {
+	if err := c.discountSharedCrashes(ctx, s, facts.Sets); err != nil {
 		return Facts{}, err
 	}
 	facts.Failures = s.podFailures()
@@ -133,7 +131,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 	return facts, nil
 }
 
-// targetFacts are the facts of the Deployment. It has no UID when there is none.
+// targetFacts returns the facts of the Deployment, or the zero value if it does not exist.
 func (s *snapshot) targetFacts() decide.Target {
 	if s.target == nil {
 		return decide.Target{}
@@ -154,13 +152,13 @@ func (s *snapshot) targetFacts() decide.Target {
 		Deadline:           startDeadline(t),
 		MinReady:           time.Duration(t.Spec.MinReadySeconds) * time.Second,
 		Paused:             t.Spec.Paused,
-		ActsPaused:         t.Spec.Paused, // Observe knows more.
+		ActsPaused:         t.Spec.Paused, // Observe refines this.
 		Core:               core,
 		HasRestartMark:     marked,
 		ManagedBy:          managedBy(t),
 		Created:            t.CreationTimestamp.Time,
 		PausedBy:           t.Annotations[v1alpha1.PausedByAnnotation],
-		Vetoed:             vetoed(t),
+		Vetoed:             hasHandoverLock(t),
 		Label:              t.Labels[v1alpha1.RolloutLabel],
 		ReadyWhenPromoted:  readyWhenPromoted(t),
 		ChangeAuthor:       author,
@@ -169,8 +167,8 @@ func (s *snapshot) targetFacts() decide.Target {
 	}
 }
 
-// startDeadline is how long the workload says that its pods may take to start: by its
-// deadline, or by the startup probe of a container that may take longer than that.
+// startDeadline returns how long pods may take to start: the Deployment's progress deadline or the
+// longest startup probe, whichever is longer.
 func startDeadline(d *appsv1.Deployment) time.Duration {
 	longest := defaultDeadline
 	if own := d.Spec.ProgressDeadlineSeconds; own != nil && *own != noProgressDeadline {
@@ -185,12 +183,11 @@ func startDeadline(d *appsv1.Deployment) time.Duration {
 	return longest
 }
 
-// defaultDeadline is the progressDeadlineSeconds of a Deployment that names none.
+// defaultDeadline is the Kubernetes default for progressDeadlineSeconds.
 const defaultDeadline = 10 * time.Minute
 
-// maxUnavailable is how many pods the workload's own strategy may do without, as
-// its controller counts: rounded down, at least one where it may not surge
-// either, and at most all.
+// maxUnavailable resolves maxUnavailable as the Deployment controller does: rounded down, at least 1 if
+// maxSurge is 0, and at most spec.replicas.
 func maxUnavailable(d *appsv1.Deployment) int32 {
 	rolling := d.Spec.Strategy.RollingUpdate
 	if rolling == nil || rolling.MaxUnavailable == nil || replicas(d.Spec.Replicas) == 0 {
@@ -211,12 +208,12 @@ func maxUnavailable(d *appsv1.Deployment) int32 {
 	return min(int32(unavailable), size)
 }
 
-// setFacts are the facts of the ReplicaSets, by name.
+// setFacts returns the facts of the ReplicaSets, sorted by name.
 func (s *snapshot) setFacts() []decide.Set {
 	facts := make([]decide.Set, 0, len(s.sets))
 	for _, set := range s.sets {
 		if set.DeletionTimestamp != nil && set.Status.Replicas == 0 {
-			continue // Only pods that are on their way out are left, which hold up nobody.
+			continue // Only terminating pods are left, and nothing waits for them.
 		}
 		fact := decide.Set{
 			Name:      set.Name,
@@ -228,8 +225,8 @@ func (s *snapshot) setFacts() []decide.Set {
 			Pods:      set.Status.Replicas,
 			Available: set.Status.AvailableReplicas,
 			Created:   set.CreationTimestamp.Time,
-			Stamp:     fence.StampOf(set),
-			Vetoed:    vetoed(set),
+			Stamp:     fence.TokenOf(set),
+			Vetoed:    hasHandoverLock(set),
 			Restarted: restarted(set),
 			Refused:   createFailure(set.ReplicaSet) != nil,
 			Labelled:  set.owner != decide.OwnerWeir,
@@ -238,7 +235,7 @@ func (s *snapshot) setFacts() []decide.Set {
 			fact.Core, _ = s.coreOf(&set.Spec.Template)
 		}
 		if set.DeletionTimestamp != nil {
-			fact.Size = 0 // it makes no pods any more, whatever its spec says
+			fact.Size = 0 // A terminating ReplicaSet creates no pods, whatever its spec says.
 		}
 		if s.hasPodsOf(set) {
 			s.podFacts(set, &fact)
@@ -248,8 +245,8 @@ func (s *snapshot) setFacts() []decide.Set {
 	return facts
 }
 
-// vetoed is true for an object with the handover annotation.
-func vetoed(obj metav1.Object) bool {
+// hasHandoverLock reports whether obj has the handover annotation.
+func hasHandoverLock(obj metav1.Object) bool {
 	_, ok := obj.GetAnnotations()[v1alpha1.HandoverAnnotation]
 	return ok
 }

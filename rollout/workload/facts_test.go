@@ -17,7 +17,7 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// observe reads the objects live, as Observe does.
+// observe returns the live facts for the objects.
 func observe(t *testing.T, r *v1alpha1.Rollout, objs ...client.Object) Facts {
 	t.Helper()
 	c, _ := newTestClient(t, append(objs, r)...)
@@ -66,7 +66,7 @@ func TestRevisions(t *testing.T) {
 			want: stableHash,
 			sets: map[string]string{"web-" + stableHash: stableHash},
 		},
-		"TwinInHistory": {
+		"DuplicateInHistory": {
 			reason:  "An empty set of history lends its name to nothing: it is deleted before the canary is made.",
 			rollout: rollout(),
 			objs:    []client.Object{deployment(), owned(stableHash, "v1", 4), owned(oldHash, "v2", 0)},
@@ -247,7 +247,7 @@ func TestSets(t *testing.T) {
 			}),
 			want: with(func(s *decide.Set) { s.Size, s.Available = 0, 0 }),
 		},
-		"Labelled": {
+		"Labeled": {
 			reason: "Between Weir's labels and the adoption the set is nobody's.",
 			set: canarySet(2, func(rs *appsv1.ReplicaSet) {
 				rs.Labels = map[string]string{"app": "web", HashLabel: v2}
@@ -329,7 +329,7 @@ func TestTarget(t *testing.T) {
 	}
 }
 
-// TestCached: what the caches hold gives the same revisions as live reads.
+// TestCached checks that cached and live reads yield the same revisions.
 func TestCached(t *testing.T) {
 	r := rollout()
 	objs := []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2)}
@@ -359,7 +359,7 @@ func TestCached(t *testing.T) {
 	}
 }
 
-// stripped are objects as the caches have them.
+// stripped applies the cache transforms to the objects.
 func stripped(t *testing.T, objs ...client.Object) []client.Object {
 	t.Helper()
 	var out []client.Object
@@ -420,7 +420,7 @@ func TestWorse(t *testing.T) {
 	}
 }
 
-// TestPodsOfCanary: pods are listed as long as they can tell something of the release.
+// TestPodsOfCanary checks that the canary's pods are listed only until the canary is adopted.
 func TestPodsOfCanary(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	cases := map[string]struct {
@@ -430,7 +430,7 @@ func TestPodsOfCanary(t *testing.T) {
 		lists  int
 	}{
 		"Progressing": {"The steps need their pods.", v1alpha1.StageProgressing, canarySet(4), 3},
-		"Adopting":    {"So does the handover, until the workload has adopted them.", v1alpha1.StageAdopting, canarySet(4), 3},
+		"Adopting":    {"The handover needs the pods until they are adopted.", v1alpha1.StageAdopting, canarySet(4), 3},
 		"Adopted":     {"Then they are like any others of the workload.", v1alpha1.StageAdopting, owned(v2, "v2", 4), 2},
 	}
 	for name, tc := range cases {

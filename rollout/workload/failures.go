@@ -12,20 +12,20 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
-// failure is an end of a canary pod, or of one of its containers, that the status does not record yet.
+// failure is a termination of a canary pod or container that the Rollout's status does not record yet.
 type failure struct {
 	podstatus.Trouble
-	// counts is true if the version has caused it, and it is more than a slow start.
+	// counts is true if the new version caused the failure, and the pod was not merely slow to start.
 	counts bool
 }
 
-// isNew reports whether an end is later than the last one that the status records.
+// isNew reports whether a termination is later than the last one in the status.
 func (s *snapshot) isNew(end *podstatus.Trouble) bool {
 	last := s.rollout.Status.Release.PodFailures.LastTime
 	return last == nil || end.Ended.Truncate(time.Second).After(last.Time)
 }
 
-// noteEnd adds an end of a pod or of its container to the failures, and to the set's Crash.
+// noteEnd adds the termination of a pod or container to s.failures and fact.Crash.
 func (s *snapshot) noteEnd(pod *corev1.Pod, end *podstatus.Trouble, fact *decide.Set) {
 	if end.Blame == podstatus.Cluster {
 		return
@@ -67,8 +67,8 @@ func (s *snapshot) podFailures() []decide.PodFailure {
 	return all
 }
 
-// worse returns the worse of two crashes. Of equal ones the first stays, so that the message does
-// not change from one read to the next.
+// worse returns the more severe of two crashes. It returns a on a tie, so that the message is stable
+// between reads.
 func worse(a, b *decide.Crash) *decide.Crash {
 	if a == nil || b != nil && severity(b) > severity(a) {
 		return b
@@ -89,22 +89,22 @@ func severity(c *decide.Crash) int64 {
 }
 
 const (
-	// fewPods of a version tell what all of them do.
-	fewPods = 50
-	// leastCommon is how far back the crashes of two pods may be and count as of the same time.
-	leastCommon = time.Minute
+	// stableSample is how many stable pods are sampled.
+	stableSample = 50
+	// minCrashWindow is the shortest window in which crashes of two pods count as simultaneous.
+	minCrashWindow = time.Minute
 )
 
-// excuseCrashes takes the blame from crashes that stable's pods have too: those of a dependency that
-// is down, or of a leak or a sidecar that both versions have. It reads some stable pods if a crash would count.
-func (c *Client) excuseCrashes(ctx context.Context, s *snapshot, sets []decide.Set) error {
+// discountSharedCrashes discounts canary crashes that the stable pods have too, as with a failed dependency or a
+// shared leak or sidecar. It reads stable pods only if a crash would count.
+func (c *Client) discountSharedCrashes(ctx context.Context, s *snapshot, sets []decide.Set) error {
 	stable := s.rollout.Status.Stable.Revision
 	crashed := slices.IndexFunc(sets, func(set decide.Set) bool { return set.Crash != nil && set.Crash.Suffices() })
 	counts := slices.ContainsFunc(s.failures, func(f failure) bool { return f.counts && f.Container != "" })
 	if crashed < 0 && !counts || stable == "" || stable == s.podsOf {
 		return nil
 	}
-	pods, err := c.listPods(ctx, s, stable, client.Limit(fewPods))
+	pods, err := c.listPods(ctx, s, stable, client.Limit(stableSample))
 	if err != nil {
 		return err
 	}
@@ -118,11 +118,11 @@ func (c *Client) excuseCrashes(ctx context.Context, s *snapshot, sets []decide.S
 	return nil
 }
 
-// isCommon reports whether most of some pods crash as often as another one: their container of that
-// name is in a crash loop, or has ended at most twice the time before that the other one stayed up.
+// isCommon reports whether at least half of the pods crash like end. A pod does if its container of the
+// same name is in a crash loop, or terminated within twice the uptime of the crashed container.
 func isCommon(pods []corev1.Pod, end *podstatus.Trouble) bool {
-	window := leastCommon
-	if end.Started.Unix() > 0 { // A container that could not be started has the time 0.
+	window := minCrashWindow
+	if end.Started.Unix() > 0 { // A container that never started reports the Unix epoch.
 		window = max(window, 2*end.Ended.Sub(end.Started))
 	}
 	alike, all := 0, 0

@@ -18,13 +18,10 @@ import (
 // anyDeployment describes the workload of a deleted Rollout. Only the revision label is still known.
 var anyDeployment = services.Workload{RevisionLabel: HashLabel}
 
-// Forget removes what is left of a Rollout that does not exist any more, and to
-// whose canary no route sends traffic: first the sets that nobody has adopted,
-// and when those are gone its Services and its pins. It is false while a set still
-// has pods, for the caller to come back: the end of a set that has no pods any
-// more is no event, since the cache knows nothing of such a set but its name.
-// Somebody has taken the Rollout's finalizer off, or a process that was stopped has
-// written too late.
+// Forget removes the objects of a deleted Rollout: first unadopted ReplicaSets, then Services and pins.
+// They remain if a user removed the finalizer or a stalled process wrote late. No route may send traffic
+// to the canary. Forget returns false while a ReplicaSet remains. The caller must then poll, because the
+// deletion of an empty ReplicaSet triggers no reconcile.
 func (c *Client) Forget(ctx context.Context, namespace, rollout string) (bool, error) {
 	var labeled corev1.ServiceList
 	if err := c.live.List(ctx, &labeled, client.InNamespace(namespace), client.MatchingLabels{v1alpha1.RolloutLabel: rollout}); err != nil {
@@ -42,8 +39,8 @@ func (c *Client) Forget(ctx context.Context, namespace, rollout string) (bool, e
 	return true, nil
 }
 
-// forgetSets deletes the sets that Weir made for a Rollout, as deleteCanary does. It is
-// true when there is none.
+// forgetSets deletes the ReplicaSets that Weir created for a Rollout, as deleteCanary does. It reports
+// whether all are gone.
 func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, labeled []corev1.Service) (bool, error) {
 	var sets appsv1.ReplicaSetList
 	if err := c.live.List(ctx, &sets, client.InNamespace(namespace), client.MatchingLabels{v1alpha1.ManagedLabel: rollout}); err != nil {
@@ -62,7 +59,7 @@ func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, labe
 			return s.Labels[v1alpha1.ManagedLabel] == "" && anyDeployment.PinOf(&s) == set.Labels[HashLabel]
 		})
 		switch {
-		case dependent >= 0: // Its callers need the other pods before these go.
+		case dependent >= 0: // Unpin the Service before deleting the only pods that it selects.
 			err = c.forgetService(ctx, &labeled[dependent], rollout)
 		case leaving:
 		case replicas(set.Spec.Replicas) > 0:
@@ -79,23 +76,23 @@ func (c *Client) forgetSets(ctx context.Context, namespace, rollout string, labe
 	return gone, nil
 }
 
-// forgetService deletes a twin, and widens a Service of the user's.
+// forgetService deletes a Service that Weir created, or unpins a user's Service.
 func (c *Client) forgetService(ctx context.Context, service *corev1.Service, rollout string) error {
 	if service.Labels[v1alpha1.ManagedLabel] == rollout {
 		return c.fence.Delete(ctx, fence.NoOwner, service, metav1.DeletePropagationBackground)
 	}
 	before := service.DeepCopy()
-	if err := c.leaveFor(ctx, service); err != nil {
+	if err := c.restoreOverrides(ctx, service); err != nil {
 		return err
 	}
 	anyDeployment.ClearPin(service)
 	return client.IgnoreNotFound(c.fence.Patch(ctx, fence.NoOwner, before, service)) //nolint:wrapcheck // it says what could not be changed
 }
 
-// leaveFor has a Service that is held, and whose Rollout is gone, fit the version to which its
-// workload goes on by itself: where that was resumed, the one with which it was written.
-func (c *Client) leaveFor(ctx context.Context, service *corev1.Service) error {
-	if _, apart := service.Annotations[v1alpha1.HeldAnnotation]; !apart {
+// restoreOverrides undoes the overrides on a Service whose Rollout is gone, if a resumed Deployment is rolling
+// out the template that the Service was written for.
+func (c *Client) restoreOverrides(ctx context.Context, service *corev1.Service) error {
+	if _, overridden := service.Annotations[v1alpha1.HeldAnnotation]; !overridden {
 		return nil
 	}
 	list := &appsv1.DeploymentList{}

@@ -24,17 +24,17 @@ func TestForget(t *testing.T) {
 		reason string
 		objs   []client.Object
 		want   []string
-		// going says that the caller has to come back.
+		// going is true if Forget must be called again.
 		going bool
 	}{
 		"Set": {
-			reason: "The canary's pods go first: a wide Service would take them in.",
-			objs:   []client.Object{canarySet(2), service(pinned(stableHash)), twin()},
+			reason: "The canary's pods go first: an unpinned Service would take them in.",
+			objs:   []client.Object{canarySet(2), service(pinned(stableHash)), canaryService()},
 			want:   []string{`patch web-` + v2 + ` {"metadata":{"resourceVersion":"999"},"spec":{"replicas":0}}`},
 			going:  true,
 		},
 		"Switched": {
-			reason: "A Service that selects only the canary is widened before its pods go.",
+			reason: "A Service that selects only the canary is unpinned before its pods go.",
 			objs:   []client.Object{canarySet(2), service(pinned(v2))},
 			want:   []string{`patch web {"metadata":{"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`},
 			going:  true,
@@ -45,7 +45,7 @@ func TestForget(t *testing.T) {
 			going:  true,
 		},
 		"EmptySet": {
-			reason: "The end of a set without pods is no event: it is looked for.",
+			reason: "Deleting an empty ReplicaSet triggers no reconcile, so the caller must poll.",
 			objs:   []client.Object{canarySet(0), service(pinned(stableHash))},
 			want:   []string{"delete web-" + v2 + " Background"},
 			going:  true,
@@ -59,7 +59,7 @@ func TestForget(t *testing.T) {
 		},
 		"Services": {
 			reason: "Then the Service is the user's again, and the canary's goes.",
-			objs:   []client.Object{service(pinned(stableHash)), twin()},
+			objs:   []client.Object{service(pinned(stableHash)), canaryService()},
 			want: []string{
 				`patch web {"metadata":{"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`,
 				"delete web-canary Background",

@@ -18,8 +18,8 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// beginHandOver lets the workload's controller adopt, but not roll: the
-// annotation and the end of the pause are one write.
+// beginHandOver sets the handover lock and resumes the Deployment in one write, so that its controller
+// can adopt but not roll.
 func (c *Client) beginHandOver(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.decisionWithPods(ctx, basis)
 	if err != nil {
@@ -33,13 +33,13 @@ func (c *Client) beginHandOver(ctx context.Context, basis Basis, effect decide.E
 	if err := s.templateIs(effect.Revision); err != nil {
 		return err
 	}
-	if vetoed(s.target) && !s.target.Spec.Paused {
+	if hasHandoverLock(s.target) && !s.target.Spec.Paused {
 		return nil
 	}
 	if s.target.Status.ObservedGeneration < s.target.Generation {
 		return unmet("generation %d of Deployment %q is not observed yet", s.target.Generation, s.target.Name)
 	}
-	if err := s.noTwin(effect.Revision); err != nil {
+	if err := s.checkNoDuplicate(effect.Revision); err != nil {
 		return err
 	}
 	if err := s.checkSize(effect.Revision); err != nil {
@@ -57,9 +57,8 @@ func (c *Client) beginHandOver(ctx context.Context, basis Basis, effect decide.E
 	return c.patch(ctx, basis, before, s.target)
 }
 
-// checkSize makes sure that the canary has the size of the workload, all of it
-// available. It may be labelled already: a template that came and went has
-// paused the workload before it could adopt.
+// checkSize checks that the canary has the Deployment's size and is fully available. The canary may
+// already be labeled for adoption, if a template change paused the Deployment and was then reverted.
 func (s *snapshot) checkSize(revision string) error {
 	want := replicas(s.target.Spec.Replicas)
 	for _, fact := range s.setFacts() {
@@ -75,10 +74,9 @@ func (s *snapshot) checkSize(revision string) error {
 	return unmet("there is no canary of revision %q", revision)
 }
 
-// adopt gives the canary's set the labels that its Deployment gives to its own.
-// The stamp goes with Weir's label: from now on the set is not Weir's. It gets
-// no annotation of its desired size, which would make the controller scale the
-// sets in proportion.
+// adopt hands the canary ReplicaSet to the Deployment by giving it the template's labels and removing
+// Weir's label and fencing token. It does not set the desired-replicas annotation, which would trigger
+// proportional scaling.
 func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.decisionWithPods(ctx, basis)
 	if err != nil {
@@ -104,7 +102,7 @@ func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) e
 		if err := c.sameTarget(ctx, basis, s.target); err != nil {
 			return err
 		}
-		return c.confirmKept(ctx, basis)
+		return c.confirmNotDeleted(ctx, basis)
 	}
 	before := set.DeepCopy()
 	set.Labels = labels.Merge(set.Spec.Template.Labels, labels.Set{HashLabel: effect.Revision})
@@ -113,8 +111,8 @@ func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) e
 		s.keepSize(&set.ObjectMeta)
 	}
 	set.OwnerReferences = slices.DeleteFunc(set.OwnerReferences, isLink)
-	// The selectors of other Deployments may match these labels, too. Without a controller the
-	// set would go to whichever comes first.
+	// Set the controller now. Otherwise another Deployment with a matching selector could adopt the
+	// ReplicaSet first.
 	for i := range set.OwnerReferences {
 		if set.OwnerReferences[i].UID == s.target.UID {
 			set.OwnerReferences[i].Controller = ptr.To(true)
@@ -123,7 +121,7 @@ func (c *Client) adopt(ctx context.Context, basis Basis, effect decide.Effect) e
 	return c.patch(ctx, basis, before, set.ReplicaSet)
 }
 
-// checkAdoption makes sure that the workload is ready to adopt the canary of a revision.
+// checkAdoption checks that the Deployment is ready to adopt the canary of a revision.
 func (c *Client) checkAdoption(ctx context.Context, basis Basis, s *snapshot, revision string) error {
 	if basis.Rollout.Status.Release.QueuedRevision != "" {
 		return c.checkPausedAdoption(ctx, basis, s)
@@ -131,37 +129,36 @@ func (c *Client) checkAdoption(ctx context.Context, basis Basis, s *snapshot, re
 	if err := s.templateIs(revision); err != nil {
 		return err
 	}
-	if !vetoed(s.target) || c.actsPaused(s.target) {
+	if !hasHandoverLock(s.target) || c.actsPaused(s.target) {
 		return unmet("Deployment %q is not ready to adopt: handover annotation %t, paused %t, or its controller may still take it for paused",
-			s.target.Name, vetoed(s.target), s.target.Spec.Paused)
+			s.target.Name, hasHandoverLock(s.target), s.target.Spec.Paused)
 	}
 	return nil
 }
 
 const (
-	// Reasons of a Deployment's condition Progressing.
+	// Reasons of a Deployment's Progressing condition.
 	reasonPaused   = "DeploymentPaused"
 	reasonTimedOut = "ProgressDeadlineExceeded"
-	// noProgressDeadline is the progressDeadlineSeconds that means none.
+	// noProgressDeadline is the value of progressDeadlineSeconds that disables the deadline.
 	noProgressDeadline = math.MaxInt32
-	// resumeGrace is how long the workload's controller gets to see that it may go
-	// on, where it does not say so.
+	// resumeGrace is how long to wait for the Deployment controller to notice a resume, if its status
+	// does not show that.
 	resumeGrace = 5 * time.Second
 )
 
-// seenResumed is a Deployment at one generation.
-type seenResumed struct {
+// resumedKey is the key of Client.resumed.
+type resumedKey struct {
 	uid        types.UID
 	generation int64
 }
 
-// actsPaused says whether the workload's controller may still take it for paused.
-// What it adopts then it scales with the other sets, and takes pods that serve.
+// actsPaused reports whether the Deployment controller may still consider d paused. It would then scale
+// an adopted ReplicaSet proportionally and delete serving pods.
 //
-// The controller says what it has seen in the condition Progressing, before it
-// does anything else (checkPausedConditions in its sync.go). It does not keep that
-// condition without a progress deadline, nor once that is exceeded. Then it gets a
-// while from when this process first saw the workload resumed.
+// The controller updates the Progressing condition before anything else (checkPausedConditions in its
+// sync.go), unless the progress deadline is disabled or exceeded. In those cases, d counts as paused for
+// resumeGrace after this process first saw it resumed.
 func (c *Client) actsPaused(d *appsv1.Deployment) bool {
 	if d.Spec.Paused {
 		return true
@@ -178,7 +175,7 @@ func (c *Client) actsPaused(d *appsv1.Deployment) bool {
 	if deadline := d.Spec.ProgressDeadlineSeconds; deadline != nil && *deadline != noProgressDeadline && !timedOut {
 		return false
 	}
-	key := seenResumed{d.UID, d.Generation}
+	key := resumedKey{d.UID, d.Generation}
 	since, ok := c.resumed.Get(key)
 	if !ok {
 		since = c.now()
@@ -188,16 +185,14 @@ func (c *Client) actsPaused(d *appsv1.Deployment) bool {
 	return !ok || c.now().Sub(at) < resumeGrace
 }
 
-// endHandOver takes the annotation off the workload. Where nothing was adopted,
-// since the release ended in between, the workload's controller would now roll
-// to a template that nobody has promoted: then the workload is paused again in
-// the same write.
+// endHandOver removes the handover lock from the Deployment. If the release ended before the adoption,
+// the same write pauses the Deployment, so that it does not roll out an unpromoted template.
 func (c *Client) endHandOver(ctx context.Context, basis Basis, _ decide.Effect) error {
 	s, err := c.decisionReads(ctx, basis)
 	if err != nil {
 		return err
 	}
-	if s.target == nil || !vetoed(s.target) {
+	if s.target == nil || !hasHandoverLock(s.target) {
 		return nil
 	}
 	runs := false
@@ -209,17 +204,17 @@ func (c *Client) endHandOver(ctx context.Context, basis Basis, _ decide.Effect) 
 	}
 	before := s.target.DeepCopy()
 	delete(s.target.Annotations, v1alpha1.HandoverAnnotation)
-	if !runs && !s.target.Spec.Paused { // Else it stays whose pause it is.
+	if !runs && !s.target.Spec.Paused { // An existing pause keeps its owner.
 		pausedBy(s.target, v1alpha1.PausedByWeir)
 	}
 	return c.patch(ctx, basis, before, s.target)
 }
 
-// unveto takes the annotation off a set, to which the workload's controller has
-// copied it. Left there, kubectl rollout undo would bring it back.
-func (c *Client) unveto(ctx context.Context, basis Basis, effect decide.Effect) error {
+// unlockSet removes the handover lock that the Deployment controller copied to a ReplicaSet. Otherwise
+// kubectl rollout undo would copy it back.
+func (c *Client) unlockSet(ctx context.Context, basis Basis, effect decide.Effect) error {
 	set, err := c.replicaSet(ctx, basis, effect.Name)
-	if apierrors.IsNotFound(err) || err == nil && !vetoed(set) {
+	if apierrors.IsNotFound(err) || err == nil && !hasHandoverLock(set) {
 		return nil
 	}
 	if err != nil {
@@ -229,7 +224,7 @@ func (c *Client) unveto(ctx context.Context, basis Basis, effect decide.Effect) 
 	if client.IgnoreNotFound(err) != nil {
 		return err
 	}
-	if err == nil && vetoed(target) {
+	if err == nil && hasHandoverLock(target) {
 		return unmet("Deployment %q still has the annotation %s and would copy it again", target.Name, v1alpha1.HandoverAnnotation)
 	}
 	before := set.DeepCopy()
@@ -237,9 +232,8 @@ func (c *Client) unveto(ctx context.Context, basis Basis, effect decide.Effect) 
 	return c.patch(ctx, basis, before, set)
 }
 
-// deleteTwin deletes an empty set of history. Pods of it that are on their way out end as
-// they would with it.
-func (c *Client) deleteTwin(ctx context.Context, basis Basis, effect decide.Effect) error {
+// deleteDuplicate deletes an old, empty ReplicaSet. Its terminating pods shut down as usual.
+func (c *Client) deleteDuplicate(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.readLive(ctx, basis.Rollout, noPods)
 	if err != nil {
 		return err
@@ -254,9 +248,8 @@ func (c *Client) deleteTwin(ctx context.Context, basis Basis, effect decide.Effe
 	return c.fence.Delete(ctx, basis.confirm, set.ReplicaSet, metav1.DeletePropagationBackground)
 }
 
-// shrinkSet takes pods from one of two sets of the workload, where a third
-// template has paused the workload in the middle of its roll from one to the
-// other. The workload's controller gives them to the larger set.
+// shrinkSet scales down one of two ReplicaSets after a third template has paused the rolling update
+// between them. The Deployment controller adds the replicas to the larger ReplicaSet.
 func (c *Client) shrinkSet(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.readPaused(ctx, basis)
 	if err != nil {
@@ -266,7 +259,7 @@ func (c *Client) shrinkSet(ctx context.Context, basis Basis, effect decide.Effec
 	if !ok || shrinking.owner != decide.OwnerTarget || shrinking.size() <= effect.Size {
 		return nil
 	}
-	if err := s.interrupted(shrinking, effect.Revision); err != nil {
+	if err := s.checkShrink(shrinking, effect.Revision); err != nil {
 		return err
 	}
 	before := shrinking.DeepCopy()
@@ -274,8 +267,7 @@ func (c *Client) shrinkSet(ctx context.Context, basis Basis, effect decide.Effec
 	return c.patch(ctx, basis, before, shrinking.ReplicaSet)
 }
 
-// readPaused reads a workload that is paused, so that its controller does not
-// roll meanwhile.
+// readPaused reads the Deployment and checks that it is paused, so that its controller is not rolling.
 func (c *Client) readPaused(ctx context.Context, basis Basis) (*snapshot, error) {
 	s, err := c.readLive(ctx, basis.Rollout, noPods)
 	if err != nil {
@@ -287,10 +279,9 @@ func (c *Client) readPaused(ctx context.Context, basis Basis) (*snapshot, error)
 	return s, nil
 }
 
-// expelSet takes all pods of a set of the workload, while another one is there
-// to get them. Where that has a size, the workload's controller gives them to it.
-// Where it has none, the set has to go altogether, before the controller looks
-// at another; that is done only when none of its pods serves.
+// expelSet moves all replicas from one of the Deployment's ReplicaSets to the effect's revision. If that
+// revision has replicas, scaling to zero is enough. Otherwise the Deployment controller would scale the
+// same ReplicaSet up again, so expelSet deletes it, but only if none of its pods is available.
 func (c *Client) expelSet(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.readPaused(ctx, basis)
 	if err != nil {
@@ -305,7 +296,7 @@ func (c *Client) expelSet(ctx context.Context, basis Basis, effect decide.Effect
 		return unmet("Deployment %q has no ReplicaSet of revision %q that could take the place of %q", s.target.Name, effect.Revision, expelled.Name)
 	}
 	if kept.size() == 0 {
-		return c.removeUseless(ctx, basis, expelled)
+		return c.deleteUnavailable(ctx, basis, expelled)
 	}
 	if expelled.size() == 0 {
 		return nil
@@ -315,15 +306,15 @@ func (c *Client) expelSet(ctx context.Context, basis Basis, effect decide.Effect
 	return c.patch(ctx, basis, before, expelled.ReplicaSet)
 }
 
-// removeUseless deletes a set of which no pod is available.
-func (c *Client) removeUseless(ctx context.Context, basis Basis, set set) error {
+// deleteUnavailable deletes a ReplicaSet, and fails if it has available pods.
+func (c *Client) deleteUnavailable(ctx context.Context, basis Basis, set set) error {
 	if n := set.Status.AvailableReplicas; n > 0 {
 		return unmet("ReplicaSet %q has available pods, %d, and the stable version has none that could take their place", set.Name, n)
 	}
 	return c.fence.Delete(ctx, basis.confirm, set.ReplicaSet, metav1.DeletePropagationBackground)
 }
 
-// ownSet finds the workload's own set of a hash.
+// ownSet returns the Deployment's ReplicaSet with the given hash.
 func (s *snapshot) ownSet(hash string) (set, bool) {
 	for _, set := range s.sets {
 		if set.owner == decide.OwnerTarget && set.hash() == hash {
@@ -333,11 +324,10 @@ func (s *snapshot) ownSet(hash string) (set, bool) {
 	return set{}, false
 }
 
-// interrupted makes sure that the set of the hash, which is to be kept, is the
-// workload's and not smaller than the other one, and that the workload is not to
-// go on with the roll between the two: that its template is not stable's or the
-// canary's, which one of them has.
-func (s *snapshot) interrupted(shrinking set, hash string) error {
+// checkShrink checks that shrinking may give way to the Deployment's ReplicaSet with the given hash,
+// which must be at least as large. It fails if the Deployment should finish the rolling update itself,
+// because its template is the stable or canary revision and one of the two ReplicaSets has it.
+func (s *snapshot) checkShrink(shrinking set, hash string) error {
 	kept, ok := s.ownSet(hash)
 	if !ok || kept.UID == shrinking.UID {
 		return unmet("Deployment %q has no other ReplicaSet of revision %q", s.target.Name, hash)

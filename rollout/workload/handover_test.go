@@ -21,13 +21,13 @@ func TestHandOver(t *testing.T) {
 	begin := decide.Effect{Kind: decide.EffectBeginHandOver, Revision: v2}
 	adopt := decide.Effect{Kind: decide.EffectAdopt, Name: "web-" + v2, Revision: v2}
 	end := decide.Effect{Kind: decide.EffectEndHandOver}
-	unveto := decide.Effect{Kind: decide.EffectUnveto, Name: "web-" + v2}
+	unlockSet := decide.Effect{Kind: decide.EffectUnveto, Name: "web-" + v2}
 	open := func(d *appsv1.Deployment) {
 		d.Spec.Paused = false
 		d.Annotations = map[string]string{v1alpha1.HandoverAnnotation: v2}
 	}
 	annotated := func(rs *appsv1.ReplicaSet) { rs.Annotations = map[string]string{v1alpha1.HandoverAnnotation: v2} }
-	world := func(d *appsv1.Deployment, sets ...*appsv1.ReplicaSet) []client.Object {
+	objects := func(d *appsv1.Deployment, sets ...*appsv1.ReplicaSet) []client.Object {
 		objs := []client.Object{d, service(), slice("web", "")}
 		for _, rs := range sets {
 			objs = append(append(objs, rs), podsOf(rs, int(*rs.Spec.Replicas))...)
@@ -35,101 +35,101 @@ func TestHandOver(t *testing.T) {
 		return objs
 	}
 	full, stable := canarySet(4), owned(stableHash, "v1", 4)
-	labelled := canarySet(4, func(rs *appsv1.ReplicaSet) { rs.Labels = map[string]string{"app": "web", HashLabel: v2} })
+	labeled := canarySet(4, func(rs *appsv1.ReplicaSet) { rs.Labels = map[string]string{"app": "web", HashLabel: v2} })
 	openPatch := `{"metadata":{"annotations":{"weir.dev/handover":"` + v2 + `"},"resourceVersion":"999"},"spec":{"paused":null}}`
 	cases := map[string]effectCase{
 		"Begin": {
 			reason: "Annotation and unpause are one write.",
-			objs:   world(deployment(), stable, full), routes: &usersOwn, effect: begin,
+			objs:   objects(deployment(), stable, full), routes: &unsplit, effect: begin,
 			want: []string{"patch web " + openPatch},
 		},
 		"BeginAgain": {
 			reason: "What a crash has left begun is not written again.",
-			objs:   world(deployment(open), stable, full), routes: &usersOwn, effect: begin,
+			objs:   objects(deployment(open), stable, full), routes: &unsplit, effect: begin,
 		},
-		"BeginLabelled": {
+		"BeginLabeled": {
 			reason: "A template that came and went has paused the workload before it could adopt: the handover goes on.",
-			objs:   world(deployment(open, func(d *appsv1.Deployment) { d.Spec.Paused = true }), stable, labelled), routes: &usersOwn, effect: begin,
+			objs:   objects(deployment(open, func(d *appsv1.Deployment) { d.Spec.Paused = true }), stable, labeled), routes: &unsplit, effect: begin,
 			want: []string{`patch web {"metadata":{"resourceVersion":"999"},"spec":{"paused":null}}`},
 		},
 		"BeginTooSmall": {
 			reason: "The workload was scaled up since: the canary is not full.",
-			objs:   world(deployment(), stable, canarySet(3)), routes: &usersOwn, effect: begin, err: ErrPrecondition,
+			objs:   objects(deployment(), stable, canarySet(3)), routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"BeginNotReady": {
 			reason: "A pod of the canary is not ready.",
-			objs: append(world(deployment(), stable), append(podsOf(full, 4, func(p *corev1.Pod) {
+			objs: append(objects(deployment(), stable), append(podsOf(full, 4, func(p *corev1.Pod) {
 				if p.Name == full.Name+"-0" {
 					p.Status.Conditions = nil
 				}
 			}), full)...),
-			routes: &usersOwn, effect: begin, err: ErrPrecondition,
+			routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"BeginNotObserved": {
 			reason: "The workload's controller has not seen the newest size yet.",
-			objs:   world(deployment(func(d *appsv1.Deployment) { d.Generation = 4 }), stable, full),
-			routes: &usersOwn, effect: begin, err: ErrPrecondition,
+			objs:   objects(deployment(func(d *appsv1.Deployment) { d.Generation = 4 }), stable, full),
+			routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
-		"BeginTwin": {
+		"BeginDuplicate": {
 			reason: "An equal set of the workload's would be preferred to the canary.",
-			objs:   world(deployment(), stable, full, owned("6b5c4d8f9", "v2", 0)), routes: &usersOwn, effect: begin, err: ErrPrecondition,
+			objs:   objects(deployment(), stable, full, owned("6b5c4d8f9", "v2", 0)), routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"BeginSplit": {
 			reason: "The routes still split: what the workload does next would not be followed by traffic.",
-			objs:   world(deployment(), stable, full), routes: &split, effect: begin, err: ErrPrecondition,
+			objs:   objects(deployment(), stable, full), routes: &split, effect: begin, err: ErrPrecondition,
 		},
-		"BeginNarrow": {
-			reason: "A narrowed Service would lose its pods with the stable set.",
+		"BeginPinned": {
+			reason: "A pinned Service would lose its pods with the stable set.",
 			objs:   append([]client.Object{deployment(), stable, full, service(pinned(stableHash)), slice("web", stableHash)}, append(podsOf(stable, 4), podsOf(full, 4)...)...),
-			routes: &usersOwn, effect: begin, err: ErrPrecondition,
+			routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
-		"BeginNotWideYet": {
-			reason: "The endpoint controller has not acted on the widening yet.",
+		"BeginNotUnpinnedYet": {
+			reason: "The EndpointSlices still show the pin.",
 			objs:   append([]client.Object{deployment(), stable, full, service(), slice("web", stableHash)}, append(podsOf(stable, 4), podsOf(full, 4)...)...),
-			routes: &usersOwn, effect: begin, err: ErrPrecondition,
+			routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"BeginNewTemplate": {
 			reason: "A newer template is not handed over to.",
-			objs:   world(deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") }), stable, full),
-			routes: &usersOwn, effect: begin, err: ErrPrecondition,
+			objs:   objects(deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") }), stable, full),
+			routes: &unsplit, effect: begin, err: ErrPrecondition,
 		},
 		"Adopt": {
 			reason: "The set becomes the workload's own in one write, so that no other Deployment takes it.",
-			objs:   world(deployment(open), stable, full), effect: adopt,
+			objs:   objects(deployment(open), stable, full), effect: adopt,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":null,"labels":{"app":"web","weir.dev/managed-by":null},` +
 				`"ownerReferences":[{"apiVersion":"apps/v1","controller":true,"kind":"Deployment","name":"web","uid":"target-uid"}],"resourceVersion":"999"}}`},
 		},
 		"AdoptTooEarly": {
 			reason: "A controller that has not seen that the pause is over would scale the adopted set in proportion.",
-			objs:   world(deployment(open, progressing("DeploymentPaused")), stable, full), effect: adopt, err: ErrPrecondition,
+			objs:   objects(deployment(open, progressing("DeploymentPaused")), stable, full), effect: adopt, err: ErrPrecondition,
 		},
 		"AdoptSilent": {
 			reason: "Of a controller that does not say what it has seen, that is not known yet.",
-			objs:   world(deployment(open, progressing("ProgressDeadlineExceeded")), stable, full), effect: adopt, err: ErrPrecondition,
+			objs:   objects(deployment(open, progressing("ProgressDeadlineExceeded")), stable, full), effect: adopt, err: ErrPrecondition,
 		},
-		"AdoptLabelled": {
+		"AdoptLabeled": {
 			reason: "A set that waits for its adoption is left to it.",
-			objs:   world(deployment(open), stable, labelled), effect: adopt,
+			objs:   objects(deployment(open), stable, labeled), effect: adopt,
 		},
 		"AdoptAdopted": {
 			reason: "A set that is adopted is left alone.",
-			objs:   world(deployment(open), stable, owned(v2, "v2", 4)), effect: adopt,
+			objs:   objects(deployment(open), stable, owned(v2, "v2", 4)), effect: adopt,
 		},
 		"AdoptPaused": {
 			reason: "A paused workload would scale the adopted set in proportion.",
-			objs:   world(deployment(open, func(d *appsv1.Deployment) { d.Spec.Paused = true }), stable, full), effect: adopt, err: ErrPrecondition,
+			objs:   objects(deployment(open, func(d *appsv1.Deployment) { d.Spec.Paused = true }), stable, full), effect: adopt, err: ErrPrecondition,
 		},
-		"AdoptWithoutVeto": {
-			reason: "Without the veto the workload may have made a set of its own.",
-			objs:   world(deployment(func(d *appsv1.Deployment) { d.Spec.Paused = false }), stable, full), effect: adopt, err: ErrPrecondition,
+		"AdoptWithoutLock": {
+			reason: "Without the handover lock the workload may have made a set of its own.",
+			objs:   objects(deployment(func(d *appsv1.Deployment) { d.Spec.Paused = false }), stable, full), effect: adopt, err: ErrPrecondition,
 		},
 		"AdoptNewTemplate": {
 			reason: "A set that is not the template's would be scaled away.",
-			objs:   world(deployment(open, func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") }), stable, full), effect: adopt, err: ErrPrecondition,
+			objs:   objects(deployment(open, func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") }), stable, full), effect: adopt, err: ErrPrecondition,
 		},
 		"AdoptScaled": {
 			reason: "The autoscaler was faster: the canary follows first.",
-			objs: world(deployment(open, func(d *appsv1.Deployment) {
+			objs: objects(deployment(open, func(d *appsv1.Deployment) {
 				n := int32(6)
 				d.Spec.Replicas = &n
 			}), stable, full),
@@ -137,25 +137,25 @@ func TestHandOver(t *testing.T) {
 		},
 		"End": {
 			reason: "The set is adopted: the workload may make sets again.",
-			objs:   world(deployment(open), stable, owned(v2, "v2", 4)), effect: end,
+			objs:   objects(deployment(open), stable, owned(v2, "v2", 4)), effect: end,
 			want: []string{`patch web {"metadata":{"annotations":null,"resourceVersion":"999"}}`},
 		},
 		"EndDone": {
 			reason: "An annotation that is gone is not written.",
-			objs:   world(deployment(), stable), effect: end,
+			objs:   objects(deployment(), stable), effect: end,
 		},
 		"EndTooEarly": {
 			reason: "Before the adoption the workload's controller would make a set of its own.",
-			objs:   world(deployment(open), stable, labelled), effect: end, err: ErrPrecondition,
+			objs:   objects(deployment(open), stable, labeled), effect: end, err: ErrPrecondition,
 		},
 		"EndNothingAdopted": {
 			reason: "A release that ends between the writes leaves the workload held, not rolling.",
-			objs:   world(deployment(open), stable, full), effect: end,
+			objs:   objects(deployment(open), stable, full), effect: end,
 			want: []string{`patch web {"metadata":{"annotations":{"weir.dev/handover":null,"weir.dev/paused-by":"weir"},"resourceVersion":"999"},"spec":{"paused":true}}`},
 		},
 		"EndPausedByOthers": {
 			reason: "A pause that somebody has written in the handover stays theirs.",
-			objs: world(deployment(open, func(d *appsv1.Deployment) {
+			objs: objects(deployment(open, func(d *appsv1.Deployment) {
 				d.Spec.Paused = true
 				d.Annotations[v1alpha1.PausedByAnnotation] = "ann"
 			}), stable, full), effect: end,
@@ -163,21 +163,21 @@ func TestHandOver(t *testing.T) {
 		},
 		"EndReverted": {
 			reason: "A workload that is back at stable needs no hold.",
-			objs:   world(deployment(open, func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v1") }), stable, full), effect: end,
+			objs:   objects(deployment(open, func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v1") }), stable, full), effect: end,
 			want: []string{`patch web {"metadata":{"annotations":null,"resourceVersion":"999"}}`},
 		},
-		"Unveto": {
+		"Unlock": {
 			reason: "The copy of the annotation goes, or an undo would bring it back.",
-			objs:   world(deployment(), owned(v2, "v2", 4, annotated)), effect: unveto,
+			objs:   objects(deployment(), owned(v2, "v2", 4, annotated)), effect: unlockSet,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":null,"resourceVersion":"999"}}`},
 		},
-		"UnvetoTooEarly": {
+		"UnlockTooEarly": {
 			reason: "While the workload has it, it would be copied again.",
-			objs:   world(deployment(open), owned(v2, "v2", 4, annotated)), effect: unveto, err: ErrPrecondition,
+			objs:   objects(deployment(open), owned(v2, "v2", 4, annotated)), effect: unlockSet, err: ErrPrecondition,
 		},
-		"UnvetoDone": {
+		"UnlockDone": {
 			reason: "A set without it is not written.",
-			objs:   world(deployment(), owned(v2, "v2", 4)), effect: unveto,
+			objs:   objects(deployment(), owned(v2, "v2", 4)), effect: unlockSet,
 		},
 	}
 	for name, tc := range cases {
@@ -186,8 +186,7 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// progressing gives a Deployment the condition by which its controller says what it
-// has seen.
+// progressing sets the reason of a Deployment's Progressing condition.
 func progressing(reason string) func(*appsv1.Deployment) {
 	return func(d *appsv1.Deployment) {
 		d.Status.Conditions = []appsv1.DeploymentCondition{{Type: appsv1.DeploymentProgressing, Reason: reason}}
@@ -211,7 +210,7 @@ func TestActsPaused(t *testing.T) {
 		{"it has", deployment(resumed, progressing("DeploymentResumed")), 0, false},
 		{"it has, and could not make a set", deployment(resumed, progressing("ReplicaSetCreateError")), 0, false},
 		{"it does not say, and was given no time", deployment(resumed, silent), 0, true},
-		{"nor has it had enough", deployment(resumed, silent), 4 * time.Second, true},
+		{"the grace period has not elapsed", deployment(resumed, silent), 4 * time.Second, true},
 		{"it has had time", deployment(resumed, silent), time.Second, false},
 		{"a newer generation is to be seen anew", deployment(resumed, silent, func(d *appsv1.Deployment) { d.Generation++ }), 0, true},
 	}
@@ -226,7 +225,7 @@ func TestActsPaused(t *testing.T) {
 	}
 }
 
-// cachedInHandover is the copy of a workload in a handover that a cache has.
+// cachedInHandover returns d as the cache would store it during a handover.
 func cachedInHandover(t *testing.T, d *appsv1.Deployment) *appsv1.Deployment {
 	t.Helper()
 	d = d.DeepCopy()
@@ -294,7 +293,7 @@ func TestShrinkSet(t *testing.T) {
 func TestExpelSet(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	expel := decide.Effect{Kind: decide.EffectExpelSet, Name: "web-" + v2, Revision: stableHash}
-	useless := func(rs *appsv1.ReplicaSet) { rs.Status.AvailableReplicas = 0 }
+	unavailable := func(rs *appsv1.ReplicaSet) { rs.Status.AvailableReplicas = 0 }
 	cases := map[string]effectCase{
 		"Expel": {
 			reason: "The version that was rolled back has pods, since somebody resumed the workload for a while.",
@@ -309,7 +308,7 @@ func TestExpelSet(t *testing.T) {
 		},
 		"StableGone": {
 			reason: "Without the set of the stable version nothing could take the place.",
-			objs:   []client.Object{deployment(), owned(v2, "v2", 1, useless)}, effect: expel, err: ErrPrecondition,
+			objs:   []client.Object{deployment(), owned(v2, "v2", 1, unavailable)}, effect: expel, err: ErrPrecondition,
 		},
 		"OnlyItServes": {
 			reason: "Pods of a bad version are better than none.",
@@ -317,7 +316,7 @@ func TestExpelSet(t *testing.T) {
 		},
 		"NothingServes": {
 			reason: "The controller gives the pods of the only set that has a size back to it, so the set goes.",
-			objs:   []client.Object{deployment(), owned(stableHash, "v1", 0), owned(v2, "v2", 3, useless)}, effect: expel,
+			objs:   []client.Object{deployment(), owned(stableHash, "v1", 0), owned(v2, "v2", 3, unavailable)}, effect: expel,
 			want: []string{"delete web-" + v2 + " Background"},
 		},
 		"Empty": {

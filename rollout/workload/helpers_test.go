@@ -27,7 +27,7 @@ import (
 
 const (
 	namespace = "shop"
-	// stableHash is spelled as the Deployment controller spells hashes.
+	// stableHash has the format of a hash from the Deployment controller.
 	stableHash = "7d9f8c5b4"
 )
 
@@ -46,9 +46,8 @@ var testScheme = sync.OnceValue(func() *runtime.Scheme {
 	return scheme
 })
 
-// newTestClient makes a Client on a fake API server that holds the objects. The
-// fake one does not know generations or owners; what the real one does with
-// them is tested on the sandbox.
+// newTestClient returns a Client for a fake API server with the objects. The fake ignores generations
+// and owners, which the end-to-end tests cover.
 func newTestClient(t *testing.T, objs ...client.Object) (*Client, client.WithWatch) {
 	t.Helper()
 	api := fake.NewClientBuilder().WithScheme(testScheme()).WithObjects(objs...).
@@ -65,7 +64,7 @@ func newTestClient(t *testing.T, objs ...client.Object) (*Client, client.WithWat
 	return c, api
 }
 
-// rollout of Deployment web, with routes.
+// rollout returns a progressing Rollout for Deployment web, with one route.
 func rollout(edit ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	r := &v1alpha1.Rollout{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web", UID: "rollout-uid", ResourceVersion: "7"},
@@ -88,7 +87,6 @@ func rollout(edit ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	return r
 }
 
-// podTemplate of one version.
 func podTemplate(version string) corev1.PodTemplateSpec {
 	return corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web"}},
@@ -96,7 +94,7 @@ func podTemplate(version string) corev1.PodTemplateSpec {
 	}
 }
 
-// revisionOf is the revision of Weir's making of a template.
+// revisionOf returns Weir's revision name for a template.
 func revisionOf(t corev1.PodTemplateSpec) string {
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&t)
 	if err != nil {
@@ -109,7 +107,7 @@ func revisionOf(t corev1.PodTemplateSpec) string {
 	return template.Revision(digest)
 }
 
-// deployment web with 4 replicas, paused at template v2.
+// deployment returns Deployment web with 4 replicas, paused at template v2.
 func deployment(edit ...func(*appsv1.Deployment)) *appsv1.Deployment {
 	n := int32(4)
 	d := &appsv1.Deployment{
@@ -131,7 +129,7 @@ func deployment(edit ...func(*appsv1.Deployment)) *appsv1.Deployment {
 	return d
 }
 
-// owned is a ReplicaSet of Deployment web's own.
+// owned returns a ReplicaSet that Deployment web controls.
 func owned(hash, version string, size int32, edit ...func(*appsv1.ReplicaSet)) *appsv1.ReplicaSet {
 	controller := true
 	labels := map[string]string{"app": "web", HashLabel: hash}
@@ -154,7 +152,7 @@ func owned(hash, version string, size int32, edit ...func(*appsv1.ReplicaSet)) *
 	return rs
 }
 
-// canarySet is the ReplicaSet of version v2 that Weir made.
+// canarySet returns the canary ReplicaSet for version v2.
 func canarySet(size int32, edit ...func(*appsv1.ReplicaSet)) *appsv1.ReplicaSet {
 	revision := revisionOf(podTemplate("v2"))
 	rs := owned(revision, "v2", size)
@@ -167,7 +165,7 @@ func canarySet(size int32, edit ...func(*appsv1.ReplicaSet)) *appsv1.ReplicaSet 
 	return rs
 }
 
-// podsOf are ready pods of a set.
+// podsOf returns n ready pods of a ReplicaSet.
 func podsOf(rs *appsv1.ReplicaSet, n int, edit ...func(*corev1.Pod)) []client.Object {
 	controller := true
 	var out []client.Object
@@ -188,7 +186,7 @@ func podsOf(rs *appsv1.ReplicaSet, n int, edit ...func(*corev1.Pod)) []client.Ob
 	return out
 }
 
-// service web, wide unless edited.
+// service returns Service web, which is unpinned by default.
 func service(edit ...func(*corev1.Service)) *corev1.Service {
 	s := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web", UID: "service-uid"},
@@ -204,7 +202,7 @@ func service(edit ...func(*corev1.Service)) *corev1.Service {
 	return s
 }
 
-// pinned narrows a Service to a revision, as the pin effect does.
+// pinned pins a Service to a revision, as the pin effect does.
 func pinned(revision string) func(*corev1.Service) {
 	return func(s *corev1.Service) {
 		s.Labels = map[string]string{v1alpha1.PinLabel: revision, v1alpha1.RolloutLabel: "web"}
@@ -212,8 +210,7 @@ func pinned(revision string) func(*corev1.Service) {
 	}
 }
 
-// slice is an EndpointSlice of a Service with the pods as ready endpoints,
-// showing the pin.
+// slice returns an EndpointSlice for a Service, with the pin label and the pods as ready endpoints.
 func slice(service, pin string, pods ...client.Object) *discoveryv1.EndpointSlice {
 	labels := map[string]string{discoveryv1.LabelServiceName: service, discoveryv1.LabelManagedBy: "endpointslice-controller.k8s.io"}
 	if pin != "" {
@@ -234,7 +231,7 @@ func slice(service, pin string, pods ...client.Object) *discoveryv1.EndpointSlic
 	return s
 }
 
-// raw is an object as the API server would send it to an unstructured client.
+// raw converts an object to unstructured form.
 func raw(t *testing.T, obj runtime.Object) *unstructured.Unstructured {
 	t.Helper()
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)

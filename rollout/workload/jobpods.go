@@ -22,7 +22,7 @@ const (
 	jobPodsTimeout = 2 * time.Second
 	// logLines and logBytes are how much of a container's log is saved.
 	logLines, logBytes = 20, 4096
-	// maxLogs is for how many containers it is.
+	// maxLogs limits the number of containers whose logs are saved.
 	maxLogs = 8
 )
 
@@ -41,13 +41,13 @@ func (c *Client) jobPods(ctx context.Context, job *batchv1.Job) ([]corev1.Pod, e
 	return pods, nil
 }
 
-// explainJob adds what the pods of a Job tell to its facts.
+// explainJob adds the state of a Job's pods to its facts.
 func (c *Client) explainJob(ctx context.Context, job *batchv1.Job, fact *gate.Job) {
 	ctx, cancel := context.WithTimeout(ctx, jobPodsTimeout)
 	defer cancel()
 	pods, err := c.jobPods(ctx, job)
 	if err != nil {
-		fact.Pending = true // Nothing shows that the test has had its time.
+		fact.Pending = true // There is no evidence that the test ran, so it must not time out.
 		return
 	}
 	if fact.State == gate.JobFailed {
@@ -73,8 +73,8 @@ func (c *Client) explainJob(ctx context.Context, job *batchv1.Job, fact *gate.Jo
 	}
 }
 
-// waitsForCluster reports whether a Job's pod has yet to start or to be replaced, or only a
-// mesh's proxy is left of it.
+// waitsForCluster reports whether a Job's pod has yet to start or be replaced, or is kept running only
+// by a mesh proxy.
 func waitsForCluster(pod *corev1.Pod) bool {
 	if podstatus.IsDisrupted(pod) {
 		return true
@@ -99,7 +99,7 @@ func lastStart(pod *corev1.Pod) (last time.Time) {
 	return last
 }
 
-// jobObstacle returns why a Job does not get on, or "" if nothing shows that.
+// jobObstacle returns why a Job makes no progress, or "" if no reason is known.
 func (c *Client) jobObstacle(ctx context.Context, job *batchv1.Job, pods []corev1.Pod) string {
 	if len(pods) == 0 {
 		if refusal := podstatus.CreateFailure(ctx, c.live, job); refusal != "" {
@@ -111,7 +111,7 @@ func (c *Client) jobObstacle(ctx context.Context, job *batchv1.Job, pods []corev
 	if podstatus.IsDisrupted(pod) {
 		return fmt.Sprintf("the cluster has taken pod %s away and has not replaced it yet%s", pod.Name, words.Because(podstatus.CreateFailure(ctx, c.live, job)))
 	}
-	if who := whyUntouched(pod); who != "" && c.now().Sub(pod.CreationTimestamp.Time) > eventsAfter {
+	if who := pendingReason(pod); who != "" && c.now().Sub(pod.CreationTimestamp.Time) > eventsAfter {
 		return "it waits for " + who
 	}
 	if condition := unschedulable(pod); condition != nil {
@@ -121,7 +121,7 @@ func (c *Client) jobObstacle(ctx context.Context, job *batchv1.Job, pods []corev
 	case corev1.PodFailed:
 		return podFailure(pod)
 	case corev1.PodRunning:
-		if why := outlived(pod); why != "" {
+		if why := lingeringContainer(pod); why != "" {
 			return why
 		}
 	default:
@@ -142,9 +142,9 @@ var nativeSidecars = map[string]string{
 	"linkerd-proxy": "config.alpha.linkerd.io/proxy-enable-native-sidecar",
 }
 
-// outlived says which container keeps a pod running after another has exited, and what to do
-// about it. It returns "" if there is none.
-func outlived(pod *corev1.Pod) string {
+// lingeringContainer returns a message that names the container that keeps a pod running after another has exited,
+// and the fix. It returns "" if there is no such container.
+func lingeringContainer(pod *corev1.Pod) string {
 	all := pod.Status.ContainerStatuses
 	ended := slices.IndexFunc(all, func(s corev1.ContainerStatus) bool { return s.State.Terminated != nil })
 	runs := slices.IndexFunc(all, func(s corev1.ContainerStatus) bool { return s.State.Running != nil })
@@ -188,8 +188,8 @@ func failureLog(job *batchv1.Job, pods []corev1.Pod) string {
 // hasLog reports whether any container of a pod has a log.
 func hasLog(pod corev1.Pod) bool { return len(podstatus.Logged(&pod)) > 0 }
 
-// lastLines returns the end of the log of a Job's newest pod that has one, or why that cannot be
-// read. It returns "" if there is no log. Containers that admission has injected are left out.
+// lastLines returns the tail of the newest pod log of a Job, the text of a read error, or "" if there is
+// no log. It omits injected containers.
 func (c *Client) lastLines(ctx context.Context, job *batchv1.Job) string {
 	ctx, cancel := context.WithTimeout(ctx, jobPodsTimeout)
 	defer cancel()

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// jobWithPod returns the Job of the gate, and its pod with a status and the containers of that.
+// jobWithPod returns the gate's Job and a pod with the given status and matching containers.
 func jobWithPod(status corev1.PodStatus) (*batchv1.Job, *corev1.Pod) {
 	labels := map[string]string{batchv1.ControllerUidLabel: "job-uid"}
 	job := testJob(func(j *batchv1.Job) { j.UID, j.Spec.Selector = "job-uid", &metav1.LabelSelector{MatchLabels: labels} })
@@ -104,7 +104,7 @@ func TestJobPods(t *testing.T) {
 	}
 }
 
-// A test cannot time out while the cluster keeps it from running, and the cause is named.
+// TestJobWaitsForCluster checks that a Job is pending, with the cause, while the cluster keeps it from running.
 func TestJobWaitsForCluster(t *testing.T) {
 	type all = []corev1.ContainerStatus
 	disrupted := []corev1.PodCondition{{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue}}
@@ -141,7 +141,7 @@ func TestJobWaitsForCluster(t *testing.T) {
 	}
 }
 
-// A Job is suspended whatever its log is like.
+// TestSuspendSavesLog checks that a Job is suspended even if its log is too long or unreadable.
 func TestSuspendSavesLog(t *testing.T) {
 	const head = "pod p\ncontainer test:\n  "
 	for name, tc := range map[string]struct {
@@ -173,7 +173,7 @@ func TestSuspendSavesLog(t *testing.T) {
 	}
 }
 
-// The time of a test counts from its first attempt, unless the cluster has taken that pod away.
+// TestJobStart checks that a Job's time counts from its first pod, unless that pod was disrupted.
 func TestJobStart(t *testing.T) {
 	for _, isDisrupted := range []bool{false, true} {
 		runsSince := func(name string, start time.Time) (*batchv1.Job, *corev1.Pod) {

@@ -24,18 +24,18 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// jobsAreOff is what Jobs wait for where the chart gives no rights on them.
+// jobsAreOff is the wait reason if the chart grants no permissions for Jobs.
 const jobsAreOff = "the chart's value jobGates.enabled to be true"
 
 const (
-	// logAnnotation, on a Job that Weir has suspended, has the last lines of its log.
+	// logAnnotation stores the last log lines of a Job that Weir has suspended.
 	logAnnotation = "weir.dev/log"
-	// deadlineAnnotation, on a Job, is the activeDeadlineSeconds of its template.
+	// deadlineAnnotation stores the activeDeadlineSeconds of a Job's template.
 	deadlineAnnotation = "weir.dev/active-deadline-seconds"
 )
 
-// observeJobs reads the Jobs that gates of a Rollout have run and, live, what keeps those of its
-// step from being made. For a Rollout without such gates it reads nothing.
+// observeJobs reads the Jobs of a Rollout's gates. On live reads, it also reports why the current step's
+// Jobs cannot be created. It reads nothing for a Rollout without Job gates.
 func (c *Client) observeJobs(ctx context.Context, rollout *v1alpha1.Rollout, live bool) ([]gate.Job, error) {
 	if len(gate.JobGates(&rollout.Spec)) == 0 && !rollout.Status.Record.Jobs {
 		return nil, nil
@@ -52,7 +52,7 @@ func (c *Client) observeJobs(ctx context.Context, rollout *v1alpha1.Rollout, liv
 		for i := range list.Items {
 			if job := &list.Items[i]; services.OwnedBy(job, rollout) && job.DeletionTimestamp == nil {
 				fact := jobFacts(job)
-				// A release may end on cached facts, and its message is not written again.
+				// Do this on cached reads too: they can end a release, and its message is written only once.
 				if release := &rollout.Status.Release; release.Stage == v1alpha1.StageProgressing && fact.Release == release.Number &&
 					(fact.State == gate.JobRunning || fact.State == gate.JobFailed) {
 					c.explainJob(ctx, job, &fact)
@@ -87,7 +87,7 @@ func (c *Client) observeJobs(ctx context.Context, rollout *v1alpha1.Rollout, liv
 	return jobs, nil
 }
 
-// stepJobs are the gates that run Jobs in the step that a release is at.
+// stepJobs returns the Job gates of the current step.
 func stepJobs(rollout *v1alpha1.Rollout) []v1alpha1.JobGate {
 	steps, release := rollout.Spec.Steps, &rollout.Status.Release
 	if release.Stage != v1alpha1.StageProgressing || len(steps) == 0 {
@@ -99,10 +99,9 @@ func stepJobs(rollout *v1alpha1.Rollout) []v1alpha1.JobGate {
 	return nil
 }
 
-// jobFacts are the facts of a Job.
 func jobFacts(job *batchv1.Job) gate.Job {
 	fact := gate.Job{Name: job.Name, State: gate.JobRunning, Created: job.CreationTimestamp.Time}
-	fact.Release, _ = strconv.ParseInt(job.Annotations[v1alpha1.ReleaseAnnotation], 10, 64) // 0 is no release.
+	fact.Release, _ = strconv.ParseInt(job.Annotations[v1alpha1.ReleaseAnnotation], 10, 64) // An invalid value matches no release.
 	if seconds, err := strconv.ParseInt(job.Annotations[deadlineAnnotation], 10, 32); err == nil {
 		fact.Timeout = time.Duration(seconds) * time.Second
 	}
@@ -127,7 +126,7 @@ func jobFacts(job *batchv1.Job) gate.Job {
 	return fact
 }
 
-// cronJob reads a CronJob that a gate is to run, or says what has to be true before one may.
+// cronJob reads a gate's CronJob. If the gate may not run it yet, waitsFor names the missing condition.
 func (c *Client) cronJob(ctx context.Context, rollout *v1alpha1.Rollout, name string) (found *batchv1.CronJob, waitsFor string, err error) {
 	if !c.RunsJobs {
 		return nil, jobsAreOff, nil
@@ -146,7 +145,7 @@ func (c *Client) cronJob(ctx context.Context, rollout *v1alpha1.Rollout, name st
 	return found, "", nil
 }
 
-// startJob makes the Job of a gate, if the owner of its CronJob allows that.
+// startJob creates a gate's Job, if the CronJob allows gates to run it.
 func (c *Client) startJob(ctx context.Context, basis Basis, effect decide.Effect) error {
 	r := basis.Rollout
 	gates := gate.JobGates(&r.Spec)
@@ -162,17 +161,16 @@ func (c *Client) startJob(ctx context.Context, basis Basis, effect decide.Effect
 		return unmet("Job %q waits for %s", effect.Name, waitsFor)
 	}
 	job := newJob(from, r, effect.Name)
-	basis.stamp(job)
+	basis.setToken(job)
 	err = c.fence.Create(ctx, basis.confirm, job)
 	if status := apierrors.APIStatus(nil); errors.As(err, &status) && (apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsAlreadyExists(err)) {
-		c.refused.Add(effect.Name, status.Status().Message) // Such as by a quota, which people have to know.
+		c.refused.Add(effect.Name, status.Status().Message) // observeJobs shows the reason, such as a quota, to users.
 	}
 	return err
 }
 
-// newJob is a Job of a CronJob's template, as 'kubectl create job --from' makes it. It belongs to
-// the Rollout: the controller of CronJobs would delete it by its own rules. So would the one that
-// removes what is finished, and with it the log of a test that has failed.
+// newJob builds a Job from a CronJob, like 'kubectl create job --from'. The Job belongs to the Rollout and has
+// no TTL, so that neither the CronJob controller nor the TTL controller deletes the log of a failed test.
 func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batchv1.Job {
 	template, status := from.Spec.JobTemplate.DeepCopy(), &rollout.Status
 	about := map[string]string{
@@ -191,13 +189,13 @@ func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batc
 	metav1.SetMetaDataLabel(&job.ObjectMeta, v1alpha1.ManagedLabel, rollout.Name)
 	job.Spec.TTLSecondsAfterFinished, job.Spec.Suspend = nil, nil
 	job.Spec.Template.Annotations = with(job.Spec.Template.Annotations, about)
-	// Kubernetes deletes the pod, and its log, when a container has restarted in place too often
-	// and at the Job's deadline. So each attempt gets a pod, and the gate keeps the deadline.
+	// Kubernetes deletes the pod and its log after too many container restarts, and at the Job's
+	// deadline. So each attempt gets its own pod, and the gate enforces the deadline.
 	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 	if seconds := job.Spec.ActiveDeadlineSeconds; seconds != nil {
 		job.Annotations[deadlineAnnotation], job.Spec.ActiveDeadlineSeconds = strconv.FormatInt(*seconds, 10), nil
 	}
-	if job.Spec.PodFailurePolicy == nil && job.Spec.PodReplacementPolicy == nil { // A drained node says nothing about the version.
+	if job.Spec.PodFailurePolicy == nil && job.Spec.PodReplacementPolicy == nil { // A node drain is not a test failure.
 		job.Spec.PodFailurePolicy = &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{{
 			Action:          batchv1.PodFailurePolicyActionIgnore,
 			OnPodConditions: []batchv1.PodFailurePolicyOnPodConditionsPattern{{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue}},
@@ -206,7 +204,7 @@ func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batc
 	return job
 }
 
-// with gives annotations with others added.
+// with merges two sets of annotations. The values in others win.
 func with(annotations, others map[string]string) map[string]string {
 	all := maps.Clone(others)
 	for key, value := range annotations {
@@ -217,7 +215,7 @@ func with(annotations, others map[string]string) map[string]string {
 	return all
 }
 
-// suspendJob ends the pods of a Job that is not finished, and saves the end of their log on it.
+// suspendJob stops an unfinished Job and saves the tail of its log in an annotation.
 func (c *Client) suspendJob(ctx context.Context, basis Basis, effect decide.Effect) error {
 	job, err := c.liveJob(ctx, basis, effect.Name)
 	if job == nil || jobFacts(job).State != gate.JobRunning {
@@ -228,7 +226,7 @@ func (c *Client) suspendJob(ctx context.Context, basis Basis, effect decide.Effe
 	if log := c.lastLines(ctx, job); log != "" {
 		metav1.SetMetaDataAnnotation(&job.ObjectMeta, logAnnotation, log)
 	}
-	basis.stamp(job)
+	basis.setToken(job)
 	return c.patch(ctx, basis, before, job)
 }
 
@@ -241,7 +239,7 @@ func (c *Client) deleteJob(ctx context.Context, basis Basis, effect decide.Effec
 	return c.fence.Delete(ctx, basis.confirm, job, metav1.DeletePropagationBackground)
 }
 
-// liveJob reads a Job that Weir has made for the Rollout; nil if it is gone.
+// liveJob reads a Job that Weir created for the Rollout. It returns nil if the Job is gone.
 func (c *Client) liveJob(ctx context.Context, basis Basis, name string) (*batchv1.Job, error) {
 	job := &batchv1.Job{}
 	switch err := c.live.Get(ctx, key(basis.Rollout, name), job); {

@@ -21,7 +21,7 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
-// tested is a Rollout whose step runs the CronJob api-smoke.
+// tested returns a Rollout whose step runs the CronJob api-smoke.
 func tested(edit ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	return rollout(append([]func(*v1alpha1.Rollout){func(r *v1alpha1.Rollout) {
 		r.Spec.Steps = []v1alpha1.Step{{Gates: &v1alpha1.Gates{Jobs: []v1alpha1.JobGate{{Name: "smoke", CronJobRef: v1alpha1.CronJobReference{Name: "api-smoke"}}}}}}
@@ -29,10 +29,10 @@ func tested(edit ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	}}, edit...)...)
 }
 
-// testName is the name of its Job.
+// testName returns the name of the gate's Job.
 func testName() string { r := tested(); return gate.JobName(r, &r.Status, "smoke") }
 
-// cronJob api-smoke, as its owner allows gates to run it.
+// cronJob returns the CronJob api-smoke, which gates are allowed to run.
 func cronJob(edit ...func(*batchv1.CronJob)) *batchv1.CronJob {
 	c := &batchv1.CronJob{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "api-smoke", Labels: map[string]string{v1alpha1.GateLabel: "true"}},
@@ -50,7 +50,7 @@ func cronJob(edit ...func(*batchv1.CronJob)) *batchv1.CronJob {
 	return c
 }
 
-// testJob is the Job that Weir makes of it.
+// testJob returns the Job that Weir creates from cronJob.
 func testJob(edit ...func(*batchv1.Job)) *batchv1.Job {
 	job := newJob(cronJob(), tested(), testName())
 	job.Annotations[v1alpha1.SeqAnnotation] = "8"
@@ -70,7 +70,7 @@ func TestJobEffects(t *testing.T) {
 	name := testName()
 	start := decide.Effect{Kind: decide.EffectStartJob, Name: name}
 	suspend, remove := decide.Effect{Kind: decide.EffectSuspendJob, Name: name}, decide.Effect{Kind: decide.EffectDeleteJob, Name: name}
-	stranger := func(j *batchv1.Job) { j.OwnerReferences = nil }
+	unowned := func(j *batchv1.Job) { j.OwnerReferences = nil }
 	cases := map[string]effectCase{
 		"Start":       {reason: "Its owner allows gates to run it.", objs: []client.Object{cronJob()}, effect: start, want: []string{"create " + name}},
 		"StartNone":   {reason: "There is no such CronJob.", effect: start, err: ErrPrecondition},
@@ -80,10 +80,10 @@ func TestJobEffects(t *testing.T) {
 		"Suspend": {reason: "Its pods go, and it stays.", objs: []client.Object{testJob()}, effect: suspend,
 			want: []string{"patch " + name + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"suspend":true}}`}},
 		"SuspendEnded": {reason: "One that has ended is left alone.", objs: []client.Object{testJob(finished(batchv1.JobComplete, ""))}, effect: suspend},
-		"SuspendGone":  {reason: "So is one that is gone.", effect: suspend},
-		"Fenced":       {reason: "A newer stamp stays.", objs: []client.Object{testJob(func(j *batchv1.Job) { j.Annotations[v1alpha1.SeqAnnotation] = "11" })}, effect: suspend, err: ErrFenced},
+		"SuspendGone":  {reason: "A deleted Job needs no write.", effect: suspend},
+		"Fenced":       {reason: "A newer fencing token stays.", objs: []client.Object{testJob(func(j *batchv1.Job) { j.Annotations[v1alpha1.SeqAnnotation] = "11" })}, effect: suspend, err: ErrFenced},
 		"Delete":       {reason: "Its pods go, too.", objs: []client.Object{testJob()}, effect: remove, want: []string{"delete " + name + " Background"}},
-		"DeleteOther":  {reason: "A Job of somebody else's stays.", objs: []client.Object{testJob(stranger)}, effect: remove, err: ErrPrecondition},
+		"DeleteOther":  {reason: "A Job of somebody else's stays.", objs: []client.Object{testJob(unowned)}, effect: remove, err: ErrPrecondition},
 	}
 	for name, tc := range cases {
 		tc.rollout = tested()
@@ -91,7 +91,7 @@ func TestJobEffects(t *testing.T) {
 	}
 }
 
-// TestNewJob: what a test is told, and what keeps its log.
+// TestNewJob checks that a Job's pods get the release annotations, and that no other controller deletes the Job.
 func TestNewJob(t *testing.T) {
 	job, r := testJob(), tested()
 	about := map[string]string{"weir.dev/rollout": "web", "weir.dev/release": "3", "weir.dev/revision": r.Status.Canary.Revision, "weir.dev/preview": "web-preview"}
@@ -108,7 +108,7 @@ func TestNewJob(t *testing.T) {
 	}
 }
 
-// TestJobFacts: what is known of the Jobs of a Rollout, and what they wait for.
+// TestJobFacts checks the state and wait reason reported for a gate's Job.
 func TestJobFacts(t *testing.T) {
 	name := testName()
 	fact := func(state gate.JobState, why string) []gate.Job {
@@ -125,9 +125,9 @@ func TestJobFacts(t *testing.T) {
 		want   []gate.Job
 	}{
 		"Allowed":   {reason: "Nothing keeps it from being made.", objs: []client.Object{cronJob()}},
-		"None":      {reason: "A typing error is told.", want: fact(gate.JobBarred, `CronJob "api-smoke" to exist`)},
-		"Unlabeled": {reason: "So is the label that is missing.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Labels = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have the label weir.dev/gate=true`)},
-		"Active":    {reason: "And the other half of the permission.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Spec.Suspend = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have spec.suspend true`)},
+		"None":      {reason: "A typing error is reported.", want: fact(gate.JobBarred, `CronJob "api-smoke" to exist`)},
+		"Unlabeled": {reason: "A missing label is reported.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Labels = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have the label weir.dev/gate=true`)},
+		"Active":    {reason: "A CronJob that is not suspended is reported.", objs: []client.Object{cronJob(func(c *batchv1.CronJob) { c.Spec.Suspend = nil })}, want: fact(gate.JobBarred, `CronJob "api-smoke" to have spec.suspend true`)},
 		"Off":       {reason: "Without rights nothing is read.", objs: []client.Object{cronJob()}, off: true, want: fact(gate.JobBarred, "the chart's value jobGates.enabled to be true")},
 		"Running":   {reason: "It waits for an image, perhaps.", objs: []client.Object{testJob()}, want: pending},
 		"Suspended": {reason: "A queue such as Kueue may keep it waiting, which says nothing about the version.",
@@ -150,7 +150,8 @@ func TestJobFacts(t *testing.T) {
 	}
 }
 
-// TestJobRefused: what the API server says against a Job is told, and the Job is tried again.
+// TestJobRefused checks that the API server's reason for rejecting a Job is reported, and that the Job
+// can be retried.
 func TestJobRefused(t *testing.T) {
 	r := tested()
 	c, api := newTestClient(t, cronJob(), r)
@@ -170,7 +171,7 @@ func TestJobRefused(t *testing.T) {
 	}
 }
 
-// TestNoJobs: a Rollout without smoke tests costs no read.
+// TestNoJobs checks that Jobs are not listed for a Rollout without Job gates.
 func TestNoJobs(t *testing.T) {
 	c, api := newTestClient(t)
 	reads := interceptor.NewClient(api, interceptor.Funcs{

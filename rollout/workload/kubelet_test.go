@@ -56,7 +56,8 @@ func recordedFacts(t *testing.T, name string) decide.Set {
 	return fact
 }
 
-// recordedInStep returns those facts and the failures, in a step that began at a time.
+// recordedInStep is like recordedFacts for a step that began at the given time. It also returns the pod
+// failures.
 func recordedInStep(t *testing.T, name string, step *metav1.MicroTime) (decide.Set, []decide.PodFailure) {
 	t.Helper()
 	pod, rs := recordedPod(t, name), canarySet(1)
@@ -70,7 +71,7 @@ func recordedInStep(t *testing.T, name string, step *metav1.MicroTime) (decide.S
 	return fact, s.podFailures()
 }
 
-// Pods that are ready again, or have ended, still show that they did not stay up.
+// TestRecordedFailures checks that failures are detected in pods that are ready again or have ended.
 func TestRecordedFailures(t *testing.T) {
 	step := new(metav1.NewMicroTime(time.Date(2000, time.January, 1, 0, 0, 12, 0, time.UTC)))
 	for name, cause := range map[string]string{
@@ -129,8 +130,8 @@ func TestRecordedPodsThatCrash(t *testing.T) {
 	}
 }
 
-// A pod that has never served has not crashed. It is stuck through its version's fault, not the
-// cluster's, and the progress deadline runs from its start.
+// TestRecordedPodsThatNeverServe checks that a pod that was never ready counts as stuck, not crashed.
+// The version is blamed, and the deadline runs from the pod's start.
 func TestRecordedPodsThatNeverServe(t *testing.T) {
 	for name, cause := range map[string]string{
 		"claim/unschedulable":                   `persistentvolumeclaim "missing" not found`,

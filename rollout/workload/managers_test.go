@@ -19,8 +19,8 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// TestApplyWithoutForce: whoever applies a Service or a Deployment on the server and does
-// not force, as Helm, can do so after each effect that changes a field of it.
+// TestApplyWithoutForce checks that effects cause no conflicts for a later server-side apply without
+// force, as Helm uses.
 func TestApplyWithoutForce(t *testing.T) {
 	unpaused := func(d *appsv1.Deployment) { d.Spec.Paused = false }
 	leaving := func(r *v1alpha1.Rollout) {
@@ -33,7 +33,7 @@ func TestApplyWithoutForce(t *testing.T) {
 		effects []decide.Effect
 	}{
 		"Pin": {rollout(), deployment(unpaused), []decide.Effect{{Kind: decide.EffectPin, Name: "web", Revision: stableHash}}},
-		"Widen": {rollout(), deployment(unpaused), []decide.Effect{
+		"Unpin": {rollout(), deployment(unpaused), []decide.Effect{
 			{Kind: decide.EffectPin, Name: "web", Revision: stableHash}, {Kind: decide.EffectWiden, Name: "web"},
 		}},
 		"Pause":  {rollout(), deployment(unpaused), []decide.Effect{{Kind: decide.EffectPause, Revision: revisionOf(podTemplate("v2"))}}},
@@ -49,7 +49,7 @@ func TestApplyWithoutForce(t *testing.T) {
 			}
 			for _, m := range manifests {
 				uid := m.GetUID()
-				m.SetUID("") // The fake API server gives none.
+				m.SetUID("") // The fake API server assigns no UIDs, so the patch below sets one.
 				apply(t, api, m, "before Weir came")
 				patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"uid":"`+uid+`"}}`))
 				if err := api.Patch(t.Context(), m.DeepCopy(), patch); err != nil {
@@ -68,8 +68,7 @@ func TestApplyWithoutForce(t *testing.T) {
 	}
 }
 
-// updateAndRead answers an update with the object as it is then, managedFields too, as
-// the real API server does.
+// updateAndRead updates an object and reads it back with managedFields, which the real API server returns.
 func updateAndRead(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.UpdateOption) error {
 	if err := c.Update(ctx, o, opts...); err != nil {
 		return err
@@ -77,7 +76,7 @@ func updateAndRead(ctx context.Context, c client.WithWatch, o client.Object, opt
 	return c.Get(ctx, client.ObjectKeyFromObject(o), o)
 }
 
-// manifest of an object, as its user has it.
+// manifest returns an object without status, resourceVersion and generation.
 func manifest(t *testing.T, object client.Object, kind schema.GroupVersionKind) *unstructured.Unstructured {
 	t.Helper()
 	u := raw(t, object)
@@ -88,7 +87,8 @@ func manifest(t *testing.T, object client.Object, kind schema.GroupVersionKind) 
 	return u
 }
 
-// apply a manifest as Helm does, which must not be refused, and leaves nothing to Weir.
+// apply applies a manifest as Helm does. It fails the test on a conflict, or if Weir still owns any of
+// the user's fields.
 func apply(t *testing.T, api client.Client, manifest *unstructured.Unstructured, when string) {
 	t.Helper()
 	applied := manifest.DeepCopy()

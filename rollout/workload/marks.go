@@ -12,8 +12,8 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// coreOf returns the revision of a template without its restart marks, and reports whether it has
-// any. It returns "" for reads from the caches, which hold no templates.
+// coreOf returns the core hash of a template, which ignores restart annotations and variables, and
+// reports whether the template has any. It returns "" for cached reads, which have no templates.
 func (s *snapshot) coreOf(full *corev1.PodTemplateSpec) (core string, marked bool) {
 	if !s.live {
 		return "", false
@@ -25,13 +25,13 @@ func (s *snapshot) coreOf(full *corev1.PodTemplateSpec) (core string, marked boo
 	}
 	digest, err := template.Template(raw).Digest()
 	if err != nil {
-		return "", false // Then it is a version like any other.
+		return "", false // Treat the template as an ordinary new version.
 	}
-	// Stored cores are compared with this one, so its spelling must not change.
+	// Core hashes are stored in the status, so their format must not change.
 	return template.HexRevision(digest), !template.Equal(t, full)
 }
 
-// managedBy returns the tool that applies a Deployment, or "" if none has left its mark.
+// managedBy returns the tool that applies a Deployment, or "" if none is recognized.
 func managedBy(d *appsv1.Deployment) v1alpha1.Tool {
 	wrote := func(managers ...string) bool {
 		return slices.ContainsFunc(d.ManagedFields, func(m metav1.ManagedFieldsEntry) bool { return slices.Contains(managers, m.Manager) })

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestCore: what only restarts pods makes no other version.
+// TestCore checks that a change that only restarts pods keeps the core hash.
 func TestCore(t *testing.T) {
 	core := func(change func(*corev1.PodTemplateSpec)) string {
 		d := deployment()

@@ -16,8 +16,8 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// mutationProblems returns a problem if admission has changed the template of the canary's
-// ReplicaSet. The steps would test other pods than the Deployment's, and it would never adopt them.
+// mutationProblems returns a problem if admission has changed the template of the canary ReplicaSet. The
+// steps would test the wrong pods, and the Deployment would never adopt them.
 func (c *Client) mutationProblems(ctx context.Context, s *snapshot) ([]decide.Problem, error) {
 	status := &s.rollout.Status
 	at := slices.IndexFunc(s.sets, func(set set) bool { return set.owner == decide.OwnerWeir && set.hash() == status.Canary.Revision })
@@ -26,7 +26,7 @@ func (c *Client) mutationProblems(ctx context.Context, s *snapshot) ([]decide.Pr
 	}
 	canary := s.sets[at]
 	if s.revision(s.digest) != status.Canary.Revision {
-		// The workload has a newer template. Only the canary's name tells what it was made from.
+		// The Deployment has a newer template, so only the canary's hash identifies the original.
 		if s.ownRevision(canary.digest) == canary.hash() {
 			return nil, nil
 		}
@@ -52,7 +52,7 @@ func (c *Client) mutationProblems(ctx context.Context, s *snapshot) ([]decide.Pr
 		words.List(fields, 3), canary.Name, s.target.Name, words.Command("abort", reference), words.Command("retry", reference))}}, nil
 }
 
-// readTemplate reads an object's pod template with every field, and renews its remembered digest.
+// readTemplate reads an object's full pod template and refreshes its cached digest.
 func (c *Client) readTemplate(ctx context.Context, kind schema.GroupVersionKind, obj client.Object) (template.Template, error) {
 	whole, err := c.digests.ReadWhole(ctx, kind, obj)
 	if err != nil {

@@ -6,18 +6,17 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
-// replicaSetName is the name of the canary's ReplicaSet. It follows from the
-// Deployment and the revision alone, so that a second attempt to create it
-// finds the first.
+// replicaSetName returns the name of the canary ReplicaSet. The name is deterministic, so a retry cannot
+// create a second ReplicaSet.
 func replicaSetName(deployment, revision string) string {
 	return services.BoundedName(deployment, "-"+revision, validation.DNS1123SubdomainMaxLength)
 }
 
-// lengthOfPodSuffix is how many characters the API server appends to a generated name, which is
-// cut so that the whole fits into a label.
+// lengthOfPodSuffix is how many random characters the API server appends to a generated name. It
+// truncates the prefix so that the name fits in a DNS label.
 const lengthOfPodSuffix = 5
 
-// PodNamePrefix is what the names of a version's pods have in common.
+// PodNamePrefix returns the common prefix of the names of a revision's pods.
 func PodNamePrefix(deployment, revision string) string {
 	prefix := replicaSetName(deployment, revision) + "-"
 	return prefix[:min(len(prefix), validation.DNS1123LabelMaxLength-lengthOfPodSuffix)]

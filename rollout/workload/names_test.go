@@ -15,7 +15,7 @@ func TestNames(t *testing.T) {
 		want   string
 	}{
 		"Service": {
-			reason: "The twin is named after the user's Service.",
+			reason: "The canary Service is named after the user's Service.",
 			got:    CanaryServiceName("web"),
 			want:   "web-canary",
 		},
@@ -51,6 +51,6 @@ func TestNames(t *testing.T) {
 		})
 	}
 	if CanaryServiceName(long) == CanaryServiceName(long+"y") {
-		t.Error("different Services need different twins")
+		t.Error("different Services need different canary Services")
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// keepsApart says by what the pods of a template refuse each other's nodes, whatever version they
-// are of; empty if they do not. A canary then needs nodes beside those of stable.
-func keepsApart(t *corev1.PodTemplateSpec) string {
+// nodeConflict returns the field that keeps a template's pods from sharing a node with pods of any
+// revision, or "". With such a field, the canary needs additional nodes.
+func nodeConflict(t *corev1.PodTemplateSpec) string {
 	for _, c := range slices.Concat(t.Spec.InitContainers, t.Spec.Containers) {
 		if len(hostPorts(c.Ports)) > 0 {
 			return "hostPort"
@@ -29,7 +29,7 @@ func keepsApart(t *corev1.PodTemplateSpec) string {
 	return ""
 }
 
-// nodesText says what helps a canary whose pods refuse the nodes of stable's.
+// nodesText returns advice for a canary that cannot share nodes with the stable pods.
 func nodesText(by string) string {
 	text := "its pods cannot share a node with stable pods because of " + by + ": add a node to the cluster"
 	if by == "podAntiAffinity" {
@@ -38,9 +38,9 @@ func nodesText(by string) string {
 	return text
 }
 
-// nodeWarnings tell before the first step what a canary may wait for in vain.
+// nodeWarnings warns if the canary needs additional nodes.
 func (s *snapshot) nodeWarnings() []string {
-	if by := keepsApart(&s.target.Spec.Template); by != "" {
+	if by := nodeConflict(&s.target.Spec.Template); by != "" {
 		return []string{"the canary needs nodes of its own: " + nodesText(by)}
 	}
 	return nil

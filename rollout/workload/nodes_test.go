@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TestKeepsApart: which templates give each pod a node of its own, whatever its version.
-func TestKeepsApart(t *testing.T) {
+// TestNodeConflict checks which templates keep canary and stable pods from sharing a node.
+func TestNodeConflict(t *testing.T) {
 	alone := func(app string, keys ...string) func(*corev1.PodTemplateSpec) {
 		return func(t *corev1.PodTemplateSpec) {
 			t.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
@@ -29,8 +29,8 @@ func TestKeepsApart(t *testing.T) {
 	for name, tc := range cases {
 		template := podTemplate("v1")
 		tc.change(&template)
-		if got := keepsApart(&template); got != tc.want {
-			t.Errorf("%s: pods are kept apart by %q, not by %q", name, got, tc.want)
+		if got := nodeConflict(&template); got != tc.want {
+			t.Errorf("%s: nodeConflict = %q, want %q", name, got, tc.want)
 		}
 	}
 }

@@ -18,17 +18,17 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 )
 
-// history is what the conditions of a pod tell of its past.
+// history is a pod's readiness history, derived from its conditions.
 type history struct {
-	// ready says that it takes traffic, and since is when that last changed.
+	// ready is the pod's current readiness, and since is when it last changed.
 	ready bool
 	since time.Time
-	// served says that it is ready or was: it did start.
+	// served is true if the pod has ever been ready.
 	served bool
 }
 
-// historyOf reads the history of a pod. The condition Ready is there, and false, from the
-// start of a pod, and its time changes only when it does.
+// historyOf returns a pod's history. The Ready condition is false when a pod starts, so a later
+// transition time means that the pod has been ready.
 func historyOf(pod *corev1.Pod) history {
 	h := history{since: pod.CreationTimestamp.Time}
 	for _, c := range pod.Status.Conditions {
@@ -46,15 +46,15 @@ func historyOf(pod *corev1.Pod) history {
 	return h
 }
 
-// noticed is how long a kubelet may take to call a pod unready whose container has ended.
-const noticed = 30 * time.Second
+// unreadyDelay is how long the kubelet may take to mark a pod unready after a container terminates.
+const unreadyDelay = 30 * time.Second
 
-// isDueTo reports whether the end of a container at a time can be why the pod is not ready.
+// isDueTo reports whether a container termination at the given time can explain why the pod is not ready.
 func (h history) isDueTo(ended time.Time) bool {
-	return !h.ready && !ended.Before(h.since.Add(-noticed))
+	return !h.ready && !ended.Before(h.since.Add(-unreadyDelay))
 }
 
-// podsOfSet returns the pods in scope that a set controls.
+// podsOfSet returns the pods in the snapshot that a ReplicaSet controls.
 func (s *snapshot) podsOfSet(of set) []*corev1.Pod {
 	var pods []*corev1.Pod
 	for i := range s.pods {
@@ -65,14 +65,13 @@ func (s *snapshot) podsOfSet(of set) []*corev1.Pod {
 	return pods
 }
 
-// podFacts adds what the pods of a set tell. Its status is counted by another
-// controller a moment later than they change, so of the two numbers of
-// available pods the smaller one holds.
+// podFacts adds the state of a ReplicaSet's pods to fact. The ReplicaSet's status lags behind its pods,
+// so the lower count of available pods wins.
 func (s *snapshot) podFacts(set set, fact *decide.Set) {
 	all := s.podsOfSet(set)
 	there := slices.DeleteFunc(slices.Clone(all), podstatus.IsEnding)
 	var ready int32
-	// When the newest pod got ready, and since when the one waits that has waited longest.
+	// moved is when a pod last became ready. waiting is when the longest wait began.
 	var moved, waiting time.Time
 	for _, pod := range there {
 		if h := historyOf(pod); h.ready {
@@ -84,45 +83,45 @@ func (s *snapshot) podFacts(set set, fact *decide.Set) {
 	if failure := createFailure(set.ReplicaSet); failure != nil {
 		waiting = failure.LastTransitionTime.Time
 		fact.LacksRoom = strings.Contains(failure.Message, exceededQuota)
-		blame(fact, isOfCluster(failure.Message) || s.wouldRefuseStable(set, failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))
+		blame(fact, isClusterFault(failure.Message) || s.wouldRefuseStable(set, failure.Message), fmt.Sprintf("%s: %s", failure.Reason, failure.Message))
 	}
 	replaced := int32(len(there)) < fact.Size && waiting.IsZero()
 	for _, pod := range all {
 		for _, end := range podstatus.Ends(pod, s.events[pod.UID]) {
 			end.Blame = s.resolve(end.Blame, set, ready > 0)
 			s.noteEnd(pod, &end, fact)
-			// A pod that takes the place of one that the version has ended gets no more time.
+			// Replacing a pod that failed because of the new version does not extend the deadline.
 			if end.Container == "" && end.Blame == podstatus.Version && pod.CreationTimestamp.After(moved) && ready < fact.Size {
 				waiting, replaced = earliest(waiting, pod.CreationTimestamp.Time), false
 				blame(fact, false, end.Text)
 			}
 		}
 	}
-	// These come second: why the kubelet has ended a pod says more than why the next one is not ready.
+	// Check unready pods last, because a termination is a better explanation than an unready replacement.
 	for _, pod := range there {
 		if h := historyOf(pod); !h.ready {
 			waiting = earliest(waiting, h.since)
 			s.explainWait(set, pod, ready > 0, fact)
 		}
 	}
-	// As long as others get ready nothing is stalled.
+	// Each pod that becomes ready counts as progress.
 	if fact.Stalled = latest(moved, waiting); replaced {
-		fact.Stalled = s.read // Somebody has just taken pods away, or asked for more.
+		fact.Stalled = s.read // Pods were just deleted, or the ReplicaSet was just scaled up.
 	}
 }
 
-// explainWait adds why a pod is not ready. runs is true if another pod of its set is.
+// explainWait adds to fact why a pod is not ready. runs is true if another pod of the ReplicaSet is ready.
 func (s *snapshot) explainWait(set set, pod *corev1.Pod, runs bool, fact *decide.Set) {
 	if c := unschedulable(pod); c != nil {
 		why := fmt.Sprintf("%s: %s", c.Reason, c.Message)
-		if by := keepsApart(&set.Spec.Template); by != "" {
+		if by := nodeConflict(&set.Spec.Template); by != "" {
 			why += "; " + nodesText(by)
 		}
-		isFull := hasRoomTaken(c.Message)
+		isFull := nodesAreFull(c.Message)
 		fact.LacksRoom = fact.LacksRoom || isFull
-		blame(fact, isFull || s.asksAsStable(set), why)
+		blame(fact, isFull || s.schedulesAsStable(set), why)
 	}
-	if why := whyUntouched(pod); why != "" && s.read.Sub(pod.CreationTimestamp.Time) > eventsAfter {
+	if why := pendingReason(pod); why != "" && s.read.Sub(pod.CreationTimestamp.Time) > eventsAfter {
 		blame(fact, s.isPlacedAsStable(set), why)
 	}
 	if t := podstatus.Waiting(pod, s.events[pod.UID]); t != nil {
@@ -153,7 +152,7 @@ func (s *snapshot) resolve(b podstatus.Blame, of set, runs bool) podstatus.Blame
 	}
 }
 
-// runsAsStable reports whether a set's pods need nothing of a kubelet that stable's do not.
+// runsAsStable reports whether a ReplicaSet's pods have the same node requirements as the stable pods.
 func (s *snapshot) runsAsStable(of set) bool {
 	needs := func(t *corev1.PodTemplateSpec) []any {
 		all := []any{t.Annotations, t.Spec.SecurityContext, t.Spec.Volumes, t.Spec.OS, t.Spec.HostUsers}
@@ -163,13 +162,13 @@ func (s *snapshot) runsAsStable(of set) bool {
 		return all
 	}
 	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
-	return ok && s.asksAsStable(of) && equality.Semantic.DeepEqual(needs(&of.Spec.Template), needs(&stable.Spec.Template))
+	return ok && s.schedulesAsStable(of) && equality.Semantic.DeepEqual(needs(&of.Spec.Template), needs(&stable.Spec.Template))
 }
 
 const (
 	// eventsAfter is how long a pod may wait before its events are read.
 	eventsAfter = 20 * time.Second
-	// maxExplained is for how many pods they are read.
+	// maxExplained limits the number of pods whose events are read.
 	maxExplained = 3
 )
 
@@ -183,7 +182,7 @@ func (c *Client) listPods(ctx context.Context, s *snapshot, revision string, opt
 	return pods.Items, nil
 }
 
-// readEvents reads the events of a few pods that have just failed or have waited for long.
+// readEvents reads the events of a few pods that have just failed or have waited a long time.
 func (c *Client) readEvents(ctx context.Context, s *snapshot) {
 	s.events = map[types.UID][]corev1.Event{}
 	for i := range s.pods {
@@ -197,7 +196,8 @@ func (c *Client) readEvents(ctx context.Context, s *snapshot) {
 	}
 }
 
-// blame says what keeps pods from running, and whether that is the cluster's doing.
+// blame stores why pods do not run: in Obstacle if the cluster is at fault, and otherwise in Stuck. The
+// first reason wins.
 func blame(fact *decide.Set, cluster bool, why string) {
 	if cluster {
 		fact.Obstacle = cmp.Or(fact.Obstacle, why)
@@ -206,7 +206,7 @@ func blame(fact *decide.Set, cluster bool, why string) {
 	}
 }
 
-// earliest returns the earlier of two times. A zero first one does not count.
+// earliest returns the earlier of two times, or b if a is zero.
 func earliest(a, b time.Time) time.Time {
 	if a.IsZero() || b.Before(a) {
 		return b

@@ -12,9 +12,8 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// shown is the preview Service of a Rollout, narrowed to a revision or wide, as Weir
-// makes it.
-func shown(revision string, edit ...func(*corev1.Service)) *corev1.Service {
+// previewService returns the preview Service, pinned to revision unless that is empty.
+func previewService(revision string, edit ...func(*corev1.Service)) *corev1.Service {
 	s := described().NewPreview([]*corev1.Service{service()}, "web-preview")
 	described().SetPin(s, revision)
 	s.Annotations = map[string]string{v1alpha1.SeqAnnotation: "6"}
@@ -34,28 +33,28 @@ func TestPreviewEffects(t *testing.T) {
 	newer := func(s *corev1.Service) { s.Annotations[v1alpha1.SeqAnnotation] = "11" }
 	cases := map[string]effectCase{
 		"Make": {
-			reason: "A preview is made beside the user's Service.",
+			reason: "The preview is created from the user's Service.",
 			objs:   []client.Object{service()}, effect: show, want: []string{"create web-preview"},
 		},
 		"MakeWithoutService": {
 			reason: "Without a Service of the user's nobody knows its ports.",
 			effect: show, err: ErrPrecondition,
 		},
-		"Narrow": {
+		"Pin": {
 			reason: "The policy keeps the selector by the label.",
-			objs:   []client.Object{service(), shown("")}, effect: canary,
+			objs:   []client.Object{service(), previewService("")}, effect: canary,
 			want: []string{`patch web-preview {"metadata":{"annotations":{"weir.dev/seq":"10"},"labels":{"weir.dev/pin":"` + v2 +
 				`"},"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"` + v2 + `"}}}`},
 		},
 		"Turn": {
 			reason: "A preview turns from the canary also when the user's Service is gone.",
-			objs:   []client.Object{shown(v2)}, effect: stable,
+			objs:   []client.Object{previewService(v2)}, effect: stable,
 			want: []string{`patch web-preview {"metadata":{"annotations":{"weir.dev/seq":"10"},"labels":{"weir.dev/pin":"` + stableHash +
 				`"},"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"` + stableHash + `"}}}`},
 		},
-		"Widen": {
-			reason: "At rest it selects what the workload runs, though the user's Service is narrowed.",
-			objs:   []client.Object{service(pinned(stableHash)), shown(v2)}, effect: show,
+		"Unpin": {
+			reason: "At rest it selects what the workload runs, though the user's Service is pinned.",
+			objs:   []client.Object{service(pinned(stableHash)), previewService(v2)}, effect: show,
 			want: []string{`patch web-preview {"metadata":{"annotations":{"weir.dev/seq":"10"},"labels":{"weir.dev/pin":null},"resourceVersion":"999"},` +
 				`"spec":{"selector":{"pod-template-hash":null}}}`},
 		},
@@ -64,10 +63,10 @@ func TestPreviewEffects(t *testing.T) {
 			objs:   []client.Object{service(), foreign}, effect: show, err: ErrPrecondition,
 		},
 		"Fenced": {
-			reason: "A newer stamp stays.",
-			objs:   []client.Object{service(), shown("", newer)}, effect: canary, err: ErrFenced,
+			reason: "A newer fencing token stays.",
+			objs:   []client.Object{service(), previewService("", newer)}, effect: canary, err: ErrFenced,
 		},
-		"Delete":      {reason: "Nobody asks for it any more.", objs: []client.Object{shown("")}, effect: remove, want: []string{"delete web-preview Background"}},
+		"Delete":      {reason: "Nobody asks for it any more.", objs: []client.Object{previewService("")}, effect: remove, want: []string{"delete web-preview Background"}},
 		"DeleteGone":  {reason: "One that is gone is deleted.", effect: remove},
 		"DeleteTaken": {reason: "A Service of somebody else's is not deleted.", objs: []client.Object{foreign}, effect: remove, err: ErrPrecondition},
 	}
@@ -76,7 +75,7 @@ func TestPreviewEffects(t *testing.T) {
 	}
 }
 
-// TestPreviewFacts: what is known of the preview, and what is wrong with its name.
+// TestPreviewFacts checks the facts of the preview Service and the detection of name conflicts.
 func TestPreviewFacts(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	named := func(recorded, wanted string) *v1alpha1.Rollout {
@@ -97,15 +96,15 @@ func TestPreviewFacts(t *testing.T) {
 	}{
 		"None":    {reason: "Nobody asks for one.", rollout: named("", "")},
 		"Wanted":  {reason: "It is not made yet.", rollout: named("", "web-preview"), want: &decide.Backend{Name: "web-preview"}},
-		"Left":    {reason: "One of an earlier Rollout of that name has a stamp to outrun.", rollout: named("", "web-preview"), objs: []client.Object{shown("")}, want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}},
-		"Renamed": {reason: "The former one is still to go.", rollout: named("web-preview", "web-look"), objs: []client.Object{shown("")}, want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}},
-		"Stray": {
-			reason: "One that nobody asks for was made late.", rollout: named("", ""), objs: []client.Object{shown("")},
+		"Left":    {reason: "A preview left by an earlier Rollout reports its fencing token.", rollout: named("", "web-preview"), objs: []client.Object{previewService("")}, want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}},
+		"Renamed": {reason: "The former one is still to go.", rollout: named("web-preview", "web-look"), objs: []client.Object{previewService("")}, want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}},
+		"Leftover": {
+			reason: "One that nobody asks for was made late.", rollout: named("", ""), objs: []client.Object{previewService("")},
 			want: &decide.Backend{Name: "web-preview", Exists: true, Stamp: 6}, idle: true,
 		},
 		"Canary": {
 			reason: "It has endpoints of the canary.", rollout: named("web-preview", "web-preview"),
-			objs: []client.Object{shown(v2), slice("web-preview", v2, pods...)},
+			objs: []client.Object{previewService(v2), slice("web-preview", v2, pods...)},
 			want: &decide.Backend{Name: "web-preview", Exists: true, Revision: v2, Seen: v2, ReadyCanary: 2, Stamp: 6},
 		},
 		"Taken": {

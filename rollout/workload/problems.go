@@ -15,8 +15,8 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
-// problems are what keeps a release of this workload from working. Each names
-// the field, the value and the remedy; their order is fixed.
+// problems returns the reasons why the workload cannot be released, in a fixed order. Each names the
+// field, the value and the fix.
 func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.Observer, found services.Observation) ([]decide.Problem, error) {
 	if s.target == nil {
 		name := s.rollout.Spec.WorkloadRef.Name
@@ -26,7 +26,7 @@ func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.O
 			Message: fmt.Sprintf("Deployment %q does not exist in this namespace: create it, or delete this Rollout", name),
 		}}, nil
 	}
-	// Volumes come first: people choose the strategy Recreate because of them.
+	// Report volumes first, because they are why users choose the Recreate strategy.
 	volumes, err := c.volumeProblems(ctx, s)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (c *Client) problems(ctx context.Context, s *snapshot, observer *services.O
 	return slices.Concat(volumes, DeploymentProblems(s.target), adopting, mutations, ofServices), err
 }
 
-// DeploymentProblems are fields of a Deployment that no canary can live with.
+// DeploymentProblems returns the settings of a Deployment that rule out a canary.
 func DeploymentProblems(d *appsv1.Deployment) []decide.Problem {
 	var problems []decide.Problem
 	if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
@@ -57,8 +57,8 @@ func DeploymentProblems(d *appsv1.Deployment) []decide.Problem {
 	return problems
 }
 
-// volumeProblems are volumes that only one node can mount: pods of the canary
-// would wait for those of stable to let go of them.
+// volumeProblems reports volumes that only one node can mount. Canary pods would wait for the stable
+// pods to release them.
 func (c *Client) volumeProblems(ctx context.Context, s *snapshot) ([]decide.Problem, error) {
 	var problems []decide.Problem
 	for _, volume := range s.target.Spec.Template.Spec.Volumes {
@@ -68,7 +68,7 @@ func (c *Client) volumeProblems(ctx context.Context, s *snapshot) ([]decide.Prob
 		claim := &corev1.PersistentVolumeClaim{}
 		err := c.live.Get(ctx, key(s.rollout, volume.PersistentVolumeClaim.ClaimName), claim)
 		if apierrors.IsNotFound(err) {
-			continue // the pods say so themselves
+			continue // The pods' status reports a missing claim.
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read PersistentVolumeClaim %q: %w", volume.PersistentVolumeClaim.ClaimName, err)
@@ -85,7 +85,7 @@ func (c *Client) volumeProblems(ctx context.Context, s *snapshot) ([]decide.Prob
 	return problems, nil
 }
 
-// adopterProblems are Deployments that would take in the canary's ReplicaSet.
+// adopterProblems reports Deployments that would adopt the canary ReplicaSet.
 func (c *Client) adopterProblems(ctx context.Context, s *snapshot) ([]decide.Problem, error) {
 	names, err := c.adopters(ctx, s.rollout)
 	if err != nil || len(names) == 0 {
@@ -96,12 +96,11 @@ func (c *Client) adopterProblems(ctx context.Context, s *snapshot) ([]decide.Pro
 		quoted(names))}, nil
 }
 
-// unsupported is a Problem of a workload that cannot be released in steps.
 func unsupported(field, format string, args ...any) decide.Problem {
 	return decide.Problem{Reason: v1alpha1.ReasonUnsupported, Field: field, Message: fmt.Sprintf(format, args...)}
 }
 
-// quoted lists names in quotes.
+// quoted returns the names quoted and separated by commas.
 func quoted(names []string) string {
 	out := make([]string, 0, len(names))
 	for _, name := range names {

@@ -11,7 +11,8 @@ import (
 // maxReplicasAnnotation is the Deployment's replicas plus its surge when it last scaled a ReplicaSet.
 const maxReplicasAnnotation = "deployment.kubernetes.io/max-replicas"
 
-// checkPausedAdoption makes sure that the workload may adopt the canary while it holds the queued template.
+// checkPausedAdoption checks that the Deployment may adopt the canary while it is paused with the queued
+// template.
 func (c *Client) checkPausedAdoption(ctx context.Context, basis Basis, s *snapshot) error {
 	if err := s.templateIs(basis.Rollout.Status.Release.QueuedRevision); err != nil {
 		return err
@@ -25,11 +26,11 @@ func (c *Client) checkPausedAdoption(ctx context.Context, basis Basis, s *snapsh
 	return c.services(basis).CheckSelectCanary(ctx)
 }
 
-// keepSize keeps a paused Deployment from taking pods of a set that it adopts.
+// keepSize keeps a paused Deployment from scaling down a ReplicaSet that it adopts.
 //
-// Such a Deployment scales each of its sets by the ratio of its replicas plus its surge to the
-// set's annotation, and takes what is then too much from the oldest of the largest (scale in the
-// Deployment controller's sync.go). With a ratio of 1, all of that comes from the stable set.
+// A paused Deployment scales each ReplicaSet by (replicas + surge) / max-replicas, and removes any
+// excess from the largest ReplicaSet, oldest first (scale in the Deployment controller's sync.go). With
+// a ratio of 1, the whole excess comes from the stable ReplicaSet.
 func (s *snapshot) keepSize(set *metav1.ObjectMeta) {
 	size, surge := int(replicas(s.target.Spec.Replicas)), 0
 	if rolling := s.target.Spec.Strategy.RollingUpdate; rolling != nil && rolling.MaxSurge != nil {

@@ -33,7 +33,7 @@ func (c *Client) quotaWarnings(ctx context.Context, target *appsv1.Deployment) (
 			total := used.DeepCopy()
 			if total.Add(needed); !needed.IsZero() && total.Cmp(hard) > 0 {
 				warnings = append(warnings, fmt.Sprintf(
-					"ResourceQuota %q limits %s to %s, of which %s are used, and the canary needs %s more before its promotion: raise it to %s, or the release will be held",
+					"ResourceQuota %q limits %s to %s, of which %s are used, and the canary needs %s more before its promotion: raise it to %s, or the release will be blocked",
 					quota.Name, name, &hard, &used, &needed, &total))
 				break
 			}
@@ -42,7 +42,7 @@ func (c *Client) quotaWarnings(ctx context.Context, target *appsv1.Deployment) (
 	return warnings, nil
 }
 
-// podUsage returns what a pod takes of a quota, under each name that a quota can have for it.
+// podUsage returns a pod's quota usage under every resource name that a quota can use.
 func podUsage(pod *corev1.Pod) corev1.ResourceList {
 	one := *resource.NewQuantity(1, resource.DecimalSI)
 	usage := corev1.ResourceList{corev1.ResourcePods: one, "count/pods": one}

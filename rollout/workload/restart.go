@@ -25,7 +25,7 @@ func surgeName(rollout *v1alpha1.Rollout) string {
 	return services.BoundedName(rollout.Spec.WorkloadRef.Name, "-weir-restart", validation.DNS1123SubdomainMaxLength)
 }
 
-// observeRestart reads how far a requested restart has come.
+// observeRestart reads the progress of a requested restart.
 func (c *Client) observeRestart(ctx context.Context, s *snapshot) (decide.Restart, error) {
 	var r decide.Restart
 	at := s.rollout.Status.Release.RestartAt
@@ -100,7 +100,7 @@ func (c *Client) createSurge(ctx context.Context, basis Basis, effect decide.Eff
 	return c.fence.Create(ctx, basis.confirm, surge)
 }
 
-// deleteSurge deletes the ReplicaSet of createSurge.
+// deleteSurge deletes the ReplicaSet that createSurge created.
 func (c *Client) deleteSurge(ctx context.Context, basis Basis, _ decide.Effect) error {
 	surge, err := c.liveSet(ctx, basis, surgeName(basis.Rollout))
 	if err != nil {
@@ -109,7 +109,7 @@ func (c *Client) deleteSurge(ctx context.Context, basis Basis, _ decide.Effect) 
 	return c.fence.Delete(ctx, basis.confirm, surge, metav1.DeletePropagationBackground)
 }
 
-// evict asks the API server to evict a pod. If a disruption budget refuses, a later pass asks again.
+// evict evicts a pod. If a disruption budget refuses, a later reconcile tries again.
 func (c *Client) evict(ctx context.Context, basis Basis, effect decide.Effect) error {
 	if err := basis.confirm(ctx); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (c *Client) evict(ctx context.Context, basis Basis, effect decide.Effect) e
 	return nil
 }
 
-// restarted is what the annotation of a set says, zero without it.
+// restarted returns the time in a ReplicaSet's RestartedAnnotation, or zero.
 func restarted(set metav1.Object) time.Time {
 	at, err := time.Parse(time.RFC3339, set.GetAnnotations()[v1alpha1.RestartedAnnotation])
 	if err != nil {
@@ -131,8 +131,8 @@ func restarted(set metav1.Object) time.Time {
 	return at
 }
 
-// restart has the pods of a set made anew if none of them serves: the controller of a paused
-// workload scales the set up again. No disruption budget can refuse that. It is noted on the set.
+// restart marks a ReplicaSet as restarted. If no pod is available, it also scales the ReplicaSet to zero, and
+// the Deployment controller scales it back up with new pods. No disruption budget can block that.
 func (c *Client) restart(ctx context.Context, basis Basis, effect decide.Effect) error {
 	at := basis.Rollout.Status.Release.RestartAt
 	set, err := c.replicaSet(ctx, basis, effect.Name)

@@ -15,24 +15,19 @@ import (
 )
 
 const (
-	// decidedAge is how old what was read for a decision may be for an effect of
-	// it to rest on that.
-	decidedAge = 2 * time.Second
-	// recordAge is for how long a record confirms what was read before it.
-	recordAge = time.Second
+	// maxSnapshotAge is how long effects may reuse the decision's snapshot.
+	maxSnapshotAge = 2 * time.Second
+	// maxStatusAge is how long a status update counts as a confirmation of earlier reads.
+	maxStatusAge = time.Second
 )
 
-// reuseReads gives the effect what was read for the decision, named by what was
-// recorded since.
+// reuseReads lets an effect use the decision's snapshot, with revisions named according to the updated status.
 //
-// That serves as well as another read. What an effect writes, it writes on
-// condition that it is as it was read, so that an earlier read makes the
-// condition stricter. Other controllers are excluded by the confirmation, which
-// comes later. What people and the cluster do to other objects can come between
-// any read and the write; only the handover, which cannot be taken back, makes that
-// moment short, and reads the workload and the canary again.
+// This is as safe as reading again. Writes are compare-and-swap, so an older read only makes them stricter, and
+// the later confirmation excludes other controllers. Other objects can change between any read and the write.
+// Only the handover, which is irreversible, shortens that window by reading the Deployment and the canary again.
 func (c *Client) reuseReads(ctx context.Context, basis *Basis) error {
-	if basis.Facts == nil || basis.Facts.snapshot == nil || c.now().Sub(basis.Facts.snapshot.read) > decidedAge {
+	if basis.Facts == nil || basis.Facts.snapshot == nil || c.now().Sub(basis.Facts.snapshot.read) > maxSnapshotAge {
 		return nil
 	}
 	s := *basis.Facts.snapshot
@@ -44,8 +39,7 @@ func (c *Client) reuseReads(ctx context.Context, basis *Basis) error {
 	return nil
 }
 
-// decisionReads is what was read for the decision, or what is read now if that is no
-// longer of use.
+// decisionReads returns the decision's snapshot if it is reusable, and otherwise reads a new one.
 func (c *Client) decisionReads(ctx context.Context, basis Basis) (*snapshot, error) {
 	if basis.decided != nil {
 		return basis.decided, nil
@@ -53,7 +47,7 @@ func (c *Client) decisionReads(ctx context.Context, basis Basis) (*snapshot, err
 	return c.readLive(ctx, basis.Rollout, noPods)
 }
 
-// decisionWithPods is decisionReads with the pods of the canary.
+// decisionWithPods is like decisionReads, but includes the canary's pods.
 func (c *Client) decisionWithPods(ctx context.Context, basis Basis) (*snapshot, error) {
 	if s := basis.decided; s != nil && s.target != nil && s.podsOf == basis.Rollout.Status.Canary.Revision {
 		return s, nil
@@ -61,8 +55,8 @@ func (c *Client) decisionWithPods(ctx context.Context, basis Basis) (*snapshot, 
 	return c.readLive(ctx, basis.Rollout, canaryPods)
 }
 
-// renew reads the workload and its canary again. It gets them one by one: a list waits until
-// the cache of the API server is known to be up to date, which may take a tenth of a second.
+// renew reads the Deployment and the canary again. It uses Get, because a List can wait 100 ms for the
+// API server's watch cache to catch up.
 func (c *Client) renew(ctx context.Context, basis Basis, s *snapshot, canary string) error {
 	at := slices.IndexFunc(s.sets, func(set set) bool { return set.owner != decide.OwnerTarget && set.hash() == canary })
 	if at < 0 {
@@ -91,47 +85,44 @@ func (c *Client) renew(ctx context.Context, basis Basis, s *snapshot, canary str
 	return c.readDigests(ctx, s)
 }
 
-// sameTarget makes sure that the workload is as it was read: nobody has changed its spec,
-// deletes it, or has taken the handover away.
+// sameTarget checks that the Deployment's spec and handover lock are unchanged, and that it is not being
+// deleted.
 func (c *Client) sameTarget(ctx context.Context, basis Basis, read *appsv1.Deployment) error {
 	now, err := c.target(ctx, basis)
 	if err != nil {
 		return fence.Missing(err)
 	}
-	if now.UID != read.UID || now.Generation != read.Generation || now.DeletionTimestamp != nil || vetoed(now) != vetoed(read) {
+	if now.UID != read.UID || now.Generation != read.Generation || now.DeletionTimestamp != nil || hasHandoverLock(now) != hasHandoverLock(read) {
 		return unmet("Deployment %q changed since it was read", now.Name)
 	}
 	return nil
 }
 
-// confirmChange confirms the change of an object that exists. A record that was
-// made after the object was read is a confirmation by itself: the Rollout was
-// written on condition that nobody had recorded anything else. It counts only for
-// a moment, since a process may have been stopped in between. What raises is
-// confirmed in any case: the Rollout may be deleted, and the template another. But the
-// template is a part of the workload, so that a write of that needs no second look at it.
+// confirmChange confirms a write to an existing object. If the Rollout's status was updated after the object was
+// read, that compare-and-swap serves as the confirmation, but only for maxStatusAge, because the process may have
+// stalled. An increase in exposure is always confirmed, because the Rollout may have been deleted or the
+// template changed. A write to the Deployment skips the template check, which its own compare-and-swap covers.
 func (c *Client) confirmChange(ctx context.Context, basis Basis, obj client.Object) error {
 	s := basis.decided
-	if _, ok := obj.(*appsv1.Deployment); ok && basis.raise {
-		return c.confirmKept(ctx, basis)
+	if _, ok := obj.(*appsv1.Deployment); ok && basis.increase {
+		return c.confirmNotDeleted(ctx, basis)
 	}
-	if basis.raise || s == nil || !s.holds(obj) || basis.Recorded.IsZero() || c.now().Sub(basis.Recorded) > recordAge {
+	if basis.increase || s == nil || !s.contains(obj) || basis.Recorded.IsZero() || c.now().Sub(basis.Recorded) > maxStatusAge {
 		return basis.confirm(ctx)
 	}
 	return nil
 }
 
-// holds is true if the object is in the snapshot, in the same version.
-func (s *snapshot) holds(obj client.Object) bool {
+// contains reports whether the snapshot has obj at the same resourceVersion.
+func (s *snapshot) contains(obj client.Object) bool {
 	same := func(have client.Object) bool {
 		return have.GetUID() == obj.GetUID() && have.GetResourceVersion() == obj.GetResourceVersion()
 	}
 	return s.target != nil && same(s.target) || slices.ContainsFunc(s.sets, func(set set) bool { return same(set.ReplicaSet) })
 }
 
-// keepDigest remembers the digest of an object that was changed just now: no
-// effect that goes through patch changes the template. Where admission did, it
-// differs also in fields that are known here.
+// keepDigest carries the cached digest over to a patched object, because no patch changes the template.
+// If admission has changed it, the typed templates differ and the digest is not kept.
 func (c *Client) keepDigest(before, after client.Object) {
 	digest, ok := c.digests.Remembered(before)
 	if !ok || before.GetUID() != after.GetUID() {

@@ -19,7 +19,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// countingMutex guards the counts: some reads are made at the same time.
+// countingMutex guards the counts, because some reads are concurrent.
 var countingMutex sync.Mutex
 
 // counting counts the reads by kind.
@@ -53,8 +53,8 @@ func (c counting) List(ctx context.Context, list client.ObjectList, opts ...clie
 	return c.Reader.List(ctx, list, opts...)
 }
 
-// TestDecidedOn: what an effect reads again of what its decision rests on.
-func TestDecidedOn(t *testing.T) {
+// TestSnapshotReuse checks which objects an effect reads again instead of reusing the decision's snapshot.
+func TestSnapshotReuse(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	grow := decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Revision: v2, Size: 4, Raise: true}
 	shrink := decide.Effect{Kind: decide.EffectScaleCanary, Name: "web-" + v2, Revision: v2, Size: 1}
@@ -75,7 +75,7 @@ func TestDecidedOn(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		effect decide.Effect
-		// age of what was read and of the record, when the effect is performed.
+		// read and recorded are the ages of the snapshot and the status update when the effect runs.
 		read, recorded time.Duration
 		noRecord       bool
 		meanwhile      func(t *testing.T, api client.Client)
@@ -83,15 +83,15 @@ func TestDecidedOn(t *testing.T) {
 		err            func(error) bool
 	}{
 		"Recorded": {
-			reason: "Right after the record nothing is read again: the write itself is on condition.",
+			reason: "Right after the status update nothing is read again: the write itself is on condition.",
 			effect: shrink, want: map[string]int{},
 		},
-		"Raise": {
-			reason: "But before a raise, for the Rollout may be deleted and the template another.",
+		"Increase": {
+			reason: "An increase rereads, because the Rollout may be deleted or the template changed.",
 			effect: grow, want: map[string]int{"Rollout": 1, "Deployment": 1},
 		},
-		"RaiseOfDeleted": {
-			reason: "A Rollout that was deleted after the record gets no more pods.",
+		"IncreaseOfDeleted": {
+			reason: "A Rollout that was deleted after the status update gets no more pods.",
 			effect: grow, want: map[string]int{"Rollout": 1, "Deployment": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				r := rollout()
@@ -103,23 +103,23 @@ func TestDecidedOn(t *testing.T) {
 			err: func(err error) bool { return errors.Is(err, ErrPrecondition) },
 		},
 		"NotRecorded": {
-			reason: "Without a record the Rollout is confirmed.",
+			reason: "Without a status update the Rollout is confirmed.",
 			effect: shrink, noRecord: true, want: map[string]int{"Rollout": 1},
 		},
-		"OldRecord": {
-			reason: "A process that was stopped after its record confirms it.",
-			effect: shrink, recorded: 2 * recordAge, want: map[string]int{"Rollout": 1},
+		"OldStatusUpdate": {
+			reason: "A process that was stopped after its status update confirms it.",
+			effect: shrink, recorded: 2 * maxStatusAge, want: map[string]int{"Rollout": 1},
 		},
 		"OldRead": {
-			reason: "What was read too long ago is read again, and the record came before that.",
-			effect: shrink, read: 2 * decidedAge, want: map[string]int{"ReplicaSet": 1, "Rollout": 1},
+			reason: "What was read too long ago is read again, and the status update came before that.",
+			effect: shrink, read: 2 * maxSnapshotAge, want: map[string]int{"ReplicaSet": 1, "Rollout": 1},
 		},
 		"HandOver": {
-			reason: "The handover cannot be taken back: it reads anew what it hands over.",
+			reason: "The handover is irreversible, so it rereads the Deployment and the canary.",
 			effect: begin, want: map[string]int{"Deployment": 1, "ReplicaSet": 1, "Rollout": 1},
 		},
 		"HandOverScaled": {
-			reason: "So it sees a size that does not fit any more.",
+			reason: "The handover notices a scaled Deployment.",
 			effect: begin, want: map[string]int{"Deployment": 1, "ReplicaSet": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				d := deployment()
@@ -128,7 +128,7 @@ func TestDecidedOn(t *testing.T) {
 			err: unmet,
 		},
 		"HandOverShrunk": {
-			reason: "Or a canary that has got smaller.",
+			reason: "The handover notices a smaller canary.",
 			effect: begin, want: map[string]int{"Deployment": 1, "ReplicaSet": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				rs := canarySet(2)
@@ -137,7 +137,7 @@ func TestDecidedOn(t *testing.T) {
 			err: unmet,
 		},
 		"HandOverReplaced": {
-			reason: "Or a set of the same name that is another one.",
+			reason: "The handover notices a replaced ReplicaSet.",
 			effect: begin, want: map[string]int{"Deployment": 1, "ReplicaSet": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				if err := api.Delete(t.Context(), canarySet(2)); err != nil {
@@ -162,8 +162,8 @@ func TestDecidedOn(t *testing.T) {
 			},
 			err: unmet,
 		},
-		"AdoptWithoutVeto": {
-			reason: "Nor does one that lost the veto: its controller would roll.",
+		"AdoptWithoutLock": {
+			reason: "Without the handover lock, the Deployment would roll instead of adopting.",
 			effect: adopt, want: map[string]int{"Deployment": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				d := deployment()
@@ -172,7 +172,7 @@ func TestDecidedOn(t *testing.T) {
 			err: unmet,
 		},
 		"AdoptShrunk": {
-			reason: "Nor is a canary adopted that changed since.",
+			reason: "A canary that has changed is not adopted.",
 			effect: adopt, want: map[string]int{"Deployment": 1, "Rollout": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				rs := canarySet(2)
@@ -190,7 +190,7 @@ func TestDecidedOn(t *testing.T) {
 			err: apierrors.IsConflict,
 		},
 		"TargetChanged": {
-			reason: "Be it the workload.",
+			reason: "A Deployment that has changed is not written.",
 			effect: pause, want: map[string]int{"Deployment": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				d := deployment()
@@ -198,7 +198,7 @@ func TestDecidedOn(t *testing.T) {
 			},
 			err: apierrors.IsConflict,
 		},
-		"TargetLabelled": {
+		"TargetLabeled": {
 			reason: "Its labels count, too.",
 			effect: pause, want: map[string]int{"Deployment": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
@@ -208,7 +208,7 @@ func TestDecidedOn(t *testing.T) {
 			err: apierrors.IsConflict,
 		},
 		"StatusChanged": {
-			reason: "But the status of the workload is its controller's, who writes it with every pod.",
+			reason: "A change to only the Deployment's status causes a second attempt.",
 			effect: pause, want: map[string]int{"Deployment": 1, "Rollout": 1},
 			meanwhile: func(t *testing.T, api client.Client) {
 				d := deployment()
@@ -265,9 +265,9 @@ func TestDecidedOn(t *testing.T) {
 	}
 }
 
-// TestDecidedOnOtherTemplate: a raise needs the canary's template also when it is
-// the record that confirms it.
-func TestDecidedOnOtherTemplate(t *testing.T) {
+// TestSnapshotReuseWithOtherTemplate checks that increasing exposure requires the canary's template, even right
+// after a status update.
+func TestSnapshotReuseWithOtherTemplate(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	d := deployment(func(d *appsv1.Deployment) { d.Spec.Template = podTemplate("v3") })
 	c, _ := newTestClient(t, rollout(), d, owned(stableHash, "v1", 2), canarySet(2))
@@ -282,8 +282,8 @@ func TestDecidedOnOtherTemplate(t *testing.T) {
 	}
 }
 
-// TestNoHandoverOfDeleted: what raises is not done for a Rollout that is being deleted, be it
-// that nothing has changed since the decision.
+// TestNoHandoverOfDeleted checks that a Rollout that is being deleted gets no handover, even if nothing
+// changed after the decision.
 func TestNoHandoverOfDeleted(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	cases := map[decide.EffectKind]func(*appsv1.Deployment){

@@ -11,9 +11,8 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// revision names a template, by the rules in the documentation of package
-// decide. A set that history left behind, empty, never lends its name: it may
-// be deleted at any moment, and the name of the template would change with it.
+// revision returns the revision name for a template digest, by the rules in package decide. It never
+// uses the hash of an old, empty ReplicaSet, because deleting that ReplicaSet would rename the revision.
 func (s *snapshot) revision(digest string) string {
 	status := &s.rollout.Status
 	for _, recorded := range []string{status.Stable.Revision, status.Canary.Revision} {
@@ -33,8 +32,8 @@ func (s *snapshot) revision(digest string) string {
 	return own
 }
 
-// ownRevision is Weir's name for a template. A name in hex digits from an earlier version
-// of Weir stays for as long as a release, a canary or a rollback goes by it.
+// ownRevision returns Weir's name for a template. It keeps the hex name from earlier versions of Weir
+// while a release, canary or rollback refers to it.
 func (s *snapshot) ownRevision(digest string) string {
 	status, hex := &s.rollout.Status, template.HexRevision(digest)
 	if hex == status.Canary.Revision || hex == status.Release.FailedRevision ||
@@ -47,34 +46,33 @@ func (s *snapshot) ownRevision(digest string) string {
 	return template.Revision(digest)
 }
 
-// revisionOf names the template of a set.
+// revisionOf returns the revision of a ReplicaSet's template.
 func (s *snapshot) revisionOf(set set) string {
 	if set.digest == "" {
-		return set.hash() // of history, and not the workload's template
+		return set.hash() // This old ReplicaSet does not have the Deployment's template.
 	}
 	return s.revision(set.digest)
 }
 
-// has is true if a set with the template is as asked.
+// has reports whether a ReplicaSet with the given digest satisfies the predicate.
 func (s *snapshot) has(digest string, is func(set) bool) bool {
 	return slices.ContainsFunc(s.sets, func(set set) bool { return set.digest == digest && is(set) })
 }
 
-// recorded is true for a revision that the status names.
+// recorded reports whether the status names the revision as stable, canary or failed.
 func (s *snapshot) recorded(revision string) bool {
 	status := &s.rollout.Status
 	return revision != "" && (revision == status.Stable.Revision || revision == status.Canary.Revision ||
 		revision == status.Release.FailedRevision)
 }
 
-// known is true for a template that the status names or that already runs.
+// known reports whether a template is named in the status or already has replicas.
 func (s *snapshot) known(digest string) bool {
 	return s.recorded(s.revision(digest)) || s.has(digest, func(set set) bool { return set.size() > 0 })
 }
 
-// nextRevisionNumber is one more than that of any set of the workload, as its
-// controller counts. The canary gets it at its creation: adopted without one, it
-// would be missing from the history.
+// nextRevisionNumber returns the number that the Deployment controller would give its next ReplicaSet.
+// The canary needs it to appear in the rollout history after adoption.
 func (s *snapshot) nextRevisionNumber() string {
 	highest := int64(0)
 	for _, set := range s.sets {
@@ -83,7 +81,7 @@ func (s *snapshot) nextRevisionNumber() string {
 	return strconv.FormatInt(highest+1, 10)
 }
 
-// revisionNumber reads an object's revision number; 0 when it has none.
+// revisionNumber returns the number in the revision annotation, or 0.
 func revisionNumber(annotations map[string]string) int64 {
 	n, err := strconv.ParseInt(annotations[template.RevisionAnnotation], 10, 64)
 	if err != nil {
@@ -92,8 +90,7 @@ func revisionNumber(annotations map[string]string) int64 {
 	return n
 }
 
-// templateOf is the template of a revision, or the workload's if that is empty or of it; nil
-// when there is none.
+// templateOf returns the template of a revision, or nil. The empty revision means the Deployment's template.
 func (s *snapshot) templateOf(revision string) *corev1.PodTemplateSpec {
 	if s.target == nil {
 		return nil

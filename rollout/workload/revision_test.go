@@ -9,7 +9,8 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// An upgrade must not rename a version that a release, an approval or a rollback refers to.
+// TestRevisionOfEarlierWeir checks that an upgrade does not rename a revision that a release, approval
+// or rollback refers to.
 func TestRevisionOfEarlierWeir(t *testing.T) {
 	const hex, current = v2Hex, "w4fdhdgd8d"
 	history := func(result v1alpha1.ReleaseResult) func(*v1alpha1.RolloutStatus) {
@@ -50,5 +51,5 @@ func TestRevisionOfEarlierWeir(t *testing.T) {
 	}
 }
 
-// v2Hex is the name that earlier versions of Weir gave to podTemplate("v2"), and its core.
+// v2Hex is the core hash of podTemplate("v2"), and its revision name in earlier versions of Weir.
 const v2Hex = "w4fd1d0d8d"

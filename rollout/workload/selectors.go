@@ -16,25 +16,24 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// canarySetLabels are the labels that every ReplicaSet of Weir's has.
+// canarySetLabels returns the labels of every ReplicaSet that Weir creates.
 func canarySetLabels(rollout, revision string) labels.Set {
 	return labels.Set{v1alpha1.ManagedLabel: rollout, HashLabel: revision}
 }
 
-// setLabels returns the labels for a ReplicaSet of Weir's: canarySetLabels and those
-// of its pods, which policies and cost reports expect. A Deployment adopts every ReplicaSet
-// whose labels match its selector, so one label that each such selector needs is left out.
-// That does not help against a selector that only excludes: see adopters.
+// setLabels returns the labels for a new ReplicaSet: canarySetLabels plus the pod labels, which policies
+// and cost reports expect. To prevent adoption, it drops one required label for each Deployment whose
+// selector matches. That does not work for a selector that only excludes labels; see adopters.
 func (c *Client) setLabels(ctx context.Context, s *snapshot, pods labels.Set, revision string) (labels.Set, error) {
-	found, err := c.neighbours(ctx, s.rollout)
+	found, err := c.neighbors(ctx, s.rollout)
 	if err != nil {
-		return nil, fmt.Errorf("cannot tell who would take in the canary: %w", err)
+		return nil, fmt.Errorf("cannot tell who would adopt the canary: %w", err)
 	}
-	// The workload may be newer than what is remembered of the namespace.
+	// The Deployment may be newer than the cached neighbors.
 	selectors := append([]labels.Selector{s.selector}, found.selectors...)
 	weirs := canarySetLabels(s.rollout.Name, revision)
 	set := labels.Merge(pods, weirs)
-	for size := 0; size != len(set); { // A label less may match a selector that excludes it.
+	for size := 0; size != len(set); { // Dropping a label may satisfy a selector that excludes it.
 		size = len(set)
 		for _, selector := range selectors {
 			if selector.Matches(set) {
@@ -45,9 +44,8 @@ func (c *Client) setLabels(ctx context.Context, s *snapshot, pods labels.Set, re
 	return set, nil
 }
 
-// dispensable returns a label of set, not one of keep, without which the selector does not
-// match, or "" if there is none. The name of the application comes last, because policies
-// ask for it most often.
+// dispensable returns a label outside keep whose removal stops the selector from matching set, or "". It
+// picks the application name last, because policies require that label most often.
 func dispensable(selector labels.Selector, set, keep labels.Set) string {
 	found := ""
 	for _, key := range slices.Sorted(maps.Keys(set)) {
@@ -65,42 +63,40 @@ func dispensable(selector labels.Selector, set, keep labels.Set) string {
 }
 
 const (
-	// adoptersAge is how long the adopters of a namespace are remembered, so
-	// that many releases at once list its Deployments once. Selectors are
-	// immutable, and a Deployment made a moment after the canary adopts it as
-	// well as one made a moment before.
+	// adoptersAge is how long neighbors are cached, so that concurrent releases list a namespace once.
+	// Fresher data would not help: selectors are immutable, and a Deployment created just after the
+	// canary could still adopt it.
 	adoptersAge = 30 * time.Second
-	// maxNamespaces bounds for how many namespaces they are.
+	// maxNamespaces limits the number of cached namespaces.
 	maxNamespaces = 1024
-	// adoptersPage is how many Deployments are in memory at a time.
+	// adoptersPage is the page size for listing Deployments.
 	adoptersPage = 200
 )
 
-// neighbours is what is remembered of the Deployments of a namespace.
-type neighbours struct {
+// neighbors summarizes the Deployments in a namespace.
+type neighbors struct {
 	read time.Time
-	// adopters would take in the ReplicaSet of a canary.
+	// adopters names the Deployments that would adopt a canary ReplicaSet.
 	adopters []string
-	// selectors are those of all of them.
+	// selectors contains the selector of every Deployment.
 	selectors []labels.Selector
-	// pods are the labels that the pods of each get.
+	// pods maps each Deployment's name to its pod labels.
 	pods map[string]labels.Set
 }
 
-// adopters are the Deployments in the Rollout's namespace, by name, that would
-// take in the ReplicaSet of a canary.
+// adopters returns the names of the Deployments that would adopt the Rollout's canary ReplicaSet.
 func (c *Client) adopters(ctx context.Context, rollout *v1alpha1.Rollout) ([]string, error) {
-	found, err := c.neighbours(ctx, rollout)
+	found, err := c.neighbors(ctx, rollout)
 	if err != nil {
-		return nil, fmt.Errorf("cannot tell who would take in the canary: %w", err)
+		return nil, fmt.Errorf("cannot tell who would adopt the canary: %w", err)
 	}
 	return found.adopters, nil
 }
 
-// sharer is another Deployment whose pods a selector takes, whether it has any now or not; empty
-// if there is none.
+// sharer returns the name of another Deployment whose template matches a selector, even if it has no
+// pods, or "".
 func (c *Client) sharer(ctx context.Context, s *snapshot, selector labels.Set) (string, error) {
-	found, err := c.neighbours(ctx, s.rollout)
+	found, err := c.neighbors(ctx, s.rollout)
 	if err != nil {
 		return "", fmt.Errorf("cannot tell who else is behind a Service: %w", err)
 	}
@@ -112,28 +108,26 @@ func (c *Client) sharer(ctx context.Context, s *snapshot, selector labels.Set) (
 	return "", nil
 }
 
-// neighbours reads the Deployments of the Rollout's namespace. Those who ask at the same time
-// share one look.
-func (c *Client) neighbours(ctx context.Context, rollout *v1alpha1.Rollout) (neighbours, error) {
+// neighbors returns the summary of the Rollout's namespace. Concurrent callers share one request.
+func (c *Client) neighbors(ctx context.Context, rollout *v1alpha1.Rollout) (neighbors, error) {
 	namespace, now := rollout.Namespace, c.now()
-	if memo, ok := c.known.Get(namespace); ok && now.Sub(memo.(neighbours).read) < adoptersAge {
-		return memo.(neighbours), nil
+	if memo, ok := c.known.Get(namespace); ok && now.Sub(memo.(neighbors).read) < adoptersAge {
+		return memo.(neighbors), nil
 	}
-	found, err, _ := c.looking.Do(namespace, func() (any, error) {
-		found, err := c.listNeighbours(ctx, namespace, canarySetLabels(rollout.Name, template.RevisionPrefix))
+	found, err, _ := c.neighborReads.Do(namespace, func() (any, error) {
+		found, err := c.listNeighbors(ctx, namespace, canarySetLabels(rollout.Name, template.RevisionPrefix))
 		if err == nil {
 			found.read = now
 			c.known.Add(namespace, found)
 		}
 		return found, err
 	})
-	return found.(neighbours), err //nolint:wrapcheck // it says what could not be read
+	return found.(neighbors), err //nolint:wrapcheck // it says what could not be read
 }
 
-// listNeighbours reads the Deployments of a namespace, of which there may be
-// thousands, page by page.
-func (c *Client) listNeighbours(ctx context.Context, namespace string, canary labels.Set) (neighbours, error) {
-	found := neighbours{pods: map[string]labels.Set{}}
+// listNeighbors lists a namespace's Deployments in pages, because there may be thousands.
+func (c *Client) listNeighbors(ctx context.Context, namespace string, canary labels.Set) (neighbors, error) {
+	found := neighbors{pods: map[string]labels.Set{}}
 	for next := ""; ; {
 		page := &appsv1.DeploymentList{}
 		if err := c.live.List(ctx, page, client.InNamespace(namespace), client.Limit(adoptersPage), client.Continue(next)); err != nil {

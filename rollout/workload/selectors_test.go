@@ -19,7 +19,7 @@ func createdCanary(t *testing.T, d *appsv1.Deployment, others ...client.Object) 
 	revision := revisionOf(d.Spec.Template)
 	r := rollout(func(r *v1alpha1.Rollout) { r.Status.Canary.Revision = revision })
 	c, api := newTestClient(t, append(others, r, d, owned(stableHash, "v1", 4), service(pinned(stableHash)), slice("web", stableHash))...)
-	basis := Basis{Rollout: r, Services: []string{"web"}, Routes: routesAre(usersOwn)}
+	basis := Basis{Rollout: r, Services: []string{"web"}, Routes: routesAre(unsplit)}
 	if err := c.Apply(t.Context(), basis, decide.Effect{Kind: decide.EffectCreateCanary, Revision: revision, Size: 1}); err != nil {
 		t.Fatal(err)
 	}

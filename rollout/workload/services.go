@@ -68,11 +68,9 @@ func CopyLabels(labels map[string]string) map[string]string { return services.Co
 // SwitchProblems returns the settings of a Service that make it unsafe to switch its selector.
 func SwitchProblems(s *corev1.Service) []decide.Problem { return services.SwitchProblems(s) }
 
-// pin narrows a Service of the user's to one version, and has it fit that. Before the
-// adoption that is stable, whose pods are all that it selects anyway; in the adoption it
-// may turn to the canary, whose pods are all there. The
-// label is for the pin policy, which keeps label and selector whatever others
-// write, and for the EndpointSlices, which show by it what was acted on.
+// pin checks that a revision can take the traffic of a user's Service, and pins the Service to it. That
+// is usually the stable revision, whose pods the Service already selects. During adoption it may be the
+// fully scaled canary.
 func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.readLive(ctx, basis.Rollout, noPods)
 	if err != nil {
@@ -88,17 +86,18 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 	case effect.Raise:
 		err = s.checkCanarySize(effect.Size)
 	case services.Switched(basis.Rollout) && (effect.Revision == v1alpha1.PinBoth || effect.Revision == svc.PinOf(service)):
-		// No endpoint goes away.
+		// This pin removes no endpoint.
 	case status.Record.StandIn == effect.Revision:
 		if s.hasAvailable(status.Stable.Revision) == nil {
-			return unmet("stable revision %q has pods again, so revision %q does not stand in for it", status.Stable.Revision, effect.Revision)
+			return unmet("stable revision %q has pods again, so revision %q is not needed as a fallback", status.Stable.Revision, effect.Revision)
 		}
 		err = s.hasAvailable(effect.Revision)
 	case status.Release.Stage == v1alpha1.StageAdopting:
 		err = s.hasAvailable(effect.Revision)
 	case status.Release.Stage == v1alpha1.StageRollingBack && s.hasAvailable(effect.Revision) == nil &&
 		(effect.Revision == status.Stable.Revision || s.hasAvailable(status.Stable.Revision) != nil):
-		// The workload may roll to a third version meanwhile. The canary is about to go, and these pods serve.
+		// The Deployment may be rolling to a third version, but these pods are available and the canary
+		// is about to be deleted.
 	default:
 		err = s.onlyActive(effect.Revision)
 	}
@@ -108,7 +107,7 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 	return svc.Pin(ctx, service, effect.Revision)
 }
 
-// hasAvailable makes sure that a revision has available pods.
+// hasAvailable checks that a revision has available pods.
 func (s *snapshot) hasAvailable(revision string) error {
 	if slices.ContainsFunc(s.sets, func(set set) bool { return set.hash() == revision && set.Status.AvailableReplicas > 0 }) {
 		return nil
@@ -116,8 +115,7 @@ func (s *snapshot) hasAvailable(revision string) error {
 	return unmet("revision %q has no available pod", revision)
 }
 
-// onlyActive makes sure that no set of the workload has a size but the one that is
-// of the revision.
+// onlyActive checks that the Deployment has no replicas of any other revision.
 func (s *snapshot) onlyActive(revision string) error {
 	if s.target == nil {
 		return unmet("Deployment %q does not exist", s.rollout.Spec.WorkloadRef.Name)
@@ -134,8 +132,8 @@ func (s *snapshot) onlyActive(revision string) error {
 	return nil
 }
 
-// widen takes the pin and every mark of Weir's off a Service of the user's.
-func (c *Client) widen(ctx context.Context, basis Basis, effect decide.Effect) error {
+// unpin unpins a user's Service. Except during adoption, it fails while the canary has pods.
+func (c *Client) unpin(ctx context.Context, basis Basis, effect decide.Effect) error {
 	if basis.Rollout.Status.Release.Stage != v1alpha1.StageAdopting {
 		s, err := c.readLive(ctx, basis.Rollout, noPods)
 		if err != nil {
@@ -143,14 +141,14 @@ func (c *Client) widen(ctx context.Context, basis Basis, effect decide.Effect) e
 		}
 		for _, set := range s.sets {
 			if set.owner == decide.OwnerWeir && !set.empty() {
-				return unmet("the canary %q still has pods, which Service %q would take in", set.Name, effect.Name)
+				return unmet("the canary %q still has pods, which Service %q would select", set.Name, effect.Name)
 			}
 		}
 	}
 	return c.services(basis).Unpin(ctx, effect)
 }
 
-// checkCanarySize makes sure that the canary has exactly so many pods, all of them available.
+// checkCanarySize checks that the canary has exactly size pods, all available.
 func (s *snapshot) checkCanarySize(size int32) error {
 	for _, set := range s.sets {
 		if set.hash() == s.rollout.Status.Canary.Revision && set.DeletionTimestamp == nil &&

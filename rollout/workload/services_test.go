@@ -13,10 +13,10 @@ import (
 func TestServiceEffects(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	pin := decide.Effect{Kind: decide.EffectPin, Name: "web", Revision: stableHash}
-	widen := decide.Effect{Kind: decide.EffectWiden, Name: "web"}
+	unpin := decide.Effect{Kind: decide.EffectWiden, Name: "web"}
 	ensure := decide.Effect{Kind: decide.EffectEnsureBackend, Name: "web-canary", Revision: v2}
 	remove := decide.Effect{Kind: decide.EffectDeleteBackend, Name: "web-canary"}
-	stamped := func(seq string) func(*corev1.Service) {
+	withToken := func(seq string) func(*corev1.Service) {
 		return func(s *corev1.Service) { s.Annotations = map[string]string{v1alpha1.SeqAnnotation: seq} }
 	}
 	changed := func(s *corev1.Service) {
@@ -38,7 +38,7 @@ func TestServiceEffects(t *testing.T) {
 		},
 		"PinLost": {
 			reason: "Where no policy keeps the pin, a plain apply takes it out of the selector.",
-			objs: []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(1), service(pinned(stableHash), stamped("9"), func(s *corev1.Service) {
+			objs: []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(1), service(pinned(stableHash), withToken("9"), func(s *corev1.Service) {
 				delete(s.Spec.Selector, HashLabel)
 			})},
 			effect: pin,
@@ -61,35 +61,35 @@ func TestServiceEffects(t *testing.T) {
 			})},
 			effect: pin, err: ErrPrecondition,
 		},
-		"Widen": {
+		"Unpin": {
 			reason:  "While adopting the Service takes in both versions, and nothing of Weir's stays on it.",
 			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Release.Stage = v1alpha1.StageAdopting }),
-			objs:    []client.Object{deployment(), canarySet(4), service(pinned(stableHash), stamped("9"))}, effect: widen,
+			objs:    []client.Object{deployment(), canarySet(4), service(pinned(stableHash), withToken("9"))}, effect: unpin,
 			want: []string{`patch web {"metadata":{"annotations":null,"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`},
 		},
-		"WidenWide": {
-			reason: "A Service that is wide is not written.",
-			objs:   []client.Object{deployment(), service()}, effect: widen,
+		"UnpinUnpinned": {
+			reason: "A Service that is unpinned is not written.",
+			objs:   []client.Object{deployment(), service()}, effect: unpin,
 		},
-		"WidenWithCanary": {
-			reason: "Before the canary has passed, a wide Service would take its pods in.",
-			objs:   []client.Object{deployment(), canarySet(1), service(pinned(stableHash))}, effect: widen, err: ErrPrecondition,
+		"UnpinWithCanary": {
+			reason: "Before the canary has passed, an unpinned Service would take its pods in.",
+			objs:   []client.Object{deployment(), canarySet(1), service(pinned(stableHash))}, effect: unpin, err: ErrPrecondition,
 		},
 		"Ensure": {
-			reason: "The twin is made with a selector that matches nothing until the canary is there.",
-			objs:   []client.Object{service()}, routes: &usersOwn, effect: ensure,
+			reason: "The canary Service is made with a selector that matches nothing until the canary is there.",
+			objs:   []client.Object{service()}, routes: &unsplit, effect: ensure,
 			want: []string{"create web-canary"},
 		},
-		"EnsureStamps": {
-			reason: "A twin that is there is stamped, so that a late deletion fails.",
-			objs:   []client.Object{service(), twin()}, routes: &split, effect: ensure,
+		"EnsureSetsToken": {
+			reason: "A canary Service that is there is fenced, so that a late deletion fails.",
+			objs:   []client.Object{service(), canaryService()}, routes: &split, effect: ensure,
 			want: []string{`patch web-canary {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"}}`},
 		},
 		"EnsureFollows": {
-			reason: "What the user changes in the metadata of the Service during a release, its twin takes over, and what was not taken over stays.",
+			reason: "Metadata changes are copied to the canary Service, which keeps its own annotations.",
 			objs: []client.Object{
 				service(changed),
-				twin(func(s *corev1.Service) {
+				canaryService(func(s *corev1.Service) {
 					s.Annotations["prometheus.io/scrape"] = "true"
 					s.Annotations["cloud.google.com/neg-status"] = "{}"
 				}),
@@ -99,41 +99,41 @@ func TestServiceEffects(t *testing.T) {
 				`"weir.dev/copied":"` + digest + `","weir.dev/seq":"10"},"labels":{"team":"shop"},"resourceVersion":"999"}}`},
 		},
 		"EnsureMoves": {
-			reason: "The twin of an earlier canary moves to this one while no traffic goes to it.",
-			objs:   []client.Object{service(), twin(func(s *corev1.Service) { s.Spec.Selector[HashLabel] = "w000000000" })},
-			routes: &usersOwn, effect: ensure,
+			reason: "The canary Service of an earlier canary moves to this one while no traffic goes to it.",
+			objs:   []client.Object{service(), canaryService(func(s *corev1.Service) { s.Spec.Selector[HashLabel] = "w000000000" })},
+			routes: &unsplit, effect: ensure,
 			want: []string{`patch web-canary {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":"` + v2 + `"}}}`},
 		},
 		"EnsureServing": {
 			reason: "It does not jump from one set to another under traffic.",
-			objs:   []client.Object{service(), twin(func(s *corev1.Service) { s.Spec.Selector[HashLabel] = "w000000000" })},
+			objs:   []client.Object{service(), canaryService(func(s *corev1.Service) { s.Spec.Selector[HashLabel] = "w000000000" })},
 			routes: &split, effect: ensure, err: ErrPrecondition,
 		},
 		"EnsureTaken": {
 			reason: "A Service of somebody else's is not taken over.",
 			objs:   []client.Object{service(), service(func(s *corev1.Service) { s.Name = "web-canary" })},
-			routes: &usersOwn, effect: ensure, err: ErrPrecondition,
+			routes: &unsplit, effect: ensure, err: ErrPrecondition,
 		},
 		"EnsureFenced": {
-			reason: "A newer stamp stays.",
-			objs:   []client.Object{service(), twin(stamped("11"))}, routes: &usersOwn, effect: ensure, err: ErrFenced,
+			reason: "A newer fencing token stays.",
+			objs:   []client.Object{service(), canaryService(withToken("11"))}, routes: &unsplit, effect: ensure, err: ErrFenced,
 		},
 		"Delete": {
-			reason: "The twin goes when no route refers to it.",
-			objs:   []client.Object{twin()}, routes: &usersOwn, effect: remove,
+			reason: "The canary Service goes when no route refers to it.",
+			objs:   []client.Object{canaryService()}, routes: &unsplit, effect: remove,
 			want: []string{"delete web-canary Background"},
 		},
 		"DeleteReferred": {
 			reason: "A route with a backend that is missing fails requests.",
-			objs:   []client.Object{twin()}, routes: &zero, effect: remove, err: ErrPrecondition,
+			objs:   []client.Object{canaryService()}, routes: &zero, effect: remove, err: ErrPrecondition,
 		},
 		"DeleteGone": {
-			reason: "A twin that is gone is deleted.",
-			routes: &usersOwn, effect: remove,
+			reason: "A canary Service that is gone is deleted.",
+			routes: &unsplit, effect: remove,
 		},
 		"DeleteTaken": {
 			reason: "A Service of somebody else's is not deleted.",
-			objs:   []client.Object{service(func(s *corev1.Service) { s.Name = "web-canary" })}, routes: &usersOwn, effect: remove, err: ErrPrecondition,
+			objs:   []client.Object{service(func(s *corev1.Service) { s.Name = "web-canary" })}, routes: &unsplit, effect: remove, err: ErrPrecondition,
 		},
 	}
 	for name, tc := range cases {
@@ -141,28 +141,28 @@ func TestServiceEffects(t *testing.T) {
 	}
 }
 
-// The canary's Service can turn to the stable pods, and monitoring then does not find them twice.
-func TestTwinOfStable(t *testing.T) {
+// TestCanaryServiceForStable checks that a canary Service is hidden from monitoring while it selects the stable pods.
+func TestCanaryServiceForStable(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	r := rollout(func(r *v1alpha1.Rollout) { r.Status.Canary.Revision = v2 })
 	user := service(func(s *corev1.Service) {
 		s.Labels, s.Annotations = map[string]string{"team": "shop"}, map[string]string{"prometheus.io/port": "9090"}
 	})
 	c, api := newTestClient(t, r, deployment(), owned(stableHash, "v1", 4), user)
-	basis := Basis{Rollout: r, Services: []string{"web"}, Routes: routesAre(usersOwn)}
+	basis := Basis{Rollout: r, Services: []string{"web"}, Routes: routesAre(unsplit)}
 	for _, revision := range []string{v2, stableHash, v2} {
 		if err := c.Apply(t.Context(), basis, decide.Effect{Kind: decide.EffectEnsureBackend, Name: "web-canary", Revision: revision}); err != nil {
 			t.Fatal(err)
 		}
-		twin := &corev1.Service{}
-		if err := api.Get(t.Context(), key(r, "web-canary"), twin); err != nil {
+		canaryService := &corev1.Service{}
+		if err := api.Get(t.Context(), key(r, "web-canary"), canaryService); err != nil {
 			t.Fatal(err)
 		}
-		if twin.Spec.Selector[HashLabel] != revision || twin.Labels[v1alpha1.PinLabel] != revision || twin.Labels[v1alpha1.ManagedLabel] != r.Name {
-			t.Errorf("for revision %s, the selector is %v and the labels are %v", revision, twin.Spec.Selector, twin.Labels)
+		if canaryService.Spec.Selector[HashLabel] != revision || canaryService.Labels[v1alpha1.PinLabel] != revision || canaryService.Labels[v1alpha1.ManagedLabel] != r.Name {
+			t.Errorf("for revision %s, the selector is %v and the labels are %v", revision, canaryService.Spec.Selector, canaryService.Labels)
 		}
-		if want := revision == v2; (twin.Labels["team"] != "") != want || (twin.Annotations["prometheus.io/port"] != "") != want {
-			t.Errorf("for revision %s, the labels are %v and the annotations are %v", revision, twin.Labels, twin.Annotations)
+		if want := revision == v2; (canaryService.Labels["team"] != "") != want || (canaryService.Annotations["prometheus.io/port"] != "") != want {
+			t.Errorf("for revision %s, the labels are %v and the annotations are %v", revision, canaryService.Labels, canaryService.Annotations)
 		}
 	}
 }

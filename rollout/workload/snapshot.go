@@ -24,47 +24,43 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// snapshot is a Deployment with its ReplicaSets, and on live reads its pods, as
-// one pass read them. The reads are not one transaction; compare-and-swap of
-// the writes makes up for that.
+// snapshot is a Deployment with its ReplicaSets and, on live reads, its pods. The reads are not atomic,
+// so writes use compare-and-swap.
 type snapshot struct {
 	rollout *v1alpha1.Rollout
 	live    bool
-	// read is when the reading began.
+	// read is when the first read began.
 	read time.Time
-	// target is nil when there is no such Deployment.
+	// target is nil if the Deployment does not exist.
 	target   *appsv1.Deployment
 	selector labels.Selector
 	digest   string
-	// whole is the target with every field, if that had to be read.
+	// whole is the unstructured Deployment, or nil if it was not needed.
 	whole *unstructured.Unstructured
 	sets  []set
-	// pods of the workload's selector, whoever controls them, as far as they are
-	// in scope; live only. podsOf is the revision that they are of, if scope is
-	// canaryPods.
+	// pods contains the pods of revision podsOf that match the selector, whatever their controller. It
+	// is set only on live reads with scope canaryPods.
 	pods   []corev1.Pod
 	scope  scope
 	podsOf string
-	// events are those of a few pods in trouble, by their UID. failures are the new ones of all pods,
-	// and crashed is the end behind the canary's Crash. Only Facts need them.
+	// events has the events of a few failing pods, by UID. failures lists the new failures of all pods.
+	// crashed is the termination behind the canary's Crash. Only Observe uses these fields.
 	events   map[types.UID][]corev1.Event
 	failures []failure
 	crashed  podstatus.Trouble
 }
 
-// scope says which pods a snapshot has. Pods are most of what there is to read of
-// a workload, and only those of the canary tell what its ReplicaSet does not.
+// scope selects the pods in a snapshot. Pods are the most expensive read, and decisions need details
+// only for the canary's pods.
 type scope uint8
 
 const (
 	noPods scope = iota
-	// canaryPods are those of the canary's revision.
 	canaryPods
 )
 
-// scopeOf a decision about a Rollout. Once the workload has adopted the canary's pods they
-// tell nothing that a decision could rest on. That does not change again, so that the caches
-// may tell it.
+// scopeOf returns the scope that a decision needs. After adoption, the canary's pods no longer matter.
+// Adoption is final, so a cached read is enough to detect it.
 func (c *Client) scopeOf(ctx context.Context, rollout *v1alpha1.Rollout) scope {
 	if rollout.Status.Release.Stage != v1alpha1.StageAdopting {
 		return canaryPods
@@ -77,29 +73,27 @@ func (c *Client) scopeOf(ctx context.Context, rollout *v1alpha1.Rollout) scope {
 	return noPods
 }
 
-// set is a ReplicaSet, who owns it, and the digest of its template, which is
-// empty for a set of history whose template is not the workload's.
+// set is a ReplicaSet with its owner and template digest. The digest is empty for an old ReplicaSet
+// whose template differs from the Deployment's.
 type set struct {
 	*appsv1.ReplicaSet
 	owner  decide.Owner
 	digest string
 }
 
-// hash is what tells the pods of the set from others.
 func (s set) hash() string { return s.Labels[HashLabel] }
 
-// size is spec.replicas.
 func (s set) size() int32 { return replicas(s.Spec.Replicas) }
 
-// empty is true when the set neither has pods nor will get any. A set whose
-// status lags behind its spec is not known to be empty.
+// empty reports whether the ReplicaSet has no pods and wants none. It returns false while the status
+// lags behind the spec.
 func (s set) empty() bool { return empty(s.ReplicaSet) }
 
 func empty(set *appsv1.ReplicaSet) bool {
 	return replicas(set.Spec.Replicas) == 0 && set.Status.Replicas == 0 && set.Status.ObservedGeneration >= set.Generation
 }
 
-// replicas is the number that a spec.replicas field asks for.
+// replicas returns the value of a spec.replicas field, which defaults to 1.
 func replicas(n *int32) int32 {
 	if n == nil {
 		return 1
@@ -107,7 +101,7 @@ func replicas(n *int32) int32 {
 	return *n
 }
 
-// key names an object in the namespace of the Rollout.
+// key returns the key of an object in the Rollout's namespace.
 func key(rollout *v1alpha1.Rollout, name string) client.ObjectKey {
 	return client.ObjectKey{Namespace: rollout.Namespace, Name: name}
 }
@@ -139,8 +133,8 @@ func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods s
 	return s, c.readDigests(ctx, s)
 }
 
-// readLiveLists lists, side by side, the sets that the workload owns or may
-// adopt, those that Weir made for the Rollout, and the pods.
+// readLiveLists concurrently lists the ReplicaSets that match the Deployment's selector, the ReplicaSets
+// that Weir created, and the pods.
 func (c *Client) readLiveLists(ctx context.Context, s *snapshot) error {
 	list := func(ctx context.Context, list client.ObjectList, selector labels.Selector) error {
 		return c.live.List(ctx, list, client.InNamespace(s.rollout.Namespace), client.MatchingLabelsSelector{Selector: selector})
@@ -170,30 +164,29 @@ func (c *Client) readLiveLists(ctx context.Context, s *snapshot) error {
 	return nil
 }
 
-// podSelector selects the pods in scope; false when there are none.
+// podSelector returns the selector for the pods in scope, or false if there are none.
 func (s *snapshot) podSelector() (labels.Selector, bool) {
 	if s.target == nil || s.scope == noPods || s.podsOf == "" {
 		return nil, false
 	}
 	of, err := labels.NewRequirement(HashLabel, selection.Equals, []string{s.podsOf})
 	if err != nil {
-		return nil, false // A revision that is no label value has no pods.
+		return nil, false // No pod can have an invalid label value.
 	}
 	return s.selector.DeepCopySelector().Add(*of), true
 }
 
-// hasPodsOf says whether the pods of a set are in scope.
+// hasPodsOf reports whether a ReplicaSet's pods are in scope.
 func (s *snapshot) hasPodsOf(set set) bool {
 	return s.scope == canaryPods && s.podsOf != "" && set.hash() == s.podsOf
 }
 
-// readCached reads the workload from the informers: without pods, and with
-// only the sets that are in the cache.
+// readCached reads the Deployment and its cached ReplicaSets from the informers, without pods.
 func (c *Client) readCached(ctx context.Context, rollout *v1alpha1.Rollout) (*snapshot, error) {
 	s := &snapshot{rollout: rollout}
 	slim := &unstructured.Unstructured{}
 	slim.SetGroupVersionKind(deploymentKind)
-	// Nothing that is read here is changed, so it need not be copied.
+	// These objects are never modified, so skip the deep copy.
 	switch err := c.cached.Get(ctx, key(rollout, rollout.Spec.WorkloadRef.Name), slim, client.UnsafeDisableDeepCopy); {
 	case apierrors.IsNotFound(err):
 		return s, nil
@@ -216,7 +209,7 @@ func (c *Client) readCached(ctx context.Context, rollout *v1alpha1.Rollout) (*sn
 	return s, c.readDigests(ctx, s)
 }
 
-// add takes in a set that belongs to the workload or may come to, once.
+// add adds a ReplicaSet to the snapshot, unless it is unrelated or already present.
 func (s *snapshot) add(rs *appsv1.ReplicaSet) {
 	owner, ok := s.ownerOf(rs)
 	if !ok || slices.ContainsFunc(s.sets, func(have set) bool { return have.UID == rs.UID }) {
@@ -225,14 +218,13 @@ func (s *snapshot) add(rs *appsv1.ReplicaSet) {
 	s.sets = append(s.sets, set{ReplicaSet: rs, owner: owner})
 }
 
-// sort orders the sets by name.
 func (s *snapshot) sort() {
 	slices.SortFunc(s.sets, func(a, b set) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// ownerOf says to whom a set belongs, and false for one that is no business of
-// this Rollout. The owner reference tells canaries of this workload from those
-// of one that had its name before and is being collected. A restored one has none.
+// ownerOf returns a ReplicaSet's owner, or false if it is unrelated to this Rollout. The owner reference
+// excludes canaries of a deleted Deployment with the same name. A canary restored from backup has no
+// owner reference.
 func (s *snapshot) ownerOf(rs *appsv1.ReplicaSet) (decide.Owner, bool) {
 	managed := rs.Labels[v1alpha1.ManagedLabel] == s.rollout.Name
 	controller := controllerOf(rs)
@@ -248,8 +240,8 @@ func (s *snapshot) ownerOf(rs *appsv1.ReplicaSet) (decide.Owner, bool) {
 	}
 }
 
-// readDigests fills in the digests, from the cached copies or from memory, and
-// reads anew before it says that the workload's template is one of nobody's.
+// readDigests fills in the template digests from the caches. If the Deployment's template looks new, it
+// rereads the templates to be sure.
 func (c *Client) readDigests(ctx context.Context, s *snapshot) error {
 	if s.target == nil {
 		return nil
@@ -258,14 +250,13 @@ func (c *Client) readDigests(ctx context.Context, s *snapshot) error {
 		return err
 	}
 	if s.known(s.digest) || !s.live && !s.rollout.Status.Release.Stage.UnderWay() {
-		// At rest nothing is lowered, and a release starts on live reads only.
+		// An idle Rollout has no exposure to decrease, and a release starts only on live reads.
 		return nil
 	}
 	if err := c.rereadDigests(ctx, s); err != nil && s.live {
 		return err
 	}
-	// What the cache says may lower, and lowering waits for nothing: not for an
-	// API server that does not answer, either.
+	// Ignore the error on cached reads. They may decrease exposure, which must not wait for the API server.
 	return nil
 }
 
@@ -276,7 +267,7 @@ func (c *Client) knownDigests(ctx context.Context, s *snapshot) error {
 		return err
 	}
 	for i, set := range s.sets {
-		if s.live && !s.matters(set) {
+		if s.live && !s.needsDigest(set) {
 			continue
 		}
 		if s.sets[i].digest, err = c.digestOf(ctx, s, set.ReplicaSet); err != nil {
@@ -286,15 +277,13 @@ func (c *Client) knownDigests(ctx context.Context, s *snapshot) error {
 	return nil
 }
 
-// matters is false for a set of history whose template certainly is another than
-// the workload's: what differs in the fields that this client library knows
-// differs. Its digest is not worth a read, and there may be ten such sets.
-func (s *snapshot) matters(set set) bool {
+// needsDigest reports whether a ReplicaSet's digest is worth a read. It is not for an old ReplicaSet whose
+// typed template already differs from the Deployment's. There may be ten of those.
+func (s *snapshot) needsDigest(set set) bool {
 	return set.size() > 0 || s.recorded(set.hash()) || template.Equal(&set.Spec.Template, &s.target.Spec.Template)
 }
 
-// rereadDigests reads the templates anew, before the workload's is taken for a
-// new one: see template.Digests.Reread.
+// rereadDigests recomputes the digests from live reads. See template.Digests.Reread for the reason.
 func (c *Client) rereadDigests(ctx context.Context, s *snapshot) error {
 	whole, err := c.digests.ReadWhole(ctx, deploymentKind, s.target)
 	if err != nil {
@@ -319,7 +308,7 @@ func (c *Client) rereadDigests(ctx context.Context, s *snapshot) error {
 	return nil
 }
 
-// digestOf gives the digest of one object of the snapshot.
+// digestOf returns the template digest of a Deployment or ReplicaSet.
 func (c *Client) digestOf(ctx context.Context, s *snapshot, obj client.Object) (string, error) {
 	kind := replicaSetKind
 	if _, ok := obj.(*appsv1.Deployment); ok {
@@ -330,7 +319,7 @@ func (c *Client) digestOf(ctx context.Context, s *snapshot, obj client.Object) (
 	case s.live || !ok:
 		return c.digests.Of(ctx, kind, obj)
 	case kind == deploymentKind:
-		// The live reads that follow rest on what the informers have read in full.
+		// The informer hashed the full template, so later live reads can reuse the digest.
 		c.digests.Remember(obj, cached)
 		return cached, nil
 	default:
@@ -338,12 +327,10 @@ func (c *Client) digestOf(ctx context.Context, s *snapshot, obj client.Object) (
 	}
 }
 
-// cachedSetDigest gives the digest of a ReplicaSet of the caches, where that of
-// its template's known fields is known. The two differ only where the API server
-// is newer than this client library. The template of a set is written once, so
-// that what was read of it in full holds as long as its known fields do not
-// change. At rest the known fields suffice: nothing is lowered there, and whatever
-// a decision would begin is decided again on live reads.
+// cachedSetDigest returns the full digest of a cached ReplicaSet, given known, the digest of its typed
+// template. They differ only if the API server is newer than this client library. A ReplicaSet's
+// template is written once, so a full digest stays valid while known is unchanged. Between releases
+// known is enough: there is no exposure to decrease, and other decisions are repeated on live reads.
 func (c *Client) cachedSetDigest(ctx context.Context, s *snapshot, obj client.Object, known string) (string, error) {
 	if digest, ok := c.digests.RememberedByKnown(obj, known); ok {
 		return digest, nil

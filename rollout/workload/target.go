@@ -13,8 +13,7 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// label puts the Rollout's name on the workload, by which the hold policy knows
-// it.
+// label labels the Deployment with the Rollout's name, which makes the hold policy apply to it.
 func (c *Client) label(ctx context.Context, basis Basis, effect decide.Effect) error {
 	target, err := c.target(ctx, basis)
 	if err != nil {
@@ -36,7 +35,7 @@ func (c *Client) label(ctx context.Context, basis Basis, effect decide.Effect) e
 		metav1.SetMetaDataLabel(&target.ObjectMeta, v1alpha1.ReadyWhenLabel, string(v1alpha1.ReadyWhenPromoted))
 	}
 	if before.Labels[v1alpha1.RolloutLabel] == "" && target.Spec.Paused && target.Annotations[v1alpha1.PausedByAnnotation] == "" {
-		// Where no policy keeps the label, somebody may have dropped both with a write of their own.
+		// Without admission policies, a user's write may have dropped both the label and the annotation.
 		by, status := v1alpha1.PausedBySomebody, &basis.Rollout.Status.Workload
 		if status.UID == target.UID && status.Hold == v1alpha1.HoldPaused {
 			by = v1alpha1.PausedByWeir
@@ -51,8 +50,7 @@ func readyWhenPromoted(target *appsv1.Deployment) bool {
 	return target.Labels[v1alpha1.ReadyWhenLabel] == string(v1alpha1.ReadyWhenPromoted)
 }
 
-// unlabel takes the workload out of the hold policy's hands, with what the policy
-// has written on it.
+// unlabel removes Weir's labels and the hold policy's annotations from the Deployment.
 func (c *Client) unlabel(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.decisionReads(ctx, basis)
 	if err != nil {
@@ -80,8 +78,7 @@ func (c *Client) unlabel(ctx context.Context, basis Basis, effect decide.Effect)
 	return c.patch(ctx, basis, before, target)
 }
 
-// pause holds the workload between releases, where no policy does it in the
-// write that changes the template.
+// pause holds the Deployment between releases if no admission policy pauses it on template changes.
 func (c *Client) pause(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.decisionReads(ctx, basis)
 	if err != nil {
@@ -97,9 +94,8 @@ func (c *Client) pause(ctx context.Context, basis Basis, effect decide.Effect) e
 	return c.setPaused(ctx, basis, s.target, by)
 }
 
-// unpause lets the workload's controller roll to its template. The size, where
-// one is given, keeps a workload that was scaled up from zero in the meantime
-// from starting a version that nobody has seen run.
+// unpause lets the Deployment roll out its template. If effect.Size is not negative, the Deployment must have
+// that size. This keeps a Deployment that was just scaled up from zero from starting an untested version.
 func (c *Client) unpause(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s, err := c.decisionReads(ctx, basis)
 	if err != nil {
@@ -117,7 +113,7 @@ func (c *Client) unpause(ctx context.Context, basis Basis, effect decide.Effect)
 	return c.setPaused(ctx, basis, s.target, "")
 }
 
-// notPausedByOthers makes sure that the pause of a workload, if there is one, is Weir's to end.
+// notPausedByOthers fails if anyone other than Weir has paused the Deployment.
 func notPausedByOthers(target *appsv1.Deployment) error {
 	switch by := target.Annotations[v1alpha1.PausedByAnnotation]; by {
 	case "", v1alpha1.PausedByWeir, v1alpha1.PausedByRollback:
@@ -127,8 +123,7 @@ func notPausedByOthers(target *appsv1.Deployment) error {
 	}
 }
 
-// setPaused pauses the workload in the name of somebody, or resumes it in nobody's, if it is
-// still as it was read.
+// setPaused applies pausedBy to the Deployment and writes the change, if there is one.
 func (c *Client) setPaused(ctx context.Context, basis Basis, target *appsv1.Deployment, by string) error {
 	if target.Spec.Paused == (by != "") && target.Annotations[v1alpha1.PausedByAnnotation] == by {
 		return nil
@@ -138,7 +133,7 @@ func (c *Client) setPaused(ctx context.Context, basis Basis, target *appsv1.Depl
 	return c.patch(ctx, basis, before, target)
 }
 
-// pausedBy pauses a workload in somebody's name, or resumes it in nobody's.
+// pausedBy pauses the Deployment in memory and notes who paused it. An empty by resumes it.
 func pausedBy(target *appsv1.Deployment, by string) {
 	target.Spec.Paused = by != ""
 	if by == "" {
@@ -148,8 +143,8 @@ func pausedBy(target *appsv1.Deployment, by string) {
 	metav1.SetMetaDataAnnotation(&target.ObjectMeta, v1alpha1.PausedByAnnotation, by)
 }
 
-// revertTemplate gives the workload the template of its stable set and unpauses
-// it, in one write. The template is copied whole, as the API server has it.
+// revertTemplate restores the stable template, including unknown fields, and resumes the Deployment in
+// one write.
 func (c *Client) revertTemplate(ctx context.Context, basis Basis, effect decide.Effect) error {
 	if basis.Rollout.DeletionTimestamp == nil {
 		return unmet("the Rollout is not being deleted")
@@ -176,7 +171,7 @@ func (c *Client) revertTemplate(ctx context.Context, basis Basis, effect decide.
 	return unmet("Deployment %q has no ReplicaSet of revision %q to go back to", s.target.Name, effect.Revision)
 }
 
-// copyTemplate writes the template of a set into the workload and unpauses it.
+// copyTemplate writes a ReplicaSet's template to the Deployment and resumes it.
 func (c *Client) copyTemplate(ctx context.Context, basis Basis, target *appsv1.Deployment, from set) error {
 	source, err := c.digests.ReadWhole(ctx, replicaSetKind, from.ReplicaSet)
 	if err != nil {
@@ -198,7 +193,7 @@ func (c *Client) copyTemplate(ctx context.Context, basis Basis, target *appsv1.D
 	return c.fence.Replace(ctx, basis.confirm, full)
 }
 
-// target reads the Deployment alone.
+// target reads the Deployment from the API server.
 func (c *Client) target(ctx context.Context, basis Basis) (*appsv1.Deployment, error) {
 	target := &appsv1.Deployment{}
 	if err := c.live.Get(ctx, key(basis.Rollout, basis.Rollout.Spec.WorkloadRef.Name), target); err != nil {

@@ -14,7 +14,7 @@ import (
 
 func TestTargetEffects(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
-	labelled := func(name string) func(*appsv1.Deployment) {
+	labeled := func(name string) func(*appsv1.Deployment) {
 		return func(d *appsv1.Deployment) { d.Labels = map[string]string{v1alpha1.RolloutLabel: name} }
 	}
 	running := func(d *appsv1.Deployment) { d.Spec.Paused = false }
@@ -41,30 +41,30 @@ func TestTargetEffects(t *testing.T) {
 		},
 		"LabelThere": {
 			reason: "A label that is there is not written.",
-			objs:   []client.Object{deployment(labelled("web"))}, effect: decide.Effect{Kind: decide.EffectLabel},
+			objs:   []client.Object{deployment(labeled("web"))}, effect: decide.Effect{Kind: decide.EffectLabel},
 		},
 		"LabelOfOther": {
 			reason: "Another Rollout's workload is not taken over.",
-			objs:   []client.Object{deployment(labelled("other"))}, effect: decide.Effect{Kind: decide.EffectLabel}, err: ErrPrecondition,
+			objs:   []client.Object{deployment(labeled("other"))}, effect: decide.Effect{Kind: decide.EffectLabel}, err: ErrPrecondition,
 		},
 		"Unlabel": {
 			reason: "The label goes with the Rollout.",
-			objs:   []client.Object{deployment(labelled("web"))}, effect: decide.Effect{Kind: decide.EffectUnlabel, Revision: v2},
+			objs:   []client.Object{deployment(labeled("web"))}, effect: decide.Effect{Kind: decide.EffectUnlabel, Revision: v2},
 			want: []string{`patch web {"metadata":{"labels":null,"resourceVersion":"999"}}`},
 		},
 		"UnlabelOtherTemplate": {
 			reason: "A template that was pushed since is held by the label, and would stay so for ever.",
-			objs:   []client.Object{deployment(labelled("web"))}, effect: decide.Effect{Kind: decide.EffectUnlabel, Revision: stableHash}, err: ErrPrecondition,
+			objs:   []client.Object{deployment(labeled("web"))}, effect: decide.Effect{Kind: decide.EffectUnlabel, Revision: stableHash}, err: ErrPrecondition,
 		},
 		"UnlabelHeld": {
 			reason: "Somebody has ended a pause of their own since, which left the workload to Weir.",
-			objs: []client.Object{deployment(labelled("web"), func(d *appsv1.Deployment) {
+			objs: []client.Object{deployment(labeled("web"), func(d *appsv1.Deployment) {
 				d.Annotations = map[string]string{v1alpha1.PausedByAnnotation: v1alpha1.PausedByWeir}
 			})}, effect: decide.Effect{Kind: decide.EffectUnlabel, Revision: v2}, err: ErrPrecondition,
 		},
 		"UnlabelOther": {
 			reason: "Another Rollout's label stays.",
-			objs:   []client.Object{deployment(labelled("other"))}, effect: decide.Effect{Kind: decide.EffectUnlabel},
+			objs:   []client.Object{deployment(labeled("other"))}, effect: decide.Effect{Kind: decide.EffectUnlabel},
 		},
 		"Pause": {
 			reason: "Between releases, where no policy holds.",
@@ -132,8 +132,7 @@ func TestTargetEffects(t *testing.T) {
 	}
 }
 
-// TestRevertedTemplate: the template that is written back is stable's, with
-// every field and without the hash.
+// TestRevertedTemplate checks that a revert restores the full stable template without the hash label.
 func TestRevertedTemplate(t *testing.T) {
 	r := rollout(func(r *v1alpha1.Rollout) {
 		r.DeletionTimestamp = &metav1.Time{Time: epoch}

@@ -24,7 +24,7 @@ import (
 
 var verticalAutoscalerList = schema.GroupVersionKind{Group: "autoscaling.k8s.io", Version: "v1", Kind: "VerticalPodAutoscalerList"}
 
-// linkToStable makes the stable ReplicaSet the controller of a new one of Weir's, if a
+// linkToStable makes the stable ReplicaSet the controller of a new ReplicaSet, if a
 // VerticalPodAutoscaler sets the resources of the workload's pods.
 func (c *Client) linkToStable(ctx context.Context, s *snapshot, set metav1.Object) error {
 	stable, ok := s.ownSet(s.rollout.Status.Stable.Revision)
@@ -38,7 +38,7 @@ func (c *Client) linkToStable(ctx context.Context, s *snapshot, set metav1.Objec
 	if scaled {
 		owners := set.GetOwnerReferences()
 		for i := range owners {
-			owners[i].Controller = nil // There may be only one.
+			owners[i].Controller = nil // An object can have only one controller.
 		}
 		set.SetOwnerReferences(append(owners, metav1.OwnerReference{
 			APIVersion: replicaSetKind.GroupVersion().String(), Kind: replicaSetKind.Kind,
@@ -53,7 +53,7 @@ func isLink(owner metav1.OwnerReference) bool {
 	return schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind) == replicaSetKind
 }
 
-// controllerOf returns the controller that manages a ReplicaSet, or nil. A link manages nothing.
+// controllerOf returns a ReplicaSet's controller, or nil. It ignores the reference that linkToStable adds.
 func controllerOf(rs *appsv1.ReplicaSet) *metav1.OwnerReference {
 	if controller := metav1.GetControllerOfNoCopy(rs); controller != nil && !isLink(*controller) {
 		return controller
@@ -77,8 +77,8 @@ func (c *Client) scaledVertically(ctx context.Context, target *appsv1.Deployment
 	}), nil
 }
 
-// setsResources reports whether a VerticalPodAutoscaler changes new pods. One that is off still
-// does if it has a startup boost.
+// setsResources reports whether a VerticalPodAutoscaler changes new pods. A startup boost does so even
+// in mode Off.
 func setsResources(autoscaler map[string]any) bool {
 	if mode, _, _ := unstructured.NestedString(autoscaler, "spec", "updatePolicy", "updateMode"); mode != "Off" {
 		return true
@@ -90,7 +90,7 @@ func setsResources(autoscaler map[string]any) bool {
 	})
 }
 
-// verticalWarnings returns a warning if Weir may not look for VerticalPodAutoscalers.
+// verticalWarnings returns a warning if Weir is not allowed to list VerticalPodAutoscalers.
 func (c *Client) verticalWarnings(ctx context.Context, target *appsv1.Deployment) ([]string, error) {
 	_, err := c.scaledVertically(ctx, target)
 	if apierrors.IsForbidden(err) {

@@ -74,7 +74,8 @@ func TestRestartUnderVerticalAutoscaler(t *testing.T) {
 	}
 }
 
-// Without the right to list the autoscalers, a release starts with a warning.
+// TestVerticalAutoscalersForbidden checks that a release starts with a warning if Weir may not list the
+// autoscalers.
 func TestVerticalAutoscalersForbidden(t *testing.T) {
 	c, api := newTestClient(t, deployment(), owned(stableHash, "v1", 4))
 	c.live = interceptor.NewClient(api, interceptor.Funcs{List: func(ctx context.Context, api client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {

@@ -17,10 +17,8 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
-// Warnings are sentences about objects beside the workload that do not stop a
-// release but make it less safe than it looks. They are meant to be said once,
-// at its start, from the live Facts that it started on. With an error come those that
-// could be found all the same.
+// Warnings describes the settings that make a release less safe without stopping it. Call it once, with
+// the live Facts that started the release. On error, it still returns the warnings that it found.
 func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts Facts) ([]string, error) {
 	s := facts.snapshot
 	if s == nil || s.target == nil {
@@ -30,7 +28,7 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	autoscalers, autoscalersErr := c.autoscalerWarnings(ctx, s.target)
 	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
 	quotas, quotasErr := c.quotaWarnings(ctx, s.target)
-	return slices.Concat(s.needWarnings(), s.nodeWarnings(), turnWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
+	return slices.Concat(s.needWarnings(), s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), budgets, autoscalers, vertical, quotas),
 		errors.Join(budgetsErr, autoscalersErr, verticalErr, quotasErr)
 }
 
@@ -43,9 +41,9 @@ func sharedWarnings(rollout *v1alpha1.Rollout) []string {
 		"also through the routes: give the workload a Service of its own and remove the setting"}
 }
 
-// turnWarnings are about Services that no step can share between the two versions: without routes
-// their callers are all there is to meet the canary.
-func turnWarnings(rollout *v1alpha1.Rollout, facts Facts) []string {
+// incompatibleWarnings warns about Services that cannot select both versions. Without routes, all their callers
+// switch at once.
+func incompatibleWarnings(rollout *v1alpha1.Rollout, facts Facts) []string {
 	var warnings []string
 	for _, b := range facts.Backends {
 		if services.Switched(rollout) && b.Apart {
@@ -60,8 +58,7 @@ func turnWarnings(rollout *v1alpha1.Rollout, facts Facts) []string {
 	return warnings
 }
 
-// budgetWarnings are about PodDisruptionBudgets that protect the workload less than
-// they say while a canary is there.
+// budgetWarnings warns about PodDisruptionBudgets that allow more evictions while a canary exists.
 func (c *Client) budgetWarnings(ctx context.Context, target *appsv1.Deployment) ([]string, error) {
 	budgets := &policyv1.PodDisruptionBudgetList{}
 	if err := c.live.List(ctx, budgets, client.InNamespace(target.Namespace)); err != nil {

@@ -51,7 +51,7 @@ func TestWarnings(t *testing.T) {
 			want:   []string{`PodDisruptionBudget "budget" has spec.minAvailable 50%` + counts},
 		},
 		"PercentageUnavailable": {
-			reason: "So it is with the other field.",
+			reason: "A percentage in maxUnavailable also grows with the pods.",
 			objs:   []client.Object{deployment(), atMost(intstr.FromString("50%"))},
 			want:   []string{`PodDisruptionBudget "budget" has spec.maxUnavailable 50%` + counts},
 		},

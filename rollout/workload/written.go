@@ -12,13 +12,11 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// maxWritten bounds how many objects are remembered as they were read or written last.
-// Only those of releases under way are worth it.
+// maxWritten limits the size of the per-object caches. Only releases in progress need entries.
 const maxWritten = 1024
 
-// keepWritten remembers a workload or a set as it was written just now. A pass that begins
-// before the echo of the write has arrived would else decide the same again, and learn only
-// by live reads that it is done.
+// keepWritten remembers a Deployment or ReplicaSet that was just written. Otherwise a reconcile that
+// starts before the cache catches up would repeat the decision and need live reads.
 func (c *Client) keepWritten(obj client.Object) {
 	switch obj := obj.(type) {
 	case *appsv1.ReplicaSet:
@@ -31,14 +29,14 @@ func (c *Client) keepWritten(obj client.Object) {
 			return
 		}
 		kept := &appsv1.Deployment{Spec: obj.Spec, Status: obj.Status}
-		kept.Spec.Template.Reset() // Its digest stands for it.
+		kept.Spec.Template.Reset() // The digest replaces the template.
 		template.StripMetadata(kept, obj, digest)
 		c.written.Add(obj.UID, kept)
 	}
 }
 
-// newestSet is a cached set, or as it was written last if that is newer. Others read the
-// same, so it must not be changed.
+// newestSet returns the cached or the last written version of a ReplicaSet, whichever is newer. The
+// result is shared and must not be modified.
 func (c *Client) newestSet(cached *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	kept, _ := c.written.Get(cached.UID)
 	written, ok := kept.(*appsv1.ReplicaSet)
@@ -52,8 +50,8 @@ func (c *Client) newestSet(cached *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	return cached
 }
 
-// newestTarget is newestSet for a workload. It keeps the typed copy, since most passes come
-// from changes of sets and find the workload as it was.
+// newestTarget is like newestSet for a Deployment. It also keeps the typed conversion, because most
+// reconciles find the Deployment unchanged.
 func (c *Client) newestTarget(cached *unstructured.Unstructured) (*appsv1.Deployment, error) {
 	kept, _ := c.written.Get(cached.GetUID())
 	if target, ok := kept.(*appsv1.Deployment); ok && (target.ResourceVersion == cached.GetResourceVersion() || isOlder(cached, target)) {
@@ -63,14 +61,14 @@ func (c *Client) newestTarget(cached *unstructured.Unstructured) (*appsv1.Deploy
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(cached.Object, target); err != nil {
 		return nil, fmt.Errorf("cannot read Deployment %q: %w", cached.GetName(), err)
 	}
-	if target.Spec.Paused || vetoed(target) { // as in a release
+	if target.Spec.Paused || hasHandoverLock(target) { // A release is probably in progress.
 		c.written.Add(target.UID, target)
 	}
 	return target, nil
 }
 
-// isOlder reports whether an object is an older version than another one. Versions that
-// cannot be compared tell nothing.
+// isOlder reports whether cached has an older resourceVersion than written. It returns false if they
+// cannot be compared.
 func isOlder(cached, written client.Object) bool {
 	age, err := resourceversion.CompareResourceVersion(cached.GetResourceVersion(), written.GetResourceVersion())
 	return err == nil && age < 0

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// TestWritten: until the caches have what was written, observations on them have it.
+// TestWritten checks that cached observations include writes that the cache has not seen yet.
 func TestWritten(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	objs := func() []client.Object {
@@ -50,9 +50,9 @@ func TestWritten(t *testing.T) {
 		}
 	}
 	if canary, paused := observed(); canary != 3 || paused {
-		t.Errorf("before the echo the canary has size %d and the workload is paused: %t; want what was written, 3 and false", canary, paused)
+		t.Errorf("with a stale cache the canary has size %d and the workload is paused: %t; want what was written, 3 and false", canary, paused)
 	}
-	for _, size := range []int32{3, 2} { // The echo, and what somebody else wrote.
+	for _, size := range []int32{3, 2} { // The cache sees Weir's write, then another writer's.
 		echo := &appsv1.ReplicaSet{}
 		if err := cache.Get(t.Context(), client.ObjectKeyFromObject(canarySet(1)), echo); err != nil {
 			t.Fatal(err)

@@ -4,42 +4,42 @@ package podstatus
 
 import "strings"
 
-// Blame says who has caused a pod's trouble.
+// Blame identifies the cause of a pod's failure.
 type Blame int
 
 const (
-	// Version means that the pod's template or program has caused it.
+	// Version means that the pod's template or program is at fault.
 	Version Blame = iota
-	// Node means that the template does not work on this node. The version is to blame unless it
-	// works elsewhere, or the stable version asks the same of a node.
+	// Node means that the template does not work on this node. The version is to blame unless it works
+	// elsewhere, or the stable version has the same node requirements.
 	Node
 	// Registry means that an image cannot be pulled. The version is to blame unless it runs elsewhere,
 	// or the stable version could not be pulled either.
 	Registry
-	// Placement means that the pod does not fit its node. If the scheduler chose the node, it has
-	// changed since. If the template names it, this is the same as Node.
+	// Placement means that the pod does not fit its node. If the scheduler chose the node, the node has
+	// changed since. If the template sets nodeName, Placement is treated like Node.
 	Placement
-	// Unclear means that the pod and its neighbors have caused it together.
+	// Unclear means that the pod shares the blame with other pods on its node.
 	Unclear
-	// Cluster means that any version would have had it.
+	// Cluster means that any version would have failed.
 	Cluster
 )
 
-// Reasons of the kubelet that callers tell apart.
+// Termination and waiting reasons that callers check for.
 const (
 	CrashLoopBackOff = "CrashLoopBackOff"
 	OOMKilled        = "OOMKilled"
-	// Resized is not the kubelet's: its status does not tell a restart for a resize from others.
+	// Resized is Weir's own reason. The kubelet reports a restart for a resize like any other restart.
 	Resized = "Resized"
 )
 
-// rules lists the reasons that the kubelet and the runtimes give. The first rule applies whose reason
-// matches and whose text is part of the message. A reason that ends in * is a prefix.
+// rules lists the reasons that the kubelet and container runtimes report. A rule matches if its reason
+// is equal and the message contains its text. The first match wins. A reason that ends in * is a prefix.
 var rules = []struct {
 	reason, text string
 	blame        Blame
 }{
-	// A container has ended. One that a probe or a hook has killed is Error or Completed.
+	// A container has terminated. A kill by a probe or hook shows as Error or Completed.
 	{"Error", "", Version},
 	{"Completed", "", Version},
 	{OOMKilled, "", Version},
@@ -70,7 +70,7 @@ var rules = []struct {
 	{"Evicted", "The node was low on resource: memory", Cluster},
 	{"Evicted", "The node was low on resource", Unclear}, // The kubelet does not say who used up PIDs or inodes.
 	{"Evicted", "The node ", Cluster},
-	{"Evicted", "", Version}, // It exceeded a storage limit of its own.
+	{"Evicted", "", Version}, // The pod exceeded its own storage limit.
 	{"DeadlineExceeded", "", Version},
 	{"Preempting", "", Cluster},
 	{"Terminated", "", Cluster}, // The node is shutting down.
@@ -109,7 +109,7 @@ var rules = []struct {
 	{"Unhealthy", "", Version},
 }
 
-// blameFor looks a reason up in the rules. For one that they lack, it returns otherwise.
+// blameFor returns the blame of the first matching rule, or otherwise if no rule matches.
 func blameFor(reason, message string, otherwise Blame) Blame {
 	for _, r := range rules {
 		prefix, open := strings.CutSuffix(r.reason, "*")

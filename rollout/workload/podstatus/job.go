@@ -19,7 +19,7 @@ func Failure(pod *corev1.Pod) *Trouble {
 		return &t
 	}
 	for i, status := range statuses(pod) {
-		isSidecar := i < len(pod.Status.InitContainerStatuses) && !runsOnce(pod, i) // It is killed at the end.
+		isSidecar := i < len(pod.Status.InitContainerStatuses) && !runsOnce(pod, i) // Sidecars are killed when the pod ends.
 		if end := status.State.Terminated; end != nil && end.ExitCode != 0 && !isSidecar {
 			t := containerEnd(pod, &status, end, nil)
 			t.Text = fmt.Sprintf("container %s of pod %s has failed (%s)", status.Name, pod.Name, t.Cause())
@@ -44,7 +44,7 @@ func Logged(pod *corev1.Pod) []string {
 	return names
 }
 
-// CreateFailure returns why the controller of an object could not create a pod, or "" if no event says.
+// CreateFailure returns the message of the owner's latest FailedCreate event, or "".
 func CreateFailure(ctx context.Context, c client.Reader, owner client.Object) string {
 	if e := newest(eventsOf(ctx, c, owner), func(e *corev1.Event) bool { return e.Reason == "FailedCreate" }); e != nil {
 		return detail(e.Message)

@@ -7,19 +7,19 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// IsEnding reports whether somebody is taking a pod away, or it has ended for good.
+// IsEnding reports whether a pod is being disrupted or deleted, or is in a terminal phase.
 func IsEnding(pod *corev1.Pod) bool {
 	return IsDisrupted(pod) || pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
 }
 
-// IsDisrupted reports whether the cluster takes a pod away, as for a drain, a preemption or a lost node.
+// IsDisrupted reports whether the cluster is removing a pod, as in a drain, a preemption or a node loss.
 func IsDisrupted(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue
 	})
 }
 
-// IsInitializing reports whether a pod runs an init container that is no sidecar.
+// IsInitializing reports whether a pod is running an init container other than a sidecar.
 func IsInitializing(pod *corev1.Pod) bool {
 	for i, status := range pod.Status.InitContainerStatuses {
 		if status.State.Running != nil && runsOnce(pod, i) {
@@ -38,8 +38,8 @@ func IsCreating(pod *corev1.Pod) bool {
 	})
 }
 
-// HasUnreadyContainer reports whether a container or a sidecar is not ready. A pod whose node is lost
-// has none: the last status of its containers stays.
+// HasUnreadyContainer reports whether a container or sidecar is not ready. Losing a node does not make
+// it true, because the containers keep their last status.
 func HasUnreadyContainer(pod *corev1.Pod) bool {
 	for i, status := range statuses(pod) {
 		if !status.Ready && !isDone(pod, i, &status) {
@@ -49,12 +49,12 @@ func HasUnreadyContainer(pod *corev1.Pod) bool {
 	return false
 }
 
-// statuses returns the statuses of a pod's init containers, and then those of the others.
+// statuses returns a pod's container statuses, init containers first.
 func statuses(pod *corev1.Pod) []corev1.ContainerStatus {
 	return slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
 }
 
-// runsOnce reports whether the status at an index is that of an init container that is no sidecar.
+// runsOnce reports whether statuses(pod)[index] belongs to an init container other than a sidecar.
 func runsOnce(pod *corev1.Pod, index int) bool {
 	if index >= len(pod.Status.InitContainerStatuses) {
 		return false
@@ -63,12 +63,12 @@ func runsOnce(pod *corev1.Pod, index int) bool {
 	return policy == nil || *policy != corev1.ContainerRestartPolicyAlways
 }
 
-// isDone reports whether the status at an index is that of an init container that has succeeded.
+// isDone reports whether statuses(pod)[index] belongs to an init container that has succeeded.
 func isDone(pod *corev1.Pod, index int, status *corev1.ContainerStatus) bool {
 	return runsOnce(pod, index) && status.State.Terminated != nil && status.State.Terminated.ExitCode == 0
 }
 
-// specOf returns a container of a pod, or an empty one.
+// specOf returns the named container, or the zero value.
 func specOf(pod *corev1.Pod, name string) corev1.Container {
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		if c.Name == name {

@@ -6,8 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// registryFaults are parts of the runtimes' errors that are about a whole registry or repository,
-// whatever the tag. Their phrases go into messages, because the errors can contain signed URLs.
+// registryFaults lists substrings of pull errors that affect a whole registry or repository. Messages
+// use the phrase instead of the error, which can contain signed URLs.
 var registryFaults = []struct {
 	phrase string
 	parts  []string
@@ -20,8 +20,8 @@ var registryFaults = []struct {
 	}},
 }
 
-// registryFault says what is wrong with the registry of an image that cannot be pulled, or returns "".
-// During a back-off, older kubelets have the error only in an event.
+// registryFault returns the registry problem behind a failed image pull, or "". During a backoff, older
+// kubelets report the error only in an event.
 func registryFault(waiting *corev1.ContainerStateWaiting, image string, events []corev1.Event) string {
 	message := waiting.Message
 	if e := newest(events, func(e *corev1.Event) bool { return strings.HasPrefix(e.Message, `Failed to pull image "`+image+`"`) }); e != nil {

@@ -16,25 +16,25 @@ import (
 type Trouble struct {
 	// Container is empty if the trouble concerns the whole pod.
 	Container string
-	// Reason is the kubelet's, and Detail has what else it says, such as an exit code.
+	// Reason is the kubelet's reason. Detail adds information such as an exit code.
 	Reason, Detail string
-	// Text is a clause for people that names the pod.
+	// Text is a clause for user-facing messages. It names the pod.
 	Text  string
 	Blame Blame
-	// Started and Ended are the times of the run that has ended. Ended is zero for a pod that waits.
+	// Started and Ended are the times of the terminated run. Ended is zero for a waiting pod.
 	Started, Ended time.Time
 	// Restarts is the container's restart count, and BacksOff is true if it is in CrashLoopBackOff.
 	Restarts int32
 	BacksOff bool
-	// IsOfRegistry is true if an image cannot be pulled for a reason that all its tags would meet.
+	// IsOfRegistry is true if an image pull fails for a reason that affects all tags.
 	IsOfRegistry bool
 }
 
 // maxDetail is how much of the kubelet's message is kept.
 const maxDetail = 240
 
-// Ends returns why a failed pod has ended, or else the latest end of each container that should
-// not have ended. The pod's events, which may be nil, add failed probes and hooks.
+// Ends returns why a failed pod has ended, or else the latest unexpected termination of each container.
+// The pod's events, which may be nil, add failed probes and hooks.
 func Ends(pod *corev1.Pod, events []corev1.Event) []Trouble {
 	if pod.Status.Phase == corev1.PodFailed && pod.Status.Reason != "" {
 		return []Trouble{podEnd(pod)}
@@ -55,7 +55,7 @@ func Ends(pod *corev1.Pod, events []corev1.Event) []Trouble {
 func podEnd(pod *corev1.Pod) Trouble {
 	s := &pod.Status
 	t := Trouble{Reason: s.Reason, Detail: detail(s.Message), Blame: blameFor(s.Reason, s.Message, Node)}
-	// The status has no time for this, and the containers have none if the kubelet has removed them.
+	// A pod's status has no failure time, and removed containers have none either. Use the latest known time.
 	times := []time.Time{readyChanged(pod)}
 	if s.StartTime != nil {
 		times = append(times, s.StartTime.Time)
@@ -131,8 +131,8 @@ func isResized(pod *corev1.Pod, container string, ended time.Time) bool {
 	return false
 }
 
-// Waiting returns why a pod that is not ready does not start, or nil if the kubelet has not said.
-// The text stays the same from one attempt of the kubelet to the next. The events may be nil.
+// Waiting returns why an unready pod does not start, or nil if the kubelet has given no reason. The text
+// is stable across the kubelet's retries. events may be nil.
 func Waiting(pod *corev1.Pod, events []corev1.Event) *Trouble {
 	for _, status := range statuses(pod) {
 		w := status.State.Waiting
@@ -171,7 +171,7 @@ func Waiting(pod *corev1.Pod, events []corev1.Event) *Trouble {
 	return t
 }
 
-// detail puts a message of the kubelet on one short line.
+// detail shortens a kubelet message to one line.
 func detail(message string) string {
 	return words.Clip(strings.TrimSuffix(strings.Join(strings.Fields(message), " "), "."), maxDetail)
 }

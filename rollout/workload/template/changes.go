@@ -13,14 +13,15 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// restartAnnotation matches the annotations by which tools restart pods: those of kubectl, Argo CD and
-// the Vault Secrets Operator, of 1Password's operator, and of Stakater's Reloader.
+// restartAnnotation matches the annotations that restart pods, as set by kubectl, Argo CD, the Vault
+// Secrets Operator, the 1Password operator and Stakater Reloader.
 var restartAnnotation = regexp.MustCompile(`(?i)restarted-?at$|^operator\.1password\.io/last-restarted$|^reloader\.stakater\.com/last-reloaded-from$`)
 
-// reloaderPrefix begins the variables by which Reloader restarts pods.
+// reloaderPrefix is the prefix of the environment variables that Reloader sets to restart pods.
 const reloaderPrefix = "STAKATER_"
 
-// WithoutRestartMarks returns a copy of a template without what tools add to restart its pods.
+// WithoutRestartMarks returns a copy of a template without the annotations and variables that tools add
+// to restart pods.
 func WithoutRestartMarks(full *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 	t := full.DeepCopy()
 	maps.DeleteFunc(t.Annotations, func(name, _ string) bool { return restartAnnotation.MatchString(name) })
@@ -35,8 +36,8 @@ func WithoutRestartMarks(full *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 // maxChanges is how many differences OtherChanges names.
 const maxChanges = 5
 
-// OtherChanges names what differs between two templates beside what ImageChanges names. It shows
-// no values, because they may be secret. If only restart marks differ, the change is "a restart".
+// OtherChanges lists the differences between two templates that ImageChanges does not cover. It omits
+// values, which may be secret. If only restart annotations or variables differ, it returns "a restart".
 func OtherChanges(from, to *corev1.PodTemplateSpec) string {
 	before, after := WithoutRestartMarks(from), WithoutRestartMarks(to)
 	delete(before.Labels, HashLabel)
@@ -58,7 +59,7 @@ func OtherChanges(from, to *corev1.PodTemplateSpec) string {
 		}
 		name := func(e corev1.EnvVar) string { return e.Name }
 		variables := differingKeys(byName(b.Env, name), byName(c.Env, name))
-		if b.Image = c.Image; len(variables) > 0 { // Otherwise their order may differ.
+		if b.Image = c.Image; len(variables) > 0 { // If only the order differs, report the env field below.
 			b.Env = c.Env
 		}
 		add("variable", variables, " of "+c.Name)
@@ -67,7 +68,7 @@ func OtherChanges(from, to *corev1.PodTemplateSpec) string {
 	name := func(v corev1.Volume) string { return v.Name }
 	volumes := differingKeys(byName(before.Spec.Volumes, name), byName(after.Spec.Volumes, name))
 	add("volume", volumes, "")
-	// The lists are named as a whole if nothing but their order differs.
+	// Report these lists as fields only if their order is the only difference.
 	if len(others) > 0 || ImageChanges(&before.Spec, &after.Spec) != "" {
 		before.Spec.Containers, before.Spec.InitContainers, before.Spec.Volumes = after.Spec.Containers, after.Spec.InitContainers, after.Spec.Volumes
 	}

@@ -14,40 +14,36 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 )
 
-// MaxDigests bounds how many digests are remembered. Only releases under way
-// need any.
+// MaxDigests limits the number of cached digests. Only releases in progress need them.
 const MaxDigests = 8192
 
-// objectKey is under what the digest of an object's template is remembered.
+// objectKey is the cache key for one generation of an object.
 type objectKey struct {
 	uid        types.UID
 	generation int64
 }
 
-// knownKey is under what it is remembered by the digest of the fields of the
-// template that this client library knows.
+// knownKey is the cache key for an object with a given digest of its typed template.
 type knownKey struct {
 	uid   types.UID
 	known string
 }
 
-// Digests knows the digests of the templates of Deployments and ReplicaSets. It may be
-// used by several goroutines.
+// Digests computes and caches the template digests of Deployments and ReplicaSets. It is safe for
+// concurrent use.
 type Digests struct {
 	// Live reads from the API server.
 	Live       client.Reader
 	remembered *lru.Cache
 }
 
-// NewDigests remembers none yet.
+// NewDigests returns an empty cache.
 func NewDigests(live client.Reader) *Digests {
 	return &Digests{Live: live, remembered: lru.New(MaxDigests)}
 }
 
-// Of gives the digest of the template of a Deployment or ReplicaSet that was read
-// live. Objects are read typed, in the API server's compact encoding; the costly
-// unstructured copy is fetched only for a change of the object that the informers
-// have not seen yet.
+// Of returns the template digest of a typed Deployment or ReplicaSet that was read live. It makes the
+// costly unstructured read only if the digest for that generation is not cached.
 func (d *Digests) Of(ctx context.Context, kind schema.GroupVersionKind, obj client.Object) (string, error) {
 	if digest, ok := d.Remembered(obj); ok {
 		return digest, nil
@@ -55,10 +51,8 @@ func (d *Digests) Of(ctx context.Context, kind schema.GroupVersionKind, obj clie
 	return d.Reread(ctx, kind, obj)
 }
 
-// Reread reads the template again. What is remembered may be out of date in one way:
-// an upgrade of the API server gives a new default to fields of templates that nobody
-// has changed. Before two templates are taken to differ, they are compared as the same
-// server writes them.
+// Reread computes the digest from a live read. An API server upgrade can add defaults to an unchanged
+// template and make its cached digest stale. Call Reread before concluding that two templates differ.
 func (d *Digests) Reread(ctx context.Context, kind schema.GroupVersionKind, obj client.Object) (string, error) {
 	whole, err := d.ReadWhole(ctx, kind, obj)
 	if err != nil {
@@ -67,8 +61,8 @@ func (d *Digests) Reread(ctx context.Context, kind schema.GroupVersionKind, obj 
 	return d.OfWhole(whole)
 }
 
-// ReadWhole reads an object with every field. It must be the same as obj: same UID, same
-// generation.
+// ReadWhole reads obj in unstructured form. It returns fence.ErrPrecondition if obj is gone, or its UID
+// or generation has changed.
 func (d *Digests) ReadWhole(ctx context.Context, kind schema.GroupVersionKind, obj client.Object) (*unstructured.Unstructured, error) {
 	whole := &unstructured.Unstructured{}
 	whole.SetGroupVersionKind(kind)
@@ -85,8 +79,7 @@ func (d *Digests) ReadWhole(ctx context.Context, kind schema.GroupVersionKind, o
 	return whole, nil
 }
 
-// OfWhole gives the digest of the template of an object with every field, and remembers
-// it.
+// OfWhole computes and caches the template digest of an unstructured object.
 func (d *Digests) OfWhole(whole *unstructured.Unstructured) (string, error) {
 	t, err := Of(whole)
 	if err != nil {
@@ -100,18 +93,18 @@ func (d *Digests) OfWhole(whole *unstructured.Unstructured) (string, error) {
 	return digest, nil
 }
 
-// Remember the digest of the template of an object as it is.
+// Remember caches the digest for the object's current generation.
 func (d *Digests) Remember(obj client.Object, digest string) {
 	d.remembered.Add(objectKey{obj.GetUID(), obj.GetGeneration()}, digest)
 }
 
-// Remembered is what is remembered of an object as it is.
+// Remembered returns the cached digest for the object's current generation.
 func (d *Digests) Remembered(obj client.Object) (digest string, ok bool) {
 	return d.get(objectKey{obj.GetUID(), obj.GetGeneration()})
 }
 
-// RememberedByKnown is what is remembered of an object as it is, or as it was when the
-// fields of its template that this client library knows had the same digest.
+// RememberedByKnown is like Remembered, but also accepts an earlier generation whose typed template had
+// the same digest, known.
 func (d *Digests) RememberedByKnown(obj client.Object, known string) (digest string, ok bool) {
 	same := knownKey{obj.GetUID(), known}
 	if digest, ok = d.Remembered(obj); ok {

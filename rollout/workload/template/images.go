@@ -8,8 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ImageChanges names the containers whose images differ, and their versions. It is
-// empty when none does.
+// ImageChanges lists the containers whose images differ, with their versions. It returns "" if there are none.
 func ImageChanges(from, to *corev1.PodSpec) string {
 	before, after := containers(from), containers(to)
 	var changes []string
@@ -30,28 +29,28 @@ func ImageChanges(from, to *corev1.PodSpec) string {
 	return strings.Join(changes, ", ")
 }
 
-// containers are those that stay up and those that run first.
+// containers returns a pod's containers and init containers.
 func containers(spec *corev1.PodSpec) []corev1.Container {
 	return slices.Concat(spec.Containers, spec.InitContainers)
 }
 
-// image is a reference to an image in its parts. Tag and digest may be empty.
+// image is a parsed image reference. The tag and digest may be empty.
 type image struct{ repository, tag, digest string }
 
 func parseImage(reference string) image {
 	var i image
 	i.repository, i.digest, _ = strings.Cut(reference, "@")
-	// A colon before the last slash is that of a registry's port.
+	// A colon before the last slash starts the registry's port.
 	if colon := strings.LastIndex(i.repository, ":"); colon > strings.LastIndex(i.repository, "/") {
 		i.repository, i.tag = i.repository[:colon], i.repository[colon+1:]
 	}
 	return i
 }
 
-// shortDigest is the length of a digest for people, with its algorithm.
+// shortDigest is the displayed length of a digest, including its algorithm.
 const shortDigest = len("sha256:") + 12
 
-// version is how people call the image: by its tag, else by its digest.
+// version returns the image's tag, or else its short digest, or else "latest".
 func (i image) version() string {
 	switch {
 	case i.tag != "":
@@ -63,12 +62,12 @@ func (i image) version() string {
 	}
 }
 
-// versionChange names two images by what tells them apart.
+// versionChange describes an image change by the parts that differ.
 func versionChange(from, to image) string {
 	if from.repository != to.repository {
 		return fmt.Sprintf("%s %s to %s %s", from.repository, from.version(), to.repository, to.version())
 	}
-	if from.version() == to.version() { // One tag, pushed twice.
+	if from.version() == to.version() { // The same tag was pushed twice.
 		from.tag, to.tag = "", ""
 	}
 	return from.version() + " to " + to.version()

@@ -12,30 +12,26 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// DigestAnnotation stands for the pod template, on the cached copy of an object and
-// nowhere else.
+// DigestAnnotation replaces the pod template in cached objects. It is never written to the API server.
 const DigestAnnotation = "weir.dev/template-digest"
 
-// kept are the fields of spec and status of a Deployment that the cache holds.
+// kept lists the Deployment fields that the cache keeps.
 var kept = map[string][]string{
 	"spec":   {"paused", "replicas", "selector", "strategy", "revisionHistoryLimit", "minReadySeconds", "progressDeadlineSeconds"},
 	"status": {"observedGeneration", "replicas"},
 }
 
-// keptInHandover are those by which the workload's controller tells whether it has seen
-// that it may go on: see actsPaused.
+// keptInHandover lists the fields that the cache also keeps during a handover. They show whether the
+// Deployment controller has seen the resume.
 var keptInHandover = map[string][]string{
 	"status": {"conditions"},
 }
 
-// StripDeployment is the cache transform for Deployments. It keeps what decisions
-// on cached reads need, a tenth of the object, and puts a digest in the place of
-// the pod template.
+// StripDeployment is the cache transform for Deployments. It keeps the fields that cached decisions
+// need, about a tenth of the object, and replaces the pod template with a digest.
 //
-// The informer must be of unstructured objects. Decoding into the typed structs
-// first would lose fields that are younger than this client library, and a new
-// template that differs from the old one in such a field alone would look the
-// same.
+// The informer must be unstructured. Typed decoding drops fields that are newer than this client
+// library, so a change to such a field would go unnoticed.
 func StripDeployment(obj any) (any, error) {
 	full, ok := obj.(*unstructured.Unstructured)
 	if !ok {
@@ -60,13 +56,13 @@ func StripDeployment(obj any) (any, error) {
 	if err := copyFields(slim, full, kept); err != nil {
 		return nil, err
 	}
-	if _, vetoed := full.GetAnnotations()[v1alpha1.HandoverAnnotation]; !vetoed {
+	if _, hasHandoverLock := full.GetAnnotations()[v1alpha1.HandoverAnnotation]; !hasHandoverLock {
 		return slim, nil
 	}
 	return slim, copyFields(slim, full, keptInHandover)
 }
 
-// copyFields of an object, by part, as far as they are there.
+// copyFields copies the listed spec and status fields, if they are set.
 func copyFields(to, from *unstructured.Unstructured, byPart map[string][]string) error {
 	for part, fields := range byPart {
 		for _, field := range fields {
@@ -80,10 +76,8 @@ func copyFields(to, from *unstructured.Unstructured, byPart map[string][]string)
 	return nil
 }
 
-// StripReplicaSet is the cache transform for ReplicaSets that have pods. These
-// change with every pod, so they are typed, which the API server can send in its
-// compact encoding. The digest is of the template as far as this client library
-// knows it: see Digests.RememberedByKnown for what that is good for.
+// StripReplicaSet is the cache transform for ReplicaSets that have pods. They change with every pod, so they are
+// typed, which allows protobuf. The digest covers only the typed template; see [Digests.RememberedByKnown].
 func StripReplicaSet(rs *appsv1.ReplicaSet) (*appsv1.ReplicaSet, error) {
 	if _, done := rs.Annotations[DigestAnnotation]; done {
 		return rs, nil
@@ -98,19 +92,18 @@ func StripReplicaSet(rs *appsv1.ReplicaSet) (*appsv1.ReplicaSet, error) {
 			ObservedGeneration: rs.Status.ObservedGeneration,
 			Replicas:           rs.Status.Replicas,
 			AvailableReplicas:  rs.Status.AvailableReplicas,
-			Conditions:         rs.Status.Conditions, // Only one that cannot create or delete pods has any.
+			Conditions:         rs.Status.Conditions, // Empty unless pods cannot be created or deleted.
 		},
 	}
 	StripMetadata(slim, rs, digest)
 	return slim, nil
 }
 
-// knownDigests remembers what knownDigest has found: a ReplicaSet comes with
-// every change of its pods, and its template does not change with them.
+// knownDigests caches the results of knownDigest, because every pod change updates a ReplicaSet without
+// changing its template.
 var knownDigests = lru.New(MaxDigests)
 
-// knownDigest is the digest of the template of a ReplicaSet as far as this client
-// library knows it.
+// knownDigest returns the digest of the template fields that this client library knows.
 func knownDigest(rs *appsv1.ReplicaSet) (string, error) {
 	key := objectKey{rs.UID, rs.Generation}
 	if v, ok := knownDigests.Get(key); ok {
@@ -127,7 +120,8 @@ func knownDigest(rs *appsv1.ReplicaSet) (string, error) {
 	return digest, err
 }
 
-// StripMetadata copies identity, ownership and Weir's own marks.
+// StripMetadata copies an object's identity, owners, and the labels and annotations that Weir uses to
+// slim, and adds the digest.
 func StripMetadata(slim, full client.Object, digest string) {
 	slim.SetName(full.GetName())
 	slim.SetNamespace(full.GetNamespace())

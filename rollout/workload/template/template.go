@@ -1,6 +1,5 @@
-// Package template has pod templates as the API server wrote them, and what stands for
-// them: digests, which tell whether two are equal, and the slim copies of Deployments and
-// ReplicaSets that caches hold.
+// Package template copies and compares pod templates without losing unknown fields. It also strips
+// Deployments and ReplicaSets for the cache.
 package template
 
 import (
@@ -17,31 +16,26 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// HashLabel is the label by which pods of one revision are told from those of
-// another. Its value is the revision.
+// HashLabel is the pod label whose value is the revision.
 const HashLabel = appsv1.DefaultDeploymentUniqueLabelKey
 
-// RevisionAnnotation is the number by which kubectl rollout history and undo
-// name a ReplicaSet.
+// RevisionAnnotation stores the number that kubectl rollout history and undo use for a ReplicaSet.
 const RevisionAnnotation = "deployment.kubernetes.io/revision"
 
-// revisionLength is the length of a revision of Weir's making: the prefix and
-// nine characters, 36 bits, which only have to differ within one workload.
+// revisionLength covers the prefix and nine characters (36 bits). Revisions need to be unique only
+// within one workload.
 const revisionLength = 10
 
-// RevisionPrefix sets Weir's revisions apart: the Deployment controller spells
-// its hashes with the letters bcdf and the digits 4 to 9 only. Were the two
-// alike, the controller would take the canary's name for a collision and make a
-// second ReplicaSet.
+// RevisionPrefix distinguishes Weir's revisions from the Deployment controller's hashes, which use only
+// bcdf and 4 to 9. If they could be equal, the controller would treat the canary's name as a collision
+// and create a second ReplicaSet.
 const RevisionPrefix = "w"
 
-// Template is a pod template as the API server wrote it. It stays unstructured
-// from end to end: a field that this client library does not know yet must
-// reach the canary's pods like any other, and a canary whose template lacks one
-// would be rolled over by the Deployment after the handover.
+// Template is an unstructured pod template. Fields that this client library does not know must reach the
+// canary's pods. Otherwise the Deployment would replace those pods after the handover.
 type Template map[string]any
 
-// Of gives the pod template of a Deployment or ReplicaSet.
+// Of returns the pod template of a Deployment or ReplicaSet.
 func Of(obj *unstructured.Unstructured) (Template, error) {
 	t, ok, err := unstructured.NestedMap(obj.Object, "spec", "template")
 	if err != nil || !ok {
@@ -50,11 +44,9 @@ func Of(obj *unstructured.Unstructured) (Template, error) {
 	return t, nil
 }
 
-// Digest is equal for two templates exactly if they are equal to the Deployment
-// controller: in everything but the hash label. That controller compares
-// semantically, where an absent list is an empty one; the API server leaves
-// both out in most places, and digest in all. An empty object stays: a
-// container's securityContext {} is not the same as none.
+// Digest returns a hash that is equal for two templates exactly if the Deployment controller considers
+// them equal. It ignores the hash label and treats empty lists as absent. It keeps empty objects,
+// because securityContext: {} differs from no securityContext.
 func (t Template) Digest() (string, error) {
 	canonical, _ := normalize(map[string]any(t)).(map[string]any)
 	if meta, ok := canonical["metadata"].(map[string]any); ok {
@@ -70,23 +62,21 @@ func (t Template) Digest() (string, error) {
 	return hex.EncodeToString(sum[:16]), nil
 }
 
-// WithHash is a copy of the template whose pods carry the revision.
+// WithHash returns a copy of the template with the hash label set to revision.
 func (t Template) WithHash(revision string) Template {
 	out := Template((&unstructured.Unstructured{Object: t}).DeepCopy().Object)
 	_ = unstructured.SetNestedField(out, revision, "metadata", "labels", HashLabel)
 	return out
 }
 
-// WithoutHash is a copy of the template without the hash label, as a Deployment
-// has it.
+// WithoutHash returns a copy of the template without the hash label.
 func (t Template) WithoutHash() Template {
 	out := Template((&unstructured.Unstructured{Object: t}).DeepCopy().Object)
 	unstructured.RemoveNestedField(out, "metadata", "labels", HashLabel)
 	return out
 }
 
-// Equal compares two templates in all fields that this client library
-// knows, but for the hash label.
+// Equal reports whether two typed templates are equal, ignoring the hash label.
 func Equal(a, b *corev1.PodTemplateSpec) bool {
 	left, right := *a, *b
 	left.Labels, right.Labels = maps.Clone(a.Labels), maps.Clone(b.Labels)
@@ -123,9 +113,8 @@ func normalize(v any) any {
 // respell replaces the hex digits that Kubernetes never uses in a generated name.
 var respell = strings.NewReplacer("0", "g", "1", "h", "3", "j", "a", "k", "e", "m")
 
-// Revision is the revision that Weir gives to a template. It has only the characters of
-// a name that Kubernetes generates, because monitoring agents find a pod's Deployment by
-// cutting such a suffix off the name of its ReplicaSet.
+// Revision returns Weir's revision name for a digest. It uses only the characters of generated Kubernetes names,
+// because monitoring agents find a pod's Deployment by trimming such a suffix from the ReplicaSet's name.
 func Revision(digest string) string {
 	return respell.Replace(HexRevision(digest))
 }

@@ -121,8 +121,7 @@ func TestRevision(t *testing.T) {
 		}
 		seen[revision] = true
 	}
-	// The Deployment controller spells the decimal digits of a 32-bit hash with
-	// its own alphabet, in which no w occurs for a digit.
+	// The Deployment controller maps each decimal digit of its hash into this alphabet. No digit maps to w.
 	const alphabet = "bcdfghjklmnpqrstvwxz2456789"
 	for digit := '0'; digit <= '9'; digit++ {
 		if strings.HasPrefix(revision, string(alphabet[int(digit)%len(alphabet)])) {

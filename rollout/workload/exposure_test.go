@@ -17,7 +17,7 @@ func TestCheckExposure(t *testing.T) {
 	v2 := revisionOf(podTemplate("v2"))
 	stable, canary := owned(stableHash, "v1", 4), canarySet(2)
 	pods := append(podsOf(stable, 4), podsOf(canary, 2)...)
-	world := func(objs ...client.Object) []client.Object {
+	objects := func(objs ...client.Object) []client.Object {
 		return append(append([]client.Object{deployment()}, pods...), objs...)
 	}
 	pinnedWeb, seenWeb := service(pinned(stableHash)), slice("web", stableHash)
@@ -30,55 +30,55 @@ func TestCheckExposure(t *testing.T) {
 		err    error
 	}{
 		"Ready": {
-			reason: "Enough pods, each Service narrowed, and the twin has endpoints.",
-			objs:   world(stable, canary, pinnedWeb, seenWeb, twin(), ready), size: 2,
+			reason: "Enough pods, each Service pinned, and the canary Service has endpoints.",
+			objs:   objects(stable, canary, pinnedWeb, seenWeb, canaryService(), ready), size: 2,
 		},
 		"StableDown": {
 			reason: "A version may be released because stable is broken.",
-			objs: append([]client.Object{deployment(), canary, pinnedWeb, seenWeb, twin(), ready,
+			objs: append([]client.Object{deployment(), canary, pinnedWeb, seenWeb, canaryService(), ready,
 				owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) { rs.Status.AvailableReplicas = 0 })}, podsOf(canary, 2)...),
 			size: 2,
 		},
 		"TooFewPods": {
 			reason: "The weight needs more pods than are available.",
-			objs:   world(stable, canary, pinnedWeb, seenWeb, twin(), ready), size: 3, err: ErrPrecondition,
+			objs:   objects(stable, canary, pinnedWeb, seenWeb, canaryService(), ready), size: 3, err: ErrPrecondition,
 		},
 		"NoPods": {
 			reason: "No weight goes to a canary without any pod, whatever it needs.",
-			objs:   world(stable, canarySet(0), pinnedWeb, seenWeb, twin(), ready), size: 0, err: ErrPrecondition,
+			objs:   objects(stable, canarySet(0), pinnedWeb, seenWeb, canaryService(), ready), size: 0, err: ErrPrecondition,
 		},
 		"NoEndpoints": {
-			reason: "The twin has no endpoint yet: requests would fail.",
-			objs:   world(stable, canary, pinnedWeb, seenWeb, twin(), slice("web-canary", v2)), size: 2, err: ErrPrecondition,
+			reason: "The canary Service has no endpoint yet: requests would fail.",
+			objs:   objects(stable, canary, pinnedWeb, seenWeb, canaryService(), slice("web-canary", v2)), size: 2, err: ErrPrecondition,
 		},
-		"NoTwin": {
-			reason: "The twin is not there.",
-			objs:   world(stable, canary, pinnedWeb, seenWeb), size: 2, err: ErrPrecondition,
+		"NoCanaryService": {
+			reason: "The canary Service is not there.",
+			objs:   objects(stable, canary, pinnedWeb, seenWeb), size: 2, err: ErrPrecondition,
 		},
 		"NotPinned": {
-			reason: "A wide Service has the canary's pods already.",
-			objs:   world(stable, canary, service(), slice("web", ""), twin(), ready), size: 2, err: ErrPrecondition,
+			reason: "An unpinned Service has the canary's pods already.",
+			objs:   objects(stable, canary, service(), slice("web", ""), canaryService(), ready), size: 2, err: ErrPrecondition,
 		},
 		"ServiceGone": {
 			reason: "The user's Service was deleted.",
-			objs:   world(stable, canary, twin(), ready), size: 2, err: ErrPrecondition,
+			objs:   objects(stable, canary, canaryService(), ready), size: 2, err: ErrPrecondition,
 		},
 		"NoCanary": {
 			reason: "The canary was deleted.",
-			objs:   world(stable, pinnedWeb, seenWeb, twin(), ready), size: 2, err: ErrPrecondition,
+			objs:   objects(stable, pinnedWeb, seenWeb, canaryService(), ready), size: 2, err: ErrPrecondition,
 		},
 		"BeingDeleted": {
 			reason: "Somebody deletes the canary, whose pods are gone.",
-			objs: world(stable, pinnedWeb, seenWeb, twin(), ready, canarySet(2, func(rs *appsv1.ReplicaSet) {
+			objs: objects(stable, pinnedWeb, seenWeb, canaryService(), ready, canarySet(2, func(rs *appsv1.ReplicaSet) {
 				now := metav1.Now()
 				rs.DeletionTimestamp, rs.Finalizers, rs.Status.Replicas = &now, []string{metav1.FinalizerDeleteDependents}, 0
 			})),
 			size: 2, err: ErrPrecondition,
 		},
 		"EarlierTerm": {
-			reason: "This controller has not stamped the canary yet.",
+			reason: "This controller has not fenced the canary yet.",
 			edit:   func(r *v1alpha1.Rollout) { r.Status.Record.TermSeq = 9 },
-			objs:   world(stable, canary, pinnedWeb, seenWeb, twin(), ready), size: 2, err: ErrPrecondition,
+			objs:   objects(stable, canary, pinnedWeb, seenWeb, canaryService(), ready), size: 2, err: ErrPrecondition,
 		},
 	}
 	for name, tc := range cases {
@@ -97,12 +97,12 @@ func TestCheckExposure(t *testing.T) {
 	}
 }
 
-// TestCheckExposureReads: what is looked at before each write of a route is the canary, its
-// pods, and the Services.
+// TestCheckExposureReads checks that CheckExposure reads only the canary, its pods, and the Services and
+// their endpoints.
 func TestCheckExposureReads(t *testing.T) {
 	v2, canary := revisionOf(podTemplate("v2")), canarySet(2)
 	objs := append(podsOf(canary, 2), rollout(), deployment(), canary, owned(stableHash, "v1", 4),
-		service(pinned(stableHash)), slice("web", stableHash), twin(), slice("web-canary", v2, podsOf(canary, 2)...))
+		service(pinned(stableHash)), slice("web", stableHash), canaryService(), slice("web-canary", v2, podsOf(canary, 2)...))
 	c, _ := newTestClient(t, objs...)
 	reads := map[string]int{}
 	c.live = counting{c.live, reads}

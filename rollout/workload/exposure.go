@@ -17,13 +17,12 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/services"
 )
 
-// CheckExposure is what must be true of the workload and its Services, beside
-// ConfirmRaise, before a provider raises the canary's weight: no caller beside the
-// routes meets the canary; its set has taken part in this term and has enough
-// available pods; and each of its Services has ready ones. What stable has
-// ready does not count: a version may be released because stable is broken.
+// CheckExposure checks, in addition to ConfirmRaise, the preconditions for increasing the canary's
+// weight. The user's Services must exclude the canary. The canary must have a fencing token from this
+// term, enough available pods, and a ready endpoint in each canary Service. The health of the stable
+// pods does not matter, because the release may be the fix for them.
 //
-// It is asked between the read and the write of each route, so it reads that and no more.
+// It runs between the read and the write of each route, so it reads as little as possible.
 func (c *Client) CheckExposure(ctx context.Context, basis Basis, effect decide.Effect) error {
 	s := &snapshot{rollout: basis.Rollout, live: true, scope: canaryPods, podsOf: basis.Rollout.Status.Canary.Revision}
 	var slicesOf services.EndpointSlices
@@ -38,12 +37,12 @@ func (c *Client) CheckExposure(ctx context.Context, basis Basis, effect decide.E
 		return fence.Missing(err)
 	}
 	facts := s.setFacts()
-	if len(facts) == 0 { // Somebody is deleting it, and its pods are gone.
+	if len(facts) == 0 { // The ReplicaSet is terminating and has no pods.
 		return unmet("ReplicaSet %q is being deleted", s.sets[0].Name)
 	}
 	set := facts[0]
 	if set.Stamp < basis.Rollout.Status.Record.TermSeq {
-		return unmet("ReplicaSet %q has stamp %d of an earlier term", set.Name, set.Stamp)
+		return unmet("ReplicaSet %q has fencing token %d from an earlier term", set.Name, set.Stamp)
 	}
 	if set.Available < max(effect.Size, 1) {
 		return unmet("ReplicaSet %q has %d available pods of %d", set.Name, set.Available, effect.Size)
@@ -51,7 +50,7 @@ func (c *Client) CheckExposure(ctx context.Context, basis Basis, effect decide.E
 	return s.describe().CheckCanaryEndpoints(basis.Services, slicesOf)
 }
 
-// readCanary reads the set that Weir made for the release, and its pods.
+// readCanary reads the canary ReplicaSet and its pods.
 func (c *Client) readCanary(ctx context.Context, s *snapshot) error {
 	status := &s.rollout.Status
 	if s.podsOf == "" {
