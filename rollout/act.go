@@ -18,8 +18,8 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// act performs the effects in order, each on its object as it is now. The first
-// that cannot be performed ends the pass: those after it rest on it.
+// act performs the effects in order. It stops at the first failure, because later effects depend on
+// earlier ones.
 func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.Effect) error {
 	for _, effect := range effects {
 		err := r.perform(ctx, o, effect)
@@ -40,7 +40,6 @@ func (r *Reconciler) act(ctx context.Context, o *observation, effects []decide.E
 	return nil
 }
 
-// perform one effect.
 func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.Effect) error {
 	basis := o.basis()
 	target := o.target
@@ -49,9 +48,9 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	var err error
 	switch {
 	case effect.Kind == decide.EffectSetWeight && effect.Raise:
-		err = o.provider.Raise(ctx, target, effect.Weight, seq(o.rollout), r.confirmRaise(basis, effect))
+		err = o.provider.Raise(ctx, target, effect.Weight, seq(o.rollout), r.confirmIncrease(basis, effect))
 		if err == nil {
-			o.memory.raisedExposureSeq = o.rollout.Status.Record.ExposureSeq
+			o.memory.increasedExposureSeq = o.rollout.Status.Record.ExposureSeq
 		}
 	case effect.Kind == decide.EffectSetWeight:
 		err = o.provider.Lower(ctx, target, effect.Weight, seq(o.rollout))
@@ -69,33 +68,32 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	return err //nolint:wrapcheck // act names the effect
 }
 
-// confirmRaise reads everything but the routes again, between the read of a route
-// and the write that raises it.
-func (r *Reconciler) confirmRaise(basis workload.Basis, effect decide.Effect) providers.Confirm {
+// confirmIncrease returns the check that runs between reading a route and increasing its canary weight.
+func (r *Reconciler) confirmIncrease(basis workload.Basis, effect decide.Effect) providers.Confirm {
 	return func(ctx context.Context) error {
 		if err := r.Workload.CheckExposure(ctx, basis, effect); err != nil {
 			return fmt.Errorf("the canary may not have this weight: %w", err)
 		}
-		// The record comes last: what was read before it is not younger.
+		// Check the Rollout last, so that the check also covers the reads above.
 		return r.Workload.ConfirmRaise(ctx, basis)
 	}
 }
 
-// basis is what effects on the workload rest on.
+// basis returns the state that effects are checked against.
 func (o *observation) basis() workload.Basis {
-	basis := workload.Basis{Rollout: o.rollout, Services: o.facts.Services(), Beside: o.facts.Beside(), Recorded: o.recorded}
+	basis := workload.Basis{Rollout: o.rollout, Services: o.facts.Services(), Beside: o.facts.Unrouted(), Recorded: o.recorded}
 	if !o.done {
 		basis.Facts = &o.facts
 	}
 	if o.provider != nil {
 		basis.Routes = func(ctx context.Context) (providers.Observation, error) {
 			if len(o.target.Routes) == 0 {
-				return providers.Observation{Accepted: true, Processed: true}, nil // Routes that are gone carry nothing.
+				return providers.Observation{Accepted: true, Processed: true}, nil // Deleted routes carry no traffic.
 			}
 			seen, err := o.provider.Observe(ctx, o.target, true)
 			for _, cause := range causes(err) {
 				var unsupported *providers.UnsupportedError
-				// What is wrong with a route does not hide what it carries.
+				// An unsupported route still reports its weights.
 				if cause != nil && !errors.As(cause, &unsupported) {
 					return seen, cause
 				}
@@ -106,8 +104,7 @@ func (o *observation) basis() workload.Basis {
 	return basis
 }
 
-// setFinalizer changes the finalizers of the Rollout, which then has another
-// resourceVersion on which the rest of the pass rests.
+// setFinalizer adds or removes the finalizer. The rest of the reconcile uses the Rollout's new resourceVersion.
 func (r *Reconciler) setFinalizer(ctx context.Context, o *observation, set func(client.Object, string) bool) error {
 	began := r.Now()
 	changed, err := r.owners.SetFinalizer(ctx, r.Writer, o.rollout, set, v1alpha1.Finalizer)
@@ -118,5 +115,5 @@ func (r *Reconciler) setFinalizer(ctx context.Context, o *observation, set func(
 	return nil
 }
 
-// seq is the stamp of a recorded Rollout.
+// seq returns the fencing token in a Rollout's status.
 func seq(rollout *v1alpha1.Rollout) int64 { return rollout.Status.Record.Seq }

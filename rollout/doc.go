@@ -1,24 +1,21 @@
-// Package rollout is the shell around the decision core: it observes, records
-// what package decide decides, and acts.
+// Package rollout reconciles Rollouts. It observes the cluster, asks package decide for a decision,
+// records the decision and acts on it.
 //
-// One pass, in Reconcile:
+// A reconcile has four phases:
 //
 //	observe.go    reads everything, from caches first
-//	  decide      says what to record and what to do
-//	record.go     writes the decision into the Rollout's status
-//	act.go        performs the effects, each on its object as it is now
+//	  decide      returns the new status and the effects
+//	status.go     writes the decision into the Rollout's status
+//	act.go        performs the effects in order
 //
-// Caches only start a pass, and let it wait or lower exposure. Whatever else a
-// decision asks for is decided again on live reads (Decision.ReadLive). A write
-// that meets a newer object is not repeated as it was: everything is read again,
-// and decided again, at once. Only a workload whose status alone has changed is
-// written again, since its controller writes that with every pod.
+// Cached reads are enough only to wait or to decrease exposure. Any other decision is made again on live
+// reads (Decision.ReadLive). After a write conflict, the reconciler reads and decides again at once
+// instead of retrying the write. The exception is a workload in which only the status changed, because
+// its controller updates the status for every pod.
 //
-// Only the last raise, the last failure and the length of a wait (memories.go) are
-// kept between two passes and cannot be had again.
+// A restart loses only the last weight increase, the last failed write and the length of the current
+// wait (memories.go).
 //
-// Beside the passes run two watchers, only for releases under way: package
-// pods, which knows the pods of a release and calls when one is in trouble, and
-// package analysis, which looks at the metrics and calls when their verdict
-// changes.
+// Two watchers trigger reconciles during a release: package pods when a canary pod fails, and package
+// analysis when the verdict changes.
 package rollout

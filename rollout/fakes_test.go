@@ -32,40 +32,39 @@ var (
 	began = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 )
 
-// shell is a Reconciler on fakes. What happens is written into one log, in
-// order, so that a test reads as what the shell did.
-type shell struct {
+// fixture is a Reconciler with fake dependencies. It logs their calls in order, for tests to compare.
+type fixture struct {
 	*Reconciler
 	t   *testing.T
 	log []string
 
-	// decisions are given in turn, the last one for ever.
+	// decisions are returned in order, and the last one repeats.
 	decisions []decide.Decision
 	inputs    []decide.Input
-	// facts and routes are what is observed.
+	// facts and routes are the results of the Observe methods.
 	facts  workload.Facts
 	routes func(target providers.Target, live bool) (providers.Observation, error)
-	// fail gives the error of the next write of a name, once.
+	// fail maps an operation to the error that its next call returns.
 	fail    map[string]error
 	trouble bool
-	// splits says that a route is split for a Rollout that is gone.
+	// splits is true if a route is still split for a deleted Rollout.
 	splits bool
-	// going says that what is left of a Rollout that is gone is not gone at once.
-	going     bool
-	problems  []decide.Problem
-	templates []metrics.Template
-	answer    *analysis.Answer
-	warnings  []string
-	ended     []v1alpha1.ReleaseResult
-	state     telemetry.State
-	// stale are keys of Rollouts that the cache does not have.
+	// cleanupPending makes Workload.Forget report that it is not done.
+	cleanupPending bool
+	problems       []decide.Problem
+	templates      []metrics.Template
+	answer         *analysis.Answer
+	warnings       []string
+	ended          []v1alpha1.ReleaseResult
+	state          telemetry.State
+	// stale contains the Rollouts that are missing from the cache.
 	stale map[types.NamespacedName]bool
-	// outdated is what the cache has of the Rollout, if it is not the newest.
+	// outdated, if set, is the stale Rollout that the cache returns.
 	outdated *v1alpha1.Rollout
 }
 
-// newShell makes one whose API server has the objects.
-func newShell(t *testing.T, objects ...client.Object) *shell {
+// newFixture returns a fixture whose fake API server contains the objects.
+func newFixture(t *testing.T, objects ...client.Object) *fixture {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, v1alpha1.AddToScheme} {
@@ -73,7 +72,7 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 			t.Fatal(err)
 		}
 	}
-	s := &shell{t: t, fail: map[string]error{}, stale: map[types.NamespacedName]bool{}, facts: workload.Facts{Target: decide.Target{UID: "d"}}}
+	s := &fixture{t: t, fail: map[string]error{}, stale: map[types.NamespacedName]bool{}, facts: workload.Facts{Target: decide.Target{UID: "d"}}}
 	server := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).
 		WithStatusSubresource(&v1alpha1.Rollout{}, &v1alpha1.Approval{}).
 		WithIndex(&v1alpha1.Rollout{}, ReferenceIndex, IndexReferences).
@@ -105,24 +104,22 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	return s
 }
 
-// note writes a line into the log.
-func (s *shell) note(line string) { s.log = append(s.log, line) }
+func (s *fixture) note(line string) { s.log = append(s.log, line) }
 
-// once gives the error that the next write of this name is to fail with.
-func (s *shell) once(name string) error {
+// once returns and clears the error injected for an operation.
+func (s *fixture) once(name string) error {
 	err := s.fail[name]
 	delete(s.fail, name)
 	return err
 }
 
-// reconcile makes a pass over the Rollout and gives what was done in it.
-func (s *shell) reconcile() (reconcile.Result, error) {
+func (s *fixture) reconcile() (reconcile.Result, error) {
 	s.t.Helper()
 	return s.Reconcile(s.t.Context(), reconcile.Request{NamespacedName: web})
 }
 
-// rollout as the API server has it.
-func (s *shell) rollout() *v1alpha1.Rollout {
+// rollout reads the Rollout from the fake API server.
+func (s *fixture) rollout() *v1alpha1.Rollout {
 	s.t.Helper()
 	r := &v1alpha1.Rollout{}
 	if err := s.Live.Get(s.t.Context(), web, r); err != nil {
@@ -131,10 +128,10 @@ func (s *shell) rollout() *v1alpha1.Rollout {
 	return r
 }
 
-// cacheOf is the server as its informers show it.
+// cacheOf simulates an informer cache that may be stale.
 type cacheOf struct {
 	client.Reader
-	s *shell
+	s *fixture
 }
 
 func (c cacheOf) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
@@ -148,91 +145,91 @@ func (c cacheOf) Get(ctx context.Context, key client.ObjectKey, obj client.Objec
 	return c.Reader.Get(ctx, key, obj, opts...)
 }
 
-type fakeWorkload shell
+type fakeWorkload fixture
 
 func (f *fakeWorkload) Observe(context.Context, *v1alpha1.Rollout, []string, bool) (workload.Facts, error) {
-	return f.facts, (*shell)(f).once("observe the workload")
+	return f.facts, (*fixture)(f).once("observe the workload")
 }
 
 func (f *fakeWorkload) Apply(_ context.Context, basis workload.Basis, effect decide.Effect) error {
-	s := (*shell)(f)
+	s := (*fixture)(f)
 	s.note(fmt.Sprintf("%s %s at seq %d", effect.Kind, effect.Name, basis.Rollout.Status.Record.Seq))
 	return s.once(string(effect.Kind))
 }
 
 func (f *fakeWorkload) Confirm(context.Context, workload.Basis) error {
-	s := (*shell)(f)
-	s.note("check the record")
+	s := (*fixture)(f)
+	s.note("check the Rollout")
 	return s.once("check")
 }
 
 func (f *fakeWorkload) ConfirmRaise(context.Context, workload.Basis) error {
-	s := (*shell)(f)
-	s.note("check the record and the template")
+	s := (*fixture)(f)
+	s.note("check the Rollout and the template")
 	return s.once("check")
 }
 
 func (f *fakeWorkload) CheckExposure(context.Context, workload.Basis, decide.Effect) error {
-	s := (*shell)(f)
+	s := (*fixture)(f)
 	s.note("check pods and Services")
 	return s.once("check pods")
 }
 
 func (f *fakeWorkload) Forget(_ context.Context, namespace, rollout string) (bool, error) {
-	(*shell)(f).note("remove what is left of " + namespace + "/" + rollout)
-	return !f.going, nil
+	(*fixture)(f).note("remove what is left of " + namespace + "/" + rollout)
+	return !f.cleanupPending, nil
 }
 
 func (f *fakeWorkload) Warnings(context.Context, *v1alpha1.Rollout, workload.Facts) ([]string, error) {
 	return f.warnings, nil
 }
 
-type fakeProvider shell
+type fakeProvider fixture
 
 func (f *fakeProvider) Observe(_ context.Context, target providers.Target, live bool) (providers.Observation, error) {
 	return f.routes(target, live)
 }
 
-func (f *fakeProvider) Lower(_ context.Context, target providers.Target, weight int32, stamp int64) error {
-	return (*shell)(f).route("lower", target, weight, stamp)
+func (f *fakeProvider) Lower(_ context.Context, target providers.Target, weight int32, token int64) error {
+	return (*fixture)(f).route("decrease", target, weight, token)
 }
 
-func (f *fakeProvider) Raise(ctx context.Context, target providers.Target, weight int32, stamp int64, confirm providers.Confirm) error {
+func (f *fakeProvider) Raise(ctx context.Context, target providers.Target, weight int32, token int64, confirm providers.Confirm) error {
 	if err := confirm(ctx); err != nil {
 		return err
 	}
-	return (*shell)(f).route("raise", target, weight, stamp)
+	return (*fixture)(f).route("increase", target, weight, token)
 }
 
-func (f *fakeProvider) Restore(ctx context.Context, target providers.Target, stamp int64, confirm providers.Confirm) error {
+func (f *fakeProvider) Restore(ctx context.Context, target providers.Target, token int64, confirm providers.Confirm) error {
 	if err := confirm(ctx); err != nil {
 		return err
 	}
-	return (*shell)(f).route("restore", target, 0, stamp)
+	return (*fixture)(f).route("restore", target, 0, token)
 }
 
 func (f *fakeProvider) Splits(context.Context, string, string) (bool, error) { return f.splits, nil }
 
-// route notes a write of the routes.
-func (s *shell) route(what string, target providers.Target, weight int32, stamp int64) error {
-	s.note(fmt.Sprintf("%s %v to %d at seq %d", what, target.Pairs, weight, stamp))
+// route logs a write to the routes.
+func (s *fixture) route(what string, target providers.Target, weight int32, token int64) error {
+	s.note(fmt.Sprintf("%s %v to %d at seq %d", what, target.Pairs, weight, token))
 	return s.once(what)
 }
 
-type fakeTemplates shell
+type fakeTemplates fixture
 
 func (f *fakeTemplates) Resolve(context.Context, *v1alpha1.Rollout) ([]metrics.Template, []decide.Problem, error) {
 	return f.templates, slices.Clone(f.problems), nil
 }
 
-type fakeAnalyses shell
+type fakeAnalyses fixture
 
 func (f *fakeAnalyses) Follow(_ v1alpha1.Key, subject metrics.Request) {
-	(*shell)(f).note(fmt.Sprintf("look at release %d with %d templates and Services %v, step since %t",
+	(*fixture)(f).note(fmt.Sprintf("analyze release %d with %d templates and Services %v, step since %t",
 		subject.Release, len(subject.Templates), subject.CanaryServices, !subject.StepStart.IsZero()))
 }
 
-func (f *fakeAnalyses) Forget(v1alpha1.Key) { (*shell)(f).note("look no more") }
+func (f *fakeAnalyses) Forget(v1alpha1.Key) { (*fixture)(f).note("analyze nothing") }
 
 func (f *fakeAnalyses) Answer(v1alpha1.Key) (analysis.Answer, bool) {
 	if f.answer == nil {
@@ -241,13 +238,13 @@ func (f *fakeAnalyses) Answer(v1alpha1.Key) (analysis.Answer, bool) {
 	return *f.answer, true
 }
 
-type fakePods shell
+type fakePods fixture
 
 func (f *fakePods) Follow(_ v1alpha1.Key, release pods.Release) {
-	(*shell)(f).note("watch pods of " + strings.Trim(release.Stable+" "+release.Canary, " "))
+	(*fixture)(f).note("watch pods of " + strings.Trim(release.Stable+" "+release.Canary, " "))
 }
 
-func (f *fakePods) Forget(v1alpha1.Key) { (*shell)(f).note("watch no pods") }
+func (f *fakePods) Forget(v1alpha1.Key) { (*fixture)(f).note("watch no pods") }
 
 func (f *fakePods) Trouble(v1alpha1.Key) bool {
 	trouble := f.trouble
@@ -257,13 +254,13 @@ func (f *fakePods) Trouble(v1alpha1.Key) bool {
 
 func (f *fakePods) TellAgain(v1alpha1.Key) { f.trouble = true }
 
-type fakeEvents shell
+type fakeEvents fixture
 
 func (f *fakeEvents) Eventf(_, _ runtime.Object, eventtype, reason, action, note string, args ...any) {
-	(*shell)(f).note(fmt.Sprintf("event %s %s %s: %s", eventtype, reason, action, fmt.Sprintf(note, args...)))
+	(*fixture)(f).note(fmt.Sprintf("event %s %s %s: %s", eventtype, reason, action, fmt.Sprintf(note, args...)))
 }
 
-type fakeTelemetry shell
+type fakeTelemetry fixture
 
 func (f *fakeTelemetry) Pass(string, time.Duration) {}
 func (f *fakeTelemetry) Effect(string, error)       {}
@@ -271,9 +268,9 @@ func (f *fakeTelemetry) ReleaseEnded(_ string, result v1alpha1.ReleaseResult) {
 	f.ended = append(f.ended, result)
 }
 func (f *fakeTelemetry) Set(_ v1alpha1.Key, state telemetry.State) { f.state = state }
-func (f *fakeTelemetry) Forget(v1alpha1.Key)                       { (*shell)(f).note("count no more") }
+func (f *fakeTelemetry) Forget(v1alpha1.Key)                       { (*fixture)(f).note("count no more") }
 
-// newRollout is a Rollout of Deployment web at rest.
+// newRollout returns an idle Rollout for Deployment web.
 func newRollout(with ...func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	r := &v1alpha1.Rollout{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web", UID: "web-uid", CreationTimestamp: metav1.NewTime(began)},

@@ -8,7 +8,7 @@ import (
 	"github.com/weir-dev/weir/rollout/pods"
 )
 
-// follow begins or ends what runs beside the passes, as the release stands now.
+// follow starts or stops the pod watch and the analysis to match the state of the release.
 func (r *Reconciler) follow(o *observation) {
 	rollout, name := o.rollout, key(o.rollout)
 	status := &rollout.Status
@@ -25,7 +25,7 @@ func (r *Reconciler) follow(o *observation) {
 	}
 	release := pods.Release{Number: status.Release.Number, Canary: status.Canary.Revision, RevisionLabel: o.facts.RevisionLabel}
 	if len(o.templates) > 0 {
-		release.Stable = status.Stable.Revision // Only metrics need to know its pods.
+		release.Stable = status.Stable.Revision // Only the analysis needs the stable pods.
 	}
 	r.Pods.Follow(name, release)
 	subject := o.subject()
@@ -36,7 +36,7 @@ func (r *Reconciler) follow(o *observation) {
 	r.Analyses.Follow(name, subject)
 }
 
-// subject is what the metrics are asked about the release as it stands.
+// subject returns the analysis request for the current release.
 func (o *observation) subject() metrics.Request {
 	rollout, status := o.rollout, &o.rollout.Status
 	subject := analysis.Subject(rollout, o.templates)
@@ -44,8 +44,8 @@ func (o *observation) subject() metrics.Request {
 	if rollout.Spec.Analysis != nil {
 		subject.NextWeight = decide.WeightAfter(rollout, o.facts.Target.Replicas, o.input.Provider)
 	}
-	// Without a route connections that last keep to the old pods, and users of sessions differ in
-	// how much they ask for.
+	// The weight predicts the share of requests only with a route and without sessions. Otherwise
+	// long-lived connections stay on the old pods, or some sessions send more requests than others.
 	if t := rollout.Spec.Traffic; o.provider != nil && t != nil && t.SessionAffinity == nil && !o.sticky {
 		subject.Weight = decide.AllowedWeight(status)
 	}
@@ -58,8 +58,7 @@ func (o *observation) subject() metrics.Request {
 	return subject
 }
 
-// measured tells whether the metrics of a release count at its stage: from its
-// first exposure to its promotion.
+// measured reports whether the release is between its first exposure and its promotion, when metrics count.
 func measured(rollout *v1alpha1.Rollout) bool {
 	stage := rollout.Status.Release.Stage
 	return stage == v1alpha1.StageProgressing || stage == v1alpha1.StagePromoting

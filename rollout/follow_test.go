@@ -20,7 +20,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// TestSubject: what the Rollout says of its analysis goes to the evaluator.
+// TestSubject checks that the Rollout's analysis settings reach the evaluator.
 func TestSubject(t *testing.T) {
 	rate, tenth, weight := intstr.FromInt32(5), intstr.FromString("0.1%"), intstr.FromInt32(25)
 	cases := map[string]struct {
@@ -36,7 +36,7 @@ func TestSubject(t *testing.T) {
 			want:     metrics.Request{FalseRollbackRate: 0.05, Sensitivity: v1alpha1.SensitivityHigh, NextWeight: 2500},
 		},
 		"BelowOne": {
-			reason:   "so is one below one percent",
+			reason:   "a rate below one percent is converted too",
 			analysis: &v1alpha1.Analysis{FalseRollbackRate: &tenth},
 			want:     metrics.Request{FalseRollbackRate: 0.001, WarmUp: time.Minute, NextWeight: 2500},
 		},
@@ -63,20 +63,20 @@ func TestGone(t *testing.T) {
 			Spec:       appsv1.DeploymentSpec{Paused: true},
 		}
 	}
-	s := newShell(t, deployment("web", "web"), deployment("api", "api"))
-	s.going = true
-	if result, err := s.reconcile(); err != nil || result.RequeueAfter != goneInterval {
-		t.Errorf("what takes its time is looked at again: got %+v, %v", result, err)
+	s := newFixture(t, deployment("web", "web"), deployment("api", "api"))
+	s.cleanupPending = true
+	if result, err := s.reconcile(); err != nil || result.RequeueAfter != cleanupInterval {
+		t.Errorf("an unfinished cleanup must requeue: got %+v, %v", result, err)
 	}
-	want := []string{"watch no pods", "look no more", "count no more", "patch web",
+	want := []string{"watch no pods", "analyze nothing", "count no more", "patch web",
 		"event Warning NotReleased LetGo: Rollout web is gone, and this Deployment stays paused: 'kubectl rollout resume deployment/web' rolls out its template",
 		"remove what is left of shop/web"}
 	if diff := cmp.Diff(want, s.log); diff != "" {
-		t.Errorf("what is gone is let go: -want, +got:\n%s", diff)
+		t.Errorf("cleanup of a deleted Rollout: -want, +got:\n%s", diff)
 	}
-	s.log, s.going = nil, false
+	s.log, s.cleanupPending = nil, false
 	if result, err := s.reconcile(); err != nil || result.RequeueAfter != 0 {
-		t.Errorf("what has gone is not looked at again: got %+v, %v", result, err)
+		t.Errorf("a finished cleanup must not requeue: got %+v, %v", result, err)
 	}
 	s.log, s.splits = nil, true
 	if result, err := s.reconcile(); err != nil || result.RequeueAfter != 0 {
@@ -106,7 +106,8 @@ func (c *canaryIngresses) DeleteAbandoned(context.Context, string, string) error
 	return nil
 }
 
-// A restore has brought back a canary Ingress, but not its Rollout.
+// TestGoneBeforeRestore checks the cleanup of a canary Ingress that was restored from backup without its
+// Rollout.
 func TestGoneBeforeRestore(t *testing.T) {
 	serving := &appsv1.ReplicaSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web-w1", Labels: map[string]string{v1alpha1.ManagedLabel: "web"}},
@@ -122,7 +123,7 @@ func TestGoneBeforeRestore(t *testing.T) {
 		"the canary has pods":        {age: decide.RestoreTime, objects: []client.Object{serving}, stays: true},
 	} {
 		ingresses := canaryIngresses{&networkingv1.Ingress{ObjectMeta: metav1.ObjectMeta{Name: "weir-web", CreationTimestamp: metav1.NewTime(began.Add(-tc.age))}}}
-		s := newShell(t, tc.objects...)
+		s := newFixture(t, tc.objects...)
 		s.RouteOwner = &ingresses
 		result, err := s.reconcile()
 		if err != nil {
@@ -135,10 +136,10 @@ func TestGoneBeforeRestore(t *testing.T) {
 	}
 }
 
-// TestGoneWithWhatAdmissionWrote: the cache, as it is here, does not have the
-// annotation of who was refused.
-func TestGoneWithWhatAdmissionWrote(t *testing.T) {
-	s := newShell(t, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{
+// TestGoneRemovesPolicyAnnotations checks that the policy's annotations are removed, including one that
+// the cache strips.
+func TestGoneRemovesPolicyAnnotations(t *testing.T) {
+	s := newFixture(t, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "shop", Name: "web", Labels: map[string]string{v1alpha1.RolloutLabel: "web"},
 		Annotations: map[string]string{v1alpha1.ChangedByAnnotation: "flux", v1alpha1.ResumeRefusedAnnotation: "ann", "a": "b"},
 	}})
@@ -165,7 +166,8 @@ func TestGoneWithWhatAdmissionWrote(t *testing.T) {
 	}
 }
 
-// TestGoneWhilePaused: what Weir has held for a Rollout that is gone would never ship.
+// TestGoneWhilePaused checks that deleting a Rollout resumes the Deployment only if Weir held an untried
+// template.
 func TestGoneWhilePaused(t *testing.T) {
 	canary := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web-w1", Labels: map[string]string{v1alpha1.ManagedLabel: "web"}}}
 	cases := map[string]struct {
@@ -175,17 +177,17 @@ func TestGoneWhilePaused(t *testing.T) {
 		paused      bool
 	}{
 		"Held":       {reason: "a template that was never tried rolls out", annotations: map[string]string{v1alpha1.PausedByAnnotation: v1alpha1.PausedByWeir}},
-		"HeldByOld":  {reason: "nor one of which an older policy has left no word why it is held", annotations: map[string]string{v1alpha1.ChangedByAnnotation: "flux"}, paused: true},
+		"HeldByOld":  {reason: "a template that an older policy held for an unknown reason stays paused", annotations: map[string]string{v1alpha1.ChangedByAnnotation: "flux"}, paused: true},
 		"RolledBack": {reason: "a version that was rolled back does not", annotations: map[string]string{v1alpha1.PausedByAnnotation: v1alpha1.PausedByRollback}, paused: true},
-		"ByUser":     {reason: "nor what somebody else has paused", annotations: map[string]string{v1alpha1.PausedByAnnotation: "ann", v1alpha1.ChangedByAnnotation: "flux"}, paused: true},
+		"ByUser":     {reason: "a user's pause stays", annotations: map[string]string{v1alpha1.PausedByAnnotation: "ann", v1alpha1.ChangedByAnnotation: "flux"}, paused: true},
 		"Releasing": {
-			reason:      "nor a version that was being released when the Rollout was deleted by force",
+			reason:      "a forced deletion during a release leaves the Deployment paused",
 			annotations: map[string]string{v1alpha1.PausedByAnnotation: v1alpha1.PausedByWeir}, others: []client.Object{canary}, paused: true,
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, append(tc.others, &appsv1.Deployment{
+			s := newFixture(t, append(tc.others, &appsv1.Deployment{
 				ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web", Labels: map[string]string{v1alpha1.RolloutLabel: "web"}, Annotations: tc.annotations},
 				Spec:       appsv1.DeploymentSpec{Paused: true},
 			})...)
@@ -203,10 +205,9 @@ func TestGoneWhilePaused(t *testing.T) {
 	}
 }
 
-// TestGoneInHandover: nobody would take the veto away any more, and only the veto
-// may be what holds a template.
+// TestGoneInHandover checks that deleting a Rollout during a handover replaces the handover lock with a pause.
 func TestGoneInHandover(t *testing.T) {
-	s := newShell(t, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{
+	s := newFixture(t, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "shop", Name: "web", Labels: map[string]string{v1alpha1.RolloutLabel: "web"},
 		Annotations: map[string]string{v1alpha1.HandoverAnnotation: "w1", "a": "b"},
 	}})
@@ -218,6 +219,6 @@ func TestGoneInHandover(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(map[string]string{"a": "b", v1alpha1.PausedByAnnotation: v1alpha1.PausedByWeir}, got.Annotations); diff != "" || !got.Spec.Paused {
-		t.Errorf("the veto goes, and the workload is paused: paused %t, -want, +got:\n%s", got.Spec.Paused, diff)
+		t.Errorf("the handover lock goes, and the workload is paused: paused %t, -want, +got:\n%s", got.Spec.Paused, diff)
 	}
 }

@@ -10,22 +10,22 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// memories holds what this process remembers of each Rollout. The zero value is ready for use.
+// memories stores the in-memory state of each Rollout. The zero value is ready to use.
 type memories struct {
 	byName sync.Map
 }
 
-// memory is what is remembered of one Rollout. The UID tells it from an earlier one of its name.
+// memory is the in-memory state of one Rollout. The UID distinguishes Rollouts that reuse a name.
 type memory struct {
 	decide.Memory
 	uid types.UID
-	// raisedExposureSeq is the exposure for which this process last raised the routes, or 0. By
-	// that the core knows a split that a tool took away before any pass saw it. A restart forgets
-	// it, and then one such rewrite is not counted.
-	raisedExposureSeq int64
+	// increasedExposureSeq identifies the exposure for which this process last increased the weight, or is
+	// 0. It lets package decide detect a split that a tool reverted before any reconcile saw it. After a
+	// restart, one such revert may go uncounted.
+	increasedExposureSeq int64
 }
 
-// of returns the memory of a Rollout. Only its pass may use it.
+// of returns the memory of a Rollout. Only that Rollout's reconcile may use it.
 func (m *memories) of(rollout *v1alpha1.Rollout) *memory {
 	name := client.ObjectKeyFromObject(rollout)
 	stored, _ := m.byName.Load(name)
@@ -37,5 +37,4 @@ func (m *memories) of(rollout *v1alpha1.Rollout) *memory {
 	return known
 }
 
-// forget drops the memory of a Rollout that is gone.
 func (m *memories) forget(name types.NamespacedName) { m.byName.Delete(name) }

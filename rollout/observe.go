@@ -22,38 +22,36 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// observation is everything that one pass read.
+// observation is everything that one reconcile has read.
 type observation struct {
 	rollout *v1alpha1.Rollout
 	memory  *memory
 	facts   workload.Facts
-	// provider of the routes, nil without any, and what it is to split.
+	// provider splits the routes in target. It is nil if there are no routes.
 	provider  providers.Router
 	target    providers.Target
 	templates []metrics.Template
-	// requests are the counters of what carries the routes, nil while they are not known,
-	// and where uncounted says why there are none.
+	// requests are the request counters of the gateway or mesh. They are nil if not known yet, or if
+	// there are none, in which case uncounted gives the reason.
 	requests  *metrics.RequestCounters
 	uncounted string
 	input     decide.Input
 	// sticky and warnings are what the provider reports about the routes.
 	sticky   bool
 	warnings []string
-	// recorded is when the pass began to write the Rollout as it is here, zero if
-	// it has not.
+	// recorded is when this reconcile began its last write of the Rollout, or zero if it made none.
 	recorded time.Time
-	// done says that an effect of the pass was on the workload or its Services.
+	// done is true once an effect on the workload or its Services has run, which makes facts stale.
 	done bool
 }
 
-// observe reads everything that a decision about a Rollout may rest on; live
-// asks the API server. An error is never an observation: an object that cannot
-// be read is not one that is not there.
+// observe reads the input for a decision, from the API server if live is true. A failed read is an
+// error, and is never treated as a missing object.
 func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, live bool) (*observation, error) {
 	o := &observation{rollout: rollout, memory: r.memories.of(rollout)}
 	o.input = decide.Input{
 		Term: r.Term, Fresh: live, Rollout: rollout, Provider: rollout.Spec.Provider(),
-		RaisedExposureSeq: o.memory.raisedExposureSeq, Memory: o.memory.Memory,
+		RaisedExposureSeq: o.memory.increasedExposureSeq, Memory: o.memory.Memory,
 		DefaultReadyWhen: r.ReadyWhen,
 	}
 	reads, readCtx := errgroup.WithContext(ctx)
@@ -72,12 +70,11 @@ func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, liv
 	if err := r.observeAnalysis(ctx, o); err != nil {
 		return nil, err
 	}
-	// The time is read last: nothing above is younger than it.
+	// Read the clock last, so that no observation is later than Now.
 	o.input.Now = r.Now()
 	return o, nil
 }
 
-// read the Rollout.
 func (r *Reconciler) read(ctx context.Context, key types.NamespacedName, live bool) (*v1alpha1.Rollout, error) {
 	cache := r.Cached
 	if live {
@@ -92,7 +89,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 		Namespace: o.rollout.Namespace, Owner: o.rollout.Name, OwnerUID: string(o.rollout.UID), Releasing: measured(o.rollout),
 		Routes: routes(o.rollout), Pairs: pairs(o.rollout.Status.Traffic.Services),
 		Extras:  o.rollout.Spec.Extras(o.rollout.Status.Record.DesiredExtras),
-		Planned: planned(o.rollout), PlannedWeights: plannedWeights(o.rollout),
+		Planned: plannedRules(o.rollout), PlannedWeights: plannedWeights(o.rollout),
 		Session: session(o.rollout, decide.AllowedWeight(&o.rollout.Status)), Watching: analysis.StableSince(o.rollout) != nil,
 	}
 	var seen providers.Observation
@@ -106,8 +103,8 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	if o.facts, err = r.Workload.Observe(ctx, o.rollout, seen.Services, live); err != nil {
 		return fmt.Errorf("cannot observe the workload: %w", err)
 	}
-	// Only now it is known which Services select the workload. Where those are
-	// others than thought, the routes mean something else.
+	// The routes were read before the workload's Services were known. Read them again if the Services
+	// differ from the status, or if a release is about to start.
 	if found := pairs(o.facts.Services()); o.provider != nil && (!slices.Equal(found, o.target.Pairs) || o.isDue()) {
 		o.target.Starting = o.isDue()
 		o.target.Releasing = o.target.Releasing || o.target.Starting
@@ -121,8 +118,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	o.input.Target, o.input.Sets, o.input.Backends = o.facts.Target, o.facts.Sets, o.facts.Backends
 	o.input.Preview, o.input.Jobs = o.facts.Preview, o.facts.Jobs
 	o.input.Failures, o.input.Restart = o.facts.Failures, o.facts.Restart
-	// A missing workload is said before what is wrong with its routes, and missing
-	// routes before what is not found behind them.
+	// Report the root cause first: a missing workload, then the routes, then their backends.
 	if o.facts.Target.UID == "" {
 		o.input.Problems = append(slices.Clone(o.facts.Problems), o.input.Problems...)
 	} else {
@@ -131,7 +127,7 @@ func (r *Reconciler) observeTraffic(ctx context.Context, o *observation, live bo
 	if o.provider != nil {
 		o.input.Route = route(seen, len(o.target.Routes), o.target.Extras)
 	}
-	o.counted(seen)
+	o.setCounters(seen)
 	o.sticky, o.warnings = seen.Sticky, seen.Warnings
 	return nil
 }
@@ -143,8 +139,7 @@ func (o *observation) isDue() bool {
 		!slices.Contains([]string{"", status.Stable.Revision, status.Release.FailedRevision}, revision)
 }
 
-// observeRoutes reads the routes. What is wrong with them becomes a Problem;
-// those that do not exist are left out, since they carry nothing.
+// observeRoutes reads the routes and adds their problems to o. It skips missing routes, which carry no traffic.
 func (r *Reconciler) observeRoutes(ctx context.Context, o *observation, live bool) (providers.Observation, error) {
 	for {
 		seen, err := o.provider.Observe(ctx, o.target, live)
@@ -168,13 +163,12 @@ func (r *Reconciler) observeRoutes(ctx context.Context, o *observation, live boo
 			return providers.Observation{}, nil
 		}
 		o.input.Problems = slices.DeleteFunc(o.input.Problems, func(p decide.Problem) bool {
-			return p.Reason == v1alpha1.ReasonUnsupported // They are found again.
+			return p.Reason == v1alpha1.ReasonUnsupported // The next iteration reports these again.
 		})
 	}
 }
 
-// dropRoute leaves out a route that does not exist. That is a problem if the
-// spec names it.
+// dropRoute removes a missing route from the target, and adds a problem if the spec names the route.
 func (o *observation) dropRoute(missing *providers.NotFoundError) {
 	is := func(ref v1alpha1.RouteReference) bool { return ref.Kind == missing.Kind && ref.Name == missing.Name }
 	o.target.Routes = slices.DeleteFunc(slices.Clone(o.target.Routes), is)
@@ -183,12 +177,12 @@ func (o *observation) dropRoute(missing *providers.NotFoundError) {
 	}
 }
 
-// problem notes something that keeps the Rollout from working.
+// problem adds a reason why the Rollout cannot work.
 func (o *observation) problem(reason, field, message string) {
 	o.input.Problems = append(o.input.Problems, decide.Problem{Reason: reason, Field: field, Message: message})
 }
 
-// causes are the errors that an error was joined from.
+// causes splits a joined error into its parts.
 func causes(err error) []error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		return joined.Unwrap()
@@ -196,9 +190,9 @@ func causes(err error) []error {
 	return []error{err}
 }
 
-// route gives what a provider saw to the core. Over no routes at all the lowest
-// stamp is beyond any: there is nothing that could carry an older split.
-func route(seen providers.Observation, routes int, extras *v1alpha1.Extras) *decide.Route {
+// route converts a provider's observation for package decide. Without routes it reports the highest
+// possible fencing token, because no route can carry an outdated split.
+func route(seen providers.Observation, routes int, rules *v1alpha1.Extras) *decide.Route {
 	if routes == 0 {
 		return &decide.Route{Accepted: true, Processed: true, Stamp: math.MaxInt64}
 	}
@@ -210,13 +204,13 @@ func route(seen providers.Observation, routes int, extras *v1alpha1.Extras) *dec
 		Whole: seen.Whole, Stray: seen.Stray, Loose: seen.Loose, Sticky: seen.Sticky,
 	}
 	if seen.Extras {
-		out.Extras = extras.ID()
+		out.Extras = rules.ID()
 	}
 	return out
 }
 
-// planned are the extras of all steps.
-func planned(rollout *v1alpha1.Rollout) []*v1alpha1.Extras {
+// plannedRules returns the routing rules of all steps.
+func plannedRules(rollout *v1alpha1.Rollout) []*v1alpha1.Extras {
 	var out []*v1alpha1.Extras
 	for i := range rollout.Spec.Steps {
 		if e := &rollout.Spec.Steps[i].Extras; e.ID() != "" {
@@ -226,7 +220,7 @@ func planned(rollout *v1alpha1.Rollout) []*v1alpha1.Extras {
 	return out
 }
 
-// plannedWeights are the weights of all steps. With routes they do not depend on the number of pods.
+// plannedWeights returns the weights of all steps. With routes, weights do not depend on the number of pods.
 func plannedWeights(rollout *v1alpha1.Rollout) []int32 {
 	var out []int32
 	for _, step := range decide.Exposures(&rollout.Spec, 1, rollout.Spec.Provider()) {
@@ -235,9 +229,8 @@ func plannedWeights(rollout *v1alpha1.Rollout) []int32 {
 	return out
 }
 
-// routes are those of the spec and, while a release or its remains are there,
-// those that it was split on: a route that was taken out of the spec still has
-// to be given back.
+// routes returns the routes in the spec and, unless the Rollout is idle, the routes in the status. A
+// split route must be restored even if it was removed from the spec.
 func routes(rollout *v1alpha1.Rollout) []v1alpha1.RouteReference {
 	var refs []v1alpha1.RouteReference
 	if t := rollout.Spec.Traffic; t != nil {
@@ -255,7 +248,7 @@ func routes(rollout *v1alpha1.Rollout) []v1alpha1.RouteReference {
 	return refs
 }
 
-// pairs of each of the user's Services with the canary's.
+// pairs pairs each of the user's Services with its canary Service, sorted by name.
 func pairs(services []string) []providers.Pair {
 	if len(services) == 0 {
 		return nil
@@ -267,9 +260,9 @@ func pairs(services []string) []providers.Pair {
 	return out
 }
 
-// approvals are those of a Rollout, oldest first. They are read live while one
-// can end the release, or hold it back. At other stages one more can only start
-// what is decided again, so that the cache suffices even for a live pass.
+// approvals returns a Rollout's Approvals, oldest first. It reads them live only in stages where an
+// Approval can end or delay the release. In other stages a new Approval only starts something, which a
+// later reconcile can do, so the cache is enough.
 func (r *Reconciler) approvals(ctx context.Context, rollout *v1alpha1.Rollout, live bool) ([]v1alpha1.Approval, error) {
 	reader := r.Cached
 	if live && measured(rollout) {
@@ -287,23 +280,23 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 	o.templates = templates
 	problems = append(problems, o.signalProblems()...)
 	if answer, ok := r.Analyses.Answer(key(o.rollout)); ok {
-		o.answered(answer)
+		o.setAnswer(answer)
 	}
 	switch {
 	case len(problems) == 0:
 	case o.rollout.Spec.Analysis.Reports():
-		o.unanswered(problems[0])
+		o.setNoData(problems[0])
 	default:
 		o.input.Problems = append(o.input.Problems, problems...)
 	}
 	return nil
 }
 
-// answered notes what the metrics say.
-func (o *observation) answered(answer analysis.Answer) {
+// setAnswer adds the verdict and the measured traffic share to the input.
+func (o *observation) setAnswer(answer analysis.Answer) {
 	if answer.Verdict != nil {
-		// The runner calls when the answer has changed. Estimates alone are no change, since they
-		// differ with each look: the core asks for them by time.
+		// The analysis triggers a reconcile when its answer changes. Estimates differ in every
+		// evaluation, so they trigger none and package decide polls for them.
 		verdict := *answer.Verdict
 		verdict.StepStart = answer.StepStart
 		o.input.Verdict = &verdict
@@ -315,10 +308,9 @@ func (o *observation) answered(answer analysis.Answer) {
 	}
 }
 
-// unanswered notes what keeps an analysis that only reports from its metrics. That must
-// not hold a release, so it is no Problem but what the analysis says, unless the metrics
-// that can be asked show a failure.
-func (o *observation) unanswered(problem decide.Problem) {
+// setNoData turns a problem of a report-only analysis into a NoData verdict, so that it does not block
+// the release. A Fail verdict from the remaining metrics takes precedence.
+func (o *observation) setNoData(problem decide.Problem) {
 	status, v := &o.rollout.Status, gate.Verdict{}
 	if o.input.Verdict != nil {
 		v = *o.input.Verdict

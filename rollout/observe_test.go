@@ -82,7 +82,7 @@ func TestObserveRoutes(t *testing.T) {
 			want: &decide.Route{Accepted: true, Processed: true},
 		},
 		"Unsupported": {
-			reason:  "a route that cannot be split is still seen, so that it can be lowered",
+			reason:  "an unsupported route is still observed, so that its weight can be decreased",
 			rollout: newRollout(routed("web")),
 			routes: func(providers.Target, bool) (providers.Observation, error) {
 				return providers.Observation{Split: true, Weight: 500}, errors.Join(refused)
@@ -104,7 +104,7 @@ func TestObserveRoutes(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, tc.rollout)
+			s := newFixture(t, tc.rollout)
 			s.routes = tc.routes
 			o, err := s.observe(t.Context(), s.rollout(), false)
 			if tc.err {
@@ -127,7 +127,7 @@ func TestObserveRoutes(t *testing.T) {
 }
 
 func TestPairsComeFromTheServicesThatSelectTheWorkload(t *testing.T) {
-	s := newShell(t, newRollout(routed("web")))
+	s := newFixture(t, newRollout(routed("web")))
 	s.facts.Backends = []decide.Backend{{Name: "web", Exists: true}, {Name: "web-canary", Canary: true}}
 	var asked [][]providers.Pair
 	s.routes = func(target providers.Target, _ bool) (providers.Observation, error) {
@@ -143,7 +143,7 @@ func TestPairsComeFromTheServicesThatSelectTheWorkload(t *testing.T) {
 		t.Errorf("the routes are read again for the pairs that were found: -want, +got:\n%s", diff)
 	}
 	if !o.input.Route.Split || !o.input.Fresh {
-		t.Errorf("the second look counts: got %+v, fresh %t", o.input.Route, o.input.Fresh)
+		t.Errorf("the second read counts: got %+v, fresh %t", o.input.Route, o.input.Fresh)
 	}
 }
 
@@ -169,26 +169,26 @@ func TestOthers(t *testing.T) {
 		label  string
 		want   string
 	}{
-		"Alone":    {reason: "one workload, one Rollout", mine: newRollout(), other: named("other", "o", time.Hour, onAPI)},
-		"Younger":  {reason: "the older of two counts", mine: newRollout(), other: named("other", "o", -time.Hour)},
-		"Older":    {reason: "the younger of two says so", mine: newRollout(), other: named("other", "o", time.Hour), want: workloadTaken},
-		"SameAge":  {reason: "of two made in the same second the smaller UID counts", mine: newRollout(), other: named("other", "a", 0), want: workloadTaken},
-		"Labelled": {reason: "of two made in the same second the one counts that has labelled the workload", mine: newRollout(), other: named("other", "a", 0), label: newRollout().Name},
-		"OtherLabelled": {
+		"Alone":   {reason: "one workload, one Rollout", mine: newRollout(), other: named("other", "o", time.Hour, onAPI)},
+		"Younger": {reason: "the older of two counts", mine: newRollout(), other: named("other", "o", -time.Hour)},
+		"Older":   {reason: "the younger of two says so", mine: newRollout(), other: named("other", "o", time.Hour), want: workloadTaken},
+		"SameAge": {reason: "of two made in the same second the smaller UID counts", mine: newRollout(), other: named("other", "a", 0), want: workloadTaken},
+		"Labeled": {reason: "of two made in the same second the one counts that has labelled the workload", mine: newRollout(), other: named("other", "a", 0), label: newRollout().Name},
+		"OtherLabeled": {
 			reason: "however old the other one is", mine: newRollout(), other: named("other", "o", -time.Hour), label: "other", want: workloadTaken,
 		},
 		"Off":       {reason: "a workload that is taken out of Weir's hands belongs to the older", mine: newRollout(), other: named("other", "o", time.Hour), label: v1alpha1.RolloutOff, want: workloadTaken},
-		"Elsewhere": {reason: "another namespace is another world", mine: newRollout(), other: func() client.Object { r := named("other", "o", time.Hour); r.Namespace = "x"; return r }()},
+		"Elsewhere": {reason: "Rollouts in different namespaces do not conflict", mine: newRollout(), other: func() client.Object { r := named("other", "o", time.Hour); r.Namespace = "x"; return r }()},
 		"SharedRoute": {
 			reason: "several workloads may share a route", mine: newRollout(routed("web")),
 			other: named("other", "o", time.Hour, onAPI, routed("web")),
 		},
 		"SharedService": {
-			reason: "but not a Service behind it", mine: newRollout(routed("web")),
+			reason: "Rollouts may not share a Service behind a route", mine: newRollout(routed("web")),
 			other: named("other", "o", time.Hour, onAPI, routed("web"), withService), want: routeTaken(`Service "web"`),
 		},
 		"SharedRule": {
-			reason: "nor a rule that both name", mine: newRollout(routed("web"), rule("a")),
+			reason: "Rollouts may not name the same rule", mine: newRollout(routed("web"), rule("a")),
 			other: named("other", "o", time.Hour, onAPI, routed("web"), rule("a")), want: routeTaken(`rule "a"`),
 		},
 		"OtherRule": {
@@ -198,7 +198,7 @@ func TestOthers(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, tc.mine, tc.other)
+			s := newFixture(t, tc.mine, tc.other)
 			s.facts.Backends = []decide.Backend{{Name: "web", Exists: true}}
 			s.facts.Target.Label = tc.label
 			s.routes = func(providers.Target, bool) (providers.Observation, error) { return providers.Observation{}, nil }
@@ -218,7 +218,7 @@ func TestOthers(t *testing.T) {
 }
 
 func TestObserveAnalysis(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+	s := newFixture(t, newRollout(progressing))
 	s.problems = []decide.Problem{{Reason: v1alpha1.ReasonInvalidSpec, Message: "no such template"}}
 	s.answer = &analysis.Answer{
 		Verdict:   &metrics.Verdict{Release: 7, Revision: "w1", Value: v1alpha1.VerdictFail, Step: v1alpha1.VerdictFail, Reason: "r", Message: "m", WindowEnd: began},
@@ -234,16 +234,16 @@ func TestObserveAnalysis(t *testing.T) {
 		t.Errorf("the newest verdict goes to the core as it is: -want, +got:\n%s", diff)
 	}
 	if diff := cmp.Diff(&decide.Measured{Canary: 5, Total: 100, Start: began, End: began.Add(time.Second)}, o.input.Measured); diff != "" {
-		t.Errorf("so does the measured share: -want, +got:\n%s", diff)
+		t.Errorf("measured share: -want, +got:\n%s", diff)
 	}
 	if diff := cmp.Diff(s.problems, o.input.Problems); diff != "" {
-		t.Errorf("so does what is wrong with the templates: -want, +got:\n%s", diff)
+		t.Errorf("template problems: -want, +got:\n%s", diff)
 	}
 }
 
-// TestReportIsNotHeld: what keeps an analysis that only reports from its metrics is shown as
-// missing data, and is no problem of the Rollout.
-func TestReportIsNotHeld(t *testing.T) {
+// TestReportOnlyIsNotBlocked checks that a problem in a report-only analysis shows as missing data and does not
+// block the release.
+func TestReportOnlyIsNotBlocked(t *testing.T) {
 	problem := decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Message: `AnalysisTemplate "a" does not exist`}
 	reports := func(r *v1alpha1.Rollout) {
 		r.Spec.Analysis = &v1alpha1.Analysis{Enforcement: v1alpha1.EnforcementReport}
@@ -266,7 +266,7 @@ func TestReportIsNotHeld(t *testing.T) {
 	}{
 		"AtRest": {reason: "without a release there is nothing to report on", rollout: newRollout(reports)},
 		"Alone":  {reason: "the problem is what the analysis says", rollout: newRollout(reports, progressing, verified), want: &missing},
-		"Others": {reason: "beside what other templates show", rollout: newRollout(reports, progressing, verified), answer: answer(v1alpha1.VerdictPass), want: &partly},
+		"Others": {reason: "the results of other templates are kept", rollout: newRollout(reports, progressing, verified), answer: answer(v1alpha1.VerdictPass), want: &partly},
 		"Failure": {
 			reason: "a failure that they show is worse", rollout: newRollout(reports, progressing, verified), answer: answer(v1alpha1.VerdictFail),
 			want: &gate.Verdict{Release: 7, Revision: "w1", StepStart: began, Value: v1alpha1.VerdictFail, Step: v1alpha1.VerdictFail, Metrics: others},
@@ -274,14 +274,14 @@ func TestReportIsNotHeld(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, tc.rollout)
+			s := newFixture(t, tc.rollout)
 			s.problems, s.answer = []decide.Problem{problem}, tc.answer
 			o, err := s.observe(t.Context(), s.rollout(), false)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if len(o.input.Problems) > 0 {
-				t.Errorf("%s: the Rollout is held by %+v", tc.reason, o.input.Problems)
+				t.Errorf("%s: the Rollout is blocked by %+v", tc.reason, o.input.Problems)
 			}
 			if diff := cmp.Diff(tc.want, o.input.Verdict); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)

@@ -14,10 +14,9 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// TestPassAfterRecord: a pass that begins before the echo of a record has arrived
-// rests on the record.
-func TestPassAfterRecord(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+// TestReconcileAfterStatusUpdate checks that a reconcile sees the previous status update before the cache does.
+func TestReconcileAfterStatusUpdate(t *testing.T) {
+	s := newFixture(t, newRollout(progressing))
 	s.decisions = []decide.Decision{{Status: recorded(41)}, {}}
 	before := s.rollout()
 	for range 2 {
@@ -27,14 +26,13 @@ func TestPassAfterRecord(t *testing.T) {
 		s.outdated = before
 	}
 	if got := s.inputs[1].Rollout.Status.Record.Seq; got != 41 {
-		t.Errorf("the second pass rests on record %d, want 41", got)
+		t.Errorf("the second reconcile saw seq %d, want 41", got)
 	}
 }
 
-// TestOutdatedRollout: what others wrote may not be in the cache yet. A record
-// fails then, and the next attempt reads the Rollout live.
+// TestOutdatedRollout checks that a status update based on a stale Rollout fails, and that the retry reads live.
 func TestOutdatedRollout(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+	s := newFixture(t, newRollout(progressing))
 	s.outdated = s.rollout()
 	edited := s.rollout()
 	edited.Spec.Paused = true
@@ -57,13 +55,13 @@ func TestOutdatedRollout(t *testing.T) {
 	}
 }
 
-// TestOutdatedAnswer: an Approval is answered once, so not by an outdated Rollout.
+// TestOutdatedAnswer checks that an Approval is not answered based on a stale Rollout.
 func TestOutdatedAnswer(t *testing.T) {
 	approval := &v1alpha1.Approval{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "yes", UID: "yes-uid"},
 		Spec:       v1alpha1.ApprovalSpec{TargetRef: v1alpha1.ApprovalTarget{Kind: "Rollout", Name: "web", UID: "web-uid"}},
 	}
-	s := newShell(t, newRollout(progressing), approval)
+	s := newFixture(t, newRollout(progressing), approval)
 	s.decisions = []decide.Decision{{Answers: []gate.Answer{{Name: "yes", UID: "yes-uid", Reason: v1alpha1.ReasonWrongRelease}}}}
 	s.fail["check"] = workload.ErrPrecondition
 	for want := range 2 {
@@ -74,13 +72,12 @@ func TestOutdatedAnswer(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := len(approval.Status.Conditions); got != want {
-			t.Errorf("pass %d: the Approval has %d answers, want %d", want+1, got, want)
+			t.Errorf("reconcile %d: the Approval has %d answers, want %d", want+1, got, want)
 		}
 	}
 }
 
-// TestApprovalsRead: they are read live while one can end the release or hold it
-// back.
+// TestApprovalsRead checks that Approvals are read live only while they can end or delay the release.
 func TestApprovalsRead(t *testing.T) {
 	want := map[v1alpha1.Stage]bool{
 		v1alpha1.StageIdle: false, v1alpha1.StageProgressing: true, v1alpha1.StagePromoting: true,
@@ -88,8 +85,8 @@ func TestApprovalsRead(t *testing.T) {
 	}
 	got := map[v1alpha1.Stage]bool{}
 	for stage := range want {
-		s := newShell(t, newRollout(progressing, func(r *v1alpha1.Rollout) { r.Status.Release.Stage = stage }))
-		s.Live = toldLists{s.Live, func() { got[stage] = true }}
+		s := newFixture(t, newRollout(progressing, func(r *v1alpha1.Rollout) { r.Status.Release.Stage = stage }))
+		s.Live = listSpy{s.Live, func() { got[stage] = true }}
 		got[stage] = false
 		if _, err := s.observe(t.Context(), s.rollout(), true); err != nil {
 			t.Fatal(err)
@@ -100,13 +97,13 @@ func TestApprovalsRead(t *testing.T) {
 	}
 }
 
-// toldLists tells of lists.
-type toldLists struct {
+// listSpy calls onList for every List.
+type listSpy struct {
 	client.Reader
-	told func()
+	onList func()
 }
 
-func (n toldLists) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	n.told()
+func (n listSpy) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	n.onList()
 	return n.Reader.List(ctx, list, opts...)
 }

@@ -11,17 +11,15 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// observeSpec finds what is wrong with the spec by itself and cannot be said in
-// its schema.
+// observeSpec adds the validation errors that the CRD schema cannot express.
 func (o *observation) observeSpec() {
 	for _, err := range v1alpha1.ValidateSpec(&o.rollout.Spec) {
 		o.problem(v1alpha1.ReasonInvalidSpec, err.Field, err.ErrorBody())
 	}
 }
 
-// observeOthers finds what other Rollouts have to do with this one. One
-// workload, and one Service behind one route, have one Rollout: of two the one
-// that came first counts, and the other says so.
+// observeOthers checks for conflicts with other Rollouts. A workload, or a Service behind a route, can
+// have only one Rollout. The first Rollout wins, and the later one reports a problem.
 func (r *Reconciler) observeOthers(ctx context.Context, o *observation) error {
 	list := &v1alpha1.RolloutList{}
 	if err := r.Cached.List(ctx, list, client.InNamespace(o.rollout.Namespace), client.MatchingFields{ReferenceIndex: workloadReference(o.rollout)}); err != nil {
@@ -46,9 +44,8 @@ func (r *Reconciler) observeOthers(ctx context.Context, o *observation) error {
 	return nil
 }
 
-// hasWorkload tells whether another Rollout of the same workload has it. The
-// label on the workload says which of them came first, and can only be written
-// by one: two Rollouts that are made in the same second have the same age.
+// hasWorkload reports whether other has claimed the workload. The workload's label takes precedence over
+// age, because creation times are only accurate to a second.
 func (o *observation) hasWorkload(other *v1alpha1.Rollout) bool {
 	switch label := o.facts.Target.Label; {
 	case other.UID == o.rollout.UID || label == o.rollout.Name:
@@ -60,8 +57,8 @@ func (o *observation) hasWorkload(other *v1alpha1.Rollout) bool {
 	}
 }
 
-// observeRouteClaims looks for an older Rollout on the same rules of a route.
-// Several Rollouts may share a route: each has the backends of its own workload.
+// observeRouteClaims checks for an older Rollout on the same rules of a route. Rollouts may share a
+// route if each has its own backends.
 func (r *Reconciler) observeRouteClaims(ctx context.Context, o *observation, ref v1alpha1.RouteReference) error {
 	list := &v1alpha1.RolloutList{}
 	if err := r.Cached.List(ctx, list, client.InNamespace(o.rollout.Namespace), client.MatchingFields{ReferenceIndex: Reference(ref.Kind, ref.Name)}); err != nil {
@@ -82,8 +79,7 @@ func (r *Reconciler) observeRouteClaims(ctx context.Context, o *observation, ref
 	return nil
 }
 
-// sharedWith names what two Rollouts on one route would both split: a rule that
-// both name, or a Service that selects the pods of both.
+// sharedWith returns the rule or Service that both Rollouts would split on a route, or "".
 func (o *observation) sharedWith(other *v1alpha1.Rollout, ref v1alpha1.RouteReference) string {
 	their := routes(other)
 	theirs := their[slices.IndexFunc(their, func(theirs v1alpha1.RouteReference) bool {
@@ -95,7 +91,7 @@ func (o *observation) sharedWith(other *v1alpha1.Rollout, ref v1alpha1.RouteRefe
 		}
 	}
 	if len(ref.RuleNames) > 0 && len(theirs.RuleNames) > 0 {
-		return "" // Different rules may well have the same backend.
+		return "" // Different rules may have the same backend.
 	}
 	for _, service := range o.facts.Services() {
 		if slices.Contains(other.Status.Traffic.Services, service) {
@@ -105,7 +101,7 @@ func (o *observation) sharedWith(other *v1alpha1.Rollout, ref v1alpha1.RouteRefe
 	return ""
 }
 
-// older tells whether a is another Rollout than b and came before it.
+// older reports whether a was created before b. The UID breaks ties.
 func older(a, b *v1alpha1.Rollout) bool {
 	if a.UID == b.UID {
 		return false
@@ -120,8 +116,7 @@ func older(a, b *v1alpha1.Rollout) bool {
 // they refer to. Register it with IndexReferences.
 const ReferenceIndex = "references"
 
-// IndexReferences gives what a Rollout refers to: its workload, its routes, and
-// its analysis templates.
+// IndexReferences returns the index keys of a Rollout's workload, routes and analysis templates.
 func IndexReferences(obj client.Object) []string {
 	rollout, ok := obj.(*v1alpha1.Rollout)
 	if !ok {
@@ -139,7 +134,7 @@ func IndexReferences(obj client.Object) []string {
 	return refs
 }
 
-// Reference is the entry of ReferenceIndex for an object.
+// Reference returns an object's key in ReferenceIndex.
 func Reference(kind, name string) string { return kind + "/" + name }
 
 func workloadReference(rollout *v1alpha1.Rollout) string {

@@ -21,26 +21,23 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
-// Workload reads and writes the workload of a Rollout and all that belongs to
-// it: its ReplicaSets, and the Services of both versions.
+// Workload reads and writes a Rollout's workload, including its ReplicaSets and Services.
 type Workload interface {
-	// Observe reads; live asks the API server. services are the user's Services
-	// that the provider found behind the routes.
+	// Observe reads the workload, from the API server if live is true. services names the backends of
+	// the routes.
 	Observe(ctx context.Context, rollout *v1alpha1.Rollout, services []string, live bool) (workload.Facts, error)
-	// Apply performs one effect on its object as it is now, or fails with
-	// workload.ErrPrecondition, providers.ErrFenced or a conflict of the API.
+	// Apply performs one effect. If the objects have changed, it returns workload.ErrPrecondition,
+	// providers.ErrFenced or an API conflict.
 	Apply(ctx context.Context, basis workload.Basis, effect decide.Effect) error
-	// Confirm says that nobody has recorded anything since the pass did.
-	// ConfirmRaise and CheckExposure are what must be true in addition, beside
-	// the routes, before an effect raises the canary's weight.
+	// Confirm checks that the Rollout has not changed since this reconcile read or wrote it. ConfirmRaise and
+	// CheckExposure check the additional preconditions for increasing the canary's weight.
 	Confirm(ctx context.Context, basis workload.Basis) error
 	ConfirmRaise(ctx context.Context, basis workload.Basis) error
 	CheckExposure(ctx context.Context, basis workload.Basis, effect decide.Effect) error
-	// Warnings are what makes a release less safe than it looks.
+	// Warnings describes the settings that make a release less safe.
 	Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts workload.Facts) ([]string, error)
-	// Forget removes what is left of a Rollout that is gone, when no route is split
-	// for it. It is false as long as something is still going, the end of which it
-	// waits for before it removes the rest.
+	// Forget removes the objects of a deleted Rollout that has no split route. It returns false if it is
+	// waiting for a deletion and must be called again.
 	Forget(ctx context.Context, namespace, rollout string) (bool, error)
 }
 
@@ -51,31 +48,29 @@ type Routes interface {
 	Splits(ctx context.Context, namespace, rollout string) (bool, error)
 }
 
-// Templates finds the analysis templates of a Rollout, and what is wrong with
-// them.
+// Templates resolves a Rollout's analysis templates and reports their problems.
 type Templates interface {
 	Resolve(ctx context.Context, rollout *v1alpha1.Rollout) ([]metrics.Template, []decide.Problem, error)
 }
 
-// Analyses holds the newest answer of the metrics about each release that it
-// follows.
+// Analyses evaluates the metrics of releases in the background and keeps the latest answer for each.
 type Analyses interface {
 	Follow(owner v1alpha1.Key, subject metrics.Request)
 	Forget(owner v1alpha1.Key)
 	Answer(owner v1alpha1.Key) (analysis.Answer, bool)
 }
 
-// Pods follows the pods of releases.
+// Pods watches the pods of releases.
 type Pods interface {
 	Follow(owner v1alpha1.Key, release pods.Release)
 	Forget(owner v1alpha1.Key)
-	// Trouble tells, once, whether a pod of the canary got into trouble.
-	// TellAgain takes that back.
+	// Trouble reports whether a canary pod has failed or recovered since the last call. TellAgain makes
+	// the next call return true.
 	Trouble(owner v1alpha1.Key) bool
 	TellAgain(owner v1alpha1.Key)
 }
 
-// Telemetry counts what happens.
+// Telemetry exports the controller's own metrics. Its Pass method counts one reconcile.
 type Telemetry interface {
 	Pass(outcome string, took time.Duration)
 	Effect(kind string, err error)
@@ -84,9 +79,9 @@ type Telemetry interface {
 	Forget(owner v1alpha1.Key)
 }
 
-// Reconciler makes passes over Rollouts. All fields but RouteOwner and ReadyWhen are required.
+// Reconciler reconciles Rollouts. All fields except RouteOwner and ReadyWhen are required.
 type Reconciler struct {
-	// Decide is decide.Decide.
+	// Decide is decide.Decide, except in tests.
 	Decide func(decide.Input) decide.Decision
 	// Cached reads from informers, Live from the API server. Writer writes the
 	// Rollout and the Approvals.
@@ -100,23 +95,22 @@ type Reconciler struct {
 	Pods         Pods
 	Events       Recorder
 	Telemetry    Telemetry
-	// Hold says how the cluster holds new templates.
+	// Hold is the mechanism that keeps workloads from rolling out new templates by themselves.
 	Hold v1alpha1.HoldMode
 	// ReadyWhen is the default of spec.readyWhen.
 	ReadyWhen v1alpha1.ReadyWhen
-	// Term is the identity of this process, new at each start.
+	// Term identifies this process. It changes with every restart.
 	Term string
 	// Now is the clock.
 	Now func() time.Time
 
 	owners   round.Owners[*v1alpha1.Rollout]
 	memories memories
-	// seen has the names of the Rollouts that this process has read, until nothing is left of them.
+	// seen contains the name of each Rollout that this process has read, until it is deleted and cleaned up.
 	seen sync.Map
 }
 
-// Reconcile makes a pass over one Rollout, and further ones at once while
-// others write at the same time.
+// Reconcile reconciles one Rollout. It retries at once after a conflict with another writer.
 func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	began := r.Now()
 	owner := v1alpha1.RolloutKey(request.NamespacedName)
@@ -124,7 +118,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	var d decide.Decision
 	err := round.Repeat(ctx, func(again bool) (err error) {
 		live = live || again
-		d, err = r.pass(ctx, request.NamespacedName, live, again)
+		d, err = r.reconcileOnce(ctx, request.NamespacedName, live, again)
 		return err
 	})
 	switch {
@@ -145,10 +139,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	return round.Next(next, r.Now()), nil
 }
 
-// pass observes, decides, records and acts once. With live it does not begin
-// with the caches; again says that one has just come to nothing, so that the
-// Rollout itself may be outdated there.
-func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName, live, again bool) (decide.Decision, error) {
+// reconcileOnce observes, decides, records and acts. If live is true, it skips the caches. again is true on a
+// retry after a conflict, when the cached Rollout may be stale too.
+func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedName, live, again bool) (decide.Decision, error) {
 	rollout, err := r.read(ctx, name, again)
 	if err != nil {
 		return decide.Decision{}, err
@@ -172,16 +165,16 @@ func (r *Reconciler) pass(ctx context.Context, name types.NamespacedName, live, 
 	o.memory.Memory = o.memory.After(&o.input, &d)
 	err = r.act(ctx, o, d.Effects)
 	if err == nil && d.Waiting.Reason == decide.WaitWrite {
-		d.PollAt = r.Now() // The status still says that the write fails.
+		d.PollAt = r.Now() // The status still reports the failed write.
 	}
-	// What was recorded is told and followed even where an effect of it failed:
-	// the next pass finds it recorded, and has nothing more to say about it.
-	r.tell(ctx, o, before, d)
+	// Report the decision even if an effect failed. The next reconcile finds it already recorded and
+	// does not report it.
+	r.report(ctx, o, before, d)
 	r.follow(o)
 	return d, err
 }
 
-// outcome of a pass, for counting.
+// outcome returns the telemetry label for a successful reconcile.
 func outcome(d decide.Decision) string {
 	if d.Status != nil || len(d.Effects) > 0 {
 		return telemetry.OutcomeActed

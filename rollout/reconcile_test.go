@@ -31,23 +31,23 @@ func conflict() error {
 	return apierrors.NewConflict(schema.GroupResource{Group: "weir.dev", Resource: "rollouts"}, "web", errors.New("changed"))
 }
 
-// recorded is a status with a number.
+// recorded returns a status with the given sequence number.
 func recorded(seq int64) *v1alpha1.RolloutStatus {
 	r := newRollout(progressing)
 	r.Status.Record.Seq = seq
 	return &r.Status
 }
 
-func TestPass(t *testing.T) {
+func TestReconcile(t *testing.T) {
 	act := decide.Decision{
 		Status:  recorded(41),
 		Effects: []decide.Effect{{Kind: decide.EffectSealCanary, Name: "web-w1"}, {Kind: decide.EffectScaleCanary, Name: "web-w1"}},
 		Events:  []decide.Event{{Type: decide.EventNormal, Reason: "StepStarted", Action: "Release", Message: "step 2 of 3: 25%"}},
 	}
-	watching := []string{"watch pods of w1", "look no more"}
+	watching := []string{"watch pods of w1", "analyze nothing"}
 	cases := map[string]struct {
 		reason    string
-		setUp     func(*shell)
+		setUp     func(*fixture)
 		decisions []decide.Decision
 		want      []string
 		err       string
@@ -70,8 +70,8 @@ func TestPass(t *testing.T) {
 			want:      append([]string{"decide on caches"}, watching...),
 			after:     round.MinWake,
 		},
-		"Lower": {
-			reason:    "what only lowers may rest on caches: record, act, tell, in this order",
+		"Decrease": {
+			reason:    "a decrease may use cached reads: update the status, act, then report",
 			decisions: []decide.Decision{act},
 			want: append([]string{
 				"decide on caches", "write status of *v1alpha1.Rollout", "SealCanary web-w1 at seq 41", "ScaleCanary web-w1 at seq 41",
@@ -87,20 +87,20 @@ func TestPass(t *testing.T) {
 			}, watching...),
 		},
 		"Trouble": {
-			reason:    "trouble of a pod shows only in live reads, so the pass begins with them",
-			setUp:     func(s *shell) { s.trouble = true },
+			reason:    "pod failures show only in live reads, so the reconcile starts with them",
+			setUp:     func(s *fixture) { s.trouble = true },
 			decisions: []decide.Decision{{}},
 			want:      append([]string{"decide live"}, watching...),
 		},
-		"RecordConflict": {
-			reason:    "without the record there is no effect: read live and decide again, at once",
-			setUp:     func(s *shell) { s.fail["write status of *v1alpha1.Rollout"] = conflict() },
+		"StatusConflict": {
+			reason:    "a status conflict skips the effects and retries at once on live reads",
+			setUp:     func(s *fixture) { s.fail["write status of *v1alpha1.Rollout"] = conflict() },
 			decisions: []decide.Decision{act, {}},
 			want:      append([]string{"decide on caches", "write status of *v1alpha1.Rollout", "decide live"}, watching...),
 		},
 		"EffectConflict": {
-			reason:    "an effect that meets a newer object ends the pass, what was recorded is told, and the next pass reads live",
-			setUp:     func(s *shell) { s.fail["SealCanary"] = conflict() },
+			reason:    "after an effect conflicts, the decision is still reported and the retry reads live",
+			setUp:     func(s *fixture) { s.fail["SealCanary"] = conflict() },
 			decisions: []decide.Decision{act, {}},
 			want: append(append([]string{
 				"decide on caches", "write status of *v1alpha1.Rollout", "SealCanary web-w1 at seq 41",
@@ -108,23 +108,23 @@ func TestPass(t *testing.T) {
 			}, watching...), append([]string{"decide live"}, watching...)...),
 		},
 		"Precondition": {
-			reason:    "so does one whose precondition does not hold",
-			setUp:     func(s *shell) { s.fail["ScaleCanary"] = workload.ErrPrecondition },
+			reason:    "an unmet precondition causes a retry on live reads",
+			setUp:     func(s *fixture) { s.fail["ScaleCanary"] = workload.ErrPrecondition },
 			decisions: []decide.Decision{{Effects: act.Effects}, {}},
 			want: append(append([]string{
 				"decide on caches", "SealCanary web-w1 at seq 40", "ScaleCanary web-w1 at seq 40",
 			}, watching...), append([]string{"decide live"}, watching...)...),
 		},
 		"Fenced": {
-			reason:    "so does one on an object with a newer stamp",
-			setUp:     func(s *shell) { s.fail["SealCanary"] = providers.ErrFenced },
+			reason:    "a newer fencing token causes a retry on live reads",
+			setUp:     func(s *fixture) { s.fail["SealCanary"] = providers.ErrFenced },
 			decisions: []decide.Decision{{Effects: act.Effects[:1]}, {}},
 			want: append(append([]string{"decide on caches", "SealCanary web-w1 at seq 40"}, watching...),
 				append([]string{"decide live"}, watching...)...),
 		},
 		"EffectError": {
-			reason:    "an error of another kind is told, and left to the queue's back-off",
-			setUp:     func(s *shell) { s.fail["SealCanary"] = errors.New("no answer") },
+			reason:    "any other error is reported and left to the queue's backoff",
+			setUp:     func(s *fixture) { s.fail["SealCanary"] = errors.New("no answer") },
 			decisions: []decide.Decision{{Effects: act.Effects}},
 			want: append([]string{
 				"decide on caches", "SealCanary web-w1 at seq 40", "event Warning WriteFailed SealCanary: cannot perform SealCanary web-w1: no answer",
@@ -133,21 +133,21 @@ func TestPass(t *testing.T) {
 		},
 		"ReadError": {
 			reason:    "what cannot be read is not what is not there: no decision rests on it",
-			setUp:     func(s *shell) { s.fail["observe the workload"] = errors.New("no answer") },
+			setUp:     func(s *fixture) { s.fail["observe the workload"] = errors.New("no answer") },
 			decisions: []decide.Decision{act},
 			want:      nil,
 			err:       "cannot observe the workload: no answer",
 		},
 		"NotInCache": {
 			reason:    "that a Rollout is not in the cache means nothing",
-			setUp:     func(s *shell) { s.stale[web] = true },
+			setUp:     func(s *fixture) { s.stale[web] = true },
 			decisions: []decide.Decision{{}},
 			want:      append([]string{"decide on caches"}, watching...),
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, newRollout(progressing))
+			s := newFixture(t, newRollout(progressing))
 			s.decisions = tc.decisions
 			if tc.setUp != nil {
 				tc.setUp(s)
@@ -166,8 +166,8 @@ func TestPass(t *testing.T) {
 	}
 }
 
-func TestTroubleIsLookedAtInTheEnd(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+func TestPodFailureSurvivesReadError(t *testing.T) {
+	s := newFixture(t, newRollout(progressing))
 	s.decisions = []decide.Decision{{}}
 	s.trouble = true
 	s.fail["observe the workload"] = errors.New("no answer")
@@ -180,12 +180,12 @@ func TestTroubleIsLookedAtInTheEnd(t *testing.T) {
 		}
 	}
 	if len(s.inputs) != 2 || !s.inputs[0].Fresh || s.inputs[1].Fresh {
-		t.Errorf("the pass after one that failed begins with live reads, the next one does not: got %d decisions", len(s.inputs))
+		t.Errorf("the reconcile after one that failed begins with live reads, the next one does not: got %d decisions", len(s.inputs))
 	}
 }
 
 func TestGoneWhileDecided(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+	s := newFixture(t, newRollout(progressing))
 	s.decisions = []decide.Decision{{Status: recorded(41)}}
 	s.fail["write status of *v1alpha1.Rollout"] = notFound("web")
 	s.Live = noRollouts{s.Live}
@@ -193,7 +193,7 @@ func TestGoneWhileDecided(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := s.log[len(s.log)-1]; got != "remove what is left of shop/web" {
-		t.Errorf("a Rollout that the cache still shows is let go when it is gone: got %q", got)
+		t.Errorf("a deleted Rollout must be cleaned up even if it is still cached: got %q", got)
 	}
 }
 
@@ -208,13 +208,13 @@ func (n noRollouts) Get(ctx context.Context, key client.ObjectKey, obj client.Ob
 }
 
 func TestOldDecisionIsNotRecorded(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+	s := newFixture(t, newRollout(progressing))
 	now := began
 	s.Now = func() time.Time { return now }
 	decided := s.Decide
 	s.Decide = func(in decide.Input) decide.Decision {
 		if len(s.inputs) == 0 {
-			now = now.Add(round.MaxAge + time.Second) // The process is stopped, once.
+			now = now.Add(round.MaxAge + time.Second) // Simulate one stall of the process.
 		}
 		return decided(in)
 	}
@@ -229,12 +229,12 @@ func TestOldDecisionIsNotRecorded(t *testing.T) {
 }
 
 func TestConflictsEnd(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+	s := newFixture(t, newRollout(progressing))
 	s.decisions = []decide.Decision{{Effects: []decide.Effect{{Kind: decide.EffectSealCanary}}}}
 	s.Workload = alwaysUnmet{s.Workload}
 	_, err := s.reconcile()
 	if !errors.Is(err, workload.ErrPrecondition) || len(s.inputs) != round.MaxAttempts {
-		t.Errorf("a precondition that never holds ends in the queue's back-off: got %v after %d passes, want %d", err, len(s.inputs), round.MaxAttempts)
+		t.Errorf("a precondition that never holds ends in the queue's back-off: got %v after %d reconciles, want %d", err, len(s.inputs), round.MaxAttempts)
 	}
 }
 
@@ -249,52 +249,52 @@ func TestWeights(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		effect decide.Effect
-		setUp  func(*shell)
+		setUp  func(*fixture)
 		want   []string
 	}{
-		"Lower": {
-			reason: "lowering waits for nothing",
+		"Decrease": {
+			reason: "a decrease has no preconditions",
 			effect: decide.Effect{Kind: decide.EffectSetWeight, Weight: 0},
-			want:   []string{"lower [{web web-canary}] to 0 at seq 40"},
+			want:   []string{"decrease [{web web-canary}] to 0 at seq 40"},
 		},
-		"Raise": {
-			reason: "raising checks everything else again, the record last",
+		"Increase": {
+			reason: "an increase rechecks everything, the Rollout last",
 			effect: decide.Effect{Kind: decide.EffectSetWeight, Weight: 2500, Raise: true},
-			want:   []string{"check pods and Services", "check the record and the template", "raise [{web web-canary}] to 2500 at seq 40"},
+			want:   []string{"check pods and Services", "check the Rollout and the template", "increase [{web web-canary}] to 2500 at seq 40"},
 		},
-		"NoRaise": {
+		"NoIncrease": {
 			reason: "a check that fails leaves the route alone",
 			effect: decide.Effect{Kind: decide.EffectSetWeight, Weight: 2500, Raise: true},
-			setUp:  func(s *shell) { s.fail["check"] = errors.New("no answer") },
+			setUp:  func(s *fixture) { s.fail["check"] = errors.New("no answer") },
 			want: []string{
-				"check pods and Services", "check the record and the template", "event Warning WriteFailed SetWeight: cannot perform SetWeight: no answer",
+				"check pods and Services", "check the Rollout and the template", "event Warning WriteFailed SetWeight: cannot perform SetWeight: no answer",
 			},
 		},
 		"NoPods": {
-			reason: "so does a canary without the pods for it",
+			reason: "too few canary pods leave the route unchanged",
 			effect: decide.Effect{Kind: decide.EffectSetWeight, Weight: 2500, Raise: true},
-			setUp:  func(s *shell) { s.fail["check pods"] = workload.ErrPrecondition },
+			setUp:  func(s *fixture) { s.fail["check pods"] = workload.ErrPrecondition },
 			want:   []string{"check pods and Services"},
 		},
 		"Restore": {
 			reason: "the route is given back by the newest decision",
 			effect: decide.Effect{Kind: decide.EffectRestoreRoute},
-			want:   []string{"check the record", "restore [{web web-canary}] to 0 at seq 40"},
+			want:   []string{"check the Rollout", "restore [{web web-canary}] to 0 at seq 40"},
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, newRollout(progressing, routed("web")))
+			s := newFixture(t, newRollout(progressing, routed("web")))
 			s.facts.Backends = []decide.Backend{{Name: "web", Exists: true}, {Name: "web-canary", Canary: true}}
 			s.routes = func(providers.Target, bool) (providers.Observation, error) { return found, nil }
 			s.decisions = []decide.Decision{{Effects: []decide.Effect{tc.effect}}, {}}
 			if tc.setUp != nil {
 				tc.setUp(s)
 			}
-			_, _ = s.reconcile() // The log tells.
+			_, _ = s.reconcile() // Errors show up in the log.
 			var writes []string
 			for _, line := range s.log {
-				if !strings.HasPrefix(line, "decide") && !strings.HasPrefix(line, "watch") && !strings.HasPrefix(line, "look") {
+				if !strings.HasPrefix(line, "decide") && !strings.HasPrefix(line, "watch") && !strings.HasPrefix(line, "analyze") {
 					writes = append(writes, line)
 				}
 			}
@@ -305,9 +305,9 @@ func TestWeights(t *testing.T) {
 	}
 }
 
-// TestRaiseIsRemembered: the next pass learns of a raise that was written, and only of one
-// for the same Rollout.
-func TestRaiseIsRemembered(t *testing.T) {
+// TestIncreaseIsRemembered checks that the next reconcile learns of a weight increase only if it succeeded
+// and the Rollout has the same UID.
+func TestIncreaseIsRemembered(t *testing.T) {
 	cases := map[string]struct {
 		refusal error
 		nextUID types.UID
@@ -319,12 +319,12 @@ func TestRaiseIsRemembered(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, newRollout(progressing, routed("web"), func(r *v1alpha1.Rollout) { r.Status.Record.ExposureSeq = 38 }))
+			s := newFixture(t, newRollout(progressing, routed("web"), func(r *v1alpha1.Rollout) { r.Status.Record.ExposureSeq = 38 }))
 			s.routes = func(providers.Target, bool) (providers.Observation, error) { return providers.Observation{}, nil }
 			s.decisions = []decide.Decision{{Effects: []decide.Effect{{Kind: decide.EffectSetWeight, Weight: 2500, Raise: true}}}, {}}
-			s.fail["raise"] = tc.refusal
+			s.fail["increase"] = tc.refusal
 			if _, err := s.reconcile(); !errors.Is(err, tc.refusal) {
-				t.Fatalf("the pass ends with %v, want %v", err, tc.refusal)
+				t.Fatalf("the reconcile ends with %v, want %v", err, tc.refusal)
 			}
 			s.outdated = s.rollout()
 			s.outdated.UID = tc.nextUID
@@ -332,14 +332,14 @@ func TestRaiseIsRemembered(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := s.inputs[len(s.inputs)-1].RaisedExposureSeq; got != tc.want {
-				t.Errorf("the core is told of a raise for %d, want %d", got, tc.want)
+				t.Errorf("RaisedExposureSeq = %d, want %d", got, tc.want)
 			}
 		})
 	}
 }
 
 func TestRoutesGone(t *testing.T) {
-	s := newShell(t, newRollout(progressing, routed("web")))
+	s := newFixture(t, newRollout(progressing, routed("web")))
 	s.facts.Backends = []decide.Backend{{Name: "web", Exists: true}}
 	s.routes = func(target providers.Target, _ bool) (providers.Observation, error) {
 		if len(target.Routes) > 0 {
@@ -349,7 +349,7 @@ func TestRoutesGone(t *testing.T) {
 	}
 	s.decisions = []decide.Decision{{Effects: []decide.Effect{{Kind: decide.EffectDeleteCanary, Name: "web-w1"}}}}
 	var basis workload.Basis
-	s.Workload = passOf{s.Workload, &basis}
+	s.Workload = basisSpy{s.Workload, &basis}
 	if _, err := s.reconcile(); err != nil {
 		t.Fatal(err)
 	}
@@ -360,19 +360,19 @@ func TestRoutesGone(t *testing.T) {
 	}
 }
 
-// passOf keeps what the effects rest on.
-type passOf struct {
+// basisSpy captures the Basis that Apply receives.
+type basisSpy struct {
 	Workload
 	basis *workload.Basis
 }
 
-func (p passOf) Apply(_ context.Context, basis workload.Basis, _ decide.Effect) error {
+func (p basisSpy) Apply(_ context.Context, basis workload.Basis, _ decide.Effect) error {
 	*p.basis = basis
 	return nil
 }
 
 func TestFinalizer(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+	s := newFixture(t, newRollout(progressing))
 	s.decisions = []decide.Decision{{Status: recorded(41), Effects: []decide.Effect{
 		{Kind: decide.EffectAddFinalizer}, {Kind: decide.EffectSealCanary},
 	}}}
@@ -383,7 +383,7 @@ func TestFinalizer(t *testing.T) {
 		t.Errorf("the finalizer is on: -want, +got:\n%s", diff)
 	}
 	if got := s.rollout().Status.Record.Seq; got != 41 {
-		t.Errorf("the record stays as it was: got seq %d, want 41", got)
+		t.Errorf("the status must not change: got seq %d, want 41", got)
 	}
 	s.decisions = []decide.Decision{{Effects: []decide.Effect{{Kind: decide.EffectRemoveFinalizer}}}}
 	if _, err := s.reconcile(); err != nil {
@@ -403,13 +403,13 @@ func TestAnswers(t *testing.T) {
 	other.Name, other.UID, other.Spec.TargetRef.UID = "other", "other-uid", "another-uid"
 	forged := approval.DeepCopy()
 	forged.Name, forged.UID, forged.Spec.TargetRef.Name = "forged", "forged-uid", "api"
-	s := newShell(t, newRollout(progressing), approval, other, forged)
+	s := newFixture(t, newRollout(progressing), approval, other, forged)
 	s.decisions = []decide.Decision{{Answers: []gate.Answer{{Name: "yes", UID: "yes-uid", Counted: true, Reason: v1alpha1.ReasonCounted, Message: "1 of 2"}}}}
 	if _, err := s.reconcile(); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.inputs[0].Approvals; len(got) != 1 || got[0].Name != "yes" {
-		t.Errorf("only Approvals that name both the UID and the name, which RBAC was asked about, are looked at: got %d", len(got))
+		t.Errorf("only Approvals that match both UID and name count: got %d", len(got))
 	}
 	if err := s.Live.Get(t.Context(), client.ObjectKeyFromObject(approval), approval); err != nil {
 		t.Fatal(err)
@@ -424,7 +424,7 @@ func TestAnswers(t *testing.T) {
 }
 
 func TestEndIsCountedOnce(t *testing.T) {
-	s := newShell(t, newRollout(progressing))
+	s := newFixture(t, newRollout(progressing))
 	ended := recorded(41)
 	ended.Release.Stage = v1alpha1.StageIdle
 	ended.History = []v1alpha1.HistoryEntry{{Number: 7, Revision: "w1", Result: v1alpha1.ResultPromoted}}
@@ -437,13 +437,13 @@ func TestEndIsCountedOnce(t *testing.T) {
 	if diff := cmp.Diff([]v1alpha1.ReleaseResult{v1alpha1.ResultPromoted}, s.ended); diff != "" {
 		t.Errorf("a release ends once: -want, +got:\n%s", diff)
 	}
-	if got := s.log[len(s.log)-2:]; cmp.Diff([]string{"watch no pods", "look no more"}, got) != "" {
+	if got := s.log[len(s.log)-2:]; cmp.Diff([]string{"watch no pods", "analyze nothing"}, got) != "" {
 		t.Errorf("at rest nothing is watched: got %v", got)
 	}
 }
 
 func TestStartWarns(t *testing.T) {
-	s := newShell(t, newRollout())
+	s := newFixture(t, newRollout())
 	s.warnings = []string{"the budget counts pods, not shares"}
 	s.decisions = []decide.Decision{{Status: recorded(1)}, {}}
 	for range 2 {
@@ -451,14 +451,14 @@ func TestStartWarns(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	said := 0
+	count := 0
 	for _, line := range s.log {
 		if line == "event Warning LessSafe Release: the budget counts pods, not shares" {
-			said++
+			count++
 		}
 	}
-	if said != 1 {
-		t.Errorf("what makes a release less safe is said once, at its start: got %d times", said)
+	if count != 1 {
+		t.Errorf("what makes a release less safe is said once, at its start: got %d times", count)
 	}
 }
 
@@ -473,14 +473,14 @@ func TestFollowMetrics(t *testing.T) {
 		templates []metrics.Template
 		want      string
 	}{
-		"Analysis":    {reason: "a release with an analysis is looked at", rollout: newRollout(progressing, verifiedStep), templates: template, want: "look at release 7 with 1 templates and Services [], step since true"},
-		"Routed":      {reason: "so is the share of one with routes", rollout: newRollout(progressing, routed("web")), want: "look at release 7 with 0 templates and Services [web-canary], step since false"},
-		"Nothing":     {reason: "without either there is nothing to ask", rollout: newRollout(progressing), want: "look no more"},
-		"RollingBack": {reason: "what was decided is not asked again", rollout: newRollout(progressing, rollingBack), templates: template, want: "look no more"},
+		"Analysis":    {reason: "a release with an analysis is evaluated", rollout: newRollout(progressing, verifiedStep), templates: template, want: "analyze release 7 with 1 templates and Services [], step since true"},
+		"Routed":      {reason: "the traffic share of a release with routes is measured", rollout: newRollout(progressing, routed("web")), want: "analyze release 7 with 0 templates and Services [web-canary], step since false"},
+		"Nothing":     {reason: "without either there is nothing to ask", rollout: newRollout(progressing), want: "analyze nothing"},
+		"RollingBack": {reason: "what was decided is not asked again", rollout: newRollout(progressing, rollingBack), templates: template, want: "analyze nothing"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, tc.rollout)
+			s := newFixture(t, tc.rollout)
 			s.templates = tc.templates
 			s.routes = func(providers.Target, bool) (providers.Observation, error) { return providers.Observation{}, nil }
 			s.facts.Backends = []decide.Backend{{Name: "web", Exists: true}}

@@ -10,10 +10,10 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// sessionAge is how long a session lasts where nothing is said.
+// sessionAge is the default lifetime of a session.
 const sessionAge = 24 * time.Hour
 
-// session is how users are kept with one version at a weight, nil where they are not.
+// session returns the session affinity settings for a weight, or nil if affinity is off.
 func session(rollout *v1alpha1.Rollout, weight int32) *providers.Session {
 	t := rollout.Spec.Traffic
 	if t == nil || t.SessionAffinity == nil {

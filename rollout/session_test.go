@@ -14,12 +14,12 @@ import (
 
 func TestSession(t *testing.T) {
 	five, fifty := intstr.FromInt32(5), intstr.FromInt32(50)
-	sticky := func(affinity *v1alpha1.SessionAffinity, weight int32, lowered bool) *v1alpha1.Rollout {
+	sticky := func(affinity *v1alpha1.SessionAffinity, weight int32, decreased bool) *v1alpha1.Rollout {
 		r := newRollout(routed("web"))
 		r.Spec.Traffic.SessionAffinity = affinity
 		r.Spec.Steps = []v1alpha1.Step{{Weight: &five}, {Weight: &fifty}}
 		r.Status.Canary.Revision, r.Status.Release.Number = "5d8f", 3
-		r.Status.Record.DesiredWeight, r.Status.Record.Lowered = weight, lowered
+		r.Status.Record.DesiredWeight, r.Status.Record.Lowered = weight, decreased
 		return r
 	}
 	defaults := providers.Session{Cookie: "weir-web", MaxAge: 24 * time.Hour, Release: "5d8f-3", Weight: 5000, Before: 500}
@@ -30,10 +30,10 @@ func TestSession(t *testing.T) {
 		rollout *v1alpha1.Rollout
 		want    *providers.Session
 	}{
-		"Native":   {"without routes there are no sessions", newRollout(), nil},
-		"Absent":   {"nobody asks for them", newRollout(routed("web")), nil},
-		"Defaults": {"what is left away has a default", sticky(&v1alpha1.SessionAffinity{}, 5000, false), &defaults},
-		"Lowered":  {"while the exposure is taken away nobody has a session", sticky(&v1alpha1.SessionAffinity{}, 5000, true), &none},
+		"Native":    {"without routes there are no sessions", newRollout(), nil},
+		"Absent":    {"nobody asks for them", newRollout(routed("web")), nil},
+		"Defaults":  {"what is left away has a default", sticky(&v1alpha1.SessionAffinity{}, 5000, false), &defaults},
+		"Decreased": {"while the exposure is taken away nobody has a session", sticky(&v1alpha1.SessionAffinity{}, 5000, true), &none},
 		"Named": {
 			"what is written counts", sticky(&v1alpha1.SessionAffinity{CookieName: "shop", MaxAge: "1h30m"}, 500, false),
 			&providers.Session{Cookie: "shop", MaxAge: 90 * time.Minute, Release: "5d8f-3", Weight: 500},
@@ -45,8 +45,8 @@ func TestSession(t *testing.T) {
 	}
 }
 
-// TestSessionOfRetry: another release of the same revision knows nobody of the one
-// before, whose users may be far more than its first step's canary is sized for.
+// TestSessionOfRetry checks that each release of a revision uses new cookie values. Old sessions could
+// overload the small canary of the first step.
 func TestSessionOfRetry(t *testing.T) {
 	r := newRollout(routed("web"))
 	r.Spec.Traffic.SessionAffinity = &v1alpha1.SessionAffinity{}

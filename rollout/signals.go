@@ -8,8 +8,8 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// counted notes in which series what carries the routes counts requests.
-func (o *observation) counted(seen providers.Observation) {
+// setCounters stores the request counters of the gateway or mesh, or the reason why there are none.
+func (o *observation) setCounters(seen providers.Observation) {
 	o.uncounted = seen.Uncounted
 	if o.provider == nil {
 		o.uncounted = "no route carries the traffic"
@@ -17,8 +17,8 @@ func (o *observation) counted(seen providers.Observation) {
 	o.requests = seen.Requests
 }
 
-// signalProblems are metrics that name a signal where nothing is known to count it: the
-// first one.
+// signalProblems returns a problem for the first metric that uses a signal, if no known gateway or mesh
+// provides signals.
 func (o *observation) signalProblems() []decide.Problem {
 	if o.uncounted == "" {
 		return nil
@@ -37,8 +37,7 @@ func (o *observation) signalProblems() []decide.Problem {
 	return nil
 }
 
-// signalOf is the signal that a metric names, empty for none, and what may stand in its
-// place.
+// signalOf returns the signal that a metric uses, or "", and the fields to suggest instead.
 func signalOf(metric v1alpha1.Metric) (signal v1alpha1.Signal, instead string) {
 	switch {
 	case metric.Ratio != nil:

@@ -12,8 +12,7 @@ import (
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
-// TestSignals: a signal is asked of what carries the routes, and is refused where that
-// counts nothing.
+// TestSignals checks that signals use the counters of the gateway or mesh, and are rejected if there are none.
 func TestSignals(t *testing.T) {
 	of := func(metric v1alpha1.Metric) []metrics.Template {
 		return []metrics.Template{{Ref: "ClusterAnalysisTemplate/golden-signals", Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{metric}}}}
@@ -50,15 +49,15 @@ func TestSignals(t *testing.T) {
 		},
 		"Native": {reason: "without a route nobody counts", rollout: newRollout(), templates: signal, problems: refusedErrors("no route carries the traffic")},
 		"Slow": {
-			reason: "nor does anybody take the time", rollout: newRollout(), templates: slow,
+			reason: "without a route nothing measures latency", rollout: newRollout(), templates: slow,
 			problems: refused(`RequestDuration of metric "latency"`, "no route carries the traffic", "histogram, with one of the pods' own,"),
 		},
 		"OwnCounter":   {reason: "the pods' own counters need nobody else", rollout: newRollout(), templates: own},
-		"OwnHistogram": {reason: "nor do their histograms", rollout: newRollout(), templates: ownSlow},
+		"OwnHistogram": {reason: "the pods' own histograms need no route", rollout: newRollout(), templates: ownSlow},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, tc.rollout)
+			s := newFixture(t, tc.rollout)
 			s.templates = tc.templates
 			s.routes = func(providers.Target, bool) (providers.Observation, error) { return tc.seen, nil }
 			o, err := s.observe(t.Context(), s.rollout(), false)

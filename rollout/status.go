@@ -17,20 +17,19 @@ import (
 	"github.com/weir-dev/weir/rollout/round"
 )
 
-// Names under which the writes that no decision lists as effects are counted.
+// Telemetry labels for writes that are not effects.
 const (
 	countRecord = "Record"
 	countAnswer = "Answer"
 )
 
-// Recorder makes Kubernetes Events.
+// Recorder emits Kubernetes Events.
 type Recorder interface {
 	Eventf(regarding, related runtime.Object, eventtype, reason, action, note string, args ...any)
 }
 
-// record writes the decision into the status, by compare-and-swap on the
-// resourceVersion that the decision rests on. From then on the observation has
-// the Rollout as it was recorded.
+// record writes the decision to the status, unless the Rollout has changed since it was read. It then
+// stores the updated Rollout in o.
 func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decision) error {
 	if d.Status == nil {
 		return nil
@@ -55,9 +54,9 @@ func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decisi
 	return nil
 }
 
-// tell people and machines what was decided: events, answers to Approvals,
-// metrics. It is best effort, and comes after everything that matters.
-func (r *Reconciler) tell(ctx context.Context, o *observation, before v1alpha1.RolloutStatus, d decide.Decision) {
+// report publishes a decision as events, Approval conditions and metrics. It is best effort, and runs
+// after the effects.
+func (r *Reconciler) report(ctx context.Context, o *observation, before v1alpha1.RolloutStatus, d decide.Decision) {
 	for _, e := range d.Events {
 		r.Events.Eventf(o.regarding(e), nil, string(e.Type), e.Reason, e.Action, "%s", e.Message)
 	}
@@ -73,7 +72,7 @@ func (r *Reconciler) tell(ctx context.Context, o *observation, before v1alpha1.R
 	r.Telemetry.Set(key(o.rollout), state)
 }
 
-// regarding is the object that an event is about.
+// regarding returns the object that an event is about.
 func (o *observation) regarding(e decide.Event) runtime.Object {
 	if !e.OnWorkload {
 		return o.rollout
@@ -84,7 +83,7 @@ func (o *observation) regarding(e decide.Event) runtime.Object {
 	return target
 }
 
-// warn says, at the start of a release, what makes it less safe than it looks.
+// warn emits an event for each setting that makes the new release less safe.
 func (r *Reconciler) warn(ctx context.Context, o *observation) {
 	warnings, err := r.Workload.Warnings(ctx, o.rollout, o.facts)
 	if err != nil {
@@ -95,7 +94,7 @@ func (r *Reconciler) warn(ctx context.Context, o *observation) {
 	}
 }
 
-// newest entry of a history, nil without any.
+// newest returns the latest history entry, or nil.
 func newest(history []v1alpha1.HistoryEntry) *v1alpha1.HistoryEntry {
 	if len(history) == 0 {
 		return nil
@@ -103,11 +102,11 @@ func newest(history []v1alpha1.HistoryEntry) *v1alpha1.HistoryEntry {
 	return &history[0]
 }
 
-// answer says in the status of Approvals whether they counted.
+// answer writes to the status of each Approval whether it counted.
 func (r *Reconciler) answer(ctx context.Context, o *observation, answers []gate.Answer) {
 	confirm := func(ctx context.Context) error {
 		if !o.recorded.IsZero() {
-			return nil // The basis has just written the Rollout.
+			return nil // This reconcile has just written the Rollout, so it is current.
 		}
 		return r.Workload.Confirm(ctx, o.basis())
 	}
@@ -115,7 +114,6 @@ func (r *Reconciler) answer(ctx context.Context, o *observation, answers []gate.
 		func(err error) { r.Telemetry.Effect(countAnswer, err) })
 }
 
-// key of a Rollout.
 func key(rollout *v1alpha1.Rollout) v1alpha1.Key {
 	return v1alpha1.RolloutKey(client.ObjectKeyFromObject(rollout))
 }

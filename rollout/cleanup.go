@@ -22,13 +22,11 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// goneInterval is how often it is looked whether what is left of a Rollout that is
-// gone has gone, too.
-const goneInterval = 2 * time.Second
+// cleanupInterval is how often to check that the objects of a deleted Rollout are gone.
+const cleanupInterval = 2 * time.Second
 
-// forget a Rollout that is gone. One that was deleted at rest had no finalizer,
-// so its label may still be on a workload, and the hold policy would hold that
-// workload for ever. Of one that was deleted by force more is left: see clean.
+// forget cleans up after a deleted Rollout. An idle Rollout has no finalizer, so its label may remain on the
+// workload, which the hold policy would then hold forever. A forced deletion leaves more behind; see clean.
 func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (reconcile.Result, error) {
 	owner := v1alpha1.RolloutKey(name)
 	r.Pods.Forget(owner)
@@ -37,14 +35,14 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 	r.owners.Forget(name)
 	r.memories.forget(name)
 	if name.Name == v1alpha1.RolloutOff {
-		return reconcile.Result{}, nil // No Rollout has that name: it says that a workload is not in Weir's hands.
+		return reconcile.Result{}, nil // This label value opts a workload out. It names no Rollout.
 	}
 
 	left, err := r.leftovers(ctx, name)
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	// A restore creates the Rollout after the objects that name it.
+	// A restore from backup creates the Rollout after the objects that refer to it.
 	if _, deleted := r.seen.Load(name); !deleted {
 		if wait := left.newest.Add(decide.RestoreTime).Sub(r.Now()); wait > 0 {
 			for _, route := range left.routes {
@@ -56,7 +54,7 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 		}
 	}
 	for i := range left.workloads {
-		if err := r.letGo(ctx, name, &left.workloads[i], len(left.sets) > 0); err != nil {
+		if err := r.stopManaging(ctx, name, &left.workloads[i], len(left.sets) > 0); err != nil {
 			return reconcile.Result{}, err
 		}
 	}
@@ -73,21 +71,21 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 	return result, err
 }
 
-// RouteOwner creates routes of its own, which can outlast their Rollout.
+// RouteOwner is a provider that creates its own routes, which can outlive their Rollout.
 type RouteOwner interface {
 	// Abandoned returns the routes that were created for a Rollout.
 	Abandoned(ctx context.Context, namespace, rollout string) ([]client.Object, error)
-	// DeleteAbandoned deletes them.
+	// DeleteAbandoned deletes the routes that Abandoned returns.
 	DeleteAbandoned(ctx context.Context, namespace, rollout string) error
 }
 
-// leftovers are the objects that name a Rollout which does not exist.
+// leftovers are the objects that refer to a missing Rollout.
 type leftovers struct {
 	workloads []unstructured.Unstructured
-	// sets are the ReplicaSets that Weir made. There is one if a release was under way.
+	// sets are the ReplicaSets that Weir created. They exist only if a release was in progress.
 	sets   []appsv1.ReplicaSet
 	routes []client.Object
-	// newest is when the last of them, or of the Services, was created.
+	// newest is the latest creation time of these objects and of the Rollout's Services.
 	newest time.Time
 }
 
@@ -105,7 +103,7 @@ func (r *Reconciler) leftovers(ctx context.Context, name types.NamespacedName) (
 		if err := r.Cached.List(ctx, list, client.InNamespace(name.Namespace), client.MatchingLabels{label: name.Name}); err != nil {
 			return left, fmt.Errorf("cannot list the objects with the label %s of the Rollout: %w", label, err)
 		}
-		_ = meta.EachListItem(list, note) // Neither fails on a list.
+		_ = meta.EachListItem(list, note) // This cannot fail for a list.
 	}
 	left.workloads, left.sets = workloads.Items, sets.Items
 	if r.RouteOwner != nil {
@@ -120,41 +118,38 @@ func (r *Reconciler) leftovers(ctx context.Context, name types.NamespacedName) (
 	return left, nil
 }
 
-// letGo takes a workload out of the hold policy's hands, with what the policy has
-// written on it. A template that Weir has held without a release was never tried, and is
-// rolled out: nobody else would do it. Nothing else is unpaused: not what somebody else has
-// paused, nor a version that was rolled back or was being released. A workload in the
-// middle of a handover is paused rather than left to a veto that nobody would take away, or to
-// a template that only the veto held.
-func (r *Reconciler) letGo(ctx context.Context, rollout types.NamespacedName, labelled *unstructured.Unstructured, released bool) error {
-	labelled = labelled.DeepCopy()
-	annotations := labelled.GetAnnotations()
+// stopManaging removes Weir's labels and annotations from a Deployment. If Weir held a template without starting a
+// release, it resumes the Deployment, because nothing else would. It keeps a user's pause, and the pause on a
+// version that was rolled back or was being released. During a handover, it replaces the handover lock with a
+// pause: nothing would remove the lock later, and the lock may be all that holds the template.
+func (r *Reconciler) stopManaging(ctx context.Context, rollout types.NamespacedName, labeled *unstructured.Unstructured, released bool) error {
+	labeled = labeled.DeepCopy()
+	annotations := labeled.GetAnnotations()
 	if annotations == nil {
 		annotations = map[string]string{}
 	}
-	// The cache does not have this one. A patch that takes it off is right whether
-	// it is there or not.
+	// The cache strips this annotation. Add it here so that the patch always removes it.
 	annotations[v1alpha1.ResumeRefusedAnnotation] = ""
-	labelled.SetAnnotations(annotations)
+	labeled.SetAnnotations(annotations)
 
-	free := labelled.DeepCopy()
+	free := labeled.DeepCopy()
 	labels := free.GetLabels()
 	delete(labels, v1alpha1.RolloutLabel)
 	delete(labels, v1alpha1.ReadyWhenLabel)
 	free.SetLabels(labels)
-	vetoed := annotations[v1alpha1.HandoverAnnotation] != ""
-	// What an older version of the policy has held has no annotation that says so. It may have been
-	// rolled back, so it stays as it is.
+	locked := annotations[v1alpha1.HandoverAnnotation] != ""
+	// Older versions of the policy did not set this annotation. A template that they held may have been
+	// rolled back, so it stays paused.
 	held := annotations[v1alpha1.PausedByAnnotation] == v1alpha1.PausedByWeir
 	for _, of := range []string{v1alpha1.ChangedByAnnotation, v1alpha1.ResumeRefusedAnnotation, v1alpha1.HandoverAnnotation} {
 		delete(annotations, of)
 	}
-	paused, _, err := unstructured.NestedBool(labelled.Object, "spec", "paused")
-	stays := vetoed || paused && (!held || released)
+	paused, _, err := unstructured.NestedBool(labeled.Object, "spec", "paused")
+	stays := locked || paused && (!held || released)
 	if err == nil && stays != paused {
 		err = unstructured.SetNestedField(free.Object, stays, "spec", "paused")
 	}
-	switch { // Another Rollout has to know whose pause it is.
+	switch { // A later Rollout needs to know who paused the Deployment.
 	case !stays:
 		delete(annotations, v1alpha1.PausedByAnnotation)
 	case !paused:
@@ -162,11 +157,11 @@ func (r *Reconciler) letGo(ctx context.Context, rollout types.NamespacedName, la
 	}
 	free.SetAnnotations(annotations)
 	if err != nil {
-		return fmt.Errorf("cannot resume Deployment %q: %w", labelled.GetName(), err)
+		return fmt.Errorf("cannot resume Deployment %q: %w", labeled.GetName(), err)
 	}
-	err = r.Writer.Patch(ctx, free, client.MergeFromWithOptions(labelled, client.MergeFromWithOptimisticLock{}))
+	err = r.Writer.Patch(ctx, free, client.MergeFromWithOptions(labeled, client.MergeFromWithOptimisticLock{}))
 	if client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("cannot take the label off Deployment %q: %w", labelled.GetName(), err)
+		return fmt.Errorf("cannot take the label off Deployment %q: %w", labeled.GetName(), err)
 	}
 	if stays {
 		r.Events.Eventf(free, nil, string(decide.EventWarning), "NotReleased", "LetGo",
@@ -175,10 +170,9 @@ func (r *Reconciler) letGo(ctx context.Context, rollout types.NamespacedName, la
 	return nil
 }
 
-// clean removes what is left of a Rollout that is gone. As long as a route is
-// split for it, all stays as it is: without a record nothing can be taken away in
-// order, and the canary may have passed half of its steps. A Rollout of the same
-// name takes it over, and gives it back when it is deleted in its turn.
+// clean removes the ReplicaSets, Services and pins of a deleted Rollout. It does nothing while a route
+// is still split: the canary may be serving traffic, and an orderly rollback needs the Rollout's status.
+// A new Rollout with the same name takes the objects over, and cleans them up when it is deleted.
 func (r *Reconciler) clean(ctx context.Context, name types.NamespacedName) (reconcile.Result, error) {
 	split, err := r.Routes.Splits(ctx, name.Namespace, name.Name)
 	if err != nil {
@@ -192,7 +186,7 @@ func (r *Reconciler) clean(ctx context.Context, name types.NamespacedName) (reco
 	case err != nil:
 		return reconcile.Result{}, fmt.Errorf("cannot remove what is left of the Rollout: %w", err)
 	case !done:
-		return reconcile.Result{RequeueAfter: goneInterval}, nil
+		return reconcile.Result{RequeueAfter: cleanupInterval}, nil
 	default:
 		return reconcile.Result{}, nil
 	}
