@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -14,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -181,14 +181,14 @@ func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batc
 	}
 	job := &batchv1.Job{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: rollout.Namespace, Name: name, Labels: template.Labels, Annotations: with(template.Annotations, about),
+			Namespace: rollout.Namespace, Name: name, Labels: template.Labels, Annotations: labels.Merge(template.Annotations, about),
 			OwnerReferences: []metav1.OwnerReference{services.OwnerReference(rollout)},
 		},
 		Spec: template.Spec,
 	}
 	metav1.SetMetaDataLabel(&job.ObjectMeta, v1alpha1.ManagedLabel, rollout.Name)
 	job.Spec.TTLSecondsAfterFinished, job.Spec.Suspend = nil, nil
-	job.Spec.Template.Annotations = with(job.Spec.Template.Annotations, about)
+	job.Spec.Template.Annotations = labels.Merge(job.Spec.Template.Annotations, about)
 	// Kubernetes deletes the pod and its log after too many container restarts, and at the Job's
 	// deadline. So each attempt gets its own pod, and the gate enforces the deadline.
 	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
@@ -202,17 +202,6 @@ func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batc
 		}}}
 	}
 	return job
-}
-
-// with merges two sets of annotations. The values in others win.
-func with(annotations, others map[string]string) map[string]string {
-	all := maps.Clone(others)
-	for key, value := range annotations {
-		if _, ok := others[key]; !ok {
-			all[key] = value
-		}
-	}
-	return all
 }
 
 // suspendJob stops an unfinished Job and saves the tail of its log in an annotation.
