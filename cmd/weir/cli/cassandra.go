@@ -62,39 +62,13 @@ func cassandraOnly(cmd *cobra.Command, arg string) (string, error) {
 	return "", misuse(cmd, fmt.Errorf("%q is not a CassandraRollout: write wcr/%s", arg, arg))
 }
 
-// pauseCassandra holds further restarts, or lets them go on.
-func (s *session) pauseCassandra(ctx context.Context, name string, pause bool) error {
-	c, r, err := s.cassandra(ctx, name)
-	if err != nil {
-		return err
+func (s ringOperations) setPaused(ctx context.Context, _ string, paused bool) error {
+	before := s.object.DeepCopy()
+	s.object.Spec.Paused = paused
+	if err := s.api.Patch(ctx, s.object, client.MergeFrom(before)); err != nil {
+		return wording.Cannot("change CassandraRollout "+s.object.Name, err)
 	}
-	if r.Spec.Paused == pause {
-		return s.say("CassandraRollout %s is %s\n", r.Name, map[bool]string{true: "paused already", false: "not paused"}[pause])
-	}
-	before := r.DeepCopy()
-	r.Spec.Paused = pause
-	if err := c.Patch(ctx, r, client.MergeFrom(before)); err != nil {
-		return wording.Cannot("change CassandraRollout "+r.Name, err)
-	}
-	if !pause {
-		return s.say("CassandraRollout %s resumed\n", r.Name)
-	}
-	return s.say("CassandraRollout %s paused: no further node restarts; one that is down comes back\n", r.Name)
-}
-
-// cassandraHistory lists how the last releases went.
-func (s *session) cassandraHistory(ctx context.Context, name string, out format) error {
-	_, r, err := s.cassandra(ctx, name)
-	if err != nil {
-		return err
-	}
-	if done, err := printObject(s.out, out, r.Status.History); done {
-		return err
-	}
-	if len(r.Status.History) == 0 {
-		return s.say("No release of CassandraRollout %s has ended yet.\n", r.Name)
-	}
-	return table(s.out, historyHeader(), historyRows(r.Status.History, time.Now()))
+	return nil
 }
 
 // getCassandra lists CassandraRollouts: all, or those with the names.

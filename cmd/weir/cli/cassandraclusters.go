@@ -35,9 +35,15 @@ func (s *session) ring(ctx context.Context, name string) (ringClusters, *v1alpha
 	if err != nil {
 		return nil, nil, err
 	}
+	clusters, err := s.connectRing(home, r)
+	return clusters, r, err
+}
+
+// connectRing returns clients for the clusters of r, given the client for the cluster that stores r.
+func (s *session) connectRing(home client.Client, r *v1alpha1.CassandraRollout) (ringClusters, error) {
 	file, err := s.rules.Load()
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot read the kubeconfig: %w", err)
+		return nil, fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
 	clusters := ringClusters{"": home}
 	for _, cluster := range sets.RemoteClusters(&r.Spec) {
@@ -49,10 +55,10 @@ func (s *session) ring(ctx context.Context, name string) (ringClusters, *v1alpha
 		there.overrides.CurrentContext, there.overrides.Timeout = cluster, (10 * time.Second).String()
 		there.overrides.AuthInfo.Impersonate, there.overrides.AuthInfo.ImpersonateGroups = s.overrides.AuthInfo.Impersonate, s.overrides.AuthInfo.ImpersonateGroups
 		if clusters[cluster], _, err = there.connect(); err != nil {
-			return nil, nil, fmt.Errorf("context %s: %w", cluster, err)
+			return nil, fmt.Errorf("context %s: %w", cluster, err)
 		}
 	}
-	return clusters, r, nil
+	return clusters, nil
 }
 
 // runThere is the error for a change that the caller has to make in another cluster.

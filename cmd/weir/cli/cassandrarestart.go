@@ -216,10 +216,9 @@ func (s *session) restartNode(ctx context.Context, name, datacenter, node string
 	return s.say("%s restarts when all other nodes are up and connected. To see what it waits for, run: kubectl weir why %s\n", node, wording.RingReference(r))
 }
 
-// abortAndRevertCassandra aborts the release, if one is under way, and writes the templates from
-// before it back into the StatefulSets.
-func (s *session) abortAndRevertCassandra(ctx context.Context, name string, d *decision) error {
-	c, r, err := s.ring(ctx, name)
+func (s ringOperations) abortAndRevert(ctx context.Context, d *decision) error {
+	r := s.object
+	c, err := s.connectRing(s.api, r)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	wording "github.com/weir-dev/weir/rollout/explain"
-	"github.com/weir-dev/weir/rollout/words"
 )
 
 // nodeTable prints the nodes of each datacenter as `nodetool status` does, with the version
@@ -39,9 +38,9 @@ func nodeTable(r *v1alpha1.CassandraRollout) string {
 	return b.String()
 }
 
-// cassandraStatus tells a script, by its exit code, how the newest release went.
-func (s *session) cassandraStatus(ctx context.Context, name string, wait bool, timeout time.Duration, out format, progress io.Writer) error {
-	c, r, err := s.ring(ctx, name)
+func (s ringOperations) status(ctx context.Context, wait bool, timeout time.Duration, out format, progress io.Writer) error {
+	r := s.object
+	c, err := s.connectRing(s.api, r)
 	if err != nil {
 		return err
 	}
@@ -115,49 +114,32 @@ func awaitCassandra(ctx context.Context, c ringClusters, r *v1alpha1.CassandraRo
 	}
 }
 
-// followCassandra draws the table of the nodes until the context ends, or the release.
-func (s *session) followCassandra(ctx context.Context, name string, untilEnd bool) error {
-	c, r, err := s.ring(ctx, name)
+func (s ringOperations) watch(ctx context.Context, untilEnd bool) error {
+	r := s.object
+	c, err := s.connectRing(s.api, r)
 	if err != nil {
 		return err
 	}
-	screen := newScreen(s.out)
-	ticker := time.NewTicker(watchInterval)
-	defer ticker.Stop()
-	var patience patience
-	for {
-		view := nodeTable(r)
-		if _, message := wording.RingState(r); message != "" {
-			view += strings.Join(folded(wording.SubjectOf(r).Text(message), textWidth), "\n") + "\n"
+	return s.follow(ctx, untilEnd, func() (string, standing, error) {
+		// If the API server is unavailable, keep showing the last known state.
+		if newest := new(v1alpha1.CassandraRollout); s.api.Get(ctx, client.ObjectKeyFromObject(r), newest) == nil {
+			r = newest
 		}
 		answer, behind, err := cassandraStanding(ctx, c, r)
+		footer := time.Now().Format(time.TimeOnly) + "\n"
 		if err != nil {
-			view = words.Line(err.Error()) + "\n"
+			return footer, standing{}, err
 		}
-		if err := screen.draw(view + time.Now().Format(time.TimeOnly) + "\n"); err != nil {
-			return err
+		view := nodeTable(r)
+		if subject := wording.SubjectOf(r); subject.Message != "" {
+			view += string(wrapped(subject.Text(subject.Message))) + "\n"
 		}
-		if untilEnd && err == nil && patience.over(standing{outcome: answer, behind: behind}, time.Now()) {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-		}
-		newest := &v1alpha1.CassandraRollout{}
-		if err := c.home().Get(ctx, client.ObjectKeyFromObject(r), newest); err == nil {
-			r = newest // An API server that is away for a moment is asked again.
-		}
-	}
+		return view + footer, standing{outcome: answer, behind: behind}, nil
+	})
 }
 
-// cassandraWhy explains what a release waits for, and what would change that.
-func (s *session) cassandraWhy(ctx context.Context, name string, out format) error {
-	c, r, err := s.cassandra(ctx, name)
-	if err != nil {
-		return err
-	}
+func (s ringOperations) why(ctx context.Context, out format) error {
+	c, r := s.api, s.object
 	e, subject := wording.NewRing(r), wording.SubjectOf(r)
 	b := readBacklog(ctx, c, subject)
 	e.Obstacles, e.Pending, e.Unseen, e.Next = b.outage, b.pending(), b.unseen, b.withoutRepeats(subject, e.Next)

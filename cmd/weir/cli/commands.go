@@ -83,13 +83,14 @@ func (s *session) abortCommand() *cobra.Command {
 		Short: "Roll the release back; with --revert, also restore the stable template",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if ring, ok := cassandraName(args[0]); ok && revert {
-				return s.abortAndRevertCassandra(cmd.Context(), ring, d)
+			if !revert {
+				return s.decide(cmd.Context(), args[0], d)
 			}
-			if revert {
-				return s.abortAndRevert(cmd.Context(), args[0], d)
+			t, err := s.resolve(cmd.Context(), args[0])
+			if err != nil {
+				return err
 			}
-			return s.decide(cmd.Context(), args[0], d)
+			return t.abortAndRevert(cmd.Context(), d)
 		},
 	}
 	d.bind(c, "reason to record with the decision")
@@ -107,24 +108,31 @@ func (s *session) pauseCommand(pause bool) *cobra.Command {
 		Short: short,
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if ring, ok := cassandraName(args[0]); ok {
-				return s.pauseCassandra(cmd.Context(), ring, pause)
-			}
-			c, r, err := s.rollout(cmd.Context(), args[0])
+			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			if r.Spec.Paused == pause {
-				return s.say("rollout %s is %s\n", r.Name, map[bool]string{true: "paused already", false: "not paused"}[pause])
+			if t.IsPaused == pause {
+				return s.say("%s %s is %s\n", t.noun, t.Name, map[bool]string{true: "paused already", false: "not paused"}[pause])
 			}
-			before := r.DeepCopy()
-			r.Spec.Paused = pause
-			if err := c.Patch(cmd.Context(), r, client.MergeFrom(before)); err != nil {
-				return fmt.Errorf("cannot %s rollout %s: %w", verb, r.Name, err)
+			if err := t.setPaused(cmd.Context(), verb, pause); err != nil {
+				return err
 			}
-			return s.say("rollout %s %sd\n", r.Name, verb)
+			if !pause {
+				return s.say("%s %s resumed\n", t.noun, t.Name)
+			}
+			return s.say("%s %s paused%s\n", t.noun, t.Name, t.pauseNote)
 		},
 	}
+}
+
+func (s rolloutOperations) setPaused(ctx context.Context, verb string, paused bool) error {
+	before := s.object.DeepCopy()
+	s.object.Spec.Paused = paused
+	if err := s.api.Patch(ctx, s.object, client.MergeFrom(before)); err != nil {
+		return fmt.Errorf("cannot %s rollout %s: %w", verb, s.object.Name, err)
+	}
+	return nil
 }
 
 // say prints for people. See printf.
@@ -132,24 +140,15 @@ func (s *session) say(text string, args ...any) error { return printf(s.out, tex
 
 // decide records one decision of the caller as an Approval, and waits for the controller to act on it.
 func (s *session) decide(ctx context.Context, name string, d *decision) error {
-	var (
-		c      client.Client
-		target client.Object
-		err    error
-	)
-	if ring, ok := cassandraName(name); ok {
-		c, target, err = s.cassandra(ctx, ring)
-	} else {
-		c, target, err = s.rollout(ctx, name)
-	}
+	t, err := s.resolve(ctx, name)
 	if err != nil {
 		return err
 	}
-	approval, err := s.record(ctx, c, target, d)
+	approval, err := s.record(ctx, t.api, t.object, d)
 	if err != nil {
 		return err
 	}
-	return s.awaitAnswer(ctx, c, target, approval)
+	return s.awaitAnswer(ctx, t.api, t.object, approval)
 }
 
 // record writes a decision about the latest release of target as an Approval in the caller's name,

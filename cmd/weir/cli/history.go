@@ -18,20 +18,17 @@ func (s *session) historyCommand() *cobra.Command {
 		Short: "List recent releases and their results",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if ring, ok := cassandraName(args[0]); ok {
-				return s.cassandraHistory(cmd.Context(), ring, out)
-			}
-			_, r, err := s.rollout(cmd.Context(), args[0])
+			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			if done, err := printObject(s.out, out, r.Status.History); done {
+			if done, err := printObject(s.out, out, t.History); done {
 				return err
 			}
-			if len(r.Status.History) == 0 {
-				return s.say("No release of rollout %s has ended yet.\n", r.Name)
+			if len(t.History) == 0 {
+				return s.say("No release of %s %s has ended yet.\n", t.noun, t.Name)
 			}
-			return table(s.out, historyHeader(), historyRows(r.Status.History, time.Now()))
+			return table(s.out, historyHeader(), historyRows(t.History, time.Now()))
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json or yaml")

@@ -16,14 +16,8 @@ import (
 	wording "github.com/weir-dev/weir/rollout/explain"
 )
 
-// abortAndRevert aborts the release, if one is under way, and writes the stable
-// version's template back into the workload, so that nothing is left that a
-// later resume could ship.
-func (s *session) abortAndRevert(ctx context.Context, name string, d *decision) error {
-	c, r, err := s.rollout(ctx, name)
-	if err != nil {
-		return err
-	}
+func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err error) {
+	c, r := s.api, s.object
 	if err := d.check(wording.SubjectOf(r)); err != nil {
 		return err
 	}

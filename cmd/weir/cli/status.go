@@ -48,25 +48,11 @@ Exit codes:
 		Example: `  kubectl apply -f web.yaml && kubectl weir status web --wait --timeout 30m`,
 		Args:    takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if ring, ok := cassandraName(args[0]); ok {
-				return s.cassandraStatus(cmd.Context(), ring, wait, timeout, out, cmd.ErrOrStderr())
-			}
-			c, r, err := s.rollout(cmd.Context(), args[0])
+			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			var answer standing
-			if wait {
-				ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
-				defer cancel()
-				answer, err = awaitOutcome(ctx, c, r, progress(cmd.ErrOrStderr()))
-			} else {
-				answer, err = standingOf(cmd.Context(), c, r)
-			}
-			if err != nil {
-				return err
-			}
-			return s.printStatus(answer, out)
+			return t.status(cmd.Context(), wait, timeout, out, cmd.ErrOrStderr())
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
@@ -75,8 +61,18 @@ Exit codes:
 	return c
 }
 
-// printStatus prints the state and gives the error that carries the exit code.
-func (s *session) printStatus(answer standing, out format) error {
+func (s rolloutOperations) status(ctx context.Context, wait bool, timeout time.Duration, out format, progressOut io.Writer) (err error) {
+	var answer standing
+	if wait {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		answer, err = awaitOutcome(ctx, s.api, s.object, progress(progressOut))
+	} else {
+		answer, err = standingOf(ctx, s.api, s.object)
+	}
+	if err != nil {
+		return err
+	}
 	r := answer.rollout
 	state, message := wording.State(r)
 	done, err := printObject(s.out, out, r.Status)

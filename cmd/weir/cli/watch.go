@@ -30,34 +30,37 @@ func (s *session) watchCommand() *cobra.Command {
 		Short: "Show a release live: weights, pods, verdict and reasons",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if ring, ok := cassandraName(args[0]); ok {
-				return s.followCassandra(cmd.Context(), ring, untilEnd)
-			}
-			c, r, err := s.rollout(cmd.Context(), args[0])
+			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return s.follow(cmd.Context(), c, client.ObjectKeyFromObject(r), untilEnd)
+			return t.watch(cmd.Context(), untilEnd)
 		},
 	}
 	c.Flags().BoolVar(&untilEnd, "until-end", false, "exit when the release ends")
 	return c
 }
 
+func (s rolloutOperations) watch(ctx context.Context, untilEnd bool) error {
+	return s.follow(ctx, untilEnd, func() (string, standing, error) {
+		return liveView(ctx, s.api, client.ObjectKeyFromObject(s.object))
+	})
+}
+
 // follow draws the view once a second until the context ends. On a terminal it
 // draws over itself; elsewhere it prints a view only when it has changed.
-func (s *session) follow(ctx context.Context, c client.Client, key client.ObjectKey, untilEnd bool) error {
+func (s *session) follow(ctx context.Context, untilEnd bool, render func() (string, standing, error)) error {
 	screen := newScreen(s.out)
 	var patience patience
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
 	for {
-		view, now, err := liveView(ctx, c, key)
+		view, now, err := render()
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil: // the API server may be away for a moment: say so and go on
-			view = words.Line(err.Error()) + "\n"
+			view = words.Line(err.Error()) + "\n" + view
 		}
 		if err := screen.draw(view); err != nil {
 			return err

@@ -23,36 +23,38 @@ func (s *session) whyCommand() *cobra.Command {
 		Short: "Explain what a Rollout is waiting for and what you can do",
 		Args:  takes("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if ring, ok := cassandraName(args[0]); ok {
-				return s.cassandraWhy(cmd.Context(), ring, out)
-			}
-			c, r, err := s.rollout(cmd.Context(), args[0])
+			t, err := s.resolve(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			e := explain(r, time.Now())
-			if err := e.observe(cmd.Context(), c, r); err != nil {
-				return err
-			}
-			subject := wording.SubjectOf(r)
-			b := readBacklog(cmd.Context(), c, subject)
-			e.Obstacles, e.Unseen = append(b.outage, e.Obstacles...), append(e.Unseen, b.unseen...)
-			e.Pending, e.Next = b.pending(), b.withoutRepeats(subject, e.Next)
-			answer, err := standingOf(cmd.Context(), c, r)
-			if err != nil {
-				return err
-			}
-			if answer.behind != "" && answer.outcome != outcomeFailed {
-				e.Message = "This may be outdated: " + answer.behind + ". " + e.Message
-			}
-			if done, err := printObject(s.out, out, e); done {
-				return err
-			}
-			return s.say("%s", multiline(e.text()))
+			return t.why(cmd.Context(), out)
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
 	return c
+}
+
+func (s rolloutOperations) why(ctx context.Context, out format) error {
+	c, r := s.api, s.object
+	e := explain(r, time.Now())
+	if err := e.observe(ctx, c, r); err != nil {
+		return err
+	}
+	subject := wording.SubjectOf(r)
+	b := readBacklog(ctx, c, subject)
+	e.Obstacles, e.Unseen = append(b.outage, e.Obstacles...), append(e.Unseen, b.unseen...)
+	e.Pending, e.Next = b.pending(), b.withoutRepeats(subject, e.Next)
+	answer, err := standingOf(ctx, c, r)
+	if err != nil {
+		return err
+	}
+	if answer.behind != "" && answer.outcome != outcomeFailed {
+		e.Message = "This may be outdated: " + answer.behind + ". " + e.Message
+	}
+	if done, err := printObject(s.out, out, e); done {
+		return err
+	}
+	return s.say("%s", multiline(e.text()))
 }
 
 // observe adds what is seen in the cluster now. Who may not read pods, such as an
