@@ -44,18 +44,11 @@ func (e *Explanation) Shares() []Share {
 	if x.Desired == "" {
 		return nil
 	}
-	measured := orNone(x.Measured)
+	measured := cmp.Or(x.Measured, "nothing yet")
 	if x.MeasuredRequests > 0 {
 		measured += fmt.Sprintf(" of %d requests", x.MeasuredRequests)
 	}
 	return []Share{{"allowed", x.Desired}, {"configured", cmp.Or(x.Configured, "unknown")}, {"accepted by the data plane", cmp.Or(x.Accepted, "unknown")}, {"measured", measured}}
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return "nothing yet"
-	}
-	return s
 }
 
 // Parts are the rest of the explanation.

@@ -18,6 +18,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/prometheus"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // settled is how old the newest hour is that is looked at: all of its samples are there.
@@ -186,7 +187,7 @@ func (s *session) backtest(ctx context.Context, source metrics.Source, p *past, 
 	report, err := backtest.Quiet(ctx, source, p.subject, period, func(done, all int) {
 		if now := 10 * done / all; now > tenths {
 			tenths = now
-			_, _ = fmt.Fprintf(progress, "%d%% of %s judged\n", 10*tenths, plan.Span(p.since)) // The outcome is what counts.
+			_, _ = fmt.Fprintf(progress, "%d%% of %s judged\n", 10*tenths, words.Span(plan.Round(p.since))) // The outcome is what counts.
 		}
 	})
 	if err != nil {
@@ -206,7 +207,7 @@ func nothingJudged(r *backtest.Report) error {
 	switch r.Failed.Plays {
 	case 0:
 		return fmt.Errorf("too little history: between %s and %s there is no period of %s in which enough pods of %s ran the whole time. "+
-			"Try a shorter --length, and check --pods, --pod-label and --namespace-label", clock(r.From), clock(r.To), plan.Span(r.Length.Duration), r.Workload)
+			"Try a shorter --length, and check --pods, --pod-label and --namespace-label", words.Clock(r.From), words.Clock(r.To), words.Span(plan.Round(r.Length.Duration)), r.Workload)
 	case r.WithoutData:
 		return fmt.Errorf("data was missing in every run: %s", r.Undecided[0].Message)
 	}

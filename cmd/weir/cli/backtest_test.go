@@ -14,6 +14,7 @@ import (
 
 	"github.com/weir-dev/weir/cmd/weir/cli/backtest"
 	"github.com/weir-dev/weir/metrics/promql"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // scrape is the time between two scrapes of the fake Prometheus, each of which sees so many
@@ -253,8 +254,8 @@ func TestBacktestClaimsNoMore(t *testing.T) {
 		code   int
 		want   string
 	}{
-		"UnderWay": {"http_requests_total", []string{"--canary-pods", "web-7f1a-.*", "--start", clock(start)}, 0, "It would not have been rolled back"},
-		"Future":   {"http_requests_total", []string{"--canary-pods", "web-7f1a-.*", "--start", clock(now.Add(time.Hour))}, ExitError, "is not in the past"},
+		"UnderWay": {"http_requests_total", []string{"--canary-pods", "web-7f1a-.*", "--start", words.Clock(start)}, 0, "It would not have been rolled back"},
+		"Future":   {"http_requests_total", []string{"--canary-pods", "web-7f1a-.*", "--start", words.Clock(now.Add(time.Hour))}, ExitError, "is not in the past"},
 		"NoPods":   {"http_requests_total", []string{"--workload", "other"}, ExitError, "too little history"},
 		"Mistyped": {"http_request_total", nil, ExitError, "http_request_total"},
 		"FewRuns":  {"http_requests_total", nil, 0, "--since"},

@@ -43,6 +43,9 @@ const (
 	ExitWaiting = 4
 )
 
+// revisionLabel is the label that identifies the revision of a pod or ReplicaSet.
+const revisionLabel = appsv1.DefaultDeploymentUniqueLabelKey
+
 // ExitCodeError is an error with the exit code that main leaves with.
 type ExitCodeError struct {
 	Code int

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -17,18 +18,7 @@ func explain(r *v1alpha1.Rollout, now time.Time) explanation {
 	return explanation{wording.New(r, now)}
 }
 
-// The parts of an explanation that tables and the live view show.
-
-func evidence(r *v1alpha1.Rollout) []string { return wording.Evidence(r) }
-
-func waitingFor(r *v1alpha1.Rollout, now time.Time) string { return wording.WaitingFor(r, now) }
-
-func orNone(s string) string {
-	if s == "" {
-		return "nothing yet"
-	}
-	return s
-}
+func orNone(s string) string { return cmp.Or(s, "nothing yet") }
 
 // textWidth is how wide the paragraphs of an explanation are. Commands are not folded.
 const textWidth = 100

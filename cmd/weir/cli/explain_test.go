@@ -12,6 +12,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	wording "github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/gate"
 )
 
@@ -191,7 +192,7 @@ func TestWaitingFor(t *testing.T) {
 				r.Status.WaitingFor = "analysis Pass"
 				r.Status.Analysis.EstimatedTime = &metav1.Time{Time: noon.Add(tc.left)}
 			})
-			if diff := cmp.Diff(tc.want, waitingFor(r, noon)); diff != "" {
+			if diff := cmp.Diff(tc.want, wording.WaitingFor(r, noon)); diff != "" {
 				t.Errorf("%s: -want +got:\n%s", tc.reason, diff)
 			}
 		})

@@ -119,7 +119,7 @@ func rolloutTable(items []v1alpha1.Rollout, namespaces, wide bool, now time.Time
 		reason, message := wording.State(r)
 		row := []string{
 			r.Name, reason, r.Status.Release.Position, r.Status.Exposure.Configured, r.Status.Exposure.Measured,
-			string(r.Status.Analysis.Verdict), waitingFor(r, now), age(now, r.CreationTimestamp.Time),
+			string(r.Status.Analysis.Verdict), wording.WaitingFor(r, now), age(now, r.CreationTimestamp.Time),
 		}
 		if namespaces {
 			row = append([]string{r.Namespace}, row...)

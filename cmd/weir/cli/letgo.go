@@ -125,8 +125,8 @@ func letGoSteps(d *appsv1.Deployment, services []corev1.Service) []letGoStep {
 			fmt.Sprintf("label %s %s=%s --overwrite", name, v1alpha1.PinLabel, v1alpha1.PinOff),
 			service, metadata("labels", v1alpha1.PinLabel, v1alpha1.PinOff),
 		}, letGoStep{
-			fmt.Sprintf(`patch %s -p '{"spec":{"selector":{%q:null}}}'`, name, appsv1.DefaultDeploymentUniqueLabelKey),
-			service, map[string]any{"spec": map[string]any{"selector": map[string]any{appsv1.DefaultDeploymentUniqueLabelKey: nil}}},
+			fmt.Sprintf(`patch %s -p '{"spec":{"selector":{%q:null}}}'`, name, revisionLabel),
+			service, map[string]any{"spec": map[string]any{"selector": map[string]any{revisionLabel: nil}}},
 		})
 	}
 	if _, ok := d.Annotations[v1alpha1.HandoverAnnotation]; ok {
@@ -153,7 +153,7 @@ func isNarrowed(service *corev1.Service, d *appsv1.Deployment) bool {
 func selects(service *corev1.Service, d *appsv1.Deployment) bool {
 	selector := labels.Set{}
 	for name, value := range service.Spec.Selector {
-		if name != appsv1.DefaultDeploymentUniqueLabelKey {
+		if name != revisionLabel {
 			selector[name] = value
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weir-dev/weir/charts"
 	"github.com/weir-dev/weir/cmd/weir/cli/lint"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // lintCommand checks manifests without a cluster.
@@ -69,7 +70,7 @@ func (s *session) printFindings(findings []lint.Finding, checked int, out format
 		return errors.New("no object of weir.dev was found: does -f name the right files?")
 	}
 	if wrong > 0 {
-		return &ExitCodeError{Code: ExitFailed, Err: errors.New(count(wrong, "finding", "findings"))}
+		return &ExitCodeError{Code: ExitFailed, Err: errors.New(words.Count(int32(wrong), "finding"))}
 	}
 	return nil
 }
@@ -81,19 +82,11 @@ func (s *session) sayFindings(findings []lint.Finding, checked, wrong int) error
 			return err
 		}
 	}
-	text := count(checked, "object of Weir", "objects of Weir") + " checked, " + count(wrong, "finding", "findings")
+	text := words.Count(int32(checked), "object") + " of Weir checked, " + words.Count(int32(wrong), "finding")
 	if warnings := len(findings) - wrong; warnings > 0 {
-		text += ", " + count(warnings, "warning", "warnings")
+		text += ", " + words.Count(int32(warnings), "warning")
 	}
 	return s.say("%s\n", text)
-}
-
-// count is a number with its noun.
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // lintAll reads the objects of all files, and checks them.

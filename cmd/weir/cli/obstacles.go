@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -19,7 +18,7 @@ func podObstacles(ctx context.Context, c client.Client, r *v1alpha1.Rollout) ([]
 	}
 	var pods corev1.PodList
 	err := c.List(ctx, &pods, client.InNamespace(r.Namespace),
-		client.MatchingLabels{appsv1.DefaultDeploymentUniqueLabelKey: r.Status.Canary.Revision})
+		client.MatchingLabels{revisionLabel: r.Status.Canary.Revision})
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the canary's pods: %w", err)
 	}

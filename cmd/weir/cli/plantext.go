@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // printPlan prints a plan for people.
@@ -52,7 +53,7 @@ func horizons(p *plan.Plan) []string {
 	for i := range p.Steps {
 		for _, m := range p.Steps[i].Metrics {
 			for k, f := range m.Found {
-				text := "IN " + plan.Span(f.Within.Duration)
+				text := "IN " + words.Span(plan.Round(f.Within.Duration))
 				switch {
 				case k == len(columns):
 					columns = append(columns, text)

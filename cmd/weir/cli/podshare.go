@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -71,7 +70,7 @@ func (s podSet) ready(selector map[string]string) map[string]string {
 	out := map[string]string{}
 	for name, pod := range s {
 		if isReady(&pod) && labels.SelectorFromSet(selector).Matches(labels.Set(pod.Labels)) {
-			out[name] = pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+			out[name] = pod.Labels[revisionLabel]
 		}
 	}
 	return out
@@ -90,7 +89,7 @@ func readPods(ctx context.Context, c client.Client, namespace string, revisions 
 	if len(revisions) == 0 {
 		return podSet{}, nil
 	}
-	of, err := labels.NewRequirement(appsv1.DefaultDeploymentUniqueLabelKey, selection.In, revisions)
+	of, err := labels.NewRequirement(revisionLabel, selection.In, revisions)
 	if err != nil {
 		return nil, fmt.Errorf("cannot select pods of revisions %v: %w", revisions, err)
 	}
@@ -144,7 +143,7 @@ func readEndpoints(ctx context.Context, c client.Client, service corev1.Service,
 				continue
 			}
 			if pod, ok := pods[e.TargetRef.Name]; ok {
-				out[pod.Name] = pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+				out[pod.Name] = pod.Labels[revisionLabel]
 			}
 		}
 	}

@@ -55,7 +55,7 @@ func (s *session) restartStable(ctx context.Context, c client.Client, r *v1alpha
 	if deployment.Spec.Replicas != nil {
 		size = int(*deployment.Spec.Replicas)
 	}
-	labels := client.MatchingLabels{appsv1.DefaultDeploymentUniqueLabelKey: r.Status.Stable.Revision}
+	labels := client.MatchingLabels{revisionLabel: r.Status.Stable.Revision}
 	for {
 		var pods corev1.PodList
 		if err := c.List(ctx, &pods, client.InNamespace(r.Namespace), labels); err != nil {

@@ -66,7 +66,7 @@ func revertTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout) e
 func writeTemplate(ctx context.Context, c client.Client, r *v1alpha1.Rollout, revision string) error {
 	sets := &unstructured.UnstructuredList{}
 	sets.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("ReplicaSetList"))
-	if err := c.List(ctx, sets, client.InNamespace(r.Namespace), client.MatchingLabels{appsv1.DefaultDeploymentUniqueLabelKey: revision}); err != nil {
+	if err := c.List(ctx, sets, client.InNamespace(r.Namespace), client.MatchingLabels{revisionLabel: revision}); err != nil {
 		return fmt.Errorf("cannot list the ReplicaSets of revision %s: %w", revision, err)
 	}
 	deployment := &unstructured.Unstructured{}
@@ -102,7 +102,7 @@ func templateOf(sets []unstructured.Unstructured, owner types.UID) (any, error) 
 				continue
 			}
 			set := sets[i].DeepCopy()
-			unstructured.RemoveNestedField(set.Object, "spec", "template", "metadata", "labels", appsv1.DefaultDeploymentUniqueLabelKey)
+			unstructured.RemoveNestedField(set.Object, "spec", "template", "metadata", "labels", revisionLabel)
 			template, found, err := unstructured.NestedMap(set.Object, "spec", "template")
 			if err != nil || !found {
 				return nil, fmt.Errorf("replica set %s has no template: %w", set.GetName(), err)

@@ -83,7 +83,7 @@ func liveView(ctx context.Context, c client.Client, key client.ObjectKey) (view 
 	}
 	pods := map[string]appsv1.ReplicaSetStatus{}
 	var sets appsv1.ReplicaSetList
-	err = c.List(ctx, &sets, client.InNamespace(key.Namespace), client.HasLabels{appsv1.DefaultDeploymentUniqueLabelKey})
+	err = c.List(ctx, &sets, client.InNamespace(key.Namespace), client.HasLabels{revisionLabel})
 	if apierrors.IsForbidden(err) {
 		// Who may not read them, such as an approver, sees what was recorded.
 		for _, recorded := range []v1alpha1.RevisionStatus{now.rollout.Status.Stable, now.rollout.Status.Canary} {
@@ -93,7 +93,7 @@ func liveView(ctx context.Context, c client.Client, key client.ObjectKey) (view 
 		return "", now, fmt.Errorf("cannot list replica sets: %w", err)
 	}
 	for i := range sets.Items {
-		revision := sets.Items[i].Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+		revision := sets.Items[i].Labels[revisionLabel]
 		pods[revision] = sets.Items[i].Status
 	}
 	return drawView(now.rollout, pods, time.Now()), now, nil
@@ -116,10 +116,10 @@ func drawView(r *v1alpha1.Rollout, pods map[string]appsv1.ReplicaSetStatus, now 
 		writef(&b, "%s allowed\n", bar(r.Status.Record.DesiredWeight))
 		gateLines(&b, wording.New(r, now).Gates)
 	}
-	for _, line := range evidence(r) {
+	for _, line := range wording.Evidence(r) {
 		writef(&b, "  %s\n", line)
 	}
-	if wait := waitingFor(r, now); wait != "" {
+	if wait := wording.WaitingFor(r, now); wait != "" {
 		writef(&b, "waiting for %s\n", wait)
 	}
 	writef(&b, "%s\n", now.Format(time.TimeOnly))

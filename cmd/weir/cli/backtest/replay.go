@@ -15,6 +15,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/tally"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // Look is the verdict on a release as it was after a time.
@@ -92,7 +93,7 @@ func listed(pods []string) string {
 	case len(pods) == 0:
 		return "none at all"
 	case len(pods) > most:
-		return fmt.Sprintf("%s and %d more", strings.Join(pods[:most], ", "), len(pods)-most)
+		return words.List(pods, most)
 	}
 	return strings.Join(pods, ", ")
 }

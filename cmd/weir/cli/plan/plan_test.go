@@ -10,6 +10,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // errorRate compares the versions, or keeps a limit.
@@ -176,7 +177,7 @@ func TestFound(t *testing.T) {
 	}
 }
 
-func TestSpan(t *testing.T) {
+func TestRound(t *testing.T) {
 	cases := map[string]struct {
 		d    time.Duration
 		want string
@@ -186,7 +187,7 @@ func TestSpan(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if got := Span(tc.d); got != tc.want {
+			if got := words.Span(Round(tc.d)); got != tc.want {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})

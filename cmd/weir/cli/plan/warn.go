@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 const (
@@ -43,7 +43,7 @@ func (p *planner) hopeless(ctx context.Context, step phase, timeout time.Duratio
 		return &Warning{cause: v.Reason, Message: "no version can pass: " + v.Metrics[0].Message}, nil
 	}
 	message := fmt.Sprintf("no version can pass within the timeout of %s, because a pass takes at least %s: %s",
-		Span(timeout), About(takes), remedy(p.templates[at.template].Spec.Metrics[at.metric].Type))
+		words.Span(Round(timeout)), About(takes), remedy(p.templates[at.template].Spec.Metrics[at.metric].Type))
 	return &Warning{cause: message, Message: message}, nil
 }
 
@@ -92,18 +92,12 @@ func remedy(t v1alpha1.MetricType) string {
 	}
 }
 
-// Span is a duration as people write it, such as 30m or 2m15s.
-func Span(d time.Duration) string {
+// Round rounds d for display: to the minute if it is an hour or more, and otherwise to the second.
+func Round(d time.Duration) time.Duration {
 	if d >= time.Hour {
-		d = d.Round(time.Minute)
+		return d.Round(time.Minute)
 	}
-	text := d.Round(time.Second).String()
-	for _, zero := range []string{"m0s", "h0m"} {
-		if strings.HasSuffix(text, zero) {
-			text = text[:len(text)-2]
-		}
-	}
-	return text
+	return d.Round(time.Second)
 }
 
 // About is a duration that is reckoned, and so known to a few percent.
@@ -114,7 +108,7 @@ func About(d time.Duration) string {
 	case d > 2*time.Minute:
 		d = d.Round(15 * time.Second)
 	}
-	return Span(d)
+	return words.Span(Round(d))
 }
 
 // warn adds a warning, if there is one, about a metric in a step, or the step to the same
