@@ -23,6 +23,8 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/server"
 )
 
+//go:generate go test -run=TestReference . -update
+
 // signalGrace is how long a command of the CLI may take to end after a signal. It may be in a
 // read or a parser that knows no context.
 const signalGrace = 2 * time.Second
