@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Applicable says why a decision would have no effect now, before it is made.
+// Applicable returns an error if the decision would have no effect on r in its current state.
 func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string) error {
 	stage := r.Status.Release.Stage
 	underWay := stage == v1alpha1.StageProgressing || stage == v1alpha1.StagePromoting
@@ -34,8 +34,7 @@ func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string
 	return nothingUnderWay(r, strings.ToLower(string(action)))
 }
 
-// nothingUnderWay says why there is no release that something could be decided
-// about, and what comes next.
+// nothingUnderWay returns the error for a decision that needs a release in progress.
 func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
 	stage := r.Status.Release.Stage
 	if stage == v1alpha1.StageAdopting {
@@ -51,22 +50,22 @@ func nothingUnderWay(r *v1alpha1.Rollout, verb string) error {
 	return fmt.Errorf("rollout %s has no release under way, so there is nothing to %s. To see its state, run 'kubectl weir get %s'", r.Name, verb, Reference(r))
 }
 
-// Reference is a Rollout as commands take it, from whatever namespace.
+// Reference returns the command-line arguments that name r, including its namespace.
 func Reference(r *v1alpha1.Rollout) string { return words.Reference(r.Namespace, r.Name) }
 
-// gateNames returns the names of all gates that can be answered, in their order.
+// gateNames returns the names of all approval gates, in order.
 func (s *Subject) gateNames() []string {
 	var names []string
 	for _, gate := range s.Approvals {
 		names = append(names, gate.Name)
 	}
-	for i := range s.ownGates {
-		names = append(names, s.ownGates[i].Name)
+	for i := range s.safetyGates {
+		names = append(names, s.safetyGates[i].Name)
 	}
 	return names
 }
 
-// gatesText names the gates that there are.
+// gatesText lists the approval gates of r for an error message.
 func gatesText(r *v1alpha1.Rollout) string {
 	names := SubjectOf(r).gateNames()
 	if len(names) == 0 {

@@ -21,7 +21,7 @@ func TestApplicable(t *testing.T) {
 		"Approve":          {"a gate that is there can be approved", nil, v1alpha1.ActionApprove, "sre-leads", ""},
 		"ApproveUnknown":   {"a gate that is not there is named", nil, v1alpha1.ActionApprove, "sre", `no approval gate named "sre": its gates are sre-leads`},
 		"AbortIdle":        {"there is nothing to abort", stage(v1alpha1.StageIdle), v1alpha1.ActionAbort, "", "no release under way"},
-		"AbortAdopting":    {"after the handover only a new template takes it back", stage(v1alpha1.StageAdopting), v1alpha1.ActionAbort, "", "put the old template"},
+		"AbortAdopting":    {"after the handover, only a new template reverts the release", stage(v1alpha1.StageAdopting), v1alpha1.ActionAbort, "", "put the old template"},
 		"Retry":            {"what was rolled back can be tried again", stage(v1alpha1.StageAborted), v1alpha1.ActionRetry, "", ""},
 		"RetryRollingBack": {"but not while it is being rolled back", stage(v1alpha1.StageRollingBack), v1alpha1.ActionRetry, "", "still being rolled back"},
 		"RetryStable":      {"and not when nothing was", stage(v1alpha1.StageIdle), v1alpha1.ActionRetry, "", "nothing to retry"},

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 )
 
-// Cannot is an error of the API server, with a remedy where it is known.
+// Cannot describes an API error as "cannot <what>", and adds a remedy if one is known.
 func Cannot(what string, err error) error {
 	switch {
 	case meta.IsNoMatchError(err):

@@ -10,25 +10,25 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Reference returns the subject as commands take it, from whatever namespace.
+// Reference returns the command-line arguments that name the subject, including its namespace.
 func (s *Subject) Reference() string { return words.Reference(s.Namespace, s.argument) }
 
-// command returns a command that people can paste, whatever their current namespace is.
+// command returns a command line that works regardless of the user's current namespace.
 func (s *Subject) command(verb string, args ...string) string {
 	return strings.Join(slices.Concat([]string{"kubectl weir", verb, s.argument}, args, []string{"-n", s.Namespace}), " ")
 }
 
-// DecisionCommand returns the command for a decision about the latest release, which is refused for
-// any other. args are the gate or further flags.
+// DecisionCommand returns the command line for a decision about the latest release. The command fails if
+// it is run against another release. args holds the gate or additional flags.
 func (s *Subject) DecisionCommand(verb string, args ...string) string {
 	return s.command(verb, args...) + s.preconditions(args)
 }
 
-// preconditions returns the flags that name what the reader of a command with args has seen.
+// preconditions returns the flags that tie a command with args to the subject's current state.
 func (s *Subject) preconditions(args []string) string {
 	flags := fmt.Sprintf(" --release %d", s.Release.Number)
 	if s.Kind == v1alpha1.KindCassandraRollout && s.Revision != "" {
-		flags += " --revision " + s.Revision // One release asks again in each datacenter.
+		flags += " --revision " + s.Revision // A release asks for the same approval in each datacenter.
 	}
 	for _, arg := range args {
 		if at := s.Occasion(arg); at != 0 {
@@ -44,8 +44,8 @@ func (s *Subject) preconditions(args []string) string {
 // quotedDecision matches a decision as words.Command prints it.
 var quotedDecision = regexp.MustCompile(`'kubectl weir (?:approve|reject|promote|abort|retry|undo) [a-z0-9./ -]+'`)
 
-// Text returns a message about the latest release as people are to read it: on one line, and with
-// preconditions in the commands that decide about this subject. The status has no room for those.
+// Text formats a message about the latest release for display. It puts the message on one line, and adds
+// precondition flags to the decision commands for this subject. The status has no room for these flags.
 func (s *Subject) Text(message string) string {
 	return quotedDecision.ReplaceAllStringFunc(words.Line(message), func(quoted string) string {
 		command := strings.Trim(quoted, "'")

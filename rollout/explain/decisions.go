@@ -7,17 +7,17 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Decision is something that people can decide now.
+// Decision is an action that a user can take on a release, such as an approval.
 type Decision struct {
 	Label  string
 	Action v1alpha1.ApprovalAction
 	Gate   string
-	// Consequence is what whoever decides should know before; empty for a plain yes.
+	// Consequence is the warning to show before the user confirms. It is empty for an ordinary approval.
 	Consequence string
 }
 
 func (r rollout) Decisions() []Decision {
-	if r.isLetGo() {
+	if r.isUnmanaged() {
 		return nil
 	}
 	switch r.Status.Release.Stage {
@@ -30,21 +30,21 @@ func (r rollout) Decisions() []Decision {
 	default:
 		return nil
 	}
-	all := answers(Gates(r.Rollout), nil)
+	all := gateDecisions(Gates(r.Rollout), nil)
 	if state, _ := State(r.Rollout); state == v1alpha1.ReasonHeld && helpsToPromote(r.Rollout) {
 		all = append(all, Decision{Label: "Promote...", Action: v1alpha1.ActionPromote, Consequence: skipped(r.Rollout)})
 	}
 	return append(all, Decision{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."})
 }
 
-// Decisions offers no promotion: it would skip the gates of all datacenters, and what holds a ring
-// is nearly always its health, which a promotion does not override.
+// Decisions never offers a promotion, which would skip the gates of all datacenters. Also, a ring is
+// almost always blocked by its health, which a promotion does not override.
 func (r ring) Decisions() []Decision {
 	switch r.Status.Release.Stage {
 	case v1alpha1.StageAborted:
 		return []Decision{{Label: "Retry...", Action: v1alpha1.ActionRetry, Consequence: "Weir releases the same templates again."}}
 	case v1alpha1.StageProgressing:
-		return append(answers(ringGatesNow(r.CassandraRollout), safetyGateRisks), Decision{
+		return append(gateDecisions(ringGatesNow(r.CassandraRollout), safetyGateRisks), Decision{
 			Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls back the updated nodes of this datacenter, where their data allows it. Finished datacenters keep the new template.",
 		})
 	default:
@@ -52,7 +52,7 @@ func (r ring) Decisions() []Decision {
 	}
 }
 
-// safetyGateRisks say what approving one of Weir's own gates means. A stray click could cost data.
+// safetyGateRisks holds the warning for approving each safety gate. An accidental click could lose data.
 var safetyGateRisks = map[string]string{
 	v1alpha1.GateUnhealthy:    "Weir replaces the pods of the nodes that are down, even one that is replaying its commit log.",
 	v1alpha1.GateIrreversible: "More nodes will write data that the old version cannot read. They cannot be rolled back.",
@@ -60,9 +60,9 @@ var safetyGateRisks = map[string]string{
 	v1alpha1.GateSchemaFrozen: "You confirm that nobody changes the schema, runs repairs, or adds or removes nodes until the upgrade ends.",
 }
 
-// answers are the decisions about gates that wait for people. Approving a gate that has a risk
-// needs a confirmation.
-func answers(gates []v1alpha1.GateStatus, risks map[string]string) []Decision {
+// gateDecisions returns an approval and a rejection for each waiting approval gate. Approving a gate that is
+// listed in risks needs a confirmation.
+func gateDecisions(gates []v1alpha1.GateStatus, risks map[string]string) []Decision {
 	var all []Decision
 	for _, gate := range waitingApprovals(gates) {
 		approve := Decision{Label: "Approve " + gate, Action: v1alpha1.ActionApprove, Gate: gate, Consequence: risks[gate]}
@@ -74,23 +74,23 @@ func answers(gates []v1alpha1.GateStatus, risks map[string]string) []Decision {
 	return all
 }
 
-// waitingApprovals are the names of the gates that wait for people.
+// waitingApprovals returns the names of the gates that are waiting for approval.
 func waitingApprovals(gates []v1alpha1.GateStatus) []string {
 	var names []string
 	for i := range gates {
-		if g := &gates[i]; isAsking(g) {
+		if g := &gates[i]; isWaitingApproval(g) {
 			names = append(names, g.Name)
 		}
 	}
 	return names
 }
 
-// isAsking reports whether a gate is an approval that waits for an answer.
-func isAsking(g *v1alpha1.GateStatus) bool {
+// isWaitingApproval reports whether a gate is an approval that waits for an answer.
+func isWaitingApproval(g *v1alpha1.GateStatus) bool {
 	return g.Type == v1alpha1.GateApproval && g.State == v1alpha1.GateWaiting
 }
 
-// skipped says what a promotion leaves out.
+// skipped describes the steps and approvals that a promotion would skip.
 func skipped(r *v1alpha1.Rollout) string {
 	text := "This skips all steps after " + r.Status.Release.Position
 	var gates []string

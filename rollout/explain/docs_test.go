@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// TestTroubleshooting: the page for troubleshooting has every state, and no message that Weir does not say.
+// TestTroubleshooting checks that the troubleshooting page lists every state, and quotes only messages
+// that exist in the code.
 func TestTroubleshooting(t *testing.T) {
 	text, err := os.ReadFile("../../docs/troubleshooting.md")
 	if err != nil {
@@ -26,15 +27,15 @@ func TestTroubleshooting(t *testing.T) {
 	}
 	_, messages, _ := strings.Cut(page, "\n## By message\n")
 	messages, _, _ = strings.Cut(messages, "\n## ")
-	said := source(t)
+	shown := source(t)
 	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(messages, -1) {
-		if !strings.Contains(said, row[1]) {
+		if !strings.Contains(shown, row[1]) {
 			t.Errorf("nothing says %q", row[1])
 		}
 	}
 }
 
-// states are the reasons of a Rollout's Ready condition, as the page writes them.
+// states returns the reasons of a Rollout's Ready condition, in backquotes.
 func states(t *testing.T) []string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), "../../apis/v1alpha1/rollout_status.go", nil, 0)
@@ -56,7 +57,7 @@ func states(t *testing.T) []string {
 	return found
 }
 
-// source is the code that words messages.
+// source returns the source code of the packages that produce messages.
 func source(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder

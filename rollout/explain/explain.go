@@ -15,44 +15,43 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Explanation answers the question why a Rollout is where it is.
+// Explanation describes the state of a Rollout and the reasons for it.
 type Explanation struct {
-	// Rollout as namespace/name, State the reason of Ready.
+	// Rollout is the namespace/name of the object. State is the reason of its Ready condition.
 	Rollout string `json:"rollout"`
 	State   string `json:"state"`
-	// Message says it in a sentence.
+	// Message is the message of the Ready condition.
 	Message string `json:"message"`
-	// Change is what the newest release changes, as far as it is known.
+	// Change describes what the latest release changes, if known.
 	Change string `json:"change,omitempty"`
-	// Position in the steps, Exposure of the canary.
+	// Position is the current step, such as "3/5". Exposure is the canary's share of the traffic.
 	Position string                  `json:"position,omitempty"`
 	Exposure v1alpha1.ExposureStatus `json:"exposure,omitzero"`
-	// Gates of the step, and what each waits for.
+	// Gates are the gates of the current step.
 	Gates []v1alpha1.GateStatus `json:"gates,omitempty"`
-	// Evidence on which the newest decision rests.
+	// Evidence holds the latest analysis results.
 	Evidence []string `json:"evidence,omitempty"`
-	// Warnings say what got past the gates, and what keeps the newest version waiting.
+	// Warnings report bypassed gates, a degraded service and queued versions.
 	Warnings []string `json:"warnings,omitempty"`
-	// Pods says how often the canary's pods failed, and whether a restart is pending.
+	// Pods reports canary pod failures and pending restarts.
 	Pods []string `json:"pods,omitempty"`
-	// Next is what would change the state: what Weir waits for, and what a
-	// person can do.
+	// Next lists what Weir is waiting for and what the user can do.
 	Next []string `json:"next,omitempty"`
 
-	// The rest is no part of a Rollout: whoever may read more of the cluster adds it.
+	// The remaining fields do not come from the Rollout. Callers that can read other objects set them.
 
-	// Split is the canary's share of the pods behind the Services, where no route
-	// splits the traffic, or the weight of the Ingresses.
+	// Split describes the weight of the Ingresses or, if no route splits the traffic, the canary's share
+	// of the pods behind the Services.
 	Split string `json:"split,omitempty"`
-	// Obstacles are seen in the cluster now, such as pods that do not start.
+	// Obstacles are current problems in the cluster, such as pods that do not start.
 	Obstacles []string `json:"obstacles,omitempty"`
 	// Pending are the decisions that the controller has not carried out.
 	Pending []string `json:"pending,omitempty"`
-	// Unseen is what the user may not read.
+	// Unseen lists the reads that the user lacks permission for.
 	Unseen []string `json:"unseen,omitempty"`
 }
 
-// New makes the explanation of a Rollout.
+// New returns the explanation of r.
 func New(r *v1alpha1.Rollout, now time.Time) Explanation {
 	s := SubjectOf(r)
 	e := Explanation{
@@ -75,12 +74,12 @@ func New(r *v1alpha1.Rollout, now time.Time) Explanation {
 	return e
 }
 
-// State is what people read of a Rollout: reason and message of Ready.
+// State returns the reason and message of a Rollout's Ready condition.
 func State(r *v1alpha1.Rollout) (reason, message string) {
 	return stateOf(v1alpha1.KindRollout, r.Status.Conditions)
 }
 
-// IsRefusal is true for a state in which Weir cannot work with a spec or with what it names.
+// IsRefusal reports whether state means that Weir cannot use the spec or an object that it references.
 func IsRefusal(state string) bool {
 	return state == v1alpha1.ReasonInvalidSpec || state == v1alpha1.ReasonWorkloadNotFound || state == v1alpha1.ReasonUnsupported
 }
@@ -96,8 +95,7 @@ func stateOf(kind string, conditions []metav1.Condition) (reason, message string
 	return ready.Reason, words.Line(ready.Message)
 }
 
-// change names what a release changes and who made the change, as far as
-// that was recorded.
+// change describes what a release changes and who changed it, if that was recorded.
 func change(release *v1alpha1.ReleaseStatus) string {
 	var parts []string
 	if release.Change != "" {
@@ -115,12 +113,12 @@ func change(release *v1alpha1.ReleaseStatus) string {
 	return words.Plain(strings.Join(parts, ", "))
 }
 
-// author is the user who is named as the author, or else the one who wrote the template.
+// author returns the declared author of the change, or else the user who wrote the template.
 func author(release *v1alpha1.ReleaseStatus) string {
 	return words.Plain(cmp.Or(release.ChangeAuthor, release.ChangedBy))
 }
 
-// Gates are those that the release waits at: in a rollback, none.
+// Gates returns the gates of the current step, or nil if the release is not progressing.
 func Gates(r *v1alpha1.Rollout) []v1alpha1.GateStatus {
 	if r.Status.Release.Stage != v1alpha1.StageProgressing {
 		return nil
@@ -133,31 +131,29 @@ func Revision(r *v1alpha1.Rollout) string {
 	return cmp.Or(r.Status.Canary.Revision, r.Status.Release.FailedRevision, r.Status.Stable.Revision)
 }
 
-// earlier says whether the recorded evidence is that of a step before the current
-// one: its own is still to come.
-func earlier(r *v1alpha1.Rollout) bool {
+// isFromEarlierStep reports whether the recorded analysis belongs to an earlier step.
+func isFromEarlierStep(r *v1alpha1.Rollout) bool {
 	since, end := r.Status.Release.VerifiedAt, r.Status.Analysis.WindowEnd
 	return r.Status.Release.Stage == v1alpha1.StageProgressing && end != nil && (since == nil || end.Time.Before(since.Time))
 }
 
-// Evidence is the analysis of the release under way, or of the one that failed, in
-// lines.
+// Evidence returns the analysis results of the current or failed release as lines of text.
 func Evidence(r *v1alpha1.Rollout) []string {
 	var lines []string
 	if r.Status.Release.Stage == v1alpha1.StageIdle {
 		return nil
 	}
-	// What has ended a release is in its message already, and the message of all metrics
-	// is often that of one, which is printed below.
-	_, said := State(r)
-	if m := r.Status.Analysis.Message; m != "" && !strings.Contains(said, m) && !slices.ContainsFunc(r.Status.Analysis.Metrics, func(metric v1alpha1.MetricStatus) bool {
+	// Avoid repetition: the Ready message already says why a release ended, and the overall message
+	// often equals the message of a metric below.
+	_, shown := State(r)
+	if m := r.Status.Analysis.Message; m != "" && !strings.Contains(shown, m) && !slices.ContainsFunc(r.Status.Analysis.Metrics, func(metric v1alpha1.MetricStatus) bool {
 		return m == metric.Name+": "+metric.Message
 	}) {
-		lines, said = append(lines, m), said+m
+		lines, shown = append(lines, m), shown+m
 	}
 	for _, metric := range r.Status.Analysis.Metrics {
 		line := fmt.Sprintf("%s: %s", metric.Name, metric.Verdict)
-		if metric.Message != "" && !strings.Contains(said, metric.Message) {
+		if metric.Message != "" && !strings.Contains(shown, metric.Message) {
 			line += ", " + metric.Message
 		}
 		lines = append(lines, line+numbers(metric)+asOf(r))
@@ -165,11 +161,11 @@ func Evidence(r *v1alpha1.Rollout) []string {
 	return lines
 }
 
-// asOf says when the evidence was recorded, which is not done at each look.
+// asOf returns a note on when the analysis was recorded. Not every evaluation is recorded.
 func asOf(r *v1alpha1.Rollout) string {
 	end := r.Status.Analysis.WindowEnd
 	switch {
-	case earlier(r):
+	case isFromEarlierStep(r):
 		return " [before this step]"
 	case r.Status.Release.Stage == v1alpha1.StageProgressing && end != nil:
 		return end.UTC().Format(" [as of 15:04:05 MST]")
@@ -177,7 +173,7 @@ func asOf(r *v1alpha1.Rollout) string {
 	return ""
 }
 
-// numbers are what a metric has seen of each version.
+// numbers formats a metric's values for the canary and stable.
 func numbers(metric v1alpha1.MetricStatus) string {
 	switch {
 	case metric.Canary == "":
@@ -189,8 +185,8 @@ func numbers(metric v1alpha1.MetricStatus) string {
 	}
 }
 
-// expected tells when the analysis lets the step go on, by the estimate that was recorded;
-// empty where there is none, or where it is over.
+// expected describes when the analysis is expected to let the step continue. It returns "" if there is
+// no estimate or the estimated time has passed.
 func expected(r *v1alpha1.Rollout, now time.Time) string {
 	at := r.Status.Analysis.EstimatedTime
 	if at == nil || !at.After(now) {

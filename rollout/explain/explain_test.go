@@ -13,7 +13,7 @@ import (
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 
-// pay is a Rollout in the middle of a release that waits for two leads.
+// pay returns a Rollout whose release is waiting for two approvals.
 func pay(change func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	verified := metav1.NewMicroTime(noon.Add(-18 * time.Minute))
 	r := &v1alpha1.Rollout{
@@ -40,12 +40,12 @@ func pay(change func(*v1alpha1.Rollout)) *v1alpha1.Rollout {
 	return r
 }
 
-// in sets the state that people read.
+// in sets the reason and message of the Ready condition.
 func in(r *v1alpha1.Rollout, reason, message string) {
 	r.Status.Conditions[0].Reason, r.Status.Conditions[0].Message = reason, message
 }
 
-// A gate that another system answers says so, and what to do if that does not.
+// TestSystemIsNamed checks that a gate with an external approver names its Channel and the manual alternative.
 func TestSystemIsNamed(t *testing.T) {
 	r := pay(func(r *v1alpha1.Rollout) {
 		r.Spec.Steps[0].Gates.Approvals[0].ChannelRef = &v1alpha1.ChannelReference{Name: "change-board"}
@@ -69,7 +69,7 @@ func TestNotice(t *testing.T) {
 		want   Notice
 	}{
 		"Started": {
-			reason: "people look for the version first",
+			reason: "the version comes first",
 			event:  v1alpha1.EventStarted,
 			want:   Notice{Headline: "shop/pay has started release 7", Details: []string{release}, Commands: []Command{{"To see more", why}}},
 		},
@@ -83,7 +83,7 @@ func TestNotice(t *testing.T) {
 			},
 		},
 		"Waiting": {
-			reason: "who is asked gets the evidence, and the command that answers",
+			reason: "approvers get the evidence and the command",
 			event:  v1alpha1.EventWaiting,
 			want: Notice{
 				Headline: "shop/pay waits for approval sre-leads, 0 of 2",
@@ -184,7 +184,7 @@ func TestNotice(t *testing.T) {
 	}
 }
 
-// A message may quote people and servers at length, and still has to fit a chat.
+// TestNoticeFits checks that long details are shortened to fit a chat message.
 func TestNoticeFits(t *testing.T) {
 	r := pay(func(r *v1alpha1.Rollout) {
 		r.Status.Release.Stage, r.Status.Release.Message = v1alpha1.StageAborted, strings.Repeat("é", 2000)
@@ -196,7 +196,7 @@ func TestNoticeFits(t *testing.T) {
 	}
 }
 
-// What is advised must help.
+// TestAdvice checks that a promotion is suggested only if it would help.
 func TestAdvice(t *testing.T) {
 	cases := map[string]struct {
 		reason string
@@ -218,14 +218,14 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
-// Buttons are there for what can be decided, and say what follows.
+// TestDecisions checks the decisions that each state offers, and their warnings.
 func TestDecisions(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		change func(*v1alpha1.Rollout)
 		want   []Decision
 	}{
-		"Waiting": {"each gate that waits for people is answered by itself", nil, []Decision{
+		"Waiting": {"each waiting approval gate has its own decisions", nil, []Decision{
 			{Label: "Approve sre-leads", Action: v1alpha1.ActionApprove, Gate: "sre-leads"},
 			{Label: "Reject sre-leads...", Action: v1alpha1.ActionReject, Gate: "sre-leads"},
 			{Label: "Abort...", Action: v1alpha1.ActionAbort, Consequence: "Weir rolls the release back."},
@@ -252,7 +252,7 @@ func TestDecisions(t *testing.T) {
 	}
 }
 
-// TestOverdue: people are told when nobody seems to go on with a release.
+// TestOverdue checks that the advice mentions the controller if the soak time ended long ago.
 func TestOverdue(t *testing.T) {
 	now := time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 	for late, want := range map[time.Duration]string{-time.Minute: "The hold ends by itself", time.Second: "The hold ends by itself", time.Hour: "Check that Weir's controller is running"} {
@@ -266,7 +266,8 @@ func TestOverdue(t *testing.T) {
 	}
 }
 
-// Only the reason shows that Weir has stopped managing the workload. A message may quote a user.
+// TestAdviceOnLabel checks that only the reason marks a workload as unmanaged, because a message may
+// quote a user.
 func TestAdviceOnLabel(t *testing.T) {
 	const message = "the workload has the label weir.dev/rollout=off"
 	for reason, want := range map[string]string{

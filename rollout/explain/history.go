@@ -11,12 +11,12 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// HistoryHeader names what History says of each release.
+// HistoryHeader returns the column titles for [History].
 func HistoryHeader() []string {
 	return []string{"Release", "Revision", "Result", "Ended", "Took", "Approved by", "Why"}
 }
 
-// History is a row for each release that has ended, the newest first.
+// History returns a table row for each finished release, newest first.
 func History(history []v1alpha1.HistoryEntry, now time.Time) [][]string {
 	rows := make([][]string, 0, len(history))
 	for i := range history {

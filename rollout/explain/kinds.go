@@ -14,14 +14,14 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
-// rollout has the particulars of a Rollout.
+// rollout implements kindSpecific for a Rollout.
 type rollout struct{ *v1alpha1.Rollout }
 
 func (r rollout) subject() *Subject {
 	st := &r.Status
 	s := &Subject{
-		ObjectMeta: &r.ObjectMeta, Kind: v1alpha1.KindRollout, Title: r.Namespace + "/" + r.Name, argument: r.Name, particulars: r,
-		Conditions: st.Conditions, IsPaused: r.Spec.Paused, IsLetGo: r.isLetGo(),
+		ObjectMeta: &r.ObjectMeta, Kind: v1alpha1.KindRollout, Title: r.Namespace + "/" + r.Name, argument: r.Name, kindSpecific: r,
+		Conditions: st.Conditions, IsPaused: r.Spec.Paused, IsLetGo: r.isUnmanaged(),
 		Release: &st.Release, Revision: Revision(r.Rollout), History: st.History, Analysis: &st.Analysis, Weight: Weight(r.Rollout),
 		Gates: Gates(r.Rollout), Notifications: r.Spec.Notifications,
 	}
@@ -45,12 +45,13 @@ func releasedReason(list []metav1.Condition) string {
 	return conditions.Find(list, v1alpha1.ConditionReleased).Reason
 }
 
-// isLetGo reports whether the workload has the label that takes it away from Weir.
-func (r rollout) isLetGo() bool {
+// isUnmanaged reports whether the workload has the label that makes Weir stop managing it.
+func (r rollout) isUnmanaged() bool {
 	if reason := releasedReason(r.Status.Conditions); reason != "" {
 		return reason == v1alpha1.ReasonNotManaged
 	}
-	// With an older controller, no other Rollout is Ready while it cannot release.
+	// Older controllers do not write Released. With them, only an unmanaged Rollout is both Ready and
+	// unable to release.
 	state, _ := State(r.Rollout)
 	return Unable(state) && meta.IsStatusConditionTrue(r.Status.Conditions, v1alpha1.ConditionReady)
 }
@@ -61,7 +62,7 @@ func (r rollout) Applicable(action v1alpha1.ApprovalAction, gate string) error {
 
 func (r rollout) Hold() (key, text string) {
 	gates := Gates(r.Rollout)
-	key = cmp.Or(holdingGate(gates), "pods")
+	key = cmp.Or(blockingGate(gates), "pods")
 	var by *v1alpha1.GateStatus
 	for i := range gates {
 		if g := &gates[i]; g.State == v1alpha1.GateWaiting && g.Message != "" && (by == nil || by.Reason == "" && g.Reason != "") {
@@ -108,17 +109,17 @@ func (r rollout) waitingFor(now time.Time) string {
 	return what
 }
 
-// ring has the particulars of a CassandraRollout.
+// ring implements kindSpecific for a CassandraRollout.
 type ring struct{ *v1alpha1.CassandraRollout }
 
 func (r ring) subject() *Subject {
 	st, kind := &r.Status, v1alpha1.KindCassandraRollout
 	s := &Subject{
-		ObjectMeta: &r.ObjectMeta, Kind: kind, Title: kind + " " + r.Namespace + "/" + r.Name, argument: ringPrefix + r.Name, particulars: r,
+		ObjectMeta: &r.ObjectMeta, Kind: kind, Title: kind + " " + r.Namespace + "/" + r.Name, argument: ringPrefix + r.Name, kindSpecific: r,
 		Conditions: st.Conditions, IsPaused: r.Spec.Paused,
 		Release: &st.Release.ReleaseStatus, Revision: st.Release.Revision, History: st.History, Analysis: &st.Analysis,
 		Datacenter: st.Datacenter, Updated: st.Updated,
-		Gates: ringGatesNow(r.CassandraRollout), ownGates: st.Release.SafetyGates, Notifications: r.Spec.Notifications,
+		Gates: ringGatesNow(r.CassandraRollout), safetyGates: st.Release.SafetyGates, Notifications: r.Spec.Notifications,
 	}
 	s.State, s.Message = RingState(r.CassandraRollout)
 	for _, step := range r.Spec.StepsOf(st.Datacenter) {
@@ -154,8 +155,8 @@ func (r ring) rollback() (headline, detail string) {
 
 func (r ring) waitingFor(time.Time) string { return r.Status.WaitingFor }
 
-// holdingGate is a key for the gate that holds a release, or empty if none does.
-func holdingGate(gates []v1alpha1.GateStatus) string {
+// blockingGate returns a key for the gate that blocks the release, or "" if there is none.
+func blockingGate(gates []v1alpha1.GateStatus) string {
 	for i := range gates {
 		switch g := &gates[i]; {
 		case g.State != v1alpha1.GateWaiting:

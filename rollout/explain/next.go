@@ -14,13 +14,13 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// quoted is a command in a sentence.
+// quoted returns the command verb for r, quoted for use in a sentence.
 func quoted(r *v1alpha1.Rollout, verb string) string { return words.Command(verb, Reference(r)) }
 
-// overdue is how late the controller may be before people are told that it may not run.
+// overdue is how late the controller can be before users are warned that it may be down.
 const overdue = 30 * time.Second
 
-// next says what would change the state.
+// next returns advice on what would move r out of state.
 func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 	switch state {
 	case v1alpha1.ReasonStable:
@@ -28,7 +28,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 			return []string{fmt.Sprintf("The Rollout is paused. Weir releases no new template of %s %s until you run %s.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name, quoted(r, "resume"))}
 		}
 		lines := []string{fmt.Sprintf("A new template of %s %s starts a release.", r.Spec.WorkloadRef.Kind, r.Spec.WorkloadRef.Name)}
-		// A service that has degraded is among the warnings.
+		// A degraded service is reported in the warnings instead.
 		if watch := meta.FindStatusCondition(r.Status.Conditions, v1alpha1.ConditionDegraded); watch != nil && watch.Status != metav1.ConditionTrue {
 			return append([]string{watch.Message + "."}, lines...)
 		}
@@ -57,7 +57,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 			return append([]string{restart}, afterRollback(r)...)
 		}
 	case v1alpha1.ReasonInvalidSpec, v1alpha1.ReasonWorkloadNotFound, v1alpha1.ReasonUnsupported:
-		if (rollout{r}).isLetGo() {
+		if (rollout{r}).isUnmanaged() {
 			return []string{"While it has this label, the Deployment rolls out each new template without steps."}
 		}
 		return []string{"Fix the problem described above. Running pods are not affected. Weir releases no new version until then."}
@@ -85,7 +85,7 @@ func next(r *v1alpha1.Rollout, state string, now time.Time) []string {
 	return nextOfGates(r, now)
 }
 
-// duringRollback says whether a rollback needs a person.
+// duringRollback returns advice on whether the user must act for the rollback to finish.
 func duringRollback(r *v1alpha1.Rollout) string {
 	if releasedReason(r.Status.Conditions) == v1alpha1.ReasonUnsupported {
 		return "The rollback may not finish by itself. The message above says what to do."
@@ -96,7 +96,7 @@ func duringRollback(r *v1alpha1.Rollout) string {
 	return "Nothing to do: Weir removes the canary's traffic first, then its pods."
 }
 
-// afterRollback returns the ways out of a rollback.
+// afterRollback returns the user's options after a rollback.
 func afterRollback(r *v1alpha1.Rollout) []string {
 	return []string{
 		"Revert the change at its source, or push a fix.",
@@ -105,7 +105,7 @@ func afterRollback(r *v1alpha1.Rollout) []string {
 	}
 }
 
-// RevertHint says how to restore the stable template with the tool that manages the workload.
+// RevertHint returns advice on restoring the stable template with the tool that manages the workload.
 func RevertHint(r *v1alpha1.Rollout) string {
 	switch tool := r.Status.Workload.ManagedBy; {
 	case tool.SyncsFromGit():
@@ -116,7 +116,7 @@ func RevertHint(r *v1alpha1.Rollout) string {
 	return SubjectOf(r).Text(words.Command("abort", Reference(r)+" --revert")) + " writes the stable template back into the workload."
 }
 
-// nextOfGates says what would open the gates of the current step.
+// nextOfGates returns advice on passing the gates of the current step.
 func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 	if st := &r.Status; st.Release.Stage == v1alpha1.StageProgressing && st.Release.SecondPodAt != nil && st.Analysis.Verdict == v1alpha1.VerdictFail && !r.Spec.Analysis.Reports() {
 		return []string{
@@ -150,9 +150,9 @@ func nextOfGates(r *v1alpha1.Rollout, now time.Time) []string {
 	return lines
 }
 
-// helpsToPromote says whether a promotion would let the release go on. It asks for more
-// pods of the new version, so it does not where those that were asked for do not start.
-// Nor does it where the cluster keeps a step from taking effect, unless only that step's routes were rejected.
+// helpsToPromote reports whether a promotion would unblock the release. A promotion needs more canary
+// pods, so it does not help if the current pods fail to start. It also does not help if the cluster
+// keeps the step from taking effect, unless only that step's routes were rejected.
 func helpsToPromote(r *v1alpha1.Rollout) bool {
 	if state, _ := State(r); state == v1alpha1.ReasonHeld && r.Status.Release.VerifiedAt == nil && r.Status.Exposure.Rejection == "" {
 		return false
@@ -163,7 +163,7 @@ func helpsToPromote(r *v1alpha1.Rollout) bool {
 
 func abortHint(r *v1alpha1.Rollout) string { return quoted(r, "abort") + " rolls it back." }
 
-// gateHint says what opens one gate; nothing for one that is open.
+// gateHint returns advice on passing gate, or "" if it has passed.
 func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) string {
 	if gate.State == v1alpha1.GatePassed {
 		return ""
@@ -174,12 +174,12 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 	}
 	switch gate.Type {
 	case v1alpha1.GateHold:
-		if isOverdueHold(gate, now) {
+		if isOverdueSoak(gate, now) {
 			return "The hold ended at " + gate.Deadline.UTC().Format("15:04:05 MST") + ", but the release has not continued. Check that Weir's controller is running."
 		}
 		return "The hold ends by itself" + left + "."
 	case v1alpha1.GateAnalysis:
-		left = "" // Its deadline is for metrics that are missing.
+		left = "" // This gate's deadline applies only to missing metrics.
 		if when := expected(r, now); when != "" {
 			left = "; at this traffic it lets the step continue " + when
 		}
@@ -195,7 +195,7 @@ func gateHint(r *v1alpha1.Rollout, gate *v1alpha1.GateStatus, now time.Time) str
 	return ""
 }
 
-// approvalHint says how to answer a gate. left says how much time there is.
+// approvalHint returns advice on approving gate. left describes the remaining time.
 func (s *Subject) approvalHint(gate, left string) string {
 	approve := s.command("approve", gate)
 	if channel := s.ChannelOf(gate); channel != "" {

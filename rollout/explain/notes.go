@@ -29,7 +29,8 @@ func (s *Subject) SkippedApprovals() []string {
 	return s.Release.SkippedApprovals
 }
 
-// Degraded says how the service has degraded since the promotion and how to go back, or is empty.
+// Degraded describes how the service has degraded since the promotion and how to revert. It returns ""
+// if the service has not degraded.
 func (s *Subject) Degraded() string {
 	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionDegraded); c != nil && c.Status == metav1.ConditionTrue {
 		return c.Message + "."
@@ -48,7 +49,7 @@ func (s *Subject) IsScaledToZero() bool {
 	return s.State == v1alpha1.ReasonBlocked && releasedReason(s.Conditions) == v1alpha1.ReasonScaledToZero
 }
 
-// warnings says what got past the gates.
+// warnings describes a degraded service, a release that bypassed Weir, and skipped approvals.
 func (s *Subject) warnings() []string {
 	var lines []string
 	if degraded := s.Degraded(); degraded != "" {
@@ -64,7 +65,7 @@ func (s *Subject) warnings() []string {
 	return lines
 }
 
-// podNotes says what has happened to the canary's pods, and what has yet to happen to the stable ones.
+// podNotes describes canary pod failures and a pending restart of the stable pods.
 func podNotes(r *v1alpha1.Rollout) []string {
 	var lines []string
 	release := &r.Status.Release
@@ -84,7 +85,7 @@ func podNotes(r *v1alpha1.Rollout) []string {
 	return lines
 }
 
-// queueNotes says which version waits for the release, and whether releases keep being superseded.
+// queueNotes describes the queued revision, and warns if releases keep being superseded.
 func queueNotes(r *v1alpha1.Rollout, now time.Time) []string {
 	var lines []string
 	release := &r.Status.Release

@@ -10,7 +10,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-func TestWhatPeopleRead(t *testing.T) {
+func TestUserFacingText(t *testing.T) {
 	ended := func(r *v1alpha1.Rollout, stage v1alpha1.Stage, state string, h ...v1alpha1.HistoryEntry) {
 		in(r, state, "Message.")
 		r.Status.Release.Stage, r.Status.History = stage, h

@@ -10,28 +10,27 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Notice is the message about one event. Whoever reads it may know nothing else of the
-// release.
+// Notice is a self-contained notification about one release event.
 type Notice struct {
 	// Headline says what happened to which Rollout.
 	Headline string
-	// Details are the release, and what was seen of it.
+	// Details describe the release and its measurements.
 	Details []string
-	// Commands answer what is asked, or say more.
+	// Commands let the reader respond or get more information.
 	Commands []Command
 }
 
-// Command is something to paste into a shell, and what for.
+// Command is a shell command line and its purpose.
 type Command struct{ Purpose, Line string }
 
 const (
-	// maxDetail is how long one detail may be: chats take some 4,000 characters.
+	// maxDetail is the maximum length of one detail. Chat messages are limited to about 4,000 characters.
 	maxDetail = 700
-	// maxEvidence is how many metrics are named.
+	// maxEvidence is the maximum number of metrics in a notice.
 	maxEvidence = 4
 )
 
-// Notice words an event. For EventWaiting, gate is the gate that waits.
+// Notice returns the notification for event. For EventWaiting, gate names the waiting gate.
 func (s *Subject) Notice(event v1alpha1.ReleaseEvent, gate string, now time.Time) Notice {
 	n := Notice{Headline: words.Line(s.Title + " " + s.headline(event, gate)), Commands: s.commands(event, gate)}
 	if s.isAboutRelease(event) {
@@ -53,8 +52,8 @@ func clipOutsideCommands(text string, n int) string {
 	return clipped
 }
 
-// isAboutRelease reports whether an event is about the latest release. What holds up the next
-// version has nothing to do with a release that has ended.
+// isAboutRelease reports whether event concerns the latest release. A problem that blocks the next
+// version does not concern a finished release.
 func (s *Subject) isAboutRelease(event v1alpha1.ReleaseEvent) bool {
 	if event == v1alpha1.EventHeld && !s.Release.Stage.UnderWay() && (s.IsLetGo || Unable(s.State) && !s.IsDown()) {
 		return false
@@ -67,7 +66,7 @@ func (s *Subject) isBypass(event v1alpha1.ReleaseEvent) bool {
 	return event == v1alpha1.EventPromoted && s.Bypass() != nil
 }
 
-// headline says what happened. It follows the title.
+// headline returns a phrase that describes event, to be printed after the title.
 func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 	var where string
 	if s.Datacenter != "" {
@@ -79,7 +78,7 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 	case v1alpha1.EventAdvanced:
 		return "is at step " + s.Release.Position + named(s.Release.StepName) + where
 	case v1alpha1.EventWaiting:
-		return "waits for approval " + gate + where + s.counted(gate)
+		return "waits for approval " + gate + where + s.approvalCount(gate)
 	case v1alpha1.EventHeld:
 		switch {
 		case s.IsLetGo:
@@ -107,7 +106,7 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, gate string) string {
 	return string(event)
 }
 
-// named adds the name of a step, if it has one.
+// named returns a step's name in parentheses, or "" if it has no name.
 func named(step string) string {
 	if step == "" {
 		return ""
@@ -120,8 +119,8 @@ func Unable(state string) bool {
 	return IsRefusal(state) || state == v1alpha1.ReasonBlocked
 }
 
-// counted says how many people have approved a gate, and how many must.
-func (s *Subject) counted(gate string) string {
+// approvalCount formats the current and required number of approvals for gate.
+func (s *Subject) approvalCount(gate string) string {
 	spec, status := s.Approval(gate), s.Waiting(gate)
 	if spec == nil || status == nil {
 		return ""
@@ -129,13 +128,13 @@ func (s *Subject) counted(gate string) string {
 	return fmt.Sprintf(", %d of %d", len(status.Approvers), max(spec.MinApprovals, 1))
 }
 
-// releaseLine names the version, and says how far it has come.
+// releaseLine describes the version and the progress of its release.
 func (s *Subject) releaseLine(event v1alpha1.ReleaseEvent, now time.Time) string {
 	what, revision := s.Change(), s.Revision
 	if end := s.Ending(); end != nil {
 		revision = end.Revision
 	}
-	if s.Release.Change == "" { // The same images, or a release from before they were recorded.
+	if s.Release.Change == "" { // The images are unchanged, or an older controller did not record them.
 		what = strings.TrimSuffix("revision "+revision+", "+what, ", ")
 	}
 	line := fmt.Sprintf("Release %d: %s.", s.Release.Number, what)
@@ -145,11 +144,11 @@ func (s *Subject) releaseLine(event v1alpha1.ReleaseEvent, now time.Time) string
 	return strings.TrimSpace(line + " " + s.progress(now))
 }
 
-// details give the reason and the evidence.
+// details returns the reason and the evidence for event.
 func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 	switch event {
 	case v1alpha1.EventWaiting:
-		return append(s.question(gate), s.metrics()...)
+		return append(s.approvalDetails(gate), s.metrics()...)
 	case v1alpha1.EventHeld:
 		switch {
 		case s.IsLetGo:
@@ -163,7 +162,7 @@ func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 		_, why := s.Hold()
 		return append([]string{why}, s.metrics()...)
 	case v1alpha1.EventRolledBack:
-		return s.aftermath()
+		return s.rollbackDetails()
 	case v1alpha1.EventPromoted:
 		lines := s.warnings()
 		if c := s.Release.Command; c.Action == v1alpha1.ActionPromote && !s.isBypass(event) {
@@ -175,14 +174,14 @@ func (s *Subject) details(event v1alpha1.ReleaseEvent, gate string) []string {
 	}
 }
 
-// question is what people should know before they answer a gate.
-func (s *Subject) question(gate string) []string {
+// approvalDetails returns the details that approvers need to decide on gate.
+func (s *Subject) approvalDetails(gate string) []string {
 	g := s.Waiting(gate)
 	if g == nil {
 		return nil
 	}
 	var lines []string
-	if s.Occasion(gate) != 0 { // Nobody wrote this gate, so only its message says what it is for.
+	if s.Occasion(gate) != 0 { // A safety gate is not in the spec, so only its message explains it.
 		lines = append(lines, g.Message)
 	}
 	if channel := s.ChannelOf(gate); channel != "" {
@@ -197,8 +196,8 @@ func (s *Subject) question(gate string) []string {
 	return lines
 }
 
-// aftermath says why a release was rolled back, and what is left of it.
-func (s *Subject) aftermath() []string {
+// rollbackDetails describes why a release was rolled back and what remains of it.
+func (s *Subject) rollbackDetails() []string {
 	var lines []string
 	reason := s.Release.Message
 	if end := s.Ending(); end != nil {
@@ -214,7 +213,7 @@ func (s *Subject) aftermath() []string {
 	return lines
 }
 
-// metrics are the measurements of both versions.
+// metrics returns the verdict and values of up to maxEvidence metrics.
 func (s *Subject) metrics() []string {
 	var lines []string
 	for i, metric := range s.Analysis.Metrics {
@@ -226,12 +225,12 @@ func (s *Subject) metrics() []string {
 	return lines
 }
 
-// purposes introduce the commands for decisions about a whole release.
+// purposes holds the caption for each command that acts on a whole release.
 var purposes = map[v1alpha1.ApprovalAction]string{
 	v1alpha1.ActionPromote: "To skip the remaining steps", v1alpha1.ActionAbort: "To roll it back", v1alpha1.ActionRetry: "To release the same version again",
 }
 
-// commands are those that fit the event and the state.
+// commands returns the commands to suggest for event in the current state.
 func (s *Subject) commands(event v1alpha1.ReleaseEvent, gate string) []Command {
 	all := []Command{{"To see more", s.command("why")}}
 	switch event {

@@ -10,18 +10,18 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Part is some of an explanation: lines under a title.
+// Part is a titled section of an explanation.
 type Part struct {
 	Title string
 	Lines []string
-	// IsProse says that its lines may be long paragraphs.
+	// IsProse is true if the lines can be long paragraphs.
 	IsProse bool
 }
 
-// Share is one of the facts about the canary's share of the traffic.
+// Share is one measure of the canary's share of the traffic, such as the configured weight.
 type Share struct{ Name, Value string }
 
-// Titles of what is said of the traffic and of gates.
+// Titles of the traffic and gate sections.
 const (
 	SharesTitle    = "The canary's share of the traffic"
 	GatesTitle     = "Gates of this step"
@@ -30,7 +30,7 @@ const (
 
 const pendingTitle = "Commands that have not been carried out"
 
-// Standing is where a Rollout stands, in a few words.
+// Standing returns the state and the current step in a few words.
 func (e *Explanation) Standing() string {
 	if e.Position == "" || e.State == v1alpha1.ReasonStable {
 		return e.State
@@ -38,7 +38,8 @@ func (e *Explanation) Standing() string {
 	return e.State + " at step " + e.Position
 }
 
-// Shares are what is known of the canary's share, while it may have one.
+// Shares returns the canary's allowed, configured, accepted and measured share of the traffic, or nil if
+// the release has no exposure.
 func (e *Explanation) Shares() []Share {
 	x := e.Exposure
 	if x.Desired == "" {
@@ -51,9 +52,9 @@ func (e *Explanation) Shares() []Share {
 	return []Share{{"allowed", x.Desired}, {"configured", cmp.Or(x.Configured, "unknown")}, {"accepted by the data plane", cmp.Or(x.Accepted, "unknown")}, {"measured", measured}}
 }
 
-// Parts are the rest of the explanation.
+// Parts returns the non-empty sections that follow the gates.
 func (e *Explanation) Parts() []Part {
-	return filled([]Part{
+	return nonEmpty([]Part{
 		{Title: "Warnings", Lines: e.Warnings, IsProse: true},
 		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
 		{Title: "Pods", Lines: e.Pods, IsProse: true},
@@ -64,7 +65,7 @@ func (e *Explanation) Parts() []Part {
 	})
 }
 
-// Standing is where a CassandraRollout stands, in a few words.
+// Standing returns the state and the progress in a few words.
 func (e *Ring) Standing() string {
 	if e.Release == 0 {
 		return e.State
@@ -72,13 +73,13 @@ func (e *Ring) Standing() string {
 	return fmt.Sprintf("%s: release %d, %s %s", e.State, e.Release, e.Datacenter, e.Updated)
 }
 
-// Parts are the rest of the explanation.
+// Parts returns the non-empty sections that follow the gates.
 func (e *Ring) Parts() []Part {
 	found := make([]string, len(e.Checks))
 	for i, check := range e.Checks {
 		found[i] = strings.TrimSuffix(fmt.Sprintf("%s %s: %s", check.Result, check.Name, check.Message), ": ")
 	}
-	return filled([]Part{
+	return nonEmpty([]Part{
 		{Title: "Warnings", Lines: e.Warnings, IsProse: true},
 		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
 		{Title: "Checks", Lines: found, IsProse: true},
@@ -89,8 +90,8 @@ func (e *Ring) Parts() []Part {
 	})
 }
 
-// filled are the parts that have something to say, with each line on one line.
-func filled(parts []Part) []Part {
+// nonEmpty returns the non-empty parts, with [words.Line] applied to each line.
+func nonEmpty(parts []Part) []Part {
 	var all []Part
 	for _, p := range parts {
 		if len(p.Lines) > 0 {
@@ -104,7 +105,7 @@ func filled(parts []Part) []Part {
 	return all
 }
 
-// GateLine is a gate with what it says; its state is apart from it.
+// GateLine formats a gate's type, name and message, without its state.
 func GateLine(g *v1alpha1.GateStatus) string {
 	line := strings.TrimSpace(fmt.Sprintf("%s %s %s", g.Type, g.Name, g.Message))
 	if g.Job != "" && g.Reason == "" {

@@ -10,12 +10,12 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// TestStableBehind: why points out two or more superseded releases in a row, with remedies.
+// TestStableBehind checks that two or more superseded releases in a row produce a warning with remedies.
 func TestStableBehind(t *testing.T) {
 	const superseded, reverted = v1alpha1.CauseSuperseded, v1alpha1.CauseReverted
 	at := time.Unix(1e9, 0)
 	for name, tc := range map[string]struct {
-		// causes are those of releases that began 20 minutes apart, newest first.
+		// causes lists why past releases ended, newest first. They began 20 minutes apart.
 		causes []v1alpha1.Cause
 		want   string
 	}{

@@ -10,10 +10,10 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Right is what RBAC must allow for a decision, in the API group of Weir.
+// Right is an RBAC permission in Weir's API group.
 type Right struct{ Verb, Resource, Subresource string }
 
-// RightTo is the right to decide something about a target of a kind.
+// RightTo returns the permission that action requires on a target of the given kind.
 func RightTo(kind string, action v1alpha1.ApprovalAction, gate string) Right {
 	right := Right{Verb: strings.ToLower(string(action)), Resource: Resource(kind)}
 	if gate != "" {
@@ -22,10 +22,10 @@ func RightTo(kind string, action v1alpha1.ApprovalAction, gate string) Right {
 	return right
 }
 
-// RightToRecord is what every decision needs besides: to be written down.
+// RightToRecord returns the permission to create an Approval, which every decision also requires.
 func RightToRecord() Right { return Right{Verb: "create", Resource: "approvals"} }
 
-// Refusal says which right is missing, as the admission policy does.
+// Refusal describes a missing permission in the same words as the admission policy.
 func Refusal(kind, name string, action v1alpha1.ApprovalAction, gate string, missing Right) string {
 	what := fmt.Sprintf("%s %s %s", strings.ToLower(string(action)), kind, name)
 	if gate != "" {
@@ -38,7 +38,7 @@ func Refusal(kind, name string, action v1alpha1.ApprovalAction, gate string, mis
 	return fmt.Sprintf("you may not %s: it needs verb %s on %s in group %s", what, missing.Verb, resource, v1alpha1.GroupVersion.Group)
 }
 
-// Recorded says which decision an Approval holds.
+// Recorded describes the decision in an Approval.
 func Recorded(a *v1alpha1.Approval) string {
 	about := "rollout " + a.Spec.TargetRef.Name
 	if a.Spec.TargetRef.Kind != v1alpha1.KindRollout {
@@ -54,7 +54,7 @@ func Recorded(a *v1alpha1.Approval) string {
 	return fmt.Sprintf("%s %s, release %d (revision %s): recorded in Approval %s%s", a.Spec.Action, about, a.Spec.Release, a.Spec.Revision, a.Name, by)
 }
 
-// Outcome says whether a decision counts, by the condition Accepted of its Approval.
+// Outcome describes whether a decision counts, given the Accepted condition of its Approval.
 func Outcome(accepted *metav1.Condition) string {
 	switch {
 	case accepted == nil:

@@ -12,7 +12,7 @@ import (
 // ringPrefix marks the name of a CassandraRollout on the command line.
 const ringPrefix = "wcr/"
 
-// RingReference is a CassandraRollout as commands take it, from whatever namespace.
+// RingReference returns the command-line arguments that name r, including its namespace.
 func RingReference(r *v1alpha1.CassandraRollout) string {
 	return words.Reference(r.Namespace, ringPrefix+r.Name)
 }
@@ -22,7 +22,7 @@ func RingState(r *v1alpha1.CassandraRollout) (reason, message string) {
 	return stateOf(v1alpha1.KindCassandraRollout, r.Status.Conditions)
 }
 
-// Ring answers why a release stands where it does.
+// Ring describes the state of a CassandraRollout and the reasons for it.
 type Ring struct {
 	CassandraRollout string                `json:"cassandraRollout"`
 	State            string                `json:"state"`
@@ -33,7 +33,7 @@ type Ring struct {
 	Gates            []v1alpha1.GateStatus `json:"gates,omitempty"`
 	// Evidence is the result of the analysis, metric by metric.
 	Evidence []string `json:"evidence,omitempty"`
-	// Checks that did not pass.
+	// Checks lists the checks that did not pass.
 	Checks []v1alpha1.CassandraCheck `json:"checks,omitempty"`
 	Next   []string                  `json:"next,omitempty"`
 	// Warnings, Obstacles, Pending and Unseen are as in an Explanation.
@@ -43,7 +43,7 @@ type Ring struct {
 	Unseen    []string `json:"unseen,omitempty"`
 }
 
-// NewRing makes the explanation of a CassandraRollout.
+// NewRing returns the explanation of r.
 func NewRing(r *v1alpha1.CassandraRollout) Ring {
 	s := SubjectOf(r)
 	e := Ring{CassandraRollout: r.Namespace + "/" + r.Name, State: s.State, Message: s.Text(s.Message), Warnings: s.texts(s.warnings())}
@@ -53,7 +53,7 @@ func NewRing(r *v1alpha1.CassandraRollout) Ring {
 	}
 	e.Gates = s.gates()
 	for _, check := range r.Status.Checks {
-		// What Ready says need not be said twice.
+		// Skip a check that the Ready message already quotes.
 		if check.Result != v1alpha1.CheckPass && !strings.Contains(s.Message, words.Line(check.Message)) {
 			e.Checks = append(e.Checks, check)
 		}
@@ -61,7 +61,7 @@ func NewRing(r *v1alpha1.CassandraRollout) Ring {
 	if e.Release > 0 {
 		e.Evidence = s.metrics()
 	}
-	for _, gate := range s.Questions() {
+	for _, gate := range s.PendingApprovals() {
 		if s.ChannelOf(gate) != "" {
 			e.Next = append(e.Next, s.Text(s.approvalHint(gate, "")))
 			continue
@@ -79,7 +79,7 @@ func NewRing(r *v1alpha1.CassandraRollout) Ring {
 	return e
 }
 
-// ringGatesNow are those that the release waits at.
+// ringGatesNow returns the current gates, including safety gates, or nil if the release is not progressing.
 func ringGatesNow(r *v1alpha1.CassandraRollout) []v1alpha1.GateStatus {
 	if r.Status.Release.Stage != v1alpha1.StageProgressing {
 		return nil
@@ -87,12 +87,12 @@ func ringGatesNow(r *v1alpha1.CassandraRollout) []v1alpha1.GateStatus {
 	return slices.Concat(r.Status.Release.SafetyGates, r.Status.Release.Gates)
 }
 
-// NodeHeader names what Nodes says of each node, as 'nodetool status' does.
+// NodeHeader returns the column titles for [Nodes], in the style of 'nodetool status'.
 func NodeHeader() []string {
 	return []string{"--", "Address", "Host ID", "Rack", "Node", "Version", "Template"}
 }
 
-// Nodes is a row for each node of a datacenter.
+// Nodes returns a table row for each node of a datacenter.
 func Nodes(r *v1alpha1.CassandraRollout, datacenter string) [][]string {
 	var rows [][]string
 	for i := range r.Status.Nodes {
@@ -107,7 +107,7 @@ func Nodes(r *v1alpha1.CassandraRollout, datacenter string) [][]string {
 // RingGates returns the names of the approvals that a release can ask for.
 func RingGates(r *v1alpha1.CassandraRollout) []string { return SubjectOf(r).gateNames() }
 
-// RingApplicable says why a decision would have no effect now, before it is made.
+// RingApplicable is like [Applicable], for a CassandraRollout.
 func RingApplicable(r *v1alpha1.CassandraRollout, action v1alpha1.ApprovalAction, gate string) error {
 	state, _ := RingState(r)
 	if r.Status.Release.Number == 0 {

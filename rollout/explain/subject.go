@@ -38,7 +38,7 @@ func Kinds() []Kind {
 	}
 }
 
-// KindNamed finds one of the Kinds.
+// KindNamed returns the kind with the given name, and reports whether it exists.
 func KindNamed(name string) (Kind, bool) {
 	for _, kind := range Kinds() {
 		if kind.Name == name {
@@ -51,57 +51,57 @@ func KindNamed(name string) (Kind, bool) {
 // Resource returns the API resource of a kind, as RBAC and URLs name it.
 func Resource(kind string) string { return strings.ToLower(kind) + "s" }
 
-// Subject is the view of an Object that messages, buttons and the page are made from, so that
-// none of them has to know the kinds. It points into the Object and must not be changed.
+// Subject is a kind-independent view of an Object, used by notifications, the command line and the
+// dashboard. It points into the Object and must not be modified.
 type Subject struct {
 	*metav1.ObjectMeta
 	Kind string
-	// Title names it for people. Objects of different kinds never have the same one.
+	// Title is the display name. Objects of different kinds never share a title.
 	Title string
 
 	// State and Message are the reason and the message of the Ready condition.
 	State, Message string
 	Conditions     []metav1.Condition
-	// IsLetGo is true if somebody has taken the workload away from Weir.
+	// IsPaused mirrors spec.paused. IsLetGo is true if a user made Weir stop managing the workload.
 	IsPaused, IsLetGo bool
 
-	// Release is the latest one, and Revision is what an Approval for it has to name.
+	// Release is the latest release. Revision is the revision that an Approval for it must name.
 	Release  *v1alpha1.ReleaseStatus
 	Revision string
 	History  []v1alpha1.HistoryEntry
 	Analysis *v1alpha1.AnalysisStatus
-	// Weight is the canary's share, for a Rollout. Datacenter and Updated say how far a
-	// CassandraRollout is.
+	// Weight is the canary's share of a Rollout's traffic. Datacenter and Updated give the progress of a
+	// CassandraRollout.
 	Weight, Datacenter, Updated string
 
-	// Gates are those that the release is at now. Approvals are all that the spec declares.
+	// Gates are the release's current gates. Approvals are all approval gates in the spec.
 	Gates         []v1alpha1.GateStatus
 	Approvals     []*v1alpha1.ApprovalGate
 	Notifications []v1alpha1.Notification
 
-	// argument names it on the command line.
+	// argument is the object's name on the command line.
 	argument string
-	// ownGates are the Gates that Weir has added by itself.
-	ownGates []v1alpha1.GateStatus
-	particulars
+	// safetyGates are the gates that Weir added, which are not in the spec.
+	safetyGates []v1alpha1.GateStatus
+	kindSpecific
 }
 
-// particulars are what each kind says in its own way.
-type particulars interface {
-	// Decisions returns what people can decide now. RBAC says who may.
+// kindSpecific holds the methods of Subject that each kind implements differently.
+type kindSpecific interface {
+	// Decisions returns the decisions that are possible now, without checking permissions.
 	Decisions() []Decision
 	// Applicable returns an error if a decision would have no effect now.
 	Applicable(action v1alpha1.ApprovalAction, gate string) error
-	// Hold says why the release is held: by a key that lasts as long as the cause, and in words.
+	// Hold returns why the release is blocked: a key that is stable while the cause lasts, and a description.
 	Hold() (key, text string)
-	// progress is a sentence on how far a running release is, or empty.
+	// progress returns a sentence about the progress of the release, or "".
 	progress(now time.Time) string
-	// rollback gives the headline and the details of a release that is, or was, rolled back.
+	// rollback returns the headline and details for a rollback that is in progress or finished.
 	rollback() (headline, detail string)
 	waitingFor(now time.Time) string
 }
 
-// SubjectOf returns the view of an object of one of the Kinds, and nil for any other.
+// SubjectOf returns the Subject for o, or nil if o is not one of the [Kinds].
 func SubjectOf(o runtime.Object) *Subject {
 	switch r := o.(type) {
 	case *v1alpha1.Rollout:
@@ -112,13 +112,13 @@ func SubjectOf(o runtime.Object) *Subject {
 	return nil
 }
 
-// Change names what the latest release changes, and who made the change.
+// Change describes what the latest release changes and who changed it.
 func (s *Subject) Change() string { return change(s.Release) }
 
 // Author returns who made the change, if that is known.
 func (s *Subject) Author() string { return author(s.Release) }
 
-// Approval finds a gate in the spec. It returns nil for one that Weir has added by itself.
+// Approval returns the spec of an approval gate, or nil for a safety gate that Weir added.
 func (s *Subject) Approval(gate string) *v1alpha1.ApprovalGate {
 	if i := slices.IndexFunc(s.Approvals, func(a *v1alpha1.ApprovalGate) bool { return a.Name == gate }); i >= 0 {
 		return s.Approvals[i]
@@ -126,7 +126,7 @@ func (s *Subject) Approval(gate string) *v1alpha1.ApprovalGate {
 	return nil
 }
 
-// ChannelOf returns the Channel whose system answers a gate, or "" if only people do.
+// ChannelOf returns the Channel whose external system approves gate, or "" if only users do.
 func (s *Subject) ChannelOf(gate string) string {
 	if a := s.Approval(gate); a != nil && a.ChannelRef != nil {
 		return a.ChannelRef.Name
@@ -136,20 +136,21 @@ func (s *Subject) ChannelOf(gate string) string {
 
 // Waiting returns an approval gate if it is waiting for an answer, and otherwise nil.
 func (s *Subject) Waiting(gate string) *v1alpha1.GateStatus {
-	if i := slices.IndexFunc(s.Gates, func(g v1alpha1.GateStatus) bool { return g.Name == gate && isAsking(&g) }); i >= 0 {
+	if i := slices.IndexFunc(s.Gates, func(g v1alpha1.GateStatus) bool { return g.Name == gate && isWaitingApproval(&g) }); i >= 0 {
 		return &s.Gates[i]
 	}
 	return nil
 }
 
-// Questions returns the names of the approval gates that are waiting for an answer.
-func (s *Subject) Questions() []string { return waitingApprovals(s.Gates) }
+// PendingApprovals returns the names of the approval gates that are waiting for a decision.
+func (s *Subject) PendingApprovals() []string { return waitingApprovals(s.Gates) }
 
-// Occasion tells apart the times that Weir asks one of its own gates. Such a gate is about a
-// state of the ring, so it can come up again for the same revision. For other gates it is zero.
+// Occasion returns the Unix time at which Weir requested approval of a safety gate, or zero for other
+// gates. A safety gate depends on the ring's state and can recur for the same revision, so the time
+// identifies the request.
 func (s *Subject) Occasion(gate string) int64 {
-	for i := range s.ownGates {
-		if g := &s.ownGates[i]; g.Name == gate && g.AskedAt != nil {
+	for i := range s.safetyGates {
+		if g := &s.safetyGates[i]; g.Name == gate && g.AskedAt != nil {
 			return g.AskedAt.Unix()
 		}
 	}
@@ -164,7 +165,7 @@ func (s *Subject) Ending() *v1alpha1.HistoryEntry {
 	return &s.History[0]
 }
 
-// approvalsOf returns the approvals among some gates, which may be nil.
+// approvalsOf returns the approval gates in gates, which may be nil.
 func approvalsOf(gates *v1alpha1.Gates) []*v1alpha1.ApprovalGate {
 	if gates == nil {
 		return nil

@@ -7,22 +7,21 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// Attention says how much people have to look at a Rollout. The lowest comes first.
+// Attention ranks how urgently a Rollout needs a user's attention. Lower values are more urgent.
 type Attention int
 
-// How much people have to look at a Rollout.
+// Attention levels, most urgent first.
 const (
-	// NeedsPerson does not go on before somebody acts.
+	// NeedsPerson means that the release cannot continue until a user acts.
 	NeedsPerson Attention = iota
-	// Failed was rolled back, or is being rolled back.
+	// Failed means that the release was, or is being, rolled back.
 	Failed
-	// UnderWay goes on by itself, or when whoever has paused it says so.
+	// UnderWay means that the release is progressing or paused.
 	UnderWay
-	// AtRest runs what it should.
+	// AtRest means that the workload runs the desired version.
 	AtRest
 )
 
-// attentionTo is what a state asks of people.
 func attentionTo(state string) Attention {
 	switch {
 	case Unable(state):
@@ -37,9 +36,9 @@ func attentionTo(state string) Attention {
 	return UnderWay
 }
 
-// Summary says in a few words where the subject stands. It follows the title.
+// Summary returns a short phrase about the state, to be printed after the title, and the attention level.
 func (s *Subject) Summary(now time.Time) (string, Attention) {
-	if gates := s.Questions(); len(gates) > 0 {
+	if gates := s.PendingApprovals(); len(gates) > 0 {
 		return s.headline(v1alpha1.EventWaiting, gates[0]), NeedsPerson
 	}
 	attention, what := attentionTo(s.State), s.waitingFor(now)
@@ -56,10 +55,10 @@ func (s *Subject) Summary(now time.Time) (string, Attention) {
 	return "waits for " + s.Text(what), attention
 }
 
-// controllerDown is what an overdue release waits for.
+// controllerDown is the "waiting for" text of an overdue release.
 const controllerDown = "the controller, which may be down"
 
-// WaitingFor says what a Rollout waits for and, if that can be estimated, for how long.
+// WaitingFor describes what r is waiting for, with the estimated time if there is one.
 func WaitingFor(r *v1alpha1.Rollout, now time.Time) string {
 	s := SubjectOf(r)
 	if s.isOverdue(now) {
@@ -73,12 +72,12 @@ func (s *Subject) isOverdue(now time.Time) bool {
 	if s.State == unknown {
 		return !s.CreationTimestamp.IsZero() && now.Sub(s.CreationTimestamp.Time) > overdue
 	}
-	// The end of a hold need not be recorded while the step waits for something else, too.
+	// The controller need not record the end of the soak time while another gate is waiting.
 	waiting := slices.DeleteFunc(slices.Clone(s.Gates), func(g v1alpha1.GateStatus) bool { return g.State != v1alpha1.GateWaiting })
-	return s.State == v1alpha1.ReasonReleasing && s.Release.VerifiedAt != nil && len(waiting) == 1 && isOverdueHold(&waiting[0], now)
+	return s.State == v1alpha1.ReasonReleasing && s.Release.VerifiedAt != nil && len(waiting) == 1 && isOverdueSoak(&waiting[0], now)
 }
 
-// isOverdueHold reports whether a gate is a hold that ended a while ago.
-func isOverdueHold(g *v1alpha1.GateStatus, now time.Time) bool {
+// isOverdueSoak reports whether g is a soak time that ended longer ago than overdue.
+func isOverdueSoak(g *v1alpha1.GateStatus, now time.Time) bool {
 	return g.Type == v1alpha1.GateHold && g.Deadline != nil && now.Sub(g.Deadline.Time) > overdue
 }

@@ -23,9 +23,9 @@ func TestSummary(t *testing.T) {
 		want      string
 		attention Attention
 	}{
-		"Waiting":       {"people are asked", nil, "waits for approval sre-leads, 0 of 2", NeedsPerson},
-		"Held":          {"somebody has to look", state(v1alpha1.ReasonHeld, v1alpha1.StageProgressing, "room"), "is held", NeedsPerson},
-		"CannotRelease": {"somebody has to correct it", state(v1alpha1.ReasonInvalidSpec, v1alpha1.StageIdle, ""), "cannot release: InvalidSpec", NeedsPerson},
+		"Waiting":       {"an approval is pending", nil, "waits for approval sre-leads, 0 of 2", NeedsPerson},
+		"Held":          {"a blocked release needs a user", state(v1alpha1.ReasonHeld, v1alpha1.StageProgressing, "room"), "is held", NeedsPerson},
+		"CannotRelease": {"an invalid spec needs a user", state(v1alpha1.ReasonInvalidSpec, v1alpha1.StageIdle, ""), "cannot release: InvalidSpec", NeedsPerson},
 		"Down":          {"nothing serves", state(v1alpha1.ReasonServiceDown, v1alpha1.StageAborted, ""), "is ServiceDown", NeedsPerson},
 		"RollingBack":   {"a rollback is a failure from its beginning", state(v1alpha1.ReasonRollingBack, v1alpha1.StageRollingBack, "drain"), "is rolling back release 7", Failed},
 		"RolledBack":    {"and stays one", state(v1alpha1.ReasonRolledBack, v1alpha1.StageAborted, ""), "has rolled back release 7", Failed},
@@ -41,7 +41,7 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-// TestControllerDown: lists show a release that should have moved on, and no other.
+// TestControllerDown checks that only overdue releases are shown as waiting for the controller.
 func TestControllerDown(t *testing.T) {
 	hold := func(state string, ago time.Duration, others ...v1alpha1.GateStatus) *v1alpha1.Rollout {
 		return pay(func(r *v1alpha1.Rollout) {
@@ -66,7 +66,7 @@ func TestControllerDown(t *testing.T) {
 	}
 }
 
-// TestRing: a gate that Weir asks by itself is one that people answer.
+// TestRing checks that users can approve or reject a safety gate.
 func TestRing(t *testing.T) {
 	r := &v1alpha1.CassandraRollout{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "orders"}}
 	r.Status.Datacenter = "eu-1"
@@ -85,7 +85,7 @@ func TestRing(t *testing.T) {
 	expectLines(t, []string{"Approve unhealthy...", "Reject unhealthy...", "Abort...", "Retry..."}, labels)
 }
 
-// TestRights: a refusal has the words of the admission policy.
+// TestRights checks that refusals use the same words as the admission policy.
 func TestRights(t *testing.T) {
 	refusal := func(kind string, action v1alpha1.ApprovalAction, gate string) string {
 		return Refusal(kind, "pay", action, gate, RightTo(kind, action, gate))
